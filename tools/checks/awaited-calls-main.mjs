@@ -1,7 +1,7 @@
 // @ts-check
 /*
- * Awaits every call of the public API, one after the other, with nothing else that keeps the process. At
- * its end it says what it was waiting for, if anything, and which functions no list here names.
+ * Awaits each public API call in turn, with nothing else keeping the process alive. On exit, prints
+ * the call that was still pending, if any, and the functions that the lists here do not cover.
  *
  *     node tools/checks/awaited-calls-main.mjs embedded|threaded DIRECTORY
  *     node tools/checks/awaited-calls-main.mjs remote ADDRESS
@@ -12,8 +12,8 @@ import * as engines from "d-engine";
 
 /** @typedef {Record<string, (of: any) => unknown>} Calls */
 
-/** For what never comes. */
-const bounds = { timeoutMs: 100 };
+/** A short timeout for calls that would otherwise wait forever. */
+const timeout = { timeoutMs: 100 };
 const [, , kind = "", place = ""] = process.argv;
 let waitsFor = "";
 let done = 0;
@@ -31,7 +31,7 @@ async function wait(name, call) {
     const result = /** @type {any} */ (await call());
     if (typeof result?.[Symbol.asyncIterator] === "function") for await (const _ of result) break;
   } catch (error) {
-    // A refusal is an answer, too; a mistake in this file is not.
+    // An engine error counts as a completed call; a bug in this file does not.
     if (!engines.isEngineError(error) && /** @type {any} */ (error).name !== "TimeoutError")
       throw error;
   }
@@ -39,15 +39,15 @@ async function wait(name, call) {
   waitsFor = "";
 }
 
-/** What returns no promise, or is what the others call. */
-const passedOver = new Set(
+/** Methods that are synchronous, or only called by other methods. */
+const skipped = new Set(
   "constructor client txn metrics serveThread getLocal getAtOnce assertHeld end endLeases elected abandon has keys entries write query execute carry putWithLease stop endpointsFrom retryNow expectRetry".split(
     " ",
   ),
 );
 
 /**
- * Each method of `of` must be named in `calls`.
+ * Runs `calls`, and records every method of `of` that `calls` does not cover.
  *
  * @param {string} what @param {any} of @param {Calls} calls
  */
@@ -58,7 +58,7 @@ async function all(what, of, calls) {
     type = Object.getPrototypeOf(type)
   ) {
     for (const [name, { value }] of Object.entries(Object.getOwnPropertyDescriptors(type))) {
-      const isCall = typeof value === "function" && !passedOver.has(name);
+      const isCall = typeof value === "function" && !skipped.has(name);
       if (isCall && !(name in calls)) unlisted.push(`${what}.${name}`);
     }
   }
@@ -70,109 +70,109 @@ const close = (c) => c.close();
 
 /** @type {Calls} */
 const ofClient = {
-  put: (c) => c.put("a", "b", bounds),
-  get: (c) => c.get("a", bounds),
-  getString: (c) => c.getString("a", bounds),
-  getMulti: (c) => c.getMulti(["a"], bounds),
-  getLinearizable: (c) => c.getLinearizable("a", bounds),
-  getLease: (c) => c.getLease("a", bounds),
-  getEventual: (c) => c.getEventual("a", bounds),
-  putWithTtl: (c) => c.putWithTtl("t", "b", 60, bounds),
-  compareAndSwap: (c) => c.compareAndSwap("a", "b", "c", bounds),
-  scanPrefix: (c) => c.scanPrefix("a", bounds),
-  range: (c) => c.range("a", bounds),
-  pages: (c) => c.pages("a", bounds),
-  deleteRange: (c) => c.deleteRange("b", bounds),
-  delete: (c) => c.delete("c", bounds),
-  compact: (c) => c.compact(1, bounds),
-  leases: (c) => c.leases(bounds),
-  leaseTimeToLive: (c) => c.leaseTimeToLive(7, bounds),
-  listMembers: (c) => c.listMembers(bounds),
-  getLeaderId: (c) => c.getLeaderId(bounds),
+  put: (c) => c.put("a", "b", timeout),
+  get: (c) => c.get("a", timeout),
+  getString: (c) => c.getString("a", timeout),
+  getMulti: (c) => c.getMulti(["a"], timeout),
+  getLinearizable: (c) => c.getLinearizable("a", timeout),
+  getLease: (c) => c.getLease("a", timeout),
+  getEventual: (c) => c.getEventual("a", timeout),
+  putWithTtl: (c) => c.putWithTtl("t", "b", 60, timeout),
+  compareAndSwap: (c) => c.compareAndSwap("a", "b", "c", timeout),
+  scanPrefix: (c) => c.scanPrefix("a", timeout),
+  range: (c) => c.range("a", timeout),
+  pages: (c) => c.pages("a", timeout),
+  deleteRange: (c) => c.deleteRange("b", timeout),
+  delete: (c) => c.delete("c", timeout),
+  compact: (c) => c.compact(1, timeout),
+  leases: (c) => c.leases(timeout),
+  leaseTimeToLive: (c) => c.leaseTimeToLive(7, timeout),
+  listMembers: (c) => c.listMembers(timeout),
+  getLeaderId: (c) => c.getLeaderId(timeout),
   watchMembership: (c) => c.watchMembership(),
   watch: (c) => c.watch("a", { signal: AbortSignal.timeout(100) }),
-  commit: (c) => c.txn().then({ kind: "put", key: "x", value: "y" }).commit(bounds),
+  commit: (c) => c.txn().then({ kind: "put", key: "x", value: "y" }).commit(timeout),
   grantLease: async (c) =>
-    all("lease", await c.grantLease(60_000, bounds), {
-      timeToLive: (lease) => lease.timeToLive(bounds),
-      revoke: (lease) => lease.revoke(bounds),
+    all("lease", await c.grantLease(60_000, timeout), {
+      timeToLive: (lease) => lease.timeToLive(timeout),
+      revoke: (lease) => lease.revoke(timeout),
     }),
   openSession: async (c) => {
     const session = await c.openSession();
     await wait("session.put", () => session.put("s", "1"));
-    await wait("session.settle", () => session.settle(bounds));
+    await wait("session.settle", () => session.settle(timeout));
     await wait("session.close", () => session.close());
   },
 };
 
 /** @type {Calls} */
 const ofAdmin = {
-  members: (a) => a.members(bounds),
-  status: (a) => a.status(bounds),
+  members: (a) => a.members(timeout),
+  status: (a) => a.status(timeout),
   saveSnapshot: (a) => a.saveSnapshot(),
   downloadSnapshot: (a) => a.downloadSnapshot(),
-  addMember: (a) => a.addMember({ id: 9, address: "127.0.0.1:9" }, bounds),
-  promoteMember: (a) => a.promoteMember(9, bounds),
-  removeMember: (a) => a.removeMember(9, bounds),
-  replaceMember: (a) => a.replaceMember(9, bounds),
-  transferLeadership: (a) => a.transferLeadership(2, bounds),
+  addMember: (a) => a.addMember({ id: 9, address: "127.0.0.1:9" }, timeout),
+  promoteMember: (a) => a.promoteMember(9, timeout),
+  removeMember: (a) => a.removeMember(9, timeout),
+  replaceMember: (a) => a.replaceMember(9, timeout),
+  transferLeadership: (a) => a.transferLeadership(2, timeout),
   close,
 };
 
 /** @type {Calls} */
 const ofAuth = {
-  describe: (a) => a.describe(bounds),
-  addRole: (a) => a.addRole("r", bounds),
-  grantPermission: (a) => a.grantPermission("r", "a", "read", bounds),
-  revokePermission: (a) => a.revokePermission("r", "a", bounds),
+  describe: (a) => a.describe(timeout),
+  addRole: (a) => a.addRole("r", timeout),
+  grantPermission: (a) => a.grantPermission("r", "a", "read", timeout),
+  revokePermission: (a) => a.revokePermission("r", "a", timeout),
   addUser: (a) => a.addUser("u", { password: "correct horse" }),
   setPassword: (a) => a.setPassword("u", "battery staple"),
-  grantRole: (a) => a.grantRole("u", "r", bounds),
-  revokeRole: (a) => a.revokeRole("u", "r", bounds),
-  createToken: (a) => a.createToken("u", "t", bounds),
-  deleteToken: (a) => a.deleteToken("u", "t", bounds),
-  deleteUser: (a) => a.deleteUser("u", bounds),
-  deleteRole: (a) => a.deleteRole("r", bounds),
-  enable: (a) => a.enable(bounds),
-  disable: (a) => a.disable(bounds),
+  grantRole: (a) => a.grantRole("u", "r", timeout),
+  revokeRole: (a) => a.revokeRole("u", "r", timeout),
+  createToken: (a) => a.createToken("u", "t", timeout),
+  deleteToken: (a) => a.deleteToken("u", "t", timeout),
+  deleteUser: (a) => a.deleteUser("u", timeout),
+  deleteRole: (a) => a.deleteRole("r", timeout),
+  enable: (a) => a.enable(timeout),
+  disable: (a) => a.disable(timeout),
   close,
 };
 
-/** Each is made to wait for longer than a call takes. @type {Calls} */
+/** Each recipe is made to wait longer than a single call takes. @type {Calls} */
 const ofRecipes = {
   withLock: (c) =>
     recipes.withLock(c, "l", () =>
-      wait("a held lock", () => recipes.withLock(c, "l", close, bounds)),
+      wait("a held lock", () => recipes.withLock(c, "l", close, timeout)),
     ),
   acquireLock: async (c) => {
     const lock = await recipes.acquireLock(c, "l");
-    await wait("a lock that is taken", () => recipes.acquireLock(c, "l", bounds));
+    await wait("a lock that is taken", () => recipes.acquireLock(c, "l", timeout));
     await lock.release();
   },
   tryLock: async (c) => (await recipes.tryLock(c, "l"))?.release(),
   elect: async (c) => {
     const leadership = await recipes.elect(c, "e");
-    await wait("a second candidate", () => recipes.elect(c, "e", bounds));
+    await wait("a second candidate", () => recipes.elect(c, "e", timeout));
     await wait("proclaim", () => leadership.proclaim("x"));
     await wait("resign", () => leadership.resign());
   },
   observe: (c) => recipes.observe(c, "e", { signal: AbortSignal.timeout(100) }),
   runAsLeader: (c) => recipes.runAsLeader(c, "e", () => undefined),
   barrier: async (c) => {
-    await wait("barrier.wait", () => recipes.barrier(c, "b", 2).wait(bounds));
-    await wait("barrier.reset", () => recipes.barrier(c, "b", 2).reset(bounds));
+    await wait("barrier.wait", () => recipes.barrier(c, "b", 2).wait(timeout));
+    await wait("barrier.reset", () => recipes.barrier(c, "b", 2).reset(timeout));
   },
   counter: (c) =>
     all("counter", recipes.counter(c, "c"), {
       add: (counter) => counter.add(1),
-      get: (counter) => counter.get(bounds),
+      get: (counter) => counter.get(timeout),
       close,
     }),
   once: (c) => recipes.once(c, "o", () => 1),
   onlyOne: (c) => recipes.onlyOne(c, "i", () => 1)(),
   semaphore: (c) =>
     all("semaphore", recipes.semaphore(c, "s", 1), {
-      withPermit: (s) => s.withPermit(() => wait("no permit", () => s.withPermit(close, bounds))),
+      withPermit: (s) => s.withPermit(() => wait("no permit", () => s.withPermit(close, timeout))),
       tryAcquire: async (s) => (await s.tryAcquire())?.release(),
     }),
   map: (c) =>
@@ -180,14 +180,14 @@ const ofRecipes = {
       ready: (m) => m.ready(),
       set: (m) => m.set("k", 1),
       delete: (m) => m.delete("k"),
-      at: (m) => m.at(1e9, bounds),
+      at: (m) => m.at(1e9, timeout),
       get: (m) => m.get("k"),
-      changes: (m) => Promise.race([m.changes().next(), m.at(1e9, bounds)]),
+      changes: (m) => Promise.race([m.changes().next(), m.at(1e9, timeout)]),
       close,
     }),
   register: async (c) =>
     all("registration", await recipes.register(c, "api", "1", {}), {
-      ready: (r) => r.ready(bounds),
+      ready: (r) => r.ready(timeout),
       update: (r) => r.update({ a: 1 }),
       close,
     }),
@@ -199,7 +199,7 @@ const ofRecipes = {
   schedule: (c) => recipes.schedule(c, "n", "0 0 1 1 *", () => undefined).close(),
 };
 
-/** What exports name beside types: all that is a function and no class must be called above. */
+/** Records the exported functions (not classes) that the lists above do not cover. */
 function listFunctions() {
   const known = new Set([...Object.keys(ofRecipes), "jsonCodec"]);
   for (const [name, value] of Object.entries(recipes)) {
@@ -225,8 +225,8 @@ if (kind === "remote") {
   await wait("connect", () => clients.connect([place]));
   const client = await clients.connect([place]);
   const { refresh, clusterView } = {
-    refresh: (/** @type {any} */ c) => c.refresh(bounds),
-    clusterView: (/** @type {any} */ c) => c.clusterView(bounds),
+    refresh: (/** @type {any} */ c) => c.refresh(timeout),
+    clusterView: (/** @type {any} */ c) => c.clusterView(timeout),
   };
   await all("client", client, { ...ofClient, ...ofRecipes, refresh, clusterView, close });
   await all("admin", engines.connectAdmin([place]), ofAdmin);
@@ -245,7 +245,7 @@ if (kind === "remote") {
     await all("auth", engine.auth, ofAuth);
   }
   await all("engine", engine, { ...ofEngine, close });
-  // Left open, and nobody awaits anything: the process ends all the same.
+  // An open engine with no pending call must not keep the process alive.
   const left = await start();
   await left.waitReady();
   await recipes.tryLock(left.client(), "left");

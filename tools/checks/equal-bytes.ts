@@ -5,15 +5,15 @@ declare global {
 }
 
 /**
- * vitest compares bytes one by one, at some microseconds each, which took most of the time of many tests.
- * This runs before each file, and files share a worker, which needs it once.
+ * vitest compares byte arrays element by element, at microseconds each, which dominated many tests.
+ * This setup file runs before each test file but must register only once per worker.
  */
 if (globalThis.bytesAreComparedAtOnce === undefined) {
   globalThis.bytesAreComparedAtOnce = true;
   expect.addEqualityTesters([
     (a: unknown, b: unknown) => {
       if (!(a instanceof Uint8Array && b instanceof Uint8Array)) return undefined;
-      // A difference, or another class, is for vitest to judge and to tell.
+      // Leave mismatches and different classes for vitest to compare and report.
       return a.constructor === b.constructor && Buffer.compare(a, b) === 0 ? true : undefined;
     },
   ]);

@@ -10,7 +10,7 @@ interface Row {
   readonly status: string;
 }
 
-/** They belong to recipes, which run in the client, and are never sent. */
+/** Raised by recipes in the client, so they never cross the wire. */
 const neverSent = new Set<EngineErrorCode>(["LOCK_LOST", "WAIT_TIMEOUT"]);
 
 const page = readText("docs/errors.md");
@@ -25,11 +25,11 @@ const rows = new Map(
 );
 
 describe("docs/errors.md", () => {
-  it("has a line for each code and for nothing else", () => {
+  it("has exactly one row per error code", () => {
     expect([...rows.keys()].sort()).toEqual(Object.keys(ENGINE_ERRORS).sort());
   });
 
-  it("names the codes after which a write may still take effect", () => {
+  it("lists the codes after which a write may still take effect", () => {
     const [, names = ""] = /The outcome is unknown after (.*?);/s.exec(page) ?? [];
     const unknown = Object.entries(ENGINE_ERRORS).filter(
       ([, { outcome }]) => outcome === "unknown",
@@ -38,7 +38,7 @@ describe("docs/errors.md", () => {
   });
 
   it.each(Object.keys(ENGINE_ERRORS) as EngineErrorCode[])(
-    "says of %s what the code does",
+    "documents the retry advice, number and status of %s",
     (code) => {
       const { meaning, ...row } = rows.get(code)!;
       const number = neverSent.has(code) ? "–" : String(sessionNumberOf(code));

@@ -6,52 +6,52 @@ import { listPages, readBlocks } from "./readme/pages.js";
 import { Rehearsal } from "./readme/rehearsal.js";
 import { listPaths, readText } from "./tidy/checkout.js";
 
-/** `EXAMPLES=docs/recipes.md,README.md npx vitest run tools/checks/readme.test.ts` looks at those pages alone. */
+/** Set `EXAMPLES=docs/recipes.md,README.md` to check only those pages. */
 const only = process.env.EXAMPLES?.split(",");
 const blocks = readBlocks(listPages().filter((path) => only?.includes(path) ?? true));
-/** As many as CI has processors. */
+/** One lane per CI processor. */
 const lanes = 2;
-/** Others may need the machine too; what an example takes by itself is a few seconds. */
+/** Generous, for a busy machine. An example normally takes a few seconds. */
 const timeoutMs = 600_000;
 
 const rehearsal = new Rehearsal(blocks);
-let compilerSays: string[];
+let compilerErrors: string[];
 
 beforeAll(async () => {
-  compilerSays = await rehearsal.compile();
+  compilerErrors = await rehearsal.compile();
   rehearsal.start(lanes);
 }, timeoutMs);
 
 describe("README.md", () => {
-  it("has the two commands that work on a fresh clone", () => {
+  it("shows the two commands that work on a fresh clone", () => {
     const readme = readText("README.md");
     expect(readme).toContain("```sh example\nnpm start\n```");
     expect(readme).toContain("```sh example\nnpm test\n```");
   });
 
   it(
-    "stands beside packages that projects can link, with their types and the command",
+    "lets a project link the packages and use their types and CLI",
     () => expect(tryOwnProject()).toMatch(/^true 1\n\d+\.\d+\.\d+\n$/),
     timeoutMs,
   );
 
-  it("leads to every page", () => {
+  it("links to every page in docs/", () => {
     const readme = readText("README.md");
     const all = listPaths("docs").filter((path) => path.endsWith(".md"));
     expect(all.filter((path) => !readme.includes(`](${path})`))).toEqual([]);
   });
 });
 
-describe("the documents", () => {
-  it("have programs that type-check as they stand", () => expect(compilerSays).toEqual([]));
+describe("the docs", () => {
+  it("have programs that type-check as written", () => expect(compilerErrors).toEqual([]));
 
-  it("have settings, JSON and YAML that are valid", () => {
+  it("have valid TOML, JSON and YAML", () => {
     for (const block of blocks) {
       expect(() => checkData(block), `${block.page}:${block.line}`).not.toThrow();
     }
   });
 
-  it("have command lines that the commands understand", async () => {
+  it("have command lines that the CLI accepts", async () => {
     const { scripts } = JSON.parse(readText("package.json")) as { scripts: object };
     const names = new Set(Object.keys(scripts));
     for (const { page, line, code } of blocks.filter(({ language }) => language === "sh")) {
@@ -60,7 +60,7 @@ describe("the documents", () => {
   });
 
   it.each(blocks.filter(({ mark }) => mark === "run"))(
-    "have a $language example in $page, line $line, that does what it says",
+    "have a working $language example in $page, line $line",
     async (block) => {
       const { output, error } = await rehearsal.outcomeOf(block);
       expect(error).toBe(undefined);
@@ -71,5 +71,5 @@ describe("the documents", () => {
   );
 });
 
-// Also tells when an example leaves something open.
+// Also fails if an example leaves a handle open.
 afterAll(() => rehearsal.end(), timeoutMs);

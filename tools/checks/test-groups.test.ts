@@ -5,10 +5,10 @@ import { listPaths, readText } from "./tidy/checkout.js";
 
 const root = join(import.meta.dirname, "..", "..");
 
-/** Of each test file the groups that vitest finds it in. */
+/** Maps each test file to the vitest projects that include it. */
 function groupsOfFiles(): Map<string, string[]> {
   const vitest = join(root, "node_modules/vitest/vitest.mjs");
-  // What a runner of tests tells its workers is not for one that is started within.
+  // The nested vitest must not inherit this worker's variables.
   const env = Object.entries(process.env).filter(([name]) => !/^(?:VITEST|NODE_ENV)/.test(name));
   const { stdout } = spawnSync(process.execPath, [vitest, "list", "--filesOnly", "--json"], {
     cwd: root,
@@ -40,7 +40,7 @@ it("every test file belongs to exactly one group, and every group to exactly one
   expect(run.map(([, group]) => group).sort()).toEqual([...groups].sort());
 });
 
-it("CI runs every command that tests", () => {
+it("CI runs every test command", () => {
   const steps = readText(".ci/run").matchAll(/^step "[^"]*" npm (?:run )?(test\S*)$/gm);
   const tests = Object.keys(scripts).filter((name) => /^test\b/.test(name));
   expect([...steps].map(([, name]) => name)).toEqual(tests);

@@ -1,4 +1,4 @@
-/** `npm run test:thorough`: runs those tests that do a part of their work with `npm test`, and does all of it. */
+/** `npm run test:thorough`: runs the tests that `npm test` shortens, at full length. */
 import { spawnSync } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";

@@ -1,6 +1,6 @@
 /**
- * How often a test repeats something: a fifth of the times with `npm test`, where somebody waits, and
- * all of them with `npm run test:thorough`, which finds every test that asks here.
+ * Returns how often a test should repeat: a fifth of `all` under `npm test`, and `all` under `npm
+ * run test:thorough`, which runs every test that imports this module.
  */
 export function repeats(all: number): number {
   return process.env.THOROUGH === undefined ? Math.ceil(all / 5) : all;

@@ -34,53 +34,53 @@ import {
   findRegistryHosts,
   findStarExports,
 } from "./tidy/text-rules.js";
-import { findBareTimers, findIdlePlaces } from "./tidy/timers.js";
+import { findBareTimers, findStaleExemptions } from "./tidy/timers.js";
 
 const files = readSources();
 const manifests = readManifests();
 const byPath = new Map(files.map((file) => [file.path, file]));
 
-/** One readable line per finding, so that a failure says where to look. */
+/** Formats each violation as one line with its location. */
 function expectNone(violations: readonly Violation[]): void {
   expect(violations.map(({ path, line, message }) => `${path}:${line} ${message}`)).toEqual([]);
 }
 
 describe("the sources of this checkout", () => {
-  it("are read at all", () => {
+  it("are found", () => {
     expect(files.length).toBeGreaterThan(30);
     expect(manifests.map(({ folder }) => folder)).toContain("core");
   });
 
-  it("keep clocks, chance and the platform out of core, codec, kv and the driver", () => {
+  it("keep clocks, randomness and platform APIs out of core, codec, kv and the driver", () => {
     expectNone(files.flatMap(findImpurity));
   });
 
-  it("wait by clocks, which can wait for longer than a timer", () => {
+  it("wait through Clock, which supports longer delays than setTimeout", () => {
     expectNone(files.flatMap(findBareTimers));
-    expect(findIdlePlaces(byPath)).toEqual([]);
+    expect(findStaleExemptions(byPath)).toEqual([]);
   });
 
-  it("open connections in few places, and give each size of a message one value", () => {
+  it("open connections only in the allowed folders, and define each size limit once", () => {
     expectNone(files.flatMap(findStrayConnections));
     expectNone(findRepeatedSizes(files));
   });
 
-  it("import along the arrows between packages only", () => {
+  it("import only the packages allowed by ARROWS", () => {
     expectNone(files.flatMap((file) => findForbiddenImports(file, manifests)));
     expectNone(manifests.flatMap((manifest) => findForbiddenDependencies(manifest, manifests)));
   });
 
-  it("have no cycles among files", () => expectNone(findCycles(files)));
+  it("have no import cycles", () => expectNone(findCycles(files)));
 
   it("have no file that nothing imports", () => {
     expectNone(findUnusedFiles(files, readEntryPoints()));
   });
 
-  it("hold no focused or skipped test, no FIXME, no TODO without an issue", () => {
+  it("have no focused or skipped test, no FIXME and no TODO without an issue", () => {
     expectNone(files.flatMap(findLeftovers));
   });
 
-  it("export names, listed one by one in each index", () => {
+  it("use only named exports, listed explicitly in each index", () => {
     expectNone(files.flatMap(findDefaultExports));
     expectNone(files.flatMap(findStarExports));
   });
@@ -112,13 +112,13 @@ describe("the sources of this checkout", () => {
     (path) => expectNone(findUndocumented(byPath.get(path)!, byPath, readPackageIndexes())),
   );
 
-  it("lock every package, and no download host", () => {
+  it("have a complete lock file without registry hosts", () => {
     const lock = readText("package-lock.json");
     expectNone(findRegistryHosts("package-lock.json", lock));
     expectNone(findLockGaps("package-lock.json", lock));
   });
 
-  it("link only to what exists", () => {
+  it("have no dead links", () => {
     const pages = listPaths().filter((path) => path.endsWith(".md"));
     expectNone(pages.flatMap((path) => findDeadLinks(path, readText(path), exists)));
   });

@@ -16,7 +16,7 @@ export async function importBundled(input) {
   mkdirSync(parent, { recursive: true });
   const folder = mkdtempSync(join(parent, "bundle-"));
   try {
-    // Without a manifest of its own, "d-engine" would resolve to the root package.
+    // Without a separate manifest, "d-engine" would resolve to the root package.
     writeFileSync(join(folder, "package.json"), JSON.stringify({ type: "module" }));
     const file = join(folder, "main.js");
     await build({

@@ -18,7 +18,7 @@ if (release === undefined || rest.length > 0) {
 const root = join(import.meta.dirname, "..", "..", "..");
 process.chdir(root);
 await ensureBuiltOrExit([".", "tools/checks/compatibility/stored-data"]);
-// Needs the bundler, which a fresh clone has only now.
+// Imported late, because a fresh clone has the bundler only after the build.
 const { importBundled } = await import("./import-bundled.mjs");
 const { record } = await importBundled(join(import.meta.dirname, "record-main.ts"));
 await record(release, root);

@@ -29,7 +29,7 @@ const [nodes] = entriesOf("StatefulSet");
 const { spec: pod } = nodes!.spec!.template;
 const [container] = pod!.containers;
 
-/** A new node in a directory of its own, until the test has ended. */
+/** Starts a node in a temporary directory and stops it when the test ends. */
 async function startedNode(): Promise<EmbeddedEngine> {
   const dataDir = mkdtempSync(join(tmpdir(), "deploy-"));
   const engine = await EmbeddedEngine.start({ dataDir, adminListen: "127.0.0.1:0" });
@@ -44,7 +44,7 @@ async function startedNode(): Promise<EmbeddedEngine> {
 const portOf = (address: unknown) => Number(String(address).split(":").at(-1));
 
 describe("deploy/kubernetes.yaml", () => {
-  /** The same for every pod: nothing that is set differs from one to the other. */
+  /** The container's environment, which must be identical for every pod. */
   const environment: Record<string, string> = {};
   for (const { name, value, valueFrom } of container!.env!) {
     const zone =
@@ -57,7 +57,7 @@ describe("deploy/kubernetes.yaml", () => {
   const { start } = nodes!.spec!.ordinals!;
   const ordinals = Array.from({ length: nodes!.spec!.replicas! }, (_, at) => start! + at);
 
-  it("holds what the schema of Kubernetes allows", () => {
+  it("is valid against the Kubernetes schema", () => {
     expect(manifests.map(({ kind }) => kind).sort()).toEqual([
       "PodDisruptionBudget",
       "Service",
@@ -67,7 +67,7 @@ describe("deploy/kubernetes.yaml", () => {
     for (const { kind } of manifests) for (const model of entriesOf(kind)) model.validate();
   });
 
-  it("is one configuration for all pods, later ones too, each with an address of its own", () => {
+  it("gives every pod, including later ones, its own id and address from one configuration", () => {
     const { name, namespace } = nodes!.metadata!;
     for (const ordinal of [...ordinals, start! + ordinals.length]) {
       const pod = `${name}-${ordinal}`;
@@ -77,7 +77,7 @@ describe("deploy/kubernetes.yaml", () => {
     }
   });
 
-  it("keeps data, certificate and key where something is mounted", async () => {
+  it("keeps the data, certificate and key on mounted volumes", async () => {
     const settings = await settingsOf({ args: container!.args!, environment });
     const mounted = container!.volumeMounts!.map(({ mountPath }) => mountPath);
     for (const key of ["server.data_dir", "tls.cert", "tls.key", "tls.ca"]) {
@@ -89,7 +89,7 @@ describe("deploy/kubernetes.yaml", () => {
     }
   });
 
-  it("names the ports at which a node listens, and gives it time to close", async () => {
+  it("declares the node's ports and allows enough time for shutdown", async () => {
     const settings = await settingsOf({ args: container!.args!, environment });
     const ports = new Map(container!.ports!.map((port) => [port.name, port.containerPort]));
     expect(ports.get("grpc")).toBe(portOf(memberOn("d-engine-1", environment).address));
@@ -102,7 +102,7 @@ describe("deploy/kubernetes.yaml", () => {
     expect(container!.image).toBe(`d-engine:${version}`);
   });
 
-  it("starts no pod again that waits for the place of its predecessor", async () => {
+  it("does not restart a pod that is waiting to replace its predecessor", async () => {
     const settings = await settingsOf({ args: container!.args!, environment });
     const { periodSeconds = 0, failureThreshold = 0 } = container!.startupProbe!;
     const waitMs = Number(settings.get("cluster.replace_after_ms"));
@@ -110,7 +110,7 @@ describe("deploy/kubernetes.yaml", () => {
     expect(periodSeconds * failureThreshold * 1_000).toBeGreaterThan(2 * waitMs);
   });
 
-  it("asks for health where a node answers it", async () => {
+  it("probes health endpoints that the node serves", async () => {
     const { adminAddress } = await startedNode();
     const { startupProbe, livenessProbe, readinessProbe } = container!;
     for (const probe of [startupProbe, livenessProbe, readinessProbe]) {
@@ -125,9 +125,9 @@ describe("deploy/d-engine.service", () => {
   const unit = readText("deploy/d-engine.service");
   const entryOf = (key: string) => new RegExp(`^${key}=(.*)$`, "m").exec(unit)?.[1] ?? "";
 
-  it("starts a node with flags that there are, and not again when it would end alike", async () => {
+  it("passes valid flags and does not restart after permanent failures", async () => {
     const [, ...args] = entryOf("ExecStart").split(" ");
-    const at = args.indexOf("--config"); // the file is the operator's
+    const at = args.indexOf("--config"); // the operator supplies this file
     const config = join(mkdtempSync(join(tmpdir(), "deploy-")), "node.toml");
     onTestFinished(() => rmSync(join(config, ".."), { recursive: true }));
     writeFileSync(config, "[cluster]\nnode_id = 2\n");
@@ -141,12 +141,12 @@ describe("deploy/d-engine.service", () => {
   });
 
   const has = spawnSync("systemd-analyze", ["--version"]).status === 0;
-  if (!has) process.stderr.write("the unit of systemd was not verified: no systemd-analyze\n");
-  it.runIf(has)("is one that systemd understands", () => {
+  if (!has) process.stderr.write("systemd unit not verified: systemd-analyze is not installed\n");
+  it.runIf(has)("passes systemd-analyze verify", () => {
     const folder = mkdtempSync(join(tmpdir(), "deploy-"));
     onTestFinished(() => rmSync(folder, { recursive: true }));
     const file = join(folder, "d-engine.service");
-    // The command and its user are there once the unit is installed.
+    // The real command and user exist only once the unit is installed.
     const here = unit.replace(/^ExecStart=\S+/m, `ExecStart=${process.execPath}`);
     writeFileSync(file, here.replace(/^User=.*$/m, "User=root"));
     const { status, stderr } = spawnSync("systemd-analyze", ["verify", "--man=no", file], {
@@ -163,7 +163,7 @@ describe("deploy/Dockerfile", () => {
       .filter((line) => line.startsWith(`${instruction} `))
       .map((line) => line.slice(instruction.length + 1).trim());
 
-  it("starts a node with settings that there are, at the ports that it exposes", async () => {
+  it("uses valid settings and exposes the ports that the node listens on", async () => {
     const environment = Object.fromEntries(all("ENV").map((line) => line.split("=")));
     const [args] = all("CMD").map((line) => JSON.parse(line) as string[]);
     const settings = await settingsOf({ args: args!, environment });
@@ -172,14 +172,14 @@ describe("deploy/Dockerfile", () => {
     expect(all("VOLUME")).toEqual([settings.get("server.data_dir")]);
   });
 
-  it("installs d-engine as one package, which needs no other", () => {
+  it("installs d-engine as a single package without dependencies", () => {
     const [packing] = all("RUN").filter((line) => line.includes("npm pack"));
     expect(packing).toBeDefined();
     expect(packing).not.toMatch(/ (?:-w|--workspaces?)\b/);
     expect(JSON.parse(readText("package.json"))).not.toHaveProperty("dependencies");
   });
 
-  it("has a check of health that tells a node that lives from none", async () => {
+  it("has a health check that passes only while a node is running", async () => {
     const [check] = all("HEALTHCHECK").map((line) => line.slice(line.indexOf("CMD ") + 4));
     const [, ...args] = JSON.parse(check!) as string[];
     const { adminAddress } = await startedNode();

@@ -4,7 +4,7 @@ import { resolvePort } from "../../../packages/d-engine/src/node-port.js";
 import { thisHost } from "../../../packages/server/src/bootstrap/own-member.js";
 import { resolveSettings } from "../../../packages/server/src/options.js";
 
-/** Which member a node is on a machine of this name, where others reach it, and whom it joins, if anybody. */
+/** Returns the id, advertised address and number of join endpoints of a node on this host name. */
 export function memberOn(host: string, environment: Readonly<Record<string, string>>) {
   const name = vi.spyOn(thisHost, "name").mockReturnValue(host);
   onTestFinished(() => name.mockRestore());

@@ -9,11 +9,11 @@ type Environment = Readonly<Record<string, string>>;
 const version = (JSON.parse(readText("package.json")) as { version: string }).version;
 const image = `d-engine:${version}`;
 
-/** The lines `NAME = value` of a block or a file. */
+/** Parses the `NAME = value` lines of a block or file. */
 const assignments = (text: string, pattern: RegExp): Environment =>
   Object.fromEntries([...text.matchAll(pattern)].map(([, name, value]) => [name!, value!]));
 
-/** What the image sets, and a manifest on top of it. */
+/** Merges a manifest's environment over the image's. */
 const inContainer = (environment: Environment): Environment => ({
   ...assignments(readText("deploy/Dockerfile"), /^ENV (\w+)=(.*)$/gm),
   ...environment,
@@ -25,7 +25,7 @@ async function expectOneConfiguration(hosts: readonly string[], given: Environme
   expect(members).toEqual(
     hosts.map((host, at) => ({ id: at + 1, address: `${host}:9081`, joins: 0 })),
   );
-  // The first members are these and no others, for which the cluster would wait.
+  // These hosts are exactly the initial members: any further host joins instead.
   const further = hosts[0]!.replace("1", String(hosts.length + 1));
   expect(memberOn(further, environment)).toMatchObject({ joins: hosts.length });
   await settingsOf({ args: ["start"], environment });
@@ -46,7 +46,7 @@ describe("deploy/compose.yaml", () => {
   };
   const services = Object.values(compose.services);
 
-  it("gives all nodes one configuration, and each a name and a volume of its own", async () => {
+  it("gives all nodes one configuration, and each its own host name and volume", async () => {
     const [first] = services;
     const hosts = services.map(({ hostname }) => hostname);
     expect(hosts).toEqual(Object.keys(compose.services));
@@ -64,7 +64,7 @@ describe("deploy/compose.yaml", () => {
 describe("deploy/d-engine.nomad.hcl", () => {
   const job = readText("deploy/d-engine.nomad.hcl");
 
-  it("gives all nodes one configuration, on the machines that the job runs on", async () => {
+  it("gives all nodes one configuration that fits the job's machines", async () => {
     const [, block = ""] = /^ {6}env \{\n(.*?)^ {6}\}/ms.exec(job) ?? [];
     const environment = assignments(block, /^ +(\w+) += "(.*)"$/gm);
     const [, machines = ""] = /operator +=.*"regexp"\n +value += "(.*)"/.exec(job) ?? [];

@@ -3,17 +3,17 @@ import { capture } from "../../../packages/d-engine/test/captured-io.js";
 
 /** How a manifest starts a node. */
 export interface NodeStart {
-  /** Of the command line, with `start` as the first. */
+  /** Command-line arguments, beginning with `start`. */
   readonly args: readonly string[];
   readonly environment?: Readonly<Record<string, string>>;
 }
 
-/** What is in force for a node that is started like this, by key; throws what is wrong with it. */
+/** Returns the effective settings of such a node, by key. Throws if they are invalid. */
 export async function settingsOf({
   args: [command, ...flags],
   environment = {},
 }: NodeStart): Promise<ReadonlyMap<string, unknown>> {
-  if (command !== "start") throw new Error(`${command} starts no node`);
+  if (command !== "start") throw new Error(`expected the start command, got ${command}`);
   const { io, result } = capture("", environment);
   const code = await runCli(["config", "print", "--json", ...flags], io);
   if (code !== 0) throw new Error(result().err);

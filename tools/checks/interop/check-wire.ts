@@ -3,19 +3,18 @@ import { join } from "node:path";
 import { EmbeddedEngine } from "d-engine";
 import { expect } from "vitest";
 import type { Authority } from "../../../packages/server/test/certificates.js";
-import { runBesideNode } from "./foreign-client.js";
+import { runClientAsync } from "./foreign-client.js";
 
-/** Often: a watch of the contract says that it is there by its first message. */
+/** Short, because the test clients treat a watch's first message as its confirmation. */
 const watchProgressMs = 10;
 const clientTimeoutMs = 50_000;
 const leftovers =
   /^d_engine_(?:watches|answers_unread_bytes|limits_reached_total|watches_overflowed_total)(?:\{.*\})? (?!0$).*$/gm;
 
 /**
- * Starts a node below `folder`, with a certificate of `authority` when there is one, and lets a client
- * check the connection: a program and its arguments, followed by `--wire HOST:PORT [CA.pem]`. Returns
- * the names of its checks.
- * Throws with what it found, and when something of the client is left in the node.
+ * Starts a node in `folder`, with TLS if `authority` is given, and runs a client program with
+ * `--wire HOST:PORT [CA.pem]` appended. Returns the names of the checks that passed. Throws if a
+ * check fails or the client leaks resources in the node.
  */
 export async function checkWire(
   [program = "", ...before]: readonly string[],
@@ -35,8 +34,8 @@ export async function checkWire(
   await engine.waitReady();
   const trusted = authority ? [authority.caFile] : [];
   const args = [...before, "--wire", `${engine.address}`, ...trusted];
-  const names = await runBesideNode(program, args, { env, timeoutMs: clientTimeoutMs });
-  // Nothing of the client is left, and nothing of it was cut off.
+  const names = await runClientAsync(program, args, { env, timeoutMs: clientTimeoutMs });
+  // The client must leave nothing open and hit no limit.
   await expect
     .poll(async () => {
       const text = await (await fetch(`http://${engine.adminAddress}/metrics`)).text();

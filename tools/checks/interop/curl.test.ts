@@ -25,27 +25,24 @@ describe.skipIf(!isThere)("curl", () => {
   });
   afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
-  it.each(hasOpenssl ? [false, true] : [false])(
-    "writes a key, with TLS: %s",
-    async (isEncrypted) => {
-      const place = join(directory, `tls-${isEncrypted}`);
-      const issued = isEncrypted ? authority?.issue("node", "IP:127.0.0.1") : undefined;
-      await using engine = await EmbeddedEngine.start({
-        dataDir: place,
-        listen: "127.0.0.1:0",
-        ...(issued && { tlsCert: issued.certFile, tlsKey: issued.keyFile }),
-      });
-      await engine.waitReady();
-      const url = `${isEncrypted ? "https" : "http"}://${engine.address}${WRITE}`;
-      const how = isEncrypted
-        ? ["--http2", "--cacert", authority?.caFile ?? ""]
-        : ["--http2-prior-knowledge"];
-      const headers = ["-H", "content-type: application/grpc", "-H", "te: trailers"];
-      const body = ["--data-binary", `@${join(directory, "put")}`, "-o", join(directory, "answer")];
-      const args = ["-sS", "--max-time", "20", "-D", "-", ...how, ...headers, ...body, url];
-      const { stdout } = await promisify(execFile)("curl", args);
-      expect(stdout).toMatch(/^HTTP\/2 200.*\ngrpc-status: 0\r?\n/s);
-      expect(await engine.client().getString("k")).toBe("v");
-    },
-  );
+  it.each(hasOpenssl ? [false, true] : [false])("writes a key (TLS: %s)", async (isEncrypted) => {
+    const place = join(directory, `tls-${isEncrypted}`);
+    const issued = isEncrypted ? authority?.issue("node", "IP:127.0.0.1") : undefined;
+    await using engine = await EmbeddedEngine.start({
+      dataDir: place,
+      listen: "127.0.0.1:0",
+      ...(issued && { tlsCert: issued.certFile, tlsKey: issued.keyFile }),
+    });
+    await engine.waitReady();
+    const url = `${isEncrypted ? "https" : "http"}://${engine.address}${WRITE}`;
+    const how = isEncrypted
+      ? ["--http2", "--cacert", authority?.caFile ?? ""]
+      : ["--http2-prior-knowledge"];
+    const headers = ["-H", "content-type: application/grpc", "-H", "te: trailers"];
+    const body = ["--data-binary", `@${join(directory, "put")}`, "-o", join(directory, "answer")];
+    const args = ["-sS", "--max-time", "20", "-D", "-", ...how, ...headers, ...body, url];
+    const { stdout } = await promisify(execFile)("curl", args);
+    expect(stdout).toMatch(/^HTTP\/2 200.*\ngrpc-status: 0\r?\n/s);
+    expect(await engine.client().getString("k")).toBe("v");
+  });
 });

@@ -13,22 +13,22 @@ const python = ["python3", "/usr/bin/python3"].find(
   (name) => spawnSync(name, ["-c", "import etcd3"]).status === 0,
 );
 if (python === undefined) {
-  tellSkipped("python-etcd3", "no python3 with it (Debian: python3-etcd3)");
+  tellSkipped("python-etcd3", "no python3 with the etcd3 module (Debian: python3-etcd3)");
 }
-/** It downloads etcd's client, unless it has done so before. */
+/** Also downloads etcd's client, unless it is cached. */
 const hasGo = spawnSync("go", ["mod", "download"], { cwd: sources, timeout: 120_000 }).status === 0;
-if (!hasGo) tellSkipped("etcd's Go client", "no go from 1.24 on that can download modules");
+if (!hasGo) tellSkipped("etcd's Go client", "needs Go 1.24 or later that can download modules");
 
-/** Where the client for Node.js is, which is no dependency of ours. */
+/** Where the Node.js etcd client is installed, as it is not one of our dependencies. */
 const nodeClient = join(root, ".tmp", "interop-etcd3");
 const flags = ["--no-audit", "--no-fund", "--ignore-scripts", "--prefer-offline"];
 const hasNodeClient =
   spawnSync("npm", ["install", "--prefix", nodeClient, ...flags, "etcd3@1.1.2"], {
     timeout: 60_000,
   }).status === 0;
-if (!hasNodeClient) tellSkipped("the package etcd3", "npm cannot install it");
+if (!hasNodeClient) tellSkipped("the etcd3 package", "npm cannot install it");
 
-describe("programs written for etcd", () => {
+describe("etcd client libraries", () => {
   let folder: string;
   let cluster: ThreeNodes;
 
@@ -43,7 +43,7 @@ describe("programs written for etcd", () => {
   });
 
   it.runIf(hasGo)(
-    "run with Go's client, its locks and its elections",
+    "serves the Go client, including its locks and elections",
     { timeout: 400_000 },
     async () => {
       const program = join(folder, "client");
@@ -57,13 +57,13 @@ describe("programs written for etcd", () => {
     },
   );
 
-  it.runIf(hasNodeClient)("run with the package etcd3, at a follower", async () => {
+  it.runIf(hasNodeClient)("serves the etcd3 npm package through a follower", async () => {
     const [follower = ""] = await cluster.followersFirst();
     const args = [join(sources, "node-main.mjs"), nodeClient, follower];
     expect(runClient(process.execPath, args, { timeoutMs: 50_000 })).toHaveLength(5);
   });
 
-  it.runIf(python !== undefined)("run with Python's client, at a follower", async () => {
+  it.runIf(python !== undefined)("serves the Python client through a follower", async () => {
     const [follower = ""] = await cluster.followersFirst();
     const args = [join(sources, "main.py"), follower];
     expect(runClient(python!, args, { timeoutMs: 50_000 })).toHaveLength(6);

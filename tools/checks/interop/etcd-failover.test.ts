@@ -12,21 +12,21 @@ const root = join(import.meta.dirname, "..", "..", "..");
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const writersAtEach = 3;
 
-it("applies each write of etcd's clients once, whichever member passes it to which leader", async () => {
+it("applies each etcd write exactly once across forwarding and leader changes", async () => {
   const folder = mkdtempSync(join(tmpdir(), "etcd-failover-"));
   await using cluster = await ThreeNodes.start(root, join(folder, "data"), ["--etcd", "true"]);
   const [follower = "", ...others] = await cluster.followersFirst();
   const nodes = [follower, ...others].map(
     (address) => new EtcdChannel(nodeChannel(address, { answerBytesMax: -1 })),
   );
-  /** What was acknowledged, with its revision. */
+  /** The revision of each acknowledged value. */
   const acknowledged = new Map<string, bigint>();
   let isOver = false;
   const write = async (node: EtcdChannel, name: string): Promise<void> => {
     for (let at = 0; !isOver; at++) {
       const value = `${name} ${at}`;
-      const told = await node.ask(KV.method.put, { key: bytes(name), value: bytes(value) });
-      if ("answer" in told) acknowledged.set(value, told.answer.header!.revision);
+      const result = await node.ask(KV.method.put, { key: bytes(name), value: bytes(value) });
+      if ("answer" in result) acknowledged.set(value, result.answer.header!.revision);
       else await setTimeout(20);
     }
   };

@@ -8,19 +8,19 @@ interface RunOptions {
   readonly timeoutMs: number;
 }
 
-/** What a foreign client found out about one rule. */
+/** The result of one check, as reported by a client in another language. */
 interface Check {
   readonly name: string;
-  /** `null` when the rule holds. */
+  /** `null` if the check passed. */
   readonly problem: string | null;
 }
 
-/** Whether a program of that name is on the path. */
+/** Whether the program is on PATH. */
 export function isOnPath(name: string): boolean {
   return spawnSync("sh", ["-c", `command -v "${name}"`], { stdio: "ignore" }).status === 0;
 }
 
-/** Runs a tool to its end; throws with all that it printed when it fails. */
+/** Runs a tool to completion. Throws with its output if it fails. */
 export function runTool(command: string, args: readonly string[], options: RunOptions): string {
   const result = run(command, args, options);
   if (result.status !== 0) throw failed(command, args, result);
@@ -28,15 +28,15 @@ export function runTool(command: string, args: readonly string[], options: RunOp
 }
 
 /**
- * Runs a client that prints `{"name", "problem"}` a line. Returns the names of the checks that
- * passed; throws with every problem when there is one, and when the client died half-way.
+ * Runs a client that prints one `{"name", "problem"}` per line, and returns the check names. Throws
+ * if any check failed or the client crashed.
  */
 export function runClient(command: string, args: readonly string[], options: RunOptions): string[] {
   return passedChecks(command, args, run(command, args, options));
 }
 
-/** The same for a node of this process, which has to go on meanwhile. */
-export async function runBesideNode(
+/** Like `runClient`, but asynchronous, so that a node in this process can keep serving. */
+export async function runClientAsync(
   command: string,
   args: readonly string[],
   options: RunOptions,
@@ -62,12 +62,12 @@ function passedChecks(command: string, args: readonly string[], result: Ended): 
   return checks.map(({ name }) => name);
 }
 
-/** Says on the terminal that a test does not run, so that its absence is never silent. */
+/** Reports a skipped test on stderr, so that the skip is never silent. */
 export function tellSkipped(what: string, why: string): void {
   process.stderr.write(`interop with ${what} skipped: ${why}\n`);
 }
 
-/** How a program ended, and what it said. */
+/** A program's exit status and output. */
 interface Ended {
   readonly stdout: string;
   readonly stderr: string;
@@ -95,6 +95,6 @@ function failed(
   args: readonly string[],
   { status, signal, stdout, stderr, error }: Ended,
 ): Error {
-  const how = error?.message ?? (signal === null ? `code ${status}` : `ended by ${signal}`);
+  const how = error?.message ?? (signal === null ? `exit code ${status}` : `killed by ${signal}`);
   return new Error(`${command} ${args.join(" ")}: ${how}\n${stdout}${stderr}`);
 }

@@ -9,7 +9,7 @@ import { ThreeNodes } from "./three-nodes.js";
 
 const root = join(import.meta.dirname, "..", "..", "..");
 const protoRoot = join(root, "packages/proto/proto");
-/** Where Debian installs the sources of Go packages; nothing is downloaded. */
+/** Where Debian installs Go package sources, so nothing needs downloading. */
 const systemGoPath = "/usr/share/gocode";
 
 const absent = ["go", "protoc"].find((name) => !isOnPath(name));
@@ -23,7 +23,7 @@ const missing =
       : "no gRPC sources (Debian: golang-google-grpc-dev, golang-google-protobuf-dev)";
 if (missing !== undefined) tellSkipped("Go", missing);
 
-describe.skipIf(missing !== undefined)("a Go client made from the proto files alone", () => {
+describe.skipIf(missing !== undefined)("a Go client generated from the .proto files", () => {
   let folder: string;
   let cluster: ThreeNodes;
   let program: string;
@@ -32,31 +32,31 @@ describe.skipIf(missing !== undefined)("a Go client made from the proto files al
     folder = mkdtempSync(join(tmpdir(), "interop-go-"));
     program = build(folder);
     cluster = await ThreeNodes.start(root, join(folder, "data"));
-  }, 300_000); // the first time, Go compiles gRPC itself
+  }, 300_000); // the first run compiles gRPC itself
 
   afterAll(async () => {
     await cluster?.stop();
     rmSync(folder, { recursive: true, force: true });
   });
 
-  it("is served as the contract says, starting from a follower", async () => {
+  it("passes the API checks, starting from a follower", async () => {
     const endpoints = (await cluster.followersFirst()).join(",");
     expect(runClient(program, [endpoints], { timeoutMs: 60_000 })).toHaveLength(7);
   });
 
-  it("finds nothing amiss with its connection", async () => {
+  it("passes the wire checks", async () => {
     expect(await checkWire([program], join(folder, "plain"), undefined)).toHaveLength(5);
   });
 
-  it.runIf(hasOpenssl)("finds nothing amiss with its connection over TLS", async () => {
+  it.runIf(hasOpenssl)("passes the wire checks over TLS", async () => {
     const authority = new Authority(folder);
     expect(await checkWire([program], join(folder, "encrypted"), authority)).toHaveLength(5);
   });
 });
 
 /**
- * Generates the stubs and compiles the client, as of the time before Go modules. The generators are
- * compiled too: beside other packages Debian has one that knows no optional fields.
+ * Generates the stubs and compiles the client in GOPATH mode. Also builds the generators from
+ * source, because the binary that Debian may install does not support optional fields.
  */
 function build(folder: string): string {
   const sources = join(folder, "go/src");
@@ -73,7 +73,7 @@ function build(folder: string): string {
   });
   const out = [...generators, `--go_out=${sources}`, `--go-grpc_out=${sources}`];
   const files = ["error.proto", "client/client_api.proto"];
-  // One at a time: each is a Go package of its own, and older plugins take one package a run.
+  // Each file is a separate Go package, and older plugins accept only one package per run.
   for (const file of files) {
     runTool("protoc", ["-I", protoRoot, ...out, file], { timeoutMs: 30_000 });
   }

@@ -37,7 +37,7 @@ describe.skipIf(!hasGo)("h2spec", () => {
     });
     const port = engine.address?.split(":")[1] ?? "";
     const args = ["-h", "127.0.0.1", "-p", port, "-o", "10", ...(hasTls ? ["-t", "-k"] : [])];
-    // It exits with 1 when a test fails, and the report says which.
+    // h2spec exits with 1 if a test fails; its report says which.
     const report = await new Promise<string>((resolve) => {
       execFile(program, args, (_error, stdout, stderr) => resolve(stdout + stderr));
     });

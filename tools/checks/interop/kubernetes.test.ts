@@ -13,7 +13,7 @@ const root = join(import.meta.dirname, "..", "..", "..");
 const program = join(root, ".tmp/interop-kubernetes/apiserver");
 const isThere = existsSync(program);
 if (!isThere)
-  tellSkipped("Kubernetes", "`npm run interop:kubernetes` compiles it in a quarter of an hour");
+  tellSkipped("Kubernetes", "build it with `npm run interop:kubernetes` (about 15 minutes)");
 
 const objects = Number(process.env.OBJECTS ?? 2_000);
 const callers = 24;
@@ -47,7 +47,7 @@ const thing = (at: number, round: number, metadata: object = {}) => ({
   round,
 });
 
-/** Runs `work` for each number below `count`, some at a time. */
+/** Runs `work` for each number below `count`, with limited concurrency. */
 async function forEach(count: number, work: (at: number) => Promise<void>): Promise<void> {
   let next = 0;
   const run = async (): Promise<void> => {
@@ -57,7 +57,7 @@ async function forEach(count: number, work: (at: number) => Promise<void>): Prom
 }
 
 it.skipIf(!isThere)(
-  `serves an API server of Kubernetes with ${objects} objects, also while leaders are killed`,
+  `backs a Kubernetes API server with ${objects} objects while leaders are killed`,
   async () => {
     const folder = mkdtempSync(join(tmpdir(), "kubernetes-"));
     await using cluster = await ThreeNodes.start(root, join(folder, "data"), ["--etcd", "true"]);
@@ -82,7 +82,7 @@ it.skipIf(!isThere)(
       }
     };
     const watching = (async () => {
-      // A watch that ends goes on behind what it has told.
+      // When a watch ends, resume after the last event that it delivered.
       while (!isOver && failure === undefined) {
         await watch().catch((error: { readonly code?: string }) => {
           if (error.code !== "ECONNRESET") failure = error;
@@ -90,7 +90,7 @@ it.skipIf(!isThere)(
       }
     })();
 
-    /** An answer is known when it says what has become of the object; otherwise it is asked for again. */
+    /** Retries a request until its response shows a definite outcome. */
     const settled = async (ask: () => Promise<Answer>): Promise<Answer> => {
       for (;;) {
         const answer = await ask().catch(() => undefined);
@@ -101,7 +101,7 @@ it.skipIf(!isThere)(
     let made = 0;
     await forEach(objects, async (at) => {
       const { status } = await settled(() => api.ask("POST", things, thing(at, 1)));
-      // There already: a try before that ended without an answer.
+      // 409 means that an earlier attempt succeeded but its response was lost.
       expect([201, 409]).toContain(status);
       if (++made === Math.floor(objects / 2)) await cluster.killLeader();
     });
@@ -131,7 +131,7 @@ it.skipIf(!isThere)(
     expect([...seen.values()].every(([first, second]) => first === 1 && second === 2)).toBe(true);
     expect(Number(last.resourceVersion)).toBeGreaterThanOrEqual(2 * objects);
 
-    // The API server compacts what is older than its last round.
+    // The API server compacts everything older than its previous compaction round.
     const node = new EtcdChannel(nodeChannel(cluster.addresses[0]!, { answerBytesMax: -1 }));
     const early = { key: Buffer.from("a"), revision: 2n };
     await expect

@@ -85,27 +85,32 @@ describe.skipIf(!isThere).each(hasOpenssl ? ["http", "https"] : ["http"])(
       { name: "a small write", request: "put", flags: [], status: 0 },
       { name: "padded frames", request: "put", flags: ["--padding=255"], status: 0 },
       {
-        name: "headers that go on in other frames",
+        name: "headers split across CONTINUATION frames",
         request: "put",
         flags: ["--continuation"],
         status: 0,
       },
-      { name: "no table for headers", request: "put", flags: ["--header-table-size=0"], status: 0 },
-      { name: "a write of a mebibyte", request: "putLarge", flags: [], status: 0 },
+      {
+        name: "a header table size of zero",
+        request: "put",
+        flags: ["--header-table-size=0"],
+        status: 0,
+      },
+      { name: "a 1 MiB write", request: "putLarge", flags: [], status: 0 },
       { name: "a deadline", request: "watch", flags: ["-H", "grpc-timeout: 100m"], status: 4 },
-    ] as const)("is answered with $status: $name", async ({ request, flags, status }) => {
+    ] as const)("returns status $status for $name", async ({ request, flags, status }) => {
       expect(await call("nghttp", request, "-v", ...flags)).toContain(`grpc-status: ${status}\n`);
     });
 
-    it("reads a mebibyte through windows of a few bytes", async () => {
+    it("reads 1 MiB through small flow-control windows", async () => {
       await engine.client().put("large", value);
       const windows = ["--window-bits=10", "--connection-window-bits=16"];
       expect(await call("nghttp", "read", ...windows)).toContain(value.toString("latin1"));
     });
 
     it("makes thousands of calls over a few connections", async () => {
-      const told = await call("h2load", "put", "-n2000", "-c4", "-m50");
-      expect(told).toContain("2000 succeeded, 0 failed, 0 errored, 0 timeout");
+      const output = await call("h2load", "put", "-n2000", "-c4", "-m50");
+      expect(output).toContain("2000 succeeded, 0 failed, 0 errored, 0 timeout");
     });
   },
 );

@@ -10,7 +10,7 @@ const root = join(import.meta.dirname, "..", "..", "..");
 const attemptsMax = 3;
 const callTimeoutMs = 5_000;
 
-/** Of `ClientResponse`, with enums by name and absent messages as `null`. */
+/** A decoded `ClientResponse`, with enums as names and absent messages as `null`. */
 interface Response {
   readonly error: string;
   readonly writeResult: { readonly succeeded: boolean } | null;
@@ -22,7 +22,7 @@ type Method = "HandleClientWrite" | "HandleClientRead";
 
 const ClientService = loadService();
 
-/** Makes the service from the proto files at run time: nothing of ours has a part in it. */
+/** Loads the service from the .proto files at runtime, without any of our code. */
 function loadService() {
   const options = {
     includeDirs: [join(root, "packages/proto/proto")],
@@ -37,7 +37,7 @@ function loadService() {
   ) => Client & Readonly<Record<Method, (...rest: unknown[]) => void>>;
 }
 
-/** One call at one node, on a connection of its own. */
+/** Makes one call to one node over a new connection. */
 async function call(address: string, method: Method, request: object): Promise<Response> {
   const client = new ClientService(address, credentials.createInsecure());
   try {
@@ -53,8 +53,8 @@ async function call(address: string, method: Method, request: object): Promise<R
 }
 
 /**
- * What the quick start for other languages does: ask the first address; when the call fails, ask
- * the next one; when the node answers that another leads, ask that one; give up after three.
+ * Mirrors the quick start for other languages: tries the first address, moves to the next on
+ * failure, follows leader redirects, and gives up after three attempts.
  */
 async function quickStart(addresses: readonly string[]) {
   const asked: string[] = [];
@@ -71,7 +71,7 @@ async function quickStart(addresses: readonly string[]) {
         ? response.metadata.leaderAddress
         : addresses[(addresses.indexOf(address) + 1) % addresses.length]!;
   }
-  throw new Error(`not served at any of ${asked.join(", ")}`);
+  throw new Error(`the write failed at each of ${asked.join(", ")}`);
 }
 
 describe("the quick start for other languages", () => {
@@ -104,7 +104,7 @@ describe("the quick start for other languages", () => {
     expect(asked).toEqual(["127.0.0.1:1", addresses[0], addresses.at(-1)]);
   });
 
-  it("then reads what it wrote with a linearizable read, at any node", async () => {
+  it("reads the write back from any node with a linearizable read", async () => {
     const addresses = await cluster.followersFirst();
     await quickStart(addresses);
     for (const address of addresses) {

@@ -36,7 +36,7 @@ function idsOf(name: string): { readonly uid: number; readonly gid: number } | u
   return status === 0 ? { uid: Number(uid), gid: Number(gid) } : undefined;
 }
 
-/** One PostgreSQL server with its agent, which asks the cluster who may be the primary. */
+/** A PostgreSQL server and its Patroni agent, which uses the cluster to elect the primary. */
 class Database implements Disposable {
   readonly #folder: string;
   readonly #api: number;
@@ -100,7 +100,7 @@ class Database implements Disposable {
     return execFileSync(psql, ["-Atc", sql, address], { encoding: "utf8" }).trim();
   }
 
-  /** The machine is gone: agent and server without a word. */
+  /** Simulates a machine crash by killing both the agent and the server. */
   [Symbol.dispose](): void {
     this.#agent.kill("SIGKILL");
     const file = join(this.#folder, "data", "postmaster.pid");
@@ -108,13 +108,13 @@ class Database implements Disposable {
     try {
       process.kill(Number(readFileSync(file, "utf8").split("\n")[0]), "SIGKILL");
     } catch {
-      // It has ended already.
+      // The server has already exited.
     }
   }
 }
 
 it.skipIf(missing !== undefined)(
-  "lets Patroni choose the primary of two PostgreSQL servers, also after leaders are gone",
+  "lets Patroni elect a primary of two PostgreSQL servers, across leader and primary failures",
   async () => {
     const folder = mkdtempSync(join(tmpdir(), "patroni-"));
     if (user !== undefined) chownSync(folder, user.uid, user.gid);
@@ -129,7 +129,7 @@ it.skipIf(missing !== undefined)(
       .poll(() => second.ask("select to_regclass('kept') is not null"), { timeout: failoverMs })
       .toBe("t");
 
-    // Who leads here is no affair of the databases.
+    // A d-engine leader change must not affect the databases.
     await cluster.killLeader();
     first.ask("insert into kept values (8)");
     await expect.poll(() => second.ask("select count(*) from kept")).toBe("2");
@@ -137,7 +137,7 @@ it.skipIf(missing !== undefined)(
 
     first[Symbol.dispose]();
     await expect.poll(() => second.is("primary"), { timeout: failoverMs }).toBe(true);
-    // It says so a moment before it is writable.
+    // Patroni reports the promotion shortly before the server accepts writes.
     await expect.poll(() => second.ask("select pg_is_in_recovery()")).toBe("f");
     expect(second.ask("insert into kept values (9) returning (select count(*) from kept)")).toMatch(
       /^2\b/,

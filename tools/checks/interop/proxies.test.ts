@@ -57,7 +57,7 @@ for (const program of ["nginx", "haproxy"] satisfies ProxyProgram[]) {
       expect(revisions).toEqual(puts.map((_, at) => first.revision + at + 1));
     });
 
-    it("serves watches whose creations exceed 1 MiB together", async () => {
+    it("serves watches whose create requests total more than 1 MiB", async () => {
       await using client = await connectThrough(proxy);
       const keys = Array.from({ length: 500 }, (_, at) => String(at).padEnd(3_000, "k"));
       const watches = keys.map((key) => client.watch(key));
@@ -68,18 +68,21 @@ for (const program of ["nginx", "haproxy"] satisfies ProxyProgram[]) {
       expect(proxy.log).not.toContain("too large");
     });
 
-    it.runIf(program === "nginx")("refuses a write over 1 MiB, and no other", async () => {
-      await using client = await connectThrough(proxy);
-      const before = client.put("before", "v");
-      const large = client.put("large", new Uint8Array(2 ** 20));
-      const after = client.put("after", "v");
-      await expect(large).rejects.toMatchObject({
-        code: "INVALID_REQUEST",
-        outcome: "rejected",
-        message: expect.stringContaining("client_max_body_size"),
-      });
-      expect((await after).revision).toBe((await before).revision + 1);
-    });
+    it.runIf(program === "nginx")(
+      "refuses a write over 1 MiB without failing its neighbors",
+      async () => {
+        await using client = await connectThrough(proxy);
+        const before = client.put("before", "v");
+        const large = client.put("large", new Uint8Array(2 ** 20));
+        const after = client.put("after", "v");
+        await expect(large).rejects.toMatchObject({
+          code: "INVALID_REQUEST",
+          outcome: "rejected",
+          message: expect.stringContaining("client_max_body_size"),
+        });
+        expect((await after).revision).toBe((await before).revision + 1);
+      },
+    );
 
     it.runIf(program === "nginx")("loses no call to the GOAWAY after 1000 requests", async () => {
       await using client = await connectThrough(proxy, { session: false });
@@ -144,7 +147,7 @@ for (const program of ["nginx", "haproxy"] satisfies ProxyProgram[]) {
   });
 }
 
-/** Connects like a client outside the cluster's network: it reaches the proxy, but no member. */
+/** Connects like a client outside the cluster's network, which can reach only the proxy. */
 async function connectThrough(
   { address: endpoint }: ReverseProxy,
   options: ConnectOptions = {},

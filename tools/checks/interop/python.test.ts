@@ -12,7 +12,7 @@ const root = join(import.meta.dirname, "..", "..", "..");
 const protoRoot = join(root, "packages/proto/proto");
 const sources = ["error", "common", "client/client_api", "server/storage", "server/cluster"];
 
-/** A Python that has gRPC; the system's own is where a distribution puts its packages. */
+/** A Python with gRPC. Distribution packages are visible only to the system's Python. */
 const python = ["python3", "/usr/bin/python3"].find(
   (name) => spawnSync(name, ["-c", "import grpc, google.protobuf"]).status === 0,
 );
@@ -25,7 +25,7 @@ const missing =
       : undefined;
 if (missing !== undefined) tellSkipped("Python", missing);
 
-describe.skipIf(missing !== undefined)("a Python client made from the proto files alone", () => {
+describe.skipIf(missing !== undefined)("a Python client generated from the .proto files", () => {
   let folder: string;
   let cluster: ThreeNodes;
 
@@ -43,23 +43,23 @@ describe.skipIf(missing !== undefined)("a Python client made from the proto file
   const main = join(import.meta.dirname, "python/main.py");
   const env = () => ({ PYTHONPATH: join(folder, "stubs"), PYTHONDONTWRITEBYTECODE: "1" });
 
-  /** The endpoints go to it with a follower first. */
+  /** Runs the client with a follower as its first endpoint. */
   const run = async (...flags: string[]) =>
     runClient(python!, [main, ...flags, (await cluster.followersFirst()).join(",")], {
       env: env(),
       timeoutMs: 120_000,
     });
 
-  it("is served as the contract says, starting from a follower", async () => {
+  it("passes the API checks, starting from a follower", async () => {
     expect((await run()).length).toBeGreaterThanOrEqual(27);
   }, 150_000);
 
-  it.runIf(hasOpenssl)("finds nothing amiss with its connection over TLS", async () => {
+  it.runIf(hasOpenssl)("passes the wire checks over TLS", async () => {
     const authority = new Authority(folder);
     expect(await checkWire([python!, main], join(folder, "one"), authority, env())).toHaveLength(5);
   });
 
-  it("finds every acknowledged write, and is served on, after the leader was killed", async () => {
+  it("finds every acknowledged write and keeps working after the leader is killed", async () => {
     await cluster.killLeader();
     expect(await run("--after-failover")).toHaveLength(2);
   }, 150_000);
@@ -74,7 +74,7 @@ function generate(out: string): void {
   };
   const files = sources.map((name) => `${name}.proto`);
   compile(protoRoot, files);
-  // By its own folder: as `grpc.health.v1` it would hide behind the grpc package.
+  // Compile from its own folder, because the grpc package would shadow `grpc.health.v1`.
   compile(join(protoRoot, "grpc/health/v1"), ["health.proto"]);
 }
 

@@ -8,12 +8,12 @@ import { freePort } from "../../../packages/server/test/free-port.js";
 
 export type ProxyProgram = "nginx" | "haproxy";
 
-/** Debian installs both programs into a directory that only root has on the path. */
+/** Debian installs both programs in /usr/sbin, which only root has on PATH. */
 export const PROXY_PATH = [process.env.PATH, "/usr/sbin"].join(delimiter);
 
 const startTimeoutMs = 15_000;
 
-/** nginx or HAProxy with default limits and timeouts, spreading gRPC calls over some nodes. */
+/** nginx or HAProxy with default limits and timeouts, balancing gRPC calls across nodes. */
 export class ReverseProxy implements AsyncDisposable {
   readonly address: string;
   readonly #child: ChildProcess;
@@ -59,7 +59,7 @@ export class ReverseProxy implements AsyncDisposable {
     return proxy;
   }
 
-  /** The end of the proxy's error log. */
+  /** The tail of the proxy's error log. */
   get log(): string {
     return this.#log;
   }
@@ -87,7 +87,7 @@ function nginxConfig(address: string, nodes: readonly string[], folder: string):
   `;
 }
 
-/** The timeouts are those of Debian's haproxy.cfg. */
+/** Uses the timeouts from Debian's haproxy.cfg. */
 function haproxyConfig(address: string, nodes: readonly string[]): string {
   return `
     global

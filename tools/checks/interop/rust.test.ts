@@ -9,20 +9,20 @@ import { tellSkipped } from "./foreign-client.js";
 const root = join(import.meta.dirname, "..", "..", "..");
 const program = join(root, ".tmp/interop-rust/debug/interop");
 const isThere = existsSync(program);
-if (!isThere) tellSkipped("Rust", "`npm run interop:rust` compiles it, which takes minutes");
+if (!isThere) tellSkipped("Rust", "build it with `npm run interop:rust` (several minutes)");
 
-describe.skipIf(!isThere)("a Rust client made from the proto files alone", () => {
+describe.skipIf(!isThere)("a Rust client generated from the .proto files", () => {
   let folder: string;
   beforeAll(() => {
     folder = mkdtempSync(join(tmpdir(), "interop-rust-"));
   });
   afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-  it("finds nothing amiss with its connection", async () => {
+  it("passes the wire checks", async () => {
     expect(await checkWire([program], join(folder, "plain"), undefined)).toHaveLength(5);
   });
 
-  it.runIf(hasOpenssl)("finds nothing amiss with its connection over TLS", async () => {
+  it.runIf(hasOpenssl)("passes the wire checks over TLS", async () => {
     const authority = new Authority(folder);
     expect(await checkWire([program], join(folder, "encrypted"), authority)).toHaveLength(5);
   });

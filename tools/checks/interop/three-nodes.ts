@@ -7,18 +7,18 @@ import { freePort } from "../../../packages/server/test/free-port.js";
 const outputLinesMax = 1_000;
 const readyTimeoutMs = 60_000;
 const stopTimeoutMs = 15_000;
-/** Patient, so that the leader stays while other tests keep the machine busy. */
+/** Long, so that leadership stays stable while other tests load the machine. */
 const electionTimeoutMs = 3_000;
 
 interface RunningNode {
   readonly address: string;
   readonly child: ChildProcess;
   readonly exited: Promise<void>;
-  /** Resolves when the node says that there is a leader; rejects when it ends before. */
+  /** Resolves when the node reports a leader; rejects if it exits first. */
   readonly ready: Promise<void>;
 }
 
-/** Three nodes of one cluster, each a process started through the command line as a user would. */
+/** A three-node cluster, each node a process started through the CLI. */
 export class ThreeNodes implements AsyncDisposable {
   readonly #nodes: readonly RunningNode[];
   readonly #output: string[];
@@ -29,11 +29,11 @@ export class ThreeNodes implements AsyncDisposable {
   }
 
   /**
-   * Starts the nodes with their data below `folder`. Resolves when all of them know a leader;
-   * rejects with what they printed, and leaves none running, when that takes a minute.
+   * Starts the nodes with their data in `folder`, and resolves once all know a leader. After a
+   * minute, stops them and rejects with their output.
    *
-   * @param root of the checkout; its command line must be built
-   * @param flags of each node besides those of its place
+   * @param root a built checkout
+   * @param flags extra flags for every node
    */
   static async start(
     root: string,
@@ -69,23 +69,23 @@ export class ThreeNodes implements AsyncDisposable {
     return started;
   }
 
-  /** What the nodes printed, the newest lines of it. */
+  /** The most recent lines that the nodes printed. */
   get output(): string {
     return this.#output.join("\n");
   }
 
-  /** `host:port` of the nodes that run. */
+  /** `host:port` of each running node. */
   get addresses(): readonly string[] {
     return this.#running.map(({ address }) => address);
   }
 
-  /** `host:port` of the nodes that run, the leader last: who starts at the first must be sent on. */
+  /** Returns the running nodes' addresses with the leader last, to force a redirect. */
   async followersFirst(): Promise<readonly string[]> {
     const leader = await this.#leaderAddress();
     return [...this.addresses.filter((address) => address !== leader), leader];
   }
 
-  /** Kills the leader with SIGKILL; resolves when it has ended. */
+  /** Kills the leader with SIGKILL and waits for it to exit. */
   async killLeader(): Promise<void> {
     const leader = await this.#leaderAddress();
     const node = this.#running.find(({ address }) => address === leader);
@@ -93,7 +93,7 @@ export class ThreeNodes implements AsyncDisposable {
     await node?.exited;
   }
 
-  /** Stops every node that still runs. */
+  /** Stops all running nodes. */
   async stop(): Promise<void> {
     const running = this.#running;
     for (const { child } of running) child.kill("SIGTERM");
@@ -112,12 +112,12 @@ export class ThreeNodes implements AsyncDisposable {
     return this.#nodes.filter(({ child }) => child.exitCode === null && child.signalCode === null);
   }
 
-  /** Connecting waits until there is a leader that can serve. */
+  /** `connect` waits until a leader is ready to serve. */
   async #leaderAddress(): Promise<string> {
     await using client = await connect(this.addresses, { readyTimeoutMs });
     const leaderId = await client.getLeaderId();
     const leader = (await client.listMembers()).find(({ id }) => id === leaderId);
-    if (leader === undefined) throw new Error(`node ${leaderId} leads, but is no member`);
+    if (leader === undefined) throw new Error(`leader ${leaderId} is not in the member list`);
     return leader.address;
   }
 }
@@ -139,10 +139,10 @@ function run(root: string, address: string, args: string[], output: string[]): R
       createInterface({ input: stream }).on("line", note);
     }
     exited.then(
-      () => reject(new Error(`the node at ${address} ended before it was ready`)),
+      () => reject(new Error(`the node at ${address} exited before it was ready`)),
       reject,
     );
   });
-  ready.catch(() => undefined); // told to whoever waits for it; a node may also end later
+  ready.catch(() => undefined); // avoid an unhandled rejection if no caller is waiting
   return { address, child, exited, ready };
 }

@@ -11,7 +11,7 @@ const root = join(import.meta.dirname, "..", "..", "..");
 const program = join(import.meta.dirname, "fill-store-main.mjs");
 const timeoutMs = 240_000; // includes the first download of Node.js
 
-/** Shows a limit of 1 GiB to a command, as cgroup v1 and v2 do, in a mount namespace of its own. */
+/** Runs a command in a private mount namespace that fakes a 1 GiB cgroup v1 and v2 limit. */
 const inContainer = [
   ...["unshare", "--mount", "sh", "-ec"],
   `mount -t tmpfs none /sys/fs/cgroup
@@ -27,7 +27,7 @@ interface Start {
   readonly prefix?: readonly string[];
   readonly flags?: readonly string[];
   readonly nodeOptions?: string;
-  /** Arguments of the program, after its directory. */
+  /** Program arguments after the data directory. */
   readonly args: readonly string[];
 }
 
@@ -68,7 +68,7 @@ describe.each(NODE_MAJORS)("the memory limit on Node.js %i", (major) => {
     expect(limits).toMatchObject({ heapBytes: 48 * MIB });
   });
 
-  it("follows the limit of a container, shared by two threads", {
+  it("splits a container's limit between two threads", {
     timeout: timeoutMs,
   }, async (context) => {
     const [command, ...args] = [...inContainer, "true"];

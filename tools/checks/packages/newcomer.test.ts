@@ -12,14 +12,12 @@ import { runTool } from "./run-tool.js";
 import { userEnvironment } from "./user-environment.js";
 import { userTools } from "./user-tools.js";
 
-/*
- * Somebody who has never seen d-engine pastes the blocks of the README into a terminal, in order.
- */
+/* Simulates a new user who pastes the README's code blocks into a terminal, in order. */
 
 const root = join(import.meta.dirname, "..", "..", "..");
-const timeoutMs = 900_000; // an installation from a git URL builds everything
+const timeoutMs = 900_000; // installing from a git URL builds everything
 
-/** Without the settings of whoever runs this, and interactive: `#` means less to zsh there. */
+/** No rc files, and interactive, because interactive zsh does not treat `#` as a comment. */
 const shells = { bash: ["--norc", "--noprofile", "-i"], zsh: ["-f", "-i"] } as const;
 type ShellName = keyof typeof shells;
 
@@ -36,7 +34,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
-/** What npm needs of a clone that is built. */
+/** Copies the parts of a built clone that npm needs. */
 function makeClone(): string {
   const clone = join(folder, "clone");
   mkdirSync(clone);
@@ -46,7 +44,7 @@ function makeClone(): string {
   return clone;
 }
 
-/** Pastes lines into a new terminal; resolves with the folder in which they have left it. */
+/** Pastes code into a new shell, and resolves with the shell's final working directory. */
 async function paste(shell: ShellName, cwd: string, code: string, env: NodeJS.ProcessEnv) {
   const script = `set -e\n${code}\npwd > "$LAST_FOLDER"\nexit\n`;
   const lastFolder = join(folder, "last-folder");
@@ -54,7 +52,7 @@ async function paste(shell: ShellName, cwd: string, code: string, env: NodeJS.Pr
     cwd,
     env: { ...env, LAST_FOLDER: lastFolder },
     stdio: ["pipe", "pipe", "pipe"],
-    detached: true, // an interactive shell wants to be the head of its group
+    detached: true, // an interactive shell must lead its process group
   });
   let output = "";
   child.stdout.on("data", (chunk) => (output += chunk));
@@ -67,14 +65,14 @@ async function paste(shell: ShellName, cwd: string, code: string, env: NodeJS.Pr
 
 type Running = ChildProcessByStdio<null, Readable, null>;
 
-/** Starts a program that goes on, until the end of the test. */
+/** Starts a long-running program that is killed when the test ends. */
 function start(cwd: string, file: string): Running {
   const child = spawn(process.execPath, [file], { cwd, stdio: ["ignore", "pipe", "inherit"] });
   onTestFinished(() => void child.kill("SIGKILL"));
   return child;
 }
 
-/** The next line that one of these prints. */
+/** Resolves with the next line that any of the programs prints. */
 async function nextLine(...running: readonly Running[]): Promise<string> {
   const lines = running.map((child) => createInterface({ input: child.stdout }));
   const [line] = await Promise.race(lines.map((each) => once(each, "line")));
@@ -82,7 +80,7 @@ async function nextLine(...running: readonly Running[]): Promise<string> {
   return String(line);
 }
 
-/** The first block, for another package manager or another source than it shows. */
+/** Adapts the README's install block to another package manager or source. */
 function installationWith(manager: "npm" | "pnpm", source: "file" | "git URL"): string {
   const { code } = installation;
   const from =
@@ -96,16 +94,16 @@ describe("a newcomer", () => {
     { shell: "zsh", manager: "pnpm", source: "file" },
     { shell: "bash", manager: "npm", source: "git URL" },
   ] as const)(
-    "with $shell and $manager installs from a $source, kills a process and sees another take over",
+    "installs from a $source with $shell and $manager, kills a process and sees another take over",
     { timeout: timeoutMs },
     async ({ shell, manager, source }, { skip }) => {
       if (spawnSync(shell, ["--version"]).error !== undefined) {
-        process.stderr.write(`the newcomer with ${shell} skipped: it is not installed\n`);
+        process.stderr.write(`newcomer test skipped: ${shell} is not installed\n`);
         skip();
       }
       const terminal = userEnvironment();
       terminal.PATH = [join(await userTools(root), ".bin"), terminal.PATH].join(delimiter);
-      // The clone is built already, as far as it is there.
+      // The partial clone is already built, and lacks the build scripts.
       if (source === "file") terminal.npm_config_ignore_scripts = "true";
       const code = installationWith(manager, source);
       const project = await paste(shell, makeClone(), code, terminal);

@@ -13,7 +13,7 @@ const root = join(import.meta.dirname, "..", "..", "..");
 const env = { ...userEnvironment(), NEXT_TELEMETRY_DISABLED: "1", CLEANUP: "* * * * * *" };
 const next = "node_modules/next/dist/bin/next";
 
-/** Installs and builds a copy of the example, as its user would. */
+/** Installs and builds a copy of the example, as a user would. */
 async function buildExample(): Promise<string> {
   const cwd = mkdtempSync(join(tmpdir(), "next-"));
   onTestFinished(() => rmSync(cwd, { recursive: true, force: true }));
@@ -40,7 +40,7 @@ async function serve(cwd: string) {
   };
 }
 
-it("examples/next shares its data and its job between two servers of Next.js", async () => {
+it("examples/next shares its data and its job between two Next.js servers", async () => {
   const project = await buildExample();
   const host = await serve(project);
   expect(await host.visit()).toEqual({ visits: 1 });

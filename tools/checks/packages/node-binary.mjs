@@ -3,17 +3,17 @@ import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from "node:fs"
 import { join } from "node:path";
 import { promisify } from "node:util";
 
-/** The major versions of Node.js that are supported. */
+/** The supported major versions of Node.js. */
 export const NODE_MAJORS = [20, 22, 24];
 
 const run = promisify(execFile);
 const downloadTimeoutMs = 180_000;
 
 /**
- * Resolves with the path of a Node.js of another version, which the npm registry has as a
- * package for each platform. Kept in `.tmp` of the checkout. Rejects where it cannot be had.
+ * Returns the path of a Node.js binary of the given version. Downloads it from the npm registry and
+ * caches it in the checkout's `.tmp`. Rejects if it is unavailable.
  * @param {string} root the checkout
- * @param {number | string} version a major one, or one in full
+ * @param {number | string} version a major or full version
  * @returns {Promise<string>}
  */
 export async function nodeBinary(root, version) {
@@ -23,7 +23,7 @@ export async function nodeBinary(root, version) {
   if (existsSync(binary)) return binary;
   const spec = `node-${process.platform}-${process.arch}@${version}`;
   mkdirSync(join(root, ".tmp", "node"), { recursive: true });
-  // Complete or not there: a run that was interrupted leaves nothing that looks like a binary.
+  // Unpack elsewhere and rename, so that an interrupted run leaves no partial binary.
   const partial = mkdtempSync(join(root, ".tmp", "node", "partial-"));
   try {
     const options = { cwd: partial, timeout: downloadTimeoutMs };

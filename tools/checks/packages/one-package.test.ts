@@ -20,11 +20,11 @@ import { userEnvironment } from "./user-environment.js";
 import { userTools } from "./user-tools.js";
 
 const root = join(import.meta.dirname, "..", "..", "..");
-const timeoutMs = 600_000; // others may need the machine, too
-/** What the README says of the package. */
+const timeoutMs = 600_000; // the machine may be busy
+/** `megabytesMax` is the package size that the README claims. */
 const [megabytesMax, roundsOfEach] = [5, 10];
 
-/** What the product is for, in as many processes as one likes. */
+/** Increments a shared counter under a lock. Runs in any number of processes. */
 const counting = `
 import { SharedEngine } from "d-engine";
 import { withLock } from "d-engine/coordination";
@@ -47,7 +47,7 @@ let archive: string;
 let project: string;
 
 const env = userEnvironment();
-/** Finds the tools of users, too. */
+/** Runs a command with the user tools on PATH. */
 function run(cwd: string, ...[command = "", ...args]: readonly string[]): Promise<string> {
   const path = [join(tools, ".bin"), env.PATH].join(delimiter);
   return runTool(command, args, { cwd, env: { ...env, PATH: path } });
@@ -71,8 +71,8 @@ beforeAll(async () => {
 
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-describe("the one file that npm pack makes", () => {
-  it("is one package, as small as the README says", () => {
+describe("the archive built by npm pack", () => {
+  it("installs a single package, as small as the README says", () => {
     const modules = join(project, "node_modules");
     expect(readdirSync(modules).filter((name) => !name.startsWith("."))).toEqual(["d-engine"]);
     const files = readdirSync(modules, { recursive: true, encoding: "utf8" });
@@ -88,7 +88,7 @@ describe("the one file that npm pack makes", () => {
     { add: "pnpm add --offline CLONE", execute: "pnpm exec" },
     { add: "yarn add d-engine@portal:CLONE", execute: "yarn" },
   ])(
-    "works after `$add`: two processes take turns, and the command sees what they did",
+    "works after `$add`: two processes share a lock, and the CLI reads their result",
     async ({ add, execute }) => {
       const cwd = makeProject(add.replace(/\W+/g, "-"), { "yarn.lock": "" });
       await run(cwd, ...add.replace("FILE", archive).replace("CLONE", root).split(" "));
@@ -122,9 +122,9 @@ const engine = require("d-engine");
 const { withLock } = require("d-engine/coordination");
 ${body}`;
 
-describe("a project with that package", () => {
+describe("a project that installed the archive", () => {
   it(
-    "can require it, on the oldest Node.js too, and gets the classes that import gives",
+    "can require it on the oldest supported Node.js and gets the same classes as import",
     async () => {
       const node = await nodeBinary(root, "20.15.0");
       const code = requiring(`
@@ -142,12 +142,12 @@ describe("a project with that package", () => {
   );
 
   it(
-    "runs the README's first example under nodemon, twice at once",
+    "runs two copies of the README's first example under nodemon",
     async () => {
       const [, example = ""] = /Save this as `app.mjs`:\n+```js [^\n]*\n(.*?)^```/ms.exec(
         readText("README.md"),
       )!;
-      // Below a folder with a dot in front, nodemon watches hidden files too.
+      // Inside a dot folder, nodemon also watches hidden files.
       const cwd = makeProject(".nodemon", { "app.mjs": example });
       await run(cwd, "npm", "install", "--offline", archive);
       const outputs = [1, 2].map(() => underNodemon(cwd));
@@ -158,7 +158,7 @@ describe("a project with that package", () => {
       const senderOf = (count: number) =>
         mails().find((pid, _, all) => all.filter((each) => each === pid).length >= count);
       await expect.poll(() => senderOf(3), { timeout: 60_000 }).toBeDefined();
-      // Creating the directory may restart a program, so the senders before do not count.
+      // Creating the directory may trigger a restart, so ignore earlier senders.
       const [sender, before] = [senderOf(3), restarts()];
       for (const { text } of outputs)
         expect(text.match(/starting `node/g)!.length).toBeLessThanOrEqual(2);
@@ -174,7 +174,7 @@ describe("a project with that package", () => {
   );
 
   it(
-    "can be tested with Jest and Vitest, as they are without settings",
+    "can be tested with Jest and Vitest without configuration",
     async () => {
       const body = `
         const shared = await engine.SharedEngine.start("./tested");
@@ -198,7 +198,7 @@ describe("a project with that package", () => {
   );
 
   it(
-    "can be made into one file by the command of docs/embedding.md",
+    "can be bundled into one file with the command in docs/embedding.md",
     async () => {
       const page = "docs/embedding.md";
       const command = blocksOf(page, readText(page)).find(({ code }) => code.includes("esbuild"))!;
@@ -221,7 +221,7 @@ describe("a project with that package", () => {
     { typescript: "newest", modules: "esnext", resolution: "bundler" },
     { typescript: "newest", modules: "nodenext", resolution: "nodenext" },
   ])(
-    "has its types with TypeScript $typescript and moduleResolution $resolution",
+    "type-checks with TypeScript $typescript and moduleResolution $resolution",
     async ({ typescript, modules, resolution }) => {
       const name = `typed-${typescript}-${resolution}`;
       const compilerOptions = {

@@ -2,7 +2,7 @@ import { mkdirSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { runTool } from "./run-tool.js";
 
-/** What a registry tells of a package before it is downloaded, and what the checks read. */
+/** The package.json fields that the test registry serves and the checks read. */
 export interface PackageManifest {
   readonly name: string;
   readonly version: string;
@@ -18,7 +18,7 @@ export interface PackedPackage {
   /** Path of the archive. */
   readonly archive: string;
   readonly integrity: string;
-  /** Paths of the files in it. */
+  /** Paths of the files in the archive. */
   readonly files: readonly string[];
 }
 
@@ -29,18 +29,18 @@ interface PackReport {
   readonly files: readonly { readonly path: string }[];
 }
 
-/** Packs every public package of the checkout at `root`, as it is built, into `folder`. */
+/** Packs every public package of the built checkout at `root` into `folder`. */
 export async function packPackages(root: string, folder: string): Promise<PackedPackage[]> {
   mkdirSync(folder, { recursive: true });
   const manifests = publicManifests(root);
   const selected = manifests.flatMap(({ name }) => ["--workspace", name]);
   const args = ["pack", "--json", "--ignore-scripts", "--pack-destination", folder, ...selected];
   const printed = await runTool("npm", args, { cwd: root });
-  // A list, or an object by names: versions of npm differ.
+  // Depending on the npm version, this is an array or an object keyed by name.
   const reports = Object.values(JSON.parse(printed) as Readonly<Record<string, PackReport>>);
   return manifests.map((manifest) => {
     const report = reports.find(({ name }) => name === manifest.name);
-    if (report === undefined) throw new Error(`npm pack has not told of ${manifest.name}`);
+    if (report === undefined) throw new Error(`npm pack did not report ${manifest.name}`);
     return {
       manifest,
       archive: join(folder, report.filename),

@@ -4,8 +4,8 @@ import type { AddressInfo } from "node:net";
 import type { PackedPackage } from "./pack-packages.js";
 
 /**
- * A registry that has our packages and no others. With `@d-engine:registry` pointing here npm
- * installs them as it would after a release, each with what its own manifest names.
+ * An npm registry that serves only our packages. With `@d-engine:registry` pointing here, npm
+ * installs them as it would after a release.
  */
 export class PackageRegistry implements AsyncDisposable {
   readonly url: string;

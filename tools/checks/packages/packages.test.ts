@@ -14,23 +14,23 @@ import { runTool } from "./run-tool.js";
 import { UserProject } from "./user-project.js";
 
 const root = join(import.meta.dirname, "..", "..", "..");
-const timeoutMs = 600_000; // others may need the machine, too
+const timeoutMs = 600_000; // the machine may be busy
 
 let folder: string;
 let packages: PackedPackage[];
 let registry: PackageRegistry;
 let project: UserProject;
-/** Where a node listens while the examples run, in place of the address that they show. */
+/** The test node's address, substituted for the one shown in the examples. */
 let address: string;
 
-/** The examples of the packages' own pages: what somebody tries who has just installed them. */
+/** The examples in the packages' READMEs, which users try right after installing. */
 const examples = ["d-engine", "client", "coordination", "testing"].flatMap((name) => {
   const page = `packages/${name}/README.md`;
   return blocksOf(page, readText(page)).filter(({ mark }) => mark === "run");
 });
 const fileOf = ({ page, line }: Block) => `${page.split("/")[1]}-${line}`;
 
-/** A star in a path of `exports` stands for the name of one folder. */
+/** A wildcard in an `exports` path matches a folder name. */
 function isAmong(files: readonly string[], path: string): boolean {
   const [before = "", after] = path.split("*");
   if (after === undefined) return files.includes(path);
@@ -56,8 +56,8 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-describe("the archives", () => {
-  it("hold what their manifests name, a page and the licence, and no tests", () => {
+describe("the package archives", () => {
+  it("contain their entry points, a README and the license, and no tests", () => {
     const problems = packages.flatMap(({ manifest: { name, ...manifest }, files }) => {
       const { exports = {}, bin = {} } = manifest;
       const targets = [...Object.values(exports).flatMap(Object.values), ...Object.values(bin)];
@@ -66,13 +66,13 @@ describe("the archives", () => {
       const unwanted = files.filter((path) => /\.test\.|\/test\/|tsbuildinfo|tsconfig/.test(path));
       return [
         ...missing.map((path) => `${name} lacks ${path}`),
-        ...unwanted.map((path) => `${name} holds ${path}`),
+        ...unwanted.map((path) => `${name} contains ${path}`),
       ];
     });
     expect(problems).toEqual([]);
   });
 
-  it("need each other in exactly their own version", () => {
+  it("pin each other to the exact same version", () => {
     const versions = new Map(packages.map(({ manifest }) => [manifest.name, manifest.version]));
     expect(new Set(versions.values()).size).toBe(1);
     for (const { manifest } of packages) {
@@ -86,12 +86,14 @@ describe("the archives", () => {
 
 describe("an installation", () => {
   it(
-    "of the client alone brings no server",
+    "pulls in no server code for the client alone",
     async () => {
       const alone = new UserProject({ folder: join(folder, "client"), packages, registry });
       await alone.install("@d-engine/client");
       const ours = alone.installed().filter((name) => name.includes("d-engine"));
-      expect(ours).toEqual(["client", "codec", "core", "proto"].map((name) => `@d-engine/${name}`));
+      expect(ours).toEqual(
+        ["client", "codec", "core", "proto", "rpc"].map((name) => `@d-engine/${name}`),
+      );
     },
     timeoutMs,
   );
@@ -99,9 +101,10 @@ describe("an installation", () => {
   it.each([
     { moduleResolution: "nodenext", typescript: "node_modules" },
     { moduleResolution: "bundler", typescript: "node_modules" },
-    { moduleResolution: "node16", typescript: "tools/build/api-docs/node_modules" }, // the 5 of typedoc
+    // typedoc's TypeScript 5
+    { moduleResolution: "node16", typescript: "tools/build/api-docs/node_modules" },
   ])(
-    "has types for moduleResolution $moduleResolution, with the TypeScript of $typescript",
+    "type-checks with moduleResolution $moduleResolution and the TypeScript in $typescript",
     async ({ moduleResolution, typescript }) => {
       const compilerOptions = {
         target: "es2022",
@@ -121,9 +124,9 @@ describe("an installation", () => {
   );
 });
 
-describe("a program in one file", () => {
+describe("a program bundled into one file", () => {
   it(
-    "has an engine that serves, and is told why it has no console, and none in a thread",
+    "runs an embedded engine, and explains why the console and ThreadedEngine are unavailable",
     async () => {
       const main = project.write(
         "one-file.js",
@@ -145,10 +148,10 @@ describe("a program in one file", () => {
       expect(printed.split("\n")).toEqual([
         "v",
         expect.stringMatching(
-          /^INVALID_REQUEST the console .* leave the package out of the bundle/,
+          /^INVALID_REQUEST the console .* exclude its package from your bundle/,
         ),
-        expect.stringMatching(/^INVALID_REQUEST etcd's API .* leave d-engine out of the bundle/),
-        expect.stringMatching(/^INVALID_REQUEST an engine in a thread .* leave the package out/),
+        expect.stringMatching(/^INVALID_REQUEST the etcd API .* mark d-engine as external/),
+        expect.stringMatching(/^INVALID_REQUEST a threaded engine .* mark d-engine as external/),
         "",
       ]);
     },
@@ -158,7 +161,7 @@ describe("a program in one file", () => {
 
 describe.each([22, 24])("on Node.js %i, an installation", (major) => {
   it(
-    "does what the packages' pages say, and can be required",
+    "runs the examples in the packages' READMEs and can be required",
     async (context) => {
       const node = await nodeBinary(root, major).catch((error: unknown) => {
         process.stderr.write(`packages on Node.js ${major} skipped: ${String(error)}\n`);

@@ -1,16 +1,16 @@
 import { type ExecFileException, execFile } from "node:child_process";
 
 const outputBytesMax = 32 * 1024 * 1024;
-const timeoutMsDefault = 600_000; // others may need the machine, too
+const timeoutMsDefault = 600_000; // the machine may be busy
 
 export interface RunToolOptions {
   readonly cwd?: string;
-  /** In place of our own. */
+  /** Replaces this process's environment. */
   readonly env?: NodeJS.ProcessEnv;
   readonly timeoutMs?: number;
 }
 
-/** Runs a program to its end and resolves with what it printed; rejects with all of that. */
+/** Runs a program to completion and resolves with its stdout. Rejects with all of its output. */
 export function runTool(
   command: string,
   args: readonly string[],
@@ -27,6 +27,6 @@ export function runTool(
 }
 
 function failure(line: readonly string[], error: ExecFileException, output: string): Error {
-  const how = error.signal ? `ended by ${error.signal}` : `ended with ${error.code}`;
+  const how = error.signal ? `was killed by ${error.signal}` : `exited with ${error.code}`;
   return new Error(`${line.join(" ")} ${how}\n${output}`, { cause: error });
 }

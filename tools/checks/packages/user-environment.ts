@@ -1,8 +1,8 @@
 import { delimiter, dirname } from "node:path";
 
 /**
- * The environment that a user's terminal has: without what npm and vitest have set for this process.
- * `node` is the Node.js that is found first.
+ * Returns the environment of a user's terminal, without the variables set by npm and vitest. The
+ * given `node` comes first on PATH.
  */
 export function userEnvironment(node = process.execPath): NodeJS.ProcessEnv {
   const ours = /^(?:npm_|VITEST|NODE_|D_ENGINE)/;

@@ -6,13 +6,13 @@ import { runTool } from "./run-tool.js";
 import { userEnvironment } from "./user-environment.js";
 
 export interface UserProjectOptions {
-  /** Made if it is missing; outside of the checkout, whose packages would be found otherwise. */
+  /** Created if missing. Must be outside the checkout, or its packages would be resolved. */
   readonly folder: string;
   readonly packages: readonly PackedPackage[];
   readonly registry: PackageRegistry;
 }
 
-/** A project of somebody who installs our packages. */
+/** A user's project that installs our packages. */
 export class UserProject {
   readonly folder: string;
   readonly #options: UserProjectOptions;
@@ -25,8 +25,8 @@ export class UserProject {
   }
 
   /**
-   * Installs packages by name, ours as they were packed. Each finds only what its own manifest
-   * names: nothing is hoisted to where another could meet it by luck.
+   * Installs packages by name, ours from the packed archives. Hoisting is off, so each package can
+   * resolve only the dependencies that it declares.
    */
   async install(...names: readonly string[]): Promise<void> {
     const quiet = ["--no-audit", "--no-fund", "--loglevel=error", "--prefer-offline"];
@@ -35,7 +35,7 @@ export class UserProject {
     await runTool("npm", args, { cwd: this.folder, env: this.environment(process.execPath) });
   }
 
-  /** Names of all packages that are installed, those of others included. */
+  /** Returns the names of all installed packages, including third-party ones. */
   installed(): string[] {
     const lock = readFileSync(join(this.folder, "node_modules", ".package-lock.json"), "utf8");
     const { packages } = JSON.parse(lock) as { readonly packages: object };
@@ -46,7 +46,7 @@ export class UserProject {
     return [...new Set(names)].sort();
   }
 
-  /** Writes a file of the project; returns its path. */
+  /** Writes a project file and returns its path. */
   write(name: string, text: string): string {
     const path = join(this.folder, name);
     mkdirSync(dirname(path), { recursive: true });
@@ -54,13 +54,12 @@ export class UserProject {
     return path;
   }
 
-  /** Runs a command that an installed package has brought, with the Node.js at `node`. */
+  /** Runs an installed package's command with the Node.js at `node`. */
   command(node: string, [name, ...args]: readonly [string, ...string[]]): Promise<string> {
     const file = join(this.folder, "node_modules", ".bin", name);
     return runTool(file, args, { cwd: this.folder, env: this.environment(node) });
   }
 
-  /** As a terminal of that user has it: without what npm and vitest have set for this process. */
   environment(node: string): NodeJS.ProcessEnv {
     return userEnvironment(node);
   }

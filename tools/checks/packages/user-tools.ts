@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { runTool } from "./run-tool.js";
 import { userEnvironment } from "./user-environment.js";
 
-/** What users install, test and build their projects with, as far as this checkout lacks it. */
+/** Package managers, test runners and bundlers that users have and this checkout lacks. */
 const dependencies = {
   "@yarnpkg/cli-dist": "^4.18.0",
   esbuild: "^0.28.0",
@@ -13,13 +13,13 @@ const dependencies = {
   "typescript-5.4": "npm:typescript@~5.4.5",
 };
 
-/** Installs them into `.tmp` of the checkout, once; resolves with their `node_modules`. */
+/** Installs the tools into the checkout's `.tmp` once, and resolves with their `node_modules`. */
 export async function userTools(root: string): Promise<string> {
   const folder = join(root, ".tmp", "user-tools");
   const manifest = JSON.stringify({ private: true, dependencies });
   const path = join(folder, "package.json");
   const installed = join(folder, "node_modules");
-  // npm writes its own lock file last, so an interrupted installation does not count.
+  // npm writes its hidden lock file last, so an interrupted installation does not count.
   const isComplete = existsSync(join(installed, ".package-lock.json"));
   if (isComplete && readFileSync(path, "utf8") === manifest) return installed;
   mkdirSync(folder, { recursive: true });

@@ -1,5 +1,5 @@
 /**
- * Runs a broad part of the tests on every Node.js that is supported, each from the npm registry.
+ * Runs the platform-dependent tests on every supported Node.js, downloaded from npm.
  *
  *   node tools/checks/packages/versions-of-node.mjs [MAJOR…] [-- PATH…]
  */
@@ -10,7 +10,7 @@ import { parseArgs } from "node:util";
 import { NODE_MAJORS, nodeBinary } from "./node-binary.mjs";
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "..", "..", "..");
-/** Everything that meets the platform: files, sockets, streams, timers, processes. */
+/** The packages that touch files, sockets, streams, timers or processes. */
 const broad = ["packages/storage", "packages/client", "packages/server", "packages/d-engine"];
 
 const given = process.argv.slice(2);
@@ -23,7 +23,7 @@ for (const major of majors) {
   const node = await nodeBinary(root, major);
   const version = spawnSync(node, ["--version"], { encoding: "utf8" }).stdout.trim();
   process.stdout.write(`\n== Node.js ${version}\n`);
-  // What tests start by name is found first on the path, so that it is this one, too.
+  // Put this Node.js first on PATH, so that processes spawned by tests use it too.
   const env = { ...process.env, PATH: [dirname(node), process.env.PATH].join(delimiter) };
   const vitest = join(root, "node_modules", "vitest", "vitest.mjs");
   const run = spawnSync(node, [vitest, "run", ...paths], { cwd: root, env, stdio: "inherit" });

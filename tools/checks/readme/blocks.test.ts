@@ -5,7 +5,7 @@ const fence = (info: string, code = "x") => `\`\`\`${info}\n${code}\n\`\`\`\n`;
 const read = (markdown: string) => blocksOf("a.md", markdown);
 
 describe("blocksOf", () => {
-  it("finds what is run or checked, with what it needs and prints", () => {
+  it("finds runnable blocks with their requirements and expected output", () => {
     const page = `# A\n\n${fence("text")}${fence("ts run", "a;\nb;")}
 prints\n\n${fence("text", "1\n2")}${fence("sh run server continued")}${fence("ini")}`;
     const common = { page: "a.md", mark: "run", file: undefined };
@@ -21,7 +21,7 @@ prints\n\n${fence("text", "1\n2")}${fence("sh run server continued")}${fence("in
     ]);
   });
 
-  it("finds data without a mark, and what is saved", () => {
+  it("finds unmarked data blocks and blocks to save", () => {
     const blocks = read(fence("toml") + fence("json save a.json") + fence("js save b.mjs"));
     expect(blocks.map(({ mark, file }) => [mark, file])).toEqual([
       [undefined, undefined],
@@ -33,33 +33,33 @@ prints\n\n${fence("text", "1\n2")}${fence("sh run server continued")}${fence("in
   it.each([
     { info: "", problem: "a block without a language" },
     { info: "ts", problem: "write `ts run`, or `ts example`" },
-    { info: "sh norun", problem: 'there is no mark "norun" for sh' },
-    { info: "json run", problem: 'there is no mark "run" for json' },
-    { info: "ts run sever", problem: 'nobody knows "sever"' },
+    { info: "sh norun", problem: 'unknown mark "norun" for sh' },
+    { info: "json run", problem: 'unknown mark "run" for json' },
+    { info: "ts run sever", problem: 'unknown option "sever"' },
     { info: "js save", problem: "save needs a file name" },
     { info: "js save ../a.mjs", problem: "save needs a file name" },
-  ])("refuses the mark '$info', and says where and what to do", ({ info, problem }) => {
+  ])("rejects the mark '$info' with its location and a hint", ({ info, problem }) => {
     expect(() => read(`\n${fence(info)}`)).toThrow(`a.md:2: ${problem}`);
     expect(() => read(fence(info))).toThrow('CONTRIBUTING.md, "Examples"');
   });
 
-  it("refuses a block that it would overlook", () => {
+  it("rejects an indented block, which it would otherwise miss", () => {
     expect(() => read("- a\n\n  ```sh\n  x\n  ```\n")).toThrow("a.md:3: an indented block");
   });
 });
 
 describe("scenesOf", () => {
-  it("lets a block go on from the one before it on its page", () => {
+  it("groups a continued block with the previous block on its page", () => {
     const blocks = read(
       fence("toml save a") + fence("sh run continued") + fence("toml") + fence("ts run"),
     );
     expect(scenesOf(blocks).map((scene) => scene.map(({ line }) => line))).toEqual([[1, 4], [10]]);
   });
 
-  it("refuses to go on from nothing", () => {
+  it("rejects a continued block that has no predecessor", () => {
     const other = blocksOf("b.md", fence("sh run continued"));
     expect(() => scenesOf([...read(fence("sh run")), ...other])).toThrow(
-      "b.md:1: nothing is there",
+      "b.md:1: no earlier block",
     );
   });
 });

@@ -1,33 +1,32 @@
-/** What the runner can do with an example; the words of its opening fence, without the language. */
+/** The marks that may follow the language in an opening fence. */
 export const MARKS = {
-  run: "is run; a `text` block right behind it is what it prints",
-  example: "is checked and not run: needs other machines, or does not end",
-  save: "is written under the name that follows, for the blocks that go on from it",
+  run: "is run; a `text` block right after it is its expected output",
+  example: "is checked but not run, because it needs other machines or never exits",
+  save: "is saved under the file name that follows, for use by continued blocks",
 } as const;
 
-/** What a whole program or script can be marked with. */
 export type Mark = keyof typeof MARKS;
 
-/** Languages whose blocks must say what is to be done with them. */
+/** Languages whose blocks require a mark. */
 const programs: ReadonlySet<string> = new Set(["ts", "js", "sh"]);
 /** Languages whose blocks are checked without a mark. */
 const data: ReadonlySet<string> = new Set(["toml", "json", "yaml"]);
 
-/** One example of a Markdown page. */
+/** A code block in a Markdown page. */
 export interface Block {
   readonly page: string;
-  /** Line of its opening fence, from 1. */
+  /** The 1-based line of the opening fence. */
   readonly line: number;
   readonly language: string;
   readonly mark: Mark | undefined;
-  /** Where a `save` block goes. */
+  /** The file name of a `save` block. */
   readonly file: string | undefined;
   /** Expects a node on 127.0.0.1:9081. */
   readonly needsServer: boolean;
-  /** Goes on in the folder of the block before it, with what runs there. */
+  /** Runs in the previous block's folder, with its processes still running. */
   readonly continued: boolean;
   readonly code: string;
-  /** The next block, when it is a `text` one: what the example prints. */
+  /** The expected output, taken from the next block if that is a `text` block. */
   readonly prints: string | undefined;
 }
 
@@ -38,16 +37,15 @@ interface Fence {
 }
 
 /**
- * The blocks of a page that are run or checked, in order.
+ * Returns a page's runnable or checkable blocks, in order.
  *
- * @throws Error that names the page, the line and what to write, for a block that does not say
- *   what is to be done with it
+ * @throws Error with the page, line and a hint, if a block has a missing or invalid mark
  */
 export function blocksOf(page: string, markdown: string): Block[] {
   const indented = /^[ \t]+```/m.exec(markdown);
   if (indented !== null) {
     const line = markdown.slice(0, indented.index).split("\n").length;
-    throw new Error(`${page}:${line}: an indented block is not found; let it begin at the margin`);
+    throw new Error(`${page}:${line}: an indented block cannot be checked; remove the indentation`);
   }
   const fences = allFences(markdown);
   return fences.flatMap((fence, number) => {
@@ -60,23 +58,23 @@ export function blocksOf(page: string, markdown: string): Block[] {
 
 function read(page: string, { info, line, code }: Fence, prints: string | undefined) {
   const fail = (problem: string): never => {
-    throw new Error(`${page}:${line}: ${problem}; CONTRIBUTING.md, "Examples", has the marks`);
+    throw new Error(`${page}:${line}: ${problem}; see CONTRIBUTING.md, "Examples"`);
   };
   const [language = "", ...words] = info.split(/\s+/).filter((word) => word !== "");
-  if (language === "") return fail("a block without a language; `text` is not looked at");
+  if (language === "") return fail("a block without a language; use `text` to skip checks");
   const isProgram = programs.has(language);
   if (!isProgram && !data.has(language)) return undefined;
   const mark = words.shift();
   if (mark === undefined && isProgram) {
-    return fail(`write \`${language} run\`, or \`${language} example\` where that cannot be`);
+    return fail(`write \`${language} run\`, or \`${language} example\` if it cannot run`);
   }
   const known = mark === undefined || (Object.hasOwn(MARKS, mark) && (isProgram || mark !== "run"));
-  if (!known) return fail(`there is no mark "${mark}" for ${language}`);
+  if (!known) return fail(`unknown mark "${mark}" for ${language}`);
   const file = mark === "save" ? words.shift() : undefined;
   if (mark === "save" && !/^[\w.-]+$/.test(file ?? "")) return fail("save needs a file name");
   const rest = new Set(words);
   const [needsServer, continued] = [rest.delete("server"), rest.delete("continued")];
-  if (rest.size > 0) return fail(`nobody knows "${[...rest].join(" ")}"`);
+  if (rest.size > 0) return fail(`unknown option "${[...rest].join(" ")}"`);
   const shown = mark === "run" ? prints : undefined;
   const kept = mark as Mark | undefined;
   return { page, line, language, mark: kept, file, needsServer, continued, code, prints: shown };
@@ -90,17 +88,17 @@ function allFences(markdown: string): Fence[] {
   }));
 }
 
-/** Blocks that share a folder, a node and what they have started; scenes know nothing of each other. */
+/** Blocks that share a folder, a node and background processes. Scenes are independent. */
 export type Scene = readonly Block[];
 
-/** Divides the blocks of a page that are run, or saved for those, into scenes. */
+/** Groups the `run` and `save` blocks into scenes. */
 export function scenesOf(blocks: readonly Block[]): Scene[] {
   const scenes: Block[][] = [];
   for (const block of blocks.filter(({ mark }) => mark === "run" || mark === "save")) {
     const last = scenes.at(-1);
     if (!block.continued) scenes.push([block]);
     else if (last?.[0]?.page === block.page) last.push(block);
-    else throw new Error(`${block.page}:${block.line}: nothing is there to be continued`);
+    else throw new Error(`${block.page}:${block.line}: no earlier block on this page to continue`);
   }
   return scenes;
 }

@@ -7,12 +7,12 @@ describe("findBadCommands", () => {
   it.each([
     ["an unknown command", "npx d-engine putt a b"],
     ["an unknown option", "d-engine put a b --endpoint 127.0.0.1:9081"],
-    ["a value that cannot be", "d-engine get a --timeout soon"],
+    ["an invalid value", "d-engine get a --timeout soon"],
     ["a missing argument", "d-engine member add 7"],
-    ["one behind a variable", "D_ENGINE_USER=a npx d-engine nothing"],
-    ["one behind another command", "cd x && npx d-engine nothing"],
-    ["one in a line that goes on", "d-engine start \\\n  --data-dirs x"],
-    ["a script that npm does not have", "npm run benchmark"],
+    ["a bad command after a variable assignment", "D_ENGINE_USER=a npx d-engine nothing"],
+    ["a bad command after another command", "cd x && npx d-engine nothing"],
+    ["a bad option on a continuation line", "d-engine start \\\n  --data-dirs x"],
+    ["an unknown npm script", "npm run benchmark"],
   ])("finds %s", async (_, script) => {
     expect(await findBadCommands(script, scripts)).toHaveLength(1);
   });
@@ -24,7 +24,7 @@ describe("findBadCommands", () => {
     "cat > a.sh <<'EOF'\nd-engine nothing\nEOF\nnpm run bench -- --help",
     "d-engine lock nightly -- ./backup.sh --all",
     "d-engine --help",
-  ])("has nothing against %s", async (script) => {
+  ])("accepts %s", async (script) => {
     expect(await findBadCommands(script, scripts)).toEqual([]);
   });
 });

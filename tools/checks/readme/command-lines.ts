@@ -2,14 +2,13 @@ import { CommanderError } from "commander";
 import { buildProgram } from "../../../packages/d-engine/src/cli/run-cli.js";
 import { capture } from "../../../packages/d-engine/test/captured-io.js";
 
-/** Words of the shell before a command. */
+/** Shell keywords, wrappers and variable assignments that may precede a command. */
 const prefixes =
   /^(?:(?:npx|exec|do|then|else|time|sudo|!|if|while)\s+|[A-Za-z_]\w*=(?:"[^"]*"|'[^']*'|\S*)\s+|[({]\s*)+/;
 
 /**
- * What is wrong with the commands of a script that are ours: unknown commands and options, values
- * that cannot be, scripts of npm that are not among `npmScripts`, if those are given. Nothing is run.
- * Variables count as `1`.
+ * Finds unknown commands, unknown options and invalid values in a script's d-engine commands, and
+ * npm scripts missing from `npmScripts`, if given. Runs nothing. Variables count as `1`.
  */
 export async function findBadCommands(
   script: string,
@@ -29,7 +28,10 @@ export async function findBadCommands(
   return found;
 }
 
-/** The single commands: lines that go on are joined; comments, texts within and redirections go. */
+/**
+ * Splits a script into commands, joining continued lines and dropping comments, heredocs and
+ * redirections.
+ */
 function commandsOf(script: string): string[] {
   return script
     .replace(/\\\n\s*/g, " ")
@@ -50,7 +52,7 @@ function npmScript([, verb = "", name]: readonly string[]): string | undefined {
   return verb === "run" ? name : ["start", "test"].includes(verb) ? verb : undefined;
 }
 
-/** Gives the words to the real command line, whose work is left undone. */
+/** Parses the arguments with the real CLI, without running the command. */
 async function parseOnly(args: readonly string[]): Promise<string | undefined> {
   const { io, result } = capture();
   try {

@@ -6,15 +6,14 @@ import { runCli } from "../../../packages/d-engine/dist/cli/run-cli.js";
 const streams = processIo();
 
 /**
- * Runs the command lines that `forward-main.mjs` sends to a Unix socket, as the command line does.
- * The scripts of one lane run one after the other, so that directory and variables may be those of
- * this process.
+ * Runs the CLI commands that `forward-main.mjs` sends over a Unix socket. A lane's scripts run one
+ * at a time, so it is safe to change this process's directory and environment.
  *
  * @param {string} socketPath
  */
 export function serveCommands(socketPath) {
   const server = createServer({ allowHalfOpen: true }, async (connection) => {
-    // Without this the iterator would close the way back, too.
+    // Otherwise the iterator would destroy the socket before the response is sent.
     const request = connection.iterator({ destroyOnReturn: false });
     const { args, stdin, cwd, env } = JSON.parse(await text(request));
     process.chdir(cwd);

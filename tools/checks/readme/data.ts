@@ -4,8 +4,8 @@ import { readToml, resolveConfig } from "../../../packages/d-engine/src/internal
 import type { Block } from "./blocks.js";
 
 /**
- * Throws what is wrong with a block of data. TOML is taken for settings of a node and checked as
- * `d-engine config check` does, unless it is marked as an `example` of something else.
+ * Throws if a data block is invalid. TOML is validated as node settings, like `d-engine config
+ * check`, unless it is marked `example`.
  */
 export function checkData({ language, mark, code, page }: Block): void {
   switch (language) {

@@ -2,7 +2,7 @@ import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
 
-/** What came of an example. */
+/** The result of running an example. */
 export interface Outcome {
   readonly output: string;
   /** Why it failed, if it did. */
@@ -14,13 +14,13 @@ type Task =
   | { readonly kind: "serve"; readonly listen: string; readonly dataDir: string }
   | { readonly kind: "close" };
 
-/** Long, as others may need the machine too; no example takes more than a few seconds of its own. */
+/** Generous, for a busy machine. An example normally takes a few seconds. */
 export const exampleTimeoutMs = 240_000;
 const endTimeoutMs = 30_000;
 
-/** The process of `host-main.mjs`, for one example at a time. */
+/** Controls a `host-main.mjs` process, which runs one example at a time. */
 export class ExampleHost {
-  /** Where it takes the commands of scripts. */
+  /** The socket on which the process accepts CLI commands from scripts. */
   readonly socket: string;
   #child: ChildProcess | undefined;
   #ran: string[] = [];
@@ -29,7 +29,7 @@ export class ExampleHost {
     this.socket = socket;
   }
 
-  /** Resolves when it takes commands. */
+  /** Resolves once the process accepts commands. */
   async ready(): Promise<void> {
     await this.#ask({ kind: "close" });
   }
@@ -40,17 +40,19 @@ export class ExampleHost {
     return await this.#ask({ kind: "run", file, folder });
   }
 
-  /** A node for the examples that come; rejects when it does not start. */
+  /** Starts a node for the following examples. Rejects if it fails to start. */
   async serve(listen: string, dataDir: string): Promise<void> {
     const { error } = await this.#ask({ kind: "serve", listen, dataDir });
-    if (error !== undefined) throw new Error(`no node for the examples: ${error}`);
+    if (error !== undefined) throw new Error(`failed to start a node for the examples: ${error}`);
   }
 
   async closeNode(): Promise<void> {
     await this.#ask({ kind: "close" });
   }
 
-  /** Lets go of the process. Rejects when it does not end, as then an example left something open. */
+  /**
+   * Disconnects from the process. Rejects if it does not exit, which means that an example leaked.
+   */
   async end(): Promise<void> {
     const child = this.#child;
     if (child === undefined || child.exitCode !== null || child.signalCode !== null) return;
@@ -61,7 +63,7 @@ export class ExampleHost {
     clearTimeout(timer);
     if (signal === null && code === 0) return;
     throw new Error(
-      `one of these examples leaves something open, or ends badly (${signal ?? `code ${code}`}):\n${this.#ran.join("\n")}`,
+      `one of these examples leaks a handle or exits abnormally (${signal ?? `code ${code}`}):\n${this.#ran.join("\n")}`,
     );
   }
 
@@ -76,10 +78,10 @@ export class ExampleHost {
       };
       const onMessage = (message: unknown): void => settle(message as Outcome);
       const onExit = (code: number | null, signal: string | null): void =>
-        settle({ output: "", error: `the process ended with ${signal ?? `code ${code}`}` });
+        settle({ output: "", error: `the process exited with ${signal ?? `code ${code}`}` });
       const timer = setTimeout(() => {
         child.kill("SIGKILL");
-        settle({ output: "", error: `not done after ${exampleTimeoutMs} ms` });
+        settle({ output: "", error: `timed out after ${exampleTimeoutMs} ms` });
       }, exampleTimeoutMs);
       child.on("message", onMessage);
       child.on("exit", onExit);

@@ -1,8 +1,8 @@
 /**
- * `d-engine` in the scripts of examples: hands its words to the process that has the commands loaded
- * (`command-server.mjs`), which saves the second that each would take to start.
+ * `d-engine` for example scripts: forwards its arguments to `command-server.mjs`, which has the CLI
+ * loaded already. This saves about a second of startup per command.
  *
- *     node forward-main.mjs SOCKET WORD…
+ *     node forward-main.mjs SOCKET ARGUMENT…
  */
 import { createConnection } from "node:net";
 import { text } from "node:stream/consumers";

@@ -1,9 +1,9 @@
 /**
- * Runs examples one after the other in a process that has loaded the packages once, nodes for those
- * that expect one, and the commands of scripts. What an example prints, and throws, goes back by message.
+ * Loads the packages once, then runs examples, the nodes they need and the CLI commands of scripts.
+ * Sends each example's output or error to the parent.
  *
- * When the parent lets go, this process has to end by itself: an example that leaves something open
- * would not end for its reader either.
+ * This process must exit on its own when the parent disconnects. An example that leaves a handle
+ * open would hang for a reader too.
  */
 import { pathToFileURL } from "node:url";
 import { StandaloneEngine } from "d-engine";

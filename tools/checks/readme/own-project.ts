@@ -18,10 +18,10 @@ console.log(connect === same.connect, token);
 `;
 
 /**
- * Links single packages of the clone into a project outside of it, compiles a program with their types,
- * runs it, and asks for `d-engine`. What two packages offer must be the same in both.
+ * Links the clone's packages into an outside project, compiles and runs a program against them, and
+ * runs `d-engine --version`. An export shared by two packages must be identical.
  *
- * @returns what program and command have printed
+ * @returns the output of the program and the command
  */
 export function tryOwnProject(): string {
   const folder = mkdtempSync(join(tmpdir(), "own-project-"));

@@ -1,14 +1,14 @@
 import { listPaths, readText } from "../tidy/checkout.js";
 import { type Block, blocksOf } from "./blocks.js";
 
-/** The pages whose blocks are run or checked, sorted. */
+/** Lists the pages whose blocks are run or checked, sorted. */
 export function listPages(): string[] {
   return listPaths().filter((path) =>
     /^(?:README|docs\/.+|deploy\/.+|packages\/[\w-]+\/README)\.md$/.test(path),
   );
 }
 
-/** What is run or checked of these pages, in order. */
+/** Returns the runnable or checkable blocks of these pages, in order. */
 export function readBlocks(pages: readonly string[]): Block[] {
   return pages.flatMap((page) => blocksOf(page, readText(page)));
 }

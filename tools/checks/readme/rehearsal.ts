@@ -6,30 +6,30 @@ import { type Block, type Scene, scenesOf } from "./blocks.js";
 import { ExampleHost, type Outcome } from "./example-host.js";
 import { installCommands, Shell } from "./shell.js";
 
-/** Within the checkout, so that the examples find the packages as a user's program would. */
+/** Examples run inside the checkout, so they resolve packages as a user's program would. */
 const root = join(import.meta.dirname, "..", "..", "..");
 const cli = join(root, "packages/d-engine/bin/d-engine.js");
-/** Where readers are told to find a node. */
+/** The node address shown in the docs. */
 const shownAddress = "127.0.0.1:9081";
 
 const extensions: Readonly<Record<string, string>> = { ts: "ts", js: "mjs" };
 
 /**
- * Type-checks and compiles all programs of the pages at once, then runs the scenes, `lanes` of them
- * at a time. The addresses that stand in them are replaced by free ones.
+ * Type-checks and compiles all programs of the pages together, then runs `lanes` scenes at a time.
+ * Addresses in the examples are replaced with free ones.
  */
 export class Rehearsal {
-  /** Where all of it lies until the end. */
+  /** Temporary folder, removed by `end`. */
   readonly folder: string;
   readonly #outcomes = new Map<Block, PromiseWithResolver>();
   readonly #scenes: readonly Scene[];
-  /** What to write in place of each address that is shown, scene by scene. */
+  /** For each block, maps the addresses shown to the free ones that its scene uses. */
   readonly #addresses = new Map<Block, ReadonlyMap<string, string>>();
   readonly #blocks: readonly Block[];
   readonly #files: ReadonlyMap<string, string>;
   #running: Promise<unknown> = Promise.resolve();
 
-  /** `files` are more programs, by their paths in `folder`: they are type-checked, and left to the caller. */
+  /** `files` are extra programs, by path in `folder`. They are type-checked but not run. */
   constructor(blocks: readonly Block[], files: ReadonlyMap<string, string> = new Map()) {
     mkdirSync(join(root, ".tmp"), { recursive: true });
     this.folder = mkdtempSync(join(root, ".tmp", "readme-"));
@@ -39,7 +39,7 @@ export class Rehearsal {
     for (const block of this.#scenes.flat()) this.#outcomes.set(block, withResolver());
   }
 
-  /** @returns what the compiler has to say, with the places in the pages; nothing if all is well */
+  /** @returns the compiler's errors, with their positions in the pages */
   async compile(): Promise<string[]> {
     for (const scene of this.#scenes) await this.#chooseAddresses(scene);
     const programs = this.#blocks.filter(({ language }) => extensions[language] !== undefined);
@@ -51,7 +51,7 @@ export class Rehearsal {
       writeFileSync(join(this.folder, path), text);
     }
     writeFileSync(join(this.folder, "given.d.ts"), given);
-    // Outside of the package that the checkout is, whose own name would be found before others.
+    // Without a separate manifest, "d-engine" would resolve to the root package.
     writeFileSync(join(this.folder, "package.json"), JSON.stringify({ type: "module" }));
     const compilerOptions = {
       ...{ composite: false, declaration: false, declarationMap: false, sourceMap: false },
@@ -64,7 +64,7 @@ export class Rehearsal {
       include: ["**/*"],
     };
     writeFileSync(join(this.folder, "tsconfig.json"), JSON.stringify(config));
-    // The compiled packages are what an installed example would meet.
+    // Check against the compiled packages, as an installed example would.
     const compiler = join(root, "node_modules/typescript/bin/tsc");
     const { stdout } = spawnSync(process.execPath, [compiler, "-p", this.folder], {
       encoding: "utf8",
@@ -72,7 +72,7 @@ export class Rehearsal {
     return stdout.split("\n").filter((line) => line !== "");
   }
 
-  /** Begins to run everything that is marked so. */
+  /** Starts running all scenes. */
   start(lanes: number): void {
     installCommands(join(this.folder, "bin"), cli);
     const waiting = [...this.#scenes];
@@ -84,21 +84,21 @@ export class Rehearsal {
       await host.end();
     };
     this.#running = Promise.all(Array.from({ length: lanes }).map(lane));
-    // Told by `end`; until then nobody listens.
+    // `end` reports the failure; avoid an unhandled rejection until then.
     this.#running.catch(() => undefined);
   }
 
-  /** What came of a block that is run. */
+  /** Resolves with the result of a `run` block. */
   outcomeOf(block: Block): Promise<Outcome> {
     return this.#outcomes.get(block)!.promise;
   }
 
-  /** What the block should print, with the addresses that it had. */
+  /** Returns the block's expected output, with its addresses substituted. */
   expected(block: Block): string | undefined {
     return block.prints === undefined ? undefined : this.#withAddresses(block, block.prints);
   }
 
-  /** Waits for the end of all; rejects when an example has left something open. */
+  /** Waits for all scenes to finish. Rejects if an example left a handle open. */
   async end(): Promise<void> {
     try {
       await this.#running;
@@ -157,11 +157,11 @@ export class Rehearsal {
   }
 }
 
-/** A name from which the compiler's messages lead to the place in the page. */
+/** Encodes the page and line in the file name, so that compiler errors point to the block. */
 const fileOf = ({ page, line, language }: Block): string =>
   `${page.replaceAll("/", "-")}-line-${line}.${extensions[language]}`;
 
-/** What an `example` need not declare again. */
+/** Globals that an `example` block may use without declaring them. */
 const given = `
 declare const engine: import("d-engine").EmbeddedEngine;
 declare const client: import("d-engine").EngineClient;

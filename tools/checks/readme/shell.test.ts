@@ -23,7 +23,7 @@ it("keeps variables and jobs from one script to the next", async () => {
   expect(await shell.run("kill $(cat pid); wait; echo $A")).toEqual({ output: "1\n" });
 });
 
-it("stops at the first command that fails, and tells what was said", async () => {
+it("stops at the first failing command and reports its output", async () => {
   const { output, error } = await shell.run("echo one\nls /nowhere\necho two");
   expect(output).toBe("one\n");
   expect(error).toMatch(/^ended with code 2\none\n.*nowhere/s);

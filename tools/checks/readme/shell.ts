@@ -4,10 +4,10 @@ import { delimiter, join } from "node:path";
 import type { Readable, Writable } from "node:stream";
 import { exampleTimeoutMs, type Outcome } from "./example-host.js";
 
-/** Commands that outlive a line, or start others; all else is done by the process of the lane. */
+/** Long-running or spawning commands, which need their own process. The lane runs all others. */
 const processes = "start|watch|lock|elect";
 
-/** What a reader has after an installation: `d-engine`, and npx without npm's own second of start-up. */
+/** Installs shims for `d-engine`, `node` and `npx`, the last without npm's one-second startup. */
 export function installCommands(folder: string, cli: string): void {
   mkdirSync(folder, { recursive: true });
   const forward = join(import.meta.dirname, "forward-main.mjs");
@@ -25,34 +25,34 @@ export function installCommands(folder: string, cli: string): void {
   }
 }
 
-/** Where a script runs, and what it finds there. */
-export interface ShellPlace {
+/** The folder, commands and environment that a script runs with. */
+export interface ShellOptions {
   readonly folder: string;
-  /** From `installCommands`. */
+  /** The folder filled by `installCommands`. */
   readonly commands: string;
   readonly environment: Readonly<Record<string, string>>;
 }
 
-/** One shell for the scripts of a scene, as a reader has one: with its variables and its jobs. */
+/** One shell for all scripts of a scene, so that variables and jobs persist as for a reader. */
 export class Shell {
-  readonly #place: ShellPlace;
+  readonly #options: ShellOptions;
   #child: ChildProcessByStdio<Writable, Readable, null> | undefined;
   #scripts = 0;
-  /** Called when a script is done, or the shell has ended. */
+  /** Called when a script finishes or the shell exits. */
   #onStep: () => void = () => undefined;
-  /** How the shell ended, if it has. */
+  /** How the shell exited, if it has. */
   #exit: string | undefined;
 
-  constructor(place: ShellPlace) {
-    this.#place = place;
+  constructor(options: ShellOptions) {
+    this.#options = options;
   }
 
-  /** Stops at the first command that fails, and the shell with it. Never rejects. */
+  /** Runs a script. The first failing command ends it and the shell. Never rejects. */
   async run(code: string): Promise<Outcome> {
     const shell = this.#running();
     if (this.#exit !== undefined) return { output: "", error: "an earlier script failed" };
-    // Files and no pipes: what is left in the background may hold a pipe for as long as it runs.
-    const base = `${this.#place.folder}.${++this.#scripts}`;
+    // Use files, because a background job would keep a pipe open for as long as it runs.
+    const base = `${this.#options.folder}.${++this.#scripts}`;
     const [script, out, err] = [`${base}.sh`, `${base}.out`, `${base}.err`];
     writeFileSync(script, code);
     const timer = setTimeout(() => this.close(), exampleTimeoutMs);
@@ -66,7 +66,7 @@ export class Shell {
     return { output, error: `${this.#exit}\n${output}${readFileSync(err, "utf8")}` };
   }
 
-  /** Ends the shell, and all that it has started. */
+  /** Kills the shell and everything that it started. */
   close(): void {
     if (this.#child?.pid === undefined) return;
     try {
@@ -77,16 +77,16 @@ export class Shell {
   }
 
   #running(): ChildProcessByStdio<Writable, Readable, null> {
-    const { folder, commands, environment } = this.#place;
+    const { folder, commands, environment } = this.#options;
     if (this.#child !== undefined) return this.#child;
     const child = spawn("sh", ["-es"], {
       cwd: folder,
-      detached: true, // a group of its own, with all that it starts
+      detached: true, // own process group, so that `close` can kill its children too
       env: { ...process.env, ...environment, PATH: `${commands}${delimiter}${process.env.PATH}` },
       stdio: ["pipe", "pipe", "ignore"],
     });
     child.stdout.on("data", () => this.#onStep());
-    child.stdin.on("error", () => undefined); // told by its exit
+    child.stdin.on("error", () => undefined); // reported by the exit handler
     child.once("exit", (code, signal) => {
       this.#exit = `ended with ${signal ?? `code ${code}`}`;
       this.#onStep();

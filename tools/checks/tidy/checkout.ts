@@ -6,12 +6,12 @@ import { type SourceFile, sourceFile } from "./source.js";
 
 const root = join(import.meta.dirname, "..", "..", "..");
 
-/** What is not ours, not source, or generated. */
+/** Folders that are third-party, generated or not source. */
 const skipped: ReadonlySet<string> = new Set(
   "node_modules dist lib gen coverage data .git .tmp .bench .crash-test .chaos".split(" "),
 );
 
-/** All paths of the checkout that rules look at, relative to its root, sorted. */
+/** Lists all checked paths, relative to the checkout's root and sorted. */
 export function listPaths(folder = ""): string[] {
   return readdirSync(join(root, folder), { withFileTypes: true })
     .filter(({ name }) => !skipped.has(name))
@@ -70,7 +70,7 @@ export function readPackageIndexes(): Map<string, string> {
   );
 }
 
-/** Files that are started or loaded by name: exports, commands, scripts, configuration. */
+/** Returns the files that are loaded by name: exports, commands, scripts and configuration. */
 export function readEntryPoints(): Set<string> {
   const found = new Set(["vitest.config.ts", "tools/checks/equal-bytes.ts"]);
   for (const folder of packageFolders()) {
@@ -91,7 +91,7 @@ export function readEntryPoints(): Set<string> {
   for (const path of listPaths("packages")) if (/\/test\/[\w-]+\.mjs$/.test(path)) found.add(path);
   for (const page of listPaths("packages").filter((path) => path.endsWith(".html"))) {
     const folder = page.slice(0, page.lastIndexOf("/"));
-    // A page names what is served, `/console/main.js`, and that is built from what lies beside it.
+    // A page refers to the served `/console/main.js`, which is built from the .ts file next to it.
     for (const [, name] of readText(page).matchAll(/<script src="[^"]*\/([\w-]+)\.js"/g)) {
       found.add(`${folder}/${name}.ts`);
     }

@@ -3,16 +3,15 @@ import { lineAt, type SourceFile, type Violation } from "./source.js";
 
 interface ReExport {
   readonly name: string;
-  /** The name at the place it comes from. */
+  /** The name in the module that it is re-exported from. */
   readonly original: string;
   readonly from: string | undefined;
   readonly offset: number;
 }
 
 /**
- * Every name that an index exports has a doc comment where it is declared. `packageIndexes` maps
- * package names to the paths of their indexes, so that re-exports are followed; names of packages
- * that are not ours are their authors' to document.
+ * Finds index exports whose declaration has no doc comment. Follows re-exports through
+ * `packageIndexes`, which maps package names to index paths. Ignores third-party names.
  */
 export function findUndocumented(
   index: SourceFile,
@@ -47,9 +46,10 @@ function undocumented(
   const target = local
     ? resolveImport(file.path, found.from, new Set(files.keys()))
     : packageIndexes.get(found.from);
-  if (target === undefined) return local ? `${name} comes from nowhere: ${found.from}` : undefined;
+  if (target === undefined)
+    return local ? `${name} is re-exported from a missing file: ${found.from}` : undefined;
   const next = files.get(target);
-  if (next === undefined) return `${name} comes from nowhere: ${target}`;
+  if (next === undefined) return `${name} is re-exported from a missing file: ${target}`;
   return undocumented(found.original, next, files, packageIndexes);
 }
 

@@ -1,17 +1,17 @@
 import type { ImportStatement, SourceFile, Violation } from "./source.js";
 import { resolveFrom } from "./text-rules.js";
 
-/** What the rules need of one package.json. */
+/** The package.json fields that the rules need. */
 export interface Manifest {
-  /** The folder below `packages/`. */
+  /** The folder name in `packages/`. */
   readonly folder: string;
   readonly name: string;
   readonly dependencies: readonly string[];
 }
 
 /**
- * Which packages of ours each package may import: an arrow that is not here is a design decision,
- * to be taken in ARCHITECTURE.md first.
+ * The workspace packages that each package may import. Adding one is a design decision: update
+ * ARCHITECTURE.md first.
  */
 export const ARROWS: Readonly<Record<string, readonly string[]>> = {
   proto: [],
@@ -22,19 +22,19 @@ export const ARROWS: Readonly<Record<string, readonly string[]>> = {
   // gRPC over HTTP/2. It knows nothing about Raft or keys.
   rpc: ["core", "proto"],
   client: ["core", "codec", "proto", "rpc"],
-  // The clock and the errors of core are what recipes are written with.
+  // Recipes use core's clock and errors.
   coordination: ["core", "client"],
-  // They are given a client, and never start an engine.
+  // Adapters receive a client and never start an engine.
   adapters: ["core", "client", "coordination"],
-  // A member without its sockets, files and clocks, so that the simulator can run it.
+  // A member without sockets, files or clocks, so that the simulator can run it.
   node: ["core", "codec", "kv", "proto", "rpc", "client"],
-  // Another language over the same node: nothing in it knows a socket.
+  // The etcd API on top of a node. It opens no sockets.
   etcd: ["core", "codec", "kv", "proto", "rpc", "client", "node"],
   server: ["core", "codec", "kv", "storage", "proto", "rpc", "client", "node"],
-  // It knows the keys of the recipes, which a server must not.
+  // The console knows the recipes' key layout, which the server must not.
   console: ["core", "codec", "kv", "rpc", "client", "coordination", "server"],
-  // The ids, errors and ports of core are part of what users see. All that users need is offered
-  // under this one name, `d-engine/testing` for instance.
+  // Core's ids, errors and interfaces are public API. This package re-exports everything that users
+  // need, such as `d-engine/testing`.
   "d-engine": [
     "core",
     "rpc",
@@ -47,21 +47,23 @@ export const ARROWS: Readonly<Record<string, readonly string[]>> = {
     "testing",
   ],
   simulator: ["core", "codec", "kv", "storage", "rpc", "client", "node"],
-  // Ports and errors of core are part of what users implement and see.
+  // Users implement core's interfaces and see its errors.
   testing: ["core", "simulator", "client"],
 };
 
-/** Third-party packages of those that are kept lean on purpose. */
+/** The only third-party dependencies allowed in the packages that are deliberately kept lean. */
 const thirdPartyAllowed: Readonly<Record<string, readonly string[]>> = {
   core: [],
   codec: [],
   kv: ["sorted-btree"],
 };
 
-/** What exported test suites stand on; named as optional peers, so that users need not have it. */
-const testEquipment: ReadonlySet<string> = new Set(["vitest", "fast-check"]);
+/**
+ * Dependencies of exported test suites. They are optional peers, so users need not install them.
+ */
+const testDependencies: ReadonlySet<string> = new Set(["vitest", "fast-check"]);
 
-/** A package imports along the arrows only, and nothing that its manifest does not name. */
+/** Finds imports that `ARROWS` forbids or that the package's manifest does not declare. */
 export function findForbiddenImports(
   file: SourceFile,
   manifests: readonly Manifest[],
@@ -73,7 +75,7 @@ export function findForbiddenImports(
     const { specifier, line } = statement;
     if (/^(?:\.|#|node:|\/)/.test(specifier)) return [];
     const name = packageName(specifier);
-    if (inTesting && testEquipment.has(name)) return [];
+    if (inTesting && testDependencies.has(name)) return [];
     const problem = forbidden(manifest, manifests, name, specifier);
     return problem === undefined ? [] : [{ path: file.path, line, message: problem }];
   });
@@ -89,25 +91,25 @@ function forbidden(
   const target = manifests.find((other) => other.name === name);
   if (target !== undefined) {
     if (!ARROWS[manifest.folder]?.includes(target.folder)) {
-      return `imports ${specifier}: no arrow from ${manifest.folder} to ${target.folder}`;
+      return `imports ${specifier}: ARROWS does not allow ${manifest.folder} to import ${target.folder}`;
     }
   }
   if (!manifest.dependencies.includes(name)) {
-    return `imports ${name}, which packages/${manifest.folder}/package.json does not name`;
+    return `imports ${name}, which packages/${manifest.folder}/package.json does not declare`;
   }
   return undefined;
 }
 
-/** Manifests keep to the arrows too, or npm would install what may not be imported. */
+/** Finds declared dependencies that the package may not import. */
 export function findForbiddenDependencies(
   manifest: Manifest,
   manifests: readonly Manifest[],
 ): Violation[] {
   const path = `packages/${manifest.folder}/package.json`;
   const arrows = ARROWS[manifest.folder];
-  if (arrows === undefined) return [{ path, line: 1, message: "has no line in ARROWS" }];
+  if (arrows === undefined) return [{ path, line: 1, message: "is not listed in ARROWS" }];
   return manifest.dependencies.flatMap((name) => {
-    if (testEquipment.has(name)) return [];
+    if (testDependencies.has(name)) return [];
     const folder = manifests.find((other) => other.name === name)?.folder;
     const allowed = folder === undefined ? thirdPartyAllowed[manifest.folder] : arrows;
     if (allowed === undefined || allowed.includes(folder ?? name)) return [];
@@ -115,15 +117,12 @@ export function findForbiddenDependencies(
   });
 }
 
-/** `@scope/name/deep` is of the package `@scope/name`. */
+/** Returns `@scope/name` for `@scope/name/deep`. */
 function packageName(specifier: string): string {
   return specifier.split("/", specifier.startsWith("@") ? 2 : 1).join("/");
 }
 
-/**
- * Finds files by what is written in an import: `./a.js` may stand for `a.ts`, and a file of `dist`
- * for the one of `src` that it is built from.
- */
+/** Resolves a relative import to its source file, mapping `.js` to `.ts` and `dist` to `src`. */
 export function resolveImport(
   from: string,
   specifier: string,
@@ -136,7 +135,7 @@ export function resolveImport(
   return [target, source, source.replace("/dist/", "/src/")].find((path) => paths.has(path));
 }
 
-/** A file that nothing imports and nothing starts is dead. */
+/** Finds files that are neither imported nor an entry point. */
 export function findUnusedFiles(
   files: readonly SourceFile[],
   entryPoints: ReadonlySet<string>,
@@ -145,12 +144,12 @@ export function findUnusedFiles(
   return files
     .filter(({ path }) => !imported.has(path) && !entryPoints.has(path))
     .filter(({ path }) => !/\.test\.ts$/.test(path))
-    .map(({ path }) => ({ path, line: 1, message: "is imported by nothing" }));
+    .map(({ path }) => ({ path, line: 1, message: "is never imported" }));
 }
 
 /**
- * Every cycle among files is reported once, at its first file by name. Imports of types alone do
- * not count: they are gone when the program runs, so no file meets another half loaded.
+ * Reports each import cycle once, at its alphabetically first file. Type-only imports are ignored,
+ * because they are erased at runtime.
  */
 export function findCycles(files: readonly SourceFile[]): Violation[] {
   const graph = importGraph(files, ({ typeOnly }) => !typeOnly);

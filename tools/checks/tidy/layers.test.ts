@@ -21,7 +21,7 @@ describe("findLayerViolations", () => {
     { from: "remote", to: "legacy/a", found: 1 },
     { from: "remote", to: "index", found: 1 },
     { from: "unlisted", to: "api/a", found: 1 },
-  ])("finds $found when $from imports a type from $to", ({ from, to, found }) => {
+  ])("reports $found violations when $from imports a type from $to", ({ from, to, found }) => {
     const file = sourceFile(`${client}/${from}/b.ts`, `import type { A } from "../${to}.js";`);
     expect(findLayerViolations(file, paths)).toHaveLength(found);
   });
@@ -35,10 +35,13 @@ describe("findNetworkImports", () => {
     { folder: "remote", statement: 'type { A } from "@grpc/grpc-js"', found: 1 },
     { folder: "legacy", statement: 'type { A } from "@grpc/grpc-js"', found: 0 },
     { folder: "legacy", statement: '{ a } from "@grpc/grpc-js"', found: 1 },
-  ])("finds $found when $folder imports $statement", ({ folder, statement, found }) => {
-    const file = sourceFile(`${client}/${folder}/b.ts`, `import ${statement};`);
-    expect(findNetworkImports(file)).toHaveLength(found);
-  });
+  ])(
+    "reports $found violations when $folder imports $statement",
+    ({ folder, statement, found }) => {
+      const file = sourceFile(`${client}/${folder}/b.ts`, `import ${statement};`);
+      expect(findNetworkImports(file)).toHaveLength(found);
+    },
+  );
 });
 
 it("finds an import of a deprecated name from the client", () => {
@@ -56,7 +59,7 @@ it.each([
   { row: "core, proto", found: false },
   { row: "core", found: true },
   { row: "core, kv, proto", found: true },
-])("compares a package's imports with its row: $row", ({ row, found }) => {
+])('compares a package\'s imports with the table row "$row"', ({ row, found }) => {
   const file = sourceFile(
     "packages/rpc/src/a.ts",
     'import "@d-engine/core";\nimport "@d-engine/proto";',

@@ -26,7 +26,7 @@ function locate(path: string): { readonly name: string; readonly folder: string 
   return name === undefined ? undefined : { name, folder };
 }
 
-/** Finds imports that run against `LAYERS`, and folders that it does not list. */
+/** Finds imports that violate `LAYERS`, and folders that it does not list. */
 export function findLayerViolations(file: SourceFile, paths: ReadonlySet<string>): Violation[] {
   const { path } = file;
   const own = locate(path);
@@ -34,7 +34,8 @@ export function findLayerViolations(file: SourceFile, paths: ReadonlySet<string>
   if (own === undefined || layers === undefined || testCode.test(path) || entryPoint.test(path))
     return [];
   const layerOf = (folder: string): number => layers.findIndex((layer) => layer.includes(folder));
-  if (layerOf(own.folder) < 0) return [{ path, line: 1, message: "is in no folder of LAYERS" }];
+  if (layerOf(own.folder) < 0)
+    return [{ path, line: 1, message: "is in a folder that LAYERS does not list" }];
   return file.imports.flatMap(({ specifier, line }) => {
     const target = resolveImport(path, specifier, paths);
     const folder = target && locate(target)?.folder;

@@ -3,20 +3,21 @@ import { lineAt, matches, type SourceFile, type Violation } from "./source.js";
 const production =
   /^packages\/(?!testing\/|simulator\/)[\w-]+\/src\/(?!.*(?:\.test\.ts$|\/testing\/))/;
 
-/** Where connections are opened, and what is known there: bounds, TLS, proxies, names that move. */
-const places: readonly RegExp[] = [
+/** The folders that may open connections. They handle limits, TLS, proxies and DNS changes. */
+const allowedFolders: readonly RegExp[] = [
   /^packages\/rpc\/src\/client\//,
   /^packages\/server\/src\/wire\//,
-  // Sockets in a data directory, which lead nowhere else.
+  // Local sockets inside a data directory.
   /^packages\/storage\/src\/node\//,
 ];
 
 /**
- * Every way to another machine is opened in one of few places: whoever opens one elsewhere asks a proxy for
- * members, waits for ever, or accepts what the next hop refuses.
+ * Finds connections opened outside the allowed folders. Ad hoc connections tend to mistake a proxy
+ * for a member, lack timeouts, or accept messages that the next hop rejects.
  */
 export function findStrayConnections(file: SourceFile): Violation[] {
-  if (!production.test(file.path) || places.some((place) => place.test(file.path))) return [];
+  if (!production.test(file.path) || allowedFolders.some((folder) => folder.test(file.path)))
+    return [];
   const opening =
     /\bnew (?:GrpcCalls|WebSocket|Socket|Agent)\(|(?<![.#\w])fetch\(|\b(?:net|tls|https?)\.(?:connect|createConnection|request|get)\(/g;
   const named =
@@ -29,14 +30,14 @@ export function findStrayConnections(file: SourceFile): Violation[] {
     ...imported.map(({ index }) => ({
       path: file.path,
       line: lineAt(file.text, index),
-      message: "imports what opens connections: use dial of wire/, or Http2Channel",
+      message: "imports an API that opens connections: use dial from wire/, or Http2Channel",
     })),
   ];
 }
 
 /**
- * A size that two hops know by the same name has one value: with two, one of them will accept what the other
- * refuses. What differs has another name.
+ * Finds size limits that are defined twice under one name. If the values drift apart, one hop
+ * accepts what the next rejects.
  */
 export function findRepeatedSizes(files: readonly SourceFile[]): Violation[] {
   const first = new Map<string, string>();
@@ -49,7 +50,7 @@ export function findRepeatedSizes(files: readonly SourceFile[]): Violation[] {
       const known = first.get(name);
       if (known === undefined) first.set(name, file.path);
       else if (known !== file.path) {
-        const message = `${name} repeats a size of ${known}: import it, or give it another name`;
+        const message = `${name} is also defined in ${known}: import it, or choose another name`;
         found.push({ path: file.path, line: lineAt(file.text, match.index), message });
       }
     }

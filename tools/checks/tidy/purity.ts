@@ -1,23 +1,24 @@
 import { matches, type SourceFile, type Violation } from "./source.js";
 
 /**
- * What makes a run depend on more than its inputs. The compiler settings of the pure packages
- * already hide most of it; what the language itself offers stands here, and so do the ways around
- * those settings.
+ * Sources of nondeterminism. The pure packages' compiler settings hide most of them; this covers
+ * the language's built-ins and ways to bypass those settings.
  */
 const impure =
   /\b(?:Date|performance|setTimeout|setInterval|setImmediate|queueMicrotask|process|Intl|globalThis|localeCompare|toLocale\w*)\b|\bMath\.random\b|\beval\(|\bdeclare\s+(?:const|let|var|function|class|global)\b/g;
 
-/** A member owns byte buffers and may name the platform's types, but takes time from a port. */
+/** `node` may use byte buffers and platform types, but must take time from an injected clock. */
 const impureInNode =
   /\b(?:Date|performance|setTimeout|setInterval|setImmediate|process)\b|\bMath\.random\b/g;
 
 const purePackages = /^packages\/(?:core|codec|kv)\/src\//;
 const node = /^packages\/node\/src\//;
 
-/** `core`, `codec` and `kv` are functions of their inputs; a member (`node`) sees the world by ports. */
+/**
+ * Checks that `core`, `codec` and `kv` are pure, and that `node` does I/O only through interfaces.
+ */
 export function findImpurity(file: SourceFile): Violation[] {
-  if (/\.test\.ts$|\/testing\//.test(file.path)) return []; // these drive what they test
+  if (/\.test\.ts$|\/testing\//.test(file.path)) return []; // test code may be impure
   const isNode = node.test(file.path);
   if (!isNode && !purePackages.test(file.path)) return [];
   const platform = file.imports
@@ -25,13 +26,13 @@ export function findImpurity(file: SourceFile): Violation[] {
     .map(({ specifier, line }) => ({
       path: file.path,
       line,
-      message: `imports ${specifier}, which only code outside the ports may`,
+      message: `imports ${specifier}, which deterministic code may not`,
     }));
   const found = matches(
     file,
     "code",
     isNode ? impureInNode : impure,
-    (name) => `uses ${name}: time, chance and the platform enter as inputs or ports`,
+    (name) => `uses ${name}: inject time, randomness and platform APIs instead`,
   );
   return [...platform, ...found];
 }

@@ -37,9 +37,13 @@ describe("findImpurity", () => {
     { name: "Math.random", path: core, text: "const r = Math.random();" },
     { name: "a timer", path: "packages/kv/src/a.ts", text: "setTimeout(f, 1);" },
     { name: "a locale", path: "packages/codec/src/a.ts", text: "a.localeCompare(b);" },
-    { name: "a way around the compiler", path: core, text: "declare const Buffer: any;" },
+    {
+      name: "a declaration that bypasses the compiler settings",
+      path: core,
+      text: "declare const Buffer: any;",
+    },
     { name: "node:*", path: core, text: 'import { readFileSync } from "node:fs";' },
-    { name: "node:* at run time", path: core, text: 'const fs = await import("node:fs");' },
+    { name: "a dynamic import of node:*", path: core, text: 'const fs = await import("node:fs");' },
     { name: "node:* in the driver", path: driver, text: 'import fs from "node:fs";' },
     { name: "gRPC in the driver", path: driver, text: 'import * as g from "@grpc/grpc-js";' },
     { name: "a clock in the driver", path: driver, text: "const t = Date.now();" },
@@ -53,10 +57,14 @@ describe("findImpurity", () => {
     { name: "words in comments", path: core, text: "// Date.now() would be wrong" },
     { name: "words in strings", path: core, text: 'throw new Error("process Date");' },
     { name: "tests", path: "packages/core/src/a.test.ts", text: "Date.now();" },
-    { name: "test equipment", path: "packages/core/src/testing/a.ts", text: "Date.now();" },
-    { name: "packages that may", path: "packages/storage/src/a.ts", text: "Date.now();" },
-    { name: "names that contain one", path: core, text: "const upDate = isDated(processed);" },
-  ])("leaves $name alone", ({ path, text }) => {
+    { name: "test helpers", path: "packages/core/src/testing/a.ts", text: "Date.now();" },
+    { name: "packages that may be impure", path: "packages/storage/src/a.ts", text: "Date.now();" },
+    {
+      name: "identifiers that contain a banned word",
+      path: core,
+      text: "const upDate = isDated(processed);",
+    },
+  ])("ignores $name", ({ path, text }) => {
     expect(findImpurity(sourceFile(path, text))).toEqual([]);
   });
 });
@@ -82,7 +90,7 @@ describe("findStrayConnections", () => {
     'import { createServer } from "node:net";',
     'import { connect } from "@d-engine/client";',
     "const next = await this.#fetch();",
-  ])("lets pass %s", (text) => {
+  ])("allows %s", (text) => {
     expect(findStrayConnections(sourceFile(path, text))).toEqual([]);
   });
 });
@@ -90,12 +98,12 @@ describe("findStrayConnections", () => {
 describe("findRepeatedSizes", () => {
   const one = sourceFile("packages/client/src/a.ts", "const answerBytesMax = 64 * 1024;");
 
-  it("finds a size that has a value in two files, whatever the values are", () => {
+  it("finds a size limit defined in two files, even with equal values", () => {
     const other = sourceFile("packages/node/src/b.ts", "x = { answerBytesMax: 65_536 };");
     expect(findRepeatedSizes([one, other])).toMatchObject([{ path: other.path, line: 1 }]);
   });
 
-  it("lets a size be read from where it stands", () => {
+  it("allows a size limit that refers to the original definition", () => {
     const other = sourceFile("packages/node/src/b.ts", "x = { answerBytesMax: A.answerBytesMax };");
     expect(findRepeatedSizes([one, other])).toEqual([]);
   });
@@ -116,22 +124,34 @@ describe("findBareTimers", () => {
     { name: "the clock", path: "packages/client/src/api/system-clock.ts" },
     { name: "tests", path: "packages/client/src/a.test.ts" },
     { name: "tools", path: "tools/a.ts" },
-  ])("leaves $name alone", ({ path }) => {
+  ])("ignores $name", ({ path }) => {
     expect(findBareTimers(sourceFile(path, "setTimeout(f, ms);"))).toEqual([]);
   });
 });
 
 describe("findForbiddenImports", () => {
   it.each([
-    { name: "against the arrow", path: core, text: 'import { a } from "@d-engine/kv";' },
-    { name: "of a type against it", path: core, text: 'import type { A } from "@d-engine/kv";' },
-    { name: "by re-export", path: core, text: 'export { a } from "@d-engine/kv";' },
-    { name: "over lines", path: core, text: 'import {\n  a,\n  b,\n} from "@d-engine/kv";' },
-    { name: "for effect", path: core, text: 'import "@d-engine/kv";' },
-    { name: "not in the manifest", path: "packages/kv/src/a.ts", text: 'import p from "pino";' },
-    { name: "of itself", path: core, text: 'import { a } from "@d-engine/core";' },
+    { name: "that ARROWS forbids", path: core, text: 'import { a } from "@d-engine/kv";' },
     {
-      name: "of more than the driver",
+      name: "of a type that ARROWS forbids",
+      path: core,
+      text: 'import type { A } from "@d-engine/kv";',
+    },
+    { name: "in a re-export", path: core, text: 'export { a } from "@d-engine/kv";' },
+    {
+      name: "that spans several lines",
+      path: core,
+      text: 'import {\n  a,\n  b,\n} from "@d-engine/kv";',
+    },
+    { name: "for side effects only", path: core, text: 'import "@d-engine/kv";' },
+    {
+      name: "that the manifest does not declare",
+      path: "packages/kv/src/a.ts",
+      text: 'import p from "pino";',
+    },
+    { name: "of the package itself", path: core, text: 'import { a } from "@d-engine/core";' },
+    {
+      name: "of the server from the simulator",
       path: "packages/simulator/src/a.ts",
       text: 'import { a } from "@d-engine/server";',
     },
@@ -153,16 +173,16 @@ describe("findForbiddenImports", () => {
 
 describe("findForbiddenDependencies", () => {
   it.each([
-    { name: "a package against the arrow", folder: "core", dependencies: ["@d-engine/kv"] },
+    { name: "a dependency that ARROWS forbids", folder: "core", dependencies: ["@d-engine/kv"] },
     { name: "any third-party package in core", folder: "core", dependencies: ["lodash"] },
     { name: "a second third-party package in kv", folder: "kv", dependencies: ["lodash"] },
-    { name: "a package without arrows", folder: "new", dependencies: [] },
+    { name: "a package missing from ARROWS", folder: "new", dependencies: [] },
   ])("finds $name", ({ folder, dependencies }) => {
     const manifest = { folder, name: folder, dependencies };
     expect(findForbiddenDependencies(manifest, manifests)).toHaveLength(1);
   });
 
-  it("allows what the arrows allow", () => {
+  it("allows the dependencies listed in ARROWS", () => {
     for (const manifest of manifests.slice(0, 3)) {
       expect(findForbiddenDependencies(manifest, manifests)).toEqual([]);
     }
@@ -170,7 +190,7 @@ describe("findForbiddenDependencies", () => {
 });
 
 describe("findCycles", () => {
-  it("finds a cycle once, through re-exports too", () => {
+  it("reports a cycle once, also through re-exports", () => {
     const found = findCycles([
       sourceFile("a.ts", 'import { type B, b } from "./x/b.js";'),
       sourceFile("x/b.ts", 'export { c } from "../c.js";'),
@@ -181,7 +201,7 @@ describe("findCycles", () => {
     ]);
   });
 
-  it("leaves types alone, which are gone when the program runs", () => {
+  it("ignores type-only imports", () => {
     const found = findCycles([
       sourceFile("a.ts", 'import type { B } from "./b.js";'),
       sourceFile("b.ts", 'import { a } from "./a.js";'),
@@ -189,7 +209,7 @@ describe("findCycles", () => {
     expect(found).toEqual([]);
   });
 
-  it("allows two ways to one file", () => {
+  it("allows two import paths to the same file", () => {
     const found = findCycles([
       sourceFile("a.ts", 'import "./b.js";\nimport "./c.js";'),
       sourceFile("b.ts", 'import "./c.js";'),
@@ -200,7 +220,7 @@ describe("findCycles", () => {
 });
 
 describe("findUnusedFiles", () => {
-  it("finds a file that nothing imports; entry points and tests need no importer", () => {
+  it("finds a file that is never imported, but exempts entry points and tests", () => {
     const found = findUnusedFiles(
       [
         sourceFile("p/bin.js", 'import "./dist/index.js";'),
@@ -237,12 +257,12 @@ describe("findLeftovers", () => {
   );
 });
 
-describe("the rules on exports", () => {
+describe("the export rules", () => {
   it.each(["export default class A {}", "export { a as default };"])("find %s", (text) => {
     expect(findDefaultExports(sourceFile("a.ts", text))).toHaveLength(1);
   });
 
-  it("find export * in an index, but not in that of the generated code", () => {
+  it("find export * in an index, except in the generated package", () => {
     const text = 'export * from "./a.js";\nexport type * from "./b.js";';
     expect(findStarExports(sourceFile("packages/kv/src/index.ts", text))).toHaveLength(2);
     expect(findStarExports(sourceFile("packages/proto/src/index.ts", text))).toEqual([]);
@@ -258,13 +278,13 @@ describe("findMisplacedTests", () => {
       found: 0,
     },
     { path: "packages/kv/test/a.test.ts", text: 'import { connect } from "node:net";', found: 0 },
-  ])("finds $found in $path: $text", ({ path, text, found }) => {
+  ])("reports $found violations in $path: $text", ({ path, text, found }) => {
     expect(findMisplacedTests(sourceFile(path, text))).toHaveLength(found);
   });
 });
 
 describe("findRegistryHosts", () => {
-  it("finds a download address, and leaves links to sponsors alone", () => {
+  it("finds a registry URL and ignores funding links", () => {
     const lock = '"funding": { "url": "https://x.org" },\n"resolved": "https://r.org/a.tgz"';
     expect(findRegistryHosts("package-lock.json", lock)).toMatchObject([{ line: 2 }]);
   });
@@ -274,14 +294,14 @@ describe("findLockGaps", () => {
   const lock = (packages: object) => JSON.stringify({ packages }, undefined, 1);
   const tool = { optionalDependencies: { "@tool/linux": "1.0.0", "@tool/mac": "1.0.0" } };
 
-  it("finds an optional package without an entry, at any depth", () => {
+  it("finds an optional dependency without a lock entry", () => {
     const text = lock({ "": {}, "node_modules/tool": tool, "node_modules/@tool/linux": {} });
     expect(findLockGaps("package-lock.json", text)).toMatchObject([
       { line: 4, message: expect.stringContaining("lacks @tool/mac") },
     ]);
   });
 
-  it("accepts a lock file with all of them", () => {
+  it("accepts a lock file that has every optional dependency, at any depth", () => {
     const nested = "node_modules/tool/node_modules/@tool/mac";
     const text = lock({ "node_modules/tool": tool, "node_modules/@tool/linux": {}, [nested]: {} });
     expect(findLockGaps("package-lock.json", text)).toEqual([]);
@@ -289,12 +309,12 @@ describe("findLockGaps", () => {
 });
 
 describe("findDeadLinks", () => {
-  it("finds a relative link that leads nowhere or out of the checkout", () => {
+  it("finds relative links that are dead or leave the checkout", () => {
     const text = "[a](b.md) [c](../x.md#part) [d](https://x.org) [e](#here) [f](../../y)";
     const found = findDeadLinks("docs/a.md", text, (path) => path === "x.md");
     expect(found.map(({ message }) => message)).toEqual([
-      "links to b.md: not there",
-      "links to ../../y: not there",
+      "dead link to b.md",
+      "dead link to ../../y",
     ]);
   });
 });
@@ -315,7 +335,7 @@ describe("findUndocumented", () => {
     expect(check(texts)).toEqual(["a has no doc comment (a.ts:2)"]);
   });
 
-  it("follows renames and other packages", () => {
+  it("follows aliases and re-exports across packages", () => {
     const texts = {
       "index.ts": 'export { type B as A } from "@d-engine/core";',
       "packages/core/src/index.ts": 'export type { B } from "./b.js";',
@@ -324,7 +344,7 @@ describe("findUndocumented", () => {
     expect(check(texts)).toEqual(["B has no doc comment (packages/core/src/b.ts:1)"]);
   });
 
-  it("accepts documented names, and those of packages that are not ours", () => {
+  it("accepts documented names and third-party names", () => {
     const texts = {
       "index.ts": 'export { a, b } from "./a.js";\nexport { status } from "@grpc/grpc-js";',
       "a.ts": "/** One. */\nexport const a = 1;\n/**\n * Two.\n */\nexport async function b() {}",
@@ -332,15 +352,15 @@ describe("findUndocumented", () => {
     expect(check(texts)).toEqual([]);
   });
 
-  it("finds a name that is declared nowhere", () => {
+  it("finds a re-export from a missing file", () => {
     expect(check({ "index.ts": 'export { a } from "./a.js";' })).toEqual([
-      "a comes from nowhere: ./a.js",
+      "a is re-exported from a missing file: ./a.js",
     ]);
   });
 });
 
 describe("sourceFile", () => {
-  it("tells code, comments, strings, templates and regular expressions apart", () => {
+  it("distinguishes code, comments, strings, templates and regular expressions", () => {
     const text =
       'const a = /[/*]\'/; // Date\nconst b = `${c ? `}` : "x"} y`; /* Date */ f(1 / 2);';
     const file = sourceFile("a.ts", text);

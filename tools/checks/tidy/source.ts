@@ -1,11 +1,11 @@
-/** One import or re-export; `line` counts from 1. */
+/** An import or re-export. `line` is 1-based. */
 export interface ImportStatement {
   readonly specifier: string;
   readonly typeOnly: boolean;
   readonly line: number;
 }
 
-/** A TypeScript or JavaScript file, taken apart once for all rules. */
+/** A TypeScript or JavaScript file, parsed once for all rules. */
 export interface SourceFile {
   /** Relative to the root of the checkout, with forward slashes. */
   readonly path: string;
@@ -17,7 +17,7 @@ export interface SourceFile {
   readonly imports: readonly ImportStatement[];
 }
 
-/** What a rule found. */
+/** A rule violation and its location. */
 export interface Violation {
   readonly path: string;
   readonly line: number;
@@ -76,9 +76,9 @@ function importsOf(text: string, code: string): ImportStatement[] {
 type Region = "code" | "comment" | "string";
 
 /**
- * Splits a text into its code and its comments. Knows strings, template literals (whose `${}` is
- * code again) and regular expressions; that suffices for formatted sources, and a mistake shows
- * as a false finding, not as a silent one.
+ * Splits source text into code and comments. Handles strings, regular expressions and template
+ * literals with nested `${}`. That is enough for formatted code, and a mistake shows up as a false
+ * positive instead of a missed violation.
  */
 function separate(text: string): { code: string; comments: string } {
   const code: string[] = [];
@@ -143,7 +143,7 @@ function closingQuote(text: string, from: number, quote: string): number {
   return text.length;
 }
 
-/** A slash divides after a value and begins a regular expression after anything else. */
+/** A slash is division after a value, and starts a regular expression otherwise. */
 function startsRegExp(code: readonly string[]): boolean {
   const before = code.slice(-200).join("").trimEnd();
   return before === "" || /[(,=:[!&|?{};+\-*%<>~^]$|\b(?:return|typeof|case|of|in)$/.test(before);

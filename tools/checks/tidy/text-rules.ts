@@ -1,6 +1,6 @@
 import { lineAt, matches, type SourceFile, type Violation } from "./source.js";
 
-/** Traces of unfinished work: focused or skipped tests, notes to self without an issue. */
+/** Finds unfinished work: focused or skipped tests, and notes without an issue number. */
 export function findLeftovers(file: SourceFile): Violation[] {
   return [
     ...matches(
@@ -9,37 +9,42 @@ export function findLeftovers(file: SourceFile): Violation[] {
       /\b(?:it|test|describe|suite|bench)(?:\.\w+)*\.(?:only|skip|todo)\b/g,
       (found) => `${found} hides tests`,
     ),
-    ...matches(file, "comments", /\b(?:FIXME|XXX|HACK)\b/g, (found) => `${found} is left over`),
-    ...matches(file, "comments", /\bTODO\b(?!\(#\d+\))/g, () => "TODO names no issue: TODO(#12)"),
+    ...matches(file, "comments", /\b(?:FIXME|XXX|HACK)\b/g, (found) => `leftover ${found}`),
+    ...matches(
+      file,
+      "comments",
+      /\bTODO\b(?!\(#\d+\))/g,
+      () => "TODO needs an issue number, as in TODO(#12)",
+    ),
     ...matches(file, "comments", /@ts-(?:ignore|nocheck)\b/g, (found) => `${found} hides errors`),
   ];
 }
 
-/** Names are exported, so that they are the same everywhere and can be searched for. */
+/** Finds default exports. Named exports are the same everywhere and can be searched for. */
 export function findDefaultExports(file: SourceFile): Violation[] {
-  if (/(?:^vitest|\/next)\.config\.\w+$/.test(file.path)) return []; // these tools ask for one
+  if (/(?:^vitest|\/next)\.config\.\w+$/.test(file.path)) return []; // these tools require one
   const pattern = /\bexport\s+default\b|\bexport\s*\{[^}]*\bas\s+default\b/g;
-  return matches(file, "code", pattern, () => "exports a default; export a name");
+  return matches(file, "code", pattern, () => "has a default export; use a named export");
 }
 
-/** The public names of a package stand in its index, one by one. */
+/** Finds `export *` in an index, which must list its public names explicitly. */
 export function findStarExports(file: SourceFile): Violation[] {
   if (!file.path.endsWith("/index.ts") || file.path.startsWith("packages/proto/")) return [];
   return matches(file, "code", /\bexport\s+(?:type\s+)?\*/g, () => "export *: list the names");
 }
 
-/** A lock file that names a download host ties every checkout to that host. */
+/** Finds registry hosts in a lock file, which would tie every checkout to that host. */
 export function findRegistryHosts(path: string, text: string): Violation[] {
   return [...text.matchAll(/"resolved": *"https?:\/\/([^/"]+)/g)].map((match) => ({
     path,
     line: lineAt(text, match.index),
-    message: `names the host ${match[1]}; set omit-lockfile-registry-resolved and install anew`,
+    message: `contains the registry host ${match[1]}; set omit-lockfile-registry-resolved and reinstall`,
   }));
 }
 
 /**
- * `npm ci` refuses a lock file that lacks any optional package, also one for another platform. npm
- * writes such a file where a registry does not have them all, without a word.
+ * `npm ci` rejects a lock file that lacks an optional package, even one for another platform. npm
+ * silently writes such a file if the registry does not have them all.
  */
 export function findLockGaps(path: string, text: string): Violation[] {
   const { packages } = JSON.parse(text) as {
@@ -52,12 +57,12 @@ export function findLockGaps(path: string, text: string): Violation[] {
       .map((name) => ({
         path,
         line: lineAt(text, text.indexOf(`"${key}"`)),
-        message: `lacks ${name}, an optional package of ${key}: npm ci would refuse it`,
+        message: `lacks ${name}, an optional dependency of ${key}: npm ci would reject it`,
       })),
   );
 }
 
-/** Relative links of a Markdown file must lead somewhere; `exists` gets a path from the root. */
+/** Finds dead relative links in a Markdown file. `exists` takes a path from the root. */
 export function findDeadLinks(
   path: string,
   text: string,
@@ -68,9 +73,7 @@ export function findDeadLinks(
     (match) => {
       const target = resolveFrom(folder, match[1]!);
       if (target !== undefined && exists(target)) return [];
-      return [
-        { path, line: lineAt(text, match.index), message: `links to ${match[1]}: not there` },
-      ];
+      return [{ path, line: lineAt(text, match.index), message: `dead link to ${match[1]}` }];
     },
   );
 }

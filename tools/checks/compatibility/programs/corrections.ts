@@ -1,33 +1,33 @@
 /**
- * A text that a released page or test expects, and that is another one since then on purpose: a wrong
- * result was corrected, say. Programs themselves are never changed: what users wrote keeps working.
+ * A deliberate change to the output that a released page or test expects, such as a corrected
+ * result. Programs themselves are never changed, because users' code must keep working.
  */
 export interface Correction {
-  /** Below `released`, as in `0.1.0/docs/recipes.md`. */
+  /** Relative to `released`, as in `0.1.0/docs/recipes.md`. */
   readonly file: string;
-  /** Stands once in that file: in a `text` block of a page, or in a test of the examples. */
+  /** Must occur once in the file, in a page's `text` block or in an example's test. */
   readonly was: string;
   readonly now: string;
-  /** What was wrong, for who reads this years later. */
+  /** The reason for the change. */
   readonly why: string;
 }
 
-/** Everything that programs of a release are told differently today. */
+/** All outputs of released programs that have changed since. */
 export const corrections: readonly Correction[] = [
   {
     file: "0.1.0/docs/consistency.md",
     was: "lease fails: CLUSTER_UNAVAILABLE\nlinearizable fails: CLUSTER_UNAVAILABLE",
     now: "lease fails: CONNECTION_TIMEOUT\nlinearizable fails: CONNECTION_TIMEOUT",
     why:
-      "A simulated client that was cut off was told another code than one over a real network, which gets " +
-      "that of its last attempt.",
+      "A simulated client that was cut off got a different code than a client on a real network, " +
+      "which reports the error of its last attempt.",
   },
 ];
 
 /**
- * The file as it would have been with what is known today.
+ * Applies the corrections for a file to its text.
  *
- * @throws Error when a correction does not fit, or changes a program instead of what it prints
+ * @throws Error if a correction does not match, or changes a program instead of its output
  */
 export function correct(file: string, text: string, all: readonly Correction[]): string {
   let corrected = text;
@@ -39,10 +39,10 @@ export function correct(file: string, text: string, all: readonly Correction[]):
     corrected = parts.join(now);
   }
   if (programsIn(file, corrected) === programsIn(file, text)) return corrected;
-  throw new Error(`${file}: only what is expected may be corrected, never the program`);
+  throw new Error(`${file}: only expected output may be corrected, never the program`);
 }
 
-/** The part of a file that stays as it was released. */
+/** Returns the parts of a file that corrections must not change. */
 function programsIn(file: string, text: string): string {
   if (file.endsWith(".test.ts")) return "";
   return file.endsWith(".md") ? text.replace(/^```text\n.*?^```$/gms, "") : text;

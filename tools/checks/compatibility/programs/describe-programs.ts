@@ -10,13 +10,13 @@ import { runExample, typeCheckedFiles, writeExamples } from "./run-example.js";
 import { changedExamples, goneFrom } from "./standing.js";
 
 const lanes = 2;
-/** Others may need the machine too; what a program takes by itself is a few seconds. */
+/** Generous, for a busy machine. A program normally takes a few seconds. */
 const timeoutMs = 600_000;
-/** `ALL_RELEASED=1` also runs what is unchanged, to show that a new record works. */
+/** `ALL_RELEASED=1` also runs unchanged programs, to show that a new record works. */
 const runsAll = process.env.ALL_RELEASED === "1";
 
 /**
- * Declares the tests of a release's programs. They leave out what `tools/checks/readme.test.ts`,
+ * Declares the tests of a release's programs. They skip those that `tools/checks/readme.test.ts`,
  * `examples/*.test.ts` or the tests of an earlier release already run word for word.
  */
 export function describePrograms(version: string): void {
@@ -27,7 +27,7 @@ export function describePrograms(version: string): void {
 
   describe(`programs of ${version} that no current page or example has`, () => {
     let rehearsal: Rehearsal | undefined;
-    let compilerSays: string[] = [];
+    let compilerErrors: string[] = [];
 
     beforeAll(async () => {
       if (blocks.length + examples.length === 0) return;
@@ -36,29 +36,29 @@ export function describePrograms(version: string): void {
         blocks,
         new Map(files.map(([path, text]) => [`${version}/${path}`, text])),
       );
-      compilerSays = await rehearsal.compile();
+      compilerErrors = await rehearsal.compile();
       writeExamples(release, join(rehearsal.folder, version));
       rehearsal.start(lanes);
     }, timeoutMs);
-    // Also fails when a program leaves something open.
+    // Also fails when a program leaves a handle open.
     afterAll(() => rehearsal?.end(), timeoutMs);
 
-    it("are looked for among all that were released", () => {
+    it("are selected from the complete release", () => {
       expect(blocksIn(release).length).toBeGreaterThan(50);
       expect(release.files.has("examples/quick-start/main.mjs")).toBe(true);
     });
 
-    it("type-check against today's packages", () => expect(compilerSays).toEqual([]));
+    it("type-check against today's packages", () => expect(compilerErrors).toEqual([]));
 
-    // Loads the whole command line, which is not worth it for nothing.
+    // Skipped when there is nothing to check, because loading the CLI is slow.
     it.runIf(blocks.length > 0)(
-      "have settings, data and command lines that are still understood",
+      "have settings, data and command lines that are still accepted",
       () => expectUnderstood(blocks),
       timeoutMs,
     );
 
     it.each(blocks.filter(({ mark }) => mark === "run"))(
-      "do what they said: $language in $page, line $line",
+      "print the documented output: $language in $page, line $line",
       async (block) => {
         const { output, error } = await rehearsal!.outcomeOf(block);
         expect(error).toBe(undefined);
@@ -69,7 +69,7 @@ export function describePrograms(version: string): void {
     );
 
     it.each(examples)(
-      "do what their tests said: examples/%s",
+      "pass their released tests: examples/%s",
       async (example) => {
         expect(await runExample(release, example, join(rehearsal!.folder, version))).toEqual([]);
       },

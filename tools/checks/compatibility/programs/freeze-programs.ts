@@ -1,11 +1,11 @@
 import { execFileSync } from "node:child_process";
 
-/** Pages whose blocks are run or checked: those of `tools/checks/readme/pages.ts`. */
+/** The pages whose blocks are run or checked, as in `tools/checks/readme/pages.ts`. */
 const pages = /^(?:README|docs\/.+|deploy\/.+|packages\/[\w-]+\/README)\.md$/;
 /** Helpers that the tests of the examples import from elsewhere in the repository. */
 const helpers = /from "\.\.\/(packages\/[\w./-]+)\.js"/g;
 
-/** A page without its prose, whose blocks stand in the lines where they stood. */
+/** Blanks a page's prose, keeping each code block on its original lines. */
 function onlyBlocks(markdown: string): string {
   let isInside = false;
   const lines = markdown.split("\n").map((line) => {
@@ -18,7 +18,7 @@ function onlyBlocks(markdown: string): string {
 }
 
 /**
- * The programs that a commit shows its users: the blocks of its pages, and its examples with their
+ * Returns a commit's published programs: the blocks of its pages, and its examples with their
  * tests. Each path ends in `.txt`, so that no compiler, linter, test runner or link check mistakes
  * these files for current ones.
  */

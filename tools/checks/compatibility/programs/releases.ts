@@ -5,13 +5,13 @@ import { type Correction, correct } from "./corrections.js";
 /** The files that `freeze-programs.ts` recorded for one release. */
 export interface Release {
   readonly name: string;
-  /** Path in the repository to text, at the time of the release. */
+  /** File contents by repository path, as of the release. */
   readonly files: ReadonlyMap<string, string>;
 }
 
 const folder = "tools/checks/compatibility/programs/released";
 
-/** The records of all releases, oldest first, with the texts that are expected today. */
+/** Reads the records of all releases, oldest first, with corrections applied. */
 export function readReleases(corrections: readonly Correction[]): Release[] {
   const releases = new Map<string, Map<string, string>>();
   for (const path of listPaths(folder)) {

@@ -7,15 +7,15 @@ const root = join(import.meta.dirname, "..", "..", "..", "..");
 const vitest = join(root, "node_modules/vitest/vitest.mjs");
 const timeoutMs = 300_000;
 
-/** Nothing of this repository's settings, by which tests meet the sources instead of the packages. */
+/** A bare vitest config. The repository's own would resolve packages to their sources. */
 const settings = `export default {
   test: { include: ["examples/**/*.test.ts"], pool: "forks", testTimeout: 60_000 },
 };
 `;
 
 /**
- * `examples/next` has no test of its own: the one in `tools/checks/packages` installs Next.js, which takes
- * minutes. This one calls the two functions that Next.js would call.
+ * `examples/next` has no released test, and the one in `tools/checks/packages` installs Next.js, which takes
+ * minutes. This test calls the two functions that Next.js would call.
  */
 const nextTest = `import { join } from "node:path";
 import { expect, it } from "vitest";
@@ -49,7 +49,7 @@ function exampleFiles({ files }: Release): Map<string, string> {
   return found.set("vitest.config.mjs", settings);
 }
 
-/** The same without examples that have their own tsconfig.json, which their tests compile. */
+/** Like `exampleFiles`, minus examples that have their own tsconfig.json, which their tests compile. */
 export function typeCheckedFiles(release: Release): [string, string][] {
   const isOwnProject = (path: string): boolean =>
     release.files.has(`${path.split("/", 2).join("/")}/tsconfig.json`);
@@ -68,10 +68,10 @@ export function writeExamples(release: Release, folder: string): void {
 }
 
 /**
- * Lets the tests of a release say whether one of its examples still does what they expect.
+ * Runs a release's tests for one of its examples.
  *
  * @param folder prepared by `writeExamples`
- * @returns what failed, and how; nothing if all is well
+ * @returns the failures, if any
  */
 export async function runExample(
   release: Release,
@@ -80,7 +80,7 @@ export async function runExample(
 ): Promise<string[]> {
   const tests = [...exampleFiles(release)].filter(([path]) => path.endsWith(".test.ts"));
   const own = tests.filter(([path]) => path.startsWith(`examples/${name}/`));
-  // Those that lie beside the folders have titles that begin with its name, in quotes if it was filled in.
+  // In shared test files, titles start with the example's name, quoted if interpolated.
   const shared = tests.filter(
     ([path, text]) => path.split("/").length === 2 && text.includes(name),
   );
@@ -112,9 +112,9 @@ interface Report {
   }[];
 }
 
-/** Resolves to all that was printed, whatever came of it. */
+/** Runs Node.js and resolves with its output, even if it fails. */
 function runNode(args: readonly string[], cwd: string): Promise<string> {
-  // What a runner of tests tells its workers is not for one that runs within.
+  // The nested vitest must not inherit this worker's variables.
   const env = Object.entries(process.env).filter(([name]) => !/^(?:VITEST|NODE_ENV)/.test(name));
   const options = { cwd, env: Object.fromEntries(env), timeout: timeoutMs };
   return new Promise((resolve) => {

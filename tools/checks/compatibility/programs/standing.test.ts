@@ -10,7 +10,7 @@ const linesGone = (present: string, earlier: string) =>
 describe("goneFrom", () => {
   const earlier = `${fence("js save a.mjs")}${fence("sh run continued", "node a.mjs")}${fence("toml", "a = 1")}`;
 
-  it("leaves out what still stands, on whatever page and line", () => {
+  it("skips blocks that still exist, on any page and line", () => {
     expect(linesGone(`# A\n\n${fence("ts run", "y")}${earlier}`, earlier)).toEqual([]);
   });
 
@@ -31,13 +31,13 @@ describe("goneFrom", () => {
     expect(linesGone(present, earlier)).toEqual(gone);
   });
 
-  it("takes what two releases have once", () => {
+  it("returns a duplicated block only once", () => {
     expect(linesGone("", fence("ts run") + fence("ts run"))).toEqual([1]);
   });
 });
 
 describe("changedExamples", () => {
-  it("names those of which a file has changed or is gone, once", () => {
+  it("names each example with a changed or missing file once", () => {
     const earlier = new Map(
       ["a/1", "a/2", "b/1", "c/1", "all.test.ts"].map((path) => [`examples/${path}`, "x"]),
     );
@@ -53,14 +53,14 @@ describe("correct", () => {
   const page = fence("ts run", "f(1)") + fence("text", "1 key");
   const correction = { file: "v1/a.md", was: "1 key", now: "2 keys", why: "it miscounted" };
 
-  it("changes what a page or a test expects", () => {
+  it("changes the expected output of a page or test", () => {
     expect(correct("v1/a.md", page, [correction])).toContain("```text\n2 keys\n");
     expect(correct("v1/b.md", page, [correction])).toBe(page);
     const file = "v1/examples/a.test.ts";
     expect(correct(file, "toBe(1 key)", [{ ...correction, file }])).toBe("toBe(2 keys)");
   });
 
-  it("refuses to change programs, and what is not there once", () => {
+  it("refuses to change a program, or text that does not occur exactly once", () => {
     expect(() => correct("v1/a.md", page, [{ ...correction, was: "f(1)" }])).toThrow(
       "never the program",
     );

@@ -1,9 +1,8 @@
 import { type Block, type Scene, scenesOf } from "../../readme/blocks.js";
 
 /**
- * Those blocks of earlier pages that no present page has any more, with all that is run together with
- * them. What still stands word for word is run there, so it need not be run again; on which page and
- * in which line makes no difference to it.
+ * Returns the released blocks that no current page has, together with the rest of their scenes.
+ * Unchanged blocks are already run from the current pages, even if they have moved.
  */
 export function goneFrom(present: readonly Block[], earlier: readonly Block[]): Block[] {
   const known = new Set(unitsOf(present).map(wordsOf));
@@ -17,7 +16,7 @@ export function goneFrom(present: readonly Block[], earlier: readonly Block[]): 
     .flat();
 }
 
-/** Scenes, and every block that is only checked by itself. */
+/** Groups blocks into scenes. A block that is only checked forms its own group. */
 function unitsOf(blocks: readonly Block[]): Scene[] {
   const scenes = scenesOf(blocks);
   const run = new Set(scenes.flat());
@@ -27,7 +26,7 @@ function unitsOf(blocks: readonly Block[]): Scene[] {
 const wordsOf = (unit: Scene): string =>
   JSON.stringify(unit.map(({ page: _page, line: _line, ...words }) => words));
 
-/** The examples, by the names of their folders, of which a file is no longer what it was. */
+/** Returns the folder names of the examples that have a changed or missing file. */
 export function changedExamples(
   earlier: ReadonlyMap<string, string>,
   presentText: (path: string) => string | undefined,

@@ -1,12 +1,12 @@
 /**
- * One process of an application, built on the public API of the checkout that its argument names. It
- * runs the commands that its parent sends; see `app-process.ts`.
+ * An application process that uses the public API of the checkout given as its argument. It runs
+ * the commands that its parent sends; see `app-process.ts`.
  */
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 
-// From `tools`, because at the root "d-engine" is the root package, which 0.1.0 cannot be imported as.
+// Resolve from `tools`: at the root, "d-engine" is the root package, not importable in 0.1.0.
 const { resolve } = createRequire(join(process.argv[2] ?? "", "tools", "package.json"));
 /** @param {string} name */
 const load = (name) => import(pathToFileURL(resolve(name)).href);
@@ -17,9 +17,9 @@ const { acquireLock, tryLock } = await load("@d-engine/coordination");
 
 /** Small segments keep starts quick. */
 const settings = { segmentBytes: 4 * 1024 * 1024 };
-/** Calls outlast a takeover, even on a busy machine. */
+/** Long enough for a call to outlast a takeover, even on a busy machine. */
 const patience = { timeoutMs: 50_000 };
-/** Far longer than a test, so a lock that passes on has not simply expired. */
+/** Far longer than a test, so expiry cannot be why a lock changes hands. */
 const lockTtlMs = 3_600_000;
 
 /** @type {import("d-engine").EmbeddedEngine | import("d-engine").SharedEngine} */
@@ -65,7 +65,7 @@ export const commands = {
   put: async (key, value) => void (await client.put(key, value, patience)),
   /** @param {string} key */
   get: (key) => client.getString(key, patience),
-  /** A failed write ends the process, as an unhandled rejection. */
+  /** A failed write crashes the process with an unhandled rejection. */
   async startWriting() {
     isWriting = true;
     writing = write();
@@ -74,7 +74,7 @@ export const commands = {
     isWriting = false;
     await writing;
   },
-  /** Everything that `startWriting` has stored, in any process. */
+  /** Returns every key written by `startWriting`, in any process. */
   async readWrites() {
     const { entries } = await client.range({ prefix: "load/" }, patience);
     return entries.map(({ key, modRevision, version }) => ({

@@ -23,9 +23,9 @@ interface Message {
 export class AppProcess {
   readonly checkout: string;
   readonly acknowledged: Write[] = [];
-  /** When its `SharedEngine` became the host, on the monotonic clock that all processes share. */
+  /** When its `SharedEngine` became the host, on the system-wide monotonic clock. */
   hostingSinceNs: bigint | undefined;
-  /** When it was killed or told to close. */
+  /** When the process was killed or asked to close. */
   leftAtNs: bigint | undefined;
   readonly #child: ChildProcess;
   readonly #exited: Promise<Error>;
@@ -35,7 +35,7 @@ export class AppProcess {
   private constructor(checkout: string) {
     this.checkout = checkout;
     this.#child = fork(join(import.meta.dirname, "app-main.mjs"), [checkout], {
-      // The flags of the test runner would resolve packages to their sources.
+      // The test runner's flags would resolve packages to their sources.
       execArgv: [],
       stdio: ["ignore", "ignore", "pipe", "ipc"],
     });
@@ -47,7 +47,7 @@ export class AppProcess {
     this.#exited = new Promise((resolve) => {
       this.#child.once("close", (code, signal) => {
         resolve(
-          new Error(`process ${this.pid} of ${checkout} ended with ${signal ?? code}\n${stderr}`),
+          new Error(`process ${this.pid} of ${checkout} exited with ${signal ?? code}\n${stderr}`),
         );
       });
     });
@@ -65,13 +65,13 @@ export class AppProcess {
     return this.#child.pid!;
   }
 
-  /** Runs a command of `app-main.mjs`. Rejects with its error and `code`, or if the process ends. */
+  /** Runs a command of `app-main.mjs`. Rejects if the command fails or the process exits. */
   call<Name extends keyof Commands>(
     command: Name,
     ...args: Parameters<Commands[Name]>
   ): ReturnType<Commands[Name]> {
     const id = ++this.#lastId;
-    // Sending fails only if the process has ended, which the response reports with its stderr.
+    // Sending fails only if the process has exited, which `#response` reports with its stderr.
     this.#child.send({ id, command, args }, () => undefined);
     return this.#response(id) as ReturnType<Commands[Name]>;
   }

@@ -7,14 +7,14 @@ import { runTool } from "../../packages/run-tool.js";
 import { RELEASES } from "../releases.mjs";
 import { AppProcess } from "./app-process.js";
 
-// Processes of a release and of this checkout use one data directory. These tests use only the public
-// API and the command line and never look into the directory, so they hold for any design of its lock.
+// Runs a release and this checkout on one data directory. The tests use only the public API and the
+// CLI and never inspect the directory, so they do not depend on how it is locked.
 
 const root = join(import.meta.dirname, "..", "..", "..", "..");
 /** The first run installs and compiles the release. */
 const buildTimeoutMs = 600_000;
 const locked = { code: "DATA_DIR_LOCKED" };
-/** Locks have a TTL of an hour, so only the death of a holder can free one this quickly. */
+/** Locks have a one-hour TTL, so only the holder's death can free one this quickly. */
 const lockPassesWithinMs = 5_000;
 
 describe.each(RELEASES)("a data directory used by $version and this checkout", (release) => {
@@ -76,7 +76,7 @@ describe.each(RELEASES)("a data directory used by $version and this checkout", (
     });
 
     if (release.sharesDirectories || first === "new") {
-      it("refuses an EmbeddedEngine while a SharedEngine hosts, until that closes", async () => {
+      it("refuses an EmbeddedEngine until the hosting SharedEngine closes", async () => {
         const [host, other] = await Promise.all([share(first), spawn(second)]);
         await host.call("put", "key", "value");
         await expect(other.call("startEmbedded", dataDir)).rejects.toMatchObject(locked);
@@ -125,14 +125,14 @@ describe.each(RELEASES)("a data directory used by $version and this checkout", (
       },
     );
 
-    it("serves a guest that may not host, and tells it who does", async () => {
+    it("serves a guest that may not host, and reports the host to it", async () => {
       await (await share(first)).close();
       const host = await share(first);
       const guest = await share(second, { mayHost: false });
       expect(await agreedHost([host, guest])).toBe(host);
     });
 
-    it("passes on the lock of a killed guest at once", async () => {
+    it("releases a killed guest's lock immediately", async () => {
       const host = await share(first);
       const guest = await share(second);
       const token = await guest.call("lock", "job");
@@ -140,7 +140,7 @@ describe.each(RELEASES)("a data directory used by $version and this checkout", (
       expect(await takeLockFrom(guest, host, "job")).toBeGreaterThan(token);
     });
 
-    it("passes on the lock of a killed host at once, and keeps that of a living guest", async () => {
+    it("releases a killed host's lock immediately and keeps a live guest's lock", async () => {
       const host = await share(first);
       const [successor, bystander] = await Promise.all([
         share(second),
@@ -155,7 +155,7 @@ describe.each(RELEASES)("a data directory used by $version and this checkout", (
     });
   });
 
-  it("lets at most one of the EmbeddedEngines that start together open it", async () => {
+  it("lets at most one of several concurrently starting EmbeddedEngines open it", async () => {
     const apps = await Promise.all((["old", "new", "old", "new"] as const).map(spawn));
     let opened = 0;
     for (let round = 0; round < 10; round++) {
@@ -166,8 +166,8 @@ describe.each(RELEASES)("a data directory used by $version and this checkout", (
       expect(winners.length).toBeLessThanOrEqual(1);
       for (const [at, outcome] of outcomes.entries()) {
         if (outcome.status === "fulfilled") continue;
-        // 0.1.0 reports an I/O error if the winner cleans up while it is still setting up its own
-        // attempt. It does so against itself too; later versions retry.
+        // 0.1.0 reports an I/O error if the winner cleans up during its own locking attempt, even
+        // when the winner is also 0.1.0. Later versions retry.
         const isFirstRelease = release.version === "0.1.0" && apps[at]!.checkout !== root;
         if (isFirstRelease && /^locking .* ENOENT/.test(outcome.reason.message)) continue;
         expect(outcome.reason).toMatchObject(locked);
@@ -194,7 +194,7 @@ describe.each(RELEASES)("a data directory used by $version and this checkout", (
     for (const leave of ["kill", "close", "kill", "kill", "close", "kill"] as const) {
       const host = await agreedHost(alive);
       await moreWrites(alive);
-      // Replace it with its own version, so that both keep competing.
+      // Replace the host with the same version, so that both versions keep competing.
       const replacement = await share(host.checkout === root ? "new" : "old");
       await replacement.call("startWriting");
       all.push(replacement);
@@ -211,7 +211,7 @@ describe.each(RELEASES)("a data directory used by $version and this checkout", (
   });
 });
 
-/** Waits until all these processes name the same one of them as the host. */
+/** Waits until all processes agree on which of them is the host. */
 async function agreedHost(apps: readonly AppProcess[]): Promise<AppProcess> {
   let host: AppProcess | undefined;
   const disagreement = async () => {
@@ -228,7 +228,7 @@ async function moreWrites(apps: readonly AppProcess[]): Promise<void> {
   const progress = apps.map(async (app) => {
     const before = app.acknowledged.length;
     const count = async () => {
-      // Fails with the output of a process that a failed write has ended.
+      // Rejects with the process's output if a failed write has crashed it.
       await app.call("hostPid");
       return app.acknowledged.length;
     };
@@ -237,7 +237,7 @@ async function moreWrites(apps: readonly AppProcess[]): Promise<void> {
   await Promise.all(progress);
 }
 
-/** Every living process reads every acknowledged write, at its revision and applied once. */
+/** Checks that each live process sees every acknowledged write exactly once, at its revision. */
 async function expectAllWrites(
   alive: readonly AppProcess[],
   gone: readonly AppProcess[],
@@ -252,7 +252,7 @@ async function expectAllWrites(
   }
 }
 
-/** `count` processes have hosted, and none began before the previous one was killed or closed. */
+/** Checks that `count` processes have hosted, each only after its predecessor left. */
 function expectOneHostAtATime(apps: readonly AppProcess[], count: number): void {
   const hosts = apps
     .filter(({ hostingSinceNs }) => hostingSinceNs !== undefined)
@@ -265,13 +265,13 @@ function expectOneHostAtATime(apps: readonly AppProcess[], count: number): void 
   expect(hosts).toHaveLength(count);
 }
 
-/** Kills the holder of a lock that `waiter` asks for, and returns the waiter's fencing token. */
+/** Kills the lock's holder while `waiter` waits for it, and returns the waiter's fencing token. */
 async function takeLockFrom(holder: AppProcess, waiter: AppProcess, name: string): Promise<number> {
   let token: number | undefined;
   const taken = waiter.call("lock", name).then((granted) => {
     token = granted;
   });
-  // If the lock never comes, the poll below reports it, not the end of the waiter.
+  // If the lock is never granted, let the poll below report it.
   taken.catch(() => undefined);
   await holder.kill();
   await expect.poll(() => token, { timeout: lockPassesWithinMs }).toBeDefined();

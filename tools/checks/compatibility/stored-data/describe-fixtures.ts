@@ -18,7 +18,7 @@ import {
   unpackNodes,
 } from "./stored-nodes.js";
 
-/** Time passes while a node runs, and not while fixtures lie in a repository. */
+/** Lease time advances only while a node runs, not while the fixture sits in the repository. */
 const passedMsMax = 600_000;
 
 /** The names of the fixtures that a release has written. */
@@ -26,9 +26,9 @@ export function fixturesOf(version: string): string[] {
   return readdirSync(join(import.meta.dirname, "released", version));
 }
 
-/** Declares the tests that open each fixture of a release with today's packages. */
+/** Declares tests that open each fixture of a release with the current packages. */
 export function describeFixtures(version: string): void {
-  describe.each(fixturesOf(version))(`${version}/%s, opened with today's packages`, (name) => {
+  describe.each(fixturesOf(version))(`${version}/%s, opened with the current packages`, (name) => {
     const fixture = new Fixture(join(import.meta.dirname, "released", version, name));
     beforeAll(async () => {
       await fixture.unpack();
@@ -49,7 +49,7 @@ class Fixture {
   engines: readonly packages.EmbeddedEngine[] = [];
   ownKeys: readonly (readonly string[])[] = [];
   contents: readonly StoreContent[] = [];
-  /** The start counts of the directories as they were packed. */
+  /** Each directory's start count at the time it was packed. */
   packedStarts: readonly (number | undefined)[] = [];
   readonly #folder: string;
 
@@ -58,10 +58,10 @@ class Fixture {
     this.expected = JSON.parse(readFileSync(join(folder, "expected.json"), "utf8")) as Expectation;
   }
 
-  /** How often each directory was started, if it counts that. */
+  /** Each directory's start count, or `undefined` if it keeps none. */
   get starts(): (number | undefined)[] {
     return this.configs.map(({ dataDir }) => {
-      // Since 0.3.0, a node that has always been alone counts in the first of these.
+      // Since 0.3.0, a node that never had peers keeps its count in `.starts`.
       const file = [".starts", ".starts.json"].map((name) => join(dataDir, name)).find(existsSync);
       return file && JSON.parse(readFileSync(file, "utf8")).own.count;
     });
@@ -105,11 +105,11 @@ function testContent(fixture: Fixture): void {
     for (const content of fixture.contents) expect(content[part]).toEqual(expected.content[part]);
   });
 
-  it("has every key in each directory by itself", () => {
+  it("has every key in each node's own directory", () => {
     for (const keys of fixture.ownKeys) expect(keys).toEqual(expected.content.keys);
   });
 
-  it("has the same leases, of which no time has passed", () => {
+  it("has the same leases, with their remaining TTLs", () => {
     for (const { leases } of fixture.contents) {
       const wanted = expected.content.leases.map(({ remainingMs, ...lease }) => lease);
       expect(leases.map(({ remainingMs, ...lease }) => lease)).toEqual(wanted);
@@ -126,7 +126,7 @@ function testContent(fixture: Fixture): void {
   });
 }
 
-/** Tests of records that only some fixtures have. They run before anything is written. */
+/** Tests the records that only some fixtures have. Must run before any write. */
 function testRecords(fixture: Fixture): void {
   const { addresses, etcd, featureLevel, opening } = fixture.expected;
 
@@ -140,7 +140,7 @@ function testRecords(fixture: Fixture): void {
     it("keeps the recorded feature level", async () => {
       const file = join(fixture.temporary, "level");
       await countSystemRecords(packages, fixture.engines[0]!, file);
-      // A node that is opened at a new address may raise it, to record that.
+      // A node opened at a new address may raise the level in order to record that address.
       expect(await readFeatureLevel(packages, file)).toBeGreaterThanOrEqual(featureLevel);
     });
   }
@@ -172,7 +172,7 @@ function testRecords(fixture: Fixture): void {
 function testWrites(fixture: Fixture): void {
   const { expected } = fixture;
 
-  it("answers a write that is repeated as the first time, and does not execute it again", async () => {
+  it("returns the original result for a retried write without applying it again", async () => {
     const leader = fixture.engines.find((engine) => engine.isLeader)!;
     for (const { command, succeeded, revision } of expected.repeatable) {
       const answer = await leader.localNode.write(Buffer.from(command, "base64"));
@@ -181,7 +181,7 @@ function testWrites(fixture: Fixture): void {
     expect(await readOwnKeys(leader)).toEqual(expected.content.keys);
   });
 
-  it("knows users by their passwords and tokens, and what they may do", async () => {
+  it("keeps users' passwords, tokens and permissions", async () => {
     const addresses = fixture.engines.map((engine) => engine.address!);
     for (const { credentials, writes, mayNotWrite } of expected.logins) {
       await using client = await connect(addresses, credentials);
@@ -192,7 +192,7 @@ function testWrites(fixture: Fixture): void {
     }
   });
 
-  it("takes new writes, and opens again with them", async () => {
+  it("accepts new writes and keeps them across a restart", async () => {
     for (const [at, engine] of fixture.engines.entries()) {
       const { revision } = await engine.client().put(`new/${at}`, "written today");
       expect(revision).toBeGreaterThan(expected.content.revision);
@@ -204,7 +204,7 @@ function testWrites(fixture: Fixture): void {
     expect(fixture.contents[0]!.leases).toHaveLength(before.leases.length);
   });
 
-  it("remembers its members, and those that were removed", async () => {
+  it("remembers current and removed members", async () => {
     for (const engine of fixture.engines) {
       const records = await countSystemRecords(
         packages,

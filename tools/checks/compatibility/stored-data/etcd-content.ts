@@ -2,7 +2,7 @@ import type { Login } from "./stored-nodes.js";
 
 const password = "correct horse";
 const ttlSeconds = 10 * 24 * 3_600;
-/** Ids that d-engine cannot use as its own, so it stores them as aliases. */
+/** Lease ids outside d-engine's own range, which it stores as aliases. */
 const leaseIds = {
   first: { kept: "7587869165423423423", revoked: "7587869165423423424" },
   second: { kept: "-42", revoked: "-43" },
@@ -40,8 +40,8 @@ function gateway(address: string, token?: string): Post {
 }
 
 /**
- * Writes leases and users through the etcd API, in two halves: a snapshot taken `between` them has
- * each kind of record, and so has the log after it. Turns authentication on.
+ * Writes leases and users through the etcd API, then enables authentication. Writes in two halves,
+ * so that a snapshot taken `between` them and the log after it each hold every kind of record.
  */
 export async function fillThroughEtcd(
   address: string,
@@ -53,7 +53,7 @@ export async function fillThroughEtcd(
   await writeHalf(post, "second");
   await post("auth/user/add", { name: "root", password });
   await post("auth/user/grant", { user: "root", role: "root" });
-  // The last change must be the put of a key that stays: see `eventsBetween`.
+  // The last change must be a put of a surviving key; see `eventsBetween`.
   await post("kv/put", { key: base64("last"), value: base64("one") });
   await post("auth/enable");
   return [{ credentials: { user: "first", password }, writes: "first/new", mayNotWrite: "last" }];
@@ -64,7 +64,7 @@ async function writeHalf(post: Post, half: keyof typeof leaseIds): Promise<void>
     await post("lease/grant", { ID, TTL: ttlSeconds });
     await post("kv/put", { key: base64(`${half}/${name}`), value: base64("bound"), lease: ID });
   }
-  // Its alias lives on in the history of its key.
+  // The revoked lease's alias remains in its key's history.
   await post("lease/revoke", { ID: leaseIds[half].revoked });
   await post("kv/put", { key: base64(`${half}/kept`), value: base64("again"), ignore_lease: true });
   await post("lock/lock", { name: base64(`${half}/lock`), lease: leaseIds[half].kept });
@@ -75,7 +75,7 @@ async function writeHalf(post: Post, half: keyof typeof leaseIds): Promise<void>
   await post("auth/user/grant", { user: half, role: half });
 }
 
-/** Reads a store that `fillThroughEtcd` wrote as an etcd client does, at every revision. */
+/** Reads every revision of a store written by `fillThroughEtcd`, through the etcd API. */
 export async function readEtcdContent(address: string): Promise<object> {
   const { token } = await gateway(address)("auth/authenticate", { name: "root", password });
   const post = gateway(address, token);

@@ -3,20 +3,20 @@ import type { EmbeddedEngine } from "d-engine";
 import type { Released } from "./released.js";
 import type { Login, RepeatableWrite } from "./stored-nodes.js";
 
-/** Long enough to be alive whenever fixtures are opened: time passes for them while a node runs. */
+/** Long enough never to expire in a test. Lease time advances only while a node runs. */
 const longMs = 10 * 24 * 3_600_000;
 const shortMs = 100;
 const password = "correct horse";
 
-/** What the content of a store does not tell. */
+/** Facts about a fixture that cannot be read from its store. */
 export interface Notes {
   readonly repeatable: readonly RepeatableWrite[];
   readonly logins: readonly Login[];
 }
 
 /**
- * Writes something of every kind that a store holds, in two halves: whatever is done between them
- * (a snapshot) finds each kind, and so does what comes behind.
+ * Writes every kind of record, in two halves, so that a snapshot taken `between` them and the log
+ * after it each hold every kind.
  */
 export async function fillStore(
   released: Released,
@@ -33,7 +33,7 @@ export async function fillStore(
   await writeLeases(engine, 2_000);
   logins.push(...(await writeUsers(engine, "second")));
   const behind = await session.swap(2, "seat/2", "free", "mine");
-  // The last change is the put of a key that stays: see `eventsBetween`.
+  // The last change must be a put of a surviving key; see `eventsBetween`.
   await engine.client().put("last", "one");
   return { repeatable: [before, behind], logins };
 }
@@ -106,21 +106,24 @@ async function writeUsers({ auth }: EmbeddedEngine, half: string): Promise<Login
   }
   const rights = { writes: `${half}/by user`, mayNotWrite: "seat/1" };
   const byToken = { credentials: { token }, ...rights };
-  // Passwords are slow to check, by design: one is enough.
+  // Password checks are slow by design, so use only one password login.
   return half === "first" ? [{ credentials: { user, password }, ...rights }, byToken] : [byToken];
 }
 
 interface Session {
-  /** A compare-and-swap that a client would send again if it had no answer. */
+  /** Runs a compare-and-swap that a client would retry if the response were lost. */
   swap(sequence: number, key: string, from: string, to: string): Promise<RepeatableWrite>;
 }
 
-/** By hand, as clients repeat nothing that was answered and keep no session that they were killed in. */
+/**
+ * Drives a session by hand, because a real client never retries an acknowledged write or resumes a
+ * session after a crash.
+ */
 async function openSession({ codec }: Released, engine: EmbeddedEngine): Promise<Session> {
   const slab = new codec.Slab();
   const grant = { kind: "leaseGrant", id: 0, ttlMs: longMs, session: true } as const;
   const { detail } = await engine.localNode.write(codec.encodeKvWrite(slab, grant));
-  if (detail?.kind !== "lease") throw new Error("a grant was answered without a lease");
+  if (detail?.kind !== "lease") throw new Error("lease grant returned no lease");
   return {
     async swap(sequence, key, from, to) {
       await engine.client().put(key, from);
@@ -129,7 +132,7 @@ async function openSession({ codec }: Released, engine: EmbeddedEngine): Promise
       const command = codec.withSession(slab, plain, { id: detail.id, sequence, acknowledged: 0 });
       const sent = Buffer.from(command).toString("base64");
       const { succeeded, revision } = await engine.localNode.write(command);
-      // Written over by another: a repetition that was executed would find "free" again and take it.
+      // Reset the key, so that a wrongly re-executed retry would succeed and change it.
       await engine.client().put(key, from);
       return { command: sent, succeeded, revision };
     },

@@ -3,8 +3,8 @@ import { loadReleased } from "./released.js";
 import { SMALL } from "./stored-nodes.js";
 
 /**
- * A process that writes until it is killed, and tells its parent of each write that was acknowledged.
- * Arguments: a checkout of the release, the data directory, and `embedded`, `host` or `guest`.
+ * Writes until killed, and reports each acknowledged write to its parent. Arguments: the release's
+ * checkout, the data directory, and `embedded`, `host` or `guest`.
  */
 const callers = 8;
 const keysEach = 4;
@@ -13,7 +13,7 @@ const lockTtlMs = 24 * 3_600_000;
 
 const [checkout = "", dataDir = "", role = ""] = process.argv.slice(2);
 
-async function writeForEver(client: EngineClient, caller: number): Promise<void> {
+async function writeForever(client: EngineClient, caller: number): Promise<void> {
   for (let count = 0; ; count += 1) {
     const [key, value] = [`load/${caller}/${count % keysEach}`, `${count}`];
     const { revision } = await client.put(key, value);
@@ -25,9 +25,9 @@ const { engine, coordination } = await loadReleased(checkout);
 const Engine = role === "embedded" ? engine.EmbeddedEngine : engine.SharedEngine;
 const client = (await Engine.start({ ...SMALL, dataDir })).client();
 if (role === "host") {
-  // Only serves its guest. Listening keeps the process alive.
+  // The host only serves its guest. The listener keeps the process alive.
   process.on("message", () => undefined).send?.("hosting");
 } else {
   if (role === "guest") await coordination.acquireLock(client, "job", { ttlMs: lockTtlMs });
-  await Promise.all(Array.from({ length: callers }, (_, caller) => writeForEver(client, caller)));
+  await Promise.all(Array.from({ length: callers }, (_, caller) => writeForever(client, caller)));
 }

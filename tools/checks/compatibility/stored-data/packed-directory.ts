@@ -14,13 +14,13 @@ import { tmpdir } from "node:os";
 import { dirname, join, relative, sep } from "node:path";
 import { gunzipSync, gzipSync } from "node:zlib";
 
-/** Long ago, so that no file looks like the heartbeat of a running process. */
+/** An old mtime, so that no file looks like a running process's heartbeat. */
 const modified = new Date("2020-01-01");
 
 /**
- * A directory as one compressed file: a JSON object of relative paths, with `/` on every system, and
- * the content of each file in base64. `gunzip -c FILE` shows it. Segments of a log are mostly zeros,
- * of which next to nothing is left. A socket that a killed process left behind is stored as `null`.
+ * Packs a directory into gzipped JSON that maps relative paths (always with `/`) to base64 content.
+ * View it with `gunzip -c FILE`. Log segments are mostly zeros and compress well. A socket left by
+ * a killed process is stored as `null`.
  */
 export function packDirectory(directory: string): Uint8Array {
   const files = readdirSync(directory, { recursive: true, withFileTypes: true })
@@ -34,7 +34,7 @@ export function packDirectory(directory: string): Uint8Array {
   return gzipSync(JSON.stringify(Object.fromEntries(files)), { level: 9 });
 }
 
-/** Makes `directory` as it was packed. */
+/** Recreates a directory packed by `packDirectory`. */
 export async function unpackDirectory(packed: Uint8Array, directory: string): Promise<void> {
   const files = JSON.parse(gunzipSync(packed).toString()) as Readonly<
     Record<string, string | null>
@@ -49,7 +49,7 @@ export async function unpackDirectory(packed: Uint8Array, directory: string): Pr
   }
 }
 
-/** Closing a server unlinks the path that it was bound to, so the socket is moved away first. */
+/** Closing a server unlinks its socket path, so the socket is renamed first. */
 async function makeDeadSocket(target: string): Promise<void> {
   const folder = mkdtempSync(join(tmpdir(), "socket-"));
   const server = createServer().listen(join(folder, "s"));

@@ -3,22 +3,22 @@ import { createHash } from "node:crypto";
 import type { EngineClient, EngineError, KeyRecord, WatchEvent } from "@d-engine/client";
 import type { EmbeddedEngine } from "d-engine";
 
-/** All that a node tells of its store, in a form that people can read and that JSON keeps. */
+/** Everything that a node exposes about its store, as readable JSON. */
 export interface StoreContent {
   readonly revision: number;
-  /** Every key, as `recordText` has it. */
+  /** Every key, formatted by `recordText`. */
   readonly keys: readonly string[];
-  /** Keys by revision, for the oldest one that can be read and some between that and the newest. */
+  /** Keys at the oldest readable revision and at a few later ones. */
   readonly past: Readonly<Record<string, readonly string[]>>;
-  /** Every change that can still be watched, and what was there before. */
+  /** Every change that can still be watched, with the previous value. */
   readonly events: readonly string[];
   readonly leases: readonly LeaseContent[];
-  /** With those of keys that have a time to live of their own. */
+  /** The lease count, including the implicit leases of keys with a TTL. */
   readonly leasesInAll: number;
   readonly users: UsersContent;
-  /** Ids and what they are; addresses belong to a machine. */
+  /** Member ids and roles. Addresses are omitted because they vary by machine. */
   readonly members: readonly string[];
-  /** Index of the entry that made these members; 0 for the first. */
+  /** Log index of the last membership change; 0 for the initial members. */
   readonly membersVersion: number;
 }
 
@@ -38,11 +38,11 @@ export interface UsersContent {
 
 const everyKey = { prefix: "" } as const;
 const pastRevisionsMax = 4;
-/** A watch that is not given what there was would wait for ever. */
+/** Without a timeout, a watch that misses an expected event would hang. */
 const eventsWithinMs = 10_000;
 const bytesShownMax = 100;
 
-/** Reads everything, through the interface that programs use. Nobody may write meanwhile. */
+/** Reads the whole store through the public API. No writes may run concurrently. */
 export async function readContent(engine: EmbeddedEngine): Promise<StoreContent> {
   const client = engine.client();
   const { entries, revision } = await client.range(everyKey, { consistency: "linearizable" });
@@ -78,13 +78,13 @@ export async function readContent(engine: EmbeddedEngine): Promise<StoreContent>
   };
 }
 
-/** The keys that a node knows by itself, whoever leads. */
+/** Reads the keys from the node's local state, without involving the leader. */
 export async function readOwnKeys(engine: EmbeddedEngine): Promise<readonly string[]> {
   const { entries } = await engine.client().range(everyKey, { consistency: "eventual" });
   return entries.map(recordText);
 }
 
-/** The oldest revision that can be watched, and so read as well. */
+/** Returns the oldest revision that can be watched or read. */
 async function oldestRevision(client: EngineClient): Promise<number> {
   try {
     const watch = client.watch(everyKey, { fromRevision: 1 });
@@ -98,7 +98,7 @@ async function oldestRevision(client: EngineClient): Promise<number> {
   }
 }
 
-/** The last change of all must be the put of a key that is there, or its end would not be known. */
+/** The store's last change must be a put of a surviving key, or `to` could not be determined. */
 async function eventsBetween(client: EngineClient, from: number, to: number): Promise<string[]> {
   const found: string[] = [];
   if (to < from) return found;
@@ -118,7 +118,7 @@ async function readLeases(client: EngineClient): Promise<LeaseContent[]> {
   const found: LeaseContent[] = [];
   for (const id of await client.leases()) {
     const status = await client.leaseTimeToLive(id, { keys: true });
-    if (status === undefined) throw new Error(`lease ${id} is listed, and there is none`);
+    if (status === undefined) throw new Error(`lease ${id} is listed but does not exist`);
     found.push({ ...status, keys: status.keys.map(bytesText) });
   }
   return found;
@@ -140,7 +140,7 @@ function recordText(record: KeyRecord): string {
   );
 }
 
-/** Text as it is, other bytes in hexadecimal; of long ones the length and a hash. */
+/** Formats UTF-8 as text, other bytes as hex, and long values as length and hash. */
 function bytesText(bytes: Uint8Array): string {
   if (bytes.length > bytesShownMax) {
     const hash = createHash("sha256").update(bytes).digest("hex");

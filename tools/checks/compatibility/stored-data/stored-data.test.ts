@@ -6,12 +6,12 @@ import { RELEASES, VERSIONS, versionsBefore } from "../releases.mjs";
 import { describeFixtures, fixturesOf } from "./describe-fixtures.js";
 import { SCENARIOS } from "./write-scenarios.js";
 
-it("there are fixtures of the format that is written today (see docs/releasing.md)", () => {
+it("has fixtures in the current storage format (see docs/releasing.md)", () => {
   const today = { log: FORMAT_VERSION, directory: DIRECTORY_FORMAT, snapshot: SNAPSHOT_FORMAT };
   expect(RELEASES.map(({ formats }) => formats)).toContainEqual(today);
 });
 
-it.each(VERSIONS)("%s has every kind of fixture that it could write", (version) => {
+it.each(VERSIONS)("%s has every kind of fixture that it supports", (version) => {
   const kinds = Object.entries(SCENARIOS)
     .filter(([, { since }]) => !versionsBefore(since).includes(version))
     .map(([name]) => name);

@@ -16,31 +16,31 @@ import type { EmbeddedEngine, EngineClient, EngineConfig } from "d-engine";
 import { unpackDirectory } from "./packed-directory.js";
 import type { StoreContent } from "./store-content.js";
 
-/** What lies beside the packed directories of a fixture: what must be read back from them. */
+/** A fixture's `expected.json`: what must be read back from its packed directories. */
 export interface Expectation {
-  /** What the release itself read from them. */
+  /** The content as read by the release itself. */
   readonly content: StoreContent;
-  /** As `countSystemRecords` had it. */
+  /** The result of `countSystemRecords`. */
   readonly systemRecords: number;
-  /** Writes of a client session: sent again, they are answered as the first time. */
+  /** Session writes that must return their original result when retried. */
   readonly repeatable: readonly RepeatableWrite[];
   readonly logins: readonly Login[];
-  /** Of a node that was killed: the writes that it had acknowledged, as events. */
+  /** Writes acknowledged before the node was killed, formatted as events. */
   readonly acknowledged: readonly string[];
-  /** How the nodes must be opened, if not in the usual way. */
+  /** Special options for opening the nodes. */
   readonly opening?: Opening;
   /** The feature level that the cluster has recorded. Not in the fixtures of 0.1.0. */
   readonly featureLevel?: number;
-  /** As `readAddresses` had them, for a node that is opened without a port. */
+  /** The result of `readAddresses`, for a node opened without a port. */
   readonly addresses?: readonly string[];
-  /** As `readEtcdContent` had it, for nodes with the etcd API. */
+  /** The result of `readEtcdContent`, for nodes with the etcd API. */
   readonly etcd?: object;
 }
 
 export interface Opening {
-  /** With the etcd API. */
+  /** Enables the etcd API. */
   readonly etcd?: boolean;
-  /** Without a port, as a new address would replace the recorded one. */
+  /** Opens no port, because a new address would replace the recorded one. */
   readonly offline?: boolean;
   /** Killed processes still hold locks, which the next host releases. */
   readonly hasDeadHolders?: boolean;
@@ -57,12 +57,12 @@ export interface Login {
   readonly credentials:
     | { readonly user: string; readonly password: string }
     | { readonly token: string };
-  /** A key that it may write, and one that it may not. */
+  /** A key that the user may write. `mayNotWrite` is a key that the user may not. */
   readonly writes: string;
   readonly mayNotWrite: string;
 }
 
-/** What nodes over small directories run with: segments as small as the keys and values allow. */
+/** Settings that keep fixtures small: the smallest segments that fit the key and value limits. */
 export const SMALL = { segmentBytes: 24 * 1024, keyBytesMax: 1_024, valueBytesMax: 8 * 1024 };
 
 /** The packages under test, or those of a release. */
@@ -71,12 +71,11 @@ export type Packages = Pick<
   "EmbeddedEngine" | "inspectSnapshot" | "restoreDirectory" | "verifyBackup"
 >;
 
-/** The name that a backup has in its packed directory. */
+/** The file name of a backup inside its packed directory. */
 export const BACKUP_NAME = "backup";
 
 /**
- * Unpacks the directories of a fixture into `folder`, one for each address. Returns how its nodes are
- * started, as often as one likes.
+ * Unpacks a fixture's directories into `folder`, one per address. Returns reusable node configs.
  */
 export async function unpackNodes(
   packages: Packages,
@@ -99,7 +98,7 @@ export async function unpackNodes(
   return [{ ...first, dataDir }];
 }
 
-/** Resolves when they have read their directories; of several it takes longer until one leads. */
+/** Resolves once the nodes have loaded their directories, possibly before a leader is elected. */
 export async function startNodes(
   { EmbeddedEngine: Engine }: Packages,
   configs: readonly EngineConfig[],
@@ -107,12 +106,12 @@ export async function startNodes(
   return await Promise.all(configs.map((config) => Engine.start(config)));
 }
 
-/** Resolves when they serve. */
+/** Resolves once all nodes serve requests. */
 export async function nodesReady(engines: readonly EmbeddedEngine[]): Promise<void> {
   await Promise.all(engines.map((engine) => engine.waitReady({ timeoutMs: 20_000 })));
 }
 
-/** Resolves when no key has a lease; rejects if that takes longer than any cleanup should. */
+/** Resolves once no key has a lease, or rejects after `releasedWithinMs`. */
 export async function locksReleased(client: EngineClient): Promise<void> {
   const deadline = performance.now() + releasedWithinMs;
   while ((await client.range({ prefix: "" })).entries.some(({ lease }) => lease !== 0)) {
@@ -142,8 +141,8 @@ export async function readFeatureLevel({ verifyBackup }: Packages, file: string)
 }
 
 /**
- * How much the cluster remembers of its nodes, those that were removed among them: a later release may
- * remember more. Goes by a backup, which is written to `file`.
+ * Counts the system records, which cover current and removed members, in a backup written to
+ * `file`. A later release may keep more records.
  */
 export async function countSystemRecords(
   { inspectSnapshot, verifyBackup }: Packages,
@@ -151,7 +150,7 @@ export async function countSystemRecords(
   file: string,
 ): Promise<number> {
   await pipeline(engine.admin.downloadSnapshot(), createWriteStream(file));
-  // Behind them comes the seal, which is of no snapshot.
+  // Stop before the backup's seal, which is not part of the snapshot format.
   const { bytes } = await verifyBackup(file);
   const { namespaces } = await inspectSnapshot(createReadStream(file, { end: bytes - 1 }));
   const { system } = SNAPSHOT_NAMESPACE;
@@ -159,8 +158,8 @@ export async function countSystemRecords(
 }
 
 /**
- * The first members of a cluster stand in `identity.json` with the ports that they had when the
- * fixture was made, and others may have these today. Nothing else in the directories names them.
+ * Rewrites the initial members' addresses in `identity.json`, because the recorded ports may be in
+ * use now. No other file contains them.
  */
 function moveMembers(dataDir: string, addresses: readonly string[]): void {
   const path = join(dataDir, "identity.json");

@@ -19,16 +19,16 @@ import {
 } from "./stored-nodes.js";
 import { SCENARIOS } from "./write-scenarios.js";
 
-const help = `Writes data directories with a release, and what that release reads back from them.
+const help = `Writes data directories with a release, and records what that release reads back from them.
 
 Usage: node tools/checks/compatibility/stored-data/dist/write-fixtures-main.js --checkout DIR --to DIR [options]
 
   --checkout DIR     a checkout of the released commit, built (npm ci && npm run build)
   --to DIR           where the fixtures go, such as tools/checks/compatibility/stored-data/released/0.3.0
-  --first-port N     the first of three free ports of 127.0.0.1 (default 19081)
+  --first-port N     the first of three free ports on 127.0.0.1 (default 19081)
   --only NAME        one of ${Object.keys(SCENARIOS).join(", ")}
 
-tools/checks/compatibility/record-main.mjs runs this for a release. Afterwards "npm run fix" lays out the JSON.`;
+tools/checks/compatibility/record-main.mjs runs this for a release. Then format the JSON with "npm run fix".`;
 
 interface Settings {
   readonly released: Released;
@@ -66,7 +66,7 @@ async function writeFixture(name: string, settings: Settings): Promise<void> {
   }
 }
 
-/** From a copy: what is packed is as it was when its node ended. */
+/** Reads from a copy, so the packed data stays as the node left it. */
 async function readBack(
   packed: readonly Uint8Array[],
   { released, addresses }: Settings,
@@ -81,7 +81,7 @@ async function readBack(
     await nodesReady(engines);
     const content = await readContent(engines[0]!);
     if (!own.every((keys) => isDeepStrictEqual(keys, content.keys))) {
-      throw new Error("one of the directories does not hold everything by itself");
+      throw new Error("a node's directory is missing some of the keys");
     }
     const file = join(folder, "of-today");
     return {

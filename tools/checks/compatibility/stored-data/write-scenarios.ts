@@ -20,14 +20,14 @@ import {
 export interface ScenarioContext {
   readonly released: Released;
   readonly checkout: string;
-  /** Empty, and of this scenario alone. */
+  /** An empty folder for this scenario only. */
   readonly folder: string;
-  /** Three that nobody listens at. */
+  /** Three unused addresses. */
   readonly addresses: readonly string[];
 }
 
 export interface Written extends Partial<Notes> {
-  /** To be packed, in the order of the nodes. */
+  /** The directories to pack, in node order. */
   readonly directories: readonly string[];
   readonly acknowledged?: readonly string[];
   readonly opening?: Opening;
@@ -39,7 +39,7 @@ interface Scenario {
   readonly write: (context: ScenarioContext) => Promise<Written>;
 }
 
-/** By the name of the fixture. */
+/** Scenarios by fixture name. */
 export const SCENARIOS: Readonly<Record<string, Scenario>> = {
   "log-only": { since: "0.1.0", write: (context) => oneNode(context, async () => undefined) },
   "snapshot-and-log": {
@@ -61,7 +61,7 @@ async function oneNode(
 ): Promise<Written> {
   const { released, folder, addresses } = context;
   const dataDir = join(folder, "1");
-  // Without a tail the log is cut behind the snapshot, which then alone holds what was before.
+  // With no tail the log is truncated at the snapshot, so older data is only in the snapshot.
   const config = { ...SMALL, dataDir, listen: addresses[0], logTailBytes: 0 };
   const [engine] = await startNodes(released.engine, [config]);
   await changeMembers(context, engine!);
@@ -71,8 +71,8 @@ async function oneNode(
 }
 
 /**
- * Two more nodes join, become voters, and are removed together: the log remembers each kind of
- * change, and nobody will look for them.
+ * Adds two nodes, promotes them and removes both at once. The log then holds every kind of
+ * membership change, and the fixture needs no peers.
  */
 async function changeMembers(
   { released, folder, addresses }: ScenarioContext,
@@ -90,12 +90,12 @@ async function changeMembers(
     })),
   );
   for await (const { members } of engine.watchMembership()) if (members.length === 3) break;
-  await betweenChanges(() => engine.admin.removeMember(ids));
+  await retryChange(() => engine.admin.removeMember(ids));
   await Promise.all(joined.map((node) => node.close()));
 }
 
-/** Members that have caught up are promoted by changes of the leader's own. */
-async function betweenChanges<T>(change: () => Promise<T>): Promise<T> {
+/** Retries a change while the leader is busy promoting members that have caught up. */
+async function retryChange<T>(change: () => Promise<T>): Promise<T> {
   for (;;) {
     try {
       return await change();
@@ -109,7 +109,7 @@ async function betweenChanges<T>(change: () => Promise<T>): Promise<T> {
 async function threeMembers({ released, folder, addresses }: ScenarioContext): Promise<Written> {
   const initialCluster = Object.fromEntries(addresses.map((address, at) => [at + 1, address]));
   const directories = addresses.map((_, at) => join(folder, `${at + 1}`));
-  // Sealed when it is closed and not before, a log ends with the newest commit index that is known.
+  // Seal only on close, so that each log ends with the latest known commit index.
   const config = { ...SMALL, sealAfterMs: 60_000, initialCluster };
   const engines = await startNodes(
     released.engine,
@@ -117,9 +117,9 @@ async function threeMembers({ released, folder, addresses }: ScenarioContext): P
   );
   await nodesReady(engines);
   const leader = engines.find((engine) => engine.isLeader);
-  if (leader === undefined) throw new Error("no node leads");
+  if (leader === undefined) throw new Error("no leader was elected");
   const notes = await fillStore(released, leader, async () => undefined);
-  // Each has applied all of it, so each directory holds all of it.
+  // Wait until every node has applied all writes, so that each directory is complete.
   for (const engine of engines) await engine.client().getLinearizable("last");
   await Promise.all(engines.map((engine) => engine.close()));
   return { directories, ...notes };
@@ -131,14 +131,14 @@ async function killedUnderLoad({ checkout, folder }: ScenarioContext): Promise<W
   return { directories: [dataDir], acknowledged };
 }
 
-/** A host and a guest that holds a lock die together, and leave their files and sockets in `lock/`. */
+/** Kills a host and a lock-holding guest together, leaving their files and sockets in `lock/`. */
 async function killedWhileShared({ checkout, folder }: ScenarioContext): Promise<Written> {
   const dataDir = join(folder, "1");
   const host = forkNode(checkout, dataDir, "host");
   const exited = once(host, "exit");
   try {
     await Promise.race([once(host, "message"), exited]);
-    // Frozen first, so that it cannot clean up after the guest, nor the guest take over.
+    // Freeze the host first, so it cannot clean up after the guest and the guest cannot take over.
     const freeze = () => host.kill("SIGSTOP");
     const acknowledged = await killAfter(40, forkNode(checkout, dataDir, "guest"), freeze);
     return { directories: [dataDir], acknowledged, opening: { hasDeadHolders: true } };
@@ -166,7 +166,7 @@ async function killAfter(
     child.kill("SIGKILL");
   });
   const [, signal] = await once(child, "exit");
-  if (signal !== "SIGKILL") throw new Error("the node ended before it was killed");
+  if (signal !== "SIGKILL") throw new Error("the node exited before it was killed");
   return acknowledged;
 }
 
@@ -179,7 +179,7 @@ async function etcdApi({ released, folder, addresses }: ScenarioContext): Promis
   return { directories: [dataDir], logins, opening: { etcd: true } };
 }
 
-/** A node that came back at another address and with a zone, which the cluster has recorded. */
+/** Restarts a node with a new address and a zone, and waits until the cluster records both. */
 async function moved(
   { released, folder, addresses }: ScenarioContext,
   recordIn: "log" | "snapshot",
@@ -210,6 +210,6 @@ async function backup(context: ScenarioContext): Promise<Written> {
   const { logins } = await fillStore(released, engine!, async () => undefined);
   await pipeline(engine!.admin.downloadSnapshot(), createWriteStream(join(directory, BACKUP_NAME)));
   await engine!.close();
-  // A restored cluster knows no sessions of the old one.
+  // A restored cluster does not keep the old cluster's sessions.
   return { directories: [directory], logins };
 }

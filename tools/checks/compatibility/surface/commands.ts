@@ -3,10 +3,10 @@ import { capture } from "../../../../packages/d-engine/test/captured-io.js";
 import { MUST_BE_GIVEN, NOT_WITH, type SurfaceList } from "./frozen-list.js";
 import type { Product } from "./product.js";
 
-/** Of a command that takes any number of arguments. */
-const argumentsTold = 4;
+/** How many arguments to list for a variadic command. */
+const variadicArgumentsMax = 4;
 
-/** Every command with its arguments and options, those that `--help` hides too. */
+/** Lists every command with its arguments and options, including hidden ones. */
 export function readCommands(product: Product): SurfaceList {
   const program = product.buildProgram(capture().io, async () => undefined);
   const found: Record<string, string | readonly string[]> = {};
@@ -33,10 +33,10 @@ function commandsBelow(
   return [{ path, command }, ...below];
 }
 
-/** With how many arguments a command is understood. */
+/** Returns the argument counts that a command accepts. */
 function countsTaken({ registeredArguments: all }: Command): string[] {
   const needed = all.filter(({ required }) => required).length;
-  const most = all.some(({ variadic }) => variadic) ? argumentsTold : all.length;
+  const most = all.some(({ variadic }) => variadic) ? variadicArgumentsMax : all.length;
   return Array.from({ length: most - needed + 1 }, (_, more) => String(needed + more));
 }
 
@@ -51,7 +51,7 @@ function optionsOf(name: string, command: Command): Record<string, readonly stri
   );
 }
 
-/** In few words, as there are a thousand of them: `-t` is its short form, `= 5` its default. */
+/** Describes an option tersely, as there are a thousand: `-t` is a short flag, `= 5` a default. */
 function factsOf(option: Option): string[] {
   const { required, optional, variadic, short, long, defaultValue, envVar } = option;
   const takes = required ? "a value" : optional ? "a value or none" : "no value";
@@ -71,7 +71,7 @@ function exclude(one: Option, other: Option): boolean {
   );
 }
 
-/** The library keeps it, and has no other way to read it. */
+/** Commander has no public accessor for this field. */
 function conflictsOf(option: Option): readonly string[] {
   return (option as unknown as { readonly conflictsWith: readonly string[] }).conflictsWith;
 }

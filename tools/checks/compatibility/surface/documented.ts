@@ -5,18 +5,18 @@ import type { SurfaceList } from "./frozen-list.js";
 import type { Product } from "./product.js";
 
 /**
- * A command of ours up to where the shell takes over: a pipe, a redirection, a comment. Of the scripts of
- * npm those that users run; the others are for work on the project.
+ * Matches a d-engine command up to the next pipe, redirection or comment. Matches only the npm
+ * scripts meant for users.
  */
 const command =
   /(?:^|[\s`(])((?:d-engine|npm (?:start|test|run (?:cluster|example:\w+)))(?: (?:"[^"]*"|'[^']*'|[^\s"'`|;&<>#()]+))*)/g;
-/** About work on the project itself. */
+/** Pages for contributors, not users. */
 const forDevelopers =
   /^(?:docs\/(?:testing|mutations|releasing|benchmarks|soak)\.md|CHANGELOG\.md)$/;
 
 /**
- * What the pages of a checkout and the help of its commands show, as users have copied it: commands,
- * scripts of npm, and files of settings. Programs are looked at elsewhere.
+ * Collects what users may have copied from the docs and CLI help: commands, npm scripts and config
+ * files. Example programs are checked in `programs/`.
  */
 export async function collectDocumented(product: Product): Promise<string[]> {
   const texts = [...pagesOf(product.root), ...(await helpOf(product))];
@@ -25,7 +25,7 @@ export async function collectDocumented(product: Product): Promise<string[]> {
     ...[...text.matchAll(/^```toml\n(.*?)^```$/gms)].map(([, toml = ""]) => toml),
   ]);
   const checked = await readDocumented(product, [...new Set(found)]);
-  // The rest is prose, as in "d-engine needs", or shows what is refused.
+  // Other matches are prose ("d-engine needs …") or examples of invalid input.
   return Object.keys(checked).filter(
     (text) => checked[text] === understood && (text.includes("\n") || !/[[…]/.test(text)),
   );
@@ -33,7 +33,7 @@ export async function collectDocumented(product: Product): Promise<string[]> {
 
 const understood = "understood";
 
-/** Whether a checkout understands each of them, or why not. Nothing is run. */
+/** Reports whether a checkout accepts each snippet, or why not. Only parses; runs nothing. */
 export async function readDocumented(
   product: Product,
   documented: readonly string[],
@@ -53,7 +53,7 @@ export async function readDocumented(
 }
 
 async function tryCommand(product: Product, args: readonly string[]): Promise<string> {
-  // A command that lacks what it is to do shows its help, which is no error to the parser.
+  // With no arguments the CLI prints its help, which the parser does not treat as an error.
   if (args.length === 0) return "no command";
   const { io, result } = capture();
   try {
@@ -92,7 +92,7 @@ async function helpOf(product: Product): Promise<string[]> {
   return await Promise.all(texts);
 }
 
-/** Variables of the shell count as 1, which ids, keys and files alike can be. */
+/** Strips quotes and replaces shell variables with 1, which is a valid id, key or file name. */
 function unquoted(word: string): string {
   return word.replace(/["']/g, "").replace(/\$\{?\w+\}?/g, "1");
 }

@@ -2,7 +2,7 @@ import type { EngineErrorCode } from "../../../../packages/core/src/errors.js";
 import type { SurfaceList } from "./frozen-list.js";
 import type { Product } from "./product.js";
 
-/** What programs match on: codes, whether a call may have had an effect, and numbers and status on the wire. */
+/** Lists what programs match errors on: code, outcome, wire numbers and gRPC status. */
 export function readErrors(product: Product): SurfaceList {
   const { ENGINE_ERRORS, WIRE_ERRORS, sessionNumberOf } = product;
   const codes = Object.keys(ENGINE_ERRORS) as EngineErrorCode[];

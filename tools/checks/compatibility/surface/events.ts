@@ -2,7 +2,7 @@ import type { SurfaceList } from "./frozen-list.js";
 import { shapeOf } from "./json-shape.js";
 import type { Product } from "./product.js";
 
-/** What nodes that have ended had told programs: on their output, in their log, and on channels. */
+/** Lists the events that stopped nodes emitted on stdout and in logs, plus diagnostics channels. */
 export function readEvents(
   product: Product,
   nodes: readonly { readonly out: string; readonly log: string }[],
@@ -15,7 +15,7 @@ export function readEvents(
   };
 }
 
-/** Of each event the fields that all its lines have. */
+/** For each event, lists the fields common to all its lines. */
 function eventsOf(where: string, lines: string): Record<string, readonly string[]> {
   const found: Record<string, readonly string[]> = {};
   for (const line of lines.split("\n").filter((one) => one.startsWith("{"))) {

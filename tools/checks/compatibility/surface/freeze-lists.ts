@@ -21,10 +21,10 @@ import {
 import { REMOVED_ON_PURPOSE } from "./removed-on-purpose.js";
 
 /**
- * Reads all lists of a release, and returns the files for its folder in `released`: what it changed
- * against the release before it, and its .proto image.
+ * Reads all lists of a release, and returns the files for its folder in `released`: its changes
+ * since the previous release, and its .proto image.
  *
- * @throws Error if it lacks something of an earlier release that was not removed on purpose
+ * @throws Error if a feature of an earlier release is missing and was not removed on purpose
  */
 export async function freezeLists(
   product: Product,
@@ -65,7 +65,7 @@ export async function freezeLists(
   return files.set("proto.binpb", buildProtoImage(product.root));
 }
 
-/** What was asked for only because an earlier release took it, and is refused on purpose. */
+/** Drops the entries that an earlier release accepted and this one deliberately rejects. */
 function withoutRemoved(
   before: SurfaceList,
   list: SurfaceList,

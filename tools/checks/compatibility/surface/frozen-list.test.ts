@@ -8,7 +8,7 @@ const released = {
 };
 
 describe("findLosses", () => {
-  it("lets everything be added", () => {
+  it("allows any addition", () => {
     const today = {
       ...released,
       "get, choices": ["eventual", "lease", "fresh"],
@@ -17,7 +17,7 @@ describe("findLosses", () => {
     expect(findLosses(released, today)).toEqual([]);
   });
 
-  it("tells what is gone, what means something else, and what is missing of several", () => {
+  it("reports removed entries, changed entries and missing list items", () => {
     const today = { "get, choices": ["lease"], "--ttl": "a number" };
     expect(findLosses(released, today)).toEqual([
       'd-engine get: was "command", is gone',
@@ -26,7 +26,7 @@ describe("findLosses", () => {
     ]);
   });
 
-  it("lets demands go, and tells new ones that break what was typed", () => {
+  it("allows dropped constraints, and reports new ones that break valid commands", () => {
     const was = { "d-engine get": "command", "d-engine get --raw": ["not with --json"] };
     const [json, hex] = [
       { "d-engine get --json": [] },
@@ -49,7 +49,7 @@ describe("findLosses", () => {
     ]);
   });
 
-  it("has no type for a field that was or is null, but misses it when it is gone", () => {
+  it("matches a null field with any type, but reports its removal", () => {
     const was = { a: ["leader: null", "term: number", "lag: number"] };
     expect(findLosses(was, { a: ["leader: number", "term: null", "lag: number"] })).toEqual([]);
     expect(findLosses(was, { a: ["term: string"] })).toEqual([
@@ -66,15 +66,15 @@ describe("complaints", () => {
     reason: "it never had an effect",
   } as const;
 
-  it("says what a loss does to users, unless it is on purpose", () => {
+  it("reports a loss's effect on users unless it is deliberate", () => {
     expect(complaints("commands", losses, [])).toEqual([`--ttl is gone; ${LISTS.commands}`]);
     expect(complaints("commands", losses, [removal])).toEqual([]);
     expect(complaints("settings", losses, [removal])).toHaveLength(1);
   });
 
-  it("refuses a removal that silences nothing, or has no reason", () => {
+  it("rejects a removal that matches nothing or has no reason", () => {
     expect(complaints("commands", [], [removal])).toEqual([
-      "removed-on-purpose.ts has what is no loss of commands: --ttl is gone",
+      "removed-on-purpose.ts has an entry that matches no loss of commands: --ttl is gone",
     ]);
     expect(complaints("commands", losses, [{ ...removal, reason: " " }])).toEqual([
       "removed-on-purpose.ts gives no reason for this loss of commands: --ttl is gone",

@@ -5,23 +5,22 @@ import { VERSIONS, versionsBefore } from "../releases.mjs";
 import type { Removal } from "./removed-on-purpose.js";
 
 /**
- * What users rely on, as a flat list: what they type, scrape or send, and what it means. Where that is
- * several things, each of them has to stay and more may come.
+ * Maps what users type, scrape or send to its meaning. If the meaning is a list, all of its items
+ * must stay and more may be added.
  */
 export type SurfaceList = Readonly<Record<string, string | readonly string[]>>;
 
-/** Every list, and what its losses do to users. */
+/** Every list, and the effect that losing an entry has on users. */
 export const LISTS = {
-  commands: "scripts and people that type it are refused, or get something else",
-  settings:
-    "a node with that setting in its file, environment, flags or code does not start, or changes",
-  documented: "what the released pages told users to type or write does not work any more",
-  errors: "programs that match on it take another way, or none",
-  events: "programs that listen for it hear nothing, or cannot read it",
-  pages: "probes, scripts and proxies that ask for it fail",
+  commands: "command lines that use it fail or behave differently",
+  settings: "a node with that setting fails to start or behaves differently",
+  documented: "instructions in the released docs no longer work",
+  errors: "programs that match on it mishandle the error",
+  events: "programs that listen for it miss it or cannot parse it",
+  pages: "probes, scripts and proxies that request it fail",
   metrics: "dashboards and alerts that use it fall silent",
-  outputs: "scripts that read it from the output of the command find nothing",
-  etcd: "programs and probes that use the HTTP API of etcd fail",
+  outputs: "scripts that read it from the command's output break",
+  etcd: "programs and probes that use the etcd HTTP API fail",
   grpc: "clients that call it get UNIMPLEMENTED",
   local: "scripts that run it against a data directory fail, or cannot read its output",
   schedules: "scripts that read schedules from the console fail",
@@ -31,15 +30,12 @@ export const LISTS = {
 
 export type ListName = keyof typeof LISTS;
 
-/** Begins what an option of a command asks of its users: that another is not given beside it. */
+/** Prefix of the constraint that an option conflicts with another. */
 export const NOT_WITH = "not with ";
-/** The same: that nobody leaves it out. */
+/** The constraint that an option is mandatory. */
 export const MUST_BE_GIVEN = "must be given";
 
-/**
- * What the released list has and today's has not, or has with another meaning, and what is asked of users
- * that was not, one line for each entry. Additions are no loss.
- */
+/** Lists removed entries, changed entries and new constraints. Additions are allowed. */
 export function findLosses(released: SurfaceList, today: SurfaceList): string[] {
   const gone = Object.entries(released).flatMap(([entry, was]) => {
     const is = today[entry];
@@ -52,7 +48,7 @@ export function findLosses(released: SurfaceList, today: SurfaceList): string[] 
   return [...gone, ...findNewDemands(released, today)];
 }
 
-/** Those that break a command line which was fine: of its own options, or of a new one that it lacks. */
+/** Finds new conflicts and mandatory options that break a previously valid command line. */
 function findNewDemands(released: SurfaceList, today: SurfaceList): string[] {
   return Object.entries(today).flatMap(([entry, is]) => {
     const command = entry.slice(0, entry.lastIndexOf(" "));
@@ -73,8 +69,8 @@ function isDemand(part: string): boolean {
 }
 
 /**
- * What a test shows: each loss that is not on purpose, with what it does to users, and each removal on the
- * list that is none. Empty when all is well.
+ * Returns a test's failure messages: each unintended loss with its effect on users, and each listed
+ * removal that matches no loss or gives no reason.
  */
 export function complaints(
   list: ListName,
@@ -87,7 +83,9 @@ export function complaints(
     ...losses.filter((loss) => !silenced.has(loss)).map((loss) => `${loss}; ${LISTS[list]}`),
     ...meant
       .filter(({ loss }) => !losses.includes(loss))
-      .map(({ loss }) => `removed-on-purpose.ts has what is no loss of ${list}: ${loss}`),
+      .map(
+        ({ loss }) => `removed-on-purpose.ts has an entry that matches no loss of ${list}: ${loss}`,
+      ),
     ...meant
       .filter(({ reason }) => reason.trim() === "")
       .map(({ loss }) => `removed-on-purpose.ts gives no reason for this loss of ${list}: ${loss}`),
@@ -136,7 +134,7 @@ export function findReleasedLosses(
   return [...new Set(losses)];
 }
 
-/** A field that is `null` then or now has no type by which it could differ. */
+/** Whether `part` is still present. A `null` on either side matches any type. */
 function isAmong(is: readonly string[], part: string): boolean {
   if (is.includes(part)) return true;
   const [, field] = /^(.*: )(?:null|\w+)$/.exec(part) ?? [];

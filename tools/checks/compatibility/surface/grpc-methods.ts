@@ -39,8 +39,8 @@ function declaredMethods(root: string): string[] {
 }
 
 /**
- * Sends one empty request. Any outcome but UNIMPLEMENTED shows that there is a handler, including the
- * deadline, which ends streams that have nothing to say.
+ * Sends one empty request. Any outcome but UNIMPLEMENTED proves there is a handler, including the
+ * deadline that ends a silent stream.
  */
 function isServed(session: ClientHttp2Session, path: string): Promise<boolean> {
   return new Promise((resolve, reject) => {

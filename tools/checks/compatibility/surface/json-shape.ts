@@ -1,6 +1,6 @@
 /**
- * What programs can rely on in a value of JSON: `members[].id: number`. `null` is what is not known at this
- * moment, and may be of any type at another.
+ * Describes the shape of a JSON value, as in `members[].id: number`. `null` means currently
+ * unknown, so the field may have any type at other times.
  */
 export function shapeOf(value: unknown): string[] {
   return [...new Set(factsOf(value, ""))].sort();

@@ -1,6 +1,6 @@
 /**
- * Prints what users of a checkout type, scrape and send, as flat lists. The tests compare them with
- * those in `released`.
+ * Prints a checkout's user-facing surface as flat lists. The tests compare them with those in
+ * `released`.
  *
  *   node tools/checks/compatibility/surface/lists-main.mjs tables|nodes|single-node CHECKOUT
  *

@@ -1,9 +1,9 @@
 import type { SurfaceList } from "./frozen-list.js";
 
-/** Labels whose values are of this node, this machine or this version. */
+/** Labels whose values vary by node, machine or version. */
 const free: ReadonlySet<string> = new Set(["node", "cluster", "version", "peer"]);
 
-/** The metrics in texts of `/metrics`, with their kinds, their labels, and the values that those may have. */
+/** Parses `/metrics` output into metric types, label names and label values. */
 export function readMetrics(texts: readonly string[]): SurfaceList {
   const found: Record<string, string | Set<string>> = {};
   const add = (name: string, value: string): void => {
@@ -14,7 +14,7 @@ export function readMetrics(texts: readonly string[]): SurfaceList {
   for (const line of texts.flatMap((text) => text.split("\n"))) {
     const [, name, kind] = /^# TYPE (\S+) (\S+)$/.exec(line) ?? [];
     if (name !== undefined && kind !== undefined) found[name] = kind;
-    // Labels of the process's own metrics depend on the version of Node.js, and on what has happened.
+    // Skip process metrics, whose labels depend on the Node.js version and on runtime events.
     const [, sample, labels = ""] = /^(d_engine_\w+)\{(.*)\} \S+$/.exec(line) ?? [];
     if (sample === undefined) continue;
     for (const [, label = "", value = ""] of labels.matchAll(/(\w+)="([^"]*)"/g)) {

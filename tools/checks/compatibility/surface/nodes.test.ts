@@ -8,17 +8,17 @@ import { REMOVED_ON_PURPOSE } from "./removed-on-purpose.js";
 
 const released = join(import.meta.dirname, "released");
 
-// Two nodes of what is built, on free ports of this machine: build first.
+// Starts two nodes of the current build on free ports: build first.
 let today: SurfaceLists;
 beforeAll(async () => {
   today = await readToday("nodes");
 });
 
 it.each([
-  ["answers what probes and the console ask, as a release did", "pages"],
-  ["shows every metric of a release, with its kind and labels", "metrics"],
-  ["prints every field that scripts read of a release, and ends with its codes", "outputs"],
-  ["tells programs every event of a release, with its fields", "events"],
+  ["keeps the released responses to probes and console calls", "pages"],
+  ["exports every released metric with its type and labels", "metrics"],
+  ["keeps the released CLI output fields and exit codes", "outputs"],
+  ["emits every released event with its fields", "events"],
 ] as const)("%s", (_, list) => {
   expect(readReleased(released, VERSIONS[0]!, list)).not.toEqual({});
   const losses = findReleasedLosses(released, list, today[list] ?? {});

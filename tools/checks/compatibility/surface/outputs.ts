@@ -7,8 +7,8 @@ import { shapeOf } from "./json-shape.js";
 import type { Product } from "./product.js";
 
 /**
- * In this order, as each meets what those before it have left. `FOLDER` stands for a folder of its own, in
- * which `secret` holds a password.
+ * Order matters: each command relies on the state left by earlier ones. `FOLDER` is replaced with a
+ * temporary folder in which `secret` holds a password.
  */
 const commands = `
   put a hello --json
@@ -65,7 +65,7 @@ const commands = `
   put a 1 --json
   put a 1 --user root --password-file FOLDER/secret --json`;
 
-/** How commands end, and what those that were asked for JSON print, against nodes that run. */
+/** Runs the commands against live nodes, and records their exit codes and output. */
 export async function readOutputs(
   product: Product,
   endpoints: string,
@@ -91,7 +91,7 @@ const localCommands = `
   etcd export FOLDER/etcd.db --json
   etcd import --from FOLDER/etcd.db --data-dir FOLDER/imported --json`;
 
-/** The same as `readOutputs` for `--data-dir`, and the variables that `lock` and `elect` set. */
+/** Like `readOutputs` for `--data-dir`. Also records the variables that `lock` and `elect` set. */
 export async function readLocalOutputs(
   product: Product,
   dataDir: string,
@@ -135,7 +135,7 @@ async function runAll(
   return Object.fromEntries(found);
 }
 
-/** One value of JSON, over one line or many, or one on each line. */
+/** Accepts either a single JSON value or one value per line. */
 function shapeOfLines(out: string): string[] {
   try {
     return out === "" ? [] : shapeOf(JSON.parse(out));

@@ -13,10 +13,10 @@ const probes = [
   "/",
 ];
 const a = Buffer.from("a").toString("base64");
-/** Longer than the second after which the console sends the next sample. */
+/** Longer than the console's one-second sample interval. */
 const streamMs = 10_000;
 
-/** The calls of the console, in this order; `events` are those that a stream is read up to. */
+/** Console API calls, in order. A stream is read until all its `events` have arrived. */
 const calls: readonly { path: string; fields?: object; events?: readonly string[] }[] = [
   { path: "session" },
   { path: "overview", events: ["history", "cluster", "sample"] },
@@ -33,7 +33,7 @@ const calls: readonly { path: string; fields?: object; events?: readonly string[
   { path: "delete", fields: { key: a, modRevision: 1 } },
 ];
 
-/** What the operators' port of a leader answers, and its probes on a follower. */
+/** Records the responses of the leader's admin port, and of a follower's probes. */
 export async function readPages(leader: string, follower: string): Promise<SurfaceList> {
   const found: Record<string, readonly string[]> = {};
   for (const [who, address] of [
@@ -56,7 +56,7 @@ export async function readPages(leader: string, follower: string): Promise<Surfa
   return found;
 }
 
-/** The way by which the page logs in, where the cluster asks for users. */
+/** Records the console's login responses when authentication is enabled. */
 export async function readLogin(address: string, password: string): Promise<SurfaceList> {
   const good = await consoleCall(address, "login", { user: "root", password });
   const bad = await consoleCall(address, "login", { user: "root", password: "a wrong one" });
@@ -107,7 +107,7 @@ export async function factsOf(response: Response): Promise<string[]> {
   return [`status ${response.status}`, `content type ${type}`, ...shape];
 }
 
-/** Reads a stream until each of these events was there. */
+/** Reads a stream until each of the given events has arrived. */
 async function streamFacts(response: Response, events: readonly string[]): Promise<string[]> {
   const found = new Map<string, string[]>();
   let text = "";

@@ -1,9 +1,9 @@
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 
-/** The parts of one checkout in which what users type and match on is declared. */
+/** The modules of a checkout that define its user-facing surface. */
 export interface Product {
-  /** The folder of the checkout. */
   readonly root: string;
   readonly runCli: Module<"d-engine/src/cli/run-cli">["runCli"];
   readonly buildProgram: Module<"d-engine/src/cli/run-cli">["buildProgram"];
@@ -16,8 +16,8 @@ export interface Product {
   readonly resolveConfig: Module<"d-engine/src/internal">["resolveConfig"];
   readonly EXIT: Module<"d-engine/src/cli/exit-codes">["EXIT"];
   readonly ENGINE_ERRORS: Module<"core/src/errors">["ENGINE_ERRORS"];
-  readonly WIRE_ERRORS: Module<"client/src/wire-errors">["WIRE_ERRORS"];
-  readonly sessionNumberOf: Module<"client/src/wire-errors">["sessionNumberOf"];
+  readonly WIRE_ERRORS: Module<"client/src/protocol/wire-errors">["WIRE_ERRORS"];
+  readonly sessionNumberOf: Module<"client/src/protocol/wire-errors">["sessionNumberOf"];
   readonly DIAGNOSTICS_CHANNELS: Module<"server/src/observability/diagnostics">["DIAGNOSTICS_CHANNELS"];
 }
 
@@ -29,7 +29,7 @@ interface Modules {
   "d-engine/src/config/read-value": typeof import("../../../../packages/d-engine/src/config/read-value.js");
   "d-engine/src/internal": typeof import("../../../../packages/d-engine/src/internal.js");
   "core/src/errors": typeof import("../../../../packages/core/src/errors.js");
-  "client/src/wire-errors": typeof import("../../../../packages/client/src/protocol/wire-errors.js");
+  "client/src/protocol/wire-errors": typeof import("../../../../packages/client/src/protocol/wire-errors.js");
   "server/src/observability/diagnostics": typeof import("../../../../packages/server/src/observability/diagnostics.js");
 }
 
@@ -43,19 +43,21 @@ const names = [
   "d-engine/src/config/read-value",
   "d-engine/src/internal",
   "core/src/errors",
-  "client/src/wire-errors",
+  "client/src/protocol/wire-errors",
   "server/src/observability/diagnostics",
 ] as const satisfies readonly (keyof Modules)[];
 
 /**
- * Loads what was built of a checkout. By path and not by name, because these modules are no exports, and
- * because the checkout may be another than ours.
+ * Loads the modules from a built checkout. Uses paths because they are not exported, and because
+ * the checkout may not be this one.
  */
 export async function loadProduct(root: string): Promise<Product> {
   const modules = await Promise.all(
     names.map(async (name) => {
       const path = join(root, "packages", `${name.replace("/src/", "/dist/")}.js`);
-      return (await import(pathToFileURL(path).href)) as object;
+      // Up to 0.2.0, the client had no `protocol` folder.
+      const found = existsSync(path) ? path : path.replace(/protocol[/\\](?=wire-errors)/, "");
+      return (await import(pathToFileURL(found).href)) as object;
     }),
   );
   return { ...Object.assign({}, ...modules), root } as Product;

@@ -2,12 +2,12 @@ import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 
 /**
- * By file, which is the strictest: generated code stays the same for its users, and so do the bytes and
- * the JSON of every message. New files, services, methods, messages and fields are fine.
+ * FILE is buf's strictest category: generated code, binary encoding and JSON must all stay
+ * compatible. Additions are allowed.
  */
 const config = JSON.stringify({ version: "v2", breaking: { use: ["FILE"] } });
 
-/** The .proto files of a checkout as one image, against which later ones are checked. */
+/** Builds a buf image of a checkout's .proto files, as the baseline for later checks. */
 export function buildProtoImage(root: string): Uint8Array {
   const { status, stdout, stderr } = buf(root, ["build", ".", "--exclude-source-info", "-o", "-"]);
   if (status !== 0) throw new Error(`buf build failed with exit code ${status}\n${stderr}`);
@@ -27,7 +27,7 @@ export function findProtoBreaks(
 function breaksAgainst(root: string, image: string): string[] {
   const args = ["breaking", ".", "--against", image, "--config", config, "--error-format", "json"];
   const { status, stdout, stderr } = buf(root, args);
-  // 100: it has something to tell. Whatever else is not 0 has looked at nothing.
+  // Exit code 100 means that buf found breaking changes. Any other nonzero code is a failure.
   if (status !== 0 && status !== 100) {
     throw new Error(`buf breaking failed with exit code ${status}\n${stderr}`);
   }
@@ -39,7 +39,7 @@ function breaksAgainst(root: string, image: string): string[] {
     .map(({ path = "a file that is gone", message }) => `${path}: ${message}`);
 }
 
-/** The program of the checkout, which opens no connection; started where its modules begin. */
+/** Runs the checkout's own buf, offline, in the proto root folder. */
 function buf(root: string, args: readonly string[]) {
   const program = join(root, "node_modules", "@bufbuild", "buf", "bin", "buf");
   const cwd = join(root, "packages", "proto", "proto");

@@ -14,18 +14,21 @@ import { collectSettings, readSettings } from "./settings.js";
 
 export type SurfaceLists = { [Name in ListName]?: SurfaceList };
 
-/** What a checkout is asked to understand: its answers are those two lists. */
+/** The settings and documented snippets that a checkout is tested with. */
 export interface Asked {
   readonly settings: readonly string[];
   readonly documented: readonly string[];
 }
 
-/** What a checkout accepts, at its ends, and what its pages show. */
+/** Collects a checkout's boundary setting values and documented snippets. */
 export async function collectAsked(product: Product): Promise<Asked> {
   return { settings: collectSettings(product), documented: await collectDocumented(product) };
 }
 
-/** What releases accepted and showed: what lies at the ends today may be more, and tells nothing of that. */
+/**
+ * Returns the inputs recorded by earlier releases. Today's limits may be wider, so testing them
+ * would prove nothing about the old ones.
+ */
 export function askedBefore(released: string, versions: readonly string[]): Asked {
   const keysOf = (name: ListName): string[] => [
     ...new Set(versions.flatMap((version) => Object.keys(readReleased(released, version, name)))),
@@ -44,8 +47,8 @@ export async function readTables(product: Product, asked: Asked): Promise<Surfac
 }
 
 /**
- * The lists that are read from nodes that run. On a machine that gives them no turn for a second the leader
- * changes, and then answers what followers do: such a look does not count.
+ * Reads the lists that need running nodes. Retries if the leader changes, which can happen on a
+ * starved machine and would record a follower's responses as the leader's.
  */
 export async function readNodes(product: Product): Promise<SurfaceLists> {
   for (let tries = 0; tries < triesMax; tries++) {
@@ -60,7 +63,7 @@ export async function readNodes(product: Product): Promise<SurfaceLists> {
       await nodes.close();
     }
   }
-  throw new Error(`the leader changed each of ${triesMax} times: the machine has too much to do`);
+  throw new Error(`the leader changed in all ${triesMax} attempts; the machine is overloaded`);
 }
 
 const triesMax = 5;
@@ -87,7 +90,7 @@ export async function readSingleNode(product: Product): Promise<SurfaceLists> {
 async function askNodes(product: Product, nodes: RunningNodes): Promise<SurfaceLists> {
   const { leader, follower, endpoints, folder } = nodes;
   const pages = await readPages(leader.admin, follower.admin);
-  // Turns users on at its end, after which most of the above would be refused.
+  // Ends by enabling authentication, after which most of the calls above would be refused.
   const outputs = await readOutputs(product, endpoints, folder);
   const login = await readLogin(leader.admin, "a good password");
   const texts = [leader, follower].map(async ({ admin }) =>

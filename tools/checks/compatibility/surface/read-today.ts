@@ -7,8 +7,8 @@ import type { SurfaceLists } from "./read-lists.js";
 const root = join(import.meta.dirname, "..", "..", "..", "..");
 
 /**
- * The lists of this checkout, as it was built. By a process of its own: vitest would load the sources of the
- * whole product for that, one module after the other.
+ * Reads the lists of the current build in a separate process, because vitest would load the whole
+ * product's sources module by module.
  */
 export async function readToday(which: ListGroup): Promise<SurfaceLists> {
   const program = join(import.meta.dirname, "lists-main.mjs");

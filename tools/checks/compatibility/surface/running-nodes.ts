@@ -8,10 +8,10 @@ import { freePort } from "../../../../packages/server/test/free-port.js";
 interface RunningNode {
   readonly child: ChildProcess;
   readonly listen: string;
-  /** Where its pages are. */
+  /** Address of the admin port. */
   readonly admin: string;
   readonly dataDir: string;
-  /** Everything it has printed. */
+  /** Everything that the node printed on stdout. */
   out: string;
   log: string;
 }
@@ -20,8 +20,8 @@ const pollMs = 50;
 const startMs = 60_000;
 
 /**
- * Nodes of a checkout, started as users do. Two by default: a single node never waits for a leader and has
- * no peers to measure.
+ * Nodes of a checkout, started through the CLI. Two by default, because a single node never waits
+ * for a leader and has no peer metrics.
  */
 export class RunningNodes {
   readonly folder = mkdtempSync(join(tmpdir(), "surface-"));
@@ -46,7 +46,7 @@ export class RunningNodes {
       ]);
     }
     try {
-      await running.#untilLed();
+      await running.#waitForLeader();
       return running;
     } catch (error) {
       await running.close();
@@ -59,7 +59,7 @@ export class RunningNodes {
   }
 
   get leader(): RunningNode {
-    if (this.#leader === undefined) throw new Error("no node leads");
+    if (this.#leader === undefined) throw new Error("no leader was elected");
     return this.#leader;
   }
 
@@ -67,14 +67,14 @@ export class RunningNodes {
     return this.#nodes.find((node) => node !== this.#leader)!;
   }
 
-  /** `undefined` when it leads no more. */
+  /** Returns the leader's term, or `undefined` if it has lost leadership. */
   async termOfLeader(): Promise<number | undefined> {
     const response = await fetch(`http://${this.leader.admin}/primary`);
     const { term } = (await response.json()) as { readonly term: number };
     return response.status === 200 ? term : undefined;
   }
 
-  /** Stops them as a supervisor does; what they have said can still be read. Idempotent. */
+  /** Stops the nodes with SIGTERM. Their output stays readable. Idempotent. */
   async close(): Promise<void> {
     const ended = this.#nodes.map(async ({ child }) => {
       if (child.exitCode !== null || child.signalCode !== null) return;
@@ -105,11 +105,11 @@ export class RunningNodes {
     this.#nodes.push(node);
   }
 
-  async #untilLed(): Promise<void> {
+  async #waitForLeader(): Promise<void> {
     const deadline = performance.now() + startMs;
     while (performance.now() < deadline) {
       const ended = this.#nodes.find(({ child }) => child.exitCode !== null);
-      if (ended !== undefined) throw new Error(`a node ended at its start:\n${ended.log}`);
+      if (ended !== undefined) throw new Error(`a node exited during startup:\n${ended.log}`);
       if (this.#nodes.every(({ out }) => out.includes('"ready"'))) {
         this.#leader = await this.#findLeader();
         if (this.#leader !== undefined) return;

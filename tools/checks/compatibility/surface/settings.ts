@@ -6,8 +6,8 @@ type Given = ReturnType<Product["readFlags"]>;
 type Value = string | number | boolean;
 
 /**
- * Every way to give a setting, each with a value, and by its flag with the ends of what it accepts: a line of
- * a file, a variable, a flag. With `, default` behind its name a setting is asked what it is by itself.
+ * Lists every way to specify each setting: TOML line, environment variable and flag, the last with
+ * boundary values. An entry ending in `, default` asks for the default.
  */
 export function collectSettings(product: Product): string[] {
   const own = product.SETTINGS.flatMap((setting) => {
@@ -24,7 +24,7 @@ export function collectSettings(product: Product): string[] {
   return [...own, ...collectUpstreamKeys(product)];
 }
 
-/** Keys and variables of d-engine for Rust, which a node takes as well. */
+/** Lists the keys and variables of the Rust d-engine, which a node also accepts. */
 function collectUpstreamKeys(product: Product): string[] {
   return Object.entries(product.UPSTREAM_KEYS).flatMap(([path, { name, values }]) => {
     const setting = product.SETTINGS.find((one) => one.name === name)!;
@@ -38,8 +38,8 @@ function collectUpstreamKeys(product: Product): string[] {
 }
 
 /**
- * What a node makes of each of them, read by the code that does it for `d-engine start`, and whether it
- * would start with that alone: some ask for other settings beside them.
+ * Parses each entry as `d-engine start` would, and reports its meaning and whether it is valid
+ * alone. Some settings require others.
  */
 export function readSettings(product: Product, given: readonly string[]): SurfaceList {
   return Object.fromEntries(
@@ -70,7 +70,7 @@ function readGiven(product: Product, text: string): Given {
   return product.readToml(`${text}\n`, "node.toml");
 }
 
-/** Values that are accepted: both ends of a range and a step within it, all choices. */
+/** Returns valid values: both ends of a range and one step inside it, or all choices. */
 function examplesOf({ rule, name }: ConfigSetting): readonly Value[] {
   switch (rule.kind) {
     case "choice":
@@ -95,7 +95,7 @@ function examplesOf({ rule, name }: ConfigSetting): readonly Value[] {
   }
 }
 
-/** Which setting a value is for, and what it becomes, whatever the others are. */
+/** Returns the setting that a value is for and its parsed form, ignoring other settings. */
 function meaningOf(product: Product, [given]: Given): string {
   if (given?.meaning.kind !== "setting") return "not a setting";
   const { setting, upstream } = given.meaning;

@@ -10,24 +10,24 @@ import { REMOVED_ON_PURPOSE } from "./removed-on-purpose.js";
 const root = join(import.meta.dirname, "..", "..", "..", "..");
 const released = join(import.meta.dirname, "released");
 
-// Needs no node. What is built is looked at, as users meet it: build first.
+// Needs no node, but inspects the current build: build first.
 let today: SurfaceLists;
 beforeAll(async () => {
   today = await readToday("tables");
 });
 
 it.each([
-  ["takes every command, option and value that a release took", "commands"],
-  ["takes every setting by all its names, with the same values and default", "settings"],
-  ["understands what released pages told users to type and write", "documented"],
-  ["tells errors by the codes, outcomes and numbers of a release", "errors"],
+  ["accepts every released command, option and value", "commands"],
+  ["accepts every released setting by all its names, with the same values and default", "settings"],
+  ["accepts every command and config file shown in released docs", "documented"],
+  ["keeps the released error codes, outcomes and numbers", "errors"],
 ] as const)("%s", (_, list) => {
   expect(readReleased(released, VERSIONS[0]!, list)).not.toEqual({});
   const losses = findReleasedLosses(released, list, today[list] ?? {});
   expect(complaints(list, losses, REMOVED_ON_PURPOSE)).toEqual([]);
 });
 
-it("speaks with clients that were built from the released .proto files", () => {
+it("stays compatible with clients built from the released .proto files", () => {
   const losses = findProtoBreaks(root, released, VERSIONS);
   expect(complaints("proto", losses, REMOVED_ON_PURPOSE)).toEqual([]);
 });

@@ -17,7 +17,9 @@ import type { Distribution } from "./freeze/entries.js";
 
 const root = join(import.meta.dirname, "..", "..", "..", "..");
 
-/** The folder of frozen programs; a release that lacked the distribution has none. */
+/**
+ * Returns the folder of frozen programs, which is absent if the release lacked the distribution.
+ */
 export function frozenFolder(version: string, distribution: Distribution): string {
   return join(import.meta.dirname, "gen", version, distribution);
 }

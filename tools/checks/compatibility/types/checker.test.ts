@@ -25,7 +25,7 @@ function writePackage(path: string, name: string, text: string): void {
   write(`${path}/dist/index.d.ts`, text);
 }
 
-/** Each change makes a package of its own, with programs of its own; one run compiles them all. */
+/** Each change gets its own package and programs; a single compiler run checks them all. */
 beforeAll(async () => {
   mkdirSync(resolve(".tmp"), { recursive: true });
   folder = mkdtempSync(resolve(".tmp", "types-"));
@@ -57,7 +57,7 @@ describe("compilePrograms", () => {
     expect(namesFound(title)).toEqual([name]);
   });
 
-  it("says what changed", () => {
+  it("describes each change", () => {
     const lines = describeFindings(findings).map((line) => line.replace(/^change\d+: /, ""));
     expect(lines).toContain("run: is no longer exported");
     expect(lines).toContain("PutOptions: users must now provide owner");
@@ -69,14 +69,14 @@ describe("compilePrograms", () => {
   it.each(ADDITIONS)("accepts %s", (title) => expect(namesFound(title)).toEqual([]));
 });
 
-it("findMissingValues names what is gone when a package is imported", async () => {
+it("findMissingValues reports an export that is missing at runtime", async () => {
   const found = await findMissingValues("@d-engine/core nodeId\n@d-engine/core nodeName\n");
   expect(describeFindings(found)).toEqual([
-    "@d-engine/core: nodeName: is not there when the package is imported",
+    "@d-engine/core: nodeName: is missing when the package is imported",
   ]);
 });
 
-it("findUnintended hides what is listed, and that alone; an entry that hides nothing is an error", () => {
+it("findUnintended hides only listed removals and reports entries that match nothing", () => {
   const finding = (name: string) => ({
     from: "sample",
     name,

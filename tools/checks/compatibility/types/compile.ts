@@ -3,16 +3,16 @@ import { join } from "node:path";
 import { runTool } from "../../packages/run-tool.js";
 import type { Finding } from "./finding.js";
 
-/** An error as the compiler prints it, with the lines that explain it. */
+/** Matches a compiler error and its indented explanation lines. */
 const errorPattern = /^(\S.*)\((\d+),(\d+)\): error TS\d+: (.*(?:\n +.*)*)/gm;
 
-/** How the compiler says that an export is gone. */
+/** Matches the compiler's messages for a missing export. */
 const missingExport =
   /^Namespace .* has no exported member '(\w+)'|has no exported member(?: named)? '(\w+)'|^Property '(\w+)' does not exist on type 'typeof import\(/;
 
 /**
- * Compiles frozen programs against the packages that they import, in one run; each error is a use
- * that the release allowed. `folder` is where `project`, a tsconfig.json, stands.
+ * Compiles frozen programs against the packages they import, in one run. Each error is a use that
+ * the release allowed. `project` is a tsconfig.json in `folder`.
  */
 export async function compilePrograms(
   folder: string,
@@ -46,7 +46,7 @@ function findingAt(page: readonly string[], line: number, column: number, messag
   return { from: titleOf(page), name, problem: inPlainWords(use, message) ?? shorten(message) };
 }
 
-/** What the compiler says about the helpers in `Hidden.mts` would be a riddle. */
+/** Rewords the compiler's cryptic errors about the helper types in `Hidden.mts`. */
 function inPlainWords(use: string, message: string): string | undefined {
   const member = [...message.matchAll(/Type '"(\w+)"'/g)].at(-1)?.[1];
   if (member === undefined) return undefined;
@@ -59,7 +59,7 @@ function titleOf(page: readonly string[]): string {
   return page[0]!.replace("// ", "");
 }
 
-/** What does not fit, and the last line, which says why. */
+/** Keeps an error's first line (the mismatch) and last line (the cause). */
 function shorten(message: string): string {
   const lines = message.replace(/import\("[^"]*"\)\.?/g, "").split("\n");
   const [first, last] = [lines[0]!, lines.at(-1)!.trim()];

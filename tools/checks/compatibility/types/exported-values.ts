@@ -1,7 +1,7 @@
 import { runTool } from "../../packages/run-tool.js";
 import type { Finding } from "./finding.js";
 
-/** Runs outside of the tests, which import sources: users get what is built. */
+/** Runs in a separate process: tests import the sources, but users get the build. */
 const program = `
 import { createRequire } from "node:module";
 const [loader, ...specifiers] = process.argv.slice(1);
@@ -15,8 +15,8 @@ console.log(JSON.stringify(found));
 `;
 
 /**
- * Loads what `frozen` names, in lines such as `@d-engine/client connect`, and reports what is gone.
- * Specifiers resolve from `cwd`.
+ * Reports which exports in `frozen` (lines such as `@d-engine/client connect`) are missing at
+ * runtime. Specifiers resolve from `cwd`.
  */
 export async function findMissingValues(
   frozen: string,
@@ -36,6 +36,6 @@ export async function findMissingValues(
     if (typeof exported === "string") return [{ from, name, problem: exported }];
     if (exported.includes(name)) return [];
     const how = loader === "import" ? "imported" : "required";
-    return [{ from, name, problem: `is not there when the package is ${how}` }];
+    return [{ from, name, problem: `is missing when the package is ${how}` }];
   });
 }

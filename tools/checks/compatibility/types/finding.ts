@@ -1,6 +1,6 @@
 /** Something that programs written against the release can no longer do. */
 export interface Finding {
-  /** What users import from: `@d-engine/storage/testing`. */
+  /** The import specifier, such as `@d-engine/storage/testing`. */
   readonly from: string;
   /** The exported name, or a member of it: `Lease.revoke`. */
   readonly name: string;
@@ -9,7 +9,7 @@ export interface Finding {
   readonly version?: string;
 }
 
-/** One line for each name, with what the first of its problems is. */
+/** Returns one line per name, showing its first problem. */
 export function describeFindings(findings: readonly Finding[]): string[] {
   const lines = new Map<string, string[]>();
   for (const { from, name, problem, version } of findings) {

@@ -1,11 +1,11 @@
 import { versionsBefore } from "../releases.mjs";
 import type { Finding } from "./finding.js";
 
-/** A name that was changed or taken back although programs may use it. */
+/** An exported name that was changed or removed although programs may use it. */
 export interface Removal {
-  /** What users import from: `@d-engine/client`. */
+  /** The import specifier, such as `@d-engine/client`. */
   readonly from: string;
-  /** As the failing test calls it: `Lease`, or `Lease.revoke`. */
+  /** The name as the failing test reports it: `Lease` or `Lease.revoke`. */
   readonly name: string;
   /** The version that changed it. Programs of this and later releases get no exemption. */
   readonly changedIn: string;
@@ -13,30 +13,29 @@ export interface Removal {
   readonly reason: string;
 }
 
-/** All that is no longer as it was released. */
+/** All deliberate breaking changes to released types. */
 export const REMOVED: readonly Removal[] = [
   {
     from: "@d-engine/codec",
     name: "KvCommand",
     changedIn: "0.2.0",
-    reason:
-      "a put with a lease is decoded as a put like any other; encoders still take it as a leasePut",
+    reason: "a put with a lease now decodes as an ordinary put; encoders still accept leasePut",
   },
   {
     from: "@d-engine/codec",
     name: "TxnOperation",
     changedIn: "0.2.0",
-    reason: "the same, in transactions",
+    reason: "a put with a lease in a transaction now decodes as an ordinary put",
   },
   {
     from: "@d-engine/simulator",
     name: "Fault",
     changedIn: "0.2.0",
-    reason: "plans have new kinds of faults, which a program that handles each kind has to know",
+    reason: "plans have new kinds of faults, which an exhaustive switch must handle",
   },
 ];
 
-/** What was not meant to change, and entries of the list that hide nothing. */
+/** Returns the unlisted findings, plus the listed removals that match no finding. */
 export function findUnintended(
   findings: readonly Finding[],
   removed: readonly Removal[],
@@ -47,6 +46,6 @@ export function findUnintended(
     versionsBefore(changedIn).includes(finding.version ?? "");
   const unintended = findings.filter((finding) => !removed.some((entry) => isSame(entry, finding)));
   const idle = removed.filter((entry) => !findings.some((finding) => isSame(entry, finding)));
-  const problem = "is listed in removed.ts, but is as it was";
+  const problem = "is listed in removed.ts but has not changed";
   return [...unintended, ...idle.map(({ from, name }) => ({ from, name, problem }))];
 }

@@ -1,4 +1,4 @@
-/** A small package, as it was released. */
+/** The declarations of a small sample package, before any change. */
 export const SAMPLE = `
 export interface PutOptions { readonly ttlMs?: number; readonly label: string }
 export interface PutResult { readonly revision: number; readonly previous: string | undefined }
@@ -23,10 +23,10 @@ export declare const BOUNDS: { readonly keys: 10 };
 export {};
 `;
 
-/** What is replaced in the sample, and by what. */
+/** A text replacement in the sample. */
 type Change = readonly [title: string, from: string, to: string];
 
-/** After these some programs compile no more; the last column says which name that is blamed on. */
+/** Breaking changes. The last column is the name that the checker must report. */
 export const BREAKS: readonly (readonly [...Change, name: string])[] = [
   ["a removed function", "export declare function run", "declare function run", "run"],
   ["a removed type", "export interface PutResult", "interface PutResult", "PutResult"],
@@ -44,24 +44,39 @@ export const BREAKS: readonly (readonly [...Change, name: string])[] = [
   ["a removed option of a union", "; readonly ttlMs?: number } |", " } |", "Step"],
   ["a narrower option", "label: string", 'label: "a"', "PutOptions.label"],
   ["a new required option", "label: string", "label: string; readonly owner: string", "PutOptions"],
-  ["a new method of a port", "  close?()", "  sync(): void; close?()", "Storage"],
-  ["a port that gets something else", "bytes: Uint8Array", "bytes: string", "Storage.write"],
+  ["a new required method on an interface", "  close?()", "  sync(): void; close?()", "Storage"],
   [
-    "a port that gets more kinds",
+    "an interface method with a different parameter type",
+    "bytes: Uint8Array",
+    "bytes: string",
+    "Storage.write",
+  ],
+  [
+    "an interface method with a wider parameter type",
     "bytes: Uint8Array",
     "bytes: Uint8Array | string",
     "Storage.write",
   ],
-  ["another result", "readonly Step[]): Client", "readonly Step[]): Promise<Client>", "run"],
-  ["another type of a property", "size: number", "size: bigint", "Client.size"],
+  [
+    "a different return type",
+    "readonly Step[]): Client",
+    "readonly Step[]): Promise<Client>",
+    "run",
+  ],
+  ["a different property type", "size: number", "size: bigint", "Client.size"],
   ["a removed field of a result", "readonly revision: number; ", "", "PutResult.revision"],
-  ["a field that may be absent", "revision: number", "revision?: number", "PutResult.revision"],
-  ["another list of type parameters", "map<T>(", "map<T, U>(", "Client.map"],
-  ["a check that no longer narrows", "value is Client", "boolean", "isClient"],
+  [
+    "a result field that becomes optional",
+    "revision: number",
+    "revision?: number",
+    "PutResult.revision",
+  ],
+  ["different type parameters", "map<T>(", "map<T, U>(", "Client.map"],
+  ["a type guard that no longer narrows", "value is Client", "boolean", "isClient"],
   ["a removed field of a constant", "keys: 10", "bytes: 10", "BOUNDS"],
 ];
 
-/** After these all programs go on compiling. */
+/** Compatible changes, after which all programs still compile. */
 export const ADDITIONS: readonly Change[] = [
   ["no change", "", ""],
   ["a new option", "readonly label", "readonly owner?: string; readonly label"],
@@ -73,6 +88,6 @@ export const ADDITIONS: readonly Change[] = [
   ["an option that is no longer required", "readonly label", "readonly label?"],
   ["a new field of a result", "readonly revision", "readonly term: number; readonly revision"],
   ["a narrower result", "previous: string | undefined", "previous: string"],
-  ["a new optional method of a port", "  close?()", "  sync?(): void; close?()"],
-  ["another value of a constant", "keys: 10", "keys: 20"],
+  ["a new optional method on an interface", "  close?()", "  sync?(): void; close?()"],
+  ["a different value of a constant", "keys: 10", "keys: 20"],
 ];

@@ -14,7 +14,7 @@ it("has frozen programs of every release", () => {
   expect(missing("one-package")).toEqual(["0.1.0"]);
 });
 
-it("programs written against any release compile and find what they import", async () => {
+it("compiles and resolves the imports of programs written against every release", async () => {
   const findings = DISTRIBUTIONS.map(async (distribution) => {
     const where = distribution === "one-package" ? "in the root package: " : "";
     const found = await checkDistribution(distribution);

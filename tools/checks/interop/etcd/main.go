@@ -1,7 +1,7 @@
-// Uses a cluster through etcd's own client, and tells of each rule whether it holds:
+// Tests a cluster with etcd's Go client, and prints the result of each check:
 //
 //	etcdclient ENDPOINT,…
-//	{"name": "a mutex lets one in at a time", "problem": null}
+//	{"name": "a mutex admits one holder at a time", "problem": null}
 package main
 
 import (
@@ -31,13 +31,13 @@ var endpoints []string
 
 func main() {
 	endpoints = strings.Split(os.Args[1], ",")
-	check("a mutex lets one in at a time", mutex)
-	check("an election has one leader, whom others see", election)
-	check("a transaction in memory is applied as a whole", transaction)
-	check("objects are created, listed and deleted as Kubernetes does it", objects)
+	check("a mutex admits one holder at a time", mutex)
+	check("an election has one leader, visible to observers", election)
+	check("an STM transaction is applied atomically", transaction)
+	check("objects are created, listed and deleted as in Kubernetes", objects)
 	check("a watch sees each change once, in order, and its progress", watch)
-	check("thousands of short watches leave the connection alone", shortWatches)
-	check("users do what their roles allow", users)
+	check("thousands of short watches do not break the connection", shortWatches)
+	check("users can do only what their roles allow", users)
 }
 
 func check(name string, rule func(context.Context, *clientv3.Client) error) {
@@ -57,8 +57,8 @@ func check(name string, rule func(context.Context, *clientv3.Client) error) {
 	fmt.Println(string(line))
 }
 
-// shortWatches ends each watch at once, for which the client resets a stream. A call that waits on the
-// same connection fails if the node takes that for a flood.
+// shortWatches cancels each watch immediately, which resets a stream. A pending call on the
+// same connection fails if the node mistakes that for a flood.
 func shortWatches(ctx context.Context, client *clientv3.Client) error {
 	waiting, err := etcdserverpb.NewLeaseClient(client.ActiveConnection()).LeaseKeepAlive(ctx)
 	if err != nil {
@@ -79,7 +79,7 @@ func shortWatches(ctx context.Context, client *clientv3.Client) error {
 	return err
 }
 
-// mutex has several clients read a counter, and write it anew, each under the lock.
+// mutex has several clients increment a counter under the lock.
 func mutex(ctx context.Context, client *clientv3.Client) error {
 	if _, err := client.Put(ctx, "counter", "0"); err != nil {
 		return err
@@ -185,7 +185,7 @@ func objects(ctx context.Context, _ *clientv3.Client) error {
 
 func watch(ctx context.Context, client *clientv3.Client) error {
 	watching := clientv3.WithRequireLeader(ctx)
-	told := client.Watch(watching, "w", clientv3.WithPrefix(), clientv3.WithPrevKV())
+	updates := client.Watch(watching, "w", clientv3.WithPrefix(), clientv3.WithPrevKV())
 	for at := range changes {
 		if _, err := client.Put(ctx, fmt.Sprintf("w%d", at%7), strconv.Itoa(at)); err != nil {
 			return err
@@ -196,7 +196,7 @@ func watch(ctx context.Context, client *clientv3.Client) error {
 	}
 	seen := 0
 	for progress := false; seen < changes || !progress; {
-		answer, isOpen := <-told
+		answer, isOpen := <-updates
 		if !isOpen || answer.Err() != nil {
 			return fmt.Errorf("ended after %d: %v", seen, answer.Err())
 		}
@@ -211,7 +211,7 @@ func watch(ctx context.Context, client *clientv3.Client) error {
 	return nil
 }
 
-// users asks for them, at whichever member, and in the end for none any more.
+// users enables authentication, checks it on each member, and disables it again.
 func users(ctx context.Context, client *clientv3.Client) error {
 	steps := []func() error{
 		func() error { _, err := client.UserAdd(ctx, "root", "secret"); return err },
@@ -233,7 +233,7 @@ func users(ctx context.Context, client *clientv3.Client) error {
 		}
 	}
 	if _, err := client.Get(ctx, "w1"); !errors.Is(err, rpctypes.ErrUserEmpty) {
-		return fmt.Errorf("nobody is told %v", err)
+		return fmt.Errorf("an anonymous client got %v", err)
 	}
 	if err := reads(ctx); err != nil {
 		return err
@@ -274,7 +274,7 @@ func reads(ctx context.Context) error {
 			return err
 		}
 		if _, err := reader.Put(ctx, "w1", ""); !errors.Is(err, rpctypes.ErrPermissionDenied) {
-			return fmt.Errorf("a reader that writes is told %v", err)
+			return fmt.Errorf("a write by a read-only user got %v", err)
 		}
 	}
 	if answer := <-reader.Watch(ctx, "w", clientv3.WithPrefix(), clientv3.WithRev(2)); answer.Err() != nil {
@@ -282,7 +282,7 @@ func reads(ctx context.Context) error {
 	}
 	refused := <-reader.Watch(ctx, "counter")
 	if !refused.Canceled {
-		return errors.New("a reader watches what it may not read")
+		return errors.New("a user could watch keys without read permission")
 	}
 	return nil
 }
@@ -293,7 +293,7 @@ func expect(ctx context.Context, client *clientv3.Client, key, value string) err
 		return err
 	}
 	if string(read.Kvs[0].Value) != value {
-		return fmt.Errorf("%s is %q and not %q", key, read.Kvs[0].Value, value)
+		return fmt.Errorf("%s is %q, expected %q", key, read.Kvs[0].Value, value)
 	}
 	return nil
 }

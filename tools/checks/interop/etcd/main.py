@@ -1,4 +1,4 @@
-"""Uses a node through python-etcd3, and tells of each rule whether it holds: main.py HOST:PORT"""
+"""Tests a node with python-etcd3, and prints the result of each check: main.py HOST:PORT"""
 
 import json
 import sys
@@ -53,7 +53,7 @@ def compaction():
         next(events)
     except etcd3.exceptions.RevisionCompactedError:
         return
-    raise AssertionError("a compacted revision is watched")
+    raise AssertionError("watching a compacted revision succeeded")
 
 
 for rule in (ranges, transactions, watches, leases, locks, compaction):

@@ -1,5 +1,5 @@
 /**
- * Uses a node through the npm package etcd3, and tells of each rule whether it holds:
+ * Tests a node with the etcd3 npm package, and prints the result of each check:
  *
  *     node node-main.mjs FOLDER HOST:PORT    the package is installed in FOLDER
  */
@@ -22,7 +22,7 @@ const rules = {
     assert.deepEqual(await client.getAll().prefix("n/").strings(), { "n/1": "a", "n/2": "b" });
   },
 
-  async "a watch sees what happens to a lease"() {
+  async "a watch sees the deletion of a revoked lease's key"() {
     const watcher = await client.watch().prefix("n/leased").create();
     const lease = client.lease(30);
     await lease.put("n/leased").value("c");
@@ -32,7 +32,7 @@ const rules = {
     await watcher.cancel();
   },
 
-  async "a lock lets in one at a time"() {
+  async "a lock admits one holder at a time"() {
     let entered = 0;
     const enter = async () => {
       entered += 1;
@@ -44,7 +44,7 @@ const rules = {
     assert.equal(entered, 1);
   },
 
-  async "an election tells who leads"() {
+  async "an election reports its leader"() {
     const election = client.election("n/election");
     const observer = await election.observe();
     const campaign = election.campaign("me");
@@ -54,7 +54,7 @@ const rules = {
     await observer.cancel();
   },
 
-  async "a user does what its role allows"() {
+  async "a user can do only what its role allows"() {
     const root = await client.user("root").create("secret");
     await root.addRole("root");
     const reader = await client.user("reader").create("word");

@@ -20,17 +20,17 @@ const (
 	leaderTrailer = "x-raft-leader"
 )
 
-// engineClient starts at the first endpoint and goes where it is sent.
+// engineClient starts at the first endpoint and follows redirects.
 type engineClient struct {
 	address string
-	// visited is the way that the calls took.
+	// visited lists the addresses that were called.
 	visited []string
 	options []grpc.CallOption
 }
 
 type answer interface{ GetError() errorpb.ErrorCode }
 
-// call makes one call at a node, and at the leader when the node names one instead of answering.
+// call makes one call, following redirects to the leader.
 func (c *engineClient) call(
 	ask func(context.Context, client.RaftClientServiceClient, ...grpc.CallOption) (interface{}, error),
 ) (interface{}, error) {
@@ -40,13 +40,13 @@ func (c *engineClient) call(
 		leader := leaderOf(response, trailers, err)
 		if leader == "" {
 			if coded, ok := response.(answer); ok && err == nil && coded.GetError() != errorpb.ErrorCode_SUCCESS {
-				return nil, fmt.Errorf("%s answered %v", c.address, response)
+				return nil, fmt.Errorf("%s responded %v", c.address, response)
 			}
 			return response, err
 		}
 		c.address = leader
 	}
-	return nil, fmt.Errorf("sent on more than %d times: %v", attemptsMax, c.visited)
+	return nil, fmt.Errorf("redirected more than %d times: %v", attemptsMax, c.visited)
 }
 
 func (c *engineClient) callOnce(
@@ -65,7 +65,7 @@ func (c *engineClient) callOnce(
 	return response, trailers, err
 }
 
-// leaderOf gives the address in a refusal for not leading, and "" for everything else.
+// leaderOf returns the leader address in a NOT_LEADER response, or "".
 func leaderOf(response interface{}, trailers metadata.MD, err error) string {
 	if err != nil {
 		if status.Code(err) != codes.FailedPrecondition || len(trailers[leaderTrailer]) == 0 {
@@ -101,7 +101,7 @@ func (c *engineClient) write(command *client.WriteCommand) (*client.WriteResult,
 	return result, nil
 }
 
-// read gives the values of the keys that exist; a nil policy leaves the level to the server.
+// read returns the values of the keys that exist; a nil policy leaves the level to the server.
 func (c *engineClient) read(
 	policy *client.ReadConsistencyPolicy, keys ...string,
 ) (map[string]string, error) {

@@ -8,7 +8,7 @@ import (
 )
 
 // messageCodec encodes with the protobuf library that the stubs are generated for. gRPC as Debian
-// packages it still comes with the one before, which cannot read their "oneof" fields.
+// packages it still comes with the previous library, which cannot read "oneof" fields.
 type messageCodec struct{}
 
 func init() { encoding.RegisterCodec(messageCodec{}) }
@@ -19,12 +19,12 @@ func (messageCodec) Marshal(message interface{}) ([]byte, error) {
 	if known, ok := message.(proto.Message); ok {
 		return proto.Marshal(known)
 	}
-	return nil, fmt.Errorf("%T is no message", message)
+	return nil, fmt.Errorf("%T is not a message", message)
 }
 
 func (messageCodec) Unmarshal(data []byte, message interface{}) error {
 	if known, ok := message.(proto.Message); ok {
 		return proto.Unmarshal(data, known)
 	}
-	return fmt.Errorf("%T is no message", message)
+	return fmt.Errorf("%T is not a message", message)
 }

@@ -1,11 +1,11 @@
-// A client in Go, made from the wire contract alone, against a running cluster.
+// Tests a running cluster with a Go client generated only from the .proto files.
 //
 //	client HOST:PORT,HOST:PORT,HOST:PORT
 //	client --wire HOST:PORT [CA.pem]
 //
 // It starts at the first address, which must be a follower, and prints one JSON line for each
-// check: {"name": ..., "problem": null or text}. Ends with code 1 when any failed. With --wire it
-// checks the connection to one node, which is encrypted when there is an authority to trust.
+// check: {"name": ..., "problem": null or text}. Exits with 1 if any failed. With --wire it
+// checks the connection to one node, over TLS if a CA is given.
 package main
 
 import (
@@ -26,11 +26,11 @@ type check struct {
 
 var checks = []check{
 	{"the quick start: a write to a follower, one redirect, a linearizable read", quickStart},
-	{"every read policy, and none, is served", readPolicies},
+	{"reads work with every policy and with none", readPolicies},
 	{"missing keys are left out, empty values are not", missingAndEmpty},
-	{"a compare-and-swap tells absent, empty and other values apart", swaps},
+	{"a compare-and-swap distinguishes absent, empty and other values", swaps},
 	{"a delete removes the key", deletes},
-	{"a scan gives the keys of its prefix in order", scans},
+	{"a scan returns the keys of its prefix in order", scans},
 	{"requests compressed with gzip are accepted", compressed},
 }
 
@@ -74,7 +74,7 @@ func expect(what string, actual, expected interface{}) error {
 	return fmt.Errorf("%s: expected %v, got %v", what, expected, actual)
 }
 
-// firstError gives the first that is not nil; steps run in order and stop there.
+// firstError runs the steps in order and returns the first error.
 func firstError(steps ...func() error) error {
 	for _, step := range steps {
 		if err := step(); err != nil {
@@ -90,7 +90,7 @@ func quickStart(follower string) error {
 		return err
 	}
 	if len(c.visited) != 2 || c.visited[0] != follower {
-		return fmt.Errorf("expected one redirect from %s, went %v", follower, c.visited)
+		return fmt.Errorf("expected one redirect from %s, visited %v", follower, c.visited)
 	}
 	values, err := c.read(linearizable, "hello")
 	if err != nil {
@@ -104,7 +104,7 @@ func readPolicies(follower string) error {
 	if _, err := c.write(put("go/policy", "1")); err != nil {
 		return err
 	}
-	// An eventual read is sure to see the write only where it was acknowledged: at the leader.
+	// Only on the leader is an eventual read certain to see the write.
 	for _, level := range []*client.ReadConsistencyPolicy{nil, lease, linearizable, eventual} {
 		values, err := c.read(level, "go/policy")
 		if err != nil {
@@ -119,10 +119,10 @@ func readPolicies(follower string) error {
 	if err != nil {
 		return err
 	}
-	if err := expect("way of a default read", fresh.visited, []string{follower}); err != nil {
+	if err := expect("nodes visited by a default read", fresh.visited, []string{follower}); err != nil {
 		return err
 	}
-	return expect("default read of a follower", values["go/policy"], "1")
+	return expect("default read on a follower", values["go/policy"], "1")
 }
 
 func missingAndEmpty(follower string) error {
@@ -169,7 +169,7 @@ func deletes(follower string) error {
 	if err != nil {
 		return err
 	}
-	return expect("what is left", len(values), 0)
+	return expect("remaining keys", len(values), 0)
 }
 
 func scans(follower string) error {

@@ -16,11 +16,11 @@ import (
 )
 
 const (
-	largeBytes    = 1 << 20 // what a value may have
+	largeBytes    = 1 << 20 // the maximum value size
 	callsAtOnce   = 200
 	canceledCalls = 20
 	unreadEvents  = 12
-	unreadBytes   = 256 << 10 // 3 MiB in all: less than a node keeps for one reader
+	unreadBytes   = 256 << 10 // 3 MiB in total, below a node's per-reader buffer
 )
 
 // wire is one connection, which all calls of a check share.
@@ -28,7 +28,7 @@ type wire struct {
 	service client.RaftClientServiceClient
 }
 
-// wireChecks ask what every HTTP/2 and gRPC library relies on, whatever the calls mean.
+// wireChecks test the transport behavior that every HTTP/2 and gRPC library relies on.
 func wireChecks(address, caFile string) []check {
 	on := func(run func(wire) error) func(string) error {
 		return func(string) error {
@@ -41,11 +41,11 @@ func wireChecks(address, caFile string) []check {
 		}
 	}
 	return []check{
-		{"messages of all sizes arrive whole, both ways", on(sizes)},
+		{"messages of all sizes arrive intact in both directions", on(sizes)},
 		{"many calls share a connection", on(manyCalls)},
-		{"a deadline ends its call, and no other", on(deadline)},
-		{"canceled calls end, and leave the connection as it was", on(cancellation)},
-		{"who reads slowly misses nothing, and holds up nobody", on(slowReader)},
+		{"a deadline ends only its own call", on(deadline)},
+		{"canceled calls end and leave the connection usable", on(cancellation)},
+		{"a slow reader misses nothing and blocks no other call", on(slowReader)},
 	}
 }
 
@@ -88,7 +88,7 @@ func (w wire) get(keys ...string) ([]*client.ClientResult, error) {
 	return response.GetReadData().GetResults(), nil
 }
 
-// watch returns once the key is watched: the first message says so.
+// watch returns once the first message confirms the watch.
 func (w wire) watch(ctx context.Context, key string) (client.RaftClientService_WatchClient, error) {
 	stream, err := w.service.Watch(ctx, &client.WatchRequest{Key: []byte(key)})
 	if err != nil {
@@ -101,7 +101,7 @@ func (w wire) watch(ctx context.Context, key string) (client.RaftClientService_W
 	return stream, err
 }
 
-// sizes goes around the 16,384 bytes of a frame, and the 65,535 of a window that nobody has grown.
+// sizes tests lengths around the 16,384 bytes of a frame and the 65,535 of the initial window.
 func sizes(w wire) error {
 	var keys []string
 	for _, length := range []int{0, 1, 16_300, 16_384, 65_535, 65_536, largeBytes, largeBytes} {
@@ -116,14 +116,14 @@ func sizes(w wire) error {
 			return err
 		}
 		if len(results) != 1 || !bytes.Equal(results[0].GetValue(), value) {
-			return fmt.Errorf("%d bytes came back as other bytes", length)
+			return fmt.Errorf("%d bytes came back corrupted", length)
 		}
 	}
 	results, err := w.get(keys...)
 	if err != nil {
 		return err
 	}
-	return expect("values in one answer", len(results), len(keys))
+	return expect("values in one response", len(results), len(keys))
 }
 
 func manyCalls(w wire) error {
@@ -188,7 +188,7 @@ func cancellation(w wire) error {
 	return w.put("wire/canceled", []byte("served on"))
 }
 
-// slowReader lets more wait than any window holds, and then reads all of it.
+// slowReader lets more data queue up than any window holds, then reads all of it.
 func slowReader(w wire) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 3*timeout)
 	defer cancel()

@@ -17,7 +17,7 @@ export interface Answer {
   readonly body: any;
 }
 
-/** An API server of Kubernetes for custom resources, over members that speak etcd's API. */
+/** A Kubernetes API server for custom resources, backed by nodes that serve the etcd API. */
 export class ApiServer implements AsyncDisposable {
   readonly #process: ChildProcess;
   readonly #core: Server;
@@ -32,14 +32,14 @@ export class ApiServer implements AsyncDisposable {
     this.#output = output;
   }
 
-  /** `compactEveryMs`: pages of one list must not take longer, as it compacts up to its last round. */
+  /** A paginated list must finish within `compactEveryMs`, or its revision gets compacted. */
   static async start(
     program: string,
     folder: string,
     members: readonly string[],
     compactEveryMs: number,
   ): Promise<ApiServer> {
-    const core = await allowingAll();
+    const core = await startStubCoreServer();
     const settings = join(folder, "core.yaml");
     writeFileSync(settings, kubeconfig((core.address() as AddressInfo).port));
     const port = await freePort();
@@ -83,18 +83,18 @@ export class ApiServer implements AsyncDisposable {
     return { status: response.statusCode ?? 0, body: isJson ? JSON.parse(text) : text };
   }
 
-  /** The lines of an answer that goes on, until it ends. */
+  /** Yields the JSON lines of a streaming response. */
   async *follow(path: string): AsyncGenerator<Answer["body"]> {
     const response = await this.#send("GET", path);
     for await (const line of createInterface({ input: response })) yield JSON.parse(line);
   }
 
-  /** Asks again until it is so; calls that fail are no answer. */
-  async until(withinMs: number, isSo: () => Promise<boolean>): Promise<void> {
+  /** Polls until the condition holds. A failed call counts as false. */
+  async until(withinMs: number, condition: () => Promise<boolean>): Promise<void> {
     const endMs = performance.now() + withinMs;
-    while (!(await isSo().catch(() => false))) {
+    while (!(await condition().catch(() => false))) {
       if (this.#process.exitCode !== null || performance.now() > endMs) {
-        throw new Error(`not within ${withinMs} ms:\n${this.output}`);
+        throw new Error(`timed out after ${withinMs} ms:\n${this.output}`);
       }
       await new Promise((resolve) => setTimeout(resolve, 100));
     }
@@ -122,8 +122,8 @@ export class ApiServer implements AsyncDisposable {
   }
 }
 
-/** In place of the API server that this one belongs to: everybody may do everything, and there is nothing else. */
-async function allowingAll(): Promise<Server> {
+/** A stub of the core API server that authorizes every request and has no resources. */
+async function startStubCoreServer(): Promise<Server> {
   const server = createServer(async (call, answer) => {
     let text = "";
     for await (const part of call.setEncoding("utf8")) text += part;

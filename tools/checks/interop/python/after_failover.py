@@ -1,4 +1,4 @@
-"""What must hold once the leader was killed: run after `contract`, with the nodes that are left."""
+"""Checks for the remaining nodes after the leader was killed. Run after `contract`."""
 
 from engine_client import LEASE, LINEARIZABLE, Client
 
@@ -6,14 +6,14 @@ FAILOVER_S = 30
 
 
 def writes_go_on(endpoints):
-    """A client that asks one node after the other is served again by a new leader."""
+    """A client that tries each node in turn is served by the new leader."""
     client = Client(endpoints)
     client.put_until(b"py/after", b"1", FAILOVER_S)
     assert client.get(b"py/after", LEASE) == b"1"
 
 
 def acknowledged_writes_are_there(endpoints):
-    """Every write that the dead leader acknowledged is there."""
+    """Every write that the dead leader acknowledged is present."""
     entries, _ = Client(endpoints).scan(b"py/many/")
     assert [value for _, value in entries] == [b"%d" % at for at in range(500)], entries
     assert Client(endpoints).get(b"py/hello", LINEARIZABLE) == b"world"

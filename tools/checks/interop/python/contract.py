@@ -1,4 +1,4 @@
-"""The wire contract, check by check. The first endpoint is a follower."""
+"""Checks of the gRPC API. The first endpoint is a follower."""
 
 import json
 import time
@@ -63,7 +63,7 @@ def metadata_names_a_leader_among_its_nodes(endpoints):
 
 
 def discover_leader_agrees_with_metadata(endpoints):
-    """DiscoverLeader gives id, address and term of the same leader."""
+    """DiscoverLeader returns the id, address and term of the same leader."""
     with Node(endpoints[0]) as node:
         request = cluster.LeaderDiscoveryRequest(node_id=0, requester_address="")
         found, _ = node.call(node.cluster.DiscoverLeader, request)
@@ -86,7 +86,7 @@ def follower_refuses_a_write_with_a_hint(endpoints):
 
 
 def hint_leads_to_the_leader_in_one_step(endpoints):
-    """Who follows the hint of a follower is served at the next node."""
+    """A client that follows a follower's hint is served by the next node."""
     client = Client(endpoints)
     client.put(b"py/hello", b"world")
     expect(client.visited, [endpoints[0], leader_address(endpoints)])
@@ -112,7 +112,7 @@ def followers_serve_linearizable_reads(endpoints):
 
 
 def policy_zero_is_a_lease_read(endpoints):
-    """Policy 0 is present and means a lease read: the leader serves it, a follower sends on."""
+    """Policy 0 is present and means a lease read: the leader serves it, a follower redirects."""
     Client(endpoints).put(b"py/lease", b"1")
     with Node(endpoints[0]) as node:
         response, trailers = node.read([b"py/lease"], LEASE)
@@ -123,7 +123,7 @@ def policy_zero_is_a_lease_read(endpoints):
 
 
 def eventual_reads_are_local(endpoints):
-    """A follower answers an eventual read itself, and has every write before long."""
+    """A follower serves an eventual read locally, and soon has every write."""
     Client(endpoints).put(b"py/eventual", b"1")
     until = time.monotonic() + TIMEOUT_S
     client = Client(endpoints)
@@ -139,7 +139,7 @@ def unknown_policy_is_refused(endpoints):
 
 
 def missing_keys_are_left_out(endpoints):
-    """A read leaves out the keys that do not exist, and is otherwise in order of the keys."""
+    """A read omits missing keys and returns the others in request order."""
     for key in (b"py/m/1", b"py/m/3"):
         Client(endpoints).put(key, b"value of " + key)
     with Node(endpoints[0]) as node:
@@ -168,14 +168,14 @@ def write_result_is_set(endpoints):
 
 
 def empty_values_exist(endpoints):
-    """A key with an empty value exists, and is not the same as none."""
+    """A key with an empty value exists, and differs from a missing key."""
     client = Client(endpoints)
     client.put(b"py/empty", b"")
     expect(client.read([b"py/empty", b"py/never"], LINEARIZABLE), {b"py/empty": b""})
 
 
 def bytes_come_back_unchanged(endpoints):
-    """Keys and values are bytes: any byte, in any place."""
+    """Keys and values are bytes: any byte, at any position."""
     client = Client(endpoints)
     for key in (b"\x00", b"\xff\xff", b"\x00\xff\x00", BINARY):
         client.put(b"py/b/" + key, BINARY + key)
@@ -186,7 +186,7 @@ def bytes_come_back_unchanged(endpoints):
 
 
 def deletes_remove_and_repeat(endpoints):
-    """A delete removes the key; deleting nothing succeeds too."""
+    """A delete removes the key; deleting a missing key succeeds too."""
     client = Client(endpoints)
     client.put(b"py/gone", b"1")
     for _ in range(2):
@@ -195,7 +195,7 @@ def deletes_remove_and_repeat(endpoints):
 
 
 def swaps_compare(endpoints):
-    """A compare-and-swap tells absent, empty and other values apart, and says whether it swapped."""
+    """A compare-and-swap distinguishes absent, empty and other values, and reports its result."""
     client = Client(endpoints)
     client.write(delete(b"py/cas"))
 
@@ -212,7 +212,7 @@ def swaps_compare(endpoints):
 
 
 def scans_are_sorted_and_have_a_revision(endpoints):
-    """A scan gives the keys of its prefix in order, at a revision that grows with writes."""
+    """A scan returns the keys of its prefix in order, at a revision that grows with writes."""
     client = Client(endpoints)
     for number in (2, 10, 1):
         client.put(b"py/s/%d" % number, b"%d" % number)
@@ -256,14 +256,14 @@ def what_breaks_a_rule_is_refused(endpoints):
 
 
 def malformed_bytes_are_refused(endpoints):
-    """Bytes that are no message are refused, and the node goes on."""
+    """Malformed messages are refused, and the node keeps serving."""
     base = "/d_engine.client.RaftClientService/"
     with Node(leader_address(endpoints)) as node:
         for method in ("HandleClientWrite", "HandleClientRead"):
             call = node.channel.unary_unary(base + method)
             response = api.ClientResponse.FromString(call(b"\xff\xff\xff", timeout=TIMEOUT_S))
             expect(response.error, error_pb2.INVALID_REQUEST)
-        # A command that is cut off within its key.
+        # A command truncated in the middle of its key.
         call = node.channel.unary_unary(base + "HandleClientWrite")
         response = api.ClientResponse.FromString(call(b"\x12\x04\x0a\x02\x0a\x7f", timeout=TIMEOUT_S))
         expect(response.error, error_pb2.INVALID_REQUEST)
@@ -274,7 +274,7 @@ def malformed_bytes_are_refused(endpoints):
 
 
 def unknown_fields_are_tolerated(endpoints):
-    """A field of a later version of the contract does no harm."""
+    """An unknown field from a later API version is ignored."""
     with Node(leader_address(endpoints)) as node:
         request = api.ClientWriteRequest(command=put(b"py/later", b"1")).SerializeToString()
         call = node.channel.unary_unary("/d_engine.client.RaftClientService/HandleClientWrite")
@@ -294,7 +294,7 @@ def gzip_requests_are_accepted(endpoints):
 
 
 def many_calls_share_a_connection(endpoints):
-    """Hundreds of calls at once on one connection are all answered."""
+    """Hundreds of concurrent calls on one connection all get a response."""
     with Node(leader_address(endpoints)) as node:
         requests = [
             api.ClientWriteRequest(client_id=at, command=put(b"py/many/%03d" % at, b"%d" % at))
@@ -307,7 +307,7 @@ def many_calls_share_a_connection(endpoints):
 
 
 def health_is_told(endpoints):
-    """grpc.health.v1 says SERVING for the node and its services, NOT_FOUND for others."""
+    """grpc.health.v1 reports SERVING for the node and its services, NOT_FOUND for others."""
     for address in endpoints:
         with Node(address) as node:
             health = health_pb2_grpc.HealthStub(node.channel)
@@ -323,7 +323,7 @@ def health_is_told(endpoints):
 
 
 def membership_can_be_watched(endpoints):
-    """WatchMembership begins with the present members."""
+    """WatchMembership begins with the current members."""
     with Node(endpoints[0]) as node:
         stream = node.client.WatchMembership(api.WatchMembershipRequest(), timeout=TIMEOUT_S)
         first = next(stream)
@@ -333,7 +333,7 @@ def membership_can_be_watched(endpoints):
 
 
 def changes_can_be_watched(endpoints):
-    """Watch, on a follower too, tells each change of a prefix once, in order, and nothing else."""
+    """Watch delivers exactly the changes of a prefix, in order, even on a follower."""
     with Node(endpoints[0]) as node:
         request = api.WatchRequest(key=b"py/watch/", prefix=True, prev_kv=True)
         stream = node.client.Watch(request, timeout=TIMEOUT_S)
@@ -361,7 +361,7 @@ def changes_can_be_watched(endpoints):
 
 
 def times_to_live_end(endpoints):
-    """A put with ttl_secs is deleted when they are over, at one revision, as a watch tells."""
+    """A put with ttl_secs expires on time, and a watch sees the delete at one revision."""
     with Node(endpoints[0]) as node:
         stream = node.client.Watch(api.WatchRequest(key=b"py/ttl"), timeout=TIMEOUT_S)
         stream.initial_metadata()
@@ -373,7 +373,7 @@ def times_to_live_end(endpoints):
         expect(next(stream).value, b"short")
         ended = next(stream)
         stream.cancel()
-    assert time.monotonic() - began >= 1, "it ended early"
+    assert time.monotonic() - began >= 1, "the key expired early"
     expect(ended.event_type, api.WATCH_EVENT_TYPE_DELETE)
     expect(client.get(b"py/ttl", LINEARIZABLE), None)
 

@@ -1,4 +1,4 @@
-"""What a foreign client has to do to be served by any cluster: follow hints, and try the next."""
+"""A minimal client that follows leader hints and fails over to the next endpoint."""
 
 import json
 import time
@@ -20,7 +20,7 @@ LEADER_TRAILER = "x-raft-leader"
 
 
 class Node:
-    """One node, dialed by its address; every call returns the answer and the trailers."""
+    """One node, dialed by its address; every call returns the response and the trailers."""
 
     def __init__(self, address, compression=None):
         self.address = address
@@ -61,7 +61,7 @@ def delete(key):
 
 
 def compare_and_swap(key, expected, value):
-    """`expected` None: the key must not exist."""
+    """If `expected` is None, the key must not exist."""
     swap = api.WriteCommand.CompareAndSwap(key=key, new_value=value)
     if expected is not None:
         swap.expected_value = expected
@@ -69,7 +69,7 @@ def compare_and_swap(key, expected, value):
 
 
 def leader_of(error_or_response, trailers):
-    """The address in a refusal: of the answer's metadata, or else of the trailer."""
+    """The leader address in a refusal, from the response's metadata or else the trailer."""
     metadata = getattr(error_or_response, "metadata", None)
     if metadata is not None and metadata.leader_address:
         return metadata.leader_address
@@ -79,7 +79,7 @@ def leader_of(error_or_response, trailers):
 
 
 class Client:
-    """Starts at the first endpoint and goes where it is sent; `visited` tells the way."""
+    """Starts at the first endpoint and follows redirects, recording them in `visited`."""
 
     def __init__(self, endpoints, compression=None):
         self.endpoints = endpoints
@@ -107,7 +107,7 @@ class Client:
         return [(entry.key, entry.value) for entry in response.entries], response.revision
 
     def put_until(self, key, value, deadline_s):
-        """Puts the same value again and again, which does no harm, until it is acknowledged."""
+        """Retries an idempotent put until it is acknowledged."""
         until = time.monotonic() + deadline_s
         while True:
             try:
@@ -136,8 +136,8 @@ class Client:
                     if error.code() != grpc.StatusCode.FAILED_PRECONDITION or leader is None:
                         raise
             self.address = leader
-        raise AssertionError(f"sent around in circles: {self.visited}")
+        raise AssertionError(f"too many redirects: {self.visited}")
 
 
 class Refused(Exception):
-    """An answer with an error that names nobody else to ask."""
+    """An error response without a leader hint."""

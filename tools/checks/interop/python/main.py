@@ -1,13 +1,13 @@
-"""A client in Python, made from the wire contract alone, against a running cluster.
+"""Tests a running cluster with a Python client generated only from the .proto files.
 
     main.py HOST:PORT,HOST:PORT,HOST:PORT
     main.py --after-failover HOST:PORT,HOST:PORT
     main.py --wire HOST:PORT [CA.pem]
 
 It starts at the first address, which must be a follower, and prints one JSON line for each check:
-{"name": ..., "problem": null or text}. Ends with code 1 when any failed. The generated stubs are
-found through PYTHONPATH. With --wire it checks the connection to one node, which is encrypted when
-there is an authority to trust.
+{"name": ..., "problem": null or text}. Exits with 1 if any failed. The generated stubs are
+found through PYTHONPATH. With --wire it checks the connection to one node, over TLS if a CA
+is given.
 """
 
 import json
@@ -20,13 +20,13 @@ import wire
 
 
 def run(checks, endpoints):
-    """Runs every check, also after one has failed; returns how many failed."""
+    """Runs every check, even after a failure, and returns how many failed."""
     failed = 0
     for check in checks:
         problem = None
         try:
             check(endpoints)
-        except Exception:  # whatever went wrong is the finding
+        except Exception:  # any exception fails the check
             problem = traceback.format_exc()
             failed += 1
         name = check.__doc__.strip().splitlines()[0].rstrip(".")

@@ -1,4 +1,4 @@
-"""Checks of the connection to one node; the same as those of ../go/wire.go."""
+"""Checks of the connection to one node, mirroring ../go/wire.go."""
 
 import grpc
 
@@ -6,11 +6,11 @@ from client import client_api_pb2 as api
 from client import client_api_pb2_grpc
 from engine_client import LINEARIZABLE, TIMEOUT_S, put
 
-LARGE_BYTES = 1 << 20  # what a value may have
+LARGE_BYTES = 1 << 20  # the maximum value size
 CALLS_AT_ONCE = 200
 CANCELED_CALLS = 20
 UNREAD_EVENTS = 12
-UNREAD_BYTES = 256 << 10  # 3 MiB in all: less than a node keeps for one reader
+UNREAD_BYTES = 256 << 10  # 3 MiB in total, below a node's per-reader buffer
 
 
 class Wire:
@@ -42,7 +42,7 @@ class Wire:
         return [result.value for result in response.read_data.results]
 
     def watch(self, key, timeout=TIMEOUT_S):
-        """Returns once the key is watched: the first message says so."""
+        """Returns once the first message confirms the watch."""
         events = self.client.Watch(api.WatchRequest(key=key), timeout=timeout)
         first = next(events)
         assert first.event_type == api.WATCH_EVENT_TYPE_PROGRESS, first
@@ -50,13 +50,13 @@ class Wire:
 
 
 def sizes(wire):
-    """Messages of all sizes arrive whole, both ways."""
-    # Around the 16,384 bytes of a frame, and the 65,535 of a window that nobody has grown.
+    """Messages of all sizes arrive intact in both directions."""
+    # Lengths around the 16,384 bytes of a frame and the 65,535 of the initial window.
     lengths = [0, 1, 16_300, 16_384, 65_535, 65_536, LARGE_BYTES, LARGE_BYTES]
     values = {b"wire/size/%d" % n: bytes([n]) * length for n, length in enumerate(lengths)}
     for key, value in values.items():
         wire.put(key, value)
-        assert wire.get(key) == [value], f"{len(value)} bytes came back as other bytes"
+        assert wire.get(key) == [value], f"{len(value)} bytes came back corrupted"
     assert wire.get(*values) == list(values.values())
 
 
@@ -73,7 +73,7 @@ def many_calls(wire):
 
 
 def deadline(wire):
-    """A deadline ends its call, and no other."""
+    """A deadline ends only its own call."""
     lasting = wire.watch(b"wire/lasting")
     ended = code_at_end(wire.watch(b"wire/short", timeout=0.2))
     assert ended == grpc.StatusCode.DEADLINE_EXCEEDED, ended
@@ -81,7 +81,7 @@ def deadline(wire):
 
 
 def cancellation(wire):
-    """Canceled calls end, and leave the connection as it was."""
+    """Canceled calls end and leave the connection usable."""
     for _ in range(CANCELED_CALLS):
         events = wire.watch(b"wire/canceled")
         events.cancel()
@@ -100,7 +100,7 @@ def code_at_end(events):
 
 
 def slow_reader(wire):
-    """Who reads slowly misses nothing, and holds up nobody."""
+    """A slow reader misses nothing and blocks no other call."""
     events = wire.watch(b"wire/slow", timeout=3 * TIMEOUT_S)
     values = [bytes([n]) * UNREAD_BYTES for n in range(UNREAD_EVENTS)]
     for value in values:
@@ -111,7 +111,7 @@ def slow_reader(wire):
 
 
 def on_wire(check):
-    """The check with a connection of its own, for who is given an address and an authority."""
+    """Wraps a check so that it opens its own connection from an address and a CA."""
 
     def run(arguments):
         with Wire(*arguments) as wire:

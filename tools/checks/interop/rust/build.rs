@@ -1,4 +1,4 @@
-//! Makes the client from the contract.
+//! Generates the client from the .proto files.
 
 fn main() -> std::io::Result<()> {
     let root = "../../../../packages/proto/proto";

@@ -3,18 +3,18 @@ import { isPublic, memberAccess, memberName } from "./members.js";
 import type { Release } from "./release.js";
 import type { TypeWriter } from "./type-writer.js";
 
-/** What is called, and what a frozen program needs to have for it. */
+/** A call target, and the declarations that a frozen program needs to call it. */
 export interface Callee {
   /** `it.put` or `new Client.Lease`. */
   readonly expression: string;
-  /** `it: Client.EngineClient`, or nothing. */
+  /** The receiver's declaration, if any: `it: Client.EngineClient`. */
   readonly receiver?: string;
   /** Type parameters of the receiver. */
   readonly parameters?: readonly ts.TypeParameter[];
   readonly self?: string;
 }
 
-/** How one parameter of a signature is declared by a frozen function, and passed on. */
+/** How a frozen function declares and forwards one parameter. */
 interface Argument {
   readonly declared: string;
   readonly passed: string;
@@ -22,8 +22,8 @@ interface Argument {
 }
 
 /**
- * Writes functions with the signatures of the release that call what there is today, once with all
- * arguments and once with the required ones: `(it: C, key: string): R => it.get(key)`.
+ * Writes functions that have the released signatures and call the current API, once with all
+ * arguments and once with only the required ones: `(it: C, key: string): R => it.get(key)`.
  */
 export class CallWriter {
   readonly #release: Release;
@@ -52,7 +52,7 @@ export class CallWriter {
     return `${head}: ${result} => { ${call(required)}; return ${call(passed)}; }`;
   }
 
-  /** What is narrowed must be of the narrower type behind the call. */
+  /** Checks that a type guard or assertion still narrows its argument. */
   #narrowing(
     predicate: ts.TypePredicate,
     passed: readonly Argument[],
@@ -82,7 +82,7 @@ export class CallWriter {
     if (members === undefined) {
       return { declared: `${name}${optional ? "?" : ""}: ${written}`, passed: name, optional };
     }
-    // Members of an object that is written on the spot must all be known, others may be too many.
+    // Pass an object literal, because only literals get excess property checks.
     const fields = members.map((member) => `${memberName(member)}: ${name}${memberAccess(member)}`);
     const whole = this.#writer.write(checker.getNonNullableType(type), "in", self);
     return {
@@ -92,7 +92,9 @@ export class CallWriter {
     };
   }
 
-  /** The members of an options object whose type is not exported, and so not described elsewhere. */
+  /**
+   * Returns the members of an options object whose type is not exported, so not checked elsewhere.
+   */
   #unnamedMembers(type: ts.Type): readonly ts.Symbol[] | undefined {
     const symbol = type.aliasSymbol ?? (type.getSymbol() as ts.Symbol | undefined);
     if (symbol === undefined || this.#release.homeOf(symbol) !== undefined) return undefined;

@@ -17,7 +17,7 @@ export interface EntryPoint {
   readonly file: string;
 }
 
-/** Every entry point of a built checkout except `./internal`, which carries no promise. */
+/** Lists the entry points of a built checkout, except the unstable `./internal`. */
 export function readEntries(checkout: string, distribution: Distribution): EntryPoint[] {
   // A name is described in the first entry that has it, and "d-engine" exports some classes as types only.
   if (distribution === "one-package") return entriesOf(checkout, /^d-engine\//).reverse();

@@ -1,10 +1,10 @@
 /**
- * Types of which the library makes the values, also where a function takes them back. They may get
- * new members: a program with an implementation of its own is not kept compiling. Every other type
- * that goes in is one that users may implement or fill in.
+ * Types whose values only the library creates, even if a function takes them back. They may gain
+ * members, so user implementations are not kept compiling. Users may implement or construct every
+ * other input type.
  */
 export const HANDED_OUT: ReadonlySet<string> = new Set([
-  // To be called.
+  // Interfaces that users call.
   "Client.AuthPort",
   "Client.EngineClient",
   "Client.KvOperations",
@@ -26,7 +26,7 @@ export const HANDED_OUT: ReadonlySet<string> = new Set([
   "Server.LocalNode",
   "Server.LocalWatch",
   "ServerDriver.LocalMembership",
-  // Complete settings, as defaults and `resolve…` functions make them.
+  // Fully resolved settings, from defaults and `resolve…` functions.
   "AdaptersRedlock.Settings",
   "Core.RaftOptions",
   "DEngine.EngineSettings",
@@ -37,7 +37,7 @@ export const HANDED_OUT: ReadonlySet<string> = new Set([
   "Server.GrpcLimits",
   "ServerDriver.DriverOptions",
   "ServerDriver.WatchOptions",
-  // To be read.
+  // Results that users read.
   "AdaptersRedlock.ExecutionStats",
   "Client.ClusterMembers",
   "Client.MembersChanged",
@@ -56,7 +56,7 @@ export const HANDED_OUT: ReadonlySet<string> = new Set([
   "Testing.SimulationResult",
 ]);
 
-/** Lists of names that get longer with most releases: programs look for those that they know. */
+/** Unions of names that grow with most releases. Programs match only the ones they know. */
 export const GROWING: ReadonlySet<string> = new Set([
   "Core.EngineErrorCode",
   "DEngine.EngineErrorCode",
@@ -64,8 +64,8 @@ export const GROWING: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Classes that users cannot import and that hold a node's network together. Programs can only hand them
- * on to where the library takes them, and may count on nothing that they have.
+ * Unexported classes that wire up a node's network. Programs may only pass them back to the
+ * library, so their members are not frozen.
  */
 export const WIRING: ReadonlySet<string> = new Set(["GrpcTransport", "Network", "NodeSecurity"]);
 

@@ -1,4 +1,4 @@
-/** What frozen programs say about types that users make values of. Goes in front of `Hidden.mts`. */
+/** Helper types for checking values that users construct. Prepended to `Hidden.mts`. */
 export const HELPERS = `/**
  * A member as users write it. A method becomes a function: of functions the compiler wants that they
  * take all that they may be called with, of methods it does not.

@@ -7,8 +7,8 @@ import type { Direction, TypeWriter } from "./type-writer.js";
 const handedOut = new Set([...HANDED_OUT].map((name) => name.split(".")[1]));
 
 /**
- * Types that users meet but cannot import, such as that of a member. Frozen programs cannot name
- * them either: they get a copy of what the type was, by its members.
+ * Types that users encounter but cannot import, such as a member's type. Frozen programs cannot
+ * name them either, so they use a structural copy.
  */
 export class HiddenTypes {
   readonly #release: Release;
@@ -22,14 +22,14 @@ export class HiddenTypes {
     this.#writer = writer;
   }
 
-  /** The declarations of all types asked for, sorted. */
+  /** The declarations of all requested types, sorted. */
   get declarations(): readonly string[] {
     return [...this.#declarations].sort();
   }
 
-  /** How a type is called in frozen programs; it is described when it is first asked for. */
+  /** Returns a type's name in frozen programs, declaring the type on first use. */
   nameOf(symbol: ts.Symbol, direction: Direction): string {
-    // No copy passes for a class with private members. Users have them from the library anyway.
+    // No copy is assignable to a class with private members, and only the library creates those.
     if (direction === "in" && this.#isSealed(symbol)) return "any";
     // The root package hides types that the workspace packages export, and numbers clashing names.
     const plain = symbol.name.replace(/_\d+$/, "");
@@ -65,7 +65,7 @@ export class HiddenTypes {
     const type = checker.getDeclaredTypeOfSymbol(symbol);
     const head = name + this.#writer.parameters(typeParametersOf(symbol, checker), true);
     if (symbol.flags & compiler.SymbolFlags.TypeAlias) {
-      // Nobody can have a list of strings whose type has no name: there may be more of them.
+      // Users cannot depend on an unexported string union being complete, so it may grow.
       const isText = type.isUnion() && type.types.every((each) => each.isStringLiteral());
       if (isText && direction === "out") return `export type ${head} = string;`;
       return `export type ${head} = ${this.#writer.write(type, direction, "this", true)};`;

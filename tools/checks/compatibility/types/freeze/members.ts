@@ -1,6 +1,6 @@
 import { compiler, type ts } from "./compiler.js";
 
-/** Whether users may touch a member. */
+/** Whether users can access a member. */
 export function isPublic(member: ts.Symbol): boolean {
   if (/^#|^prototype$/.test(member.name)) return false;
   // Programs can only name well-known symbols, not ones like `captureRejectionSymbol` of Node.js.
@@ -12,7 +12,7 @@ export function isPublic(member: ts.Symbol): boolean {
   );
 }
 
-/** As it is written in a type or an object: `size`, `"not found"`, `[Symbol.asyncDispose]`. */
+/** Formats a member as a property name: `size`, `"not found"`, `[Symbol.asyncDispose]`. */
 export function memberName(member: ts.Symbol): string {
   const known = /^__@(\w+)@/.exec(member.name)?.[1];
   if (known !== undefined) return `[Symbol.${known}]`;
@@ -20,20 +20,20 @@ export function memberName(member: ts.Symbol): string {
   return /^[\w$]+$/.test(name) && !/^\d/.test(name) ? name : JSON.stringify(name);
 }
 
-/** Behind a value: `.size`, `["not found"]`, `[Symbol.asyncDispose]`. */
+/** Formats a member as a property access: `.size`, `["not found"]`, `[Symbol.asyncDispose]`. */
 export function memberAccess(member: ts.Symbol): string {
   const name = memberName(member);
   if (name.startsWith("[")) return name;
   return name.startsWith('"') ? `[${name}]` : `.${name}`;
 }
 
-/** As a type: `"size"`, `typeof Symbol.asyncDispose`. */
+/** Formats a member as an index type: `"size"`, `typeof Symbol.asyncDispose`. */
 export function memberIndex(member: ts.Symbol): string {
   const name = memberName(member);
   return name.startsWith("[") ? `typeof ${name.slice(1, -1)}` : JSON.stringify(member.name);
 }
 
-/** Those that a class, an interface or an alias declares. */
+/** Returns the type parameters of a class, interface or type alias. */
 export function typeParametersOf(symbol: ts.Symbol, checker: ts.TypeChecker): ts.TypeParameter[] {
   const declaration = symbol.declarations?.find(
     (node) =>

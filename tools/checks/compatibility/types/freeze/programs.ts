@@ -14,7 +14,7 @@ const notice = `// Frozen from a release by tools/checks/compatibility/types/fre
 // biome-ignore-all assist: generated
 `;
 
-/** Writes one program for each entry, which uses all that the entry exports. */
+/** Writes one program per entry point that uses all of its exports. */
 export class Programs {
   readonly #release: Release;
   readonly #types: TypeWriter;
@@ -30,13 +30,13 @@ export class Programs {
     for (const entry of release.entries) this.#found.set(entry, []);
   }
 
-  /** File name to text. */
+  /** Returns the file contents by name. */
   write(): Map<string, string> {
     for (const entry of this.#release.entries) {
       for (const [name, symbol] of entry.names) this.#useName(entry, name, symbol);
     }
     this.#describeTypes();
-    // No function takes or returns these: users may do both.
+    // No function takes or returns these types, so assume that users both read and construct them.
     for (const entry of this.#release.entries) {
       for (const symbol of entry.names.values()) {
         if (!(symbol.flags & SymbolFlags.Type) || this.#directions.has(symbol)) continue;
@@ -59,7 +59,7 @@ export class Programs {
   #ask(symbol: ts.Symbol, direction: Direction): void {
     if (direction === "in") {
       const isHandedOut = this.#isListed(HANDED_OUT, symbol);
-      // What has methods is called by users as well: in a wrapper, or a function that takes any.
+      // Users may also call an input type's methods, for example from a wrapper.
       if (isHandedOut || hasMethods(symbol)) this.#ask(symbol, "out");
       if (isHandedOut) return;
     }
@@ -99,7 +99,7 @@ export class Programs {
     if (symbol.flags & SymbolFlags.Class) this.#ask(symbol, "out");
   }
 
-  /** What two packages export is one type: what one gives, the other takes. */
+  /** Checks that a type exported by two packages is assignable in both directions. */
   #same(symbol: ts.Symbol, one: string, other: string): string {
     const parameters = typeParametersOf(symbol, this.#release.checker);
     const names = parameters.map((parameter) => parameter.symbol.name).join(", ");
@@ -125,7 +125,7 @@ export class Programs {
     }
   }
 
-  /** What is there when a package is imported: `@d-engine/client connect`. */
+  /** Lists the runtime exports, one per line: `@d-engine/client connect`. */
   #values(): string {
     const lines = this.#release.entries.flatMap(({ specifier, values }) =>
       [...values].sort().map((name) => `${specifier} ${name}\n`),
@@ -133,7 +133,7 @@ export class Programs {
     return lines.join("");
   }
 
-  /** Imports what a text uses. */
+  /** Prepends the title and the imports that `text` needs. */
   #headed(title: string, text: string): string {
     const imports = this.#release.entries
       .filter(({ alias }) => new RegExp(`\\b${alias}\\.`).test(text))

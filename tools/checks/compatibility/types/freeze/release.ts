@@ -4,9 +4,9 @@ import type { EntryPoint } from "./entries.js";
 
 /** An entry point with its exports. */
 export interface Entry extends EntryPoint {
-  /** What it exports, aliases resolved. */
+  /** Exported symbols by name, with aliases resolved. */
   readonly names: ReadonlyMap<string, ts.Symbol>;
-  /** Those of the names that are there when a program runs. */
+  /** The names that exist at runtime. */
   readonly values: ReadonlySet<string>;
 }
 
@@ -14,7 +14,7 @@ export interface Entry extends EntryPoint {
 export class Release {
   readonly checker: ts.TypeChecker;
   readonly entries: readonly Entry[];
-  /** How frozen programs write the exported names: `Client.Lease`. */
+  /** The entry point and name by which frozen programs refer to each symbol: `Client.Lease`. */
   readonly #homes = new Map<ts.Symbol, { readonly entry: Entry; readonly name: string }>();
   readonly #globals: ReadonlySet<ts.Symbol>;
   readonly #folder: string;
@@ -29,7 +29,7 @@ export class Release {
         target: compiler.ScriptTarget.ES2022,
         lib: ["lib.es2022.d.ts", "lib.esnext.disposable.d.ts"],
         types: ["node"],
-        // The types of Node are looked up from here.
+        // The compiler resolves @types/node relative to this path.
         configFilePath: join(folder, "tsconfig.json"),
         strict: true,
         exactOptionalPropertyTypes: true,
@@ -52,7 +52,7 @@ export class Release {
     }
   }
 
-  /** Where an exported symbol is described; `undefined` for what no entry exports. */
+  /** Returns where a symbol is exported, or `undefined` if no entry point exports it. */
   homeOf(symbol: ts.Symbol): { readonly entry: Entry; readonly name: string } | undefined {
     return this.#homes.get(symbol);
   }
@@ -64,7 +64,7 @@ export class Release {
     return !/(?:^|\/)node_modules\//.test(file.slice(this.#folder.length));
   }
 
-  /** How a type of the language, of Node or of another package is written, if it has a name. */
+  /** Returns how to write a built-in, Node.js or third-party type, if it can be named. */
   foreignName(symbol: ts.Symbol): string | undefined {
     const { parent } = symbol as unknown as { readonly parent?: ts.Symbol };
     if (parent === undefined) return this.#globals.has(symbol) ? symbol.name : undefined;
@@ -100,8 +100,8 @@ export class Release {
   }
 
   /**
-   * The compiler forgets the name of `type Code = keyof typeof CODES`, and would write all codes
-   * wherever there is one. It goes by what is noted on the type when it meets it for the first time.
+   * The compiler drops the alias of `type Code = keyof typeof CODES` and would print the whole
+   * union at every use. Setting `aliasSymbol` before the first use keeps the name.
    */
   #nameUnions(): void {
     for (const symbol of this.entries.flatMap(({ names }) => [...names.values()])) {
@@ -117,7 +117,7 @@ export class Release {
       const file = symbol.declarations?.[0]?.getSourceFile().fileName ?? "";
       if (this.#homes.has(symbol) || (own && !file.startsWith(`${folder}/`))) continue;
       this.#homes.set(symbol, { entry, name });
-      // The messages of a proto file stand in a namespace of their own.
+      // Each proto file's messages are exported as a namespace.
       if (!(symbol.flags & compiler.SymbolFlags.ValueModule)) continue;
       for (const [inner, message] of this.#namesOf(symbol)) {
         this.#homes.set(message, { entry, name: `${name}.${inner}` });

@@ -2,7 +2,7 @@ import { compiler, type ts } from "./compiler.js";
 import { HiddenTypes } from "./hidden-types.js";
 import type { Release } from "./release.js";
 
-/** Whether the library hands values of a type out, or users hand them in. */
+/** Whether values of a type flow out of the library or into it. */
 export type Direction = "out" | "in";
 
 export const opposite = (direction: Direction): Direction => (direction === "out" ? "in" : "out");
@@ -11,8 +11,8 @@ const { SyntaxKind, SymbolFlags } = compiler;
 const { NodeBuilderFlags } = compiler;
 
 /**
- * Writes types as they are in the release. A type that is exported is written by its name, so that
- * it means what the name means today; it is described, and compared, once, where it is exported.
+ * Prints types as they are in the release. An exported type is printed by name, so that it resolves
+ * to today's definition. It is checked only once, where it is exported.
  */
 export class TypeWriter {
   readonly hidden: HiddenTypes;
@@ -22,24 +22,24 @@ export class TypeWriter {
   readonly #page = compiler.createSourceFile("x.ts", "", compiler.ScriptTarget.ES2022);
   #patterns = 0;
 
-  /** `onUse` is told of every exported type that is written, and which way its values go. */
+  /** `onUse` is called for every exported type that is printed, with its direction. */
   constructor(release: Release, onUse: (symbol: ts.Symbol, direction: Direction) => void) {
     this.#release = release;
     this.#onUse = onUse;
     this.hidden = new HiddenTypes(release, this);
   }
 
-  /** `self` is written for `this`; `expanded` writes what an alias stands for, not its name. */
+  /** `self` replaces `this`. `expanded` prints an alias's definition instead of its name. */
   write(type: ts.Type, direction: Direction, self = "this", expanded = false): string {
     return this.#print(this.#nodeOf(type, direction, self, expanded));
   }
 
-  /** The type of a parameter or member that may be left out, without saying so again. */
+  /** Prints the type of an optional parameter or member without the implied `undefined`. */
   writeOptional(type: ts.Type, direction: Direction, self = "this"): string {
     return this.#print(withoutUndefined(this.#nodeOf(type, direction, self, false)));
   }
 
-  /** The type of a constant, such as defaults. What is a number stays one, but maybe another. */
+  /** Prints a constant's type with number and boolean literals widened, as defaults may change. */
   writeConstant(type: ts.Type): string {
     const widen = (node: ts.Node): ts.Node => {
       if (compiler.isLiteralTypeNode(node)) {
@@ -66,7 +66,9 @@ export class TypeWriter {
     return this.#isAbsentOnly(type) ? withoutUndefined(named) : named;
   }
 
-  /** `<K, V extends string = "">`, or nothing; the comma is asked for in modules. */
+  /**
+   * Prints `<K, V extends string = "">` or nothing. In .mts files, arrow functions need the comma.
+   */
   parameters(types: readonly ts.TypeParameter[], defaults = false): string {
     if (types.length === 0) return "";
     const written = types.map((type) => {
@@ -83,7 +85,7 @@ export class TypeWriter {
     return text.replace(/\s*\n\s*/g, " ").replaceAll("Uint8Array<ArrayBufferLike>", "Uint8Array");
   }
 
-  /** An optional member that may be left out, but not given as `undefined`. */
+  /** Whether an optional member may be omitted but not set to `undefined`. */
   #isAbsentOnly(type: ts.Type): boolean {
     if (!type.isUnion()) return false;
     const isUndefined = ({ flags }: ts.Type) => (flags & compiler.TypeFlags.Undefined) !== 0;
@@ -116,7 +118,7 @@ export class TypeWriter {
       const name = this.#nameOf(node.exprName, direction);
       return compiler.factory.createTypeQueryNode(compiler.factory.createIdentifier(name));
     }
-    // Parameters of methods are compared leniently, those of functions are not.
+    // Method parameters are bivariant, so convert to a function type for a strict check.
     if (compiler.isMethodSignature(node)) {
       const { name, questionToken, typeParameters, parameters, type } = node;
       const call = compiler.factory.createFunctionTypeNode(typeParameters, parameters, type!);
@@ -128,7 +130,7 @@ export class TypeWriter {
 
   #nameOf(name: ts.EntityName, direction: Direction): string {
     const last = compiler.isIdentifier(name) ? name : name.right;
-    // The compiler notes on each identifier that it makes what it stands for, but for enum members.
+    // The compiler attaches a symbol to every identifier it synthesizes, except enum members.
     const { symbol } = last as unknown as { readonly symbol?: ts.Symbol };
     if (symbol === undefined && !compiler.isIdentifier(name)) {
       const owner = this.#nameOf(name.left, direction);

@@ -4,7 +4,7 @@ import { isPublic, memberAccess, memberIndex, memberName, typeParametersOf } fro
 import type { Release } from "./release.js";
 import type { TypeWriter } from "./type-writer.js";
 
-/** One use of a name, as code that compiles as long as the name is what it was. */
+/** One use of a name, as code that compiles as long as the name stays compatible. */
 export interface Use {
   /** `Lease`, or `Lease.id` for a member. */
   readonly name: string;
@@ -25,7 +25,7 @@ export class UseWriter {
     this.#calls = new CallWriter(release, writer);
   }
 
-  /** A function is called, a class made and its static members used, a constant read. */
+  /** Calls a function, instantiates a class and uses its static members, or reads a constant. */
   ofValue(symbol: ts.Symbol, name: string, expression: string): Use[] {
     const type = this.#release.checker.getTypeOfSymbol(symbol);
     if (symbol.flags & SymbolFlags.Function) {
@@ -45,7 +45,7 @@ export class UseWriter {
     return [{ name, code: `(): ${this.#writer.writeConstant(type)} => ${expression}` }];
   }
 
-  /** Users have a value of the type and read it. */
+  /** Writes the uses of a value that users receive and read. */
   asGiven(symbol: ts.Symbol, name: string, written: string): Use[] {
     const { checker } = this.#release;
     const type = checker.getDeclaredTypeOfSymbol(symbol);
@@ -65,7 +65,7 @@ export class UseWriter {
     ];
   }
 
-  /** Users make a value of the type: options, or an implementation of a port. */
+  /** Writes the uses of a value that users construct: options, or an interface implementation. */
   asMade(symbol: ts.Symbol, name: string, written: string): Use[] {
     const { checker } = this.#release;
     const type = checker.getDeclaredTypeOfSymbol(symbol);
@@ -98,7 +98,9 @@ export class UseWriter {
     ];
   }
 
-  /** Each object of a union is written out: a member that is gone is an error there alone. */
+  /**
+   * Writes each object variant of a union as a literal, the only form that flags a removed member.
+   */
   #ofVariants(type: ts.Type, name: string, generic: string, self: string): Use[] {
     const variants = type.isUnion() ? type.types : [type];
     return variants.flatMap((variant) => {

@@ -1,9 +1,9 @@
-//! A client in Rust, made from the wire contract alone, which checks the connection to one node:
+//! Checks the connection to one node with a Rust client generated only from the .proto files:
 //!
 //!     interop --wire HOST:PORT [CA.pem]
 //!
-//! Prints one JSON line for each check: {"name": ..., "problem": null or text}. Ends with code 1 when
-//! any failed. The checks are those of ../go/wire.go.
+//! Prints one JSON line for each check: {"name": ..., "problem": null or text}. Exits with 1 if
+//! any failed. The checks mirror ../go/wire.go.
 
 use std::time::Duration;
 
@@ -26,11 +26,11 @@ type Problem = Box<dyn std::error::Error + Send + Sync>;
 type Checked = Result<(), Problem>;
 
 const TIMEOUT: Duration = Duration::from_secs(10);
-const LARGE_BYTES: usize = 1 << 20; // what a value may have
+const LARGE_BYTES: usize = 1 << 20; // the maximum value size
 const CALLS_AT_ONCE: usize = 200;
 const CANCELED_CALLS: usize = 20;
 const UNREAD_EVENTS: u8 = 12;
-const UNREAD_BYTES: usize = 256 << 10; // 3 MiB in all: less than a node keeps for one reader
+const UNREAD_BYTES: usize = 256 << 10; // 3 MiB in total, below a node's per-reader buffer
 
 /// One connection, which all calls of a check share.
 #[derive(Clone)]
@@ -65,7 +65,7 @@ async fn main() -> Result<(), Problem> {
     };
     let results = [
         (
-            "messages of all sizes arrive whole, both ways",
+            "messages of all sizes arrive intact in both directions",
             sizes(connect().await?).await,
         ),
         (
@@ -73,15 +73,15 @@ async fn main() -> Result<(), Problem> {
             many_calls(connect().await?).await,
         ),
         (
-            "a deadline ends its call, and no other",
+            "a deadline ends only its own call",
             deadline(connect().await?).await,
         ),
         (
-            "canceled calls end, and leave the connection as it was",
+            "canceled calls end and leave the connection usable",
             cancellation(connect().await?).await,
         ),
         (
-            "who reads slowly misses nothing, and holds up nobody",
+            "a slow reader misses nothing and blocks no other call",
             slow_reader(connect().await?).await,
         ),
     ];
@@ -144,11 +144,11 @@ impl Wire {
             .into_inner();
         match response.success_result {
             Some(SuccessResult::ReadData(data)) => Ok(data.results),
-            _ => Err(format!("a read was answered with {response:?}").into()),
+            _ => Err(format!("a read returned {response:?}").into()),
         }
     }
 
-    /// Returns once the key is watched: the first message says so.
+    /// Returns once the first message confirms the watch.
     async fn watch(
         &mut self,
         key: &str,
@@ -169,7 +169,7 @@ impl Wire {
     }
 }
 
-/// Goes around the 16,384 bytes of a frame, and the 65,535 of a window that nobody has grown.
+/// Tests lengths around the 16,384 bytes of a frame and the 65,535 of the initial window.
 async fn sizes(mut wire: Wire) -> Checked {
     let mut keys = Vec::new();
     for length in [
@@ -187,12 +187,12 @@ async fn sizes(mut wire: Wire) -> Checked {
         wire.put(&key, value.clone()).await?;
         let results = wire.get(std::slice::from_ref(&key)).await?;
         if results.len() != 1 || results[0].value != value {
-            return Err(format!("{length} bytes came back as other bytes").into());
+            return Err(format!("{length} bytes came back corrupted").into());
         }
         keys.push(key);
     }
     expect(
-        "values in one answer",
+        "values in one response",
         wire.get(&keys).await?.len(),
         keys.len(),
     )
@@ -216,7 +216,7 @@ async fn deadline(mut wire: Wire) -> Checked {
     let mut lasting = wire.watch("wire/lasting", TIMEOUT).await?;
     let mut short = wire.watch("wire/short", Duration::from_millis(200)).await?;
     let ended = until_ended(&mut short).await;
-    // The library stops looking at the time once an answer has begun: it is the node that tells.
+    // tonic stops enforcing the deadline once a response begins, so the node must enforce it.
     if ended.code() != Code::DeadlineExceeded {
         return Err(format!("expected the deadline to pass, got {ended}").into());
     }
@@ -234,7 +234,7 @@ async fn until_ended(events: &mut Streaming<WatchResponse>) -> Status {
     }
 }
 
-/// A call is canceled by dropping it; the node is asked afterwards whether any is left.
+/// Cancels calls by dropping them. The test later checks that the node has none left.
 async fn cancellation(mut wire: Wire) -> Checked {
     for _ in 0..CANCELED_CALLS {
         drop(wire.watch("wire/canceled", TIMEOUT).await?);
@@ -242,7 +242,7 @@ async fn cancellation(mut wire: Wire) -> Checked {
     wire.put("wire/canceled", b"served on".to_vec()).await
 }
 
-/// Lets more wait than any window holds, and then reads all of it.
+/// Lets more data queue up than any window holds, then reads all of it.
 async fn slow_reader(mut wire: Wire) -> Checked {
     let mut events = wire.watch("wire/slow", 3 * TIMEOUT).await?;
     for event in 0..UNREAD_EVENTS {
