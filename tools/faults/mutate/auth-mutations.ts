@@ -5,11 +5,11 @@ const node = "packages/node/src";
 const server = "packages/server/src";
 const client = "packages/client";
 
-/** Users, roles, tokens, and where they are looked at. */
+/** Bugs in users, roles, tokens and permission checks. */
 export const authMutations: readonly Mutation[] = [
   {
     name: "right-not-looked-at-in-the-log",
-    breaks: "a put in flight takes effect behind the end of its right",
+    breaks: "permissions are checked when a write is applied",
     file: `${kv}/execute.ts`,
     find: "return denial === undefined ? access : recorded(store, command, refused(store, denial));",
     replace: "return denial === undefined ? access : access;",
@@ -17,7 +17,7 @@ export const authMutations: readonly Mutation[] = [
   },
   {
     name: "right-of-the-usual-put-not-looked-at",
-    breaks: "the same, the short way",
+    breaks: "the fast path for puts checks permissions",
     file: `${kv}/auth/named-put.ts`,
     find: "return access.mayWrite({ from, to: from + lowestByte }) ? put : undefined;",
     replace: "return put;",
@@ -25,7 +25,7 @@ export const authMutations: readonly Mutation[] = [
   },
   {
     name: "rights-remembered-for-ever",
-    breaks: "what a user may do is that of before the change",
+    breaks: "cached permissions are dropped when auth changes",
     file: `${kv}/auth/named-put.ts`,
     find: "this.#auth === auth && endsWith(",
     replace: "endsWith(",
@@ -33,7 +33,7 @@ export const authMutations: readonly Mutation[] = [
   },
   {
     name: "old-password-still-good",
-    breaks: "what was authenticated with a password outlives it",
+    breaks: "a password change invalidates earlier logins",
     file: `${kv}/auth/auth-state.ts`,
     find: "if (user?.epoch === identity.epoch)",
     replace: "if (user !== undefined)",
@@ -41,7 +41,7 @@ export const authMutations: readonly Mutation[] = [
   },
   {
     name: "branch-not-taken-unguarded",
-    breaks: "a compare tells what may not be read",
+    breaks: "both branches of a transaction are authorized",
     file: `${kv}/auth/authorize.ts`,
     find: "first(failure, (one) => operation(store, one, access, checked))",
     replace: "undefined",
@@ -49,7 +49,7 @@ export const authMutations: readonly Mutation[] = [
   },
   {
     name: "session-of-another",
-    breaks: "R17: results are told to whom they do not belong",
+    breaks: "a session's results go only to its owner",
     file: `${kv}/sessions/session-table.ts`,
     find: "known?.owner !== owner;",
     replace: "false;",
@@ -57,7 +57,7 @@ export const authMutations: readonly Mutation[] = [
   },
   {
     name: "watch-outlives-its-right",
-    breaks: "events behind a revocation are told",
+    breaks: "a watch ends when its permission is revoked",
     file: `${node}/kv-node/kv-node.ts`,
     find: "this.#watches.reviewReaders();",
     replace: "",
@@ -65,7 +65,7 @@ export const authMutations: readonly Mutation[] = [
   },
   {
     name: "members-changed-by-anybody",
-    breaks: "a user without the role root removes a member",
+    breaks: "only the root role can change membership",
     file: `${node}/services/update-cluster-conf.ts`,
     find: 'node.auth.checkRoot(caller, "change the members");',
     replace: "",
@@ -73,7 +73,7 @@ export const authMutations: readonly Mutation[] = [
   },
   {
     name: "token-of-another-cluster",
-    breaks: "a restored backup takes the tokens of where it is from",
+    breaks: "a restored cluster rejects the original cluster's tokens",
     file: `${server}/auth/token.ts`,
     find: "[clusterId, claims].join",
     replace: "[claims].join",
@@ -81,7 +81,7 @@ export const authMutations: readonly Mutation[] = [
   },
   {
     name: "session-opened-with-an-old-token",
-    breaks: "a client is refused although it has authenticated anew",
+    breaks: "a client uses its new token after it logs in again",
     file: `${client}/src/connections/connection.ts`,
     find: "this.#operations.replace();\n    return",
     replace: "return",

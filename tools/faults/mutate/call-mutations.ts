@@ -6,11 +6,11 @@ const node = "packages/node/src";
 const server = "packages/server/src";
 const services = "packages/server/test/services";
 
-/** How a node serves calls, whatever carries them. */
+/** Bugs in how a node serves calls, on any transport. */
 const served: readonly Mutation[] = [
   {
     name: "answers-behind-the-end",
-    breaks: "what a call has to say after its end is no error",
+    breaks: "responses sent after a call has ended are dropped",
     file: `${node}/streams/carried-call.ts`,
     find: "if (!this.#isOver) this.write(message, taken);",
     replace: "this.write(message, taken);",
@@ -18,7 +18,7 @@ const served: readonly Mutation[] = [
   },
   {
     name: "call-refused-at-its-start-stays-open",
-    breaks: "a call that ends while it is taken up is let go",
+    breaks: "a call that ends while it is being set up is released",
     file: `${node}/streams/carried-call.ts`,
     find: "if (this.#isOver) stream.closed();\n      else this.#stream = stream;",
     replace: "this.#stream = stream;",
@@ -26,7 +26,7 @@ const served: readonly Mutation[] = [
   },
   {
     name: "ended-streams-count-on",
-    breaks: "sessionsMax, watchStreamsMax: in the end the node takes no more",
+    breaks: "ended streams do not count toward the stream limits",
     file: `${node}/streams/open-calls.ts`,
     find: "this.#calls.delete(call);",
     replace: "",
@@ -34,7 +34,7 @@ const served: readonly Mutation[] = [
   },
   {
     name: "stopping-node-drops-its-operations",
-    breaks: "a node that stops answers what it has taken in",
+    breaks: "a stopping node finishes the operations that it accepted",
     file: `${node}/streams/open-calls.ts`,
     find: "if (stream.drain === undefined) call.end(shuttingDown());\n      else stream.drain();",
     replace: "call.end(shuttingDown());",
@@ -42,7 +42,7 @@ const served: readonly Mutation[] = [
   },
   {
     name: "reader-loses-its-stream-in-time",
-    breaks: "who reads all it is told is never cut off",
+    breaks: "a reader that keeps up is never disconnected",
     file: `${node}/streams/one-request.ts`,
     find: "      unsent -= 1;\n",
     replace: "",
@@ -50,7 +50,7 @@ const served: readonly Mutation[] = [
   },
   {
     name: "watch-outlives-its-call",
-    breaks: "a call that ends with its first answer leaves nothing behind",
+    breaks: "a call that ends at its first response leaks nothing",
     file: `${node}/streams/one-request.ts`,
     find: "else close();",
     replace: "",
@@ -58,7 +58,7 @@ const served: readonly Mutation[] = [
   },
   {
     name: "unknown-outcome-by-a-number",
-    breaks: "R20: clients of the contract do not know the number",
+    breaks: "upstream clients get only error codes that they know",
     file: `${node}/streams/call-end.ts`,
     find: 'code === "OUTCOME_UNKNOWN" && !ownCodes',
     replace: 'code === "OUTCOME_UNKNOWN" && ownCodes',
@@ -66,7 +66,7 @@ const served: readonly Mutation[] = [
   },
   {
     name: "scans-wait-for-ever",
-    breaks: "sessionScansMax bounds the scans at a time, not those of a session",
+    breaks: "sessionScansMax limits concurrent scans, not their total",
     file: `${node}/streams/operations/node-operations.ts`,
     find: "    this.#scans -= 1;\n",
     replace: "",
@@ -74,7 +74,7 @@ const served: readonly Mutation[] = [
   },
   {
     name: "contract-watches-never-leave",
-    breaks: "a watch that has ended counts on",
+    breaks: "an ended watch releases its quota",
     file: `${node}/streams/watch/contract-watch.ts`,
     find: "      quota.leave(connection);\n",
     replace: "",
@@ -82,7 +82,7 @@ const served: readonly Mutation[] = [
   },
   {
     name: "node-that-is-not-ready-gets-calls",
-    breaks: "a load balancer sends writes where nobody leads",
+    breaks: "a node that is not ready fails its readiness check",
     file: `${node}/services/health.ts`,
     find: "(needsReady ? ready : live)",
     replace: "(needsReady ? live : ready)",
@@ -90,7 +90,7 @@ const served: readonly Mutation[] = [
   },
   {
     name: "leader-in-no-trailer",
-    breaks: "clients of the contract are led to the leader",
+    breaks: "upstream clients are redirected to the leader",
     file: `${server}/wire/http2/served-calls.ts`,
     find: "this.exchange.end(leader === undefined ? undefined : leaderTrailers(leader));",
     replace: "this.exchange.end();",
@@ -98,11 +98,11 @@ const served: readonly Mutation[] = [
   },
 ];
 
-/** Whom a member lets in, and what it records of others. */
+/** Bugs in peer admission and instance tracking. */
 const members: readonly Mutation[] = [
   {
     name: "removed-member-is-let-in",
-    breaks: "R12: a removed directory speaks, and is never told to stop",
+    breaks: "a removed member is refused and stops",
     file: `${node}/members/peer-admission.ts`,
     find: "if (by === undefined) return this.#refuseFormer(peer) ?? this.#admitInbound(peer);",
     replace: "return this.#refuseFormer(peer) ?? this.#admitInbound(peer);",
@@ -110,7 +110,7 @@ const members: readonly Mutation[] = [
   },
   {
     name: "removal-told-by-a-stranger",
-    breaks: "R13: anybody stops a member for good",
+    breaks: "only a verified member can report a removal",
     file: `${node}/members/handshake.ts`,
     find: "return refusePeer(local, read.identity, directory) === undefined ? by : undefined;",
     replace: "return by;",
@@ -118,7 +118,7 @@ const members: readonly Mutation[] = [
   },
   {
     name: "first-contacts-not-recorded",
-    breaks: "R13, scenario 35: a replaced directory votes again",
+    breaks: "a replaced directory never votes",
     file: `${node}/members/start-member.ts`,
     find: "registrar = instances;",
     replace: "",
@@ -126,7 +126,7 @@ const members: readonly Mutation[] = [
   },
   {
     name: "stranger-lets-itself-in",
-    breaks: "who does not know the secret is sent every key",
+    breaks: "joining requires the cluster secret",
     file: `${node}/services/join-cluster.ts`,
     find: "checkSecret(secret, headers, joiner);",
     replace: "",
@@ -134,11 +134,11 @@ const members: readonly Mutation[] = [
   },
 ];
 
-/** What members tell each other, over which connection. */
+/** Bugs in the connections between members. */
 const peers: readonly Mutation[] = [
   {
     name: "vote-of-a-replaced-directory-counts",
-    breaks: "R13, scenario 35",
+    breaks: "responses from a replaced directory are ignored",
     file: `${server}/peers/peer-connection.ts`,
     find: "accepted = this.#options.refuse(headers) === undefined;",
     replace: "accepted = this.#options.refuse(headers) !== headers;",
@@ -146,7 +146,7 @@ const peers: readonly Mutation[] = [
   },
   {
     name: "sent-bytes-stay-queued",
-    breaks: "a follower loses its connection every few megabytes",
+    breaks: "sent bytes do not count toward a peer's queue limit",
     file: `${server}/peers/peer-connection.ts`,
     find: "if (this.#stream === stream) this.#queuedBytes -= bytes.length;",
     replace: "",
@@ -154,7 +154,7 @@ const peers: readonly Mutation[] = [
   },
   {
     name: "answer-counted-for-another-member",
-    breaks: "I7: one copy counts as two",
+    breaks: "each replica counts only once toward a quorum",
     file: `${server}/peers/peer-link.ts`,
     find: "if (nodeId === this.#peer) return response;",
     replace: "if (nodeId > 0) return response;",
@@ -162,7 +162,7 @@ const peers: readonly Mutation[] = [
   },
   {
     name: "old-stream-takes-the-new-one-along",
-    breaks: "a leader that connects anew gets answers",
+    breaks: "a leader that reconnects still gets responses",
     file: `${server}/peers/inbound-streams.ts`,
     find: "if (this.#streams.get(peer)?.stream === stream) this.#streams.delete(peer);",
     replace: "this.#streams.delete(peer);",
@@ -170,7 +170,7 @@ const peers: readonly Mutation[] = [
   },
   {
     name: "chunk-waits-for-who-has-gone",
-    breaks: "a snapshot that nobody takes is closed",
+    breaks: "an abandoned snapshot transfer is closed",
     file: `${server}/peers/snapshot-learner.ts`,
     find: "    this.#reject(gone());\n    this.#rejectSend(gone());",
     replace: "    this.#reject(gone());",
@@ -178,7 +178,7 @@ const peers: readonly Mutation[] = [
   },
   {
     name: "broken-call-repeated",
-    breaks: "a write that the node has done is done again",
+    breaks: "a write that may have been applied is not resent",
     file: "packages/rpc/src/client/client-connection.ts",
     find: "isUntouched: code === H2_CODE.refusedStream",
     replace: "isUntouched: true",
@@ -186,7 +186,7 @@ const peers: readonly Mutation[] = [
   },
   {
     name: "peers-dialed-in-plaintext",
-    breaks: "what members say is encrypted where that is asked for",
+    breaks: "peer traffic is encrypted when TLS is configured",
     file: `${server}/wire/dial.ts`,
     find: "tls: security?.tlsFor()",
     replace: "tls: undefined",
@@ -194,7 +194,7 @@ const peers: readonly Mutation[] = [
   },
   {
     name: "appends-as-large-as-a-request",
-    breaks: "what is in the log can be replicated",
+    breaks: "every log entry can be replicated",
     file: `${server}/wire/message-sizes.ts`,
     find: "Math.max(partBytesMin, room)",
     replace: "Math.max(partBytesMin, requestBytesMax)",
@@ -202,11 +202,11 @@ const peers: readonly Mutation[] = [
   },
 ];
 
-/** How calls are made, by programs and by members for them. */
+/** Bugs in how clients make calls and members forward them. */
 const made: readonly Mutation[] = [
   {
     name: "forwarded-although-it-may-be-done",
-    breaks: "C2: a write of a lost leader is done twice",
+    breaks: "a forwarded write is applied at most once",
     file: `${node}/clients/forwarding-client.ts`,
     find: '!isEngineError(error) || error.outcome !== "rejected"',
     replace: "!isEngineError(error)",
@@ -214,7 +214,7 @@ const made: readonly Mutation[] = [
   },
   {
     name: "forwarded-call-begins-its-time-anew",
-    breaks: "a call ends within the time that it was given",
+    breaks: "a forwarded call keeps its original deadline",
     file: `${node}/clients/forwarding-client.ts`,
     find: "timeoutMs: remainingMs",
     replace: "timeoutMs: options?.timeoutMs ?? timeoutMs",
@@ -222,7 +222,7 @@ const made: readonly Mutation[] = [
   },
   {
     name: "process-let-go-by-one-of-two",
-    breaks: "a program does not exit while it awaits an answer",
+    breaks: "a process does not exit while it awaits a response",
     file: `${node}/clients/process-ref.ts`,
     find: "if (!held) return;",
     replace: "",
@@ -230,7 +230,7 @@ const made: readonly Mutation[] = [
   },
   {
     name: "connection-closed-under-its-calls",
-    breaks: "a change of the members breaks no call",
+    breaks: "a membership change does not break calls in flight",
     file: `${client}/connections/node-connections.ts`,
     find: "if (wanted.has(address) || !connection.isIdle) continue;",
     replace: "if (wanted.has(address)) continue;",
@@ -238,7 +238,7 @@ const made: readonly Mutation[] = [
   },
   {
     name: "aborted-write-is-sent",
-    breaks: "what was given up before it was sent has no effect",
+    breaks: "a write aborted before it was sent has no effect",
     file: `${client}/connections/connection.ts`,
     find: "      if (options.signal?.aborted) return this.#abortedBefore();\n      const rest",
     replace: "      const rest",
@@ -246,7 +246,7 @@ const made: readonly Mutation[] = [
   },
   {
     name: "end-overtakes-the-last-answers",
-    breaks: "what a node answered before it ended a call is read",
+    breaks: "responses sent before a call ends are delivered",
     file: `${client}/legacy/grpc-calls.ts`,
     find: 'call.on("end", () =>',
     replace: 'call.on("status", () =>',
@@ -254,7 +254,7 @@ const made: readonly Mutation[] = [
   },
   {
     name: "put-in-the-form-of-later-versions",
-    breaks: "R14: a plain put is read by every version",
+    breaks: "every version can decode a plain put",
     file: `${codec}/put-command.ts`,
     find: "put.lease || undefined",
     replace: "put.lease",
@@ -262,7 +262,7 @@ const made: readonly Mutation[] = [
   },
   {
     name: "key-ends-early-at-older-versions",
-    breaks: "R15: seconds are rounded up",
+    breaks: "a TTL is rounded up to seconds, so no key expires early",
     file: `${codec}/put-command.ts`,
     find: "Math.ceil(ttlMs / 1000)",
     replace: "Math.floor(ttlMs / 1000)",

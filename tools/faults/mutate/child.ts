@@ -4,26 +4,26 @@ const outputCharsMax = 64 * 1024;
 
 export interface ChildOptions {
   readonly cwd: string;
-  /** After this the process and what it has started is killed. */
+  /** The process group is killed after this time. */
   readonly timeoutMs: number;
 }
 
 export interface ChildEnd {
-  /** `undefined` when it was killed. */
+  /** `undefined` if the process was killed. */
   readonly code: number | undefined;
-  /** What it printed, the last 64 Ki characters of it. */
+  /** The last 65,536 characters of output. */
   readonly output: string;
 }
 
-/** Runs Node on `args` to the end. A mutated program may hang, so it has a time. */
+/** Runs Node.js with `args` to completion, with a timeout because a mutant may hang. */
 export function runNode(
   args: readonly string[],
   { cwd, timeoutMs }: ChildOptions,
 ): Promise<ChildEnd> {
-  // Leader of a group of its own, so that its workers can be killed with it.
+  // Own process group, so that its workers can be killed with it.
   const child = spawn(process.execPath, args, {
     cwd,
-    // Bugs are looked for with all that the tests can do, see tools/checks/thorough.ts.
+    // Run the tests at full length; see tools/checks/thorough.ts.
     env: { ...process.env, THOROUGH: "true" },
     detached: true,
     stdio: ["ignore", "pipe", "pipe"],
@@ -36,7 +36,7 @@ export function runNode(
     });
   }
   return new Promise((resolve, reject) => {
-    const end = killWithUs(child);
+    const end = killOnExit(child);
     const timer = setTimeout(end, timeoutMs);
     child.once("error", reject);
     child.once("close", (code) => {
@@ -47,8 +47,8 @@ export function runNode(
   });
 }
 
-/** Ends `child` and its group when this process ends; the returned function does so now. */
-export function killWithUs(child: ChildProcess): () => void {
+/** Kills `child`'s process group when this process exits. The returned function kills it now. */
+export function killOnExit(child: ChildProcess): () => void {
   const end = (): void => {
     if (child.pid === undefined || child.exitCode !== null || child.signalCode !== null) return;
     process.kill(-child.pid, "SIGKILL");

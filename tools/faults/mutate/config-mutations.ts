@@ -2,11 +2,11 @@ import type { Mutation } from "./mutation.js";
 
 const config = "packages/d-engine/src/config";
 
-/** Settings: what is wrong is told, at its place, and no secret with it. */
+/** Bugs in configuration: precedence, validation and hiding secrets. */
 export const configMutations: readonly Mutation[] = [
   {
     name: "config-file-outweighs-environment",
-    breaks: "the order of sources",
+    breaks: "the environment overrides the config file",
     file: `${config}/load-config.ts`,
     find: "[fromFile, readEnvironment(sources.environment ?? {}), last]",
     replace: "[readEnvironment(sources.environment ?? {}), fromFile, last]",
@@ -14,7 +14,7 @@ export const configMutations: readonly Mutation[] = [
   },
   {
     name: "config-set-twice",
-    breaks: "one setting has one value in a source",
+    breaks: "a source sets each setting at most once",
     file: `${config}/resolve-config.ts`,
     find: "if (before !== undefined) {",
     replace: "if (before === given) {",
@@ -22,7 +22,7 @@ export const configMutations: readonly Mutation[] = [
   },
   {
     name: "config-error-shows-secret",
-    breaks: "secrets never in messages",
+    breaks: "validation errors never show secrets",
     file: `${config}/resolve-config.ts`,
     find: 'if (setting.secret) return "(not shown)";',
     replace: "",
@@ -30,7 +30,7 @@ export const configMutations: readonly Mutation[] = [
   },
   {
     name: "config-print-shows-secret",
-    breaks: "secrets never printed",
+    breaks: "printed configuration never shows secrets",
     file: `${config}/print-config.ts`,
     find: 'value: setting.secret ? "(not shown)" : placed.value',
     replace: "value: placed.value",
@@ -38,7 +38,7 @@ export const configMutations: readonly Mutation[] = [
   },
   {
     name: "config-parser-shows-line",
-    breaks: "secrets never in messages",
+    breaks: "TOML syntax errors never show secrets",
     file: `${config}/toml-file.ts`,
     find: 'message.split("\\n", 1)[0]!',
     replace: "message",
@@ -46,7 +46,7 @@ export const configMutations: readonly Mutation[] = [
   },
   {
     name: "config-depth-unbounded",
-    breaks: "everything is bounded",
+    breaks: "TOML nesting depth is limited",
     file: `${config}/toml-file.ts`,
     find: "if (!isTable(raw) || depth >= depthMax) return false;",
     replace: "if (!isTable(raw)) return false;",

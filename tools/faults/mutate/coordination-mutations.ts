@@ -5,11 +5,11 @@ const kv = "packages/kv";
 const node = "packages/node/src";
 const client = "packages/client";
 
-/** Watches, leases and what stands on them. */
+/** Bugs in watches, leases and the recipes built on them. */
 export const coordinationMutations: readonly Mutation[] = [
   {
     name: "watch-resumes-with-a-gap",
-    breaks: "W3, W5",
+    breaks: "a resumed watch misses no event",
     file: `${client}/src/remote/watch/remote-watch.ts`,
     find: "this.#received + 1,",
     replace: "this.#received + 2,",
@@ -17,7 +17,7 @@ export const coordinationMutations: readonly Mutation[] = [
   },
   {
     name: "watch-from-a-revision-repeats",
-    breaks: "W2",
+    breaks: "a watch delivers each event once",
     file: `${node}/watch/watch-hub.ts`,
     find: 'phase.kind !== "live" || revision < phase.next',
     replace: 'phase.kind !== "live"',
@@ -25,7 +25,7 @@ export const coordinationMutations: readonly Mutation[] = [
   },
   {
     name: "watch-stays-at-a-deaf-node",
-    breaks: "W3: a reader who could go elsewhere is told nothing",
+    breaks: "a watch on an isolated node ends, so that it can move",
     file: `${node}/watch/watch-hub.ts`,
     find: 'for (const watch of [...this.#needingLeader]) this.#end(watch, error, "kept");',
     replace: "",
@@ -33,7 +33,7 @@ export const coordinationMutations: readonly Mutation[] = [
   },
   {
     name: "lease-ends-early",
-    breaks: "T1",
+    breaks: "a lease never expires early",
     file: `${kv}/src/leases/lease-table.ts`,
     find: "const deadlineMs = this.#nowMs + ttlMs;",
     replace: "const deadlineMs = this.#nowMs + Math.floor(ttlMs / 2);",
@@ -41,7 +41,7 @@ export const coordinationMutations: readonly Mutation[] = [
   },
   {
     name: "keep-alive-keeps-nothing",
-    breaks: "T1, scenario 65",
+    breaks: "a keep-alive extends the lease",
     file: `${kv}/src/leases/lease-table.ts`,
     find: "const renewed = { ...lease, deadlineMs: this.#deadline(lease.ttlMs) };",
     replace: "const renewed = { ...lease };",
@@ -49,7 +49,7 @@ export const coordinationMutations: readonly Mutation[] = [
   },
   {
     name: "put-keeps-the-old-lease",
-    breaks: "scenario 66: an old deadline hits a new life",
+    breaks: "an overwritten key is detached from its old lease",
     file: `${kv}/src/kv-store.ts`,
     find: "if (previousLease !== 0) this.leases.detach(previousLease, key);",
     replace: "",
@@ -57,7 +57,7 @@ export const coordinationMutations: readonly Mutation[] = [
   },
   {
     name: "snapshot-misses-what-was-replaced",
-    breaks: "R16: a snapshot is not one state",
+    breaks: "a snapshot is a consistent point-in-time state",
     file: `${kv}/src/records/record-rows.ts`,
     find: "if (page?.epoch === this.#epoch) return page;",
     replace: "if (page !== undefined) return page;",
@@ -65,7 +65,7 @@ export const coordinationMutations: readonly Mutation[] = [
   },
   {
     name: "schedule-claims-what-was-run",
-    breaks: "a time is run once in the cluster",
+    breaks: "each scheduled time runs once in the cluster",
     file: `${recipes}/src/schedule/run-keys.ts`,
     find: "          .if({ key: this.record, modRevision })\n",
     replace: "",
@@ -73,7 +73,7 @@ export const coordinationMutations: readonly Mutation[] = [
   },
   {
     name: "schedule-ends-the-run-of-another",
-    breaks: "lock-fencing: the end of a lost run counts",
+    breaks: "a runner that lost its claim cannot finish the run",
     file: `${recipes}/src/schedule/run-keys.ts`,
     find: "            .if({ key: this.run, createRevision: token })\n",
     replace: "",
@@ -81,7 +81,7 @@ export const coordinationMutations: readonly Mutation[] = [
   },
   {
     name: "registration-fights-its-successor",
-    breaks: "of two with one id the later one stays",
+    breaks: "of two registrations with one id, the later one wins",
     file: `${recipes}/src/registry/registration.ts`,
     find: "if (this.#leases.has(lease)) return false;",
     replace: "if (this.#leases.size > 0) return false;",
@@ -89,7 +89,7 @@ export const coordinationMutations: readonly Mutation[] = [
   },
   {
     name: "counter-adds-to-what-it-once-saw",
-    breaks: "C1: additions of others are lost",
+    breaks: "concurrent additions to a counter are not lost",
     file: `${recipes}/src/counter/counter.ts`,
     find: "        .if({ key: this.#key, modRevision: known.modRevision })\n",
     replace: "",
@@ -97,7 +97,7 @@ export const coordinationMutations: readonly Mutation[] = [
   },
   {
     name: "barrier-counts-who-has-left",
-    breaks: "a barrier opens for who waits at that moment",
+    breaks: "a barrier counts only parties that are still waiting",
     file: `${recipes}/src/barrier/parties.ts`,
     find: "...waiting.map(({ key }) => ({ key, exists: true }))",
     replace: "...waiting.map(({ key }) => ({ key, version: { greater: -1 } }))",
@@ -105,7 +105,7 @@ export const coordinationMutations: readonly Mutation[] = [
   },
   {
     name: "once-runs-what-was-run",
-    breaks: "a result counts once",
+    breaks: "once reuses the stored result",
     file: `${recipes}/src/once/once.ts`,
     find: "      if (found !== undefined) return decode(found);\n",
     replace: "",

@@ -2,11 +2,11 @@ import type { Mutation } from "./mutation.js";
 
 const handlers = "packages/core/src/handlers";
 
-/** Votes: who may lead a term. */
+/** Bugs in elections. */
 const elections: readonly Mutation[] = [
   {
     name: "vote-without-log-check",
-    breaks: "I4, paper §5.4.1",
+    breaks: "leader completeness: voters compare logs (§5.4.1)",
     file: `${handlers}/request-vote.ts`,
     find: "if (compareLogIds(request.lastLog, node.log.last) < 0) {",
     replace: "if (request.lastLog.index < 0) {",
@@ -14,7 +14,7 @@ const elections: readonly Mutation[] = [
   },
   {
     name: "two-votes-a-term",
-    breaks: "I1, scenario 3",
+    breaks: "election safety: one vote per term",
     file: `${handlers}/request-vote.ts`,
     find: "if (node.votedFor !== undefined) {",
     replace: "if (node.votedFor === node.id) {",
@@ -22,7 +22,7 @@ const elections: readonly Mutation[] = [
   },
   {
     name: "vote-sent-before-persisted",
-    breaks: "I11, scenario 3",
+    breaks: "a vote is durable before it is sent",
     file: `${handlers}/request-vote.ts`,
     find: 'node.post(to, { kind: "requestVoteResponse", term, granted, lastLog: node.log.last });',
     replace:
@@ -32,7 +32,7 @@ const elections: readonly Mutation[] = [
   },
   {
     name: "vote-asked-before-persisted",
-    breaks: "I11, paper §5.2",
+    breaks: "a candidate's term is durable before it requests votes",
     file: "packages/core/src/transitions.ts",
     find: "node.postAfterPersist(peer, message);",
     replace: "node.outbox.send({ to: peer, message });",
@@ -40,7 +40,7 @@ const elections: readonly Mutation[] = [
   },
   {
     name: "vote-not-written",
-    breaks: "I1, I6, scenario 3",
+    breaks: "a vote survives a restart",
     file: `${handlers}/request-vote.ts`,
     find: "node.votedFor = from;\n  node.saveTermAndVote();",
     replace: "node.votedFor = from;",
@@ -48,7 +48,7 @@ const elections: readonly Mutation[] = [
   },
   {
     name: "adopted-term-not-written",
-    breaks: "I6, I11, R5",
+    breaks: "a new term is persisted when it is adopted",
     file: "packages/core/src/transitions.ts",
     find: "node.votedFor = undefined;\n    node.saveTermAndVote();",
     replace: "node.votedFor = undefined;",
@@ -56,7 +56,7 @@ const elections: readonly Mutation[] = [
   },
   {
     name: "vote-forgotten-at-restart",
-    breaks: "I1, I6",
+    breaks: "a restarted node remembers its vote",
     file: "packages/core/src/state.ts",
     find: "this.votedFor = setup.hardState?.votedFor;",
     replace: "this.votedFor = undefined;",
@@ -64,7 +64,7 @@ const elections: readonly Mutation[] = [
   },
   {
     name: "half-is-a-majority",
-    breaks: "I1, I4",
+    breaks: "any two quorums overlap",
     file: "packages/core/src/quorum/majority.ts",
     find: "return (count >>> 1) + 1;",
     replace: "return (count + 1) >>> 1;",
@@ -72,7 +72,7 @@ const elections: readonly Mutation[] = [
   },
   {
     name: "no-stickiness",
-    breaks: "R5, scenario 9: a live leader is deposed",
+    breaks: "a live leader is not deposed",
     file: `${handlers}/request-vote.ts`,
     find: "if (!request.leadershipTransfer && hasRecentLeader(node, from)) {",
     replace: "if (!request.leadershipTransfer && node.nowMs < 0) {",
@@ -80,7 +80,7 @@ const elections: readonly Mutation[] = [
   },
   {
     name: "pre-vote-raises-the-term",
-    breaks: "R5, scenario 6",
+    breaks: "a pre-vote request changes no term",
     file: `${handlers}/request-vote.ts`,
     find: '  node.post(from, {\n    kind: "preVoteResponse",',
     replace:
@@ -90,7 +90,7 @@ const elections: readonly Mutation[] = [
   },
   {
     name: "no-check-quorum",
-    breaks: "R5, L1, scenario 7",
+    breaks: "a leader without a quorum steps down",
     file: `${handlers}/tick.ts`,
     find: "if (node.nowMs - heardMs > node.options.electionTimeoutMs) {",
     replace: "if (node.nowMs - heardMs > Number.POSITIVE_INFINITY) {",
@@ -98,7 +98,7 @@ const elections: readonly Mutation[] = [
   },
   {
     name: "late-timeout-now",
-    breaks: "R2, scenario 15",
+    breaks: "a TimeoutNow from an earlier term is ignored",
     file: `${handlers}/transfer.ts`,
     find: "request.term === node.term && role.kind",
     replace: "role.kind",
@@ -106,7 +106,7 @@ const elections: readonly Mutation[] = [
   },
   {
     name: "pre-vote-refusal-leaves-term",
-    breaks: "R5, L1, scenario 11: a stale term never catches up",
+    breaks: "a node with a stale term catches up from a refusal",
     file: `${handlers}/vote-responses.ts`,
     find: `export function onPreVoteResponse(node: RaftState, from: NodeId, response: PreVoteResponse): void {
   if (response.term > node.term) {`,
@@ -116,7 +116,7 @@ const elections: readonly Mutation[] = [
   },
   {
     name: "lowered-timeout-at-once",
-    breaks: "R3: forgets at the start what it had promised before",
+    breaks: "a restarted node honors the timeout that it last promised",
     file: "packages/core/src/state.ts",
     find: "return this.nowMs - this.startedMs >= this.persistedTimeoutMs;",
     replace: "return true;",
@@ -124,11 +124,11 @@ const elections: readonly Mutation[] = [
   },
 ];
 
-/** Log matching: what a follower takes in. */
+/** Bugs in log matching on followers. */
 const matching: readonly Mutation[] = [
   {
     name: "previous-entry-unchecked",
-    breaks: "I3, scenario 2",
+    breaks: "log matching: the previous entry's term must match",
     file: `${handlers}/append-entries.ts`,
     find: "if (term === prev.term) return undefined;",
     replace: 'if (term !== "absent") return undefined;',
@@ -136,7 +136,7 @@ const matching: readonly Mutation[] = [
   },
   {
     name: "gap-accepted",
-    breaks: "I3, I9",
+    breaks: "the log has no gaps",
     file: `${handlers}/append-entries.ts`,
     find: 'if (term === "absent") {',
     replace: 'if (term === "absent" && node.nowMs < 0) {',
@@ -144,7 +144,7 @@ const matching: readonly Mutation[] = [
   },
   {
     name: "truncated-without-conflict",
-    breaks: "I7, scenario 16",
+    breaks: "a follower truncates its log only on a conflict",
     file: `${handlers}/append-entries.ts`,
     find: 'if (term === entry.term || term === "compacted") continue;',
     replace:
@@ -154,7 +154,7 @@ const matching: readonly Mutation[] = [
   },
   {
     name: "higher-term-ignored",
-    breaks: "R5: a leader that is refused steps down",
+    breaks: "a leader that sees a higher term steps down",
     file: `${handlers}/append-entries-response.ts`,
     find: "if (response.term > node.term) {\n    adoptTerm(",
     replace: "if (response.term > node.term) {\n    if (node.nowMs < 0) adoptTerm(",
@@ -162,11 +162,11 @@ const matching: readonly Mutation[] = [
   },
 ];
 
-/** Commit: what counts, and from when on. */
+/** Bugs in advancing the commit index. */
 const commits: readonly Mutation[] = [
   {
     name: "old-term-committed-by-count",
-    breaks: "I4, I5, scenario 1 (figure 8)",
+    breaks: "entries of earlier terms commit only indirectly (figure 8)",
     file: "packages/core/src/replication.ts",
     find: "  if (node.log.termAt(index) !== node.term) return false;\n",
     replace: "",
@@ -174,7 +174,7 @@ const commits: readonly Mutation[] = [
   },
   {
     name: "own-log-counted-before-persisted",
-    breaks: "I7, scenario 19",
+    breaks: "a leader counts only its durable entries toward a commit",
     file: "packages/core/src/replication.ts",
     find: "if (id === node.id) return node.durability.index;",
     replace: "if (id === node.id) return node.log.lastIndex;",
@@ -182,7 +182,7 @@ const commits: readonly Mutation[] = [
   },
   {
     name: "commit-beyond-verified",
-    breaks: "I5, Figure 2 receiver rule 5",
+    breaks: "a follower commits only entries that it has verified",
     file: `${handlers}/append-entries.ts`,
     find: "Math.min(request.leaderCommit, verified)",
     replace: "Math.min(request.leaderCommit, node.log.lastIndex)",
@@ -190,7 +190,7 @@ const commits: readonly Mutation[] = [
   },
   {
     name: "append-answered-before-persisted",
-    breaks: "I7, I11",
+    breaks: "entries are durable before they are acknowledged",
     file: `${handlers}/append-entries.ts`,
     find: "    respondAfterPersist(node, from, request, {",
     replace: "    respond(node, from, request, {",
@@ -198,7 +198,7 @@ const commits: readonly Mutation[] = [
   },
   {
     name: "heartbeat-answered-beyond-durable",
-    breaks: "I7, R6",
+    breaks: "a heartbeat response acknowledges only durable entries",
     file: `${handlers}/append-entries.ts`,
     find: "const index = Math.min(verified, node.durability.index) as LogIndex;",
     replace: "const index = verified;",
@@ -206,7 +206,7 @@ const commits: readonly Mutation[] = [
   },
   {
     name: "overwritten-write-acknowledged",
-    breaks: "I7, I11, scenario 18 (ABA)",
+    breaks: "the sync of an overwritten entry does not count for its replacement",
     file: "packages/core/src/log/durability.ts",
     find: "for (const write of this.#pending) if (write.claim > last) write.claim = last;",
     replace: "",
@@ -214,7 +214,7 @@ const commits: readonly Mutation[] = [
   },
   {
     name: "truncation-leaves-durable-index",
-    breaks: "I7, scenario 20",
+    breaks: "truncation lowers the durable index",
     file: "packages/core/src/log/durability.ts",
     find: "if (this.#index > last) this.#index = last;",
     replace: "",
@@ -222,11 +222,11 @@ const commits: readonly Mutation[] = [
   },
 ];
 
-/** The window: how much is sent to whom. */
+/** Bugs in replication progress and flow control. */
 const windows: readonly Mutation[] = [
   {
     name: "match-goes-back",
-    breaks: "I2, scenario 17",
+    breaks: "a late response never lowers the match index",
     file: "packages/core/src/progress/progress.ts",
     find: "const raises = matchIndex > this.matchIndex;",
     replace: "const raises = matchIndex !== this.matchIndex;",
@@ -234,7 +234,7 @@ const windows: readonly Mutation[] = [
   },
   {
     name: "window-without-bound",
-    breaks: "L6, scenario 22",
+    breaks: "in-flight appends to a follower are limited",
     file: "packages/core/src/progress/progress.ts",
     find: ": !this.inflight.full;",
     replace: ": true;",
@@ -242,7 +242,7 @@ const windows: readonly Mutation[] = [
   },
   {
     name: "stale-log-read-sent",
-    breaks: "I2, I3: entries read before a truncation are sent after it",
+    breaks: "entries read before a truncation are not sent after it",
     file: `${handlers}/log-read.ts`,
     find: "node.log.termAt(entry.index) === entry.term;",
     replace: "entry.term > 0;",

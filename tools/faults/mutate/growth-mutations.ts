@@ -3,11 +3,11 @@ import type { Mutation } from "./mutation.js";
 const core = "packages/core/src";
 const snapshots = "packages/node/src/driver/snapshots";
 
-/** Who is a member, and when that counts. */
+/** Bugs in membership changes. */
 const membership: readonly Mutation[] = [
   {
     name: "new-half-decides-alone",
-    breaks: "I8, R5: the old half of a joint configuration is not asked",
+    breaks: "a joint configuration needs a majority of both halves",
     file: `${core}/quorum/voter-sets.ts`,
     find: "return Math.min(incoming, majorityValue(sets.outgoing, reached));",
     replace: "return incoming;",
@@ -15,7 +15,7 @@ const membership: readonly Mutation[] = [
   },
   {
     name: "change-before-noop",
-    breaks: "I8, scenario 25",
+    breaks: "a leader commits in its own term before it changes membership",
     file: `${core}/handlers/change-membership.ts`,
     find: "if (node.commitIndex < leader.noopIndex) {",
     replace: "if (node.commitIndex < 0) {",
@@ -23,7 +23,7 @@ const membership: readonly Mutation[] = [
   },
   {
     name: "two-changes-at-once",
-    breaks: "I8, R12",
+    breaks: "at most one membership change is uncommitted",
     file: `${core}/handlers/change-membership.ts`,
     find: "if (node.changeOutstanding) {",
     replace: "if (node.changeOutstanding && node.commitIndex < 0) {",
@@ -31,7 +31,7 @@ const membership: readonly Mutation[] = [
   },
   {
     name: "configuration-not-rolled-back",
-    breaks: "scenarios 20 and 27",
+    breaks: "truncating a configuration entry restores the previous one",
     file: `${core}/state.ts`,
     find: "this.configurations.truncateFrom(from);",
     replace: "",
@@ -39,7 +39,7 @@ const membership: readonly Mutation[] = [
   },
   {
     name: "learner-promoted-unready",
-    breaks: "scenario 31: a silent learner as a voter holds up every write",
+    breaks: "an unresponsive learner is not promoted",
     file: `${core}/handlers/change-membership.ts`,
     find: "if (lag === undefined) continue;",
     replace: "if (lag !== null) continue;",
@@ -47,11 +47,11 @@ const membership: readonly Mutation[] = [
   },
 ];
 
-/** What stands for a purged log. */
+/** Bugs in snapshots and log purging. */
 const states: readonly Mutation[] = [
   {
     name: "matching-tail-dropped",
-    breaks: "paper §7: acknowledged entries behind a snapshot are thrown away",
+    breaks: "matching entries after an installed snapshot are kept (§7)",
     file: `${core}/state.ts`,
     find: "if (this.log.termAt(lastIncluded.index) !== lastIncluded.term) {",
     replace: "if (lastIncluded.index > 0) {",
@@ -59,7 +59,7 @@ const states: readonly Mutation[] = [
   },
   {
     name: "conflicting-tail-kept",
-    breaks: "scenario 43, paper §7: entries of another history stay behind a snapshot",
+    breaks: "conflicting entries after an installed snapshot are discarded (§7)",
     file: `${core}/state.ts`,
     find: "if (this.log.termAt(lastIncluded.index) !== lastIncluded.term) {",
     replace: 'if (this.log.termAt(lastIncluded.index) === "absent") {',
@@ -67,7 +67,7 @@ const states: readonly Mutation[] = [
   },
   {
     name: "chunk-not-checked",
-    breaks: "scenario 46",
+    breaks: "a corrupt snapshot chunk is rejected",
     file: `${snapshots}/incoming-snapshot.ts`,
     find: "if (this.#setup.crc32(data) !== crc32) {",
     replace: "if (data.length < 0) {",
@@ -75,7 +75,7 @@ const states: readonly Mutation[] = [
   },
   {
     name: "purged-beyond-applied",
-    breaks: "I9: the log is purged behind a snapshot that is not installed yet",
+    breaks: "the log is not purged past the applied index",
     file: `${snapshots}/log-purger.ts`,
     find: "return Math.min(newest, appliedIndex, durableIndex) as LogIndex;",
     replace: "return newest as LogIndex;",
@@ -83,7 +83,7 @@ const states: readonly Mutation[] = [
   },
   {
     name: "transfer-hold-ignored",
-    breaks: "R7: a peer's snapshot is outdated before it has arrived, for ever",
+    breaks: "the log is retained while a peer receives a snapshot",
     file: `${snapshots}/log-purger.ts`,
     find: "const held = Math.min(covered, hold() ?? covered) as LogIndex;",
     replace: "const held = covered;",

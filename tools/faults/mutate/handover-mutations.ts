@@ -7,7 +7,7 @@ const tests = ["packages/d-engine/src/shared/handover.test.ts"];
 export const handoverMutations: readonly Mutation[] = [
   {
     name: "lock-taken-beside-its-holder",
-    breaks: "S1: who finds that the lock is held does not take it",
+    breaks: "a held directory lock is never taken",
     file: `${storage}/directory-lock.ts`,
     find: "if (name !== id) held ??=",
     replace: "if (name > id) held ??=",
@@ -15,7 +15,7 @@ export const handoverMutations: readonly Mutation[] = [
   },
   {
     name: "socket-named-before-it-listens",
-    breaks: "S3: a name in the lock directory is there from the first accepted connection on",
+    breaks: "a socket gets its name only once it accepts connections",
     file: `${storage}/named-socket.ts`,
     find: `await this.#listenFor(unfinished);
         await this.#system.files.rename(unfinished, this.pathOf(this.#name));`,
@@ -24,7 +24,7 @@ export const handoverMutations: readonly Mutation[] = [
   },
   {
     name: "late-close-removes-the-next-socket",
-    breaks: "S3: a host that closes late leaves the socket of its successor alone",
+    breaks: "a closing host does not remove its successor's socket",
     file: "packages/server/src/local/host-socket.ts",
     find: "return this.#socket.close();",
     replace: "return this.removeName().then(() => this.#socket.close());",
@@ -32,7 +32,7 @@ export const handoverMutations: readonly Mutation[] = [
   },
   {
     name: "unfinished-socket-is-given-up",
-    breaks: "who starts while another takes the lock goes on when that has cleared away its socket",
+    breaks: "a starting process retries if its unfinished socket was cleaned up",
     file: `${storage}/named-socket.ts`,
     find: "const attemptsMax = 20;",
     replace: "const attemptsMax = 1;",
@@ -40,7 +40,7 @@ export const handoverMutations: readonly Mutation[] = [
   },
   {
     name: "holder-written-in-two-steps",
-    breaks: "a host that is killed while it shows that it lives is followed at once",
+    breaks: "a host killed during a heartbeat is replaced immediately",
     file: `${storage}/lock-heartbeat.ts`,
     find: `await files.writeFile(unfinished, text);
       await files.rename(unfinished, this.#path);`,

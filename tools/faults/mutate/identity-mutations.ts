@@ -7,11 +7,11 @@ const storage = "packages/storage/src";
 const moves = "packages/simulator/src/scenarios/moves.test.ts";
 const scenes = "packages/simulator/src/scenarios/directories.test.ts";
 
-/** Which cluster a call is meant for. */
+/** Bugs that let a call reach the wrong cluster. */
 const clusters: readonly Mutation[] = [
   {
     name: "writes-for-another-cluster",
-    breaks: "no write takes effect in a cluster that its caller did not mean",
+    breaks: "a write takes effect only in the intended cluster",
     file: `${node}/streams/own-cluster.ts`,
     find: "if (meant === undefined || meant === clusterId) return;",
     replace: 'if (meant !== "") return;',
@@ -27,11 +27,11 @@ const clusters: readonly Mutation[] = [
   },
 ];
 
-/** When an empty member may take part. */
+/** Bugs in cluster bootstrap. */
 const founding: readonly Mutation[] = [
   {
     name: "founds-without-asking",
-    breaks: "F1: an existing cluster wins over a new one",
+    breaks: "an empty node prefers an existing cluster to a new one",
     file: `${node}/members/cluster-bootstrap.ts`,
     find: "this.#mayParticipate = !isInitialMember || !isEmpty;",
     replace: "this.#mayParticipate = true;",
@@ -39,7 +39,7 @@ const founding: readonly Mutation[] = [
   },
   {
     name: "founds-with-some",
-    breaks: "F2: every first member has said that it is new",
+    breaks: "bootstrap waits until all initial members report that they are new",
     file: `${node}/members/cluster-bootstrap.ts`,
     find: "if (this.#missing.size === 0)",
     replace: "if (this.#missing.size < this.#others.length)",
@@ -47,7 +47,7 @@ const founding: readonly Mutation[] = [
   },
   {
     name: "writes-before-all-are-recorded",
-    breaks: "whoever has data knows the directories of all first members",
+    breaks: "writes wait until all initial members' directories are recorded",
     file: `${node}/members/cluster-bootstrap.ts`,
     find: "this.#takesCommands = !isInitialMember;",
     replace: "this.#takesCommands = true;",
@@ -55,7 +55,7 @@ const founding: readonly Mutation[] = [
   },
   {
     name: "caller-counts-as-new",
-    breaks: "F2: a member with entries is asked what it knows",
+    breaks: "a member with a log does not count as new",
     file: `${node}/members/cluster-bootstrap.ts`,
     find: "if (from.term === 0)",
     replace: "if (from.term >= 0)",
@@ -63,7 +63,7 @@ const founding: readonly Mutation[] = [
   },
   {
     name: "joined-node-counts-as-new",
-    breaks: "F2: a node that has joined proves that there is a cluster",
+    breaks: "a node that has joined proves that a cluster exists",
     file: `${node}/members/cluster-bootstrap.ts`,
     find: " || identity.joinedAt > 0",
     replace: "",
@@ -71,7 +71,7 @@ const founding: readonly Mutation[] = [
   },
   {
     name: "former-directory-recorded",
-    breaks: "a node that is added anew can come with a new directory",
+    breaks: "a re-added node may use a new directory",
     file: `${node}/members/instance-registrar.ts`,
     find: "this.#seen.delete(nodeId))",
     replace: "this.#seen.has(nodeId))",
@@ -79,11 +79,11 @@ const founding: readonly Mutation[] = [
   },
 ];
 
-/** Data directories that were set back or copied. */
+/** Bugs in detecting rolled-back or copied data directories. */
 const directories: readonly Mutation[] = [
   {
     name: "directory-set-back-is-let-in",
-    breaks: "a member that lacks what it acknowledged does not vote",
+    breaks: "a member that lost acknowledged data does not vote",
     file: `${core}/start-lineage.ts`,
     find: "if (start.count <= earlier.count) return false;",
     replace: "if (start.count <= earlier.count) return true;",
@@ -91,7 +91,7 @@ const directories: readonly Mutation[] = [
   },
   {
     name: "directory-set-back-catches-up-by-restarts",
-    breaks: "no number of starts lets a directory in that was set back",
+    breaks: "a rolled-back directory stays refused after any number of restarts",
     file: `${core}/start-lineage.ts`,
     find: "earlier.nonce.startsWith(kept)",
     replace: "true",
@@ -99,7 +99,7 @@ const directories: readonly Mutation[] = [
   },
   {
     name: "copy-is-let-in-beside-its-member",
-    breaks: "one process is one member",
+    breaks: "only one process at a time acts as a member",
     file: `${node}/members/incarnation-tracker.ts`,
     find: "if (isOther && isCaller && this.isConnected(id))",
     replace: "if (isOther && !isCaller && this.isConnected(id))",
@@ -107,7 +107,7 @@ const directories: readonly Mutation[] = [
   },
   {
     name: "lost-log-comes-back",
-    breaks: "no later start of a directory brings back what it lost",
+    breaks: "a directory that lost entries stays refused after a restart",
     file: `${node}/members/incarnation-tracker.ts`,
     find: "this.#lost.has(instanceId)",
     replace: "this.#lost.has(start.nonce)",
@@ -115,7 +115,7 @@ const directories: readonly Mutation[] = [
   },
   {
     name: "lost-log-unnoticed",
-    breaks: "a leader never ignores that a follower lacks what it acknowledged",
+    breaks: "a leader notices when a follower lost acknowledged entries",
     file: `${core}/handlers/append-entries-response.ts`,
     find: "if (hasLostEntries(progress, response)) node.outbox.lostLog = from;",
     replace: "",
@@ -123,7 +123,7 @@ const directories: readonly Mutation[] = [
   },
   {
     name: "starts-not-counted",
-    breaks: "each start shows a higher count than the one before",
+    breaks: "each start increases the start count",
     file: `${core}/start-lineage.ts`,
     find: "last.count + 1",
     replace: "1",
@@ -131,7 +131,7 @@ const directories: readonly Mutation[] = [
   },
   {
     name: "running-member-is-replaced",
-    breaks: "a copy does not take the place of the member that it was made of",
+    breaks: "a copy cannot replace a running member",
     file: `${node}/services/join-cluster.ts`,
     find: "peer.silentMs < silentMs",
     replace: "peer.silentMs < 0",
@@ -139,7 +139,7 @@ const directories: readonly Mutation[] = [
   },
   {
     name: "lost-directory-replaced-at-once",
-    breaks: "a member that was silent for a moment is not replaced by an empty directory",
+    breaks: "a briefly silent member is not replaced by an empty directory",
     file: `${node}/members/succession.ts`,
     find: "witnessed.of(silenceOf(id)) < afterMs",
     replace: "witnessed.of(silenceOf(id)) < 0",
@@ -147,7 +147,7 @@ const directories: readonly Mutation[] = [
   },
   {
     name: "removed-member-comes-back-by-itself",
-    breaks: "what an operator has removed stays away until somebody adds it",
+    breaks: "a removed member stays out until an operator adds it",
     file: `${node}/services/join-cluster.ts`,
     find: "if (known === undefined) throw notAdded(id);",
     replace: "if (known === undefined) return true;",
@@ -155,7 +155,7 @@ const directories: readonly Mutation[] = [
   },
   {
     name: "former-directory-speaks",
-    breaks: "R13: a directory whose node was removed and added anew is never counted again",
+    breaks: "the old directory of a re-added node never counts again",
     file: `${node}/members/member-directories.ts`,
     find: "if (isReadded && this.instanceOf(id) === instanceId) return true;",
     replace: "",
@@ -163,7 +163,7 @@ const directories: readonly Mutation[] = [
   },
   {
     name: "volume-opened-on-two-machines",
-    breaks: "S12: a volume that two machines have mounted is opened by one",
+    breaks: "a volume mounted on two machines is opened by only one",
     file: `${storage}/node/lock-contender.ts`,
     find: "if (remote.length === 0) return undefined;",
     replace: "if (remote.length >= 0) return undefined;",
@@ -171,11 +171,11 @@ const directories: readonly Mutation[] = [
   },
 ];
 
-/** Members at other addresses than before. */
+/** Bugs in finding members whose address changed. */
 const addresses: readonly Mutation[] = [
   {
     name: "whoever-answers-is-the-member",
-    breaks: "a node is no other member because it is where that one was",
+    breaks: "members are identified by id, not by address",
     file: `${node}/members/peer-admission.ts`,
     find: "if (expected !== undefined && expected !== peer.nodeId) {",
     replace: "if (expected !== undefined && expected < 0) {",
@@ -183,7 +183,7 @@ const addresses: readonly Mutation[] = [
   },
   {
     name: "moved-members-searched-late",
-    breaks: "members that all move at once soon have a leader",
+    breaks: "members that all move together soon elect a leader",
     file: `${node}/members/member-search.ts`,
     find: "await Promise.all(wanted.map(find));",
     replace: "wanted.map(() => find);",
@@ -191,7 +191,7 @@ const addresses: readonly Mutation[] = [
   },
   {
     name: "unreached-address-recorded",
-    breaks: "no address replaces another that members cannot reach",
+    breaks: "an unreachable address never replaces a recorded one",
     file: `${node}/members/address-recorder.ts`,
     find: "return isAlone || this.#setup.isReachedAt(id, place.address) ? place : undefined;",
     replace: "return place;",
@@ -199,7 +199,7 @@ const addresses: readonly Mutation[] = [
   },
   {
     name: "client-forgets-former-addresses",
-    breaks: "a new address that a client cannot reach leaves it the one that it can",
+    breaks: "a client falls back to a member's former address",
     file: `${client}/routing/leader-cache.ts`,
     find: "for (const { address } of this.#former) known.add(address);",
     replace: "",
@@ -207,7 +207,7 @@ const addresses: readonly Mutation[] = [
   },
   {
     name: "unrecorded-member-not-followed",
-    breaks: "a learner is found that moved before the leader met it",
+    breaks: "a learner that moved before its first handshake is still found",
     file: `${node}/members/cluster-bootstrap.ts`,
     find: "this.onMember?.(from);",
     replace: "if (known(from.nodeId)) this.onMember?.(from);",
@@ -215,7 +215,7 @@ const addresses: readonly Mutation[] = [
   },
   {
     name: "swapped-members-not-searched",
-    breaks: "members are found at each other's former addresses",
+    breaks: "members that swap addresses find each other",
     file: `${node}/members/member-search.ts`,
     find: "id === undefined || member.id === id",
     replace: "id !== 0 || member.id === id",
@@ -223,7 +223,7 @@ const addresses: readonly Mutation[] = [
   },
   {
     name: "leader-not-asked-for",
-    breaks: "a member and its leader find each other when both have moved",
+    breaks: "a member finds its leader after both have moved",
     file: `${node}/members/member-search.ts`,
     find: "answer?.leaderAddress ?? []",
     replace: "answer?.from.address ?? []",
@@ -239,7 +239,7 @@ const addresses: readonly Mutation[] = [
   },
 ];
 
-/** Bugs of who belongs to which cluster, where, and with which data. */
+/** Bugs in cluster, member and directory identity. */
 export const identityMutations: readonly Mutation[] = [
   ...clusters,
   ...founding,

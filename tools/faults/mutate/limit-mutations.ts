@@ -6,11 +6,11 @@ const watch = "packages/node/src/streams/watch";
 const limits = ["packages/server/test/wire/limits.test.ts"];
 const watchStream = ["packages/server/test/services/watch-stream.test.ts"];
 
-/** What connections may take, and what hostile ones get. */
+/** Bugs in connection limits and in handling hostile clients. */
 export const limitMutations: readonly Mutation[] = [
   {
     name: "connections-not-counted",
-    breaks: "connectionsMax",
+    breaks: "connectionsMax is enforced",
     file: `${wire}/connection-gate.ts`,
     find: "if (this.#open >= max) {",
     replace: "if (this.#open > max) {",
@@ -18,7 +18,7 @@ export const limitMutations: readonly Mutation[] = [
   },
   {
     name: "connections-of-an-address-not-counted",
-    breaks: "connectionsPerAddressMax",
+    breaks: "connectionsPerAddressMax is enforced",
     file: `${wire}/connection-gate.ts`,
     find: "if (ofAddress >= perAddressMax) {",
     replace: "if (ofAddress > perAddressMax) {",
@@ -26,7 +26,7 @@ export const limitMutations: readonly Mutation[] = [
   },
   {
     name: "connections-never-leave",
-    breaks: "a connection that has ended counts on",
+    breaks: "a closed connection releases its quota",
     file: `${wire}/connection-gate.ts`,
     find: 'socket.once("close", () => this.#leave(address));',
     replace: "",
@@ -34,7 +34,7 @@ export const limitMutations: readonly Mutation[] = [
   },
   {
     name: "unread-answers-not-counted",
-    breaks: "unsentBytesMax",
+    breaks: "unsentBytesMax is enforced",
     file: `${wire}/response-budget.ts`,
     find: "if (unread + answerBytes > unsentBytesMax) {",
     replace: "if (unread + answerBytes < 0) {",
@@ -42,7 +42,7 @@ export const limitMutations: readonly Mutation[] = [
   },
   {
     name: "pings-for-free",
-    breaks: "idlePingsMax",
+    breaks: "idlePingsMax is enforced",
     file: "packages/rpc/src/server/connection-monitor.ts",
     find: "nowMs) > idlePingsMax) {",
     replace: "nowMs) > 1_000_000 * idlePingsMax) {",
@@ -50,7 +50,7 @@ export const limitMutations: readonly Mutation[] = [
   },
   {
     name: "pings-counted-while-answered",
-    breaks: "who measures a line by pings loses it",
+    breaks: "pings on an active connection are not counted as idle",
     file: "packages/rpc/src/server/connection-monitor.ts",
     find: "if (connection.answered === seen.answered) seen",
     replace: "seen",
@@ -58,7 +58,7 @@ export const limitMutations: readonly Mutation[] = [
   },
   {
     name: "headers-without-bound",
-    breaks: "headerBytesMax",
+    breaks: "headerBytesMax is enforced",
     file: "packages/rpc/src/server/server-connection.ts",
     find: "headerBytesMax: options.headerBytesMax,",
     replace: "headerBytesMax: 64 * options.headerBytesMax,",
@@ -66,7 +66,7 @@ export const limitMutations: readonly Mutation[] = [
   },
   {
     name: "port-waits-for-silent-connections",
-    breaks: "closing waits for who says nothing",
+    breaks: "shutdown does not wait for silent connections",
     file: `${http2}/http2-port.ts`,
     find: "else connection.destroy();",
     replace: "",
@@ -74,7 +74,7 @@ export const limitMutations: readonly Mutation[] = [
   },
   {
     name: "port-lets-half-a-handshake-in",
-    breaks: "who takes no note of the node's bounds is let in",
+    breaks: "a client must acknowledge the node's SETTINGS",
     file: "packages/rpc/src/http2/http2-connection.ts",
     find: "return this.#hasPeerSettings && this.#hasAcknowledged;",
     replace: "return this.#hasPeerSettings;",
@@ -82,7 +82,7 @@ export const limitMutations: readonly Mutation[] = [
   },
   {
     name: "port-keeps-slow-requests",
-    breaks: "slowRequestMs",
+    breaks: "slowRequestMs is enforced",
     file: "packages/rpc/src/server/connection-monitor.ts",
     find: "nowMs - stream.openedMs >= slowRequestMs",
     replace: "nowMs - stream.openedMs >= 1_000 * slowRequestMs",
@@ -90,7 +90,7 @@ export const limitMutations: readonly Mutation[] = [
   },
   {
     name: "port-keeps-slow-readers",
-    breaks: "slowReaderMs",
+    breaks: "slowReaderMs is enforced",
     file: "packages/rpc/src/server/connection-monitor.ts",
     find: "if (stream.unsentBytes === 0) return false;",
     replace: "return false;",
@@ -98,7 +98,7 @@ export const limitMutations: readonly Mutation[] = [
   },
   {
     name: "port-sends-beyond-the-window",
-    breaks: "flow control of a stream",
+    breaks: "a stream's flow-control window is respected",
     file: "packages/rpc/src/http2/sending.ts",
     find: "Math.min(FRAME_PAYLOAD_BYTES, this.#window, stream.sendWindow)",
     replace: "Math.min(FRAME_PAYLOAD_BYTES, this.#window)",
@@ -106,7 +106,7 @@ export const limitMutations: readonly Mutation[] = [
   },
   {
     name: "port-forgets-headers-too-late",
-    breaks: "the table of HPACK, and with it every header after that",
+    breaks: "the HPACK table evicts entries at its size limit",
     file: "packages/rpc/src/http2/hpack-decoder.ts",
     find: "while (this.#tableBytes > this.#tableLimit)",
     replace: "while (this.#tableBytes > 2 * this.#tableLimit)",
@@ -114,7 +114,7 @@ export const limitMutations: readonly Mutation[] = [
   },
   {
     name: "watches-of-a-connection-not-counted",
-    breaks: "watchesPerConnectionMax",
+    breaks: "watchesPerConnectionMax is enforced",
     file: `${watch}/watch-quota.ts`,
     find: "if (count >= watchesPerConnectionMax) {",
     replace: "if (count > watchesPerConnectionMax) {",
@@ -122,7 +122,7 @@ export const limitMutations: readonly Mutation[] = [
   },
   {
     name: "watches-never-leave",
-    breaks: "a watch that has ended counts on",
+    breaks: "an ended watch releases its quota",
     file: `${watch}/watch-stream.ts`,
     find: "if (this.#watches.delete(id)) this.#setup.quota.leave(this.#call.connection);",
     replace: "this.#watches.delete(id);",
@@ -130,7 +130,7 @@ export const limitMutations: readonly Mutation[] = [
   },
   {
     name: "watch-id-that-cannot-be-given-back",
-    breaks: "a client ends the node with one watch (78)",
+    breaks: "an oversized watch id cannot crash a node",
     file: `${watch}/watch-stream.ts`,
     find: "if (id > Number.MAX_SAFE_INTEGER) {",
     replace: "if (id < 0) {",
@@ -138,7 +138,7 @@ export const limitMutations: readonly Mutation[] = [
   },
   {
     name: "command-that-no-follower-can-be-sent",
-    breaks: "what is in the log can be replicated",
+    breaks: "every log entry can be replicated",
     file: "packages/node/src/driver/writes/admission-control.ts",
     find: "this.#checkSize(bytes);",
     replace: "",
@@ -146,7 +146,7 @@ export const limitMutations: readonly Mutation[] = [
   },
   {
     name: "exhausted-means-refused",
-    breaks: "a write that was done is told as one that was not",
+    breaks: "an applied write is never reported as rejected",
     file: "packages/client/src/protocol/call-failure.ts",
     find: "if (requestBytes !== undefined && Number(found[1]) !== requestBytes) return undefined;",
     replace: "",
@@ -154,7 +154,7 @@ export const limitMutations: readonly Mutation[] = [
   },
   {
     name: "any-term-believed",
-    breaks: "a member leads into a term from which there is no next (78)",
+    breaks: "a peer cannot push the term to its maximum",
     file: "packages/core/src/raft-node.ts",
     find: "return term <= node.term + termJumpMax;",
     replace: "return term >= 0;",
@@ -162,7 +162,7 @@ export const limitMutations: readonly Mutation[] = [
   },
   {
     name: "question-that-cannot-be-answered",
-    breaks: "a peer ends a node with one message (78)",
+    breaks: "an oversized read id cannot crash a node",
     file: "packages/server/src/peers/peer-codec.ts",
     find: "if (Number.isSafeInteger(id.nonce) && Number.isSafeInteger(id.sequence)) return id;",
     replace: "if (id.nonce >= 0) return id;",

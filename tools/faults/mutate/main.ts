@@ -8,19 +8,19 @@ import { firstFailure } from "./run-tests.js";
 import { Simulator } from "./simulator.js";
 import { TreeCopy } from "./tree-copy.js";
 
-const help = `Puts deliberate bugs into a copy of the sources, one at a time, and checks that each
-makes a test fail. One that does not shows a hole in the tests.
+const help = `Plants deliberate bugs in a copy of the sources, one at a time, and checks that each makes a
+test fail. A bug that survives reveals a gap in the tests.
 
 Usage: npm run mutate -- [options]
 
-  --only NAME    one bug, by its name; may be given several times
-  --simulate     runs the simulator, too, and counts the seeds to the failure
-  --seeds N      seeds that the simulator may use for one bug (default 100)
-  --list         names the bugs and what they break
-  --json         the results as JSON on stdout
+  --only NAME    plant only this bug; can be repeated
+  --simulate     also run the simulator, and count the seeds until it fails
+  --seeds N      maximum number of seeds per bug (default 100)
+  --list         list the bugs and the guarantees that they break
+  --json         print the results as JSON
   --help
 
-Exit codes: 0 all killed, 1 a bug survived, 2 wrong arguments, or the tree fails without any bug.`;
+Exit codes: 0 all killed, 1 a bug survived, 2 bad arguments or the unmodified tree fails.`;
 
 interface Settings {
   readonly mutations: readonly Mutation[];
@@ -62,7 +62,7 @@ async function run(settings: Settings, copy: TreeCopy): Promise<MutationResult[]
   const { mutations, simulate, seeds } = settings;
   copy.check(mutations);
   const simulator = simulate ? new Simulator(copy.root) : undefined;
-  await checkSound(settings, copy, simulator);
+  await checkBaseline(settings, copy, simulator);
   const results: MutationResult[] = [];
   for (const [at, mutation] of mutations.entries()) {
     const head = `${at + 1}/${mutations.length} ${mutation.name}`;
@@ -83,31 +83,33 @@ async function run(settings: Settings, copy: TreeCopy): Promise<MutationResult[]
   return results;
 }
 
-/** Without any bug everything must pass, or a failure would prove nothing. */
-async function checkSound(
+/** Checks that everything passes without mutations. Otherwise a failure would prove nothing. */
+async function checkBaseline(
   { mutations, seeds }: Settings,
   copy: TreeCopy,
   simulator: Simulator | undefined,
 ): Promise<void> {
-  progress("the tree without any bug");
+  progress("checking the unmodified tree");
   const paths = new Set(mutations.flatMap(({ tests }) => tests));
   const failure = await firstFailure(copy.root, [...paths]);
-  if (failure !== undefined) throw new Error(`fails without any bug: ${failure}`);
+  if (failure !== undefined) throw new Error(`the unmodified tree fails: ${failure}`);
   await simulator?.build();
-  const verdict = await simulator?.search(seeds, (seed) => progress(`no bug: seed ${seed}`));
+  const verdict = await simulator?.search(seeds, (seed) =>
+    progress(`unmodified tree: seed ${seed}`),
+  );
   if (verdict?.kind === "killed") {
-    throw new Error(`seed ${verdict.seed} fails without any bug: ${verdict.by}`);
+    throw new Error(`seed ${verdict.seed} fails on the unmodified tree: ${verdict.by}`);
   }
 }
 
 function details({ test, simulator, seconds }: MutationResult): string {
   const parts = [test ?? "no test failed"];
   if (simulator?.kind === "killed") parts.push(`seed ${simulator.seed}: ${simulator.by}`);
-  if (simulator?.kind === "survived") parts.push(`no seed up to ${simulator.seeds}`);
+  if (simulator?.kind === "survived") parts.push(`no seed up to ${simulator.seeds} failed`);
   return `${parts.join("; ")} (${seconds} s)`;
 }
 
-/** A line that the next one replaces; for people only. */
+/** Shows a status line that the next one overwrites. Terminals only. */
 function progress(line: string): void {
   if (process.stderr.isTTY) process.stderr.write(`\r\x1b[K${line}`);
 }

@@ -7,7 +7,7 @@ import { MUTATIONS } from "./mutations.js";
 const root = join(import.meta.dirname, "..", "..", "..");
 
 describe.each(MUTATIONS)("the mutation $name", (mutation) => {
-  it("finds its text exactly once in the present tree", () => {
+  it("matches the current source exactly once", () => {
     const source = readFileSync(join(root, mutation.file), "utf8");
     expect(applyMutation(source, mutation)).not.toBe(source);
   });
@@ -19,7 +19,7 @@ describe.each(MUTATIONS)("the mutation $name", (mutation) => {
 });
 
 describe("the mutations", () => {
-  it("are at least 25, each with a name of its own", () => {
+  it("number at least 25 and have unique names", () => {
     const names = new Set(MUTATIONS.map(({ name }) => name));
     expect(names.size).toBe(MUTATIONS.length);
     expect(names.size).toBeGreaterThanOrEqual(25);
@@ -29,21 +29,21 @@ describe("the mutations", () => {
 describe("applyMutation", () => {
   const mutation: Mutation = {
     name: "m",
-    breaks: "R1",
+    breaks: "a rule",
     file: "a.ts",
     find: "a < b",
     replace: "$& || a",
     tests: ["a.test.ts"],
   };
 
-  it("replaces the text by itself, without patterns", () => {
+  it("inserts the replacement literally, without expanding $ patterns", () => {
     expect(applyMutation("if (a < b) return;", mutation)).toBe("if ($& || a) return;");
   });
 
   it.each([
-    { name: "is gone", source: "if (b > a) return;", times: 0 },
-    { name: "stands there twice", source: "a < b && a < b", times: 2 },
+    { name: "is missing", source: "if (b > a) return;", times: 0 },
+    { name: "occurs twice", source: "a < b && a < b", times: 2 },
   ])("throws when the text $name", ({ source, times }) => {
-    expect(() => applyMutation(source, mutation)).toThrow(`stands ${times} times in a.ts`);
+    expect(() => applyMutation(source, mutation)).toThrow(`occurs ${times} times in a.ts`);
   });
 });

@@ -14,7 +14,7 @@ import { portMutations } from "./port-mutations.js";
 import { readMutations } from "./read-mutations.js";
 import { storageMutations } from "./storage-mutations.js";
 
-/** Every deliberate bug, in the order of the report. */
+/** Every deliberate bug, in report order. */
 export const MUTATIONS: readonly Mutation[] = [
   ...coreMutations,
   ...readMutations,

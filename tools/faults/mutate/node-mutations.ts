@@ -3,11 +3,11 @@ import type { Mutation } from "./mutation.js";
 const driver = "packages/node/src/driver";
 const kv = "packages/kv/src";
 
-/** The driver: what callers are told, and when. */
+/** Bugs in when the driver responds to callers, and with what outcome. */
 const drivers: readonly Mutation[] = [
   {
     name: "messages-leave-a-batch-early",
-    breaks: "I11",
+    breaks: "a message waits until the state that it depends on is durable",
     file: `${driver}/held-messages.ts`,
     find: "if (next.batch > persisted) return;",
     replace: "if (next.batch > persisted + 1) return;",
@@ -15,7 +15,7 @@ const drivers: readonly Mutation[] = [
   },
   {
     name: "applies-beyond-known-commit",
-    breaks: "I5, R8",
+    breaks: "recovery applies only committed entries",
     file: `${driver}/recovery/recovery.ts`,
     find: "Math.max(storage.log.recovered.commitIndex, held) as LogIndex;",
     replace: "last.index;",
@@ -23,7 +23,7 @@ const drivers: readonly Mutation[] = [
   },
   {
     name: "write-acknowledged-at-append",
-    breaks: "I7, C1",
+    breaks: "a write is acknowledged only after it commits",
     file: `${driver}/writes/proposal-queue.ts`,
     find: "const { waiters, earliestMs, sinceMs } = batch;",
     replace:
@@ -34,7 +34,7 @@ const drivers: readonly Mutation[] = [
   },
   {
     name: "timeout-in-log-says-rejected",
-    breaks: "C2, C3",
+    breaks: "a timeout after the append is reported as an unknown outcome",
     file: `${driver}/writes/proposal-queue.ts`,
     find: '"OUTCOME_UNKNOWN",\n    "timed out after',
     replace: '"CLUSTER_UNAVAILABLE",\n    "timed out after',
@@ -42,7 +42,7 @@ const drivers: readonly Mutation[] = [
   },
   {
     name: "another-terms-entry-acknowledges",
-    breaks: "C1, scenario 24",
+    breaks: "an overwritten proposal is not acknowledged",
     file: `${driver}/writes/proposal-queue.ts`,
     find: "while (batch !== undefined && isOverwritten(batch, entry)) {",
     replace: "while (batch !== undefined && entry.index < 0) {",
@@ -50,7 +50,7 @@ const drivers: readonly Mutation[] = [
   },
   {
     name: "failed-node-says-rejected",
-    breaks: "C2, scenario 55",
+    breaks: "a node failure is reported as an unknown outcome",
     file: `${driver}/driver-errors.ts`,
     find: "    { cause },\n",
     replace: '    { cause, outcome: "rejected" },\n',
@@ -58,7 +58,7 @@ const drivers: readonly Mutation[] = [
   },
   {
     name: "lease-checked-before-the-value",
-    breaks: "R1, I10, scenario 38",
+    breaks: "a lease read checks the lease after it reads the value",
     file: `${driver}/reads/reads.ts`,
     find: 'const value = serve();\n    if (level === "eventual") {\n      counters.readsEventual += 1;\n    } else {\n      if (!this.#leaseHolds()) return undefined;',
     replace:
@@ -67,7 +67,7 @@ const drivers: readonly Mutation[] = [
   },
   {
     name: "read-served-before-applied",
-    breaks: "I10, scenario 40",
+    breaks: "a read waits until its read index is applied",
     file: `${driver}/reads/read-queue.ts`,
     find: "if (index <= applied) {",
     replace: "if (index >= 0) {",
@@ -75,7 +75,7 @@ const drivers: readonly Mutation[] = [
   },
   {
     name: "read-joins-asked-batch",
-    breaks: "I10: the index may be older than the read",
+    breaks: "a read never uses an index requested before it arrived",
     file: `${driver}/reads/read-queue.ts`,
     find: "this.#asked.set(requestId, this.#open);\n    this.#open = newBatch();",
     replace:
@@ -87,7 +87,7 @@ const drivers: readonly Mutation[] = [
   },
   {
     name: "rejected-write-proposed",
-    breaks: "C3: timed out in the queue, told as rejected, and applied",
+    breaks: "a write that timed out in the queue is never applied",
     file: `${driver}/writes/proposal-queue.ts`,
     find: "const wanted = batch.waiters.every(isOpen) ? batch : withoutClosed(batch);",
     replace: "const wanted = batch;",
@@ -95,7 +95,7 @@ const drivers: readonly Mutation[] = [
   },
   {
     name: "closing-node-says-rejected",
-    breaks: "C2, C3: proposed writes may still take effect",
+    breaks: "shutdown reports proposed writes as an unknown outcome",
     file: `${driver}/requests.ts`,
     find: "this.#proposals.failAll(closed, unknown);",
     replace: "this.#proposals.failAll(closed, closed);",
@@ -103,7 +103,7 @@ const drivers: readonly Mutation[] = [
   },
   {
     name: "value-shared-with-caller",
-    breaks: "I12: who writes to a value that was read changes the store",
+    breaks: "modifying a returned value does not change the store",
     file: "packages/node/src/clients/embedded-client.ts",
     find: "return value === undefined ? undefined : this.#copies.copy(value);",
     replace: "return value;",
@@ -111,11 +111,11 @@ const drivers: readonly Mutation[] = [
   },
 ];
 
-/** The key-value state machine. */
+/** Bugs in the key-value state machine. */
 const stores: readonly Mutation[] = [
   {
     name: "failed-swap-takes-a-revision",
-    breaks: "one revision a change",
+    breaks: "only a change increases the revision",
     file: `${kv}/handlers/compare-and-swap.ts`,
     find: "if (succeeded) store.set(key, row, command.value, 0, command.value.length);",
     replace:
@@ -126,7 +126,7 @@ const stores: readonly Mutation[] = [
   },
   {
     name: "absent-equals-empty",
-    breaks: "C1: a swap that expects no key takes an empty value",
+    breaks: "compare-and-swap distinguishes a missing key from an empty value",
     file: `${kv}/handlers/compare-and-swap.ts`,
     find: "if (record === undefined || expected === undefined) return record === expected;",
     replace:
@@ -137,7 +137,7 @@ const stores: readonly Mutation[] = [
   },
   {
     name: "view-sees-later-writes",
-    breaks: "R16: a snapshot is not one state",
+    breaks: "a snapshot is a consistent point-in-time state",
     file: `${kv}/records/key-order.ts`,
     find: "    this.#epoch++;\n",
     replace: "",
@@ -145,7 +145,7 @@ const stores: readonly Mutation[] = [
   },
   {
     name: "rows-are-not-used-again",
-    breaks: "L6: memory grows with every key that comes and goes",
+    breaks: "the memory of deleted keys is reused",
     file: `${kv}/records/record-page.ts`,
     find: "    this.#free = at;\n",
     replace: "",
@@ -153,7 +153,7 @@ const stores: readonly Mutation[] = [
   },
   {
     name: "scan-stops-before-0xff",
-    breaks: "C1: keys are missing from scans",
+    breaks: "a prefix scan returns every matching key",
     file: `${kv}/prefix-range.ts`,
     find: '"\\u0100"',
     replace: '"\\u00ff"',
@@ -161,7 +161,7 @@ const stores: readonly Mutation[] = [
   },
   {
     name: "scan-page-repeats-a-key",
-    breaks: "C1: a key stands in two pages of a scan",
+    breaks: "no key appears in two pages of a scan",
     file: `${kv}/prefix-range.ts`,
     find: "{ from: after + lowestByte, to }",
     replace: "{ from: after, to }",
@@ -169,11 +169,11 @@ const stores: readonly Mutation[] = [
   },
 ];
 
-/** Whom a node believes to be the member that it calls itself. */
+/** Bugs in verifying a peer's identity. */
 const identities: readonly Mutation[] = [
   {
     name: "replaced-directory-is-believed",
-    breaks: "R13, scenario 35",
+    breaks: "a replaced directory is refused",
     file: "packages/node/src/members/handshake.ts",
     find: "if (directory.instanceOf(id) !== instanceId) return own;",
     replace: "",
@@ -181,7 +181,7 @@ const identities: readonly Mutation[] = [
   },
   {
     name: "returned-member-stays-a-stranger",
-    breaks: "R13",
+    breaks: "a re-added member is accepted with its new directory",
     file: "packages/node/src/members/handshake.ts",
     find: "recordedAt > lastApplied",
     replace: "recordedAt < lastApplied",
@@ -189,11 +189,11 @@ const identities: readonly Mutation[] = [
   },
 ];
 
-/** The client: what it tries again, and what it says. */
+/** Bugs in client retries and reported outcomes. */
 const clients: readonly Mutation[] = [
   {
     name: "unknown-write-tried-again",
-    breaks: "C2, scenario 62",
+    breaks: "a write of unknown outcome is not retried",
     file: "packages/client/src/api/retry.ts",
     find: '(class_ === "readsOnly" || error.outcome === "unknown")',
     replace: 'class_ === "never"',
@@ -201,7 +201,7 @@ const clients: readonly Mutation[] = [
   },
   {
     name: "lost-answer-says-rejected",
-    breaks: "C2, C3, scenario 62",
+    breaks: "a lost response is reported as an unknown outcome",
     file: "packages/client/src/routing/retrying-caller.ts",
     find: 'if (operation === "read") return new EngineError("CLUSTER_UNAVAILABLE", message);',
     replace: 'if (operation !== undefined) return new EngineError("CLUSTER_UNAVAILABLE", message);',

@@ -7,11 +7,11 @@ const guests = ["packages/server/test/local/dead-guests.test.ts"];
 const lock = ["packages/storage/test/directory-lock.test.ts"];
 const owned = [`${storage}/owned-directory.test.ts`];
 
-/** Bugs in what processes that share a directory promise, and in how an engine keeps its directory. */
+/** Bugs in shared directories and directory ownership. */
 export const ownershipMutations: readonly Mutation[] = [
   {
     name: "guest-writes-without-a-session",
-    breaks: "by default, a host that dies leaves no write of a guest unknown",
+    breaks: "by default, a guest's writes have a known outcome if the host dies",
     file: "packages/d-engine/src/shared/host-election.ts",
     find: "config.exactlyOnce ?? true",
     replace: "config.exactlyOnce ?? false",
@@ -19,7 +19,7 @@ export const ownershipMutations: readonly Mutation[] = [
   },
   {
     name: "host-repeats-an-unknown-write",
-    breaks: "C2: a host's own write is passed to the next host only if it had no effect",
+    breaks: "a host's write is retried on the next host only if it had no effect",
     file: `${local}/shared-client.ts`,
     find: 'isEngineError(error, "CLOSED") && error.outcome === "rejected"',
     replace: 'isEngineError(error, "CLOSED")',
@@ -27,7 +27,7 @@ export const ownershipMutations: readonly Mutation[] = [
   },
   {
     name: "any-socket-error-is-death",
-    breaks: "only proof counts as a guest's death",
+    breaks: "a guest counts as dead only with proof",
     file: `${storage}/probe-socket.ts`,
     find: 'if (!isRefusal(error)) return "unknown";',
     replace: 'if (!isRefusal(error)) return "dead";',
@@ -35,7 +35,7 @@ export const ownershipMutations: readonly Mutation[] = [
   },
   {
     name: "torn-lease-line-believed",
-    breaks: "a line of a lease list counts only when it is complete",
+    breaks: "an incomplete line in a lease list is ignored",
     file: `${local}/lease-list.ts`,
     find: '.split("\\n").slice(0, -1)',
     replace: '.split("\\n")',
@@ -43,7 +43,7 @@ export const ownershipMutations: readonly Mutation[] = [
   },
   {
     name: "lease-of-another-ends-with-guest",
-    breaks: "a lease whose id the guest did not get from the store is not revoked with it",
+    breaks: "a lease with a caller-chosen id survives the guest's death",
     file: `${local}/shared-client.ts`,
     find: "if (isOwn && options.keepAlive !== false)",
     replace: "if (options.keepAlive !== false)",
@@ -51,7 +51,7 @@ export const ownershipMutations: readonly Mutation[] = [
   },
   {
     name: "unrenewed-lease-ends-with-guest",
-    breaks: "a lease that the guest does not keep alive is not revoked with it",
+    breaks: "a lease that the guest does not keep alive survives its death",
     file: `${local}/shared-client.ts`,
     find: "if (isOwn && options.keepAlive !== false)",
     replace: "if (isOwn)",
@@ -75,7 +75,7 @@ export const ownershipMutations: readonly Mutation[] = [
   },
   {
     name: "refusal-is-death-everywhere",
-    breaks: "on macOS and the BSDs a refused connection is no proof of death",
+    breaks: "on macOS and BSD, a refused connection does not prove death",
     file: `${storage}/socket-path.ts`,
     find: 'return platformOf(system) === "linux";',
     replace: "return true;",
@@ -83,7 +83,7 @@ export const ownershipMutations: readonly Mutation[] = [
   },
   {
     name: "silent-close-is-death",
-    breaks: "S1: a holder that is out of descriptors keeps the lock",
+    breaks: "a holder that is out of file descriptors keeps the lock",
     file: `${storage}/lock-inquiry.ts`,
     find: "  return silent;",
     replace: '  return { kind: "absent" };',
@@ -91,7 +91,7 @@ export const ownershipMutations: readonly Mutation[] = [
   },
   {
     name: "kernel-lock-not-taken",
-    breaks: "S1: the lock outlives its files",
+    breaks: "the lock survives the deletion of its files",
     file: `${storage}/owned-directory.ts`,
     find: "takeKernelLock: () => takeKernelLock(directory)",
     replace: "takeKernelLock: undefined",
@@ -99,7 +99,7 @@ export const ownershipMutations: readonly Mutation[] = [
   },
   {
     name: "deleted-log-acknowledged",
-    breaks: "I7: no write is acknowledged once its file has been deleted",
+    breaks: "no write is acknowledged after its log file was deleted",
     file: `${storage}/node-file-system.ts`,
     find: "this.#guard === undefined ? durable : durable.then(this.#guard.assertLinked)",
     replace: "durable",
@@ -107,7 +107,7 @@ export const ownershipMutations: readonly Mutation[] = [
   },
   {
     name: "files-found-by-path",
-    breaks: "no file is created in a directory that has taken the place of ours",
+    breaks: "no file is created in a directory that replaced ours",
     file: `${storage}/pinned-directory.ts`,
     find: "(descriptorPath ?? this.realPath)",
     replace: "this.realPath",
@@ -123,7 +123,7 @@ export const ownershipMutations: readonly Mutation[] = [
   },
   {
     name: "command-compacts-history",
-    breaks: "a command never compacts the store by its own defaults",
+    breaks: "a CLI command never compacts the store with its own defaults",
     file: "packages/node/src/kv-node/kv-node.ts",
     find: "if (driver.skipsMaintenance) return false;",
     replace: "",

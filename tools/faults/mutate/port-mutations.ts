@@ -6,11 +6,13 @@ const node = "packages/node/src";
 const transportLimits = "packages/d-engine/test/transport-limits.test.ts";
 const badConnections = "packages/d-engine/test/bad-connections.test.ts";
 
-/** Bugs that let a request stop a node or bypass its users, and bugs that break clients behind a proxy. */
+/**
+ * Bugs that let a request stop a node or bypass authentication, or break clients behind a proxy.
+ */
 export const portMutations: readonly Mutation[] = [
   {
     name: "exception-reaches-the-process",
-    breaks: "a bad connection ends only itself",
+    breaks: "an exception on a connection closes only that connection",
     file: "packages/rpc/src/http2/http2-connection.ts",
     find: "this.#onError(error);",
     replace: "throw error;",
@@ -26,7 +28,7 @@ export const portMutations: readonly Mutation[] = [
   },
   {
     name: "encoding-found-on-the-prototype",
-    breaks: "names from a peer are not looked up in objects",
+    breaks: "names from a peer cannot match inherited object properties",
     file: "packages/rpc/src/http2/message-reader.ts",
     find: "!DECOMPRESSORS.has(this.#encoding)",
     replace: "!(this.#encoding in { gzip: 1, deflate: 1 })",
@@ -50,7 +52,7 @@ export const portMutations: readonly Mutation[] = [
   },
   {
     name: "unread-responses-pile-up",
-    breaks: "a stream whose responses are unread is not read",
+    breaks: "a stream with unread responses stops reading requests",
     file: `${wire}/http2/grpc-exchange.ts`,
     find: "this.#setBackedUp(true);",
     replace: "",
@@ -58,7 +60,7 @@ export const portMutations: readonly Mutation[] = [
   },
   {
     name: "every-reset-is-rapid",
-    breaks: "honest clients are not a flood",
+    breaks: "ordinary cancellations do not count as a reset flood",
     file: "packages/rpc/src/server/server-connection.ts",
     find: "if (stream.id > this.#newestOfEarlierReads) this",
     replace: "if (stream.id > 0) this",
@@ -66,7 +68,7 @@ export const portMutations: readonly Mutation[] = [
   },
   {
     name: "provoked-resets-are-free",
-    breaks: "the protection against rapid resets",
+    breaks: "resets provoked by the client count as rapid resets",
     file: "packages/rpc/src/server/server-connection.ts",
     find: "stream.reset(code);\n    this.#countRapidReset();",
     replace: "stream.reset(code);",
@@ -74,7 +76,7 @@ export const portMutations: readonly Mutation[] = [
   },
   {
     name: "grpc-web-gets-200",
-    breaks: "no 200 for a request that was not served",
+    breaks: "an unserved request never gets status 200",
     file: "packages/rpc/src/server/request-headers.ts",
     find: "grpc[+;]/",
     replace: "grpc[-+;]/",
@@ -82,7 +84,7 @@ export const portMutations: readonly Mutation[] = [
   },
   {
     name: "pipelined-requests-all-start",
-    breaks: "unsentBytesMax over HTTP/1.1",
+    breaks: "unsentBytesMax is enforced over HTTP/1.1",
     file: `${wire}/http1/http1-connection.ts`,
     find: "if (this.#requests.length === 1) this.#serveNext();",
     replace: "this.#setup.handle(request, response, this);",
@@ -90,7 +92,7 @@ export const portMutations: readonly Mutation[] = [
   },
   {
     name: "http1-keeps-slow-readers",
-    breaks: "slowReaderMs over HTTP/1.1",
+    breaks: "slowReaderMs is enforced over HTTP/1.1",
     file: `${wire}/http1/http1-connection.ts`,
     find: "if (quietMs < slowReaderMs) return;",
     replace: "if (quietMs < 1_000 * slowReaderMs) return;",
@@ -98,7 +100,7 @@ export const portMutations: readonly Mutation[] = [
   },
   {
     name: "unfinished-requests-without-bound",
-    breaks: "the memory of unfinished requests",
+    breaks: "the memory of unfinished requests is limited",
     file: `${wire}/http2/grpc-exchange.ts`,
     find: "this.#requests.set(this, bytes);",
     replace: "",
@@ -122,7 +124,7 @@ export const portMutations: readonly Mutation[] = [
   },
   {
     name: "strangers-pass-as-members",
-    breaks: "users protect the services for members",
+    breaks: "enabling authentication also protects the member services",
     file: `${node}/members/peer-admission.ts`,
     find: "removedBy === undefined ? this.guard?.refuse(peer) : undefined",
     replace: "undefined",
@@ -130,7 +132,7 @@ export const portMutations: readonly Mutation[] = [
   },
   {
     name: "refusal-discloses-the-proof",
-    breaks: "a stranger learns nothing that it could replay",
+    breaks: "an unauthenticated peer learns nothing that it could replay",
     file: `${node}/members/peer-admission.ts`,
     find: "if (removed === undefined && outdated === undefined) {",
     replace: "if (false) {",
@@ -138,7 +140,7 @@ export const portMutations: readonly Mutation[] = [
   },
   {
     name: "stream-outlives-auth-enable",
-    breaks: "streams of strangers end with auth enable",
+    breaks: "enabling authentication ends unauthenticated peer streams",
     file: `${node}/members/member-guard.ts`,
     find: "stream.end(reason);",
     replace: "",
@@ -146,7 +148,7 @@ export const portMutations: readonly Mutation[] = [
   },
   {
     name: "greeting-discloses-instance-ids",
-    breaks: "a stranger learns no instance id",
+    breaks: "an unauthenticated peer learns no instance id",
     file: `${node}/members/cluster-bootstrap.ts`,
     find: "this.#isStranger(from) ? maskedGreeting(greeting) : greeting",
     replace: "greeting",
@@ -154,7 +156,7 @@ export const portMutations: readonly Mutation[] = [
   },
   {
     name: "unusable-certificate-accepted",
-    breaks: "a renewal that members would reject is refused",
+    breaks: "a renewed certificate that members would reject is refused",
     file: `${server}/security/node-security.ts`,
     find: "if (added !== undefined) throw",
     replace: "if (false) throw",
@@ -186,7 +188,7 @@ export const portMutations: readonly Mutation[] = [
   },
   {
     name: "proxy-error-refuses-a-stream",
-    breaks: "unknown is never reported as refused",
+    breaks: "an unknown outcome is never reported as rejected",
     file: "packages/client/src/protocol/call-failure.ts",
     find: "if (requestBytes === undefined) return undefined;",
     replace: "",
@@ -194,7 +196,7 @@ export const portMutations: readonly Mutation[] = [
   },
   {
     name: "young-generation-of-node-20",
-    breaks: "the memory limit on Node.js 24",
+    breaks: "the memory limit fits the heap layout of Node.js 24",
     file: `${server}/settings/memory-limits.ts`,
     find: "(nodeMajor > 22 ? 4 : 1)",
     replace: "1",
@@ -226,7 +228,7 @@ export const portMutations: readonly Mutation[] = [
   },
   {
     name: "operations-not-counted",
-    breaks: "a transaction is refused while it is scanned",
+    breaks: "an oversized transaction is refused during decoding",
     file: "packages/codec/src/kv-txn-decoder.ts",
     find: "counts?.add(tag === 0x0a);",
     replace: "",
@@ -234,7 +236,7 @@ export const portMutations: readonly Mutation[] = [
   },
   {
     name: "gateway-reserves-nothing",
-    breaks: "unsentBytesMax in the gateway",
+    breaks: "unsentBytesMax is enforced in the etcd gateway",
     file: "packages/etcd/src/json/gateway.ts",
     find: "Math.ceil(bytes * base64Growth)",
     replace: "0",
@@ -242,7 +244,7 @@ export const portMutations: readonly Mutation[] = [
   },
   {
     name: "refused-stream-gets-200",
-    breaks: "no 200 for a request that was not served",
+    breaks: "an unserved request never gets status 200",
     file: "packages/etcd/src/json/json-stream.ts",
     find: "if (!this.#hasResult) return",
     replace: "if (false) return",

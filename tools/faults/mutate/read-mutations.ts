@@ -2,11 +2,11 @@ import type { Mutation } from "./mutation.js";
 
 const handlers = "packages/core/src/handlers";
 
-/** Leases and read indexes: what a read may rest on. */
+/** Bugs in lease reads and ReadIndex. */
 export const readMutations: readonly Mutation[] = [
   {
     name: "lease-from-arrival",
-    breaks: "R3, I10: counts from the answer instead of the send",
+    breaks: "a leader lease counts from the send, not from the response",
     file: `${handlers}/append-entries-response.ts`,
     find: "progress.ackedRoundSentMs = sentMs;",
     replace: "progress.ackedRoundSentMs = node.nowMs;",
@@ -14,7 +14,7 @@ export const readMutations: readonly Mutation[] = [
   },
   {
     name: "lease-after-timeout-now",
-    breaks: "R2, I10",
+    breaks: "a leader gives up its lease when it transfers leadership",
     file: `${handlers}/transfer.ts`,
     find: "leader.leaseForbidden = true;",
     replace: "",
@@ -22,7 +22,7 @@ export const readMutations: readonly Mutation[] = [
   },
   {
     name: "promised-timeout-ignored",
-    breaks: "R3, I10",
+    breaks: "a leader lease is limited by the followers' election timeouts",
     file: "packages/core/src/reads/lease.ts",
     find: "if (promised < duration) duration = promised;",
     replace: "",
@@ -30,7 +30,7 @@ export const readMutations: readonly Mutation[] = [
   },
   {
     name: "lease-survives-clock-jump",
-    breaks: "I10, scenario 41",
+    breaks: "a clock jump voids the leader lease",
     file: "packages/core/src/raft-node.ts",
     find: "node.role.leaseVoidRound = node.role.rounds.current;",
     replace: "node.role.leaseVoidRound = 0;",
@@ -38,7 +38,7 @@ export const readMutations: readonly Mutation[] = [
   },
   {
     name: "start-not-counted-as-heard",
-    breaks: "R3, I10: votes at once although its promise still binds it",
+    breaks: "a restarted node waits one election timeout before it votes",
     file: "packages/core/src/state.ts",
     find: "lone ? Number.NEGATIVE_INFINITY : setup.nowMs;",
     replace: "Number.NEGATIVE_INFINITY;",
@@ -46,7 +46,7 @@ export const readMutations: readonly Mutation[] = [
   },
   {
     name: "promise-before-persisted",
-    breaks: "R3: advertises a timeout that a restart forgets",
+    breaks: "an election timeout is durable before it is advertised",
     file: "packages/core/src/state.ts",
     find: "return Math.min(this.options.electionTimeoutMs, this.persistedTimeoutMs);",
     replace: "return this.options.electionTimeoutMs;",
@@ -54,7 +54,7 @@ export const readMutations: readonly Mutation[] = [
   },
   {
     name: "round-of-an-earlier-term",
-    breaks: "R4, I10: an old refusal confirms a new round",
+    breaks: "a rejection from an earlier term confirms no read round",
     file: `${handlers}/append-entries-response.ts`,
     find: 'if (response.result.kind === "higherTerm") return;',
     replace: "",
@@ -62,7 +62,7 @@ export const readMutations: readonly Mutation[] = [
   },
   {
     name: "read-joins-round-under-way",
-    breaks: "I10: its answers may be older than the read",
+    breaks: "a read is confirmed only by a round that began after it",
     file: `${handlers}/read.ts`,
     find: "const round = rounds.current + 1;",
     replace: "const round = roundInFlight ? rounds.current : rounds.current + 1;",
@@ -70,7 +70,7 @@ export const readMutations: readonly Mutation[] = [
   },
   {
     name: "read-without-a-majority",
-    breaks: "I10: any leader of the past answers",
+    breaks: "a linearizable read needs a majority's confirmation",
     file: `${handlers}/read.ts`,
     find: "const round = Math.min(confirmed, leader.rounds.current);",
     replace: "const round = Math.max(confirmed, leader.rounds.current);",
@@ -78,7 +78,7 @@ export const readMutations: readonly Mutation[] = [
   },
   {
     name: "read-before-noop",
-    breaks: "I10, scenario 37",
+    breaks: "a leader commits in its own term before it serves reads",
     file: `${handlers}/read.ts`,
     find: "if (node.commitIndex < leader.noopIndex) {",
     replace: "if (node.commitIndex < 0) {",
@@ -86,7 +86,7 @@ export const readMutations: readonly Mutation[] = [
   },
   {
     name: "read-id-without-nonce",
-    breaks: "I10, R4, scenario 39",
+    breaks: "a read index response from before a restart is ignored",
     file: "packages/core/src/reads/forwarded-reads.ts",
     find: "if (id.nonce !== this.#nonce) return undefined;",
     replace: "",
@@ -94,7 +94,7 @@ export const readMutations: readonly Mutation[] = [
   },
   {
     name: "read-index-is-applied-index",
-    breaks: "I10: committed and acknowledged elsewhere, not yet applied here",
+    breaks: "the read index is the commit index",
     file: `${handlers}/read.ts`,
     find: "reads.add({ origin, index: node.commitIndex, round });",
     replace: "reads.add({ origin, index: node.appliedIndex, round });",
@@ -102,7 +102,7 @@ export const readMutations: readonly Mutation[] = [
   },
   {
     name: "lease-outlives-a-step",
-    breaks: "I10: what ends it is noticed too late",
+    breaks: "the cached lease is recomputed after every step",
     file: "packages/core/src/raft-node.ts",
     find: "this.#leaseUntilMs = undefined;\n",
     replace: "",
@@ -110,7 +110,7 @@ export const readMutations: readonly Mutation[] = [
   },
   {
     name: "lease-before-noop",
-    breaks: "I10: a new leader does not know yet what is committed",
+    breaks: "a leader commits in its own term before it serves lease reads",
     file: "packages/core/src/raft-node.ts",
     find: "if (commitIndex < role.noopIndex || appliedIndex < commitIndex) return Number.NEGATIVE_INFINITY;",
     replace: "if (appliedIndex < commitIndex) return Number.NEGATIVE_INFINITY;",
@@ -118,7 +118,7 @@ export const readMutations: readonly Mutation[] = [
   },
   {
     name: "lease-before-applied",
-    breaks: "I10: the value may be older than an acknowledged write",
+    breaks: "a lease read sees every committed write",
     file: "packages/core/src/raft-node.ts",
     find: "if (commitIndex < role.noopIndex || appliedIndex < commitIndex) return Number.NEGATIVE_INFINITY;",
     replace: "if (commitIndex < role.noopIndex) return Number.NEGATIVE_INFINITY;",
@@ -126,7 +126,7 @@ export const readMutations: readonly Mutation[] = [
   },
   {
     name: "drift-bound-ignored",
-    breaks: "R3, scenario 42",
+    breaks: "a leader lease allows for clock drift",
     file: "packages/core/src/reads/lease.ts",
     find: "(grantOf(voter)?.promisedTimeoutMs ?? 0) * (1 - limits.clockDriftMax);",
     replace: "grantOf(voter)?.promisedTimeoutMs ?? 0;",

@@ -4,7 +4,7 @@ import { nameOfFailure } from "./run-tests.js";
 
 const result: MutationResult = {
   name: "m",
-  breaks: "R1",
+  breaks: "safety",
   test: undefined,
   simulator: undefined,
   seconds: 1,
@@ -12,31 +12,31 @@ const result: MutationResult = {
 const results: readonly MutationResult[] = [
   { ...result, name: "by a test", test: "a.test.ts: a rule" },
   { ...result, name: "by a seed", simulator: { kind: "killed", seed: 3, by: "I5: other entry" } },
-  { ...result, name: "by nobody", simulator: { kind: "survived", seeds: 9 } },
+  { ...result, name: "unnoticed", simulator: { kind: "survived", seeds: 9 } },
 ];
 
 describe("isKilled", () => {
-  it("takes a test or a seed, not a search that found nothing", () => {
+  it("is true if a test or a seed failed", () => {
     expect(results.map(isKilled)).toEqual([true, true, false]);
   });
 });
 
 describe("reportTable", () => {
-  it("says for each bug who found it", () => {
+  it("shows what caught each bug", () => {
     expect(reportTable(results)).toBe(
       [
         "| Bug       | Breaks | Tests    | Simulator      |",
         "| --------- | ------ | -------- | -------------- |",
-        "| by a test | R1     | killed   | –              |",
-        "| by a seed | R1     | survived | seed 3, I5     |",
-        "| by nobody | R1     | survived | not in 9 seeds |",
+        "| by a test | safety | killed   | –              |",
+        "| by a seed | safety | survived | seed 3, I5     |",
+        "| unnoticed | safety | survived | not in 9 seeds |",
       ].join("\n"),
     );
   });
 });
 
 describe("reportSummary", () => {
-  it("counts, and gives the median of the seeds", () => {
+  it("reports the counts and the median number of seeds", () => {
     const summary = "2 of 3 killed, 1 by tests, 1 of 2 by the simulator, in 3 seeds at the median";
     expect(reportSummary(results)).toBe(summary);
   });
@@ -44,9 +44,9 @@ describe("reportSummary", () => {
 
 describe("median", () => {
   it.each([
-    { name: "of an odd number", values: [9, 1, 10], expected: 9 },
-    { name: "of an even number", values: [4, 1, 2, 30], expected: 3 },
-  ])("is the middle $name of values", ({ values, expected }) => {
+    { name: "an odd number", values: [9, 1, 10], expected: 9 },
+    { name: "an even number", values: [4, 1, 2, 30], expected: 3 },
+  ])("returns the median of $name of values", ({ values, expected }) => {
     expect(median(values)).toBe(expected);
   });
 });
@@ -69,7 +69,7 @@ describe("nameOfFailure", () => {
       expected: "a.test.ts: does not load",
     },
     {
-      name: "nothing when all passed",
+      name: "nothing if all tests passed",
       file: { name: "/copy/a.test.ts", status: "passed", assertionResults: [passed] },
       expected: undefined,
     },

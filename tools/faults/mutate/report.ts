@@ -1,12 +1,12 @@
 import type { SimulatorVerdict } from "./simulator.js";
 
-/** What came of one mutation. */
+/** The result of one mutation. */
 export interface MutationResult {
   readonly name: string;
   readonly breaks: string;
-  /** The first test that failed; `undefined` when all passed. */
+  /** The first failing test, or `undefined` if all passed. */
   readonly test: string | undefined;
-  /** `undefined` when the simulator was not asked. */
+  /** `undefined` if the simulator was not run. */
   readonly simulator: SimulatorVerdict | undefined;
   readonly seconds: number;
 }
@@ -15,7 +15,7 @@ export function isKilled({ test, simulator }: MutationResult): boolean {
   return test !== undefined || simulator?.kind === "killed";
 }
 
-/** What came of each bug, as a table in Markdown. docs/mutations.md sums up such runs. */
+/** Formats the results as a Markdown table. docs/mutations.md summarizes such runs. */
 export function reportTable(results: readonly MutationResult[]): string {
   const rows = [["Bug", "Breaks", "Tests", "Simulator"]];
   for (const { name, breaks, test, simulator } of results) {
@@ -38,7 +38,7 @@ function simulated(verdict: SimulatorVerdict | undefined): string {
   return `seed ${verdict.seed}, ${verdict.by.split(":")[0]}`;
 }
 
-/** Figures of a run, one line. */
+/** Summarizes a run in one line. */
 export function reportSummary(results: readonly MutationResult[]): string {
   const killed = results.filter(isKilled).length;
   const byTests = results.filter(({ test }) => test !== undefined).length;
@@ -52,7 +52,6 @@ export function reportSummary(results: readonly MutationResult[]): string {
   return lines.join(", ");
 }
 
-/** The value in the middle, or the mean of the two there. */
 export function median(values: readonly number[]): number {
   const sorted = [...values].sort((a, b) => a - b);
   const middle = sorted.length >>> 1;

@@ -2,12 +2,12 @@ import { existsSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { runNode } from "./child.js";
 
-/** A run takes seconds; a bug may make it endless. */
+/** A run normally takes seconds, but a mutant may hang. */
 const timeoutMs = 300_000;
 
 /**
- * Runs the tests at `paths` in the tree at `root` up to the first failure. Answers which one failed,
- * `undefined` when all passed. Throws when there was nothing to run.
+ * Runs the tests at `paths` in `root` until the first failure, and returns its name, or `undefined`
+ * if all passed. Throws if no tests ran.
  */
 export async function firstFailure(
   root: string,
@@ -19,17 +19,17 @@ export async function firstFailure(
   const reporting = ["--reporter=json", `--outputFile=${file}`];
   const args = [vitest, "run", "--bail=1", "--no-file-parallelism", ...reporting, ...paths];
   const { code, output } = await runNode(args, { cwd: root, timeoutMs });
-  if (code === undefined) return `no end of the tests within ${timeoutMs / 1000} s`;
-  if (!existsSync(file)) throw new Error(`vitest ended with code ${code}:\n${output}`);
+  if (code === undefined) return `the tests timed out after ${timeoutMs / 1000} s`;
+  if (!existsSync(file)) throw new Error(`vitest exited with code ${code}:\n${output}`);
   const report = JSON.parse(readFileSync(file, "utf8")) as TestReport;
   if (code === 0 && report.numPassedTests > 0) return undefined;
   const failure = nameOfFailure(report, root);
   if (failure === undefined)
-    throw new Error(`vitest ran nothing in ${paths.join(" ")}:\n${output}`);
+    throw new Error(`vitest ran no tests in ${paths.join(" ")}:\n${output}`);
   return failure;
 }
 
-/** What is used of vitest's JSON. */
+/** The fields of vitest's JSON report that are used here. */
 export interface TestReport {
   readonly numPassedTests: number;
   readonly testResults: readonly {
@@ -39,7 +39,7 @@ export interface TestReport {
   }[];
 }
 
-/** The first test that failed, or the file that could not be loaded. */
+/** Names the first failing test, or the file that failed to load. */
 export function nameOfFailure(report: TestReport, root: string): string | undefined {
   for (const file of report.testResults) {
     const path = file.name.replace(`${root}/`, "");

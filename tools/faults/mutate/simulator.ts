@@ -2,18 +2,18 @@ import { type ChildProcess, fork } from "node:child_process";
 import { createHash } from "node:crypto";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { killWithUs, runNode } from "./child.js";
+import { killOnExit, runNode } from "./child.js";
 
 const buildTimeoutMs = 300_000;
 /** A seed takes about a second on a busy machine. */
 const seedTimeoutMs = 120_000;
 
-/** What ended the search for a seed that fails. */
+/** The result of searching for a failing seed. */
 export type SimulatorVerdict =
   | { readonly kind: "killed"; readonly seed: number; readonly by: string }
   | { readonly kind: "survived"; readonly seeds: number };
 
-/** The simulator of the tree at `root`, compiled there. */
+/** Builds and runs the simulator of the tree at `root`. */
 export class Simulator {
   readonly #root: string;
 
@@ -22,8 +22,8 @@ export class Simulator {
   }
 
   /**
-   * Compiles the tree. Type errors do not matter: a bug may leave a name unused. Throws when that
-   * made no difference to what `source` compiles to, as then the bug would not be simulated.
+   * Compiles the tree, ignoring type errors because a mutation may leave a name unused. Throws if
+   * the output for `source` did not change, as the bug would then not be simulated.
    */
   async build(source?: string): Promise<void> {
     const compiled = source?.replace("/src/", "/dist/").replace(/\.ts$/, ".js");
@@ -37,7 +37,7 @@ export class Simulator {
     }
   }
 
-  /** Whether the simulator stands on this source at all: on that of the packages it is built with. */
+  /** Whether `source` belongs to a package that the simulator depends on. */
   runs(source: string): boolean {
     const settings = readFileSync(
       join(this.#root, "packages", "simulator", "tsconfig.json"),
@@ -51,15 +51,15 @@ export class Simulator {
 
   /** Runs seeds 1, 2, … up to `seedsMax`, until one fails. */
   async search(seedsMax: number, onSeed: (seed: number) => void): Promise<SimulatorVerdict> {
-    // The simulator's own protocol between its processes: a seed there, an outcome back.
+    // Uses the simulator's worker protocol: send a seed, receive an outcome.
     const worker = fork(join(this.#root, main), ["--worker"], {
       cwd: this.#root,
       detached: true,
       stdio: ["ignore", "ignore", "ignore", "ipc"],
-      // The modules that were just compiled, not what was made of them before.
+      // Load the freshly compiled modules instead of the stale bundles.
       execArgv: ["--conditions=d-engine-modules"],
     });
-    const kill = killWithUs(worker);
+    const kill = killOnExit(worker);
     try {
       for (let seed = 1; seed <= seedsMax; seed++) {
         onSeed(seed);
@@ -86,7 +86,7 @@ interface Outcome {
   readonly violation?: { readonly rule: string; readonly message: string };
 }
 
-/** What went wrong in a seed, if anything did. */
+/** Runs one seed and returns its failure, if any. */
 function failureOf(worker: ChildProcess, seed: number): Promise<string | undefined> {
   return new Promise((resolve) => {
     const end = (by: string | undefined): void => {
@@ -94,11 +94,11 @@ function failureOf(worker: ChildProcess, seed: number): Promise<string | undefin
       worker.removeAllListeners("message").removeAllListeners("exit");
       resolve(by);
     };
-    const timer = setTimeout(() => end(`no end within ${seedTimeoutMs / 1000} s`), seedTimeoutMs);
+    const timer = setTimeout(() => end(`timed out after ${seedTimeoutMs / 1000} s`), seedTimeoutMs);
     worker.once("message", ({ violation }: Outcome) => {
       end(violation === undefined ? undefined : `${violation.rule}: ${violation.message}`);
     });
-    worker.once("exit", (code) => end(`the simulator ended with code ${code}`));
+    worker.once("exit", (code) => end(`the simulator exited with code ${code}`));
     worker.send(seed);
   });
 }

@@ -2,11 +2,11 @@ import type { Mutation } from "./mutation.js";
 
 const log = "packages/storage/src/log";
 
-/** The write-ahead log: what is acknowledged, and what a start finds again. */
+/** Bugs in the write-ahead log's durability and recovery. */
 export const storageMutations: readonly Mutation[] = [
   {
     name: "group-commit-acknowledged-at-launch",
-    breaks: "I7, R8",
+    breaks: "a batch is acknowledged only after it is durable",
     file: `${log}/log-writer.ts`,
     find: "queue.refill();",
     replace: "queue.refill();\n      this.#report(filled);",
@@ -14,7 +14,7 @@ export const storageMutations: readonly Mutation[] = [
   },
   {
     name: "segment-opened-without-sync",
-    breaks: "I7, scenario 51: a write returns before it is durable",
+    breaks: "a log write returns only after it is durable",
     file: `${log}/segment-pool.ts`,
     find: 'open(path, { access: "readWrite", durable: true })',
     replace: 'open(path, { access: "readWrite", durable: false })',
@@ -22,7 +22,7 @@ export const storageMutations: readonly Mutation[] = [
   },
   {
     name: "large-write-acknowledged-in-part",
-    breaks: "I7, R8",
+    breaks: "a write that spans batches is acknowledged only when complete",
     file: `${log}/batch-queue.ts`,
     find: "if (!this.#encodeWrite(write)) return;",
     replace: "this.#batch = write.batch;\n      if (!this.#encodeWrite(write)) return;",
@@ -30,7 +30,7 @@ export const storageMutations: readonly Mutation[] = [
   },
   {
     name: "torn-batch-accepted",
-    breaks: "I7, scenario 52",
+    breaks: "recovery detects a torn batch",
     file: `${log}/batch-reader.ts`,
     find: "if (crc32(bytes.subarray(BATCH_HEADER_BYTES)) !== header.payloadCrc) return undefined;",
     replace: "",
@@ -38,7 +38,7 @@ export const storageMutations: readonly Mutation[] = [
   },
   {
     name: "sequence-not-checked",
-    breaks: "R8: an old batch is read as the next one",
+    breaks: "recovery does not mistake an old batch for the next one",
     file: `${log}/batch-reader.ts`,
     find: "if (expected.sequence !== undefined && header.sequence !== expected.sequence) return undefined;",
     replace: "",
@@ -46,7 +46,7 @@ export const storageMutations: readonly Mutation[] = [
   },
   {
     name: "corruption-cut-silently",
-    breaks: "I7, scenario 53",
+    breaks: "corruption in the middle of the log stops the start",
     file: `${log}/recover-log.ts`,
     find: "await this.#refuseIfDamaged(i, end.offset, reader);",
     replace: "",
@@ -54,7 +54,7 @@ export const storageMutations: readonly Mutation[] = [
   },
   {
     name: "commit-index-before-its-entries",
-    breaks: "I5: a crash behind the roll applies what was to be replaced",
+    breaks: "a commit index is never durable before its entries",
     file: `${log}/batch-appender.ts`,
     find: "await this.roll(pool);",
     replace: "this.#commitIndex = commitIndex;\n      await this.roll(pool);",
@@ -62,7 +62,7 @@ export const storageMutations: readonly Mutation[] = [
   },
   {
     name: "commit-index-with-a-first-part",
-    breaks: "I5: the same, for a write in several batches",
+    breaks: "a multi-batch write records its commit index last",
     file: `${log}/batch-queue.ts`,
     find: "const builder = this.#filling;\n",
     replace:
@@ -72,7 +72,7 @@ export const storageMutations: readonly Mutation[] = [
   },
   {
     name: "hard-state-lost-at-roll",
-    breaks: "I6, R9",
+    breaks: "a new segment carries the term and vote",
     file: `${log}/batch-appender.ts`,
     find: "hardState: this.#hardState,",
     replace: "hardState: undefined,",
@@ -80,7 +80,7 @@ export const storageMutations: readonly Mutation[] = [
   },
   {
     name: "hard-state-not-replayed",
-    breaks: "I6, R9",
+    breaks: "recovery restores the term and vote",
     file: `${log}/log-replay.ts`,
     find: "if (hardState !== undefined) {\n        this.#hardState = hardState;",
     replace: "if (hardState !== undefined) {",
@@ -88,7 +88,7 @@ export const storageMutations: readonly Mutation[] = [
   },
   {
     name: "roll-repeats-an-old-hard-state",
-    breaks: "I6, R9",
+    breaks: "a new segment carries the latest term and vote",
     file: `${log}/batch-appender.ts`,
     find: "if (builder.hardState !== undefined) this.#hardState = builder.hardState;",
     replace: "",
@@ -96,7 +96,7 @@ export const storageMutations: readonly Mutation[] = [
   },
   {
     name: "newest-batch-not-rewritten",
-    breaks: "I7: what only the page cache held is counted as durable",
+    breaks: "data that was only in the page cache is not counted as durable",
     file: `${log}/rewrite-newest.ts`,
     find: "await segment.file.write(bytes, 0, bytes.length, newest.offset);",
     replace: "",
@@ -104,7 +104,7 @@ export const storageMutations: readonly Mutation[] = [
   },
   {
     name: "failed-write-tried-again",
-    breaks: "I7, scenario 55",
+    breaks: "a failed disk write is never retried",
     file: `${log}/batch-appender.ts`,
     find: 'naming("writing", segment.path, write, overwriteDiskFullAdvice)',
     replace: 'naming("writing", segment.path, () => write().catch(write), overwriteDiskFullAdvice)',
@@ -112,7 +112,7 @@ export const storageMutations: readonly Mutation[] = [
   },
   {
     name: "segment-name-not-synced",
-    breaks: "I7, scenario 58",
+    breaks: "a new segment's directory entry is synced before use",
     file: `${log}/segment-pool.ts`,
     find: "holds entries.\n    await fileSystem.syncDirectory(directory);",
     replace: "holds entries.\n",
@@ -120,7 +120,7 @@ export const storageMutations: readonly Mutation[] = [
   },
   {
     name: "earlier-batch-counts-as-later",
-    breaks: "R8: an unacknowledged tail is cut, not refused",
+    breaks: "an unacknowledged tail is truncated, not treated as corruption",
     file: `${log}/segment-scan.ts`,
     find: "header.sequence <= wanted.sequence",
     replace: "header.sequence < 0",
@@ -128,7 +128,7 @@ export const storageMutations: readonly Mutation[] = [
   },
   {
     name: "torn-batch-not-overwritten",
-    breaks: "R8: what was cut is found again at the next start",
+    breaks: "a truncated tail does not reappear at the next start",
     file: `${log}/rewrite-newest.ts`,
     find: '(newest.kind !== "seal" || state.wasCut)',
     replace: 'newest.kind !== "seal"',
@@ -136,7 +136,7 @@ export const storageMutations: readonly Mutation[] = [
   },
   {
     name: "overwritten-entries-return",
-    breaks: "I3, scenario 48",
+    breaks: "overwritten entries do not reappear after a restart",
     file: `${log}/log-map.ts`,
     find: "    this.#truncateFrom(run.first);\n",
     replace: "",
@@ -144,7 +144,7 @@ export const storageMutations: readonly Mutation[] = [
   },
   {
     name: "superseded-pending-entry-read",
-    breaks: "I3: a read between two writes of an index takes the older",
+    breaks: "a read returns the latest pending write of an index",
     file: `${log}/pending-writes.ts`,
     find: "for (let i = this.#writes.length - 1; i >= 0; i--) {",
     replace: "for (let i = 0; i < this.#writes.length; i++) {",
@@ -152,7 +152,7 @@ export const storageMutations: readonly Mutation[] = [
   },
   {
     name: "roll-before-the-next-segment",
-    breaks: "R9: a crash between the two refuses to start",
+    breaks: "a crash during a segment roll does not prevent a restart",
     file: `${log}/batch-appender.ts`,
     find: "const held = await pool.take();",
     replace:
@@ -162,7 +162,7 @@ export const storageMutations: readonly Mutation[] = [
   },
   {
     name: "purge-takes-one-too-many",
-    breaks: "I9: an entry behind the purged ones is gone",
+    breaks: "a purge keeps every entry after the purge index",
     file: `${log}/log-map.ts`,
     find: "this.#firstAfter(i) <= upTo + 1",
     replace: "this.#firstAfter(i) <= upTo + 2",
@@ -170,7 +170,7 @@ export const storageMutations: readonly Mutation[] = [
   },
   {
     name: "snapshot-name-not-synced",
-    breaks: "scenario 58: a snapshot that counts as complete loses its name",
+    breaks: "a completed snapshot's name survives a crash",
     file: "packages/storage/src/snapshots/snapshot-catalog.ts",
     find: "fileSystem.rename(path, target));\n      await fileSystem.syncDirectory(directory);",
     replace: "fileSystem.rename(path, target));",
@@ -178,7 +178,7 @@ export const storageMutations: readonly Mutation[] = [
   },
   {
     name: "snapshot-content-not-synced",
-    breaks: "scenario 43: a snapshot under its name has not all of its bytes",
+    breaks: "a snapshot is synced before it gets its final name",
     file: "packages/storage/src/snapshots/file-snapshot-writer.ts",
     find: "await this.#sync();\n        await file.close();",
     replace: "await file.close();",
@@ -186,7 +186,7 @@ export const storageMutations: readonly Mutation[] = [
   },
   {
     name: "reset-at-start-in-memory",
-    breaks: "R9, scenario 48: the reset to a snapshot is not on the disk before an append",
+    breaks: "a log reset is durable before the next append",
     file: `${log}/reconcile-snapshot.ts`,
     find: "await appender.append(builder, lastIncluded.index, pool);",
     replace: 'map.apply({ kind: "reset", base: lastIncluded }, { offset: 0, bytes: 0 });',
@@ -194,7 +194,7 @@ export const storageMutations: readonly Mutation[] = [
   },
   {
     name: "reset-forgets-the-label-term",
-    breaks: "scenario 48: entries behind a reset are taken for those of another log",
+    breaks: "entries after a log reset continue from the snapshot's term",
     file: `${log}/batch-queue.ts`,
     find: "this.#terms.restart(write.reset);",
     replace: "",
@@ -202,7 +202,7 @@ export const storageMutations: readonly Mutation[] = [
   },
   {
     name: "used-log-replaced",
-    breaks: "I7, scenario 54: a log whose directory lost its identity is made anew",
+    breaks: "a used log is never recreated, even if its identity file is lost",
     file: `${log}/create-log.ts`,
     find: "await refuseUsedLog(context);",
     replace: "",
@@ -210,7 +210,7 @@ export const storageMutations: readonly Mutation[] = [
   },
   {
     name: "conflicting-batch-replayed",
-    breaks: "I3: the batches of two writers are read as one log",
+    breaks: "recovery detects batches from two writers",
     file: `${log}/log-replay.ts`,
     find: "if (conflict !== undefined) throw logConflict(path, offset, conflict);",
     replace: "",
@@ -218,7 +218,7 @@ export const storageMutations: readonly Mutation[] = [
   },
   {
     name: "snapshot-replaces-committed-entries",
-    breaks: "I7, R9: a start resets the log to a snapshot that contradicts it",
+    breaks: "a snapshot that contradicts committed entries stops the start",
     file: `${log}/reconcile-snapshot.ts`,
     find: "if (conflict !== undefined) throw conflict;",
     replace: "",
@@ -226,7 +226,7 @@ export const storageMutations: readonly Mutation[] = [
   },
   {
     name: "repair-skips-uncommitted-entries",
-    breaks: "R8: repair finds nothing, and a lone node stops on its last entry",
+    breaks: "repair also checks uncommitted entries",
     file: "packages/node/src/driver/recovery/trial-start.ts",
     find: "applyEntry(stateMachine, applied, entry);",
     replace: "stateMachine.skip(entry.index);",

@@ -17,9 +17,9 @@ import { dirname, join } from "node:path";
 import { applyMutation, type Mutation } from "./mutation.js";
 
 /**
- * A copy of the checkout, as it is now, in which sources can be broken without harm. Third-party
- * packages are links to those of the checkout; the packages of the workspace are the copy's own,
- * or the tests would test what is not mutated.
+ * A temporary copy of the working tree whose sources can be mutated safely. Third-party packages
+ * link to the checkout's. Workspace packages link to the copy's own, so that tests see the
+ * mutations.
  */
 export class TreeCopy {
   readonly root: string;
@@ -34,14 +34,14 @@ export class TreeCopy {
     this.#linkPages();
   }
 
-  /** Throws for a bug that cannot be put in, before hours are spent on the others. */
+  /** Throws if any mutation no longer applies, before hours are spent on the others. */
   check(mutations: readonly Mutation[]): void {
     for (const mutation of mutations) {
       applyMutation(readFileSync(join(this.root, mutation.file), "utf8"), mutation);
     }
   }
 
-  /** Runs `work` while the bug is in the copy. */
+  /** Runs `work` with the mutation applied. */
   async with<T>(mutation: Mutation, work: () => Promise<T>): Promise<T> {
     const path = join(this.root, mutation.file);
     const source = readFileSync(path, "utf8");
@@ -57,7 +57,7 @@ export class TreeCopy {
     rmSync(this.root, { recursive: true, force: true });
   }
 
-  /** Everything that git knows or would take in, changes that are not committed included. */
+  /** Copies all files that git does not ignore, including uncommitted changes. */
   #copySources(): void {
     const args = ["ls-files", "-z", "--cached", "--others", "--exclude-standard"];
     const paths = execFileSync("git", args, { cwd: this.#from, encoding: "utf8" }).split("\0");
@@ -88,13 +88,13 @@ export class TreeCopy {
       : target;
   }
 
-  /** What a node serves to browsers is only there as it was built. No bug is put into it. */
+  /** Links the console's built assets, which exist only in `dist` and are never mutated. */
   #linkPages(): void {
     const pages = join("packages", "console", "dist");
     symlinkSync(join(this.#from, pages), join(this.root, pages));
   }
 
-  /** That every package of the workspace, as the copy imports it, lies in the copy. */
+  /** Checks that every workspace package resolves to the copy. */
   #checkWorkspace(): void {
     for (const folder of readdirSync(join(this.root, "packages"))) {
       const manifest = join(this.root, "packages", folder, "package.json");
