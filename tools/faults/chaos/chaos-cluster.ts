@@ -2,35 +2,35 @@ import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import type { Host } from "./network/host.js";
-import type { NodePlaces } from "./network/network.js";
+import type { NodeLocations } from "./network/network.js";
 import { type NodeExit, NodeProcess } from "./node-process.js";
 
-/** What a node runs. */
+/** The build that a node runs. */
 export interface NodeBuild {
-  /** The root of a checkout whose command line is built. */
+  /** The root of a built checkout. */
   readonly root: string;
-  /** Options of Node.js itself. */
+  /** Options for the Node.js runtime. */
   readonly execArgs?: readonly string[];
 }
 
 export interface ChaosClusterOptions extends NodeBuild {
   /** Holds a data directory and a log file for each node. */
   readonly folder: string;
-  /** Its first members are the hosts from 1 on. */
+  /** The number of initial members, which run on hosts 1 to `nodeCount`. */
   readonly nodeCount: number;
-  readonly network: NodePlaces;
+  readonly network: NodeLocations;
   readonly electionTimeoutMs: number;
-  /** More options of `d-engine start`, for every node. */
+  /** Extra `d-engine start` options for every node. */
   readonly nodeArgs?: readonly string[];
-  /** Told what nodes say in their logs. */
+  /** Called with each log message. */
   readonly onLog?: (message: string, node: Host) => void;
-  /** Told what nodes print as JSON. */
+  /** Called with each JSON event that a node prints. */
   readonly onEvent?: (node: Host, event: Readonly<Record<string, unknown>>) => void;
-  /** Told of an end that nobody asked for. */
+  /** Called when a node exits unexpectedly. */
   readonly onUnexpectedEnd: (problem: string) => void;
 }
 
-/** A life of a node began: from then on another process answers for it. */
+/** The start of one incarnation (process) of a node. */
 export interface Life {
   readonly node: Host;
   readonly startedNs: bigint;
@@ -40,25 +40,25 @@ const startTimeoutMs = 60_000;
 const closeTimeoutMs = 30_000;
 const pollMs = 20;
 
-/** Whether a node that joins is to become a voter. */
+/** Whether a joining node may be promoted to voter. */
 export type JoinAs = "promotable" | "read-only";
 
-/** The nodes of one cluster as processes of this machine. */
+/** A cluster whose nodes are processes on this machine. */
 export class ChaosCluster {
-  /** Every start, in order. */
+  /** Every node start, in order. */
   readonly lives: Life[] = [];
-  /** How often a leader was elected. */
+  /** The number of leader elections so far. */
   elections = 0;
   readonly #options: ChaosClusterOptions;
   readonly #processes = new Map<Host, NodeProcess>();
-  /** How each of the nodes came to the cluster, as options of `d-engine start`. */
+  /** Each node's bootstrap or join options for `d-engine start`. */
   readonly #entries = new Map<Host, readonly string[]>();
-  /** Nodes that run another build than all others. */
+  /** Per-node overrides of the default build. */
   readonly #builds = new Map<Host, NodeBuild>();
-  /** Nodes that are being removed, and those of them that have ended because of it. */
+  /** Nodes being removed. `#removed` holds those that have already exited because of it. */
   readonly #leaving = new Set<Host>();
   readonly #removed = new Set<Host>();
-  /** Processes that were asked to end, and those of them that were killed. */
+  /** Processes that are expected to exit. `#killed` holds those that received SIGKILL. */
   readonly #ending = new WeakSet<NodeProcess>();
   readonly #killed = new WeakSet<NodeProcess>();
   #leader: { readonly node: Host; readonly term: number } | undefined;
@@ -71,12 +71,12 @@ export class ChaosCluster {
     for (const node of founders) this.#entries.set(node, ["--initial-cluster", members]);
   }
 
-  /** The hosts on which a node is to run now: members, and who is on the way in or out. */
+  /** The hosts that should run a node now: members, plus joining and leaving nodes. */
   get nodes(): readonly Host[] {
     return [...this.#entries.keys()].sort((a, b) => a - b);
   }
 
-  /** The node that was elected last, if its process still runs. */
+  /** The most recently elected node, if it is still running. */
   get leader(): Host | undefined {
     const leader = this.#leader;
     return leader !== undefined && this.isUp(leader.node) ? leader.node : undefined;
@@ -87,12 +87,12 @@ export class ChaosCluster {
     return process !== undefined && !process.hasEnded && !this.#ending.has(process);
   }
 
-  /** The term of the newest leader that a node said it was. */
+  /** The highest term in which a node has reported being leader. */
   get term(): number {
     return this.#leader?.term ?? 0;
   }
 
-  /** The process that runs for this node now. */
+  /** Returns the node's running process, if any. */
   process(node: Host): NodeProcess | undefined {
     const process = this.#processes.get(node);
     return process?.hasEnded === false ? process : undefined;
@@ -103,11 +103,10 @@ export class ChaosCluster {
   }
 
   /**
-   * Starts the node unless it runs, or has left; resolves when it can be reached, or was ended
-   * meanwhile.
+   * Starts the node unless it is running or was removed. Resolves once it is reachable or stopped.
    */
   async start(node: Host, moreArgs: readonly string[] = []): Promise<void> {
-    // Two may want to start it; whoever comes second finds it up.
+    // With concurrent callers, the second one finds the node already up.
     for (let last = this.#processes.get(node); last !== undefined; ) {
       if (this.isUp(node)) return;
       await last.exited;
@@ -117,19 +116,19 @@ export class ChaosCluster {
     }
     if (!this.#entries.has(node) || this.#removed.has(node)) return;
     const started = this.#launch(node, moreArgs);
-    // A node that is alone has nobody to wait for.
+    // A single node needs no peers, so wait until it is ready.
     const event = this.#options.nodeCount === 1 ? "ready" : "listening";
-    await started.told(event, startTimeoutMs).catch((error: unknown) => {
+    await started.waitForEvent(event, startTimeoutMs).catch((error: unknown) => {
       if (!this.#ending.has(started) && !this.#removed.has(node)) throw error;
     });
   }
 
-  /** What a node runs from its next start on. */
+  /** Sets the build that a node runs from its next start. */
   install(node: Host, build: NodeBuild): void {
     this.#builds.set(node, build);
   }
 
-  /** Starts a node that must refuse to run; resolves to what it has said when it has ended. */
+  /** Starts a node that must refuse to run, and resolves with its output once it exits. */
   async startRefused(node: Host, timeoutMs: number): Promise<string> {
     const started = this.#launch(node, []);
     this.#ending.add(started);
@@ -142,7 +141,7 @@ export class ChaosCluster {
     );
   }
 
-  /** Starts a node in an empty directory that asks the others to be taken in. */
+  /** Starts a node on an empty directory and has it join the cluster. */
   async join(node: Host, as: JoinAs): Promise<void> {
     const { network } = this.#options;
     const others = this.nodes.map((member) => network.addressOf(member)).join(",");
@@ -151,19 +150,19 @@ export class ChaosCluster {
     await this.start(node);
   }
 
-  /** From now on the node must end by itself when it hears that it was removed. */
+  /** Expects the node to exit once it learns that it was removed. */
   expectRemoval(node: Host): void {
     this.#leaving.add(node);
   }
 
-  /** The node stays a member after all. */
+  /** Undoes `expectRemoval`. */
   cancelRemoval(node: Host): void {
     this.#leaving.delete(node);
   }
 
   /**
-   * The node is no member any more. Resolves to whether it ended by itself in time and said why;
-   * it is killed otherwise. Its directory stays.
+   * Forgets a removed node but keeps its directory. Resolves to true if it exited in time with
+   * NODE_REMOVED; otherwise kills it.
    */
   async removed(node: Host, timeoutMs: number): Promise<boolean> {
     const deadlineMs = performance.now() + timeoutMs;
@@ -176,7 +175,7 @@ export class ChaosCluster {
     return endedByItself;
   }
 
-  /** Ends the process as if the machine had lost it; resolves when it is gone. */
+  /** Sends SIGKILL and waits for the process to exit. */
   async kill(node: Host): Promise<boolean> {
     const running = this.process(node);
     if (running === undefined) return false;
@@ -188,8 +187,8 @@ export class ChaosCluster {
   }
 
   /**
-   * Asks the node to close, as an operator would; false when something else ended it before.
-   * Rejects when it does not close cleanly in time.
+   * Sends SIGTERM, as an operator would. Returns false if something else stopped the node first.
+   * Rejects if it does not close cleanly in time.
    */
   async closeGracefully(node: Host): Promise<boolean> {
     const running = this.process(node);
@@ -200,15 +199,15 @@ export class ChaosCluster {
     const { code, signal } = await running.exited;
     clearTimeout(late);
     if (code === 0) return true;
-    // No handler is there before the program runs.
+    // The signal arrived before the program installed its handler.
     if (signal === "SIGTERM" && !running.output.includes('"event":"starting"')) return false;
     if (this.#killed.has(running) || this.#endedAsRemoved(node, running, code)) return false;
     throw new Error(
-      `node ${node}: SIGTERM ended it with ${signal ?? `code ${code}`}:\n${running.output}`,
+      `node ${node} exited with ${signal ?? `code ${code}`} after SIGTERM:\n${running.output}`,
     );
   }
 
-  /** Resolves to the leader of a later election than those so far; `undefined` when it is late. */
+  /** Resolves with the winner of the next election, or `undefined` on timeout. */
   async nextLeader(timeoutMs: number): Promise<Host | undefined> {
     const { elections } = this;
     const elected = new Promise<void>((resolve) => this.#leaderListeners.push(resolve));
@@ -271,14 +270,14 @@ export class ChaosCluster {
     this.#options.network.left(ended.pid);
     if (this.#endedAsRemoved(node, ended, code) || this.#ending.has(ended)) return;
     this.#options.onUnexpectedEnd(
-      `node ${node} ended by itself with ${signal ?? `code ${code}`}:\n${ended.output}`,
+      `node ${node} exited unexpectedly with ${signal ?? `code ${code}`}:\n${ended.output}`,
     );
   }
 
-  /** Notes it, too. */
+  /** Whether the node exited because of an expected removal. If so, records it. */
   #endedAsRemoved(node: Host, { output }: NodeProcess, code: number | null): boolean {
-    const told = code === 6 && output.includes('"code":"NODE_REMOVED"');
-    if (!told || !this.#leaving.has(node)) return false;
+    const reported = code === 6 && output.includes('"code":"NODE_REMOVED"');
+    if (!reported || !this.#leaving.has(node)) return false;
     this.#removed.add(node);
     return true;
   }

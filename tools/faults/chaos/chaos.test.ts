@@ -22,7 +22,7 @@ const run = (name: string, more: Partial<ChaosOptions>): Promise<ChaosReport> =>
     root,
     folder: join(folder, name),
     history: join(folder, `${name}.jsonl`),
-    // One round of all classes of faults takes longer than this.
+    // Shorter than one full round of all fault classes.
     minutes: 0.1,
     nodes: 3,
     membership: false,
@@ -37,9 +37,9 @@ const run = (name: string, more: Partial<ChaosOptions>): Promise<ChaosReport> =>
     ...more,
   });
 
-// In small; `npm run chaos` goes on for as long as it is told to.
-describe("three nodes that are killed, paused, cut off and restarted under load", () => {
-  it("lose no acknowledged write and answer no read wrongly (scenarios 50, 60, C1)", async () => {
+// A short version of `npm run chaos`.
+describe("three nodes that are killed, paused, partitioned and restarted under load", () => {
+  it("lose no acknowledged write and stay linearizable", async () => {
     const report = await run("chaos", { membership: true, coordination: true, etcd: true });
     expect(report.violations, `seed ${report.seed}`).toEqual([]);
     for (const name of FAULT_NAMES) expect(report.faults[name], name).toBeGreaterThan(0);
@@ -47,9 +47,9 @@ describe("three nodes that are killed, paused, cut off and restarted under load"
     expect(written).toHaveLength(report.answered + report.unknown + report.refused);
   }, 300_000);
 
-  it("are found out when one read in ten is a lie", async () => {
+  it("fail the check when one read in ten is falsified", async () => {
     const report = await run("sabotage", {
-      // Some tens of reads at least, however slow the machine is: not every lie can be told.
+      // Allow for dozens of reads even on a slow machine, as not every false read is detectable.
       minutes: 0.15,
       sabotage: true,
       faults: ["pause leader", "kill leader"],

@@ -1,33 +1,33 @@
 import { type ChildProcess, spawn } from "node:child_process";
 
 /**
- * Every process that this one has started and that has not ended. Whatever happens to this one,
- * short of SIGKILL, none of them stays behind: they are killed by their ids when it exits.
+ * All running child processes. They are killed by PID when this process exits, so none is orphaned
+ * unless this process gets SIGKILL.
  */
 const running = new Set<ChildProcess>();
 let watching = false;
 
 export interface SpawnOptions {
-  /** Goes before the command: what enters another network, say. */
+  /** A command prefix, for example to enter a network namespace. */
   readonly prefix: readonly string[];
-  /** Options of Node.js itself. */
+  /** Options for the Node.js runtime. */
   readonly execArgs?: readonly string[];
   readonly script: string;
   readonly args: readonly string[];
 }
 
-/** Starts a script with this Node.js, its three streams as pipes. */
+/** Starts a script with the current Node.js and piped stdio. */
 export function spawnScript({ prefix, execArgs = [], script, args }: SpawnOptions): ChildProcess {
   watch();
   const [command, ...rest] = [...prefix, process.execPath, ...execArgs, script, ...args];
-  // A group of its own: Ctrl-C is for this process, which ends the others in its own order.
+  // Own process group, so Ctrl-C reaches only this process, which stops its children in order.
   const child = spawn(command!, rest, { detached: true, stdio: ["pipe", "pipe", "pipe"] });
   running.add(child);
   child.once("close", () => running.delete(child));
   return child;
 }
 
-/** Kills what still runs. */
+/** Kills all running child processes. */
 export function killAll(): void {
   for (const child of running) child.kill("SIGKILL");
 }

@@ -14,8 +14,8 @@ const withinMs = 60_000;
 const askAgainMs = 100;
 
 /**
- * After all faults: every node must answer, and all must come to hold the same. Reads every key
- * once more for the history, so that nothing can be missing unseen. Returns what is wrong.
+ * Checks that all nodes respond and converge after the faults, and returns the problems. Also adds
+ * a final read of every key to the history, so that no lost write goes unnoticed.
  */
 export async function checkFinalState(options: FinalStateOptions): Promise<string[]> {
   const { endpoints } = options;
@@ -42,7 +42,7 @@ async function readAll(client: EngineClient, options: FinalStateOptions): Promis
   }
 }
 
-/** The store as this node alone sees it, once it has come as far as `revision`. */
+/** Reads the node's local state once it has reached `revision`. */
 async function viewAt(endpoint: string, revision: number): Promise<ScanResult | string> {
   const deadlineMs = performance.now() + withinMs;
   await using client = connectLazily([endpoint]);
@@ -57,7 +57,7 @@ async function viewAt(endpoint: string, revision: number): Promise<ScanResult | 
     }
     await pause(askAgainMs);
   }
-  return `${endpoint} did not come to revision ${revision} within ${withinMs} ms: ${seen}`;
+  return `${endpoint} did not reach revision ${revision} within ${withinMs} ms: ${seen}`;
 }
 
 function describe({ revision, entries }: ScanResult): string {

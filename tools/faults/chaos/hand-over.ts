@@ -2,12 +2,12 @@ import { connectAdmin } from "@d-engine/client";
 import { isEngineError } from "@d-engine/core";
 import type { ChaosCluster } from "./chaos-cluster.js";
 import type { Host } from "./network/host.js";
-import type { NodePlaces } from "./network/network.js";
+import type { NodeLocations } from "./network/network.js";
 
-/** Asks for another leader, once. Resolves to why it does not lead then, if it does not. */
+/** Makes one attempt to transfer leadership to `to`. Resolves with the reason if that fails. */
 export async function handOver(
   cluster: ChaosCluster,
-  network: NodePlaces,
+  network: NodeLocations,
   to: Host,
   timeoutMs: number,
 ): Promise<string | undefined> {
@@ -22,5 +22,5 @@ export async function handOver(
     return error.message;
   }
   await elected;
-  return cluster.leader === to ? undefined : `node ${cluster.leader} leads`;
+  return cluster.leader === to ? undefined : `node ${cluster.leader} is the leader`;
 }

@@ -4,13 +4,13 @@ import type { Life } from "./chaos-cluster.js";
 import type { RecordedOperation } from "./clients/recorded-operation.js";
 
 /**
- * Gathers what all clients saw, in memory for the checker and as lines of a file for people and
- * other checkers. Names the process that eventual reads were answered by: they never go back on
- * one node, but a node that crashed may begin anew a little before what it had shown.
+ * Records all operations, in memory for the checker and in a file for debugging and other checkers.
+ * Tags eventual reads with the serving process, because they are monotonic only within one
+ * incarnation: a restarted node may briefly serve older data.
  */
 export class HistoryRecorder {
   readonly operations: HistoryOperation[] = [];
-  /** By what they were and how they ended: `put ok`, `get lease fail NOT_LEADER`. */
+  /** Counts by operation and outcome, such as `put ok` or `get lease fail NOT_LEADER`. */
   readonly counts = new Map<string, number>();
   readonly #file: WriteStream;
   readonly #startNs: bigint;

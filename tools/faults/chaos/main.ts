@@ -5,27 +5,27 @@ import { parseArgs } from "node:util";
 import { type ChaosReport, runChaos } from "./run-chaos.js";
 import { runProgram } from "./run-program.js";
 
-const help = `Runs a cluster of real processes under load while they are killed, paused, cut off and
-restarted, and checks that nothing acknowledged was lost and that no read lied.
+const help = `Kills, pauses, partitions and restarts the processes of a cluster under load, and checks that
+no acknowledged write is lost and that the history is linearizable.
 
 Usage: npm run chaos -- [options]
 
-  --minutes N            how long faults are injected (default 1)
-  --history FILE         writes what all clients saw, as lines of JSON
-  --nodes N              3 or 5 at first (default 3)
-  --no-membership        nobody joins or leaves, and logs are as long as usual
-  --no-coordination      no locks, leases and watches
-  --no-etcd              no clients of etcd
-  --nodes-max N          the most at a time, 4 to 15, when nodes join and leave (default 7)
-  --network KIND         proxy, or namespaces where this process may make them (default proxy)
-  --election-timeout-ms  of the nodes (default 500)
-  --seed N               draws the same faults again (default: drawn, and printed)
-  --dir PATH             where the data goes; kept when something is found (default ./.chaos)
-  --sabotage             clients record wrong answers: the run must then fail
-  --json                 the report as JSON on stdout
+  --minutes N              how long to inject faults (default 1)
+  --history FILE           write the clients' history as JSON lines
+  --nodes N                initial cluster size, 3 or 5 (default 3)
+  --no-membership          make no membership changes, and use the default log sizes
+  --no-coordination        run no locks, leases or watches
+  --no-etcd                run no etcd clients
+  --nodes-max N            largest cluster size during membership changes, 4 to 15 (default 7)
+  --network KIND           proxy, or namespaces, which needs root (default proxy)
+  --election-timeout-ms N  the nodes' election timeout (default 500)
+  --seed N                 repeat a run's faults (default: random, printed)
+  --dir PATH               data folder, kept after a failure (default ./.chaos)
+  --sabotage               make clients record wrong results; the run must then fail
+  --json                   print the report as JSON
   --help
 
-Exit codes: 0 nothing found, 1 a promise was broken or the run did too little, 2 wrong arguments.`;
+Exit codes: 0 passed, 1 a guarantee was broken or the run covered too little, 2 bad arguments.`;
 
 function parse() {
   const { values } = parseArgs({
@@ -54,7 +54,9 @@ function parse() {
   if (!["3", "5"].includes(values.nodes)) throw new RangeError("--nodes must be 3 or 5");
   const nodesMax = positive("nodes-max", values["nodes-max"]);
   if (nodesMax <= Number(values.nodes) || nodesMax > 15) {
-    throw new RangeError(`--nodes-max must lie above --nodes, and at most at 15, got ${nodesMax}`);
+    throw new RangeError(
+      `--nodes-max must be greater than --nodes and at most 15, got ${nodesMax}`,
+    );
   }
   const { network } = values;
   if (network !== "proxy" && network !== "namespaces") {
@@ -86,17 +88,17 @@ function print(report: ChaosReport): void {
       console.log(`  ${name.padEnd(34)} ${value}`);
   };
   lines("run", figures);
-  lines("faults that hit", faults);
+  lines("faults that took effect", faults);
   if (membership !== undefined) lines("members", membership);
   lines("snapshots", snapshots);
   if (coordination !== undefined) lines("locks, leases, watches", { ...coordination });
-  if (etcd !== undefined) lines("clients of etcd", { ...etcd });
+  if (etcd !== undefined) lines("etcd clients", { ...etcd });
   lines("operations", operations);
   for (const violation of violations) console.log(`FOUND: ${violation}`);
   console.log(
     violations.length === 0
       ? "linearizable; nothing acknowledged is missing, all members agree"
-      : `FAILED; draw the same faults with --seed ${report.seed} --nodes ${report.nodes}`,
+      : `FAILED; repeat the same faults with --seed ${report.seed} --nodes ${report.nodes}`,
   );
 }
 

@@ -5,18 +5,18 @@ import { spawnScript } from "./child-processes.js";
 import { eachLine, parseObject } from "./lines.js";
 
 export interface NodeProcessOptions {
-  /** The root of the checkout; its command line must be built. */
+  /** The root of a built checkout. */
   readonly root: string;
   readonly prefix: readonly string[];
-  /** Options of Node.js itself. */
+  /** Options for the Node.js runtime. */
   readonly execArgs: readonly string[];
-  /** Options of `d-engine start`. */
+  /** Options for `d-engine start`. */
   readonly args: readonly string[];
-  /** What the process prints is appended here. */
+  /** The file that the process's output is appended to. */
   readonly logFile: string;
-  /** The node says something in its log. */
+  /** Called with each log message. */
   readonly onLog: (message: string) => void;
-  /** Each line of JSON on its standard output. */
+  /** Called with each JSON line on stdout. */
   readonly onEvent: (event: Readonly<Record<string, unknown>>) => void;
 }
 
@@ -27,16 +27,16 @@ export interface NodeExit {
 
 const outputLinesMax = 200;
 
-/** One life of a node, started through the command line as a user would. */
+/** One incarnation of a node, started through the CLI. */
 export class NodeProcess {
   readonly pid: number;
-  /** Resolves when the process has ended. Never rejects. */
+  /** Resolves when the process has exited. Never rejects. */
   readonly exited: Promise<NodeExit>;
   readonly #child: ChildProcess;
   readonly #log: WriteStream;
   readonly #output: string[] = [];
   readonly #waiting = new Map<string, () => void>();
-  readonly #said = new Set<string>();
+  readonly #emitted = new Set<string>();
   readonly #onEvent: NodeProcessOptions["onEvent"];
   #hasEnded = false;
 
@@ -54,12 +54,12 @@ export class NodeProcess {
       this.#child.once("close", (code, signal) => {
         this.#hasEnded = true;
         this.#log.end(
-          `--- ${Date.now()}: process ${this.pid} ended: ${signal ?? `code ${code}`}\n`,
+          `--- ${Date.now()}: process ${this.pid} exited: ${signal ?? `code ${code}`}\n`,
         );
         resolve({ code, signal });
       });
     });
-    eachLine(this.#child.stdout!, (line) => this.#told(line));
+    eachLine(this.#child.stdout!, (line) => this.#onStdoutLine(line));
     eachLine(this.#child.stderr!, (line) => {
       this.#keep(line);
       onLog(String(parseObject(line)?.msg ?? ""));
@@ -70,40 +70,40 @@ export class NodeProcess {
     return this.#hasEnded;
   }
 
-  /** What it printed last. */
+  /** The most recent lines of output. */
   get output(): string {
     return this.#output.join("\n");
   }
 
-  /** Resolves when the node has told this event: "listening", "ready" or "closed". */
-  async told(event: string, timeoutMs: number): Promise<void> {
-    if (this.#said.has(event)) return;
+  /** Resolves once the node has emitted this event: "listening", "ready" or "closed". */
+  async waitForEvent(event: string, timeoutMs: number): Promise<void> {
+    if (this.#emitted.has(event)) return;
     const said = new Promise<void>((resolve) => this.#waiting.set(event, resolve));
     const ended = this.exited.then(({ code, signal }) => {
-      throw new Error(`ended with ${signal ?? `code ${code}`} before ${event}:\n${this.output}`);
+      throw new Error(`exited with ${signal ?? `code ${code}`} before "${event}":\n${this.output}`);
     });
     const late = new Promise<never>((_, reject) => {
       setTimeout(
-        () => reject(new Error(`not ${event} within ${timeoutMs} ms:\n${this.output}`)),
+        () => reject(new Error(`no "${event}" event within ${timeoutMs} ms:\n${this.output}`)),
         timeoutMs,
       ).unref();
     });
     await Promise.race([said, late, ended]);
   }
 
-  /** Sends a signal; false when the process has ended. */
+  /** Sends a signal. Returns false if the process has exited. */
   signal(signal: NodeJS.Signals): boolean {
     return !this.#hasEnded && this.#child.kill(signal);
   }
 
-  #told(line: string): void {
+  #onStdoutLine(line: string): void {
     this.#keep(line);
-    const told = parseObject(line);
-    if (told === undefined) return;
-    this.#onEvent(told);
-    const { event } = told;
+    const waitForEvent = parseObject(line);
+    if (waitForEvent === undefined) return;
+    this.#onEvent(waitForEvent);
+    const { event } = waitForEvent;
     if (typeof event !== "string") return;
-    this.#said.add(event);
+    this.#emitted.add(event);
     this.#waiting.get(event)?.();
     this.#waiting.delete(event);
   }

@@ -24,29 +24,29 @@ import { openNetwork } from "./network/open-network.js";
 import { Turns } from "./turns.js";
 
 export interface ChaosOptions {
-  /** The root of the checkout; its packages and this tool must be built. */
+  /** The root of a checkout in which the packages and this tool are built. */
   readonly root: string;
-  /** Holds data directories and logs; removed when nothing was found. */
+  /** Holds data directories and logs. Removed if the run passes. */
   readonly folder: string;
-  /** Where the history goes; in `folder` when not given. */
+  /** The history file. Defaults to one in `folder`. */
   readonly history: string | undefined;
-  /** How long faults are injected, at least; every class comes up once in any case. */
+  /** The minimum duration of fault injection. Every fault class runs at least once regardless. */
   readonly minutes: number;
   readonly nodes: number;
-  /** Nodes join and leave meanwhile, with logs so short that snapshots are installed often. */
+  /** Also adds and removes nodes, with logs so short that snapshots are installed often. */
   readonly membership: boolean;
-  /** The most nodes that there are at a time when they join and leave. */
+  /** The maximum cluster size during membership changes. */
   readonly nodesMax: number;
-  /** Locks, leases and watches are at work too, in processes that are stopped now and then. */
+  /** Also runs locks, leases and watches, in processes that are occasionally frozen. */
   readonly coordination: boolean;
-  /** Clients of etcd are at work too, on all members. */
+  /** Also runs etcd clients against all members. */
   readonly etcd: boolean;
   readonly seed: number;
   readonly network: Network["kind"];
   readonly electionTimeoutMs: number;
-  /** The classes of faults to draw from; all that the network can make when not given. */
+  /** The fault classes to draw from. Defaults to all that the network supports. */
   readonly faults?: readonly FaultName[];
-  /** Clients record wrong answers, which the run must find. */
+  /** Makes clients record wrong results, which the run must detect. */
   readonly sabotage: boolean;
   readonly progress: (line: string) => void;
 }
@@ -62,38 +62,38 @@ export interface ChaosReport {
   readonly unknown: number;
   readonly refused: number;
   readonly elections: number;
-  /** How often each class of fault hit. */
+  /** How many times each fault class took effect. */
   readonly faults: Readonly<Record<FaultName, number>>;
-  /** What was done to the members, if anything was to be. */
+  /** Membership change counts, if enabled. */
   readonly membership: Readonly<MembershipCounts> | undefined;
   readonly snapshots: Readonly<SnapshotCounts>;
-  /** What holders, lessees and watchers saw, if there were any. */
+  /** Lock, lease and watch counts, if enabled. */
   readonly coordination: CoordinationCounts | undefined;
-  /** What clients of etcd did and saw, if there were any. */
+  /** etcd client counts, if enabled. */
   readonly etcd: EtcdCounts | undefined;
-  /** How often each kind of operation ended in each way. */
+  /** Counts by operation and outcome. */
   readonly operations: Readonly<Record<string, number>>;
-  /** One for each broken promise, and for each way in which the run proves too little. */
+  /** Broken guarantees, and coverage targets that the run missed. */
   readonly violations: readonly string[];
 }
 
 const thinkMsMax = 40;
-/** How often two faults happen at the same time. */
+/** The probability that two faults overlap. */
 const overlapShare = 0.3;
 const calmMs = 3_000;
-/** How much longer than asked a run goes on for what chance has not brought yet. */
+/** How long a run may be extended to reach its coverage targets. */
 const overtimeMsMax = 90_000;
 const answeredPerSecondMin = 20;
 const writesPerSecondMin = 5;
 
 /**
- * Runs a cluster of real processes under load, breaks what can be broken in an order drawn from
- * the seed, and judges what all clients saw.
+ * Runs a cluster of real processes under load, injects faults in an order drawn from the seed, and
+ * checks the clients' history.
  */
 export async function runChaos(options: ChaosOptions): Promise<ChaosReport> {
   await mkdir(options.folder, { recursive: true });
   const run = new ChaosRun(options);
-  const report = await run.toTheEnd();
+  const report = await run.run();
   if (report.violations.length === 0) await rm(options.folder, { recursive: true, force: true });
   else options.progress(`data, logs and history are kept in ${options.folder}`);
   return report;
@@ -110,8 +110,7 @@ class ChaosRun {
   #membership: MembershipRun | undefined;
   #coordination: CoordinationRun | undefined;
   #etcd: EtcdRun | undefined;
-  /** How often every class of faults came up. */
-  /** How long faults went on when the overtime began, in which a slow machine makes up for it. */
+  /** The run's length when overtime began. Targets use it, so that a slow machine can catch up. */
   #dueSeconds: number | undefined;
   #rounds = 0;
 
@@ -122,7 +121,7 @@ class ChaosRun {
     this.#hits = Object.fromEntries(zeros) as Record<FaultName, number>;
   }
 
-  async toTheEnd(): Promise<ChaosReport> {
+  async run(): Promise<ChaosReport> {
     const { root, folder, nodes, nodesMax, membership, electionTimeoutMs, etcd } = this.#options;
     const network = await openNetwork(
       this.#options.network,
@@ -136,7 +135,7 @@ class ChaosRun {
       network,
       electionTimeoutMs,
       nodeArgs: [...(membership ? smallLogArgs : []), ...(etcd ? ["--etcd", "true"] : [])],
-      onLog: (message) => this.#snapshots.heard(message),
+      onLog: (message) => this.#snapshots.onLog(message),
       onUnexpectedEnd: (problem) => this.#violations.push(problem),
     });
     await using load = new JudgedLoad({
@@ -165,7 +164,7 @@ class ChaosRun {
     return this.#report(cluster, history);
   }
 
-  /** Clients at work all the time, faults for most of it, then a while without. */
+  /** Runs clients throughout, with faults at first and a quiet period at the end. */
   async #load(cluster: ChaosCluster, network: Network, load: JudgedLoad): Promise<void> {
     const { history } = load;
     load.start();
@@ -178,7 +177,7 @@ class ChaosRun {
       } finally {
         await this.#membership?.stop();
       }
-      this.#note("all is put right; the load goes on for a while");
+      this.#note("all faults are healed; the load continues briefly");
       const before = history.operations.length;
       await pause(calmMs);
       const after = history.operations.slice(before);
@@ -231,7 +230,9 @@ class ChaosRun {
     });
   }
 
-  /** For as long as was asked, and then, within bounds, until the run proves enough. */
+  /**
+   * Injects faults for the requested time, then for up to `overtimeMsMax` to meet coverage targets.
+   */
   async #faults(cluster: ChaosCluster, network: Network, history: HistoryRecorder): Promise<void> {
     const { minutes, electionTimeoutMs } = this.#options;
     const random = this.#random.split("faults");
@@ -267,13 +268,13 @@ class ChaosRun {
 
   async #verify(network: Network, load: JudgedLoad): Promise<void> {
     this.#violations.push(...((await this.#coordination?.verify()) ?? []));
-    this.#note(`judging ${load.history.operations.length} operations …`);
+    this.#note(`checking ${load.history.operations.length} operations …`);
     this.#violations.push(...(await load.verify()));
     this.#violations.push(...((await this.#membership?.verify()) ?? []));
     this.#violations.push(...this.#shortfalls(network, load.history));
   }
 
-  /** In what the run has done too little to prove anything: as it stands, it does not pass. */
+  /** Lists the coverage targets that the run has missed so far. Any of them fails the run. */
   #shortfalls(network: Network, history: HistoryRecorder): string[] {
     const seconds = this.#dueSeconds ?? this.#seconds;
     const found: string[] = [];
@@ -282,13 +283,13 @@ class ChaosRun {
     };
     const answered = history.count(({ status }) => status === "ok");
     const writes = history.count(({ op, status }) => op === "put" && status === "ok");
-    demand("answered operations", answered, Math.floor(seconds * answeredPerSecondMin));
+    demand("successful operations", answered, Math.floor(seconds * answeredPerSecondMin));
     this.#membership?.demand(demand, this.#snapshots.counts, seconds);
     this.#coordination?.demand(demand, seconds);
     this.#etcd?.demand(demand, seconds);
     demand("acknowledged puts", writes, Math.floor(seconds * writesPerSecondMin));
     for (const name of this.#classes(network)) {
-      demand(`faults "${name}" that hit`, this.#hits[name], Math.ceil(this.#rounds / 2));
+      demand(`effective "${name}" faults`, this.#hits[name], Math.ceil(this.#rounds / 2));
     }
     return found;
   }
@@ -331,7 +332,7 @@ class ChaosRun {
   }
 }
 
-/** Waits for all, so that each has put right what it broke; then rejects if any did. */
+/** Waits for all faults to finish healing, then rejects if any of them failed. */
 async function allEnded(promises: readonly Promise<void>[]): Promise<void> {
   await Promise.allSettled(promises);
   await Promise.all(promises);

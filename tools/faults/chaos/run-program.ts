@@ -1,15 +1,15 @@
-/** A program for the command line: what it prints with `--help`, how it reads its arguments, what it does. */
+/** A command-line program: its help text, argument parser and main function. */
 export interface Program<Settings> {
   readonly help: string;
-  /** `undefined`: to show the help. Throws what is wrong with the arguments. */
+  /** Returns `undefined` to show the help. Throws on invalid arguments. */
   parse(): Settings | undefined;
   /** Resolves with the exit code. */
   main(settings: Settings): Promise<number>;
 }
 
 /**
- * Runs it and ends the process: with 2 and one line for bad arguments, with 130 when it is
- * interrupted, which stops the processes that it has started. A bug keeps its stack.
+ * Runs the program and exits: with 2 and a one-line message for bad arguments, or with 130 on
+ * interrupt, which also kills its children. Unexpected errors keep their stack trace.
  */
 export async function runProgram<Settings>(program: Program<Settings>): Promise<void> {
   const settings = parseOrExit(program);
@@ -23,7 +23,7 @@ export async function runProgram<Settings>(program: Program<Settings>): Promise<
       process.exit(130);
     });
   }
-  // Not by itself: Node.js 20 may wait for ever for the requests of connections that were cut.
+  // Exit explicitly, because Node.js 20 may wait forever for requests on cut connections.
   process.exit(await program.main(settings));
 }
 

@@ -1,4 +1,4 @@
-/** Lets one at a time do what others must not meet, in the order in which they asked. */
+/** A FIFO mutex for async work. */
 export class Turns {
   #last: Promise<unknown> = Promise.resolve();
 

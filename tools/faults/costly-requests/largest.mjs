@@ -1,4 +1,4 @@
-/** Requests at the limits, and costly ones that descriptors do not show, such as encoded commands. */
+/** Requests at the size limits, and costly ones that descriptors miss, such as encoded commands. */
 import { fromJson, toBinary } from "@bufbuild/protobuf";
 import { TxnRequestSchema } from "@d-engine/proto/etcd";
 import { field, filled, varint } from "./shapes.mjs";
@@ -20,10 +20,10 @@ const txn = (...parts) => field(101, field(1, ...parts));
 const operation = (at, kind) => field(1, varint(8), varint(at + 1), kind);
 /** @type {(at: number, length: number) => Buffer} */
 const putOrDelete = (at, length) => field(2, field(1 + (at % 2), field(1, key(at, length))));
-/** Holds for every key, which only a walk over all of them shows. */
+/** A comparison that is true for every key, so it must scan them all. */
 const compareAll = field(1, Buffer.from([8, 0, 16, 0, 40, 1]), field(3, "s"), field(4, "t"));
 
-/** Commands that store the 50,000 keys over which other requests compare. */
+/** Commands that store the 50,000 keys that other requests compare. */
 export function* storedKeys() {
   for (let batch = 0; batch < 5; batch++) {
     const puts = joined(10_000, (at) => field(2, field(1, field(1, `s${batch}/${at}`))));

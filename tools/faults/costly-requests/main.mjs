@@ -1,7 +1,7 @@
 /**
- * `npm run costly-requests`: sends the costliest requests of every method to a node on loopback, with
- * authentication off, without a user and as a user. Fails if one holds the event loop for more than
- * 100 ms of CPU time, or raises resident memory by more than 20 times `request_bytes_max`. Linux only.
+ * `npm run costly-requests`: sends the costliest requests of every method to a loopback node, with
+ * authentication off, anonymously and as a user. Fails if one blocks the event loop for over 100 ms
+ * of CPU time, or raises resident memory by over 20 times `request_bytes_max`. Linux only.
  *
  *   npm run costly-requests -- --only "Txn|txn" --repo ../older-checkout --port 23480
  */
@@ -136,7 +136,7 @@ async function probe(message) {
 
 let hasKeys = false;
 
-/** Resolves to the number of requests beyond the limits. @param {string} mode */
+/** Resolves to the number of requests that exceeded the limits. @param {string} mode */
 async function measureAll(mode, token = "") {
   const only = new RegExp(options.only);
   let failures = 0;
@@ -156,7 +156,7 @@ async function measureAll(mode, token = "") {
     const [turn, total, memory, size] = [longestMs, totalMs, mib, bytes.length / 1024].map(
       Math.round,
     );
-    const figures = `${turn} ms\t${total} ms in all\t${memory} MiB\t${size} KiB`;
+    const figures = `${turn} ms\t${total} ms total\t${memory} MiB\t${size} KiB`;
     console.log(
       `${isWithin ? "ok" : "FAIL"}\t${figures}\t${title}\t${result.slice(0, 110).trim()}`,
     );
@@ -170,5 +170,5 @@ let failures = await measureAll("open");
 const token = await enableUsers();
 failures += await measureAll("anonymous");
 failures += await measureAll("user", token);
-console.log(`${failures} requests beyond ${turnMsMax} ms or ${mibMax} MiB`);
+console.log(`${failures} requests exceeded ${turnMsMax} ms or ${mibMax} MiB`);
 process.exit(failures === 0 ? 0 : 1);

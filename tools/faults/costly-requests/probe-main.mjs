@@ -1,6 +1,7 @@
 /**
- * Preloaded into the node under test. Answers each message of the parent with the longest event-loop
- * iteration since the last one, in CPU time of the main thread, and the peak growth of resident memory.
+ * Preloaded into the node under test. Replies to each parent message with the longest event-loop
+ * iteration since the previous one, in main-thread CPU time, and the peak growth of resident
+ * memory.
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { isMainThread } from "node:worker_threads";

@@ -6,7 +6,7 @@ import { ScalarType } from "@bufbuild/protobuf";
  * @typedef {{ name: string, body: () => Buffer }} Shape
  */
 
-/** Leaves room for the enclosing fields within the default `request_bytes_max`. */
+/** Leaves space for the enclosing fields within the default `request_bytes_max`. */
 const defaultSize = 4_190_000;
 
 /** @param {number} value */
@@ -22,7 +22,7 @@ export function field(number, ...parts) {
   return Buffer.concat([varint(number * 8 + 2), varint(payload.length), payload]);
 }
 
-/** As many copies as fit. @param {Buffer | string} unit */
+/** Repeats `unit` as many times as fit in `size`. @param {Buffer | string} unit */
 export function filled(unit, size = defaultSize) {
   return Buffer.alloc(size - (size % unit.length), unit);
 }

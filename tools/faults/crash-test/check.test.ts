@@ -43,19 +43,19 @@ describe("findViolations accepts", () => {
       after: store("a", 2),
     },
     {
-      name: "an unknown put that happened",
+      name: "a put of unknown outcome that was applied",
       base: store("a", 1),
       writes: [write("b", 1, 2, unknown)],
       after: store("b", 2),
     },
     {
-      name: "an unknown put that did not",
+      name: "a put of unknown outcome that was not applied",
       base: store("a", 1),
       writes: [write("b", 1, 2, unknown)],
       after: store("a", 1),
     },
     {
-      name: "an unknown put, overwritten",
+      name: "a put of unknown outcome that was overwritten",
       base: store("a", 1),
       writes: [write("b", 1, 4, unknown), write("c", 2, 3)],
       after: store("c", 3),
@@ -67,7 +67,7 @@ describe("findViolations accepts", () => {
       after: store(undefined, 2),
     },
     {
-      name: "a delete of nothing",
+      name: "a delete of a missing key",
       base: store(undefined, 1),
       writes: [write(undefined, 1, 2, { kind: "acknowledged", changed: false })],
       after: store(undefined, 1),
@@ -114,18 +114,18 @@ describe("findViolations finds", () => {
       says: /is missing/,
     },
     {
-      name: "a refused put that happened",
+      name: "a refused put that was applied",
       base: store("a", 1),
       writes: [write("b", 1, 2, refused)],
       after: store("b", 1),
       says: /refused/,
     },
     {
-      name: "a value from nowhere",
+      name: "a value that was never written",
       base: store("a", 1),
       writes: [],
       after: store("z", 1),
-      says: /nobody wrote/,
+      says: /never written/,
     },
     {
       name: "a lost write that was overwritten",
@@ -135,28 +135,28 @@ describe("findViolations finds", () => {
       says: /with all acknowledged/,
     },
     {
-      name: "a write that happened twice",
+      name: "a write that was applied twice",
       base: store(undefined, 0),
       writes: [write("a", 1, 2)],
       after: store("a", 2),
       says: /happened once/,
     },
     {
-      name: "a revision that went back",
+      name: "a revision that decreased",
       base: store("a", 9),
       writes: [],
       after: store("a", 8),
       says: /revision 8/,
     },
     {
-      name: "a revision behind one that was told",
+      name: "a revision lower than an acknowledged one",
       base: store("a", 1),
       writes: [
         write("b", 1, 2, { kind: "acknowledged", changed: true, revision: 3 }),
         write("c", 1, 3, unknown),
       ],
       after: store("b", 2),
-      says: /told of 3/,
+      says: /revision 3 was acknowledged/,
     },
   ])("$name", ({ base, writes, after, says }) => {
     expect(check(base, writes, after).join("\n")).toMatch(says);

@@ -1,19 +1,18 @@
 import type { Journal, State, StoreView, Write } from "./journal.js";
 
 /**
- * Compares the store after a restart with the store before the life that was killed and what
- * callers were told in between. Returns one line for each promise that was broken.
+ * Checks the store after a restart against the store before the killed process ran and the results
+ * of the writes in between. Returns one line per broken guarantee.
  *
- * Values are never used twice, so each state of a key names the write that made it. A state is
- * allowed when some order of the writes, one that respects who returned before whom was called,
- * ends with it:
+ * Values are unique, so a key's state identifies the write that set it. A state is allowed if some
+ * order of the writes that respects real time ends with it:
  *
  * - the base, if no change of the key was acknowledged;
- * - what an acknowledged write set, if no acknowledged change was called after it returned;
- * - what a write of unknown outcome set.
+ * - the value of an acknowledged write, if no acknowledged change started after it returned;
+ * - the value of a write of unknown outcome.
  *
- * The revision grows by one with each change, which finds what values cannot show: a lost write
- * that was overwritten anyway, and a write that happened twice.
+ * The revision increases by one per change, which reveals what values cannot: a lost write that was
+ * overwritten anyway, and a write that was applied twice.
  */
 export function findViolations(base: StoreView, journal: Journal, after: StoreView): string[] {
   const writesOf = groupByKey(journal.writes);
@@ -43,7 +42,7 @@ function checkKey(base: State, writes: readonly Write[], found: State): string |
   if (possible) return undefined;
   const last = changes.reduce((latest, { called }) => Math.max(latest, called), 0);
   const makers = changes.filter(({ sets }) => sets === found);
-  // A key may be removed more than once; any remover that none followed for sure will do.
+  // A key may be deleted several times. Any delete without a certain successor will do.
   if (makers.some(({ returned }) => returned > last)) return undefined;
   if (found === base && changes.length === 0) return undefined;
   const newest = changes.find(({ called }) => called === last);
@@ -53,30 +52,33 @@ function checkKey(base: State, writes: readonly Write[], found: State): string |
   const refused = writes.find(
     ({ sets, verdict }) => verdict.kind === "refused" && sets === found && found !== undefined,
   );
-  if (refused !== undefined) return `holds ${show(found)} of ${describe(refused)}, refused`;
-  if (found === undefined) return `is missing; ${describe(newest)} was the last acknowledged`;
-  return `holds ${show(found)}, which nobody wrote in this life`;
+  if (refused !== undefined) return `holds ${show(found)} from the refused ${describe(refused)}`;
+  if (found === undefined) return `is missing; the last acknowledged write was ${describe(newest)}`;
+  return `holds ${show(found)}, which was never written in this round`;
 }
 
 function checkRevision(base: StoreView, writes: readonly Write[], after: StoreView): string[] {
   let atLeast = base.revision;
-  let told = base.revision;
+  let acknowledgedRevision = base.revision;
   let unknown = 0;
   for (const { verdict } of writes) {
     if (verdict.kind === "unknown") unknown += 1;
     if (verdict.kind !== "acknowledged" || !verdict.changed) continue;
     atLeast += 1;
-    told = Math.max(told, verdict.revision ?? 0);
+    acknowledgedRevision = Math.max(acknowledgedRevision, verdict.revision ?? 0);
   }
   const violations: string[] = [];
   const { revision } = after;
-  if (revision < told) violations.push(`revision ${revision}: callers were told of ${told}`);
+  if (revision < acknowledgedRevision)
+    violations.push(
+      `revision ${revision} is too low: revision ${acknowledgedRevision} was acknowledged`,
+    );
   if (revision < atLeast) {
-    violations.push(`revision ${revision}: ${atLeast} with all acknowledged changes`);
+    violations.push(`revision ${revision}: expected ${atLeast} with all acknowledged changes`);
   }
   if (revision > atLeast + unknown) {
     violations.push(
-      `revision ${revision}: at most ${atLeast + unknown}, if every unknown write happened once`,
+      `revision ${revision}: at most ${atLeast + unknown}, even if every unknown write happened once`,
     );
   }
   return violations;

@@ -26,11 +26,11 @@ const run = (name: string, rounds: number, sabotage: boolean) =>
     progress: () => undefined,
   });
 
-// Scenario 49, in small; `npm run crash-test` kills a hundred times and more.
+// A short version of `npm run crash-test`, which kills the node a hundred times or more.
 describe.concurrent("a node killed with SIGKILL under load", () => {
-  // Two directories, each in a series of its own: half of the time a node is starting.
+  // Two directories run concurrently, because a node spends half its time starting.
   it.each(["one", "other"])(
-    "has every acknowledged and no refused write after each of 10 restarts of the %s",
+    "keeps every acknowledged write and no refused one across 10 restarts (directory %s)",
     async (name) => {
       const report = await run(name, 10, false);
       expect(report.violations, `seed ${report.seed}`).toEqual([]);
@@ -39,7 +39,7 @@ describe.concurrent("a node killed with SIGKILL under load", () => {
     180_000,
   );
 
-  it("is found out when its disk forgets what it had acknowledged", async () => {
+  it("fails the check when its disk loses acknowledged data", async () => {
     const report = await run("sabotage", 5, true);
     expect(report.violations.join("\n"), `seed ${report.seed}`).toMatch(
       /acknowledged after that|is missing|all acknowledged changes/,

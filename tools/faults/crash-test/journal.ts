@@ -1,16 +1,16 @@
-/** What a write sets its key to; `undefined` removes it. */
+/** A key's value, or `undefined` if it is deleted. */
 export type State = string | undefined;
 
-/** What the caller of a write was told. */
+/** The outcome of a write, as its caller saw it. */
 export type Verdict =
-  /** It happened. `changed` is false for a delete of nothing. */
+  /** The write was applied. `changed` is false for a delete of a missing key. */
   | { readonly kind: "acknowledged"; readonly changed: boolean; readonly revision?: number }
-  /** It has no effect: an error said so, or a compare-and-swap that did not match. */
+  /** The write had no effect: it was rejected, or its compare-and-swap did not match. */
   | { readonly kind: "refused"; readonly reason: string }
-  /** It may or may not have happened. */
+  /** The write may or may not have been applied. */
   | { readonly kind: "unknown"; readonly reason: string };
 
-/** One write. `called` and `returned` are positions in the one order of all events of the run. */
+/** A write. `called` and `returned` are positions in the total order of events. */
 export interface Write {
   readonly key: string;
   readonly operation: "put" | "delete" | "compareAndSwap";
@@ -21,14 +21,14 @@ export interface Write {
 }
 
 /**
- * What callers of one life of the node did and were told. The store as it was read before that
- * life began is the base that these writes build on.
+ * The writes made during one incarnation of the node, with their outcomes. They build on the store
+ * as it was read at the start of that incarnation.
  */
 export class Journal {
   readonly writes: Write[] = [];
   #events = 0;
 
-  /** Takes the next place in the order of events: once before a write is sent, once after. */
+  /** Returns the next position in the event order. Called before and after each write. */
   tick(): number {
     this.#events += 1;
     return this.#events;

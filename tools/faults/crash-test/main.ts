@@ -5,20 +5,20 @@ import { parseArgs } from "node:util";
 import { type CrashTestReport, runCrashTest } from "./run.js";
 
 const printedMax = 10;
-const help = `Kills a node with SIGKILL at random moments while it is written to, and checks after each
-restart that nothing acknowledged is missing and nothing refused is present.
+const help = `Kills a node with SIGKILL at random moments during writes, and checks after each restart that
+every acknowledged write is present and no refused write is.
 
 Usage: npm run crash-test -- [options]
 
-  --rounds N     kills under load, at least (default 100)
-  --callers N    writes under way at a time (default 24)
-  --seed N       repeats a run's workload and moments (default: drawn, and printed)
-  --dir PATH     where the data goes; kept when something is found (default ./.crash-test)
-  --sabotage     blanks the end of the log after each kill: the run must then fail
-  --json         the report as JSON on stdout
+  --rounds N     minimum number of kills under load (default 100)
+  --callers N    number of concurrent writes (default 24)
+  --seed N       repeat a run's workload and timing (default: random, printed)
+  --dir PATH     data folder, kept after a failure (default ./.crash-test)
+  --sabotage     erase the end of the log after each kill; the run must then fail
+  --json         print the report as JSON
   --help
 
-Exit codes: 0 nothing found, 1 a promise was broken or the run did too little, 2 wrong arguments.`;
+Exit codes: 0 passed, 1 a guarantee was broken or the run covered too little, 2 bad arguments.`;
 
 interface Settings {
   readonly rounds: number;
@@ -81,7 +81,7 @@ async function main({ json, dir, ...settings }: Settings): Promise<number> {
   return report.violations.length === 0 ? 0 : 1;
 }
 
-/** Bad arguments end the process with one line; a bug elsewhere keeps its stack. */
+/** Exits with a one-line message on bad arguments. */
 function parseOrExit(): Settings | undefined {
   try {
     return parse();

@@ -8,16 +8,16 @@ const readyTimeoutMs = 60_000;
 const portTriesMax = 100;
 
 export interface NodeProcessOptions {
-  /** The root of the checkout, or the folder of an installation. */
+  /** The root of the checkout or installation. */
   readonly root: string;
-  /** The command line in it; by default what was built in the checkout. */
+  /** The CLI's path relative to `root`. Defaults to the checkout's build. */
   readonly main?: string;
-  /** @defaultValue the Node.js that runs this */
+  /** @defaultValue the current Node.js binary */
   readonly node?: string;
   readonly dataDir: string;
   /** `host:port`. */
   readonly listen: string;
-  /** Of `d-engine start`, beyond these. */
+  /** Extra flags for `d-engine start`. */
   readonly flags?: readonly string[];
 }
 
@@ -26,7 +26,7 @@ export interface NodeExit {
   readonly signal: NodeJS.Signals | null;
 }
 
-/** One life of a node, started through the command line as a user would. */
+/** One incarnation of a node, started through the CLI. */
 export class NodeProcess {
   readonly exited: Promise<NodeExit>;
   readonly #child: ChildProcess;
@@ -56,12 +56,12 @@ export class NodeProcess {
     }
   }
 
-  /** What the node printed, the last 64 Ki characters of it. */
+  /** The last 65,536 characters of the node's output. */
   get output(): string {
     return this.#output;
   }
 
-  /** Resolves when the node says that it is ready; rejects with its output when it ends before. */
+  /** Resolves when the node reports that it is ready. Rejects with its output if it exits first. */
   async ready(): Promise<void> {
     const said = new Promise<void>((resolve) => {
       this.#onOutput = () => {
@@ -76,7 +76,9 @@ export class NodeProcess {
       );
     });
     const ended = this.exited.then(({ code, signal }) => {
-      throw new Error(`ended with ${signal ?? `code ${code}`} before ready:\n${this.#output}`);
+      throw new Error(
+        `exited with ${signal ?? `code ${code}`} before it was ready:\n${this.#output}`,
+      );
     });
     try {
       await Promise.race([said, late, ended]);
@@ -85,7 +87,7 @@ export class NodeProcess {
     }
   }
 
-  /** Sends a signal and waits for the end. */
+  /** Sends a signal and waits for the process to exit. */
   async end(signal: NodeJS.Signals): Promise<NodeExit> {
     this.#child.kill(signal);
     return this.exited;
@@ -93,8 +95,8 @@ export class NodeProcess {
 }
 
 /**
- * A loopback port that nobody listens on. The system gives connections ports from 32768 on: one of these
- * might be taken while the node that is to have it starts again.
+ * Finds a free loopback port below the ephemeral range (32768 and up), so that no outgoing
+ * connection can take it while the node restarts.
  */
 export async function freePort(): Promise<number> {
   for (let tries = 0; tries < portTriesMax; tries++) {

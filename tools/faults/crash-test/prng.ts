@@ -1,4 +1,4 @@
-/** A seeded source of chance (mulberry32): the same seed draws the same numbers. */
+/** A seeded pseudorandom generator (mulberry32). */
 export class Prng {
   #state: number;
 
@@ -19,12 +19,14 @@ export class Prng {
     return Math.floor(this.next() * bound);
   }
 
-  /** As many short as long ones: each doubling within [from, to) is equally likely. */
+  /** Log-uniform in [from, to): each doubling is equally likely. */
   logUniform(from: number, to: number): number {
     return from * (to / from) ** this.next();
   }
 
-  /** A source of its own, so that concurrent users do not depend on who draws first. */
+  /**
+   * Derives an independent generator, so that concurrent users do not affect each other's draws.
+   */
   fork(): Prng {
     return new Prng(this.below(2 ** 32));
   }

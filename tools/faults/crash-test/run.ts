@@ -13,12 +13,12 @@ import { runWorkload } from "./workload.js";
 export interface CrashTestOptions {
   /** The root of the checkout. */
   readonly root: string;
-  /** Holds data and journals; removed when nothing was found. */
+  /** Holds data and journals. Removed if the run passes. */
   readonly folder: string;
   readonly rounds: number;
   readonly seed: number;
   readonly callers: number;
-  /** Cuts acknowledged writes off the log after each kill, which the test must find. */
+  /** Erases acknowledged writes from the log after each kill, which the test must detect. */
   readonly sabotage: boolean;
   readonly progress: (line: string) => void;
 }
@@ -27,7 +27,7 @@ export interface CrashTestReport {
   readonly seed: number;
   readonly rounds: number;
   readonly kills: number;
-  /** Kills that met the node while it was starting. */
+  /** Kills that hit the node during startup. */
   readonly killsInStart: number;
   readonly acknowledged: number;
   readonly refused: number;
@@ -35,7 +35,7 @@ export interface CrashTestReport {
   readonly keys: number;
   readonly revision: number;
   readonly startMsMax: number;
-  /** One line for each broken promise; the run ends at the first round that finds any. */
+  /** One line per broken guarantee. The run stops at the first round that finds any. */
   readonly violations: readonly string[];
 }
 
@@ -47,13 +47,13 @@ const abandonMs = 200;
 const sabotageBytes = 64 * 1024;
 
 /**
- * Starts, loads and kills one node again and again on one data directory. Each life begins with
- * a look at the whole store and its comparison with what callers were told in the life before.
+ * Repeatedly starts, loads and kills a node on one data directory. After each start, checks the
+ * whole store against the results of the previous incarnation's writes.
  */
 export async function runCrashTest(options: CrashTestOptions): Promise<CrashTestReport> {
   await mkdir(options.folder, { recursive: true });
   const run = new Run(options, `127.0.0.1:${await freePort()}`);
-  const report = await run.toTheEnd();
+  const report = await run.run();
   if (report.violations.length === 0) await rm(options.folder, { recursive: true, force: true });
   return report;
 }
@@ -69,7 +69,7 @@ class Run {
   #kills = 0;
   #killsInStart = 0;
   #startMsMax = 0;
-  readonly #told = { acknowledged: 0, refused: 0, unknown: 0 };
+  readonly #outcomes = { acknowledged: 0, refused: 0, unknown: 0 };
 
   constructor(options: CrashTestOptions, listen: string) {
     this.#options = options;
@@ -78,12 +78,12 @@ class Run {
     this.#random = new Prng(options.seed);
   }
 
-  async toTheEnd(): Promise<CrashTestReport> {
+  async run(): Promise<CrashTestReport> {
     const { rounds, progress } = this.#options;
     for (let round = 1; round <= rounds && this.#violations.length === 0; round++) {
       await this.#round(round);
       if (round % 10 === 0 || round === rounds) {
-        progress(`round ${round} of ${rounds}: ${this.#told.acknowledged} acknowledged so far`);
+        progress(`round ${round} of ${rounds}: ${this.#outcomes.acknowledged} acknowledged so far`);
       }
     }
     if (this.#violations.length === 0) await this.#closeAndCompare();
@@ -92,7 +92,7 @@ class Run {
     return this.#report();
   }
 
-  /** One or two lives: now and then the node is killed once more before it is ready. */
+  /** Runs one round, sometimes with an extra kill during startup. */
   async #round(round: number): Promise<void> {
     if (this.#random.next() < startKillShare) {
       const node = this.#start();
@@ -107,7 +107,9 @@ class Run {
     }
   }
 
-  /** Kills at a random moment after the first acknowledgement, so that each life has some. */
+  /**
+   * Kills the node at a random time after the first acknowledgment, so that every round has one.
+   */
   async #loadAndKill(node: NodeProcess, client: EngineClient, life: number): Promise<void> {
     const stop = new AbortController();
     const abandon = new AbortController();
@@ -128,24 +130,24 @@ class Run {
     await pause(this.#random.logUniform(loadMs.from, loadMs.to));
     stop.abort();
     await this.#kill(node);
-    // What is under way learns of the end by itself; what tries again would try for long.
+    // In-flight calls fail on their own, but retrying calls must be aborted.
     await Promise.race([load, pause(abandonMs)]);
     abandon.abort();
     this.#violations.push(...(await load));
   }
 
-  /** After a clean end everything must be there as well. */
+  /** Checks that a clean shutdown loses nothing either. */
   async #closeAndCompare(): Promise<void> {
     for (let time = 0; time < 2 && this.#violations.length === 0; time++) {
       await this.#life(async (node) => {
         const { code, signal } = await node.end("SIGTERM");
         if (code === 0) return;
-        this.#violations.push(`SIGTERM ended the node with ${signal ?? `code ${code}`}`);
+        this.#violations.push(`the node exited with ${signal ?? `code ${code}`} after SIGTERM`);
       });
     }
   }
 
-  /** Starts the node, compares the store, and goes on with `body`, which must end the node. */
+  /** Starts the node, checks the store, then runs `body`, which must stop the node. */
   async #life(body: (node: NodeProcess, client: EngineClient) => Promise<void>): Promise<void> {
     const startedMs = performance.now();
     const node = this.#start();
@@ -168,7 +170,7 @@ class Run {
     const values = entries.map(({ key, value }) => [text.decode(key), text.decode(value)] as const);
     const after = { revision, values: new Map(values) };
     for (const kind of ["acknowledged", "refused", "unknown"] as const) {
-      this.#told[kind] += this.#journal.count(kind);
+      this.#outcomes[kind] += this.#journal.count(kind);
     }
     this.#violations.push(...findViolations(this.#base, this.#journal, after));
     if (this.#violations.length > 0) return;
@@ -184,26 +186,26 @@ class Run {
   async #kill(node: NodeProcess): Promise<void> {
     const { signal, code } = await node.end("SIGKILL");
     if (signal === "SIGKILL") this.#kills += 1;
-    else this.#violations.push(`ended by itself with code ${code}:\n${node.output}`);
+    else this.#violations.push(`the node exited unexpectedly with code ${code}:\n${node.output}`);
   }
 
-  /** A run that did too little would prove nothing, so it does not pass. */
+  /** Fails a run that did too little to prove anything. */
   #requireEnough(): void {
     const { rounds } = this.#options;
     if (this.#violations.length > 0) return;
     if (this.#kills < rounds) this.#violations.push(`only ${this.#kills} kills`);
-    if (this.#told.acknowledged < rounds * acknowledgedPerRoundMin) {
-      this.#violations.push(`only ${this.#told.acknowledged} acknowledged writes`);
+    if (this.#outcomes.acknowledged < rounds * acknowledgedPerRoundMin) {
+      this.#violations.push(`only ${this.#outcomes.acknowledged} acknowledged writes`);
     }
-    if (this.#told.unknown === 0) this.#violations.push("no kill met a write under way");
-    if (this.#told.refused === 0) this.#violations.push("no write was refused");
+    if (this.#outcomes.unknown === 0) this.#violations.push("no kill interrupted a write");
+    if (this.#outcomes.refused === 0) this.#violations.push("no write was refused");
   }
 
   async #keepEvidence(): Promise<void> {
     const { folder, progress } = this.#options;
     const lines = this.#journal.writes.map((write) => JSON.stringify(write));
     await writeFile(join(folder, "journal.jsonl"), `${lines.join("\n")}\n`);
-    progress(`journal of the last life and data directory are kept in ${folder}`);
+    progress(`the last journal and the data directory are kept in ${folder}`);
   }
 
   #report(): CrashTestReport {
@@ -212,7 +214,7 @@ class Run {
       rounds: this.#options.rounds,
       kills: this.#kills,
       killsInStart: this.#killsInStart,
-      ...this.#told,
+      ...this.#outcomes,
       keys: this.#base.values.size,
       revision: this.#base.revision,
       startMsMax: Math.round(this.#startMsMax),

@@ -5,15 +5,15 @@ const sectorBytes = 512;
 const segmentBytesMin = 1024 * 1024;
 
 /**
- * Blanks the last `bytes` that were written to the log: what a disk does that says "synced" and
- * forgets. Returns where. The crash test must find what this loses, or it would find nothing.
+ * Zeroes the last `bytes` written to the log, like a disk that lies about syncing, and returns the
+ * location. This shows that the crash test can detect lost writes.
  */
 export async function forgetLogTail(dataDir: string, bytes: number): Promise<string> {
   for (const path of (await logFiles(dataDir)).reverse()) {
     const file = await open(path, "r+");
     try {
       const end = await writtenEnd(file);
-      if (end <= sectorBytes) continue; // prepared, not written yet
+      if (end <= sectorBytes) continue; // preallocated, but not written yet
       const from = Math.max(sectorBytes, end - bytes);
       await file.write(Buffer.alloc(end - from), 0, end - from, from);
       await file.sync();
@@ -25,7 +25,7 @@ export async function forgetLogTail(dataDir: string, bytes: number): Promise<str
   throw new Error(`no log was found in ${dataDir}`);
 }
 
-/** Segments are large from the start; everything else in a young data directory is small. */
+/** Finds log segments by size: they are preallocated, and all other files are still small. */
 async function logFiles(dataDir: string): Promise<string[]> {
   const found: string[] = [];
   for (const entry of await readdir(dataDir, { recursive: true, withFileTypes: true })) {
@@ -41,7 +41,7 @@ async function logFiles(dataDir: string): Promise<string[]> {
   return found.sort();
 }
 
-/** The end of the last sector that is not all zeros. */
+/** Returns the end offset of the last nonzero sector. */
 async function writtenEnd(file: FileHandle): Promise<number> {
   const { size } = await file.stat();
   const chunk = Buffer.alloc(1024 * 1024);

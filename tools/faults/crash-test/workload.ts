@@ -5,16 +5,16 @@ import type { Prng } from "./prng.js";
 export interface WorkloadOptions {
   readonly client: EngineClient;
   readonly journal: Journal;
-  /** The store as it was before. */
+  /** The store's contents before this workload. */
   readonly base: StoreView;
-  /** Loops, each with one write under way. */
+  /** The number of concurrent callers, each with one write in flight. */
   readonly callers: number;
   readonly random: Prng;
-  /** Makes values that no other life of the node has used. */
+  /** The node's incarnation, which makes values unique across restarts. */
   readonly life: number;
-  /** Aborted when the node is killed: callers end after the write that is under way. */
+  /** Aborted when the node is killed. Callers stop after their current write. */
   readonly stop: AbortSignal;
-  /** Aborted a little later: ends what is still trying to reach a node that is gone. */
+  /** Aborted shortly after `stop`, to cancel calls that are still retrying. */
   readonly abandon: AbortSignal;
   /** Called with each acknowledged write. */
   readonly onAcknowledged: () => void;
@@ -26,9 +26,9 @@ const timeoutMs = 30_000;
 const keyBytesMax = 4096;
 
 /**
- * Runs callers until `stop`. Each has keys of its own, whose state it knows exactly and checks on
- * every answer, and all of them contend for some shared keys. Returns what the answers themselves
- * contradicted; what a restart may reveal is in the journal.
+ * Runs callers until `stop`. Each has private keys whose state it checks on every response, and all
+ * contend for some shared keys. Returns the contradictions found in responses. The journal records
+ * what to check after a restart.
  */
 export async function runWorkload(options: WorkloadOptions): Promise<string[]> {
   const callers = Array.from(
@@ -43,7 +43,7 @@ class Caller {
   readonly contradictions: string[] = [];
   readonly #number: number;
   readonly #options: WorkloadOptions;
-  readonly #bounds: CallOptions;
+  readonly #callOptions: CallOptions;
   readonly #random: Prng;
   readonly #known = new Map<string, State>();
   #writes = 0;
@@ -51,7 +51,7 @@ class Caller {
   constructor(number: number, options: WorkloadOptions, random: Prng) {
     this.#number = number;
     this.#options = options;
-    this.#bounds = { timeoutMs, signal: options.abandon };
+    this.#callOptions = { timeoutMs, signal: options.abandon };
     this.#random = random;
     for (let n = 0; n < ownKeys; n++) {
       const key = `own/${number}/${n}`;
@@ -59,20 +59,19 @@ class Caller {
     }
   }
 
-  /** Never rejects for what the node or its connection does: that is what is being tested. */
+  /** Never rejects because of node or connection failures, which are what the test causes. */
   async run(): Promise<void> {
-    // After an unknown outcome the own key's state is unknown too, so that ends the caller; the
-    // node is dead or dying then.
-    let goOn = true;
-    while (goOn && !this.#options.stop.aborted) {
+    // Stop after an unknown outcome: the key's state is unknown, and the node is dead or dying.
+    let canContinue = true;
+    while (canContinue && !this.#options.stop.aborted) {
       const dice = this.#random.next();
-      if (dice < 0.02) goOn = await this.#putForbidden();
-      else if (dice < 0.3) goOn = await this.#writeShared();
-      else goOn = await this.#writeOwn();
+      if (dice < 0.02) canContinue = await this.#putForbidden();
+      else if (dice < 0.3) canContinue = await this.#writeShared();
+      else canContinue = await this.#writeOwn();
     }
   }
 
-  /** A put that every node must refuse: its key is one byte too long. */
+  /** Sends a put that must be refused because its key is one byte too long. */
   async #putForbidden(): Promise<boolean> {
     const key = `forbidden/${this.#number}/`.padEnd(keyBytesMax + 1, "x");
     const verdict = await this.#write("put", key, this.#value(), undefined);
@@ -88,12 +87,12 @@ class Caller {
       return (await this.#write("delete", key, undefined, undefined)).kind !== "unknown";
     if (dice < 0.5)
       return (await this.#write("put", key, this.#value(), undefined)).kind !== "unknown";
-    // What is expected may be stale by the time it is compared; that is the point.
+    // The expected value is meant to go stale sometimes, so that swaps conflict.
     let expected: State = base.values.get(key);
     try {
-      expected = await client.getString(key, this.#bounds);
+      expected = await client.getString(key, this.#callOptions);
     } catch (error) {
-      // A read has no effect that a restart could show; the node is going down.
+      // The node is going down, and a read needs no journal entry.
       if (!this.#options.stop.aborted) this.#contradict(key, `read failed: ${String(error)}`);
       return false;
     }
@@ -112,7 +111,7 @@ class Caller {
     if (verdict.kind === "acknowledged") {
       const changes = operation !== "delete" || known !== undefined;
       if (misses) this.#contradict(key, "a compare-and-swap with a wrong expectation succeeded");
-      if (verdict.changed !== changes) this.#contradict(key, `delete said ${verdict.changed}`);
+      if (verdict.changed !== changes) this.#contradict(key, `delete returned ${verdict.changed}`);
       this.#known.set(key, sets);
     } else if (verdict.kind === "refused" && !misses && !this.#options.stop.aborted) {
       this.#contradict(key, `${operation} was refused: ${verdict.reason}`);
@@ -120,7 +119,7 @@ class Caller {
     return verdict.kind !== "unknown";
   }
 
-  /** Carries one write out and journals it. */
+  /** Performs a write and journals it. */
   async #write(
     operation: Write["operation"],
     key: string,
@@ -144,13 +143,13 @@ class Caller {
     const { client } = this.#options;
     try {
       if (operation === "delete") {
-        return { kind: "acknowledged", changed: await client.delete(key, this.#bounds) };
+        return { kind: "acknowledged", changed: await client.delete(key, this.#callOptions) };
       }
       if (operation === "put") {
-        const { revision } = await client.put(key, sets ?? "", this.#bounds);
+        const { revision } = await client.put(key, sets ?? "", this.#callOptions);
         return { kind: "acknowledged", changed: true, revision };
       }
-      return (await client.compareAndSwap(key, expected, sets ?? "", this.#bounds))
+      return (await client.compareAndSwap(key, expected, sets ?? "", this.#callOptions))
         ? { kind: "acknowledged", changed: true }
         : { kind: "refused", reason: "no match" };
     } catch (error) {
@@ -159,7 +158,7 @@ class Caller {
     }
   }
 
-  /** Unlike any other value of the run; now and then long enough to fill sectors and batches. */
+  /** Returns a unique value, sometimes long enough to fill sectors and batches. */
   #value(): string {
     this.#writes += 1;
     const name = `${this.#options.life}.${this.#number}.${this.#writes}`;
@@ -174,7 +173,7 @@ class Caller {
 function verdictOf(error: unknown): Verdict {
   const { outcome, code } = error as { outcome?: unknown; code?: unknown };
   const reason = `${String(code)}: ${error instanceof Error ? error.message : String(error)}`;
-  // An error without an outcome is not one of ours: the promise is that there are none.
+  // Every engine error must have an outcome, so an error without one fails the test.
   if (outcome !== "rejected" && outcome !== "unknown") throw error;
   return { kind: outcome === "rejected" ? "refused" : "unknown", reason };
 }

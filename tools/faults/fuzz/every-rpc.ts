@@ -1,7 +1,7 @@
 import type { DescMethod, DescService } from "@bufbuild/protobuf";
 import * as proto from "@d-engine/proto";
 
-/** Every method of every service that the proto files know, ours and the contract's. */
+/** Every method of every service in the .proto files, both ours and upstream's. */
 export const EVERY_RPC: readonly DescMethod[] = Object.values(proto)
   .flatMap((file) => (typeof file === "object" ? Object.values(file as object) : []))
   .filter(isService)

@@ -12,7 +12,7 @@ import { raftTarget } from "./targets/raft.js";
 import { snapshotTargets } from "./targets/snapshots.js";
 import { storageTargets } from "./targets/storage.js";
 
-/** One target for each decoder that meets bytes from outside, or from a disk. */
+/** One target for each decoder that reads bytes from the network or a disk. */
 export const EVERY_TARGET: readonly FuzzTarget[] = [
   ...codecTargets,
   configurationTarget,

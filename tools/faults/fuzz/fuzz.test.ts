@@ -4,11 +4,11 @@ import { EVERY_TARGET } from "./every-target.js";
 import { Prng } from "./prng.js";
 import { REGRESSIONS, regressionsOf } from "./regressions.js";
 import { fuzz } from "./run-target.js";
-import { type FuzzTarget, keepsMeaning } from "./target.js";
+import { checkRoundTrip, type FuzzTarget } from "./target.js";
 
 const named = EVERY_TARGET.map((target) => ({ name: target.name, target }));
 
-describe("every decoder, given what nobody should send", () => {
+describe("every decoder, given malformed input", () => {
   it.each(named)("$name", async ({ name, target }) => {
     const executionsMax = repeats(target.shortRun ?? 1_000);
     const { findings, taken } = await fuzz(target, {
@@ -20,7 +20,7 @@ describe("every decoder, given what nobody should send", () => {
     if ((await target.samples(new Prng(1))).length > 0) expect(taken).toBeGreaterThan(0);
   });
 
-  it("has a name of its own, and every regression its target", () => {
+  it("has a unique name, and every regression names an existing target", () => {
     const names = EVERY_TARGET.map(({ name }) => name);
     expect(new Set(names).size).toBe(names.length);
     expect(REGRESSIONS.filter(({ target }) => !names.includes(target))).toEqual([]);
@@ -28,10 +28,10 @@ describe("every decoder, given what nobody should send", () => {
 });
 
 describe("fuzz", () => {
-  /** A length of two bytes, and what it announces; `wrong` is what happens in place of a refusal. */
+  /** A buggy decoder of length-prefixed data. It calls `wrong` where it should reject the input. */
   const broken = (
     wrong: (bytes: Uint8Array, announced: number) => void,
-    msMax = 2_000, // others may need the machine
+    msMax = 2_000, // the machine may be busy
   ): FuzzTarget => ({
     name: "broken",
     samples: () => [Uint8Array.of(0, 3, 1, 2, 3)],
@@ -50,16 +50,16 @@ describe("fuzz", () => {
   const bounds = { seed: 5, executionsMax: 500 };
 
   it.each([
-    { name: "an error of another class", wrong: () => fail(), finds: /^threw TypeError: oops/ },
+    { name: "an unexpected error class", wrong: () => fail(), finds: /^threw TypeError: oops/ },
     {
-      name: "a call stack that ends",
+      name: "a stack overflow",
       wrong: function again(): void {
         again();
       },
       finds: /^threw RangeError: Maximum call stack/,
     },
     {
-      name: "room for what was only announced",
+      name: "an allocation sized by an unchecked length",
       wrong: (_: Uint8Array, announced: number) => {
         held.push(new Uint8Array(announced * 200).fill(1));
         refuse();
@@ -68,7 +68,7 @@ describe("fuzz", () => {
       executionsMax: 60,
     },
     {
-      name: "time without end",
+      name: "an input that takes too long",
       wrong: () => {
         const until = performance.now() + 60;
         while (performance.now() < until);
@@ -79,14 +79,14 @@ describe("fuzz", () => {
       msMax: 50,
     },
     {
-      name: "a lost meaning",
+      name: "a round-trip mismatch",
       wrong: () =>
-        keepsMeaning(
+        checkRoundTrip(
           1,
           () => Uint8Array.of(2),
           (bytes) => bytes[0] ?? 0,
         ),
-      finds: /^threw MeaningLost/,
+      finds: /^threw RoundTripError/,
     },
   ])("finds $name", async ({ wrong, finds, executionsMax = 500, msMax }) => {
     const { findings } = await fuzz(broken(wrong, msMax), { ...bounds, executionsMax });
@@ -96,14 +96,14 @@ describe("fuzz", () => {
     expect(findings[0]?.hex).toMatch(/^(?:[0-9a-f]{2})*$/);
   });
 
-  it("finds nothing in what refuses as it should, and tells of a sample that is not understood", async () => {
+  it("passes a correct decoder, and reports a valid sample that is refused", async () => {
     expect((await fuzz(broken(refuse), bounds)).findings).toEqual([]);
     const spoilt = { ...broken(refuse), samples: () => [Uint8Array.of(0, 9)] };
     const { findings } = await fuzz(spoilt, bounds);
     expect(findings.map(({ problem }) => problem)).toEqual(["a sample is refused"]);
   });
 
-  it("gives the same inputs for the same seed, others for another", async () => {
+  it("derives its inputs from the seed", async () => {
     const inputsOf = async (seed: number): Promise<string[]> => {
       const inputs: string[] = [];
       const target = broken(refuse);

@@ -6,12 +6,12 @@ import type { FuzzTarget } from "./target.js";
 
 const USAGE = `npm run fuzz [-- NAME…] [--seconds N] [--seed N] [--json] [--list] [--input HEX]
 
-  NAME         targets whose name begins so; without one all of them
-  --seconds N  how long, shared among the targets (60)
-  --seed N     where chance begins: the same seed gives the same inputs (drawn, and printed)
-  --input HEX  tries one input on one target, as a finding prints it
-  --json       one line of JSON for each target
-  --list       the names of the targets`;
+  NAME         run the targets whose name starts with NAME (default: all)
+  --seconds N  total duration, split among the targets (default 60)
+  --seed N     repeat a run's inputs (default: random, printed)
+  --input HEX  run one input, as printed by a finding, on one target
+  --json       print one JSON line per target
+  --list       list the targets`;
 
 async function main(): Promise<number> {
   const { values, positionals } = parseArgs({
@@ -46,7 +46,7 @@ async function main(): Promise<number> {
 
 interface Run {
   readonly seed: number;
-  /** For each target. */
+  /** The duration per target. */
   readonly seconds: number;
   readonly json: boolean;
 }
@@ -88,7 +88,7 @@ async function tryOne(
   input: Uint8Array,
 ): Promise<number> {
   if (target === undefined || others.length > 0) {
-    process.stderr.write("--input is for one target; name it\n");
+    process.stderr.write("--input needs exactly one target\n");
     return 2;
   }
   await target.open?.();

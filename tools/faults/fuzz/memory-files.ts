@@ -1,6 +1,6 @@
 import type { FileHandle, FileSystem, OpenFileOptions } from "@d-engine/storage/internal";
 
-/** A file system of one process and one moment: what is written is there, and nothing ever fails. */
+/** An in-memory file system that never fails or loses data. */
 export class MemoryFiles implements FileSystem {
   readonly files: Map<string, Uint8Array>;
 
@@ -47,11 +47,11 @@ export class MemoryFiles implements FileSystem {
   }
 
   async mkdir(): Promise<void> {
-    // A directory is there as soon as a file is in it.
+    // Directories exist implicitly while they contain a file.
   }
 
   async rmdir(): Promise<void> {
-    // And gone with the last one.
+    // Directories disappear with their last file.
   }
 
   async stat(path: string) {
@@ -62,7 +62,7 @@ export class MemoryFiles implements FileSystem {
   }
 
   async syncDirectory(): Promise<void> {
-    // Nothing is lost here.
+    // Nothing to sync.
   }
 
   async lock() {

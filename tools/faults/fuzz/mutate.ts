@@ -1,11 +1,11 @@
 import type { Prng } from "./prng.js";
 
-/** Beyond this an input grows no more. */
+/** The maximum size of a mutated input. */
 const bytesMax = 64 * 1024;
 
 type Mutation = (bytes: Uint8Array, random: Prng, other: Uint8Array) => Uint8Array;
 
-/** One to eight changes of a sample, which is left as it is. `other` is spliced in by some. */
+/** Returns a copy of `sample` with one to eight mutations, some of which splice in `other`. */
 export function mutated(sample: Uint8Array, random: Prng, other: Uint8Array): Uint8Array {
   let bytes = Uint8Array.from(sample);
   for (let changes = 1 + random.below(random.chance(0.7) ? 3 : 8); changes > 0; changes -= 1) {
@@ -24,7 +24,7 @@ const setByte: Mutation = (bytes, random) => {
   return bytes;
 };
 
-/** Bytes at which encodings turn: lengths, ends of varints, signs, delimiters of text. */
+/** Boundary bytes: lengths, varint continuation bits, signs and text delimiters. */
 const INTERESTING = [0, 1, 0x7f, 0x80, 0xff, 0xfe, 0x0a, 0x0d, 0x20, 0x22, 0x3d, 0x5b, 0x7b];
 
 const truncate: Mutation = (bytes, random) => bytes.subarray(0, random.below(bytes.length + 1));
@@ -52,7 +52,7 @@ const splice: Mutation = (bytes, random, other) => {
   return joined(bytes.subarray(0, random.below(bytes.length + 1)), tail);
 };
 
-/** What may be a length becomes a large one: as a varint, and with two, four and eight bytes. */
+/** Overwrites a possible length field with a huge varint or 2-, 4- or 8-byte integer. */
 const growLength: Mutation = (bytes, random) => {
   const at = random.below(bytes.length + 1);
   const large = random.pick(LARGE);
@@ -72,7 +72,7 @@ const LARGE = [
   [0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff],
 ].map((bytes) => Uint8Array.from(bytes));
 
-/** Wrapped in itself, as deep as an attacker likes: field and length, again and again. */
+/** Wraps the input in many levels of length-delimited fields. */
 const nest: Mutation = (bytes, random) => {
   const tag = ((1 + random.below(12)) << 3) | 2;
   const times = random.chance(0.9) ? 1 + random.below(20) : 2_000;
@@ -95,7 +95,7 @@ function varint(value: number): number[] {
   return [...out, rest];
 }
 
-/** The whole of it once more, as whoever sends twice does. */
+/** Repeats the whole input, like a duplicated message. */
 const twice: Mutation = (bytes) => joined(bytes, bytes);
 
 const MUTATIONS: readonly Mutation[] = [

@@ -1,4 +1,4 @@
-/** A seeded source of chance (splitmix32): the same seed, the same numbers, on every machine. */
+/** A seeded pseudorandom generator (splitmix32) that is identical on every machine. */
 export class Prng {
   #state: number;
 

@@ -4,7 +4,7 @@ import type { Prng } from "./prng.js";
 
 const depthMax = 3;
 
-/** A message of the kind, with fields that are there or not, at their bounds more often than not. */
+/** Generates a random message with some fields omitted and most values at their limits. */
 export function randomMessage(schema: DescMessage, random: Prng, depth = 0) {
   const message = reflect(schema, create(schema));
   for (const member of schema.members) {
@@ -35,7 +35,7 @@ function randomElement(field: DescField, random: Prng, depth: number): unknown {
   return randomScalar(field.scalar as ScalarType, random);
 }
 
-/** Values that an enumeration has not are allowed on the wire. */
+/** Includes undefined enum values, which are legal on the wire. */
 function randomEnum(random: Prng): number {
   return random.chance(0.8) ? random.below(6) : random.pick([-1, 2 ** 31 - 1, 99]);
 }

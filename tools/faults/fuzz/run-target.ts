@@ -1,8 +1,8 @@
 import { mutated } from "./mutate.js";
 import { Prng } from "./prng.js";
-import { type FuzzTarget, MeaningLost } from "./target.js";
+import { type FuzzTarget, RoundTripError } from "./target.js";
 
-/** An input that a decoder did something with which it must not. */
+/** An input that a decoder mishandled. */
 export interface Finding {
   readonly target: string;
   readonly problem: string;
@@ -14,17 +14,17 @@ export interface FuzzResult {
   readonly target: string;
   readonly seed: number;
   readonly executions: number;
-  /** Of these, the inputs that were understood. */
+  /** The number of inputs that were accepted. */
   readonly taken: number;
   readonly seconds: number;
   readonly findings: readonly Finding[];
 }
 
-export interface FuzzBounds {
+export interface FuzzOptions {
   readonly seed: number;
   readonly seconds?: number;
   readonly executionsMax?: number;
-  /** Inputs already known to be worth a try, before any mutation. */
+  /** Known interesting inputs, tried before any mutation. */
   readonly first?: readonly Uint8Array[];
   readonly onProgress?: (executions: number, findings: number) => void;
 }
@@ -34,10 +34,10 @@ const corpusMax = 2_000;
 const progressMs = 5_000;
 
 /**
- * Gives a decoder mutations of valid inputs until time or executions are used up. The same seed and
- * number of executions give the same inputs. An input that was understood may be mutated further.
+ * Feeds a decoder mutations of valid inputs until the time or execution limit. Inputs are
+ * deterministic for a seed. Accepted inputs may be mutated further.
  */
-export async function fuzz(target: FuzzTarget, bounds: FuzzBounds): Promise<FuzzResult> {
+export async function fuzz(target: FuzzTarget, bounds: FuzzOptions): Promise<FuzzResult> {
   await target.open?.();
   try {
     return await fuzzOpened(target, bounds);
@@ -46,7 +46,7 @@ export async function fuzz(target: FuzzTarget, bounds: FuzzBounds): Promise<Fuzz
   }
 }
 
-async function fuzzOpened(target: FuzzTarget, bounds: FuzzBounds): Promise<FuzzResult> {
+async function fuzzOpened(target: FuzzTarget, bounds: FuzzOptions): Promise<FuzzResult> {
   const { seed, seconds = Number.POSITIVE_INFINITY, first = [], onProgress } = bounds;
   const { executionsMax = Number.POSITIVE_INFINITY } = bounds;
   const random = new Prng(seed);
@@ -54,7 +54,7 @@ async function fuzzOpened(target: FuzzTarget, bounds: FuzzBounds): Promise<FuzzR
   const corpus = [...samples, ...(target.first ?? [])];
   const findings = new Map<string, Finding>();
   const startMs = performance.now();
-  let toldMs = startMs;
+  let reportedMs = startMs;
   let executions = 0;
   let taken = 0;
   const tryOut = async (input: Uint8Array): Promise<void> => {
@@ -64,7 +64,7 @@ async function fuzzOpened(target: FuzzTarget, bounds: FuzzBounds): Promise<FuzzR
       taken += 1;
       if (corpus.length < corpusMax) corpus.push(input);
     } else if (outcome !== "refused" && findings.size < findingsMax) {
-      // One of a kind: the text up to the first number.
+      // Deduplicate findings by their text up to the first digit.
       const kind = outcome.split(/\d/, 1)[0] ?? outcome;
       const hex = Buffer.from(input).toString("hex");
       const known = findings.get(kind);
@@ -73,7 +73,7 @@ async function fuzzOpened(target: FuzzTarget, bounds: FuzzBounds): Promise<FuzzR
       }
     }
   };
-  // What our own encoders made must be understood.
+  // Output of our own encoders must be accepted.
   for (const sample of samples) {
     const before = taken;
     await tryOut(sample);
@@ -93,8 +93,8 @@ async function fuzzOpened(target: FuzzTarget, bounds: FuzzBounds): Promise<FuzzR
     if (executions % 64 !== 0) continue;
     const nowMs = performance.now();
     if (nowMs - startMs >= seconds * 1_000) break;
-    if (onProgress === undefined || nowMs - toldMs < progressMs) continue;
-    toldMs = nowMs;
+    if (onProgress === undefined || nowMs - reportedMs < progressMs) continue;
+    reportedMs = nowMs;
     onProgress(executions, findings.size);
   }
   const lasted = (performance.now() - startMs) / 1_000;
@@ -108,7 +108,7 @@ async function fuzzOpened(target: FuzzTarget, bounds: FuzzBounds): Promise<FuzzR
   };
 }
 
-/** `taken`, `refused`, or what is wrong. */
+/** Runs one input, and returns `taken`, `refused` or a description of the problem. */
 export async function execute(target: FuzzTarget, input: Uint8Array): Promise<string> {
   const { msMax = 1_000, bytesMax = 8 * 1024 * 1024 } = target;
   const given = Uint8Array.from(input);
@@ -120,18 +120,22 @@ export async function execute(target: FuzzTarget, input: Uint8Array): Promise<st
     if (running instanceof Promise) await running;
   } catch (error) {
     outcome = "refused";
-    if (isRunaway(error) || error instanceof MeaningLost || !target.isRefusal(error)) {
+    if (isRunaway(error) || error instanceof RoundTripError || !target.isRefusal(error)) {
       return `threw ${error instanceof Error ? `${error.name}: ${error.message}` : String(error)}`;
     }
   }
   const tookMs = performance.now() - startMs;
   if (tookMs > msMax) return `took ${Math.round(tookMs)} ms for ${input.length} bytes`;
   const bytes = heldBytes() - bytesBefore;
-  if (bytes > bytesMax + 64 * input.length) return `took ${bytes} bytes for ${input.length}`;
+  if (bytes > bytesMax + 64 * input.length)
+    return `took ${bytes} bytes of memory for ${input.length} bytes of input`;
   return outcome;
 }
 
-/** Whatever a target says of errors of this class: these are of the machine. */
+/**
+ * Stack overflows and failed allocations are findings, even if a target treats RangeError as a
+ * refusal.
+ */
 function isRunaway(error: unknown): boolean {
   return (
     error instanceof RangeError && /call stack|Invalid .*length|allocation/i.test(error.message)

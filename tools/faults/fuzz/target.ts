@@ -1,53 +1,55 @@
 import { isDeepStrictEqual } from "node:util";
 import type { Prng } from "./prng.js";
 
-/** One decoder, and what may be said of bytes that it is given. */
+/** A decoder to fuzz, and its rules for acceptable behavior. */
 export interface FuzzTarget {
   readonly name: string;
-  /** Valid inputs, made by our own encoders: what mutations begin with. */
+  /** Valid inputs from our own encoders, used as the seed corpus. */
   samples(random: Prng): Promise<readonly Uint8Array[]> | readonly Uint8Array[];
-  /** Inputs that are no samples, but worth a beginning. */
+  /** Extra seed inputs that need not be valid. */
   readonly first?: readonly Uint8Array[];
-  /** Before the first input, and after the last. */
+  /** Called before the first input. `close` is called after the last. */
   open?(): Promise<void> | void;
   close?(): Promise<void> | void;
-  /** Takes the input, or throws what `isRefusal` knows. Everything else is a finding. */
+  /**
+   * Accepts the input or throws an error that `isRefusal` recognizes. Anything else is a finding.
+   */
   run(input: Uint8Array): Promise<unknown> | unknown;
   isRefusal(error: unknown): boolean;
   /**
-   * Inputs in the run that is part of the tests.
+   * The number of inputs to run in the test suite.
    * @defaultValue 1000
    */
   readonly shortRun?: number;
   /**
-   * Milliseconds that one input may take.
+   * The time limit per input, in milliseconds.
    * @defaultValue 1000
    */
   readonly msMax?: number;
   /**
-   * Bytes that one input may have in memory at a time, besides 64 for each of its own.
+   * The memory limit per input, in bytes, plus 64 per input byte.
    * @defaultValue 8 MiB
    */
   readonly bytesMax?: number;
 }
 
-/** What was understood does not survive being written and read again. */
-export class MeaningLost extends Error {
-  override readonly name = "MeaningLost";
+/** A decoded value changed when it was encoded and decoded again. */
+export class RoundTripError extends Error {
+  override readonly name = "RoundTripError";
 }
 
-/** Encodes what was decoded, and decodes it again: both must mean the same. */
-export function keepsMeaning<T>(
+/** Checks that a decoded value survives an encode and decode round trip. */
+export function checkRoundTrip<T>(
   decoded: T,
   encode: (value: T) => Uint8Array,
   decode: (bytes: Uint8Array) => T,
 ): void {
   const again = decode(encode(decoded));
   if (isDeepStrictEqual(plain(again), plain(decoded))) return;
-  throw new MeaningLost(`${shown(decoded)} was read back as ${shown(again)}`);
+  throw new RoundTripError(`${shown(decoded)} was read back as ${shown(again)}`);
 }
 
-/** Views of a larger array, and views of another kind, are equal if their bytes are. */
+/** Normalizes a value so that byte arrays compare by content, whatever their class or buffer. */
 function plain(value: unknown): unknown {
   if (value instanceof Uint8Array) return `bytes:${Buffer.from(value).toString("hex")}`;
   if (Array.isArray(value)) return value.map(plain);

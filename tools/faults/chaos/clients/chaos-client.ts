@@ -6,20 +6,20 @@ import type { RecordedOperation } from "./recorded-operation.js";
 
 export interface ChaosClientOptions {
   readonly name: string;
-  /** Follows the leader wherever it goes. */
+  /** A client that follows the leader. */
   readonly client: EngineClient;
-  /** Knows one node only: eventual reads of one node never go back. */
+  /** A client pinned to one node, because eventual reads are monotonic only per node. */
   readonly local: { readonly node: string; readonly client: EngineClient };
   readonly random: Prng;
   readonly nowNs: () => number;
   readonly record: (operation: RecordedOperation) => void;
-  /** Calls are bounded by times around this one. */
+  /** Call timeouts are drawn relative to this value. */
   readonly electionTimeoutMs: number;
   readonly keyEpochsMax: number;
   readonly sabotage: boolean;
 }
 
-/** What an operation was, before it is known how it ended. */
+/** An operation whose outcome is not known yet. */
 type Attempt = Pick<
   RecordedOperation,
   "op" | "key" | "value" | "expect" | "level" | "stale" | "node"
@@ -36,10 +36,10 @@ const weights = {
 const abortShare = 0.03;
 const sabotageShare = 0.1;
 
-/** One caller: one operation at a time, each recorded with what it was told. */
+/** A sequential client that records each operation with its result. */
 export class ChaosClient {
   readonly #options: ChaosClientOptions;
-  /** What this client saw last, by key: what its compare-and-swaps expect. */
+  /** The last value seen for each key, used as the expected value in compare-and-swap. */
   readonly #seen = new Map<string, string | undefined>();
   #written = 0;
 
@@ -47,7 +47,7 @@ export class ChaosClient {
     this.#options = options;
   }
 
-  /** Carries out one operation. Rejects only for an error that is none of the engine's. */
+  /** Runs one random operation. Rejects only on errors other than `EngineError`. */
   async once(): Promise<void> {
     const { random, nowNs, keyEpochsMax } = this.#options;
     const key = drawKey(nowNs(), random, keyEpochsMax);
@@ -113,7 +113,7 @@ export class ChaosClient {
     call: (client: EngineClient, options: CallOptions) => Promise<Partial<RecordedOperation>>,
   ): Promise<void> {
     const { name, client, local, nowNs, record } = this.#options;
-    const bounds = this.#bounds();
+    const bounds = this.#callOptions();
     const begun = { client: name, ...attempt, call: nowNs() };
     try {
       const answer = await call(attempt.stale ? local.client : client, bounds);
@@ -129,22 +129,22 @@ export class ChaosClient {
     }
   }
 
-  /** Short and long deadlines, and now and then a caller that changes its mind. */
-  #bounds(): CallOptions {
+  /** Picks a random timeout, and occasionally an early abort. */
+  #callOptions(): CallOptions {
     const { random, electionTimeoutMs } = this.#options;
     const timeoutMs = Math.ceil(random.logUniform(electionTimeoutMs / 4, electionTimeoutMs * 6));
     if (!random.chance(abortShare)) return { timeoutMs };
     return { timeoutMs, signal: AbortSignal.timeout(random.between(1, timeoutMs)) };
   }
 
-  /** Unlike every other value of the run. */
+  /** Returns a value that is unique within the run. */
   #value(): string {
     this.#written += 1;
     return `${this.#options.name}.${this.#written}`;
   }
 }
 
-/** A read has no effect however it ends; a write's error says what may be concluded. */
+/** A failed read has no effect. For a failed write, the error gives the outcome. */
 function statusOf(
   { op }: Attempt,
   error: unknown,

@@ -7,13 +7,13 @@ import type { Site } from "./site.js";
 import { type SitesOptions, startSites } from "./start-sites.js";
 
 export interface JudgedLoadOptions extends Omit<SitesOptions, "onOperation"> {
-  /** Gets what all clients saw, as lines of JSON. */
+  /** The file that receives the operation history as JSON lines. */
   readonly historyFile: string;
 }
 
 const stopTimeoutMs = 30_000;
 
-/** Clients everywhere in a cluster, all of whose operations are recorded and judged at the end. */
+/** Clients on every host of a cluster, whose operations are recorded and checked at the end. */
 export class JudgedLoad implements AsyncDisposable {
   readonly history: HistoryRecorder;
   readonly #options: JudgedLoadOptions;
@@ -25,21 +25,21 @@ export class JudgedLoad implements AsyncDisposable {
     this.history = new HistoryRecorder(historyFile, startNs, cluster.lives);
   }
 
-  /** To be called when the nodes can be reached. */
+  /** Starts the clients. Call once the nodes are reachable. */
   start(): void {
     const onOperation = (operation: RecordedOperation): void => this.history.record(operation);
     this.#sites = startSites({ ...this.#options, onOperation });
   }
 
-  /** Ends all clients; resolves to what went wrong with them. */
+  /** Stops all clients and resolves with their failures. */
   async stop(): Promise<string[]> {
     const problems = await Promise.all(this.#sites.map((site) => site.stop(stopTimeoutMs)));
     return problems.filter((problem) => problem !== undefined);
   }
 
   /**
-   * To be called when they have stopped and nothing is broken any more: whether every node comes to
-   * hold the same, and whether there is an order in which all of this could have happened.
+   * Checks that all nodes converge and that the history is linearizable. Call after the clients
+   * have stopped and all faults are healed.
    */
   async verify(): Promise<string[]> {
     const { cluster, network, startNs, keyEpochsMax } = this.#options;

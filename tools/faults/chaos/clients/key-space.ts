@@ -1,15 +1,14 @@
 import type { Prng } from "@d-engine/simulator";
 
-/** Keys in use at a time: few, so that clients meet. */
+/** Few keys are active at a time, so that clients contend. */
 const keysPerEpoch = 8;
-/** A key has about as many operations as the checker orders at ease. */
+/** Limits each key to about as many operations as the checker handles easily. */
 const epochNs = 20e9;
-/** How often a client looks back at what was written before. */
+/** The fraction of operations that use a key from an earlier epoch. */
 const olderShare = 0.05;
 
 /**
- * The keys of a run: everybody uses the same few for a while, then moves on to others; after
- * `epochsMax` times to the first ones again.
+ * Picks a key. All clients share a few keys per epoch, and keys repeat after `epochsMax` epochs.
  */
 export function drawKey(atNs: number, random: Prng, epochsMax: number): string {
   const now = Math.floor(atNs / epochNs);
@@ -17,7 +16,7 @@ export function drawKey(atNs: number, random: Prng, epochsMax: number): string {
   return `chaos/${epoch % epochsMax}/${random.between(1, keysPerEpoch)}`;
 }
 
-/** Every key that may have been written until then. */
+/** Returns every key that may have been written by `atNs`. */
 export function keysUntil(atNs: number, epochsMax = Number.MAX_SAFE_INTEGER): string[] {
   const epochs = Math.min(Math.floor(atNs / epochNs) + 1, epochsMax);
   return Array.from({ length: epochs * keysPerEpoch }, (_, at) => {

@@ -1,13 +1,12 @@
 import type { Consistency } from "@d-engine/client";
 
 /**
- * One operation as a client saw it, one line of a history file. Times are nanoseconds of the
- * machine's monotonic clock since the run began. `unknown` may have happened or happen yet;
- * `fail` has no effect.
+ * An operation as a client saw it: one line of a history file. Times are monotonic nanoseconds
+ * since the run began. An `unknown` operation may take effect at any time; `fail` never does.
  */
 export interface RecordedOperation {
   readonly client: string;
-  /** The node asked; on eventual reads only, which promise something for one node. */
+  /** The node queried. Set only for eventual reads, whose guarantees are per node. */
   readonly node?: string;
   readonly op: "put" | "get" | "cas" | "delete";
   readonly key: string;
@@ -18,9 +17,9 @@ export interface RecordedOperation {
   readonly call: number;
   readonly return?: number;
   readonly status: "ok" | "unknown" | "fail";
-  /** An eventual read. */
+  /** Marks an eventual read. */
   readonly stale?: true;
-  /** Beyond what the checker reads, for people: the level of a read, the error of a failure. */
+  /** `level` and `error` are for debugging; the checker ignores them. */
   readonly level?: Consistency;
   readonly error?: string;
 }

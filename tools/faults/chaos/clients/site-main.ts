@@ -1,6 +1,5 @@
 /**
- * A process of clients, on one host. Begins when it is started, ends when its standard input does,
- * and prints every operation that ended as one line of JSON.
+ * Runs one host's clients until stdin closes, and prints each finished operation as a JSON line.
  */
 import { createRequire } from "node:module";
 import { join } from "node:path";
@@ -29,14 +28,14 @@ if (options.olderRoot !== undefined) {
   const module = pathToFileURL(resolve("@d-engine/client"));
   const olderBuild = (await import(module.href)) as ClientBuild;
   for (let number = 1; number <= options.clients; number++) {
-    // `Meetings` counts by this name what clients of the older build were answered.
+    // `VersionCoverage` uses this name to count the responses that older clients received.
     const name = `${options.name}.older-${isSession(number) ? "session" : "calls"}-${number}`;
     clients.push(run(number, random.split(`older ${number}`), olderBuild, name));
   }
 }
 await Promise.all(clients);
 
-/** Both ways to carry operations must hold. */
+/** Half the clients use the operation stream and half use unary calls. */
 function isSession(number: number): boolean {
   return number % 2 === 1;
 }
@@ -70,7 +69,7 @@ async function run(
   await client.close();
 }
 
-/** A client of the cluster, however long it takes until there is one. */
+/** Connects to the cluster, retrying until it is available. */
 async function connected(
   build: ClientBuild,
   session: boolean,

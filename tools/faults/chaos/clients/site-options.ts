@@ -1,25 +1,22 @@
-/** What a process of clients is told when it is started, as JSON on its command line. */
+/** Options of a client process, passed as JSON on its command line. */
 export interface SiteOptions {
-  /** Begins the names of its clients. */
+  /** The prefix of its clients' names. */
   readonly name: string;
-  /** `host:port` of the nodes that its clients know at first. */
+  /** The initial `host:port` endpoints of its clients. */
   readonly endpoints: readonly string[];
-  /** Where its eventual reads go, with the name of that node. */
+  /** The name and endpoint of the node that serves its eventual reads. */
   readonly local: { readonly node: string; readonly endpoint: string };
   readonly clients: number;
-  /**
-   * The root of another checkout, which is built: there are as many clients of that one too, with
-   * names that say so.
-   */
+  /** The root of an older, built checkout. If set, as many clients again run from that build. */
   readonly olderRoot?: string;
   readonly seed: number;
-  /** The instant, on the machine's monotonic clock, from which times are counted. Decimal. */
+  /** The monotonic start time of the run, in nanoseconds, as a decimal string. */
   readonly startNs: string;
-  /** Longest pause of a client between two operations. */
+  /** The longest delay between a client's operations. */
   readonly thinkMsMax: number;
   readonly electionTimeoutMs: number;
-  /** For how many times 20 seconds there are keys, until the first ones are used again. */
+  /** The number of 20-second key epochs before keys are reused. */
   readonly keyEpochsMax: number;
-  /** Some reads are recorded with an older value: the checker must find them. */
+  /** Records some reads with a stale value, which the checker must detect. */
   readonly sabotage: boolean;
 }

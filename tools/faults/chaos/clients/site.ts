@@ -3,22 +3,22 @@ import { basename, dirname, join, relative } from "node:path";
 import { spawnScript } from "../child-processes.js";
 import { eachLine } from "../lines.js";
 import type { Host } from "../network/host.js";
-import type { NodePlaces } from "../network/network.js";
+import type { NodeLocations } from "../network/network.js";
 
 const outputCharsMax = 16 * 1024;
 
 export interface SiteSetup<Line> {
-  readonly network: NodePlaces;
+  readonly network: NodeLocations;
   readonly host: Host;
-  /** What the process runs: the path of a script of this tool. It ends when its standard input does. */
+  /** The path of the script to run. It must exit when its stdin closes. */
   readonly script: string;
-  /** Given to the script as JSON. */
+  /** Passed to the script as JSON. */
   readonly options: { readonly name: string };
   /** Called with each line that the script prints, which must be JSON. */
   readonly onLine: (line: Line) => void;
 }
 
-/** The clients of one host, in a process of their own. */
+/** A process that runs the clients of one host. */
 export class Site<Line> {
   readonly #child: ChildProcess;
   readonly #ended: Promise<string | undefined>;
@@ -39,18 +39,20 @@ export class Site<Line> {
         if (pid !== undefined) network.left(pid);
         const how = signal ?? `code ${code}`;
         resolve(
-          code === 0 ? undefined : `clients ${options.name} ended with ${how}: ${this.#errors}`,
+          code === 0
+            ? undefined
+            : `client process ${options.name} exited with ${how}: ${this.#errors}`,
         );
       });
     });
   }
 
-  /** Sends a signal, to stop it for a while, say; false when it has ended. */
+  /** Sends a signal such as SIGSTOP. Returns false if the process has exited. */
   signal(signal: NodeJS.Signals): boolean {
     return this.#child.kill(signal);
   }
 
-  /** Asks the clients to finish; resolves to what went wrong with them, if anything did. */
+  /** Asks the clients to finish, and resolves with their failure, if any. */
   async stop(timeoutMs: number): Promise<string | undefined> {
     this.#child.stdin?.on("error", () => undefined).end();
     const late = setTimeout(() => this.#child.kill("SIGKILL"), timeoutMs);
@@ -60,7 +62,7 @@ export class Site<Line> {
   }
 }
 
-/** Tests run this file as it was written; what it starts is always compiled: a script two folders down. */
+/** Returns the compiled path of a script in a subfolder of `chaos`, even when run from source. */
 export function compiled(script: string): string {
   const chaos = dirname(dirname(script));
   return basename(chaos) === "dist" ? script : join(chaos, "dist", relative(chaos, script));

@@ -1,7 +1,7 @@
 import { fileURLToPath } from "node:url";
 import type { Prng } from "@d-engine/simulator";
 import type { ChaosCluster } from "../chaos-cluster.js";
-import type { NodePlaces } from "../network/network.js";
+import type { NodeLocations } from "../network/network.js";
 import type { RecordedOperation } from "./recorded-operation.js";
 import { Site } from "./site.js";
 import type { SiteOptions } from "./site-options.js";
@@ -12,9 +12,9 @@ export interface SitesOptions
     "thinkMsMax" | "electionTimeoutMs" | "keyEpochsMax" | "sabotage" | "olderRoot"
   > {
   readonly cluster: Pick<ChaosCluster, "nodes" | "lives">;
-  readonly network: NodePlaces;
+  readonly network: NodeLocations;
   readonly random: Prng;
-  /** The instant from which times are counted. */
+  /** The monotonic start time of the run. */
   readonly startNs: bigint;
   readonly onOperation: (operation: RecordedOperation) => void;
 }
@@ -22,7 +22,7 @@ export interface SitesOptions
 const clientsPerSite = 2;
 const script = fileURLToPath(new URL("./site-main.js", import.meta.url));
 
-/** Some clients beside each node, and some that know all nodes and are beside none. */
+/** Starts clients on each node's host, plus outside clients that know all nodes. */
 export function startSites(options: SitesOptions): Site<RecordedOperation>[] {
   const { cluster, network, random, startNs, onOperation, ...shared } = options;
   const all = cluster.nodes.map((node) => network.addressOf(node));

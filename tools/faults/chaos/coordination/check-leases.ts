@@ -1,8 +1,8 @@
 import type { LeasedKey } from "./sighting.js";
 
 /**
- * Whether a key went before its time (T1): its time counts from a moment after the last renewal was
- * sent, so nobody may miss it before `ttlMs` after that.
+ * Finds keys that expired early. A TTL starts no earlier than the last renewal was sent, so the key
+ * must exist for at least `ttlMs` after that.
  */
 export function checkLeases(keys: readonly LeasedKey[]): string[] {
   return keys.flatMap(({ who, key, ttlMs, renewedNs, goneNs }) => {

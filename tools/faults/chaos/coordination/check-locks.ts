@@ -1,10 +1,9 @@
 import type { HeldLock } from "./sighting.js";
 
 /**
- * Whether a lock was ever two holders' at the same time, by what they could know: each says when it
- * held it for sure at first and at last, on the clock that all processes of this machine share.
- * Tokens must grow in the order of holding, and what was written under one must lie before what was
- * written under the next (R18).
+ * Checks mutual exclusion. Each holder reports the first and last time at which it certainly held
+ * the lock, on the system-wide clock. Tokens must increase in holding order, and all writes under
+ * one token must precede those under the next (rule: lock-fencing).
  */
 export function checkLocks(held: readonly HeldLock[]): string[] {
   const problems: string[] = [];
@@ -14,7 +13,7 @@ export function checkLocks(held: readonly HeldLock[]): string[] {
       const next = sorted[at + 1];
       if (next === undefined) return;
       const names = `${lock}: ${name(hold)} and ${name(next)}`;
-      if (hold.token === next.token) problems.push(`${names} have one token`);
+      if (hold.token === next.token) problems.push(`${names} have the same token`);
       else if (next.fromNs < hold.untilNs) problems.push(`${names} held it at the same time`);
       const lastWrite = Math.max(0, ...hold.writes);
       const firstWrite = Math.min(Number.POSITIVE_INFINITY, ...next.writes);

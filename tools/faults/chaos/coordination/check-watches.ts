@@ -1,6 +1,6 @@
 import type { SeenEvent, WatchBegan, WatchEnded, WatchedBatch } from "./sighting.js";
 
-interface Told {
+interface WatchState {
   readonly afterRevision: number;
   untilRevision: number;
   readonly revisions: Set<number>;
@@ -10,20 +10,19 @@ interface Told {
 const problemsMax = 20;
 
 /**
- * Whether all watches, on whatever node and over whatever broke, told one and the same story: each
- * revision whole and once, in order, and none left out between its beginning and its end that
- * another has seen (W1-W5, W9).
+ * Checks that all watches deliver the same history across nodes and faults: each revision complete,
+ * once and in order, with no gap between a watch's start and end.
  */
 export class WatchChecker {
   readonly #problems: string[] = [];
-  readonly #watches = new Map<string, Told>();
-  /** What a revision consists of, as whoever saw it first has told. */
-  readonly #story = new Map<number, { readonly events: string; readonly watch: string }>();
+  readonly #watches = new Map<string, WatchState>();
+  /** Each revision's events, as delivered by the first watch that saw it. */
+  readonly #history = new Map<number, { readonly events: string; readonly watch: string }>();
   #events = 0;
-  /** Up to here all is judged and forgotten. */
+  /** Revisions up to this one have been checked and discarded. */
   #settledRevision = 0;
 
-  /** Events that were handed out, over all watches. */
+  /** The total number of events delivered by all watches. */
   get events(): number {
     return this.#events;
   }
@@ -33,7 +32,7 @@ export class WatchChecker {
   }
 
   began({ watch, afterRevision }: WatchBegan): void {
-    if (this.#watches.has(watch)) this.#found(`watch ${watch} began twice`);
+    if (this.#watches.has(watch)) this.#report(`watch ${watch} began twice`);
     this.#watches.set(watch, {
       afterRevision,
       untilRevision: afterRevision,
@@ -43,91 +42,97 @@ export class WatchChecker {
   }
 
   batch({ watch, revision, events }: WatchedBatch): void {
-    const told = this.#of(watch);
-    if (told === undefined) return;
+    const state = this.#stateOf(watch);
+    if (state === undefined) return;
     for (const [at, group] of byRevision(events)) {
       this.#events += group.length;
-      if (at <= told.untilRevision) {
-        const before = told.revisions.has(at) ? "again, or a second part of it," : "late,";
-        this.#found(`watch ${watch} told revision ${at} ${before} after ${told.untilRevision}`);
+      if (at <= state.untilRevision) {
+        const before = state.revisions.has(at) ? "again, or split in two," : "late,";
+        this.#report(
+          `watch ${watch} delivered revision ${at} ${before} after ${state.untilRevision}`,
+        );
       }
-      told.untilRevision = Math.max(told.untilRevision, at);
+      state.untilRevision = Math.max(state.untilRevision, at);
       if (at <= this.#settledRevision) continue;
       this.#compare(watch, at, group);
-      told.revisions.add(at);
+      state.revisions.add(at);
     }
-    if (revision < told.untilRevision) {
-      this.#found(`watch ${watch} named ${revision} for what goes up to ${told.untilRevision}`);
+    if (revision < state.untilRevision) {
+      this.#report(
+        `watch ${watch} reported revision ${revision} after delivering ${state.untilRevision}`,
+      );
     }
-    told.untilRevision = Math.max(told.untilRevision, revision);
+    state.untilRevision = Math.max(state.untilRevision, revision);
   }
 
   ended({ watch, untilRevision }: WatchEnded): void {
-    const told = this.#of(watch);
-    if (told === undefined) return;
-    if (untilRevision < told.untilRevision) {
-      this.#found(`watch ${watch} ends at ${untilRevision}, and told of ${told.untilRevision}`);
+    const state = this.#stateOf(watch);
+    if (state === undefined) return;
+    if (untilRevision < state.untilRevision) {
+      this.#report(
+        `watch ${watch} ended at revision ${untilRevision} after delivering ${state.untilRevision}`,
+      );
     }
-    told.untilRevision = Math.max(told.untilRevision, untilRevision);
-    told.hasEnded = true;
+    state.untilRevision = Math.max(state.untilRevision, untilRevision);
+    state.hasEnded = true;
   }
 
-  /** To be called when all have ended. */
+  /** Returns the violations. Call after all watches have ended. */
   verdict(): string[] {
-    this.#judge([...this.#story.keys()]);
+    this.#checkGaps([...this.#history.keys()]);
     return this.#problems;
   }
 
   /**
-   * Judges what all watches that have not ended have passed, and forgets it: a long run would fill
-   * the memory. A watch that begins further back is compared from there on only.
+   * Checks and discards the revisions that all running watches have passed, to bound memory in long
+   * runs. A later watch that starts further back is checked only from there on.
    */
   settle(): void {
     const running = [...this.#watches.values()].filter(({ hasEnded }) => !hasEnded);
     if (running.length === 0) return;
     const upTo = Math.min(...running.map(({ untilRevision }) => untilRevision));
-    const settled = [...this.#story.keys()].filter((revision) => revision <= upTo);
-    this.#judge(settled);
+    const settled = [...this.#history.keys()].filter((revision) => revision <= upTo);
+    this.#checkGaps(settled);
     for (const revision of settled) {
-      this.#story.delete(revision);
+      this.#history.delete(revision);
       for (const { revisions } of this.#watches.values()) revisions.delete(revision);
     }
     this.#settledRevision = Math.max(this.#settledRevision, upTo);
   }
 
-  /** Whether these revisions were told by every watch that has passed them. */
-  #judge(unsorted: readonly number[]): void {
+  /** Checks that every watch that has passed these revisions delivered them. */
+  #checkGaps(unsorted: readonly number[]): void {
     const revisions = [...unsorted].sort((a, b) => a - b);
-    for (const [watch, told] of this.#watches) {
+    for (const [watch, state] of this.#watches) {
       const missing = revisions.filter(
-        (at) => at > told.afterRevision && at <= told.untilRevision && !told.revisions.has(at),
+        (at) => at > state.afterRevision && at <= state.untilRevision && !state.revisions.has(at),
       );
       if (missing.length === 0) continue;
       const first = missing[0]!;
-      const by = this.#story.get(first)?.watch;
-      const range = `it told all from ${told.afterRevision + 1} to ${told.untilRevision}`;
-      const what = `${missing.length} revisions, the first ${first}, which ${by} saw`;
-      this.#found(`watch ${watch} left out ${what}; ${range}`);
+      const by = this.#history.get(first)?.watch;
+      const range = `it covers revisions ${state.afterRevision + 1} to ${state.untilRevision}`;
+      const what = `${missing.length} revisions, starting with ${first}, which ${by} saw`;
+      this.#report(`watch ${watch} skipped ${what}; ${range}`);
     }
   }
 
   #compare(watch: string, revision: number, group: readonly SeenEvent[]): void {
     const events = JSON.stringify(group.map(({ kind, key, value }) => [kind, key, value]));
-    const known = this.#story.get(revision);
-    if (known === undefined) this.#story.set(revision, { events, watch });
+    const known = this.#history.get(revision);
+    if (known === undefined) this.#history.set(revision, { events, watch });
     else if (known.events !== events) {
       const what = `${watch} saw ${events}, ${known.watch} saw ${known.events}`;
-      this.#found(`revision ${revision} has two contents: ${what}`);
+      this.#report(`revision ${revision} differs between watches: ${what}`);
     }
   }
 
-  #of(watch: string): Told | undefined {
-    const told = this.#watches.get(watch);
-    if (told === undefined) this.#found(`watch ${watch} told something before it began`);
-    return told;
+  #stateOf(watch: string): WatchState | undefined {
+    const state = this.#watches.get(watch);
+    if (state === undefined) this.#report(`watch ${watch} reported activity before it began`);
+    return state;
   }
 
-  #found(problem: string): void {
+  #report(problem: string): void {
     if (this.#problems.length < problemsMax) this.#problems.push(problem);
   }
 }

@@ -11,8 +11,8 @@ const put = (revision: number, key = "k", value = `v${revision}`): SeenEvent => 
   value,
 });
 
-/** A watch from after `after`, with these batches, that says it got as far as `until`. */
-function told(
+/** Feeds the checker a watch that starts after `after`, delivers `batches` and ends at `until`. */
+function feedWatch(
   checker: WatchChecker,
   watch: string,
   after: number,
@@ -29,63 +29,71 @@ function told(
 }
 
 describe("WatchChecker", () => {
-  const story = [[put(1)], [put(2, "a"), put(2, "b")], [put(3), put(4)]];
+  const history = [[put(1)], [put(2, "a"), put(2, "b")], [put(3), put(4)]];
 
-  it("agrees with watches that tell the same from where they begin", () => {
+  it("accepts watches that deliver the same history from different starting points", () => {
     const checker = new WatchChecker();
-    told(checker, "one", 0, story);
-    told(checker, "two", 1, story.slice(1));
-    told(checker, "three", 0, [[put(1), put(2, "a"), put(2, "b"), put(3)]]);
-    told(checker, "four", 2, [[put(3)], [put(4)]], 9);
+    feedWatch(checker, "one", 0, history);
+    feedWatch(checker, "two", 1, history.slice(1));
+    feedWatch(checker, "three", 0, [[put(1), put(2, "a"), put(2, "b"), put(3)]]);
+    feedWatch(checker, "four", 2, [[put(3)], [put(4)]], 9);
     expect(checker.verdict()).toEqual([]);
     expect(checker.events).toBe(5 + 4 + 4 + 2);
   });
 
-  it("finds what is left out behind what it has forgotten, and before", () => {
+  it("finds gaps both before and after the settled revision", () => {
     const checker = new WatchChecker();
     const begun = (watch: string, afterRevision: number) =>
       checker.began({ kind: "watch began", watch, afterRevision });
-    const tell = (watch: string, ...events: SeenEvent[]) =>
+    const deliver = (watch: string, ...events: SeenEvent[]) =>
       checker.batch({ kind: "batch", watch, revision: events.at(-1)!.revision, events });
     for (const watch of ["whole", "early gap", "late gap"]) begun(watch, 0);
-    tell("whole", put(1), put(2), put(3));
-    tell("early gap", put(1), put(3));
-    tell("late gap", put(1), put(2));
+    deliver("whole", put(1), put(2), put(3));
+    deliver("early gap", put(1), put(3));
+    deliver("late gap", put(1), put(2));
     checker.settle();
     begun("behind", 0);
-    tell("behind", put(1), put(2), put(3));
-    for (const watch of ["whole", "early gap", "behind"]) tell(watch, put(4));
-    tell("late gap", put(4));
+    deliver("behind", put(1), put(2), put(3));
+    for (const watch of ["whole", "early gap", "behind"]) deliver(watch, put(4));
+    deliver("late gap", put(4));
     expect(checker.verdict()).toEqual([
-      expect.stringMatching(/^watch early gap left out 1 revisions, the first 2/),
-      expect.stringMatching(/^watch late gap left out 1 revisions, the first 3/),
+      expect.stringMatching(/^watch early gap skipped 1 revisions, starting with 2/),
+      expect.stringMatching(/^watch late gap skipped 1 revisions, starting with 3/),
     ]);
   });
 
   it.each([
-    { what: "a gap (W3)", batches: [[put(1)], [put(3), put(4)]], problem: /left out 1 revisions/ },
-    { what: "a repeat (W2)", batches: [...story, [put(4)]], problem: /told revision 4 again/ },
-    { what: "a wrong order (W1)", batches: [[put(3)], [put(1)]], problem: /revision 1 late/ },
+    { what: "a gap", batches: [[put(1)], [put(3), put(4)]], problem: /skipped 1 revisions/ },
+    { what: "a repeat", batches: [...history, [put(4)]], problem: /delivered revision 4 again/ },
+    { what: "revisions out of order", batches: [[put(3)], [put(1)]], problem: /revision 1 late/ },
     {
-      what: "a revision in two parts (W4)",
+      what: "a revision split across batches",
       batches: [[put(1)], [put(2, "a")], [put(2, "b")]],
-      problem: /revision 2 again, or a second part/,
+      problem: /revision 2 again, or split in two/,
     },
-    { what: "another value", batches: [[put(1, "k", "x")]], problem: /two contents/ },
-    { what: "half a revision", batches: [[put(1)], [put(2, "a")]], problem: /two contents/ },
+    {
+      what: "a different value",
+      batches: [[put(1, "k", "x")]],
+      problem: /differs between watches/,
+    },
+    {
+      what: "an incomplete revision",
+      batches: [[put(1)], [put(2, "a")]],
+      problem: /differs between watches/,
+    },
   ])("finds $what", ({ batches, problem }) => {
     const checker = new WatchChecker();
-    told(checker, "one", 0, story);
-    told(checker, "two", 0, batches);
+    feedWatch(checker, "one", 0, history);
+    feedWatch(checker, "two", 0, batches);
     expect(checker.verdict().join("\n")).toMatch(problem);
   });
 
-  it("finds progress past what was not told (W6)", () => {
+  it("finds progress reported past undelivered events", () => {
     const checker = new WatchChecker();
-    told(checker, "one", 0, story);
-    told(checker, "two", 0, [[put(1)]], 3);
+    feedWatch(checker, "one", 0, history);
+    feedWatch(checker, "two", 0, [[put(1)]], 3);
     expect(checker.verdict()).toEqual([
-      "watch two left out 2 revisions, the first 2, which one saw; it told all from 1 to 3",
+      "watch two skipped 2 revisions, starting with 2, which one saw; it covers revisions 1 to 3",
     ]);
   });
 });
@@ -107,7 +115,7 @@ describe("checkLocks", () => {
     writes,
   });
 
-  it("agrees with holders one after the other", () => {
+  it("accepts consecutive holders", () => {
     expect(checkLocks([hold(7, 20, 30, [8, 9]), hold(3, 0, 20, [4, 6]), hold(9, 31, 40)])).toEqual(
       [],
     );
@@ -115,14 +123,22 @@ describe("checkLocks", () => {
 
   it.each([
     {
-      what: "two at a time",
+      what: "overlapping holders",
       holds: [hold(3, 0, 20), hold(7, 19, 30)],
       problem: /at the same time/,
     },
-    { what: "tokens against time", holds: [hold(7, 0, 20), hold(3, 21, 30)], problem: /same time/ },
-    { what: "one token twice", holds: [hold(3, 0, 20), hold(3, 21, 30)], problem: /one token/ },
     {
-      what: "a write of the one before",
+      what: "tokens that decrease over time",
+      holds: [hold(7, 0, 20), hold(3, 21, 30)],
+      problem: /same time/,
+    },
+    {
+      what: "a duplicate token",
+      holds: [hold(3, 0, 20), hold(3, 21, 30)],
+      problem: /the same token/,
+    },
+    {
+      what: "a late write by the previous holder",
       holds: [hold(3, 0, 20, [4, 9]), hold(7, 21, 30, [8])],
       problem: /first wrote at 9, the second at 8/,
     },
@@ -130,12 +146,12 @@ describe("checkLocks", () => {
     expect(checkLocks(holds).join("\n")).toMatch(problem);
   });
 
-  it("keeps locks apart", () => {
+  it("checks each lock separately", () => {
     expect(checkLocks([hold(3, 0, 20), { ...hold(7, 1, 30), lock: "other" }])).toEqual([]);
   });
 });
 
-it("checkLeases finds a key that went early, and not one that went in time", () => {
+it("checkLeases reports a key that expired early, but not one that expired on time", () => {
   const key = (goneNs: number) =>
     ({ kind: "leased", who: "w", key: "k", ttlMs: 10, renewedNs: 1e9, goneNs }) as const;
   expect(checkLeases([key(1e9 + 10e6)])).toEqual([]);

@@ -19,13 +19,13 @@ export interface CoordinationOptions {
   readonly random: Prng;
   readonly startNs: bigint;
   readonly note: (text: string) => void;
-  /** Only keys below this one are watched; all when it is not given. */
+  /** Only keys that sort before this one are watched. Defaults to all keys. */
   readonly watchedBelow?: string;
-  /** Where somebody is at work; beside every node and outside when it is not given. */
+  /** The hosts that run clients. Defaults to every node's host plus the outside host. */
   readonly hosts?: readonly Host[];
 }
 
-/** What the holders, lessees and watchers of one run have seen. */
+/** Activity counts of a run's lock holders, lessees and watchers. */
 export interface CoordinationCounts {
   readonly watches: number;
   readonly events: number;
@@ -38,14 +38,14 @@ export interface CoordinationCounts {
 const locks = ["door", "window"];
 const stopTimeoutMs = 30_000;
 const leastPerMinute = { held: 20, leased: 4, events: 500 } as const;
-/** Longer than a lease of a holder, so that a stall must cost it its locks. */
+/** Longer than a holder's lease, so that a stall always costs it its locks. */
 const stallMsMin = 3_000;
 const stallMsMax = 9_000;
 const stallEveryMsMax = 15_000;
 const settledEveryBatches = 10_000;
 const script = fileURLToPath(new URL("./site-main.js", import.meta.url));
 
-/** Locks, leases and watches beside every node for the length of a run, and what they prove. */
+/** Runs locks, leases and watches on every host for the length of a run, and checks them. */
 export class CoordinationRun {
   readonly #options: CoordinationOptions;
   readonly #sites: Site<Sighting>[];
@@ -74,7 +74,7 @@ export class CoordinationRun {
     return { watches, events, held: this.#held.length, lost, stalls: this.#stalls, leased };
   }
 
-  /** Resolves to what went wrong, when all have ended and every lease with them (T2). */
+  /** Stops all client processes and resolves with their failures. */
   async stop(): Promise<string[]> {
     this.#stop.abort();
     await this.#stalling;
@@ -82,7 +82,7 @@ export class CoordinationRun {
     return ends.filter((problem) => problem !== undefined);
   }
 
-  /** What the sightings of all, taken together, do not allow. */
+  /** Returns the violations found in the clients' combined observations. */
   async verify(): Promise<string[]> {
     return [
       ...this.#problems,
@@ -93,13 +93,13 @@ export class CoordinationRun {
     ];
   }
 
-  /** A run that held and watched too little would prove nothing. */
+  /** Requires a minimum of activity, because an idle run proves nothing. */
   demand(demand: Demand, seconds: number): void {
     const { held, leased, events, watches } = this.counts;
     const least = (perMinute: number): number => Math.floor((perMinute * seconds) / 60);
     demand("locks held", held, least(leastPerMinute.held));
-    demand("leased keys that were seen to go", leased, least(leastPerMinute.leased));
-    demand("events told by watches", events, least(leastPerMinute.events));
+    demand("leased keys seen to expire", leased, least(leastPerMinute.leased));
+    demand("events delivered by watches", events, least(leastPerMinute.events));
     demand("watches", watches, this.#sites.length);
   }
 
@@ -138,7 +138,7 @@ export class CoordinationRun {
     }
   }
 
-  /** Stops whole processes for longer than their leases: their locks pass on (scenario 71). */
+  /** Freezes whole processes for longer than their leases, so that their locks change hands. */
   async #stall(): Promise<void> {
     const { random, note } = this.#options;
     const { signal } = this.#stop;
@@ -149,7 +149,7 @@ export class CoordinationRun {
       if (signal.aborted) return;
       const at = random.between(0, this.#sites.length - 1);
       const stallMs = random.between(stallMsMin, stallMsMax);
-      note(`SIGSTOP of the clients ${at} for ${stallMs} ms`);
+      note(`SIGSTOP to client process ${at} for ${stallMs} ms`);
       if (!this.#sites[at]!.signal("SIGSTOP")) continue;
       this.#stalls += 1;
       await between(stallMs);
@@ -157,7 +157,7 @@ export class CoordinationRun {
     }
   }
 
-  /** A lease that nobody keeps ends within its time and a second: none is left. */
+  /** Checks that no lease survives its TTL plus one second once the clients have stopped. */
   async #leftOver(): Promise<string[]> {
     const { cluster, network } = this.#options;
     const endpoints = cluster.nodes.map((node) => network.addressOf(node));
@@ -167,12 +167,12 @@ export class CoordinationRun {
       const isLast = performance.now() >= lastMs;
       const ids = await client.leases({ consistency: "linearizable" });
       if (ids.length === 0) return [];
-      if (isLast) return [`leases ${ids} are left when all who kept them have ended`];
+      if (isLast) return [`leases ${ids} still exist after all their holders have exited`];
       await pause(leftOverPollMs);
     }
   }
 }
 
-/** Of all leases that holders and lessees take. */
+/** The longest TTL that any holder or lessee uses. */
 const longestLeaseMs = 15_000;
 const leftOverPollMs = 250;

@@ -15,14 +15,14 @@ export interface HolderOptions {
   readonly locks: readonly string[];
 }
 
-/** Shorter than most stalls of a process, so that locks are lost. */
+/** Shorter than most process stalls, so that locks get lost. */
 const ttlMs = 2_000;
 const waitMs = 10_000;
 const callTimeoutMs = 5_000;
 const turnMs = 30;
 const heldMsMax = 1_500;
 
-/** Takes locks, writes under them, and notes from when to when it surely held each. */
+/** Acquires locks, writes under them, and records when it certainly held each one. */
 export async function runHolder(options: HolderOptions): Promise<void> {
   const { client, random, locks, signal, record, name } = options;
   while (!signal.aborted) {
@@ -54,7 +54,7 @@ async function hold(lock: Lock, options: HolderOptions): Promise<void> {
       const bounds = { timeoutMs: callTimeoutMs };
       writes.push((await lock.put(`held/${lock.name}`, value, bounds)).revision);
       await pause(turnMs);
-      // Taken first: a stall between the two must not count as time for which it was held.
+      // Read the clock first, so that a stall before the check does not count as holding time.
       const beforeNs = nowNs();
       lock.assertHeld();
       untilNs = beforeNs;

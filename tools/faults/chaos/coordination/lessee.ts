@@ -18,7 +18,7 @@ const ttlMsMax = 3_000;
 const pollMs = 50;
 const callTimeoutMs = 5_000;
 
-/** Keeps keys alive for a while, lets them go, and notes when they were gone (T1). */
+/** Keeps keys alive for a while, lets them expire, and records when they disappeared. */
 export async function runLessee(options: LesseeOptions): Promise<void> {
   const { name, random, signal } = options;
   for (let number = 1; !signal.aborted; number++) {
@@ -27,14 +27,14 @@ export async function runLessee(options: LesseeOptions): Promise<void> {
       if (random.chance(0.5)) await byTtl(key, options);
       else await byLease(key, options);
     } catch (error) {
-      // The call or the run has ended; what the key does is nobody's to say then.
+      // The call failed or the run ended, so nothing can be concluded about this key.
       if (!signal.aborted && !(error instanceof EngineError)) throw error;
       await pause(pollMs);
     }
   }
 }
 
-/** A key that is written some times, each time with its TTL. */
+/** Writes a key with a TTL a few times, then waits for it to expire. */
 async function byTtl(key: string, options: LesseeOptions): Promise<void> {
   const { client, random, nowNs, signal } = options;
   const ttlMs = random.between(ttlMsMin, ttlMsMax);
@@ -48,7 +48,7 @@ async function byTtl(key: string, options: LesseeOptions): Promise<void> {
   await awaitGone(key, ttlMs, () => renewedNs, options);
 }
 
-/** A key of a lease that is kept for a while; whoever keeps it must not see it go. */
+/** Keeps a leased key alive for a while, and checks that it exists while the lease is held. */
 async function byLease(key: string, options: LesseeOptions): Promise<void> {
   const { client, random, nowNs, record, signal, name } = options;
   const ttlMs = random.between(ttlMsMin, ttlMsMax);
@@ -58,12 +58,16 @@ async function byLease(key: string, options: LesseeOptions): Promise<void> {
   while (nowNs() < untilNs && lease.isHeld) {
     const isThere = await exists(key, options);
     if (!isThere && lease.isHeld) {
-      record({ kind: "problem", who: name, what: `${key} is gone, and its lease is held` });
+      record({
+        kind: "problem",
+        who: name,
+        what: `${key} is gone although its lease is still held`,
+      });
     }
     await pause(pollMs);
   }
   if (random.chance(0.3)) await lease.revoke({ timeoutMs: callTimeoutMs, signal });
-  else lease.end(new EngineError("CLOSED", "kept for long enough"));
+  else lease.end(new EngineError("CLOSED", "the test is done with this lease"));
 }
 
 async function awaitGone(

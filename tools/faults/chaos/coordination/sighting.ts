@@ -1,6 +1,6 @@
 /**
- * What a process of holders, lessees and watchers saw, one line of JSON each. Times are nanoseconds
- * of the machine's monotonic clock since the run began.
+ * An observation by a holder, lessee or watcher, printed as one JSON line. Times are monotonic
+ * nanoseconds since the run began.
  */
 export type Sighting =
   | WatchBegan
@@ -10,14 +10,14 @@ export type Sighting =
   | LeasedKey
   | { readonly kind: "problem"; readonly who: string; readonly what: string };
 
-/** A watch is there: it tells everything after `afterRevision`. */
+/** A watch was established and delivers everything after `afterRevision`. */
 export interface WatchBegan {
   readonly kind: "watch began";
   readonly watch: string;
   readonly afterRevision: number;
 }
 
-/** One batch: its events in their order, as `revision kind key value`. */
+/** A batch of events delivered by a watch, in order. */
 export interface WatchedBatch {
   readonly kind: "batch";
   readonly watch: string;
@@ -32,14 +32,14 @@ export interface SeenEvent {
   readonly value: string;
 }
 
-/** It has told everything up to `untilRevision`. */
+/** A watch ended after delivering everything up to `untilRevision`. */
 export interface WatchEnded {
   readonly kind: "watch ended";
   readonly watch: string;
   readonly untilRevision: number;
 }
 
-/** Somebody held a lock, and knew it at both of these instants. */
+/** A client held a lock, and verified this at both `fromNs` and `untilNs`. */
 export interface HeldLock {
   readonly kind: "held";
   readonly lock: string;
@@ -47,20 +47,20 @@ export interface HeldLock {
   readonly token: number;
   readonly fromNs: number;
   readonly untilNs: number;
-  /** How it ended: given back, or lost to time. */
+  /** Whether the lock was released or its lease expired. */
   readonly end: "released" | "lost";
-  /** Revisions of what was written under the lock. */
+  /** The revisions of the writes made under the lock. */
   readonly writes: readonly number[];
 }
 
-/** A key that ended with its lease or its TTL. */
+/** A key that expired with its lease or TTL. */
 export interface LeasedKey {
   readonly kind: "leased";
   readonly who: string;
   readonly key: string;
   readonly ttlMs: number;
-  /** When the last write or renewal that was acknowledged was sent. */
+  /** When the last acknowledged write or renewal was sent. */
   readonly renewedNs: number;
-  /** When a linearizable read that did not find it had been answered. */
+  /** When a linearizable read first returned without the key. */
   readonly goneNs: number;
 }

@@ -1,6 +1,6 @@
 /**
- * A process of lock holders, lessees and watchers. Begins when it is started, ends when its standard
- * input does, and prints what they see as lines of JSON.
+ * Runs lock holders, lessees and watchers until stdin closes, and prints their observations as JSON
+ * lines.
  */
 import { connect, type EngineClient } from "@d-engine/client";
 import { isEngineError } from "@d-engine/core";
@@ -41,7 +41,7 @@ if (client !== undefined) {
   await client.close();
 }
 
-/** A client of the cluster, however long it takes until there is one. */
+/** Connects to the cluster, retrying until it is available. */
 async function connected(): Promise<EngineClient | undefined> {
   while (!signal.aborted) {
     try {

@@ -1,14 +1,14 @@
-/** What a process of holders, lessees and watchers is told when it is started. */
+/** Options of a process that runs lock holders, lessees and watchers. */
 export interface CoordinationSiteOptions {
-  /** Begins their names. */
+  /** The prefix of its clients' names. */
   readonly name: string;
-  /** `host:port` of the nodes that they know at first. */
+  /** The initial `host:port` endpoints of its clients. */
   readonly endpoints: readonly string[];
   readonly seed: number;
-  /** The instant, on the machine's monotonic clock, from which times are counted. Decimal. */
+  /** The monotonic start time of the run, in nanoseconds, as a decimal string. */
   readonly startNs: string;
-  /** The locks that all contend for. */
+  /** The locks that all holders contend for. */
   readonly locks: readonly string[];
-  /** What is watched: the keys below this one, all when it is not given. */
+  /** Only keys that sort before this one are watched. Defaults to all keys. */
   readonly watchedBelow?: string | undefined;
 }

@@ -7,13 +7,13 @@ export interface WatcherOptions {
   readonly client: EngineClient;
   readonly record: (sighting: Sighting) => void;
   readonly signal: AbortSignal;
-  /** Only keys below this one; all when it is not given. */
+  /** Only keys that sort before this one are watched. Defaults to all keys. */
   readonly below: string | undefined;
 }
 
 /**
- * Watches all keys until the signal, through whatever happens. What a watch cannot go on with is
- * told by its error: then another one begins, and the checker knows of the gap.
+ * Watches all keys until the signal aborts. If a watch fails with an expected error, starts a new
+ * one and records the boundary, so that the checker knows about the gap.
  */
 export async function watchEverything(options: WatcherOptions): Promise<void> {
   const { name, client, record, signal, below } = options;
@@ -54,7 +54,7 @@ function seen(event: WatchEvent): SeenEvent {
   return { kind, revision, key: text.decode(key), value: text.decode(value) };
 }
 
-/** What a watch may end with while nodes are killed, cut off and overtaken. */
+/** Whether a watch may fail with this error while nodes are killed, partitioned or lagging. */
 function isExpected(error: unknown): boolean {
   return (
     isEngineError(error, "COMPACTED") ||

@@ -5,23 +5,24 @@ import { runProgram } from "../run-program.js";
 import { type CrowdReport, runCrowd } from "./run-crowd.js";
 
 const p99MsMax = 50;
-const help = `Puts callers of every kind on three processes with many keys: small puts, ranges, pages,
-transactions, large deletions, watches, a caller that never reads its answers, a follower that is
-away for a third of the time. No leader may change, and small puts stay fast.
-Each second has 100 small puts, 20 ranges, counts and transactions, up to 10 pages of 1,000 keys, and up
-to 400 keys that are written and deleted at once later, which 25 watches hear of. All of it together takes
-about half of two cores.
+const help = `Runs a mixed load against three node processes with many keys, and checks that the leader
+stays and small puts remain fast. One client never reads its responses, and one follower is down
+for a third of the run.
+
+Each second brings 100 small puts, 20 ranges, counts and transactions, up to 10 pages of 1,000 keys,
+and up to 400 keys that 25 watches follow and a range delete later removes. This takes about half
+of a two-core machine.
 
 Usage: npm run crowd -- [options]
 
-  --keys N      (default 1000000)
-  --minutes N   (default 10)
-  --dir PATH    where the data goes; removed at the end (default ./.chaos)
-  --json        the report as JSON on stdout
+  --keys N      number of keys (default 1000000)
+  --minutes N   duration (default 10)
+  --dir PATH    data folder, removed at the end (default ./.chaos)
+  --json        print the report as JSON
   --help
 
-Exit codes: 0 no leader changed and 99 of 100 small puts took less than ${p99MsMax} ms; 1 not so; 2 wrong
-arguments.`;
+Exit codes: 0 no leader change and small puts had a p99 below ${p99MsMax} ms, 1 otherwise,
+2 bad arguments.`;
 
 function parse() {
   const { values } = parseArgs({
@@ -53,7 +54,7 @@ function print({ elections, callers, problems }: CrowdReport): void {
   console.log(`elections: ${elections}`);
   for (const { role, calls, failed, failures, p50Ms, p99Ms, maxMs } of callers) {
     const times = [p50Ms, p99Ms, maxMs].map((ms) => ms.toFixed(1)).join(", ");
-    console.log(`${role.padEnd(8)} ${calls} calls; median, p99 and longest: ${times} ms`);
+    console.log(`${role.padEnd(8)} ${calls} calls; median, p99 and max: ${times} ms`);
     if (failed > 0) console.log(`         ${failed} failed: ${failures.join("; ")}`);
   }
   for (const problem of problems) console.log(problem);

@@ -10,9 +10,9 @@ import { type Host, OUTSIDE } from "../network/host.js";
 import { type CrowdLine, type CrowdRole, type CrowdSiteOptions, keyAt } from "./site-options.js";
 
 export interface CrowdOptions {
-  /** The root of the checkout; its packages and this tool must be built. */
+  /** The root of a checkout in which the packages and this tool are built. */
   readonly root: string;
-  /** For data and logs; removed at the end. */
+  /** Holds data and logs, and is removed at the end. */
   readonly folder: string;
   readonly keys: number;
   readonly minutes: number;
@@ -20,10 +20,10 @@ export interface CrowdOptions {
 }
 
 export interface CrowdReport {
-  /** Elections from the moment on at which all keys were there. */
+  /** The number of elections after the store was filled. */
   readonly elections: number;
   readonly callers: readonly CrowdLine[];
-  /** What went wrong with nodes or callers. */
+  /** Failures of nodes or client processes. */
   readonly problems: readonly string[];
 }
 
@@ -35,9 +35,9 @@ const site = fileURLToPath(new URL("./site-main.js", import.meta.url));
 const busy: readonly CrowdRole[] = ["put", "read", "delete", "watch"];
 
 /**
- * Three nodes with many keys, under callers of every kind: small puts, ranges, pages, transactions, large
- * deletions, watches, one that asks for much and never reads the answers, and a follower that is
- * away for the middle third of the time.
+ * Runs three nodes with many keys under a mixed load: small puts, ranges, pages, transactions,
+ * large deletes, watches, and a client that never reads its large responses. One follower is down
+ * for the middle third of the run.
  */
 export async function runCrowd(options: CrowdOptions): Promise<CrowdReport> {
   const { root, folder, keys, minutes, progress } = options;
@@ -59,12 +59,12 @@ export async function runCrowd(options: CrowdOptions): Promise<CrowdReport> {
     progress(`writing ${keys} keys`);
     await fill(addresses, keys);
     const before = cluster.elections;
-    progress(`${minutes} minutes of calls`);
-    const standing = await startStanding((onLine) => start("stand still", onLine));
+    progress(`running the load for ${minutes} minutes`);
+    const stalled = await startStalledReader((onLine) => start("stall", onLine));
     const sites = busy.map((role) => start(role, (line) => callers.push(line)));
-    await withFollowerAway(cluster, (minutes * 60_000) / 3);
+    await withFollowerDown(cluster, (minutes * 60_000) / 3);
     const elections = cluster.elections - before;
-    standing.signal("SIGKILL");
+    stalled.signal("SIGKILL");
     for (const each of sites) {
       const problem = await each.stop(stopTimeoutMs);
       if (problem !== undefined) problems.push(problem);
@@ -87,20 +87,20 @@ async function fill(addresses: readonly string[], keys: number): Promise<void> {
   await client.close();
 }
 
-/** Resolves when the process has asked for everything, and stands still. */
-async function startStanding(
+/** Starts the stalled reader, and freezes it once it has sent all its requests. */
+async function startStalledReader(
   begin: (onLine: () => void) => Site<CrowdLine>,
 ): Promise<Site<CrowdLine>> {
-  let standing: Site<CrowdLine> | undefined;
+  let stalled: Site<CrowdLine> | undefined;
   await new Promise<void>((resolve) => {
-    standing = begin(resolve);
+    stalled = begin(resolve);
   });
-  standing!.signal("SIGSTOP");
-  return standing!;
+  stalled!.signal("SIGSTOP");
+  return stalled!;
 }
 
-/** A third of the time with all, a third without a follower, a third while it catches up. */
-async function withFollowerAway(cluster: ChaosCluster, thirdMs: number): Promise<void> {
+/** Runs three equal phases: all nodes up, one follower down, and that follower catching up. */
+async function withFollowerDown(cluster: ChaosCluster, thirdMs: number): Promise<void> {
   await pause(thirdMs);
   const follower = cluster.nodes.find((node): node is Host => node !== cluster.leader)!;
   await cluster.kill(follower);

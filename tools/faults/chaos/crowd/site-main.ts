@@ -1,4 +1,4 @@
-/** Callers of one kind, until standard input ends. */
+/** Runs the clients of one role until stdin closes. */
 import { createHistogram } from "node:perf_hooks";
 import { setTimeout as pause } from "node:timers/promises";
 import { connect, type RemoteClient } from "@d-engine/client";
@@ -6,34 +6,34 @@ import { type CrowdLine, type CrowdSiteOptions, keyAt } from "./site-options.js"
 
 const options = JSON.parse(process.argv[2]!) as CrowdSiteOptions;
 const nanosPerMilli = 1e6;
-const failuresTold = 5;
+const failuresReportedMax = 5;
 const latencies = createHistogram();
 const failures: string[] = [];
 let failed = 0;
 let isOver = false;
 
-/** Makes one call after the other, `everyMs` apart, however long they take. */
+/** Starts a call every `everyMs`, without waiting for earlier calls. */
 async function each(everyMs: number, call: (n: number) => Promise<unknown>): Promise<void> {
-  const under = new Set<Promise<void>>();
+  const inFlight = new Set<Promise<void>>();
   const startedMs = performance.now();
   for (let n = 0; !isOver; n++) {
     const dueMs = startedMs + n * everyMs;
     await pause(Math.max(0, dueMs - performance.now()));
     const one = timed(dueMs, () => call(n));
-    under.add(one);
-    void one.then(() => under.delete(one));
+    inFlight.add(one);
+    void one.then(() => inFlight.delete(one));
   }
-  await Promise.all(under);
+  await Promise.all(inFlight);
 }
 
-/** Counts from the moment at which the call was due: what was delayed by others shows. */
+/** Measures from when the call was due, to avoid coordinated omission. */
 async function timed(dueMs: number, call: () => Promise<unknown>): Promise<void> {
   try {
     await call();
     latencies.record(Math.max(1, Math.round((performance.now() - dueMs) * nanosPerMilli)));
   } catch (error) {
     failed += 1;
-    if (failures.length < failuresTold) failures.push(String(error));
+    if (failures.length < failuresReportedMax) failures.push(String(error));
   }
 }
 
@@ -45,7 +45,7 @@ function put(client: RemoteClient): Promise<unknown> {
   return each(10, () => client.put(someKey(), `written at ${Date.now()}`));
 }
 
-/** Ranges, counts and transactions, and a program that goes through all keys again and again. */
+/** Runs ranges, counts and transactions while repeatedly paging through all keys. */
 async function read(client: RemoteClient): Promise<void> {
   const calls = [
     () => client.range({ start: someKey() }, { limit: 10 }),
@@ -71,7 +71,7 @@ async function read(client: RemoteClient): Promise<void> {
 
 const deletedAtOnce = 5_000;
 
-/** Fills a folder beside the keys and deletes it at once. */
+/** Repeatedly fills a separate prefix and deletes it in one request. */
 async function deleteRanges(client: RemoteClient): Promise<void> {
   while (!isOver) {
     for (let from = 0; from < deletedAtOnce && !isOver; from += 100) {
@@ -104,8 +104,8 @@ async function watch(client: RemoteClient): Promise<void> {
   await Promise.all(reading);
 }
 
-/** Asks for much, and says when it has: it is stopped then, and never reads the answers. */
-async function standStill(client: RemoteClient): Promise<void> {
+/** Sends many large reads, then signals the parent, which freezes it before it reads a response. */
+async function stall(client: RemoteClient): Promise<void> {
   await client.get("none");
   for (let n = 0; n < 500; n++) client.range(all, { limit: 5_000 }).catch(() => undefined);
   await pause(20);
@@ -113,7 +113,7 @@ async function standStill(client: RemoteClient): Promise<void> {
   while (!isOver) await pause(100);
 }
 
-const work = { put, read, delete: deleteRanges, watch, "stand still": standStill };
+const work = { put, read, delete: deleteRanges, watch, stall: stall };
 process.stdin.resume().once("end", () => {
   isOver = true;
 });

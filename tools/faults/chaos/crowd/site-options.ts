@@ -1,18 +1,18 @@
-/** What the callers of one process do. */
-export type CrowdRole = "put" | "read" | "delete" | "watch" | "stand still";
+/** The workload of one client process. */
+export type CrowdRole = "put" | "read" | "delete" | "watch" | "stall";
 
 export interface CrowdSiteOptions {
   readonly name: CrowdRole;
   readonly addresses: readonly string[];
-  /** Below `keys/`, numbered from 0. */
+  /** The number of keys under `keys/`, numbered from 0. */
   readonly keys: number;
 }
 
-/** What a process prints when it is told to end. */
+/** The summary that a client process prints when it stops. */
 export interface CrowdLine {
   readonly role: CrowdRole;
   readonly calls: number;
-  /** The first few errors, in words. */
+  /** The first few error messages. */
   readonly failures: readonly string[];
   readonly failed: number;
   readonly p50Ms: number;

@@ -9,7 +9,7 @@ export interface LostDirectoriesOptions {
   readonly root: string;
   readonly folder: string;
   readonly seed: number;
-  /** Each strikes one member, and waits until the cluster is whole again. */
+  /** The number of faults to inject. Each hits one member and waits for the cluster to recover. */
   readonly strikes: number;
   readonly progress: (line: string) => void;
 }
@@ -23,13 +23,13 @@ export interface LostDirectoriesReport {
 type Strike = "wipe" | "setBack" | "clone" | "swapPorts";
 const strikes: readonly Strike[] = ["wipe", "setBack", "clone", "swapPorts"];
 
-const wholeAgainMs = 60_000;
+const recoveryTimeoutMs = 60_000;
 const exitReplaced = 6;
 
 /**
- * Three members under load lose their directories, have them set back, or are cloned; and a second cluster takes
- * over the address of a member for a while. At the end every acknowledged write must be there, and nothing of
- * one cluster in the other.
+ * Wipes, rolls back or clones the directories of three members under load, and lets a second
+ * cluster borrow a member's address. Every acknowledged write must survive, and no data may leak
+ * between the clusters.
  */
 export async function runLostDirectories(
   options: LostDirectoriesOptions,
@@ -54,7 +54,7 @@ export async function runLostDirectories(
       counts[strike] += 1;
       const problem = await strikeOf[strike]({ ours, id, load, options, spare: addresses[3]! });
       if (problem !== undefined) violations.push(`${strike} of node ${id}: ${problem}`);
-      await wholeAgain(ours);
+      await waitForRecovery(ours);
     }
     await load.stop();
     violations.push(...(await load.missing()));
@@ -70,17 +70,17 @@ interface Struck {
   readonly id: number;
   readonly load: Load;
   readonly options: LostDirectoriesOptions;
-  /** An address that no member has. */
+  /** An address that no member uses. */
   readonly spare: string;
 }
 
-/** Each answers what went wrong, if anything did. */
+/** Each fault resolves with the problem that it found, if any. */
 const strikeOf: Readonly<Record<Strike, (struck: Struck) => Promise<string | undefined>>> = {
   async wipe({ ours, id }) {
     await ours.kill(id);
     await rm(ours.directoryOf(id), { recursive: true });
     const { code } = await ours.start(id).exited;
-    if (code !== exitReplaced) return `it ended with code ${code} on an empty directory`;
+    if (code !== exitReplaced) return `the node exited with code ${code} on an empty directory`;
     const others = ours.addresses.filter((address) => address !== ours.addressOf(id));
     await using admin = connectAdmin(others, { timeoutMs: 20_000 });
     await admin.removeMember(id);
@@ -91,29 +91,29 @@ const strikeOf: Readonly<Record<Strike, (struck: Struck) => Promise<string | und
   async setBack({ ours, id, load }) {
     await ours.kill(id);
     const copy = await ours.copy(id, "copy");
-    await ours.start(id).told("ready", wholeAgainMs);
-    await load.goesOn(30);
+    await ours.start(id).waitForEvent("ready", recoveryTimeoutMs);
+    await load.waitForWrites(30);
     await ours.kill(id);
     await ours.setBack(id, copy);
-    await ours.start(id).told("ready", wholeAgainMs);
+    await ours.start(id).waitForEvent("ready", recoveryTimeoutMs);
     return undefined;
   },
 
   async clone({ ours, id, load, spare }) {
     await ours.kill(id);
     const copy = await ours.copy(id, "clone");
-    await ours.start(id).told("ready", wholeAgainMs);
+    await ours.start(id).waitForEvent("ready", recoveryTimeoutMs);
     const twin = ours.startTwin(id, copy, spare);
     const isIn = await Promise.race([
-      twin.told("ready", wholeAgainMs).then(
+      twin.waitForEvent("ready", recoveryTimeoutMs).then(
         () => true,
         () => false,
       ),
-      load.goesOn(200).then(() => false),
+      load.waitForWrites(200).then(() => false),
     ]);
     twin.signal("SIGKILL");
     await twin.exited;
-    return isIn ? "its clone was let in beside it" : undefined;
+    return isIn ? "its clone was admitted alongside it" : undefined;
   },
 
   async swapPorts({ ours, id, load, options: { root, folder } }) {
@@ -126,29 +126,30 @@ const strikeOf: Readonly<Record<Strike, (struck: Struck) => Promise<string | und
     await theirs.startAll();
     await using client = await connect([address]);
     await client.put("whose", "theirs");
-    await load.goesOn(150);
+    await load.waitForWrites(150);
     const { entries } = await client.scanPrefix("");
     await theirs.stopAll();
-    await ours.start(id).told("ready", wholeAgainMs);
+    await ours.start(id).waitForEvent("ready", recoveryTimeoutMs);
     const keys = entries.map(({ key }) => Buffer.from(key).toString());
     const strange = keys.filter((key) => key !== "whose");
     return strange.length > 0 ? `the other cluster has ${strange.join(", ")}` : undefined;
   },
 };
 
-/** Resolves when all members are voters again, and answer. */
-async function wholeAgain(ours: MemberFleet): Promise<void> {
+/** Resolves once all members are active voters again. */
+async function waitForRecovery(ours: MemberFleet): Promise<void> {
   await using admin = connectAdmin(ours.addresses, { timeoutMs: 10_000 });
-  const untilMs = Date.now() + wholeAgainMs;
+  const untilMs = Date.now() + recoveryTimeoutMs;
   for (;;) {
     const { members } = await admin.members();
     if (members.filter(({ status }) => status === "active").length === ours.ids.length) return;
-    if (Date.now() > untilMs) throw new Error(`not whole again: ${JSON.stringify(members)}`);
+    if (Date.now() > untilMs)
+      throw new Error(`the cluster did not recover: ${JSON.stringify(members)}`);
     await pause(100);
   }
 }
 
-/** One writer that remembers what was acknowledged. */
+/** A single writer that tracks its acknowledged keys. */
 class Load {
   readonly acknowledged = new Set<string>();
   readonly #client: RemoteClient;
@@ -160,12 +161,13 @@ class Load {
     this.#running = this.#run();
   }
 
-  /** Resolves when so many more writes are acknowledged. */
-  async goesOn(count: number): Promise<void> {
+  /** Resolves once `count` more writes have been acknowledged. */
+  async waitForWrites(count: number): Promise<void> {
     const wanted = this.acknowledged.size + count;
-    const untilMs = Date.now() + wholeAgainMs;
+    const untilMs = Date.now() + recoveryTimeoutMs;
     while (this.acknowledged.size < wanted) {
-      if (Date.now() > untilMs) throw new Error(`no ${count} writes within ${wholeAgainMs} ms`);
+      if (Date.now() > untilMs)
+        throw new Error(`fewer than ${count} writes within ${recoveryTimeoutMs} ms`);
       await pause(20);
     }
   }
@@ -175,18 +177,18 @@ class Load {
     await this.#running;
   }
 
-  /** What was acknowledged and is not there, one line each. */
+  /** Describes up to ten acknowledged writes that are missing. */
   async missing(): Promise<readonly string[]> {
     const { entries } = await this.#client.scanPrefix("write/");
     const there = new Set(entries.map(({ key }) => Buffer.from(key).toString()));
     const lost = [...this.acknowledged].filter((key) => !there.has(key));
-    return lost.slice(0, 10).map((key) => `${key} was acknowledged, and is not there`);
+    return lost.slice(0, 10).map((key) => `${key} was acknowledged but is missing`);
   }
 
   async #run(): Promise<void> {
     for (let count = 1; !this.#stopped; count += 1) {
       const key = `write/${count}`;
-      // What failed may be there or not; only what was acknowledged must be.
+      // A failed write may or may not have been applied, so only acknowledged ones are tracked.
       const done = await this.#client.put(key, "").then(
         () => true,
         () => false,

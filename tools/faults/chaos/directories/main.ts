@@ -6,17 +6,17 @@ import { parseArgs } from "node:util";
 import { runProgram } from "../run-program.js";
 import { runLostDirectories } from "./lost-directories.js";
 
-const help = `Runs three members as processes under load, deletes, copies and sets back their data directories, and lets
-a second cluster have the address of one of them. Every acknowledged write must be there at the end.
+const help = `Wipes, clones and rolls back the data directories of three members under load, and lets a
+second cluster borrow a member's address. Every acknowledged write must survive.
 
 Usage: npm run directories -- [options]
 
-  --strikes N  how often a member is struck (default 20)
-  --seed N     draws the same strikes again (default: drawn, and printed)
-  --dir PATH   where the data goes (default ./.chaos)
+  --strikes N  number of faults (default 20)
+  --seed N     repeat a run's faults (default: random, printed)
+  --dir PATH   data folder (default ./.chaos)
   --help
 
-Exit codes: 0 nothing found, 1 a promise was broken, 2 wrong arguments.`;
+Exit codes: 0 passed, 1 a guarantee was broken, 2 bad arguments.`;
 
 function parse() {
   const { values } = parseArgs({

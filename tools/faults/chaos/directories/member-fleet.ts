@@ -4,18 +4,18 @@ import { join } from "node:path";
 import { NodeProcess } from "../node-process.js";
 
 export interface FleetOptions {
-  /** The root of the checkout; its command line must be built. */
+  /** The root of a built checkout. */
   readonly root: string;
   /** Holds the data directories, their copies and the logs. */
   readonly folder: string;
-  /** `host:port` of each member, the first that of node 1. */
+  /** `host:port` of each member, starting with node 1. */
   readonly addresses: readonly string[];
   readonly electionTimeoutMs: number;
 }
 
 const startTimeoutMs = 60_000;
 
-/** The members of one cluster as processes, whose directories somebody deletes, copies and sets back. */
+/** A cluster of processes whose directories can be deleted, copied and rolled back. */
 export class MemberFleet {
   readonly #options: FleetOptions;
   readonly #running = new Map<number, NodeProcess>();
@@ -40,7 +40,7 @@ export class MemberFleet {
     return join(this.#options.folder, `node-${id}`);
   }
 
-  /** Starts a member with the settings that it always has. */
+  /** Starts a member with its usual settings. */
   start(id: number): NodeProcess {
     const cluster = this.addresses.map((address, at) => `${at + 1}=${address}`).join(",");
     const node = this.#launch(id, this.directoryOf(id), ["--initial-cluster", cluster]);
@@ -50,17 +50,17 @@ export class MemberFleet {
 
   async startAll(): Promise<void> {
     const nodes = this.ids.map((id) => this.start(id));
-    await Promise.all(nodes.map((node) => node.told("ready", startTimeoutMs)));
+    await Promise.all(nodes.map((node) => node.waitForEvent("ready", startTimeoutMs)));
   }
 
-  /** Starts it on an empty directory, to join those that are left. */
+  /** Restarts a member on an empty directory and has it join the remaining members. */
   async join(id: number): Promise<void> {
     await rm(this.directoryOf(id), { recursive: true, force: true });
     const others = this.addresses.filter((address) => address !== this.addressOf(id));
     const own = ["--advertise", this.addressOf(id), "--listen", this.addressOf(id)];
     const node = this.#launch(id, this.directoryOf(id), [...own, "--join", others.join(",")]);
     this.#running.set(id, node);
-    await node.told("ready", startTimeoutMs);
+    await node.waitForEvent("ready", startTimeoutMs);
   }
 
   async kill(id: number): Promise<void> {
@@ -69,7 +69,7 @@ export class MemberFleet {
     await node?.exited;
   }
 
-  /** Copies the directory of a member that does not run. */
+  /** Copies the directory of a stopped member. */
   async copy(id: number, name: string): Promise<string> {
     const to = join(this.#options.folder, name);
     await rm(to, { recursive: true, force: true });
@@ -77,13 +77,13 @@ export class MemberFleet {
     return to;
   }
 
-  /** Puts a copy in place of the directory of a member that does not run. */
+  /** Replaces the directory of a stopped member with a copy. */
   async setBack(id: number, copy: string): Promise<void> {
     await rm(this.directoryOf(id), { recursive: true });
     await cp(copy, this.directoryOf(id), { recursive: true });
   }
 
-  /** Starts a copy of a member on the same machine, at an address of its own. */
+  /** Starts a clone of a member on the same machine, at a different address. */
   startTwin(id: number, copy: string, address: string): NodeProcess {
     return this.#launch(id, copy, ["--listen", address, "--advertise", address], "twin");
   }
@@ -112,7 +112,7 @@ export class MemberFleet {
   }
 }
 
-/** Sockets of the directory's lock cannot be copied, and mean nothing elsewhere. */
+/** The directory lock's sockets cannot be copied, and would be meaningless elsewhere. */
 function isSocket(path: string): boolean {
   return lstatSync(path).isSocket();
 }

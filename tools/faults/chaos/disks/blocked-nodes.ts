@@ -9,62 +9,62 @@ import { type DiskScenario, demand } from "./scenario.js";
 
 const service = "grpc.health.v1.Health";
 
-/** The disk takes a write and does not answer; then it does. */
+/** A disk write hangs, then completes. */
 async function hangingDisk(): Promise<string> {
   await using bed = await DiskBed.start({ nodes: 1 });
   await using client = await bed.connect();
   using grpc = new GrpcHealth(bed.address(1));
-  await until("a good health", async () => (await grpc.check("")) === "SERVING");
+  await until("a healthy status", async () => (await grpc.check("")) === "SERVING");
   const tampering = await bed.tamper(1, "pwrite64", "delay_enter=120000000");
   const write = client.put("k", "1", { timeoutMs: 60_000 });
   const isBad = async () => {
     const health = await bed.health(1, "/health/live");
     return health !== "no answer" && health.status === 503;
   };
-  const badMs = await until("a bad health", isBad);
-  const told = [await grpc.check(""), await grpc.check(service)].join();
-  demand(told === "NOT_SERVING,NOT_SERVING", () => `gRPC says ${told}`);
+  const badMs = await until("an unhealthy status", isBad);
+  const statuses = [await grpc.check(""), await grpc.check(service)].join();
+  demand(statuses === "NOT_SERVING,NOT_SERVING", () => `gRPC health returned ${statuses}`);
   const read = await client.getString("k", { consistency: "eventual" });
-  demand(read === undefined, () => `an eventual read answers ${read}`);
-  await until("word of it", () => grpc.watched.length > 1);
+  demand(read === undefined, () => `an eventual read returned ${read}`);
+  await until("the health watch to report the stall", () => grpc.watched.length > 1);
   await tampering[Symbol.asyncDispose]();
   await write;
-  const goodMs = await until("a good health", async () => {
+  const goodMs = await until("a healthy status", async () => {
     const health = await bed.health(1);
     return health !== "no answer" && health.ready;
   });
-  await until("word of its end", () => grpc.watched.length > 2);
+  await until("the health watch to report recovery", () => grpc.watched.length > 2);
   const watched = grpc.watched.join();
-  demand(watched === "SERVING,NOT_SERVING,SERVING", () => `the watch was told ${watched}`);
-  return `bad after ${Math.round(badMs)} ms, good ${Math.round(goodMs)} ms after the disk`;
+  demand(watched === "SERVING,NOT_SERVING,SERVING", () => `the health watch received ${watched}`);
+  return `unhealthy after ${Math.round(badMs)} ms, healthy ${Math.round(goodMs)} ms after the disk recovered`;
 }
 
-/** The whole process gets no turn for some seconds. */
+/** The whole process is frozen for several seconds. */
 async function hangingLoop(): Promise<string> {
   await using bed = await DiskBed.start({ nodes: 1 });
   const process = bed.cluster.process(1);
-  demand((await bed.health(1)) !== "no answer", () => "it does not answer before");
+  demand((await bed.health(1)) !== "no answer", () => "the node did not respond before the pause");
   process?.signal("SIGSTOP");
   const answer = await bed.health(1);
   await pause(9_000);
   process?.signal("SIGCONT");
-  demand(answer === "no answer", () => "a stopped process answers");
+  demand(answer === "no answer", () => "a frozen process responded");
   let reason = "";
-  await until("an answer that tells of it", async () => {
+  await until("a health response that reports the stall", async () => {
     const health = await bed.health(1);
     reason = health === "no answer" ? "" : health.reasons.join();
     return reason.includes("event loop was blocked");
   });
   const blocked = await bed.metric(1, "d_engine_event_loop_blocked_seconds_total");
-  demand(blocked > 8, () => `the metric says ${blocked} s`);
-  const goodMs = await until("a good health", async () => {
+  demand(blocked > 8, () => `the blocked-time metric is only ${blocked} s`);
+  const goodMs = await until("a healthy status", async () => {
     const health = await bed.health(1);
     return health !== "no answer" && health.ready;
   });
-  return `no answer, then "${reason}", good after ${Math.round(goodMs)} ms more`;
+  return `no response, then "${reason}", then healthy after ${Math.round(goodMs)} ms`;
 }
 
-/** The pipe of the log is full, and nobody reads it, from the first line on. */
+/** The log pipe is full from the first line, and has no reader. */
 async function unreadLog(): Promise<string> {
   await using bed = await DiskBed.start({ nodes: 1 });
   await bed.cluster.closeGracefully(1);
@@ -82,28 +82,28 @@ async function unreadLog(): Promise<string> {
     onEvent: () => undefined,
   });
   try {
-    await node.told("ready", 30_000);
+    await node.waitForEvent("ready", 30_000);
     await using client = await bed.connect();
     await client.put("k", "1");
-    demand((await client.getString("k")) === "1", () => "a read is wrong");
+    demand((await client.getString("k")) === "1", () => "a read returned the wrong value");
     let log = "";
-    await until("its lines", () => {
+    await until("the node's log lines", () => {
       log += read(pipe);
       return log.slice(filler).includes("leader in term");
     });
     fill(pipe);
     node.signal("SIGTERM");
     const { code } = await node.exited;
-    demand(code === 0, () => `it ended with ${code}`);
+    demand(code === 0, () => `the node exited with ${code}`);
   } finally {
     node.signal("SIGKILL");
     await node.exited;
     closeSync(pipe);
   }
-  return "it serves, its lines arrive when they are read, and it ends without a reader";
+  return "served requests, delivered its log once read, and exited without a reader";
 }
 
-/** Returns how many bytes it took. */
+/** Fills the pipe and returns the number of bytes written. */
 function fill(pipe: number): number {
   const bytes = Buffer.alloc(4_096, ".");
   let written = 0;
@@ -115,7 +115,7 @@ function fill(pipe: number): number {
   }
 }
 
-/** What is in the pipe now. */
+/** Reads the pipe's current contents without blocking. */
 function read(pipe: number): string {
   const bytes = Buffer.alloc(128 * 1024);
   try {
@@ -127,7 +127,25 @@ function read(pipe: number): string {
 }
 
 export const blockedNodes: readonly DiskScenario[] = [
-  { number: 75, name: "nobody reads the log", needs: [], quick: true, run: unreadLog },
-  { number: 75, name: "the disk hangs", needs: ["strace"], quick: true, run: hangingDisk },
-  { number: 75, name: "the event loop hangs", needs: [], quick: false, run: hangingLoop },
+  {
+    group: "blocked-nodes",
+    name: "the log pipe has no reader",
+    needs: [],
+    quick: true,
+    run: unreadLog,
+  },
+  {
+    group: "blocked-nodes",
+    name: "the disk hangs",
+    needs: ["strace"],
+    quick: true,
+    run: hangingDisk,
+  },
+  {
+    group: "blocked-nodes",
+    name: "the event loop hangs",
+    needs: [],
+    quick: false,
+    run: hangingLoop,
+  },
 ];

@@ -15,13 +15,13 @@ import { Tampering } from "./tampering.js";
 
 export interface DiskBedOptions {
   readonly nodes: 1 | 3;
-  /** Each node gets a disk of its own of this size. @defaultValue they share that of the machine */
+  /** Gives each node its own disk of this size. @defaultValue the machine's disk */
   readonly diskMebibytes?: number;
-  /** More options of `d-engine start`. */
+  /** Extra `d-engine start` options. */
   readonly args?: readonly string[];
 }
 
-/** What `/health` says. */
+/** A `/health` response. */
 export interface HealthAnswer {
   readonly status: number;
   readonly live: boolean;
@@ -33,12 +33,12 @@ const electionTimeoutMs = 1_000;
 const readyTimeoutMs = 60_000;
 const pollMs = 50;
 
-/** One node or three as processes, on disks that can be filled and made to fail. */
+/** One or three node processes on disks that can be filled up or made to fail. */
 export class DiskBed implements AsyncDisposable {
   readonly cluster: ChaosCluster;
   readonly folder: string;
   readonly disks = new Map<Host, SmallDisk>();
-  /** Ends of processes that nobody asked for: often just what is expected here. */
+  /** Unrequested process exits, which some scenarios expect. */
   readonly ends: string[] = [];
   readonly #network: DirectNetwork;
   readonly #adminPorts: readonly number[];
@@ -81,17 +81,17 @@ export class DiskBed implements AsyncDisposable {
     }
   }
 
-  /** Resolves when it knows a leader. */
+  /** Starts a node and resolves once it knows a leader. */
   async startNode(node: Host): Promise<void> {
     const port = this.#adminPorts[node - 1];
     await this.cluster.start(node, ["--admin-listen", `127.0.0.1:${port}`]);
-    await this.cluster.process(node)?.told("ready", readyTimeoutMs);
+    await this.cluster.process(node)?.waitForEvent("ready", readyTimeoutMs);
   }
 
-  /** The node that was elected last. */
+  /** The most recently elected node. */
   get leader(): Host {
     const { leader } = this.cluster;
-    if (leader === undefined) throw new Error("no node leads");
+    if (leader === undefined) throw new Error("the cluster has no leader");
     return leader;
   }
 
@@ -103,27 +103,27 @@ export class DiskBed implements AsyncDisposable {
     return connect(nodes.map((node) => this.address(node)));
   }
 
-  /** Lets system calls of a node fail or take long, in place when the promise resolves. */
+  /** Makes a node's system calls fail or stall. Resolves once the fault is active. */
   tamper(node: Host, calls: string, fault: string): Promise<Tampering> {
     const running = this.cluster.process(node);
-    if (running === undefined) throw new Error(`node ${node} does not run`);
+    if (running === undefined) throw new Error(`node ${node} is not running`);
     this.#tamperings += 1;
     const logFile = join(this.folder, `strace-${this.#tamperings}`);
     return Tampering.begin({ pid: running.pid, calls, fault, logFile });
   }
 
-  /** Asks as a probe does: nobody waits for longer than a second. */
+  /** Queries health as a probe would, with a one-second timeout. */
   async health(node: Host, path = "/health"): Promise<HealthAnswer | "no answer"> {
     try {
       const url = `http://127.0.0.1:${this.#adminPorts[node - 1]}${path}`;
       const response = await fetch(url, { signal: AbortSignal.timeout(1_000) });
       return { ...((await response.json()) as HealthAnswer), status: response.status };
     } catch {
-      return "no answer"; // which is what a probe makes of any failure
+      return "no answer"; // a probe treats every failure alike
     }
   }
 
-  /** The value of one metric of a node, without labels but its own. */
+  /** Returns the value of a node's first sample of the named metric. */
   async metric(node: Host, name: string): Promise<number> {
     const response = await fetch(`http://127.0.0.1:${this.#adminPorts[node - 1]}/metrics`);
     const line = (await response.text()).split("\n").find((each) => each.startsWith(`${name}{`));
@@ -137,7 +137,7 @@ export class DiskBed implements AsyncDisposable {
   }
 }
 
-/** Resolves to milliseconds until `condition` held; rejects, saying what was awaited, when late. */
+/** Polls until `condition` holds and resolves with the elapsed milliseconds. Rejects on timeout. */
 export async function until(
   what: string,
   condition: () => boolean | Promise<boolean>,
@@ -146,13 +146,14 @@ export async function until(
   const startedMs = performance.now();
   while (!(await condition())) {
     const waitedMs = performance.now() - startedMs;
-    if (waitedMs > timeoutMs) throw new Error(`${what}: not within ${timeoutMs} ms`);
+    if (waitedMs > timeoutMs)
+      throw new Error(`timed out after ${timeoutMs} ms waiting for ${what}`);
     await pause(pollMs);
   }
   return performance.now() - startedMs;
 }
 
-/** Where the packages are, seen from the source and from what was made of it. */
+/** Finds the checkout's root, whether this file runs from source or from `dist`. */
 export function rootOfCheckout(): string {
   let folder = dirname(fileURLToPath(import.meta.url));
   while (!existsSync(join(folder, "package-lock.json"))) folder = dirname(folder);

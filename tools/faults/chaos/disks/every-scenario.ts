@@ -3,12 +3,12 @@ import { failedWrites } from "./failed-writes.js";
 import { fullDisks } from "./full-disks.js";
 import { refusedStarts } from "./refused-starts.js";
 import type { DiskScenario } from "./scenario.js";
-import { slowDisks57 } from "./slow-disks.js";
+import { slowDisks } from "./slow-disks.js";
 
 export const DISK_SCENARIOS: readonly DiskScenario[] = [
   ...failedWrites,
   ...fullDisks,
-  ...slowDisks57,
+  ...slowDisks,
   ...refusedStarts,
   ...blockedNodes,
 ];

@@ -9,7 +9,7 @@ const shortSegments = ["--segment-bytes", "65536", "--value-bytes-max", "16384"]
 const diskMebibytes = 8;
 const ttlMs = 2_000;
 
-/** Writes until one is refused; resolves to the code. */
+/** Writes until a put is refused, and resolves with the error's code and outcome. */
 async function putUntilRefused(client: Client): Promise<string> {
   for (let count = 0; count < 2_000; count++) {
     try {
@@ -32,28 +32,28 @@ async function works(action: () => Promise<unknown>): Promise<boolean> {
   }
 }
 
-/** Reads, leases and health of a node that refuses writes; then it must heal by itself. */
+/** Checks reads, leases and health while a node refuses writes, then that it recovers unaided. */
 async function refusesAndHeals(bed: DiskBed, client: Client, free: () => unknown): Promise<string> {
   await client.put("kept", "1");
   const lease = await client.grantLease(ttlMs);
   await client.put("held", "1", { lease });
   await client.put("short", "1", { ttlMs });
   const refusal = await putUntilRefused(client);
-  demand(refusal === "DISK_FULL rejected", () => `writes end with ${refusal}`);
+  demand(refusal === "DISK_FULL rejected", () => `writes failed with ${refusal}`);
   const read = await client.getString("kept", { consistency: "linearizable" });
-  demand(read === "1", () => `a read answers ${read}`);
-  await until("the end of a key", async () => (await client.get("short")) === undefined);
-  // For longer than it lives without being kept alive.
+  demand(read === "1", () => `a read returned ${read}`);
+  await until("a key to expire", async () => (await client.get("short")) === undefined);
+  // Wait longer than the lease would last without keep-alives.
   await until("time", () => !lease.isHeld, 2 * ttlMs).catch(() => undefined);
   demand(lease.isHeld && (await client.get("held")) !== undefined, () => "a lease was lost");
   const health = await bed.health(1);
   demand(health !== "no answer" && health.ready && /full/.test(health.reasons.join()), () => {
-    return `its health is ${JSON.stringify(health)}`;
+    return `unexpected health: ${JSON.stringify(health)}`;
   });
   await free();
   const healedMs = await until("a write", () => works(() => client.put("kept", "2")), 10_000);
   demand(bed.ends.length === 0, () => bed.ends.join("\n"));
-  return `refused, read, kept alive, expired; writes again after ${Math.round(healedMs)} ms`;
+  return `refused writes but served reads, renewals and expiry; writable again after ${Math.round(healedMs)} ms`;
 }
 
 async function fullDisk(): Promise<string> {
@@ -64,7 +64,7 @@ async function fullDisk(): Promise<string> {
   return await refusesAndHeals(bed, client, () => disk?.free());
 }
 
-/** Another start brings no room, and must not need any. */
+/** A node must be able to restart without any free space. */
 async function startOnFullDisk(): Promise<string> {
   await using bed = await DiskBed.start({ nodes: 1, diskMebibytes, args: shortSegments });
   await using client = await bed.connect();
@@ -75,14 +75,14 @@ async function startOnFullDisk(): Promise<string> {
   for (let starts = 0; starts < 3; starts++) {
     await bed.cluster.kill(1);
     await bed.startNode(1);
-    demand((await client.getString("kept")) === "1", () => "a read is wrong");
+    demand((await client.getString("kept")) === "1", () => "a read returned the wrong value");
   }
   const refusal = await putUntilRefused(client);
-  demand(refusal === "DISK_FULL rejected", () => `writes end with ${refusal}`);
+  demand(refusal === "DISK_FULL rejected", () => `writes failed with ${refusal}`);
   disk?.free();
   await until("a write", () => works(() => client.put("kept", "2")), 10_000);
   demand(bed.ends.length === 0, () => bed.ends.join("\n"));
-  return "three starts served reads, and writes when there was room";
+  return "served reads across three restarts, and writes once space was freed";
 }
 
 async function noSpaceAtRename(): Promise<string> {
@@ -103,7 +103,7 @@ async function fullLeader(): Promise<string> {
     if (!(await works(() => client.put(`k${count % 50}`, "x".repeat(1_000))))) refused += 1;
   }
   const successor = await next;
-  demand(successor !== undefined && successor !== leader, () => "nobody took over");
+  demand(successor !== undefined && successor !== leader, () => "no other node took over");
   demand(refused === 0, () => `${refused} writes were refused`);
   await using beside = await bed.connect([leader]);
   await beside.put("through the full node", "1");
@@ -112,7 +112,7 @@ async function fullLeader(): Promise<string> {
     const health = await bed.health(leader);
     return health !== "no answer" && health.ready && health.reasons.length === 0;
   };
-  await until("its health", isWell);
+  await until("a healthy status", isWell);
   demand(bed.ends.length === 0, () => bed.ends.join("\n"));
   return `node ${successor} took over from node ${leader}; none of 500 writes was refused`;
 }
@@ -128,13 +128,16 @@ async function fullDuringSnapshot(): Promise<string> {
   await using admin = await connectAdmin([bed.address(1)]);
   const save = (): Promise<unknown> => admin.saveSnapshot();
   const failure = await save().catch((error: unknown) => error);
-  demand(isEngineError(failure, "DISK_FULL"), () => `a snapshot ends with ${failure}`);
-  demand((await client.getString("k7")) === value, () => "a read is wrong");
+  demand(
+    isEngineError(failure, "DISK_FULL"),
+    () => `the snapshot ended with ${failure}, expected DISK_FULL`,
+  );
+  demand((await client.getString("k7")) === value, () => "a read returned the wrong value");
   disk?.free();
   await save();
   await until("a write", () => works(() => client.put("k", "1")), 10_000);
   demand(bed.ends.length === 0, () => bed.ends.join("\n"));
-  return "the snapshot failed with DISK_FULL, and was made when there was room";
+  return "the snapshot failed with DISK_FULL, and succeeded once space was freed";
 }
 
 const scenario = (
@@ -142,12 +145,12 @@ const scenario = (
   need: "mount" | "strace",
   quick: boolean,
   run: () => Promise<string>,
-): DiskScenario => ({ number: 56, name, needs: [need], quick, run });
+): DiskScenario => ({ group: "disk-full", name, needs: [need], quick, run });
 
 export const fullDisks: readonly DiskScenario[] = [
-  scenario("the disk is full, one node", "mount", true, fullDisk),
+  scenario("a single node's disk is full", "mount", true, fullDisk),
   scenario("the leader's disk is full", "mount", true, fullLeader),
-  scenario("no room for a snapshot", "mount", false, fullDuringSnapshot),
-  scenario("a start on a full disk", "mount", false, startOnFullDisk),
-  scenario("no room at a rename", "strace", false, noSpaceAtRename),
+  scenario("no space for a snapshot", "mount", false, fullDuringSnapshot),
+  scenario("a restart on a full disk", "mount", false, startOnFullDisk),
+  scenario("a rename fails with ENOSPC", "strace", false, noSpaceAtRename),
 ];

@@ -4,9 +4,9 @@ import { Client, type ClientReadableStream, credentials } from "@grpc/grpc-js";
 const path = (method: "Check" | "Watch"): string => `/grpc.health.v1.Health/${method}`;
 const checkTimeoutMs = 1_000;
 
-/** What the standard health service of gRPC says of a node, asked and watched as probes do. */
+/** Checks and watches a node's standard gRPC health service, as a probe would. */
 export class GrpcHealth implements Disposable {
-  /** Every status that the watch was sent. */
+  /** Every status that the watch has received. */
   readonly watched: string[] = [];
   readonly #client: Client;
   readonly #watch: ClientReadableStream<string>;
@@ -18,7 +18,7 @@ export class GrpcHealth implements Disposable {
     this.#watch.on("error", () => undefined); // canceled at the end
   }
 
-  /** A service by name, `""` for the whole node; "no answer" within a second. */
+  /** Checks a service, or the whole node for `""`. Resolves to "no answer" after a second. */
   check(service: string): Promise<string> {
     const options = { deadline: Date.now() + checkTimeoutMs };
     return new Promise((resolve) => {

@@ -2,7 +2,7 @@ import type { EngineClient } from "@d-engine/client";
 import { WriteLoad } from "../failover/write-load.js";
 import { demand } from "./scenario.js";
 
-/** Writers that go on until the scenario ends, however it does. */
+/** A write load that stops when the scenario ends, even on failure. */
 export class LoadOnDisks implements AsyncDisposable {
   readonly #load: WriteLoad;
 
@@ -10,7 +10,7 @@ export class LoadOnDisks implements AsyncDisposable {
     this.#load = new WriteLoad("load", client, thinkMs);
   }
 
-  /** How many writes were acknowledged. */
+  /** The number of acknowledged writes. */
   get count(): number {
     return this.#load.acknowledged.count;
   }
@@ -19,11 +19,11 @@ export class LoadOnDisks implements AsyncDisposable {
     this.#load.start(writers);
   }
 
-  /** Ends the writing; rejects when something that was acknowledged is missing. */
+  /** Stops writing, and rejects if an acknowledged write is missing. */
   async verify(): Promise<void> {
     await this.#load.stop();
     const lost = await this.#load.findLost();
-    demand(lost.length === 0, () => `acknowledged and lost: ${lost.join("; ")}`);
+    demand(lost.length === 0, () => `acknowledged writes were lost: ${lost.join("; ")}`);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -3,41 +3,48 @@ import { DISK_SCENARIOS } from "./every-scenario.js";
 import { whyNot } from "./machine.js";
 import type { DiskScenario } from "./scenario.js";
 
-const help = `Runs nodes as processes on file systems that are full, slow, broken or read-only, and on logs that
-nobody reads, and says what was seen. Some scenarios need root and Debian's strace.
+const help = `Runs node processes on file systems that are full, slow, failing or read-only, and reports
+how they behave. Some scenarios need root and strace.
 
-Usage: npm run disk-faults -- [options] [NUMBER …]
+Usage: npm run disk-faults -- [options] [GROUP …]
 
-  NUMBER …  scenarios of these numbers only (55, 56, 57, 59, 75)
-  --json    one line of JSON for each scenario
+Groups (default: all):
+  io-errors       a write, sync or rename fails once
+  disk-full       the disk runs out of space
+  slow-disks      each sync takes seconds
+  refused-starts  the directory is in use, read-only or in a newer format
+  blocked-nodes   the disk, the event loop or the log pipe hangs
+
+Options:
+  --json  print one JSON line per scenario
   --help
 
-Exit codes: 0 all is as promised, or was skipped, which is said; 1 not so; 2 wrong arguments.`;
+Exit codes: 0 all scenarios passed or were skipped, 1 a scenario failed, 2 bad arguments.`;
 
 interface Outcome {
-  readonly number: number;
+  readonly group: string;
   readonly name: string;
   readonly result: "passed" | "skipped" | "FAILED";
   readonly seconds: number;
   readonly seen: string;
 }
 
-async function outcomeOf({ number, name, needs, run }: DiskScenario): Promise<Outcome> {
+async function outcomeOf({ group, name, needs, run }: DiskScenario): Promise<Outcome> {
   const startedMs = performance.now();
   const seconds = (): number => Math.round((performance.now() - startedMs) / 1_000);
   const reason = whyNot(needs);
-  if (reason !== undefined) return { number, name, result: "skipped", seconds: 0, seen: reason };
+  if (reason !== undefined) return { group, name, result: "skipped", seconds: 0, seen: reason };
   try {
     const seen = await run();
-    return { number, name, result: "passed", seconds: seconds(), seen };
+    return { group, name, result: "passed", seconds: seconds(), seen };
   } catch (error) {
     const seen = error instanceof Error ? error.message : String(error);
-    return { number, name, result: "FAILED", seconds: seconds(), seen };
+    return { group, name, result: "FAILED", seconds: seconds(), seen };
   }
 }
 
-function line({ number, name, result, seconds, seen }: Outcome): string {
-  return `${number}  ${name.padEnd(42)} ${result}  ${String(seconds).padStart(3)} s  ${seen}`;
+function line({ group, name, result, seconds, seen }: Outcome): string {
+  return `${group.padEnd(14)}  ${name.padEnd(42)} ${result}  ${String(seconds).padStart(3)} s  ${seen}`;
 }
 
 async function main(): Promise<number> {
@@ -52,9 +59,10 @@ async function main(): Promise<number> {
     console.log(help);
     return 0;
   }
-  const numbers = new Set(positionals.map(Number));
-  const chosen = DISK_SCENARIOS.filter(({ number }) => numbers.size === 0 || numbers.has(number));
-  if (chosen.length === 0) throw new RangeError(`no scenario has the number ${positionals}`);
+  const unknown = positionals.find((name) => !DISK_SCENARIOS.some(({ group }) => group === name));
+  if (unknown !== undefined) throw new RangeError(`unknown group "${unknown}"`);
+  const groups = new Set(positionals);
+  const chosen = DISK_SCENARIOS.filter(({ group }) => groups.size === 0 || groups.has(group));
   for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => process.exit(130));
   let failed = 0;
   for (const scenario of chosen) {

@@ -7,15 +7,15 @@ import { type DiskScenario, demand } from "./scenario.js";
 
 const startTimeoutMs = 30_000;
 
-/** A start that must fail with one line that matches, and with a code that says if it may be repeated. */
+/** Expects a start to fail with one matching line, and an exit code that says whether to retry. */
 function refused(dataDir: string, code: 1 | 6, line: RegExp): void {
   const script = join(rootOfCheckout(), "packages", "d-engine", "bin", "d-engine.js");
   const args = [script, "start", "--data-dir", dataDir, "--listen", "127.0.0.1:0"];
   const options = { encoding: "utf8", timeout: startTimeoutMs } as const;
   const { status, stderr } = spawnSync(process.execPath, args, options);
-  const told = stderr.trimEnd();
-  demand(status === code && !told.includes("\n") && line.test(told), () => {
-    return `a start ended with ${status} and said: ${stderr}`;
+  const printed = stderr.trimEnd();
+  demand(status === code && !printed.includes("\n") && line.test(printed), () => {
+    return `the start exited with ${status} and printed: ${stderr}`;
   });
 }
 
@@ -23,7 +23,7 @@ async function inUse(): Promise<string> {
   await using bed = await DiskBed.start({ nodes: 1 });
   refused(bed.cluster.dataDir(1), 1, /^d-engine: .* is in use by .*: stop that process/);
   demand(bed.ends.length === 0, () => bed.ends.join("\n"));
-  return "refused in one line; the first goes on";
+  return "refused in one line; the first node kept running";
 }
 
 async function newerFormat(): Promise<string> {
@@ -53,7 +53,25 @@ async function readOnly(): Promise<string> {
 }
 
 export const refusedStarts: readonly DiskScenario[] = [
-  { number: 59, name: "a directory in use", needs: [], quick: false, run: inUse },
-  { number: 59, name: "a format from the future", needs: [], quick: false, run: newerFormat },
-  { number: 59, name: "a read-only file system", needs: ["mount"], quick: true, run: readOnly },
+  {
+    group: "refused-starts",
+    name: "a directory that is already in use",
+    needs: [],
+    quick: false,
+    run: inUse,
+  },
+  {
+    group: "refused-starts",
+    name: "a directory in a newer format",
+    needs: [],
+    quick: false,
+    run: newerFormat,
+  },
+  {
+    group: "refused-starts",
+    name: "a read-only file system",
+    needs: ["mount"],
+    quick: true,
+    run: readOnly,
+  },
 ];

@@ -1,19 +1,26 @@
-/** What the machine must have for a scenario, beside Node.js. */
+/** A capability that a scenario needs besides Node.js. */
 export type Need = "strace" | "mount";
 
-/** One thing that goes wrong with a disk, or with whatever else a node waits for. */
+/** The group names that select scenarios on the command line. */
+export type DiskGroup =
+  | "io-errors"
+  | "disk-full"
+  | "slow-disks"
+  | "refused-starts"
+  | "blocked-nodes";
+
+/** A fault in a disk or another resource that a node waits for. */
 export interface DiskScenario {
-  /** Its number in the list of faults. */
-  readonly number: number;
+  readonly group: DiskGroup;
   readonly name: string;
   readonly needs: readonly Need[];
-  /** Short enough for `npm test`. */
+  /** Whether the scenario is short enough for the test suite. */
   readonly quick: boolean;
-  /** Resolves to what was seen, in few words; rejects when it is not what was promised. */
+  /** Resolves with a short summary, or rejects if a guarantee was broken. */
   run(): Promise<string>;
 }
 
-/** Rejects with `message` unless `condition` holds. */
+/** Throws `message` unless `condition` holds. */
 export function demand(condition: boolean, message: () => string): asserts condition {
   if (!condition) throw new Error(message());
 }

@@ -22,7 +22,7 @@ async function expectCounted(processes: SharedProcesses): Promise<void> {
 
 describe("processes that share a directory", () => {
   it.skipIf(whyNot(["mount"]) !== undefined)(
-    "go on when the disk of their host has room again",
+    "resume once the host's disk has free space again",
     async () => {
       using disk = new SmallDisk(root, 8);
       const settings = { segmentBytes: 65_536, valueBytesMax: 16_384 };
@@ -32,7 +32,7 @@ describe("processes that share a directory", () => {
 
       disk.fill();
       const guest = await SharedEngine.start(directory, settings);
-      // The log has room that it has reserved before.
+      // The log still has preallocated space, which must be used up first.
       const fill = async (): Promise<never> => {
         for (;;) await guest.client().put("large", Buffer.alloc(16_384));
       };
@@ -47,7 +47,7 @@ describe("processes that share a directory", () => {
     },
   );
 
-  it("wait for a host that has a long log to read", async () => {
+  it("wait for a host that is replaying a long log", async () => {
     const writer = await EmbeddedEngine.start(directory, { snapshotEntries: 1_000_000 });
     const client = writer.client();
     for (let round = 0; round < 50; round++) {

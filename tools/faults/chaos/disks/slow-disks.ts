@@ -5,14 +5,16 @@ import { type DiskScenario, demand } from "./scenario.js";
 
 const syncSeconds = 5;
 
-/** Each write to the log of the leader, and of one more, takes seconds; a lease is kept meanwhile. */
-async function slowDisks(slow: 1 | 2): Promise<string> {
+/**
+ * Delays each log write by seconds on the leader, or on a majority, while a lease is kept alive.
+ */
+async function withSlowDisks(slow: 1 | 2): Promise<string> {
   await using bed = await DiskBed.start({ nodes: 3 });
   const { leader } = bed;
   const others = bed.cluster.nodes.filter((node) => node !== leader);
   await using client = await bed.connect();
   await using load = new LoadOnDisks(await bed.connect(), 20);
-  // A write waits for two slow ones at most, and a renewal has a third of the time to live.
+  // A write waits for at most two slow syncs, and a renewal must finish within a third of the TTL.
   const ttlMs = slow === 1 ? 10_000 : 6 * syncSeconds * 1_200;
   const slowForMs = Math.max(20_000, 1.5 * ttlMs);
   const lease = await client.grantLease(ttlMs);
@@ -32,29 +34,29 @@ async function slowDisks(slow: 1 | 2): Promise<string> {
   demand(lease.isHeld, () => "the lease was lost");
   await Promise.all(tamperings.map((tampering) => tampering[Symbol.asyncDispose]()));
   const after = load.count;
-  await until("writes at the old pace", () => load.count > after + 50);
+  await until("writes to return to full speed", () => load.count > after + 50);
   demand(lease.isHeld && (await client.get("held")) !== undefined, () => "the lease was lost");
   await load.verify();
   demand(bed.ends.length === 0, () => bed.ends.join("\n"));
   demand(meanwhile > (slow === 1 ? 100 : 0), () => `only ${meanwhile} writes were acknowledged`);
-  demand(slow === 2 || moves > 0, () => "nobody took over");
+  demand(slow === 2 || moves > 0, () => "no other node took over");
   demand(moves < 3, () => `${moves} elections in ${slowForMs} ms`);
   return `${meanwhile} writes in ${Math.round(slowForMs / 1_000)} s, ${moves} elections, the lease was kept`;
 }
 
-export const slowDisks57: readonly DiskScenario[] = [
+export const slowDisks: readonly DiskScenario[] = [
   {
-    number: 57,
-    name: "each sync of the leader takes 5 s",
+    group: "slow-disks",
+    name: "each sync takes 5 s on the leader",
     needs: ["strace"],
     quick: false,
-    run: () => slowDisks(1),
+    run: () => withSlowDisks(1),
   },
   {
-    number: 57,
-    name: "each sync of a majority takes 5 s",
+    group: "slow-disks",
+    name: "each sync takes 5 s on a majority",
     needs: ["strace"],
     quick: false,
-    run: () => slowDisks(2),
+    run: () => withSlowDisks(2),
   },
 ];

@@ -2,7 +2,7 @@ import { execFileSync } from "node:child_process";
 import { closeSync, mkdirSync, openSync, rmSync, writeSync } from "node:fs";
 import { join } from "node:path";
 
-/** A file system of some MiB, in memory, that can be filled up and made read-only. */
+/** A small tmpfs that can be filled up or made read-only. */
 export class SmallDisk implements Disposable {
   readonly path: string;
   #isMounted = true;
@@ -15,7 +15,7 @@ export class SmallDisk implements Disposable {
     process.once("exit", this.#atExit);
   }
 
-  /** Leaves no room for anything. */
+  /** Uses up all free space. */
   fill(): void {
     const file = openSync(this.#ballast, "w");
     try {
@@ -25,12 +25,12 @@ export class SmallDisk implements Disposable {
     }
   }
 
-  /** Gives the room back. */
+  /** Frees the space taken by `fill`. */
   free(): void {
     rmSync(this.#ballast, { force: true });
   }
 
-  /** From now on nothing can be written; no file may be open for writing. */
+  /** Remounts read-only. No file may be open for writing. */
   protect(): void {
     execFileSync("mount", ["-o", "remount,ro", this.path]);
   }

@@ -6,24 +6,24 @@ const attachMsMax = 30_000;
 const pollMs = 20;
 
 export interface TamperingOptions {
-  /** The process whose system calls are tampered with, in all its threads. */
+  /** The target process, including all its threads. */
   readonly pid: number;
   /** System calls, separated by commas. */
   readonly calls: string;
-  /** What happens to them, as `strace -e inject` takes it: `error=EIO:when=1`. */
+  /** The fault in `strace -e inject` syntax, such as `error=EIO:when=1`. */
   readonly fault: string;
-  /** Where the calls that were tampered with are noted. */
+  /** Where strace logs the affected calls. */
   readonly logFile: string;
 }
 
-/** System calls of a running process that fail, or take long, until this is disposed of. */
+/** Makes a running process's system calls fail or stall, until disposed. */
 export class Tampering implements AsyncDisposable {
   readonly #strace: ChildProcess;
   readonly #exited: Promise<void>;
   readonly #logFile: string;
   #errors = "";
 
-  /** Resolves when the faults are in place. */
+  /** Resolves once the fault is active. */
   static async begin(options: TamperingOptions): Promise<Tampering> {
     const begun = new Tampering(options);
     const deadlineMs = performance.now() + attachMsMax;
@@ -47,10 +47,10 @@ export class Tampering implements AsyncDisposable {
       this.#errors += String(text);
     });
     this.#exited = new Promise((resolve) => this.#strace.once("close", () => resolve()));
-    this.#strace.once("error", () => undefined); // told by `begin`
+    this.#strace.once("error", () => undefined); // reported by `begin`
   }
 
-  /** How many calls were tampered with so far. */
+  /** The number of faults injected so far. */
   get hits(): number {
     return readFileSync(this.#logFile, "utf8").split("(INJECTED)").length - 1;
   }

@@ -10,7 +10,7 @@ export interface EtcdClientOptions {
   readonly random: Prng;
   readonly nowNs: () => number;
   readonly record: (operation: RecordedOperation) => void;
-  /** Calls are bounded by times around this one. */
+  /** Call timeouts are drawn relative to this value. */
   readonly electionTimeoutMs: number;
 }
 
@@ -19,16 +19,16 @@ type Answered = Pick<RecordedOperation, "value" | "done" | "rev">;
 
 const weights = { put: 30, get: 25, stale: 10, cas: 20, delete: 6 } as const;
 
-/** What a node tells only of writes that have no effect, now or later. */
+/** Errors that a node returns only for writes that will never take effect. */
 const refusals: ReadonlySet<string> = new Set([
   "etcdserver: no leader",
   "etcdserver: leader changed",
 ]);
 
-/** One caller as programs for etcd are: any member will do, and no write is repeated. */
+/** A typical etcd client: it uses any member and never retries a write. */
 export class EtcdClient {
   readonly #options: EtcdClientOptions;
-  /** What it saw last, by key: what its compares expect. */
+  /** The last value seen for each key, used as the expected value in compares. */
   readonly #seen = new Map<string, string | undefined>();
   #written = 0;
 
@@ -36,7 +36,9 @@ export class EtcdClient {
     this.#options = options;
   }
 
-  /** Carries out one operation at the member that is named `node`; resolves to whether it was answered. */
+  /**
+   * Runs one random operation on the member named `node`. Resolves to whether it got a response.
+   */
   async once(node: string, member: MemberCalls): Promise<boolean> {
     const { random, nowNs } = this.#options;
     const key = drawKey(nowNs(), random, Number.MAX_SAFE_INTEGER);
@@ -105,16 +107,16 @@ export class EtcdClient {
     const { name: client, nowNs, record, random, electionTimeoutMs } = this.#options;
     const timeoutMs = Math.ceil(random.logUniform(electionTimeoutMs / 4, electionTimeoutMs * 6));
     const begun = { client, ...attempt, call: nowNs() };
-    const told = await member.ask(method, request, timeoutMs);
+    const result = await member.ask(method, request, timeoutMs);
     const ended = { ...begun, return: nowNs() };
-    if ("answer" in told) {
-      const answered = read(told.answer);
+    if ("answer" in result) {
+      const answered = read(result.answer);
       record({ ...ended, ...answered, status: "ok" });
       this.#remember(attempt, answered);
       return true;
     }
-    const hasNoEffect = attempt.op === "get" || refusals.has(told.text);
-    record({ ...ended, status: hasNoEffect ? "fail" : "unknown", error: told.text });
+    const hasNoEffect = attempt.op === "get" || refusals.has(result.text);
+    record({ ...ended, status: hasNoEffect ? "fail" : "unknown", error: result.text });
     return false;
   }
 
@@ -124,7 +126,7 @@ export class EtcdClient {
     else if (op !== "get" && answered.done !== false) this.#seen.set(key, value);
   }
 
-  /** Unlike every other value of the run. */
+  /** Returns a value that is unique within the run. */
   #value(): string {
     this.#written += 1;
     return `${this.#options.name}.${this.#written}`;

@@ -5,7 +5,7 @@ import type { RecordedOperation } from "../clients/recorded-operation.js";
 import { WatchChecker } from "../coordination/check-watches.js";
 import type { Sighting } from "../coordination/sighting.js";
 import type { Demand } from "../membership/membership-run.js";
-import type { NodePlaces } from "../network/network.js";
+import type { NodeLocations } from "../network/network.js";
 import { EtcdClient } from "./etcd-client.js";
 import { EtcdWatcher } from "./etcd-watcher.js";
 import { MemberCalls } from "./member-calls.js";
@@ -13,20 +13,20 @@ import { WrittenValues } from "./written-values.js";
 
 export interface EtcdRunOptions {
   readonly cluster: ChaosCluster;
-  readonly network: NodePlaces;
+  readonly network: NodeLocations;
   readonly random: Prng;
   readonly startNs: bigint;
   readonly electionTimeoutMs: number;
   readonly record: (operation: RecordedOperation) => void;
 }
 
-/** What clients of etcd have done and seen. */
+/** Activity counts of the etcd clients. */
 export interface EtcdCounts {
   readonly answered: number;
   readonly events: number;
 }
 
-/** Begins the names of the clients, and with them the values that they write. */
+/** The prefix of the clients' names, and so of the values that they write. */
 const clientPrefix = "etcd-client-";
 const clients = 4;
 const watchers = 3;
@@ -35,8 +35,8 @@ const retryMs = 30;
 const leastPerMinute = { answered: 100, events: 100 } as const;
 
 /**
- * Clients of etcd's API on all members for the length of a run. What they write and read is judged with what
- * the cluster's own clients do, as they use the same keys; their watches are compared with each other.
+ * Runs etcd clients against all members for the length of a run. They share keys with the native
+ * clients, so their operations join the same history. Their watches are compared with each other.
  */
 export class EtcdRun {
   readonly #options: EtcdRunOptions;
@@ -59,19 +59,19 @@ export class EtcdRun {
     return { answered: this.#answered, events: this.#watches.events };
   }
 
-  /** Resolves to what the watches have seen that cannot have been, when all have ended. */
+  /** Stops all clients and resolves with the violations that their watches revealed. */
   async stop(): Promise<string[]> {
     this.#stop.abort();
     await Promise.all(this.#activities);
     return [...this.#problems, ...this.#watches.verdict(), ...this.#written.verdict()];
   }
 
-  /** A run that did and saw too little would prove nothing. */
+  /** Requires a minimum of activity, because an idle run proves nothing. */
   demand(demand: Demand, seconds: number): void {
     const { answered, events } = this.counts;
     const least = (perMinute: number): number => Math.floor((perMinute * seconds) / 60);
-    demand("operations answered to clients of etcd", answered, least(leastPerMinute.answered));
-    demand("events told to clients of etcd", events, least(leastPerMinute.events));
+    demand("responses to etcd clients", answered, least(leastPerMinute.answered));
+    demand("events delivered to etcd clients", events, least(leastPerMinute.events));
   }
 
   async #write(name: string): Promise<void> {
@@ -100,7 +100,7 @@ export class EtcdRun {
     watcher.ended();
   }
 
-  /** Works at one member after the other, each time until something fails. */
+  /** Runs `work` against a random member, and switches members whenever it returns. */
   async #atMembers(
     random: Prng,
     work: (node: string, member: MemberCalls) => Promise<void>,

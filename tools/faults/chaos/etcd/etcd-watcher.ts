@@ -3,13 +3,13 @@ import type { SeenEvent, Sighting } from "../coordination/sighting.js";
 import type { MemberCalls } from "./member-calls.js";
 
 /**
- * One watch of all keys as etcd's client for Go keeps it: it goes on at whichever member there is, behind
- * what it was told last, so that nobody sees that it was broken.
+ * Watches all keys the way etcd's Go client does: after a disconnect it transparently resumes on
+ * any member, following the last revision received.
  */
 export class EtcdWatcher {
   readonly #name: string;
   readonly #record: (sighting: Sighting) => void;
-  /** The first revision that it was not told of; 0: it is not known yet. */
+  /** The first revision not yet received, or 0 before the watch is created. */
   #next = 0;
 
   constructor(name: string, record: (sighting: Sighting) => void) {
@@ -17,7 +17,7 @@ export class EtcdWatcher {
     this.#record = record;
   }
 
-  /** Watches at this member until it breaks or ends the watch, or the signal aborts. */
+  /** Watches on this member until the stream ends or the signal aborts. */
   async follow(member: MemberCalls, signal: AbortSignal): Promise<void> {
     const all = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
     const value = { ...all, startRevision: BigInt(this.#next) } as WatchCreateRequest;

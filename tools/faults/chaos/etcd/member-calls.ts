@@ -3,7 +3,7 @@ import type { DescMessage, MessageInitShape, MessageShape } from "@d-engine/prot
 import { create, fromBinary, toBinary } from "@d-engine/proto";
 import { callStatusName, type NodeChannel } from "@d-engine/rpc";
 
-/** A method of one of the services, with what goes in and what comes out. */
+/** A gRPC method with its request and response types. */
 export interface Method<Request extends DescMessage, Response extends DescMessage> {
   readonly name: string;
   readonly parent: { readonly typeName: string };
@@ -11,12 +11,12 @@ export interface Method<Request extends DescMessage, Response extends DescMessag
   readonly output: Response;
 }
 
-/** What came of a call: an answer, or how it ended without one. */
-export type Told<Response extends DescMessage> =
+/** The result of a call: a response or an error status. */
+export type CallResult<Response extends DescMessage> =
   | { readonly answer: MessageShape<Response> }
   | { readonly status: string; readonly text: string };
 
-/** Calls of etcd's API at one member. */
+/** Calls the etcd API of one member. */
 export class MemberCalls {
   readonly #channel: NodeChannel;
 
@@ -28,7 +28,7 @@ export class MemberCalls {
     { name, parent, input, output }: Method<Request, Response>,
     request: MessageInitShape<Request>,
     timeoutMs: number,
-  ): Promise<Told<Response>> {
+  ): Promise<CallResult<Response>> {
     const call = { path: `/${parent.typeName}/${name}`, timeoutMs };
     return new Promise((resolve) => {
       this.#channel.ask(call, toBinary(input, create(input, request)), (end) => {
@@ -39,7 +39,7 @@ export class MemberCalls {
     });
   }
 
-  /** Sends one request; resolves when the stream has ended, or `signal` has aborted. */
+  /** Opens a stream and sends one request. Resolves when the stream ends or `signal` aborts. */
   follow<Request extends DescMessage, Response extends DescMessage>(
     { name, parent, input, output }: Method<Request, Response>,
     request: MessageInitShape<Request>,

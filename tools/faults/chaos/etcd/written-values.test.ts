@@ -7,7 +7,7 @@ const put = (value: string, more: Partial<RecordedOperation>): RecordedOperation
   ...more,
 });
 
-it("finds writes that were repeated, refused but made, or made elsewhere than was said", () => {
+it("finds writes that were applied twice, refused but applied, or reported at the wrong revision", () => {
   const written = new WrittenValues((value) => value.startsWith("own"));
   written.ended(put("own 1", { rev: 1 }));
   written.ended(put("own 2", { rev: 2 }));
@@ -22,7 +22,7 @@ it("finds writes that were repeated, refused but made, or made elsewhere than wa
   for (const watch of ["a", "b"]) written.seen({ kind: "batch", watch, revision: 7, events });
   expect(written.verdict().map((problem) => problem.slice(0, 30))).toEqual([
     "own 4 was written at revisions",
-    "own 2 was answered with revisi",
+    "own 2 was acknowledged at revi",
     'own 3 was refused with "no lea',
   ]);
 });

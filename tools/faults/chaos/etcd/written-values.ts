@@ -2,8 +2,8 @@ import type { RecordedOperation } from "../clients/recorded-operation.js";
 import type { WatchedBatch } from "../coordination/sighting.js";
 
 /**
- * Compares what clients were told of their writes with what watches have seen of them. Each value is written by
- * one call ever: so it is there once, at the revision that was answered, and not at all if it was refused.
+ * Compares the results of writes with what watches saw. Each value is written by exactly one call,
+ * so it must appear once at the acknowledged revision, or never if the write was refused.
  */
 export class WrittenValues {
   readonly #isOwn: (value: string) => boolean;
@@ -11,7 +11,7 @@ export class WrittenValues {
   readonly #operations: RecordedOperation[] = [];
   readonly #repeated = new Set<string>();
 
-  /** `isOwn` tells the values whose operations are recorded here. */
+  /** `isOwn` selects the values whose operations are recorded here. */
   constructor(isOwn: (value: string) => boolean) {
     this.#isOwn = isOwn;
   }
@@ -26,7 +26,7 @@ export class WrittenValues {
       const before = this.#revisions.get(value) ?? revision;
       if (before !== revision) {
         this.#repeated.add(
-          `${value} was written at revisions ${before} and ${revision}, by one call`,
+          `${value} was written at revisions ${before} and ${revision} by a single call`,
         );
       }
       this.#revisions.set(value, before);
@@ -39,9 +39,9 @@ export class WrittenValues {
       const revision = this.#revisions.get(value!);
       if (revision === undefined) continue;
       if (status === "fail") {
-        problems.push(`${value} was refused with "${error}", and written at revision ${revision}`);
+        problems.push(`${value} was refused with "${error}" but written at revision ${revision}`);
       } else if (status === "ok" && rev !== revision) {
-        problems.push(`${value} was answered with revision ${rev}, and written at ${revision}`);
+        problems.push(`${value} was acknowledged at revision ${rev} but written at ${revision}`);
       }
     }
     return problems;

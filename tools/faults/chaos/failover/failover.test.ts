@@ -29,16 +29,16 @@ const run = (how: "kill" | "stop", times: number): Promise<FailoverReport> =>
     progress: () => undefined,
   });
 
-// In small; `npm run failover` takes away two hundred leaders and holds the times to their bounds.
-describe.concurrent("a leader that goes away under load", () => {
-  it("by kill -9 costs a few election timeouts and no acknowledged write", async () => {
+// A short version of `npm run failover`, which removes 200 leaders and enforces the time limits.
+describe.concurrent("losing the leader under load", () => {
+  it("costs a few election timeouts and no acknowledged write after kill -9", async () => {
     const report = await run("kill", 3);
     expect(report.violations, `seed ${report.seed}`).toEqual([]);
     expect(report.acknowledged).toBeGreaterThan(100);
     expect(report.outage.max).toBeLessThan(10);
   }, 120_000);
 
-  it("by SIGTERM hands over: no call of a client fails", async () => {
+  it("transfers leadership on SIGTERM without failing any client call", async () => {
     const report = await run("stop", 3);
     expect(report.violations, `seed ${report.seed}`).toEqual([]);
     expect(report.failed).toBe(0);

@@ -9,22 +9,22 @@ import type { Distribution } from "./statistics.js";
 const medianMax = 1.8;
 const p99Max = 2.5;
 const printedMax = 10;
-const help = `Takes the leader of three processes away under load, again and again, and measures the time
-until a write is acknowledged again. Looks for every acknowledged write at the end.
+const help = `Repeatedly stops the leader of three node processes under load, and measures the time until
+the next acknowledged write. Verifies every acknowledged write at the end.
 
 Usage: npm run failover -- [options]
 
-  --kills N                kill -9 of the leader (default 200)
-  --stops N                SIGTERM to the leader instead
-  --election-timeout-ms N  of the nodes (default 1000)
-  --clients N              connected clients, each with several writers (default 4)
-  --seed N                 the same moments again (default: drawn, and printed)
-  --dir PATH               where the data goes; kept when something is found (default ./.chaos)
-  --json                   the report as JSON on stdout
+  --kills N                kill -9 the leader N times (default 200)
+  --stops N                send SIGTERM instead
+  --election-timeout-ms N  the nodes' election timeout (default 1000)
+  --clients N              number of clients, each with several writers (default 4)
+  --seed N                 repeat a run's timing (default: random, printed)
+  --dir PATH               data folder, kept after a failure (default ./.chaos)
+  --json                   print the report as JSON
   --help
 
-Exit codes: 0 within ${medianMax} x the election timeout in the median and ${p99Max} x in 99 of 100, nothing
-lost; 1 not so; 2 wrong arguments.`;
+Exit codes: 0 no write was lost and outages stayed within ${medianMax} election timeouts (median)
+and ${p99Max} (p99), 1 otherwise, 2 bad arguments.`;
 
 function parse() {
   const { values } = parseArgs({

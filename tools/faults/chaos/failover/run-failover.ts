@@ -11,9 +11,9 @@ import { WriteLoad } from "./write-load.js";
 export interface FailoverOptions {
   readonly root: string;
   readonly folder: string;
-  /** How often the leader is taken away. */
+  /** The number of failovers. */
   readonly times: number;
-  /** `kill -9`, or SIGTERM and a clean close. */
+  /** `kill` sends SIGKILL; `stop` sends SIGTERM for a clean shutdown. */
   readonly how: "kill" | "stop";
   readonly electionTimeoutMs: number;
   readonly clients: number;
@@ -27,18 +27,18 @@ export interface FailoverReport {
   readonly seed: number;
   readonly electionTimeoutMs: number;
   readonly acknowledged: number;
-  /** Writes that rejected; each client tries again within the deadline by itself. */
+  /** Writes that failed despite the client's own retries. */
   readonly failed: number;
-  /** `failed` for each leader that was taken away. */
+  /** `failed` divided by the number of failovers. */
   readonly failedPerTime: number;
   /**
-   * `kill`: milliseconds from the kill to the first acknowledgement of a write called after it.
-   * `stop`: the longest time without any acknowledgement, from the signal on.
+   * For `kill`, milliseconds from the kill until a write issued after it is acknowledged. For
+   * `stop`, the longest gap between acknowledgments after the signal.
    */
   readonly outageMs: Distribution;
-  /** The same in election timeouts. */
+  /** `outageMs` in election timeouts. */
   readonly outage: Distribution;
-  /** The outages one by one, in election timeouts. */
+  /** Each individual outage, in election timeouts. */
   readonly outages: readonly number[];
   /** Milliseconds from the kill or signal to the election of the next leader. */
   readonly electedMs: Distribution;
@@ -48,15 +48,15 @@ export interface FailoverReport {
 const thinkMs = 5;
 const calmMs = { from: 300, to: 1_300 } as const;
 const outageMsMax = 60_000;
-/** Outages of more election timeouts than this are told one by one. */
+/** Outages longer than this many election timeouts are logged individually. */
 const slow = 2;
 const readyTimeoutMs = 60_000;
 
-/** Takes the leader away again and again under load and measures how long nobody is served. */
+/** Repeatedly stops the leader under load, and measures how long writes are unavailable. */
 export async function runFailover(options: FailoverOptions): Promise<FailoverReport> {
   await mkdir(options.folder, { recursive: true });
   const run = new FailoverRun(options);
-  const report = await run.toTheEnd();
+  const report = await run.run();
   if (report.violations.length === 0) await rm(options.folder, { recursive: true, force: true });
   return report;
 }
@@ -73,7 +73,7 @@ class FailoverRun {
     this.#random = new Prng(options.seed);
   }
 
-  async toTheEnd(): Promise<FailoverReport> {
+  async run(): Promise<FailoverReport> {
     const { root, folder, electionTimeoutMs, clients, writersPerClient } = this.#options;
     const network = await DirectNetwork.open(3, this.#random.split("network"));
     const cluster = new ChaosCluster({
@@ -92,7 +92,7 @@ class FailoverRun {
         loads.push(new WriteLoad(`client-${client}`, await connect(endpoints), thinkMs));
       }
       for (const load of loads) load.start(writersPerClient);
-      await this.#takeLeadersAway(cluster, loads);
+      await this.#runFailovers(cluster, loads);
       for (const load of loads) await load.stop();
       for (const load of loads) this.#violations.push(...(await load.findLost()));
     } catch (error) {
@@ -104,18 +104,18 @@ class FailoverRun {
     return this.#report(loads);
   }
 
-  async #takeLeadersAway(cluster: ChaosCluster, loads: readonly WriteLoad[]): Promise<void> {
+  async #runFailovers(cluster: ChaosCluster, loads: readonly WriteLoad[]): Promise<void> {
     const { times, progress, electionTimeoutMs } = this.#options;
     for (let time = 1; time <= times && this.#violations.length === 0; time++) {
-      await this.#calm(cluster);
+      await this.#waitUntilStable(cluster);
       const leader = cluster.leader;
-      if (leader === undefined) throw new Error("no node says that it leads");
-      const outageMs = await this.#takeAway(cluster, leader, loads);
+      if (leader === undefined) throw new Error("the cluster has no leader");
+      const outageMs = await this.#stopLeader(cluster, leader, loads);
       this.#outages.push(outageMs);
       if (outageMs > slow * electionTimeoutMs) {
         const electedMs = Math.round(this.#elections.at(-1) ?? 0);
         progress(
-          `time ${time}: next leader after ${electedMs} ms, served after ${outageMs | 0} ms`,
+          `failover ${time}: new leader after ${electedMs} ms, first write after ${outageMs | 0} ms`,
         );
       }
       if (time % 10 === 0 || time === times) {
@@ -126,16 +126,16 @@ class FailoverRun {
     }
   }
 
-  /** All three nodes serve, and an uneven time has passed. */
-  async #calm(cluster: ChaosCluster): Promise<void> {
+  /** Waits until all three nodes serve, then for a random delay. */
+  async #waitUntilStable(cluster: ChaosCluster): Promise<void> {
     for (const node of cluster.nodes) {
       await cluster.start(node);
-      await cluster.process(node)?.told("ready", readyTimeoutMs);
+      await cluster.process(node)?.waitForEvent("ready", readyTimeoutMs);
     }
     await pause(this.#random.uniform(calmMs.from, calmMs.to));
   }
 
-  async #takeAway(
+  async #stopLeader(
     cluster: ChaosCluster,
     leader: Host,
     loads: readonly WriteLoad[],
@@ -153,7 +153,7 @@ class FailoverRun {
     return await outage;
   }
 
-  /** Until the first acknowledgement of a write that was called after this moment. */
+  /** Measures the time until a write issued after `startedMs` is acknowledged. */
   #untilServed(startedMs: number, loads: readonly WriteLoad[]): Promise<number> {
     return new Promise((resolve, reject) => {
       const late = setTimeout(
@@ -170,7 +170,7 @@ class FailoverRun {
     });
   }
 
-  /** The longest pause between acknowledgements, until a while after the next leader is there. */
+  /** Measures the longest gap between acknowledgments until shortly after the next election. */
   async #longestGap(
     startedMs: number,
     loads: readonly WriteLoad[],
@@ -193,7 +193,7 @@ class FailoverRun {
     const { how, seed, electionTimeoutMs } = this.#options;
     const failures = loads.flatMap((load) => load.failures);
     for (const line of new Set(failures.map((failure) => failure.replace(/\d{4,}/g, "…")))) {
-      this.#options.progress(`a client was told: ${line}`);
+      this.#options.progress(`client error: ${line}`);
     }
     const outages = this.#outages.map((ms) => ms / electionTimeoutMs);
     return {

@@ -1,4 +1,4 @@
-/** What a list of measurements comes to; in the unit of the measurements. */
+/** Summary statistics, in the unit of the measurements. */
 export interface Distribution {
   readonly count: number;
   readonly median: number;
@@ -6,7 +6,7 @@ export interface Distribution {
   readonly max: number;
 }
 
-/** By nearest rank, so that every figure is one that was measured. Zeros for none. */
+/** Uses nearest rank, so every figure is an actual measurement. Returns zeros for no values. */
 export function distributionOf(values: readonly number[]): Distribution {
   const sorted = [...values].sort((a, b) => a - b);
   const rank = (share: number): number => {

@@ -2,13 +2,13 @@ import { setTimeout as pause } from "node:timers/promises";
 import type { EngineClient } from "@d-engine/client";
 import { isEngineError } from "@d-engine/core";
 
-/** An acknowledged write, in milliseconds of `performance.now`. */
+/** The timing of an acknowledged write, in `performance.now` milliseconds. */
 export interface Acknowledged {
   readonly calledMs: number;
   readonly returnedMs: number;
 }
 
-/** What the keys must hold at the end: the last acknowledged value, or one of unknown outcome. */
+/** A key must end up with its last acknowledged value, or with a write of unknown outcome. */
 interface Expected {
   acknowledged: string | undefined;
   unknown: string | undefined;
@@ -18,13 +18,13 @@ const keysPerWriter = 200;
 const writeTimeoutMs = 20_000;
 
 /**
- * Writers that never stop. Each uses its own keys in turn and gives a key up after a write of
- * unknown outcome, so that what a key must hold is known exactly.
+ * Continuous writers. Each cycles through its own keys and abandons a key after a write of unknown
+ * outcome, so that every key's possible values are known exactly.
  */
 export class WriteLoad {
   readonly acknowledged = { count: 0 };
   readonly failures: string[] = [];
-  /** Told of every acknowledged write. */
+  /** Called for every acknowledged write. */
   onAcknowledged: (write: Acknowledged) => void = () => undefined;
   readonly #name: string;
   readonly #client: EngineClient;
@@ -33,7 +33,7 @@ export class WriteLoad {
   readonly #thinkMs: number;
   #writers: Promise<void>[] = [];
 
-  /** `name` begins its keys; no two loads may share one. */
+  /** `name` is the key prefix, and must be unique per load. */
   constructor(name: string, client: EngineClient, thinkMs: number) {
     this.#name = name;
     this.#client = client;
@@ -44,19 +44,19 @@ export class WriteLoad {
     this.#writers = Array.from({ length: writers }, (_, at) => this.#write(at));
   }
 
-  /** Resolves when the last write has ended. Rejects for an error that is not the engine's. */
+  /** Resolves once the last write has finished. Rejects on errors other than `EngineError`. */
   async stop(): Promise<void> {
     this.#stop.abort();
     await Promise.all(this.#writers);
   }
 
-  /** Which acknowledged writes are missing, one line each. */
+  /** Describes each acknowledged write that is missing. */
   async findLost(): Promise<string[]> {
     const lost: string[] = [];
     for (const [key, { acknowledged, unknown }] of this.#expected) {
       const value = await this.#client.getString(key, { consistency: "linearizable" });
       if (value === acknowledged || (unknown !== undefined && value === unknown)) continue;
-      lost.push(`${key} holds ${value}, but ${acknowledged} was acknowledged last`);
+      lost.push(`${key} holds ${value}, but the last acknowledged value is ${acknowledged}`);
     }
     return lost;
   }
@@ -74,7 +74,7 @@ export class WriteLoad {
     }
   }
 
-  /** False when nobody knows whether it happened. */
+  /** Returns false if the write's outcome is unknown. */
   async #put(key: string, value: string): Promise<boolean> {
     const expected = this.#expected.get(key) ?? { acknowledged: undefined, unknown: undefined };
     this.#expected.set(key, expected);

@@ -5,47 +5,47 @@ import {
   drawTimeouts,
   type Fault,
   type FaultContext,
+  killableNodes,
   minorityOf,
-  mortals,
 } from "./fault.js";
 
-/** How often a node is killed once more while it starts. */
+/** The probability that a node is killed again during startup. */
 const killInStartShare = 0.25;
 const killInStartMsMax = 800;
 
 /** `kill -9` of one node. */
 export const killOne: Fault = (context) => {
-  return killAndRestart(context, [context.random.pick(mortals(context))]);
+  return killAndRestart(context, [context.random.pick(killableNodes(context))]);
 };
 
-/** `kill -9` of the node that leads. */
+/** `kill -9` of the leader. */
 export const killLeader: Fault = async (context) => {
-  const leader = await mortalLeader(context);
+  const leader = await killableLeader(context);
   return leader !== undefined && (await killAndRestart(context, [leader]));
 };
 
-/** `kill -9` of as many nodes at once as the cluster must bear. */
+/** `kill -9` of as many nodes as the cluster can tolerate losing. */
 export const killMinority: Fault = (context) => {
-  const some = context.random.shuffle(mortals(context)).slice(0, minorityOf(context));
+  const some = context.random.shuffle(killableNodes(context)).slice(0, minorityOf(context));
   return killAndRestart(context, some);
 };
 
-/** `kill -9` of all nodes at once (scenario 50). */
-export const killAll: Fault = (context) => killAndRestart(context, mortals(context));
+/** `kill -9` of all nodes simultaneously. */
+export const killAll: Fault = (context) => killAndRestart(context, killableNodes(context));
 
-/** A leader that is asked to stop, as in a rolling upgrade. */
+/** Gracefully restarts the leader, as in a rolling upgrade. */
 export const restartLeader: Fault = async (context) => {
-  const leader = await mortalLeader(context);
+  const leader = await killableLeader(context);
   return leader !== undefined && (await closeAndRestart(context, leader));
 };
 
-/** A node that is asked to stop, whichever it is. */
+/** Gracefully restarts a random node. */
 export const restartOne: Fault = (context) =>
-  closeAndRestart(context, context.random.pick(mortals(context)));
+  closeAndRestart(context, context.random.pick(killableNodes(context)));
 
-async function mortalLeader(context: FaultContext): Promise<Host | undefined> {
+async function killableLeader(context: FaultContext): Promise<Host | undefined> {
   const leader = await awaitLeader(context);
-  return leader !== undefined && mortals(context).includes(leader) ? leader : undefined;
+  return leader !== undefined && killableNodes(context).includes(leader) ? leader : undefined;
 }
 
 async function killAndRestart(context: FaultContext, nodes: readonly Host[]): Promise<boolean> {
@@ -62,7 +62,7 @@ async function restart({ cluster, random, note }: FaultContext, node: Host): Pro
   if (!random.chance(killInStartShare)) return await cluster.start(node);
   const starting = cluster.start(node);
   await Promise.race([pause(random.between(1, killInStartMsMax)), starting]);
-  note(`kill -9 of ${node} while it starts`);
+  note(`kill -9 of ${node} during startup`);
   await cluster.kill(node);
   await starting;
   await cluster.start(node);

@@ -19,7 +19,7 @@ import {
 } from "./partitions.js";
 import { pauseFollowers, pauseLeader, pauseWave } from "./pauses.js";
 
-/** Every class of fault by its name in reports. */
+/** Every fault class, by the name used in reports. */
 export const FAULTS = {
   "kill one": killOne,
   "kill leader": killLeader,
@@ -42,17 +42,17 @@ export const FAULTS = {
 export type FaultName = keyof typeof FAULTS;
 export const FAULT_NAMES = Object.keys(FAULTS) as readonly FaultName[];
 
-/** The classes that this network can make. */
+/** Returns the fault classes that this network supports. */
 export function possibleFaults(network: Network): readonly FaultName[] {
   return FAULT_NAMES.filter((name) => name !== "slow links" || network.canDelay);
 }
 
-/** Faults in random order, each once before any comes again: no class is left out by chance. */
+/** Draws faults like a shuffled deck, so that every class occurs before any repeats. */
 export class FaultDeck {
   readonly names: readonly FaultName[];
   readonly #random: Prng;
   #left: FaultName[] = [];
-  /** How often every class has been drawn. */
+  /** The number of complete passes through the deck. */
   rounds = 0;
 
   constructor(names: readonly FaultName[], random: Prng) {

@@ -2,13 +2,13 @@ import { setTimeout as pause } from "node:timers/promises";
 import type { Host } from "../network/host.js";
 import { awaitLeader, drawTimeouts, type Fault, type FaultContext } from "./fault.js";
 
-/** The leader stops for a while and does not know it (scenarios 38, 60). */
+/** Freezes the leader for a while, without its knowledge. */
 export const pauseLeader: Fault = async (context) => {
   const leader = await awaitLeader(context);
   return leader !== undefined && (await stopFor(context, leader, drawTimeouts(context, 0.5, 10)));
 };
 
-/** All nodes stop, one after the other or overlapping (scenario 60). */
+/** Freezes every node in turn, possibly overlapping. */
 export const pauseWave: Fault = async (context) => {
   const { cluster, random } = context;
   const overlap = random.next();
@@ -21,7 +21,7 @@ export const pauseWave: Fault = async (context) => {
   return (await Promise.all(stops)).includes(true);
 };
 
-/** Everybody but the leader stops: it must notice that it leads nobody. */
+/** Freezes all followers, so the leader must notice that it has lost its quorum. */
 export const pauseFollowers: Fault = async (context) => {
   const leader = await awaitLeader(context);
   if (leader === undefined) return false;
@@ -34,7 +34,7 @@ export const pauseFollowers: Fault = async (context) => {
 async function stopFor(context: FaultContext, node: Host, stopMs: number): Promise<boolean> {
   const running = context.cluster.process(node);
   if (running?.signal("SIGSTOP") !== true) return false;
-  context.note(`SIGSTOP of ${node} for ${stopMs} ms`);
+  context.note(`SIGSTOP to ${node} for ${stopMs} ms`);
   try {
     await pause(stopMs);
   } finally {

@@ -2,15 +2,15 @@ import { setTimeout as pause } from "node:timers/promises";
 import { connectLazily } from "@d-engine/client";
 import { isEngineError } from "@d-engine/core";
 
-/** One chunk and more of a snapshot. */
+/** Enough data for a snapshot of more than one chunk. */
 const keys = 256;
 const valueBytes = 4096;
 const pauseMs = 30;
 const timeoutMs = 1_000;
 
 /**
- * Keeps logs and snapshots growing, beside the clients that are judged, with keys of its own.
- * Resolves to how many puts were acknowledged.
+ * Grows logs and snapshots by writing keys that are separate from the checked workload. Resolves
+ * with the number of acknowledged puts.
  */
 export async function runBallast(
   endpoints: readonly string[],

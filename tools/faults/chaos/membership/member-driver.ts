@@ -10,18 +10,18 @@ import { isEngineError } from "@d-engine/core";
 import type { Prng } from "@d-engine/simulator";
 import type { ChaosCluster, JoinAs } from "../chaos-cluster.js";
 import type { Host } from "../network/host.js";
-import type { NodePlaces } from "../network/network.js";
+import type { NodeLocations } from "../network/network.js";
 import type { Turns } from "../turns.js";
 import { type MembershipCounts, noChanges } from "./membership-counts.js";
 import { type Settled, settle } from "./settle.js";
 
 export interface MemberDriverOptions {
   readonly cluster: ChaosCluster;
-  readonly network: NodePlaces;
-  /** Hosts from 1 to this one may be members. */
+  readonly network: NodeLocations;
+  /** Members may run on hosts 1 to `nodesMax`. */
   readonly nodesMax: number;
   readonly random: Prng;
-  /** Faults are injected in turns of these. */
+  /** Shared with the fault injector, so that some changes can run without faults. */
   readonly turns: Turns;
   readonly electionTimeoutMs: number;
   readonly note: (text: string) => void;
@@ -34,22 +34,22 @@ const votersMin = 3;
 const settleWithinMs = 60_000;
 const callTimeoutMs = 2_000;
 const pollMs = 100;
-/** How often faults wait, so that the removed node surely hears of it. */
+/** The fraction of removals that run without faults, so that the removed node must learn of it. */
 const calmShare = 0.5;
 const killShare = 0.4;
-/** How long a removed node may take to end, in election timeouts. */
+/** How long a removed node may take to exit, in election timeouts. */
 const removedWithinTimeouts = 20;
 
 /**
- * Changes who belongs to the cluster, one change after the other, while faults are injected beside
- * it. Keeps at least three voters, and at most as many nodes as there are hosts.
+ * Makes one membership change after another while faults are injected. Keeps at least three voters,
+ * and at most one node per host.
  */
 export class MemberDriver {
   readonly counts: MembershipCounts = noChanges();
   readonly #options: MemberDriverOptions;
   readonly #admin: ClusterAdmin;
   readonly #random: Prng;
-  /** Hosts whose node has left the cluster before. */
+  /** Hosts whose node was removed earlier. */
   readonly #left = new Set<Host>();
   #marks = 0;
 
@@ -59,7 +59,7 @@ export class MemberDriver {
     this.#admin = connectAdmin(this.#allAddresses, { timeoutMs: callTimeoutMs });
   }
 
-  /** Makes changes until it is told to stop; ends with the one that is under way. */
+  /** Makes changes until the signal aborts, then finishes the current one. */
   async run(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       for (const action of this.#random.shuffle(actions)) {
@@ -70,7 +70,7 @@ export class MemberDriver {
     }
   }
 
-  /** Who the leader says is a member. Waits for one to answer. */
+  /** Returns the membership, retrying until the cluster has a leader. */
   async members(): Promise<ClusterMembers> {
     const deadlineMs = performance.now() + settleWithinMs;
     for (;;) {
@@ -80,7 +80,8 @@ export class MemberDriver {
       } catch (error) {
         if (!isEngineError(error)) throw error;
       }
-      if (performance.now() > deadlineMs) throw new Error("nobody could say who the members are");
+      if (performance.now() > deadlineMs)
+        throw new Error("timed out reading the membership from a leader");
       await pause(pollMs);
     }
   }
@@ -89,25 +90,25 @@ export class MemberDriver {
     await this.#admin.close();
   }
 
-  /** Starts nodes on hosts that have none, and waits until they belong to the cluster. */
+  /** Starts nodes on free hosts and waits until they are members. */
   async grow(count: number, as: JoinAs): Promise<boolean> {
     const { cluster, network, nodesMax, note } = this.#options;
     const hosts = Array.from({ length: nodesMax }, (_, at) => at + 1);
     const free = hosts.filter((host) => !cluster.nodes.includes(host));
     if (free.length < count) return false;
     const chosen = this.#random.shuffle(free).slice(0, count);
-    note(`${chosen.join(" and ")} join, ${as}`);
-    await this.#meanwhile(chosen, async () => {
+    note(`joining ${chosen.join(" and ")} as ${as}`);
+    await this.#withRandomKill(chosen, async () => {
       await Promise.all(chosen.map((host) => cluster.join(host, as)));
       for (const host of chosen) await this.#awaitMember(host);
     });
     this.counts.joined += count;
     this.counts.joinedAgain += chosen.filter((host) => this.#left.has(host)).length;
-    note(`${chosen.map((host) => `${host} at ${network.addressOf(host)}`).join(", ")}: members`);
+    note(`${chosen.map((host) => `${host} at ${network.addressOf(host)}`).join(", ")}: joined`);
     return true;
   }
 
-  /** Makes all learners voters that may become ones. */
+  /** Promotes all promotable learners. */
   async promote(): Promise<boolean> {
     const { members } = await this.members();
     const learners = members.filter(({ status }) => status === "promotable").map(({ id }) => id);
@@ -135,7 +136,7 @@ export class MemberDriver {
     return true;
   }
 
-  /** Removes members drawn by `choose`, unless too few voters would be left. */
+  /** Removes the members picked by `choose`, unless too few voters would remain. */
   async remove(choose: (view: ClusterMembers, random: Prng) => readonly Host[]): Promise<boolean> {
     const calm = this.#random.chance(calmShare);
     const work = async (): Promise<boolean> => {
@@ -153,7 +154,7 @@ export class MemberDriver {
   async #remove(chosen: readonly Host[], calm: boolean, leads: boolean): Promise<void> {
     const { cluster, electionTimeoutMs, found, note } = this.#options;
     for (const host of chosen) cluster.expectRemoval(host);
-    const what = `remove ${chosen.join(", ")}${leads ? ", which leads" : ""}`;
+    const what = `remove ${chosen.join(", ")}${leads ? ", including the leader" : ""}`;
     const call = () => this.#admin.removeMember(chosen);
     const settled = await this.#change(what, calm ? [] : chosen, call);
     if (settled.kind !== "done") {
@@ -169,9 +170,9 @@ export class MemberDriver {
     );
     for (const { host, ended } of ends) {
       this.#left.add(host);
-      note(`${host} ${ended ? "ended by itself" : "did not hear that it was removed"}`);
+      note(`${host} ${ended ? "exited on its own" : "did not learn of its removal"}`);
       this.counts[ended ? "stoppedByThemselves" : "cutOff"] += 1;
-      if (calm && !ended) found(`node ${host} was removed without faults and did not stop`);
+      if (calm && !ended) found(`node ${host} kept running after a removal without faults`);
     }
   }
 
@@ -182,17 +183,17 @@ export class MemberDriver {
   ): Promise<Settled> {
     const { note, found } = this.#options;
     note(what);
-    const settled = await this.#meanwhile(concerned, () => settle(ask, settleWithinMs));
+    const settled = await this.#withRandomKill(concerned, () => settle(ask, settleWithinMs));
     if (settled.kind === "refused") {
       this.counts.refused += 1;
       note(`${what}: refused with ${settled.code}`);
     }
-    if (settled.kind === "open") found(`"${what}" came to no end: ${settled.why}`);
+    if (settled.kind === "open") found(`the outcome of "${what}" is still unknown: ${settled.why}`);
     return settled;
   }
 
-  /** Now and then, kills one that is concerned, or the leader, in the middle of `work`. */
-  async #meanwhile<T>(concerned: readonly Host[], work: () => Promise<T>): Promise<T> {
+  /** Runs `work`, sometimes killing the leader or an affected node midway. */
+  async #withRandomKill<T>(concerned: readonly Host[], work: () => Promise<T>): Promise<T> {
     const { cluster, electionTimeoutMs, note } = this.#options;
     const kills = concerned.length > 0 && this.#random.chance(killShare);
     const afterMs = this.#random.uniform(0, electionTimeoutMs);
@@ -200,7 +201,7 @@ export class MemberDriver {
     const killing = async (): Promise<void> => {
       if (!kills || victim === undefined) return;
       await pause(afterMs);
-      note(`kill -9 of ${victim} in the middle of it`);
+      note(`kill -9 of ${victim} during the change`);
       if (await cluster.kill(victim)) this.counts.killedMeanwhile += 1;
       await cluster.start(victim);
     };
@@ -213,12 +214,13 @@ export class MemberDriver {
     for (;;) {
       const { members } = await this.members();
       if (members.some(({ id }) => id === host)) return;
-      if (performance.now() > deadlineMs) throw new Error(`node ${host} does not become a member`);
+      if (performance.now() > deadlineMs)
+        throw new Error(`node ${host} did not become a member in time`);
       await pause(pollMs);
     }
   }
 
-  /** Without faults around: a write of now comes to the node. */
+  /** Waits until a new write reaches the node. Call only while no fault is active. */
   async #awaitCaughtUp(host: Host): Promise<void> {
     const { network } = this.#options;
     const deadlineMs = performance.now() + settleWithinMs;
@@ -235,7 +237,7 @@ export class MemberDriver {
       } catch (error) {
         if (!isEngineError(error)) throw error;
       }
-      if (performance.now() > deadlineMs) throw new Error(`node ${host} does not catch up`);
+      if (performance.now() > deadlineMs) throw new Error(`node ${host} did not catch up in time`);
       await pause(pollMs);
     }
   }
@@ -255,7 +257,7 @@ const leader = ({ leaderId }: ClusterMembers): readonly Host[] =>
 const twoVoters = ({ members }: ClusterMembers, random: Prng): readonly Host[] =>
   random.shuffle(votersAmong(members)).slice(0, 2);
 
-/** Each comes up once before any comes again; those that cannot be are left out. */
+/** Shuffled for each round. Actions that are currently impossible are skipped. */
 const actions: readonly Action[] = [
   (driver) => driver.grow(1, "promotable"),
   (driver) => driver.grow(1, "promotable"),

@@ -1,9 +1,11 @@
-/** What was done to the members of a cluster in one run. */
+/** Counts of the membership changes in one run. */
 export interface MembershipCounts {
-  /** Nodes in new directories that were taken in; of them those under an id that had left. */
+  /**
+   * Nodes that joined with a new directory. `joinedAgain` counts those that reused a removed id.
+   */
   joined: number;
   joinedAgain: number;
-  /** Changes by which members left; of them several at once, and the leader. */
+  /** All removals. The next two count those of several nodes and those of the leader. */
   removals: number;
   removalsOfSeveral: number;
   removalsOfLeader: number;
@@ -12,9 +14,11 @@ export interface MembershipCounts {
   transfers: number;
   /** Changes and transfers that were refused. */
   refused: number;
-  /** Processes killed while a change was under way. */
+  /** Processes killed during a change. */
   killedMeanwhile: number;
-  /** Removed nodes that ended by themselves and said why, and those that did not hear of it. */
+  /**
+   * Removed nodes that exited with NODE_REMOVED. `cutOff` counts those that never learned of it.
+   */
   stoppedByThemselves: number;
   cutOff: number;
 }
@@ -36,7 +40,7 @@ export function noChanges(): MembershipCounts {
   };
 }
 
-/** Changes of the members that were made. */
+/** Returns the total number of completed membership changes. */
 export function changesOf({ joined, removals, promotions }: MembershipCounts): number {
   return joined + removals + promotions;
 }

@@ -5,17 +5,18 @@ import { MemberDriver, type MemberDriverOptions } from "./member-driver.js";
 import { changesOf, type MembershipCounts } from "./membership-counts.js";
 import type { SnapshotCounts } from "./snapshot-tally.js";
 
-/** Adds what is missing to what a run is found wanting in. */
+/** Records a shortfall if the run has less of something than it needs. */
 export type Demand = (what: string, have: number, need: number) => void;
 
 /**
- * Whether somebody is away for long enough to need a snapshot is chance: one in two and a half minutes
- * is demanded, so none of the short run in CI, where the simulator and the tests of members see to it.
+ * Whether a node is down long enough to need a snapshot is random, so only one install per 2.5
+ * minutes is required. The short CI run thus needs none; the simulator and membership tests cover
+ * installs there.
  */
 const leastPerMinute = { changes: 3, made: 5, purges: 5, installed: 0.4 } as const;
 const askTimeoutMs = 10_000;
 
-/** Changes of the members, and the writes that make logs grow, for the length of a run. */
+/** Runs membership changes and log-growing writes for the length of a run. */
 export class MembershipRun {
   readonly #options: MemberDriverOptions;
   readonly #driver: MemberDriver;
@@ -32,7 +33,9 @@ export class MembershipRun {
       this.#stop.signal,
     );
     const changes = this.#driver.run(this.#stop.signal).catch((error: unknown) => {
-      options.found(`changing members: ${error instanceof Error ? error.message : String(error)}`);
+      options.found(
+        `membership change failed: ${error instanceof Error ? error.message : String(error)}`,
+      );
     });
     this.#running = Promise.all([ballast, changes]);
   }
@@ -41,40 +44,40 @@ export class MembershipRun {
     return this.#driver.counts;
   }
 
-  /** Resolves when the change under way has come to its end. */
+  /** Stops after the current change has finished. */
   async stop(): Promise<void> {
     this.#stop.abort();
     await this.#running;
   }
 
-  /** Whether every node tells the same members, those that were meant to be. */
+  /** Checks that every node reports the expected membership. */
   async verify(): Promise<string[]> {
     const { cluster, network } = this.#options;
     const { members, version } = await this.#driver.members();
-    const meant = cluster.nodes;
+    const expected = cluster.nodes;
     const ids = members.map(({ id }) => id as number).sort((a, b) => a - b);
-    if (!isDeepStrictEqual(ids, meant)) return [`members are ${ids}, and should be ${meant}`];
+    if (!isDeepStrictEqual(ids, expected)) return [`members are ${ids}, expected ${expected}`];
     const standing = members.map(({ id, address, status }) => ({ id, address, status }));
     const problems: string[] = [];
-    for (const node of meant) {
+    for (const node of expected) {
       await using admin = connectAdmin([network.addressOf(node)], { timeoutMs: askTimeoutMs });
       const view = await admin.members();
-      const told = view.members.map(({ id, address, status }) => ({ id, address, status }));
-      if (view.version === version && isDeepStrictEqual(told, standing)) continue;
-      problems.push(`node ${node} tells ${JSON.stringify(told)}, version ${view.version}`);
+      const reported = view.members.map(({ id, address, status }) => ({ id, address, status }));
+      if (view.version === version && isDeepStrictEqual(reported, standing)) continue;
+      problems.push(`node ${node} reports ${JSON.stringify(reported)}, version ${view.version}`);
     }
     return problems;
   }
 
-  /** A run that changed and installed too little would prove nothing. */
+  /** Requires a minimum of changes and snapshots, because an idle run proves nothing. */
   demand(demand: Demand, snapshots: Readonly<SnapshotCounts>, seconds: number): void {
     const { counts } = this;
     const least = (perMinute: number): number => Math.floor((perMinute * seconds) / 60);
-    demand("changes of the members", changesOf(counts), least(leastPerMinute.changes));
-    demand("snapshots made", snapshots.made, least(leastPerMinute.made));
-    demand("purges of a log", snapshots.purges, least(leastPerMinute.purges));
+    demand("membership changes", changesOf(counts), least(leastPerMinute.changes));
+    demand("snapshots taken", snapshots.made, least(leastPerMinute.made));
+    demand("log purges", snapshots.purges, least(leastPerMinute.purges));
     demand("snapshots installed", snapshots.installed, least(leastPerMinute.installed));
-    demand("removed nodes that ended by themselves", counts.stoppedByThemselves, 1);
+    demand("removed nodes that exited on their own", counts.stoppedByThemselves, 1);
   }
 
   async close(): Promise<void> {

@@ -1,6 +1,6 @@
 /**
- * Logs so short that nodes make a snapshot and purge every few seconds, and that one which was away
- * for some seconds needs a snapshot; a transfer so slow that faults meet it.
+ * Logs so short that nodes snapshot and purge every few seconds, and a node that was briefly down
+ * needs a snapshot. Transfers are throttled so that faults can hit them.
  */
 export const smallLogArgs: readonly string[] = Object.entries({
   "snapshot-entries": 2_000,

@@ -4,10 +4,10 @@ import { type EngineErrorCode, isEngineError } from "@d-engine/core";
 export type Settled =
   | { readonly kind: "done" }
   | { readonly kind: "refused"; readonly code: EngineErrorCode }
-  /** Nobody could say in time. */
+  /** The outcome was still unknown at the deadline. */
   | { readonly kind: "open"; readonly why: string };
 
-/** Answers after which the change cannot happen any more, whatever came before. */
+/** Errors that rule out the change, whatever happened to earlier attempts. */
 const refusals: ReadonlySet<EngineErrorCode> = new Set<EngineErrorCode>([
   "INVALID_REQUEST",
   "QUORUM_AT_RISK",
@@ -16,9 +16,8 @@ const refusals: ReadonlySet<EngineErrorCode> = new Set<EngineErrorCode>([
 const pauseMs = 150;
 
 /**
- * Asks for a change of the members until it is known what came of it. There is one change at a
- * time: who is refused for another reason than a change under way knows that no earlier attempt of
- * the same change waits for its commit.
+ * Retries a membership change until its outcome is known. Only one change runs at a time, so any
+ * refusal other than CHANGE_IN_PROGRESS proves that no earlier attempt is awaiting commit.
  */
 export async function settle(ask: () => Promise<unknown>, withinMs: number): Promise<Settled> {
   const deadlineMs = performance.now() + withinMs;
@@ -30,7 +29,7 @@ export async function settle(ask: () => Promise<unknown>, withinMs: number): Pro
     } catch (error) {
       if (!isEngineError(error)) throw error;
       const { code, outcome, message } = error;
-      // It asks for what is so already.
+      // An earlier attempt succeeded, so the change is now redundant.
       if (code === "INVALID_REQUEST" && mayHaveHappened) return { kind: "done" };
       if (refusals.has(code)) return { kind: "refused", code };
       mayHaveHappened ||= outcome === "unknown";

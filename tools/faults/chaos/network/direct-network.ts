@@ -1,10 +1,10 @@
 import type { Prng } from "@d-engine/simulator";
 import type { Host } from "./host.js";
-import type { NodePlaces } from "./network.js";
+import type { NodeLocations } from "./network.js";
 import { freePorts } from "./ports.js";
 
-/** Nodes on ports of this machine with nothing in between. */
-export class DirectNetwork implements NodePlaces {
+/** Nodes on local ports, with no proxy in between. */
+export class DirectNetwork implements NodeLocations {
   readonly #ports: readonly number[];
 
   private constructor(ports: readonly number[]) {
@@ -28,10 +28,10 @@ export class DirectNetwork implements NodePlaces {
   }
 
   joined(): void {
-    // Nobody asks who is where.
+    // This network does not track processes.
   }
 
   left(): void {
-    // Nobody asks who is where.
+    // This network does not track processes.
   }
 }

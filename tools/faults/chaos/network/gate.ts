@@ -1,8 +1,8 @@
-/** What one host may send to another: shared by all connections between them. */
+/** Controls the traffic from one host to another, across all their connections. */
 export class Gate {
   #isBlocked = false;
   #delayMs = 0;
-  /** Pieces of traffic that met the block. */
+  /** How many times traffic was held back by a block. */
   heldBack = 0;
   readonly #listeners = new Set<() => void>();
 
@@ -20,13 +20,13 @@ export class Gate {
     for (const listener of [...this.#listeners]) listener();
   }
 
-  /** Calls back after each change; the returned function ends that. */
+  /** Calls `listener` after each change. Returns a function that unsubscribes. */
   onChange(listener: () => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   }
 
-  /** Resolves when traffic may pass, at once if it may now; to false if `signal` aborts first. */
+  /** Resolves to true once traffic may pass, or to false if `signal` aborts first. */
   open(signal: AbortSignal): Promise<boolean> {
     if (signal.aborted) return Promise.resolve(false);
     if (!this.#isBlocked) return Promise.resolve(true);

@@ -1,6 +1,6 @@
 /**
- * A place in the network: `n` from 1 on is the machine of node n, on which some clients run as
- * well; 0 is where the other clients are.
+ * A machine in the simulated network. Host n runs node n and some clients. Host 0 runs only
+ * clients.
  */
 export type Host = number;
 

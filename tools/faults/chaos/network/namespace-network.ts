@@ -7,17 +7,16 @@ import type { Network } from "./network.js";
 const run = promisify(execFile);
 
 const nodePort = 9081;
-/** A hardware address that nobody has: what is sent there is lost without a word. */
+/** An unused MAC address. Packets sent to it are silently dropped. */
 const nowhere = "02:dc:00:00:ff:ff";
 const interfaceName = "eth0";
 
 /**
- * A network namespace for every node, all on one bridge of this machine; this process and the
- * clients of no node are on the bridge itself. A direction is blocked by giving the sender a wrong
- * hardware address for the receiver, so that its packets are lost while the others' arrive: what
- * TCP makes of that is the kernel's, with its retransmissions and its rising pauses.
+ * One network namespace per node, all attached to a bridge on which this process and the outside
+ * clients live. A direction is blocked by giving the sender a wrong MAC address for the receiver,
+ * so only its packets are dropped. TCP retransmission and backoff are then the kernel's own.
  *
- * Needs root and the `ip` and `ss` tools; `unavailable` tells why it cannot be had.
+ * Needs root, `ip` and `ss`; see `unavailable`.
  */
 export class NamespaceNetwork implements Network {
   readonly kind = "namespaces";
@@ -33,7 +32,7 @@ export class NamespaceNetwork implements Network {
     this.#hosts = Array.from({ length: nodeCount + 1 }, (_, host) => host);
   }
 
-  /** Why this machine cannot make namespaces for this process; `undefined` when it can. */
+  /** Returns why namespaces cannot be created here, or `undefined` if they can. */
   static async unavailable(): Promise<string | undefined> {
     if (process.platform !== "linux") return "network namespaces need Linux";
     const probe = `dcprobe${process.pid}`;
@@ -48,7 +47,7 @@ export class NamespaceNetwork implements Network {
       }
       return undefined;
     } catch (error) {
-      return `network namespaces cannot be made: ${(error as Error).message.trim()}`;
+      return `cannot create network namespaces: ${(error as Error).message.trim()}`;
     }
   }
 
@@ -77,11 +76,11 @@ export class NamespaceNetwork implements Network {
   }
 
   joined(): void {
-    // A process is where its namespace is.
+    // The namespace already determines a process's host.
   }
 
   left(): void {
-    // A process is where its namespace is.
+    // The namespace already determines a process's host.
   }
 
   block(from: Host, to: Host): Promise<void> {
@@ -93,20 +92,20 @@ export class NamespaceNetwork implements Network {
   }
 
   delay(): void {
-    throw new Error("this kernel network cannot delay; see canDelay");
+    throw new Error("the namespace network cannot delay traffic; check canDelay");
   }
 
-  /** Both ends forget their connections to each other; a reset tells, if it arrives. */
+  /** Destroys the connections on both hosts. Each side sends a reset, which may be blocked. */
   async cut(one: Host, other: Host): Promise<void> {
     await Promise.all([this.#forget(one, other), this.#forget(other, one)]);
   }
 
-  /** The machine is gone for good: nobody answers for its address, and nobody says so. */
+  /** Disconnects a host permanently. Packets to its address are silently dropped. */
   async unplug(host: Host): Promise<void> {
     await run("ip", ["link", "del", this.#namespace(host)]);
   }
 
-  /** Segments that the nodes had to send again. */
+  /** Returns the number of TCP segments that the nodes have retransmitted. */
   async heldBack(): Promise<number> {
     let sum = 0;
     for (const host of this.#hosts.slice(1)) {
@@ -129,7 +128,7 @@ export class NamespaceNetwork implements Network {
     await run("ip", ["addr", "add", `${this.#ip(OUTSIDE)}/24`, "dev", bridge]);
     await run("ip", ["link", "set", bridge, "up"]);
     for (const host of this.#hosts.slice(1)) await this.#makeHost(host);
-    // Known from the start: no question for an address has to pass a blocked direction.
+    // Set static ARP entries, so that no ARP request has to cross a blocked link.
     for (const from of this.#hosts) {
       for (const to of this.#hosts) if (to !== from) await this.unblock(from, to);
     }
@@ -167,7 +166,7 @@ export class NamespaceNetwork implements Network {
       try {
         execFileSync("ip", command, { stdio: "ignore" });
       } catch {
-        // It was not made, or is gone already.
+        // It was never created, or is already gone.
       }
     }
   }

@@ -1,35 +1,35 @@
 import type { Host } from "./host.js";
 
-/** Where the nodes of a cluster are. */
-export interface NodePlaces {
-  /** `host:port` under which everybody knows the node. */
+/** Locates the nodes of a cluster. */
+export interface NodeLocations {
+  /** The node's advertised `host:port`. */
   addressOf(node: Host): string;
-  /** `host:port` to which the node itself binds. */
+  /** The `host:port` that the node binds to. */
   listenAddressOf(node: Host): string;
-  /** What to put before a command so that it runs on this host. */
+  /** The prefix that makes a command run on this host. */
   commandPrefix(host: Host): readonly string[];
-  /** A process was started on this host. */
+  /** Registers a process that was started on this host. */
   joined(host: Host, pid: number): void;
   left(pid: number): void;
 }
 
 /**
- * What lies between the processes of one machine so that it can be broken: every connection to a
- * node passes it, and it knows from which host to which. All hosts reach each other at first.
+ * A breakable network between the processes of one machine. Every connection to a node passes
+ * through it, attributed to a source and target host. Initially all hosts are connected.
  */
-export interface Network extends NodePlaces {
+export interface Network extends NodeLocations {
   readonly kind: "proxy" | "namespaces";
-  /** From now on nothing that `from` sends arrives at `to`; nobody is told. */
+  /** Silently blocks all traffic from `from` to `to`. */
   block(from: Host, to: Host): Promise<void>;
-  /** Undoes `block`. What was held back arrives now, unless its connection was cut. */
+  /** Undoes `block`. Held-back traffic is delivered, unless its connection was cut. */
   unblock(from: Host, to: Host): Promise<void>;
-  /** Whether `delay` can be used. */
+  /** Whether `delay` is supported. */
   readonly canDelay: boolean;
-  /** Holds everything that `from` sends to `to` back for this long; 0 for not at all. */
+  /** Delays all traffic from `from` to `to`. 0 removes the delay. */
   delay(from: Host, to: Host, milliseconds: number): void;
-  /** Breaks the connections between the two, as both notice if they can. */
+  /** Resets all connections between two hosts. */
   cut(one: Host, other: Host): Promise<void>;
-  /** How often so far something that was sent met a block. */
+  /** Returns how many times traffic has been held back by a block. */
   heldBack(): Promise<number>;
   close(): Promise<void>;
 }

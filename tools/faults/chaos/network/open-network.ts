@@ -3,7 +3,7 @@ import { NamespaceNetwork } from "./namespace-network.js";
 import type { Network } from "./network.js";
 import { ProxyNetwork } from "./proxy-network.js";
 
-/** Builds the network between the hosts of a run. Rejects, saying why, where it cannot be had. */
+/** Opens the network for a run. Rejects with the reason if this machine does not support it. */
 export async function openNetwork(
   kind: Network["kind"],
   nodeCount: number,
@@ -19,6 +19,6 @@ export async function openNetwork(
 
 async function openNamespaces(nodeCount: number, random: Prng): Promise<Network> {
   const reason = await NamespaceNetwork.unavailable();
-  if (reason !== undefined) throw new Error(`${reason}; --network proxy needs nothing`);
+  if (reason !== undefined) throw new Error(`${reason}; use --network proxy instead`);
   return await NamespaceNetwork.open(nodeCount, random);
 }

@@ -1,7 +1,7 @@
 import type { Socket } from "node:net";
 import type { Gate } from "./gate.js";
 
-/** Beyond this a sender feels the back-pressure of what is held back. */
+/** The sender gets backpressure once this many bytes are held back. */
 const heldBytesMax = 256 * 1024;
 
 type Piece =
@@ -9,9 +9,9 @@ type Piece =
   | { readonly kind: "end"; readonly dueMs: number };
 
 /**
- * One direction of one connection. Everything that the source sends arrives at the sink in order,
- * when the gate lets it; the end of the stream too, so that behind a block even a dead sender
- * looks alive. Holds a bounded number of bytes; beyond it the source is not read.
+ * One direction of a connection. Delivers the source's bytes to the sink in order, when the gate
+ * allows. End of stream is gated too, so a dead sender looks alive during a block. Stops reading
+ * the source when its buffer is full.
  */
 export class Pipe {
   readonly #source: Socket;

@@ -5,13 +5,13 @@ import { Pipe } from "./pipe.js";
 export interface ProxiedConnectionOptions {
   readonly caller: Socket;
   readonly nodePort: number;
-  /** From the caller to the node, and back. */
+  /** The gate from the caller to the node. `back` is the reverse. */
   readonly forth: Gate;
   readonly back: Gate;
   readonly onClosed: () => void;
 }
 
-/** A connection from a caller to a node, with both gates on the way. */
+/** A connection from a caller to a node, gated in both directions. */
 export class ProxiedConnection {
   readonly #options: ProxiedConnectionOptions;
   readonly #ended = new AbortController();
@@ -25,7 +25,7 @@ export class ProxiedConnection {
     void this.#begin();
   }
 
-  /** Breaks both halves at once, with a reset. */
+  /** Resets both sides immediately. */
   cut(): void {
     if (this.#ended.signal.aborted) return;
     this.#ended.abort();
@@ -35,7 +35,7 @@ export class ProxiedConnection {
     this.#options.onClosed();
   }
 
-  /** A connection comes about only when packets pass in both directions. */
+  /** Connects only once both directions are open, as a TCP handshake would. */
   async #begin(): Promise<void> {
     const { caller, nodePort, forth, back } = this.#options;
     const { signal } = this.#ended;
@@ -50,11 +50,11 @@ export class ProxiedConnection {
     this.#pipes = [new Pipe(caller, node, forth), new Pipe(node, caller, back)];
   }
 
-  /** One side is gone; the other hears of it when the gate lets the news pass. */
+  /** Propagates a close to the other side once the gate is open. */
   async #after(gate: Gate, other: () => Socket | undefined): Promise<void> {
     if (!(await gate.open(this.#ended.signal))) return;
     if (other()?.destroyed !== false) return this.cut();
-    // What the dead side sent before its end is still to arrive, if nothing holds it back.
+    // Allow time to deliver what the closed side has already sent.
     const flushMs = gate.delayMs + 50;
     setTimeout(() => this.cut(), flushMs).unref();
   }

@@ -14,15 +14,15 @@ interface Listener {
   readonly server: Server;
 }
 
-/** One connection with the two hosts at its ends. */
-interface Passing {
+/** A proxied connection and the hosts at its ends. */
+interface OpenConnection {
   readonly hosts: readonly [Host, Host];
   readonly connection: ProxiedConnection;
 }
 
 /**
- * A TCP proxy before every node, in this process. All members and clients know a node by its
- * proxy; from which host a connection comes is found out by the process that holds its other end.
+ * An in-process TCP proxy in front of every node. Members and clients know only the proxy's
+ * address. A connection's source host is found from the process that owns the client socket.
  */
 export class ProxyNetwork implements Network {
   readonly kind = "proxy";
@@ -31,7 +31,7 @@ export class ProxyNetwork implements Network {
   readonly #gates = new Map<string, Gate>();
   readonly #hostOfPid = new Map<number, Host>();
   readonly #owners = new SocketOwners(() => this.#hostOfPid.keys());
-  readonly #passing = new Set<Passing>();
+  readonly #connections = new Set<OpenConnection>();
   #closed = false;
 
   private constructor() {
@@ -86,20 +86,20 @@ export class ProxyNetwork implements Network {
   }
 
   async cut(one: Host, other: Host): Promise<void> {
-    for (const { hosts, connection } of [...this.#passing]) {
+    for (const { hosts, connection } of [...this.#connections]) {
       if (hosts.includes(one) && hosts.includes(other)) connection.cut();
     }
   }
 
   async close(): Promise<void> {
     this.#closed = true;
-    for (const { connection } of [...this.#passing]) connection.cut();
+    for (const { connection } of [...this.#connections]) connection.cut();
     const servers = [...this.#listeners.values()].map(({ server }) => server);
     await Promise.all(servers.map((server) => new Promise((resolve) => server.close(resolve))));
   }
 
   async #listen(node: Host, publicPort: number, nodePort: number): Promise<void> {
-    // Half-open, because the end of one direction must pass a gate like everything else.
+    // Allow half-open sockets, because a FIN must pass the gate like any other traffic.
     const server = createServer({ allowHalfOpen: true, noDelay: true }, (caller) => {
       void this.#accept(listener, caller);
     });
@@ -112,7 +112,7 @@ export class ProxyNetwork implements Network {
   }
 
   async #accept({ node, nodePort }: Listener, caller: Socket): Promise<void> {
-    caller.on("error", () => undefined); // a caller that is gone needs nothing more
+    caller.on("error", () => undefined); // a disconnected caller needs no handling
     const pid =
       caller.remotePort === undefined ? undefined : await this.#owners.ownerOf(caller.remotePort);
     const host = pid === undefined ? undefined : this.#hostOfPid.get(pid);
@@ -120,17 +120,17 @@ export class ProxyNetwork implements Network {
       caller.destroy();
       return;
     }
-    const passing: Passing = {
+    const passing: OpenConnection = {
       hosts: [host, node],
       connection: new ProxiedConnection({
         caller,
         nodePort,
         forth: this.#gate(host, node),
         back: this.#gate(node, host),
-        onClosed: () => this.#passing.delete(passing),
+        onClosed: () => this.#connections.delete(passing),
       }),
     };
-    this.#passing.add(passing);
+    this.#connections.add(passing);
   }
 
   #gate(from: Host, to: Host): Gate {

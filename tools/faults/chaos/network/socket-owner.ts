@@ -1,12 +1,11 @@
 import { readdirSync, readFileSync, readlinkSync } from "node:fs";
 
 /**
- * Finds which of some processes holds the TCP socket that is bound to a port of 127.0.0.1 at its
- * own end: the kernel's table names the socket, and the open files of a process name theirs. Linux
- * only.
+ * Finds which process owns the TCP socket with a given local port on 127.0.0.1, by matching inodes
+ * from /proc/net/tcp with the processes' open files. Linux only.
  *
- * Nodes that come back are called by everybody at once. Those calls share one look, which is a few
- * milliseconds; a look for each would hold connections up for longer than callers wait.
+ * A restarted node gets many connections at once. They share one scan of a few milliseconds,
+ * because a scan for each would outlast the callers' timeouts.
  */
 export class SocketOwners {
   #wanted: { readonly port: number; readonly found: (pid: number | undefined) => void }[] = [];
@@ -16,15 +15,15 @@ export class SocketOwners {
     this.#pids = pids;
   }
 
-  /** The process; `undefined` when none holds it, or does no longer. */
+  /** Resolves with the owner's PID, or `undefined` if no process owns the socket. */
   ownerOf(port: number): Promise<number | undefined> {
     return new Promise((found) => {
       this.#wanted.push({ port, found });
-      if (this.#wanted.length === 1) setImmediate(() => this.#look());
+      if (this.#wanted.length === 1) setImmediate(() => this.#scan());
     });
   }
 
-  #look(): void {
+  #scan(): void {
     const wanted = this.#wanted;
     this.#wanted = [];
     const inodes = inodesOf(new Set(wanted.map(({ port }) => hexPort(port))));
@@ -39,7 +38,7 @@ export class SocketOwners {
 const hexPort = (port: number): string => port.toString(16).toUpperCase().padStart(4, "0");
 const linkTo = (inode: string): string => `socket:[${inode}]`;
 
-/** The sockets at these ports. */
+/** Maps each local port to its socket's inode. */
 function inodesOf(ports: ReadonlySet<string>): Map<string, string> {
   const inodes = new Map<string, string>();
   for (const [table, address] of [
@@ -57,7 +56,7 @@ function inodesOf(ports: ReadonlySet<string>): Map<string, string> {
   return inodes;
 }
 
-/** Which of the processes has which of these open. */
+/** Maps each socket link to the PID that has it open. */
 function ownersOf(links: ReadonlySet<string>, pids: Iterable<number>): Map<string, number> {
   const owners = new Map<string, number>();
   for (const pid of pids) {
@@ -71,10 +70,10 @@ function ownersOf(links: ReadonlySet<string>, pids: Iterable<number>): Map<strin
   return owners;
 }
 
-/** Processes end, and files are closed, while they are looked at. */
-function unlessGone<T>(look: () => T): T | undefined {
+/** Processes may exit, and files may close, during a scan. */
+function unlessGone<T>(read: () => T): T | undefined {
   try {
-    return look();
+    return read();
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     if (code === "ENOENT" || code === "ESRCH") return undefined;

@@ -1,4 +1,4 @@
-// A program with an engine, which its parent drives through IPC. See `engine-process.ts`.
+// Runs an engine that the parent process drives over IPC. See `engine-process.ts`.
 import { closeSync, openSync, writeSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 
@@ -15,7 +15,7 @@ const { acquireLock } = await import("d-engine/coordination");
 const send = (message) => process.connected && process.send?.(message);
 /** @param {any} error */
 const described = (error) => ({ code: error.code, message: error.message, outcome: error.outcome });
-/** The monotonic clock of the machine, which all processes share. */
+/** The system-wide monotonic clock. */
 const nowMs = () => Number(process.hrtime.bigint() / 1_000n) / 1_000;
 
 /** @type {any} */
@@ -26,7 +26,7 @@ let client;
 const descriptors = [];
 let isWriting = false;
 
-/** Journals each acknowledged write at once, so that a kill loses one line at most. */
+/** Journals each acknowledged write immediately, so that a kill loses at most one line. */
 async function write(/** @type {string} */ prefix, /** @type {number} */ journal) {
   for (let count = 0; isWriting; count++) {
     const [key, beganMs] = [`${prefix}/${count}`, nowMs()];
@@ -82,7 +82,7 @@ const operations = {
   close: () => engine.close(),
 };
 
-// An engine that hosts others must not outlive the run that started it.
+// A hosting engine must not outlive the run that started it.
 process.on("disconnect", () => {
   if (isWriting) process.exit();
 });

@@ -12,7 +12,7 @@ export interface EngineOptions {
   readonly clockShiftMs?: number;
   readonly user?: { readonly uid: number; readonly gid: number };
   readonly cwd?: string;
-  /** A command line that runs the process, such as `unshare --net`. */
+  /** A command prefix, such as `unshare --net`. */
   readonly wrapper?: readonly string[];
 }
 
@@ -22,13 +22,13 @@ export interface ReportedError {
   readonly outcome?: string;
 }
 
-/** The operations of the program, with their arguments and results. */
+/** The child process's operations, with their arguments and results. */
 interface Operations {
   start(): undefined;
   hostPid(): number | undefined;
   put(key: string, value: string, timeoutMs?: number): number;
   get(key: string): string | undefined;
-  /** All keys, each with how often it was written. */
+  /** Returns every key with its version. */
   versions(): readonly (readonly [string, number])[];
   lock(name: string, timeoutMs?: number): undefined;
   startWriting(prefix: string, journal: string): undefined;
@@ -47,27 +47,27 @@ interface Message {
   readonly atMs?: number;
 }
 
-/** The same file whether this module runs as source or from `dist`. */
+/** Resolves to the same file whether this module runs from source or from `dist`. */
 const script = join(
   import.meta.dirname.replace(/[/\\]dist([/\\]ownership)$/, "$1"),
   "engine-main.mjs",
 );
 const descriptorsMax = 256;
 
-/** The clock that `beganMs` and `closedAtMs` are read from. */
+/** The system-wide monotonic clock, used for `beganMs` and `closedAtMs`. */
 export function machineMs(): number {
   return Number(process.hrtime.bigint() / 1_000n) / 1_000;
 }
 
-/** A process with an engine. Unix only. */
+/** A child process that runs an engine. Unix only. */
 export class EngineProcess implements AsyncDisposable {
-  /** The log of the engine. */
+  /** The engine's log lines. */
   readonly lines: string[] = [];
   readonly lostLocks: string[] = [];
-  /** Set when `engine.closed` has resolved; empty if it did so without an error. */
+  /** Set once `engine.closed` has resolved; empty after a clean close. */
   closed: ReportedError | undefined;
   closedAtMs: number | undefined;
-  /** Resolves to the exit code, or to the signal. */
+  /** Resolves with the exit code or signal. */
   readonly exited: Promise<number | string>;
   readonly #child: ChildProcess;
   readonly #calls = new Map<number, (message: Message) => void>();
@@ -101,7 +101,7 @@ export class EngineProcess implements AsyncDisposable {
     return this.#hasExited;
   }
 
-  /** Rejects with an error that has the code, message and outcome of the one in the process. */
+  /** Runs an operation in the child. A rejection carries the original code, message and outcome. */
   call<Name extends keyof Operations>(
     name: Name,
     ...args: Parameters<Operations[Name]>
@@ -131,7 +131,7 @@ export class EngineProcess implements AsyncDisposable {
     this.#child.kill(signal);
   }
 
-  /** Ends the program without closing its engine: it runs out of work, calls `process.exit`, or is killed. */
+  /** Ends the process without closing its engine: by going idle, `process.exit` or SIGKILL. */
   end(how: "idle" | "exit" | "kill"): Promise<number | string> {
     if (how === "kill") this.signal("SIGKILL");
     else if (how === "idle") this.#child.disconnect();

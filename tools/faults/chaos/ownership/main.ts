@@ -5,20 +5,21 @@ import { parseArgs } from "node:util";
 import { runProgram } from "../run-program.js";
 import { runOwnership } from "./run-ownership.js";
 
-const help = `Shares a data directory between processes that write all the time. Kills and freezes them, takes their file
-descriptors, and deletes, moves and copies the directory or its lock files. Two processes must never have the log
-open, and every acknowledged write must be there unless its directory was deleted. Linux only.
+const help = `Shares a data directory between continuously writing processes. Kills and freezes them,
+exhausts their file descriptors, and deletes, moves and copies the directory or its lock files. Two
+processes must never have the log open, and every acknowledged write must survive unless its
+directory was deleted. Linux only.
 
 Usage: npm run ownership -- [options]
 
-  --faults N       how many faults to inflict (default 60)
-  --processes N    from 2 to 8 (default: drawn)
-  --platform NAME  takes the code paths of another system, such as darwin
-  --seed N         draws the same faults again (default: drawn, and printed)
-  --dir PATH       where the data goes; it is kept after a failure (default ./.chaos)
+  --faults N       number of faults (default 60)
+  --processes N    number of processes, 2 to 8 (default: random)
+  --platform NAME  use the code paths of another platform, such as darwin
+  --seed N         repeat a run's faults (default: random, printed)
+  --dir PATH       data folder, kept after a failure (default ./.chaos)
   --help
 
-Exit codes: 0 nothing found, 1 a promise was broken, 2 wrong arguments.`;
+Exit codes: 0 passed, 1 a guarantee was broken, 2 bad arguments.`;
 
 function parse() {
   const { values } = parseArgs({

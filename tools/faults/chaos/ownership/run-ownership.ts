@@ -24,7 +24,7 @@ export interface OwnershipReport {
   readonly processes: number;
   readonly faults: Readonly<Record<string, number>>;
   readonly acknowledged: number;
-  /** The longest time from a deletion or move to `engine.closed`. */
+  /** The longest time from deleting or moving the directory until `engine.closed`. */
   readonly stopMsMax: number;
 }
 
@@ -50,9 +50,9 @@ const run = promisify(execFile);
 const sampleMs = 25;
 
 /**
- * Shares a directory between processes that write all the time, and inflicts one fault after the other. Rejects
- * if two processes ever have the log open, or if an acknowledged write is missing from a directory that was not
- * deleted. Linux only.
+ * Injects one fault after another into continuously writing processes that share a directory.
+ * Rejects if two processes ever have the log open, or if a surviving directory loses an
+ * acknowledged write. Linux only.
  */
 export async function runOwnership(options: OwnershipOptions): Promise<OwnershipReport> {
   await using ownership = new OwnershipRun(options);
@@ -95,7 +95,7 @@ class OwnershipRun implements AsyncDisposable {
         this.#options.progress(`${count}: ${fault}`);
         await this[fault]();
         await this.#refill();
-        await this.#store.verify(this.#anyone());
+        await this.#store.verify(this.#randomProcess());
         faults[fault] = (faults[fault] ?? 0) + 1;
       }
       await this.#store[Symbol.asyncDispose]();
@@ -114,7 +114,7 @@ class OwnershipRun implements AsyncDisposable {
     await (await this.#host()).end("kill");
   }
 
-  /** Sometimes all of them. */
+  /** Kills a random subset of the processes, possibly all. */
   async killAny(): Promise<void> {
     const victims = this.#store.running.filter(() => this.#below(2) === 0);
     await Promise.all(victims.map((victim) => victim.end("kill")));
@@ -127,7 +127,7 @@ class OwnershipRun implements AsyncDisposable {
   }
 
   async exit(): Promise<void> {
-    await this.#anyone().end("exit");
+    await this.#randomProcess().end("exit");
   }
 
   /** A stopped host cannot restore its lock files, so only the kernel's lock keeps the newcomer out. */
@@ -160,9 +160,11 @@ class OwnershipRun implements AsyncDisposable {
     else await this.#challenge(() => undefined);
   }
 
-  /** Replaces a process by one that reaches the directory through a link, which then leads elsewhere. */
+  /**
+   * Replaces a process with one that opens the directory through a symlink, then replaces the link.
+   */
   async removeLink(): Promise<void> {
-    await this.#anyone().end("kill");
+    await this.#randomProcess().end("kill");
     const link = this.#newPath("link");
     symlinkSync(this.#dataDir, link);
     await this.#store.add({ dataDir: link });
@@ -175,13 +177,13 @@ class OwnershipRun implements AsyncDisposable {
     await using store = this.#newStore(copy, acknowledged);
     await store.verify(await store.add());
     await store.allWrite();
-    const versions = await this.#anyone().call("versions");
+    const versions = await this.#randomProcess().call("versions");
     if (versions.some(([key]) => key.startsWith(`${store.name}-`))) {
-      throw new Error("a write to the copy has arrived in the original");
+      throw new Error("a write to the copy appeared in the original");
     }
   }
 
-  /** The command races with processes that start on the directory. */
+  /** Races a CLI command against processes that are starting on the directory. */
   async command(): Promise<void> {
     await Promise.all(this.#store.running.map((each) => each.end("kill")));
     const cli = join(this.#options.root, "packages/d-engine/bin/d-engine.js");
@@ -221,7 +223,7 @@ class OwnershipRun implements AsyncDisposable {
     await this.#store[Symbol.asyncDispose]();
   }
 
-  /** Takes the directory away, sometimes kills the host before it notices, and goes on with the next store. */
+  /** Removes the directory, sometimes kills the host before it notices, and starts a new store. */
   async #lose(
     remove: () => void,
     movedTo?: string,
@@ -232,7 +234,7 @@ class OwnershipRun implements AsyncDisposable {
     remove();
     const lostMs = machineMs();
     if (this.#below(3) === 0) await host.end("kill");
-    await until("all engines stop", () => store.running.every(({ closed }) => closed));
+    await until("all engines to stop", () => store.running.every(({ closed }) => closed));
     for (const { pid, closed, closedAtMs } of store.running) {
       if (closed?.code !== "DATA_DIR_LOST")
         throw new Error(`${pid} stopped with: ${closed?.message}`);
@@ -246,7 +248,7 @@ class OwnershipRun implements AsyncDisposable {
     this.#store = this.#newStore(this.#dataDir, inherited);
   }
 
-  /** Copies the directory as a volume snapshot does, at one instant. */
+  /** Copies the directory at a single instant, like a volume snapshot. */
   async #copy(): Promise<{ copy: string; acknowledged: readonly Acknowledged[] }> {
     const copy = this.#newPath("copy");
     const all = this.#store.running;
@@ -261,12 +263,13 @@ class OwnershipRun implements AsyncDisposable {
     return { copy, acknowledged };
   }
 
-  /** Starts a process while the host is impaired. It must end up as a guest. */
+  /** Starts a process while the host is impaired. The newcomer must become a guest. */
   async #challenge(recover: () => unknown): Promise<void> {
     const host = this.#store.writers()[0];
     const recovered = sleep(500 + this.#below(1_500)).then(recover);
     const [newcomer] = await Promise.all([this.#store.add(), recovered]);
-    if ((await this.#host()) !== host) throw new Error("a live host has lost the directory");
+    if ((await this.#host()) !== host)
+      throw new Error("a live host lost ownership of the directory");
     await newcomer.end("kill");
   }
 
@@ -292,11 +295,11 @@ class OwnershipRun implements AsyncDisposable {
   }
 
   async #host(): Promise<EngineProcess> {
-    await until("a process hosts", () => this.#store.writers().length > 0);
+    await until("a process to become the host", () => this.#store.writers().length > 0);
     return this.#store.writers()[0]!;
   }
 
-  #anyone(): EngineProcess {
+  #randomProcess(): EngineProcess {
     const { running } = this.#store;
     return running[this.#below(running.length)]!;
   }

@@ -10,7 +10,7 @@ export interface Acknowledged {
   readonly beganMs: number;
 }
 
-/** Small log files, so that a run of seconds rolls and purges them. */
+/** Small segments, so that even a short run rolls and purges them. */
 export const SETTINGS = {
   segmentBytes: 256 * 1024,
   valueBytesMax: 16 * 1024,
@@ -20,22 +20,23 @@ export const SETTINGS = {
 
 const waitMsMax = 40_000;
 
-/** Polls until `isDone`. Throws if that takes so long that something must be stuck. */
+/** Polls until `isDone`, or throws after `waitMsMax`. */
 export async function until(what: string, isDone: () => boolean | Promise<boolean>): Promise<void> {
   const deadlineMs = performance.now() + waitMsMax;
   while (!(await isDone())) {
-    if (performance.now() > deadlineMs) throw new Error(`${what}: not within ${waitMsMax} ms`);
+    if (performance.now() > deadlineMs)
+      throw new Error(`timed out after ${waitMsMax} ms waiting for ${what}`);
     await sleep(20);
   }
 }
 
-/** One store, from its creation until its directory is deleted or moved, with the processes that write to it. */
+/** A store and its writer processes, from creation until its directory is deleted or moved. */
 export class SharedStore implements AsyncDisposable {
   readonly name: string;
   readonly #journal: string;
   readonly #options: EngineOptions;
   readonly #all: EngineProcess[] = [];
-  /** Keys that a restored store holds from its beginning. */
+  /** The writes that a restored store starts with. */
   readonly #inherited: readonly Acknowledged[];
 
   constructor(
@@ -54,7 +55,7 @@ export class SharedStore implements AsyncDisposable {
     return this.#all.filter(({ hasExited }) => !hasExited);
   }
 
-  /** Starts a process, and resolves to it when it writes. */
+  /** Starts a process and resolves with it once it is writing. */
   async add(options: Partial<EngineOptions> = {}): Promise<EngineProcess> {
     const added = new EngineProcess({ ...this.#options, ...options });
     const prefix = `${this.name}-${this.#all.push(added)}`;
@@ -63,7 +64,9 @@ export class SharedStore implements AsyncDisposable {
     return added;
   }
 
-  /** The processes that have the log open. A second look rules out one that closed it during the first. */
+  /**
+   * Returns the processes that have the log open. Scans twice, to exclude one that just closed it.
+   */
   writers(): readonly EngineProcess[] {
     if (!existsSync(this.#options.dataDir)) return [];
     const directory = realpathSync(this.#options.dataDir);
@@ -83,10 +86,10 @@ export class SharedStore implements AsyncDisposable {
     return [...this.#inherited, ...own];
   }
 
-  /** Resolves when every running process has had another write acknowledged. Throws if an engine has stopped. */
+  /** Waits for another acknowledged write from every process. Throws if an engine has stopped. */
   async allWrite(): Promise<void> {
     const before = this.acknowledged().length;
-    await until(`every process of ${this.name} writes`, () => {
+    await until(`every process of ${this.name} to write`, () => {
       const stopped = this.running.find(({ closed }) => closed !== undefined);
       if (stopped) throw new Error(`process ${stopped.pid} stopped: ${stopped.closed?.message}`);
       const writers = new Set(
@@ -100,7 +103,9 @@ export class SharedStore implements AsyncDisposable {
     });
   }
 
-  /** Throws unless `reader` finds each acknowledged write exactly once, and no revision was given out twice. */
+  /**
+   * Checks that `reader` sees each acknowledged write exactly once, and that revisions are unique.
+   */
   async verify(reader: EngineProcess): Promise<void> {
     const acknowledged = this.acknowledged();
     const versions = new Map(await reader.call("versions"));

@@ -3,23 +3,25 @@ import type { ServiceGaps } from "./service-gaps.js";
 
 export interface ActOptions {
   readonly pods: PodSet;
-  /** What pods of this version are made from. */
+  /** The pod template of the current version. */
   readonly today: PodTemplate;
-  /** Measures during the act. */
+  /** Measures write outages during the act. */
   readonly gaps: ServiceGaps;
 }
 
-/** What may happen to three pods, under load, one after the other. */
+/** The operations that can be applied to three pods under load. */
 export const POD_ACTS = {
-  /** `kill -9` of leaders, which start again in their pods: what the other acts are compared with. */
+  /** Kills the leader and restarts it in the same pod. The baseline for the other acts. */
   failover: ({ pods }) => repeat(2, () => restartLeader(pods)),
-  /** A new pod for each, with the volume of the one before. */
+  /** Replaces each pod in turn, keeping its volume. */
   rolling: ({ pods }) => inTurn((pod) => replace(pods, pod)),
-  /** The same without volumes. */
+  /** Replaces each pod in turn, with an empty volume. */
   empty: ({ pods }) => inTurn((pod) => replace(pods, pod, () => pods.emptyVolume(pod))),
-  /** All pods go at once, and their volumes are attached to new ones. Measured is the time from when those listen. */
+  /**
+   * Replaces all pods at once, keeping their volumes. The outage is measured from when they listen.
+   */
   together: ({ pods, gaps }) => replaceAll(pods, gaps),
-  /** From the first release, and what its manifest gives each pod, to this version and one configuration. */
+  /** Upgrades from the first release's per-pod settings to this version's single configuration. */
   upgrade: async ({ pods, today }) => {
     pods.template = today;
     await inTurn((pod) => replace(pods, pod));
@@ -28,14 +30,14 @@ export const POD_ACTS = {
 
 export type PodAct = keyof typeof POD_ACTS;
 
-/** There is always a majority, and leaders hand over: no call may fail. */
+/** Acts that keep a majority and transfer leadership, so no call may fail. */
 export const IN_TURN: ReadonlySet<PodAct> = new Set(["rolling", "empty", "upgrade"]);
 
 async function repeat(times: number, work: () => Promise<void>): Promise<void> {
   for (let time = 0; time < times; time++) await work();
 }
 
-/** The last one first, as a StatefulSet does; each when the one before is ready. */
+/** Goes from the highest ordinal down, one pod at a time, as a StatefulSet does. */
 async function inTurn(work: (pod: number) => Promise<void>): Promise<void> {
   for (const pod of [...PODS].reverse()) await work(pod);
 }
@@ -57,6 +59,6 @@ async function replaceAll(pods: PodSet, gaps: ServiceGaps): Promise<void> {
   await Promise.all(PODS.map((pod) => pods.delete(pod)));
   for (const pod of PODS) pods.create(pod);
   await Promise.all(PODS.map((pod) => pods.listening(pod)));
-  gaps.beginAgain();
+  gaps.reset();
   await Promise.all(PODS.map((pod) => pods.ready(pod)));
 }

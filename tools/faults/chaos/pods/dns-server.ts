@@ -5,16 +5,18 @@ const port = 53;
 const headerBytes = 12;
 const typeA = 1;
 const noSuchName = 3;
-/** Answer, authoritative, recursion desired and available. */
+/** Response, authoritative, recursion desired and available. */
 const answerFlags = 0x8580;
-/** Points to the name of the question, which is right behind the header. */
+/** A compression pointer to the question's name, which follows the header. */
 const nameOfQuestion = 0xc000 | headerBytes;
-/** Seconds, as Kubernetes tells. The C library of the nodes asks each time all the same. */
+/**
+ * In seconds, as in Kubernetes. The nodes' libc does not cache, so it queries every time anyway.
+ */
 const timeToLive = 5;
 
-/** Answers who asks for a name of `records` with its IPv4 address, and says of others that there are none. */
+/** A DNS server that resolves the names in `records` to IPv4 addresses, and others to NXDOMAIN. */
 export class DnsServer {
-  /** IPv4 addresses by name, in lower case. What is changed here is answered from then on. */
+  /** IPv4 addresses by lowercase name. Changes take effect immediately. */
   readonly records = new Map<string, string>();
   readonly #socket: Socket = createSocket("udp4");
 
@@ -37,7 +39,7 @@ export class DnsServer {
   }
 }
 
-/** `undefined` for what is no question. */
+/** Builds the response, or returns `undefined` for a malformed query. */
 function answerTo(query: Buffer, records: ReadonlyMap<string, string>): Buffer | undefined {
   const labels: string[] = [];
   let at = headerBytes;

@@ -1,9 +1,9 @@
 import { spawnSync } from "node:child_process";
 
 /**
- * Goes before a command: it runs in a network without any way out, with processes and mounts of its
- * own. All that it starts and makes ends with it, network namespaces and bridges too: `ip` keeps the
- * names of its namespaces in a folder that is another one there. `resolvConf` is a file.
+ * Returns a command prefix that runs the command in private network, PID and mount namespaces, with
+ * the file `resolvConf` as /etc/resolv.conf. All child processes, network namespaces and bridges
+ * disappear when the command exits, because /run/netns is private too.
  */
 export function isolated(resolvConf: string): string[] {
   const enter = [
@@ -17,13 +17,13 @@ export function isolated(resolvConf: string): string[] {
   return [...unshare, "sh", "-c", enter, "pods", resolvConf];
 }
 
-/** Why this machine cannot do that, or make networks in there; `undefined` when it can. */
+/** Returns why this machine cannot create nested network namespaces, or `undefined` if it can. */
 export function whyNoPods(): string | undefined {
-  if (process.platform !== "linux") return "needs network namespaces of Linux";
+  if (process.platform !== "linux") return "needs Linux network namespaces";
   const attempt = "ss -h && ip netns add pod && ip link add pod type bridge";
   const [command, ...args] = [...isolated("/dev/null"), "sh", "-c", attempt];
   const { status, error, stderr } = spawnSync(command!, args, { encoding: "utf8" });
   if (status === 0) return undefined;
   const why = (error?.message ?? stderr).trim().split("\n").at(-1);
-  return `needs root, and the tools ip, ss and unshare, to make network namespaces: ${why}`;
+  return `needs root, ip, ss and unshare to create network namespaces: ${why}`;
 }

@@ -1,6 +1,6 @@
 /**
- * Runs three pods in a network with only one version of IP, and writes a key through each. Must run
- * in the namespaces of `isolated`, which also end the pods. Its argument is an `IpVersionRun` as JSON.
+ * Runs three pods in an IPv4-only or IPv6-only network, and writes a key through each. Must run
+ * inside `isolated`, which also cleans up the pods. Takes an `IpVersionRun` as a JSON argument.
  */
 import { execFileSync, spawn } from "node:child_process";
 import { writeFileSync } from "node:fs";
@@ -10,7 +10,7 @@ import { connect } from "@d-engine/client";
 
 export interface IpVersionRun {
   readonly version: 4 | 6;
-  /** The checkout whose command line is built. */
+  /** The root of a built checkout. */
   readonly root: string;
   readonly folder: string;
   readonly pods: readonly { readonly name: string; readonly env: Record<string, string> }[];

@@ -26,13 +26,13 @@ function manifestAddresses(): Record<string, string> {
 
 it.for([
   { version: 6, name: "with IPv6 only" },
-  { version: 4, name: "where IPv6 is disabled" },
+  { version: 4, name: "with IPv6 disabled" },
 ] as const)(
   "the deployment files work $name",
   { timeout: 120_000 },
   async ({ version }, context) => {
     if (why !== undefined) {
-      console.log(`IP versions skipped: ${why}`);
+      console.log(`IP version test skipped: ${why}`);
       context.skip(why);
     }
     const folder = mkdtempSync(join(tmpdir(), "d-engine-ip-"));
@@ -46,9 +46,9 @@ it.for([
     const manifest = manifestAddresses();
     const environments = [
       { ...image, ...manifest },
-      // Compose and Nomad leave both ports to the image.
+      // Compose and Nomad use the image's listen addresses.
       { ...manifest, ...image },
-      // Without the image, as under systemd, the pattern decides where the node listens.
+      // Without the image, as under systemd, the cluster pattern determines the listen address.
       manifest,
     ];
     const run: IpVersionRun = {

@@ -9,32 +9,33 @@ import { whyNoPods } from "./enter.js";
 import { runPods } from "./run-pods.js";
 import { FIRST_RELEASE } from "./templates.js";
 
-const help = `Replaces three nodes under load as Kubernetes replaces pods: each new one has a network and an address of
-its own, which a DNS server tells. Needs root on Linux; nothing leaves the networks that it makes.
+const help = `Replaces three nodes under load the way Kubernetes replaces pods: each new pod gets its own
+network and a new address in DNS. Needs root on Linux. No traffic leaves the test's networks.
 
 Usage: npm run pods -- [options] [ACT…]
 
-Acts, carried out in this order (default: failover rolling together):
-  failover   kill -9 of the leader, twice, to compare the other acts with
-  rolling    new pods one after the other, with their volumes
-  empty      the same without volumes
-  together   three new pods at once, with their volumes
-  upgrade    the pods begin as ones of the first release (${FIRST_RELEASE}), and are replaced by ones of today; comes first.
-             The cluster was founded with other names then, so no empty volume finds it: not with empty
+Acts, run in the order given (default: failover rolling together):
+  failover   kill -9 the leader twice, as a baseline for the other acts
+  rolling    replace the pods one by one, keeping their volumes
+  empty      replace the pods one by one, with empty volumes
+  together   replace all three pods at once, keeping their volumes
+  upgrade    start on the first release (${FIRST_RELEASE}) and upgrade to this checkout. Must be the
+             first act. Cannot be combined with empty, because an empty volume would not find a
+             cluster that was bootstrapped with the old names
 
 Options:
-  --seed N      the same random load again (default: drawn, and printed)
-  --dir DIR     where logs and the history go; kept when something is found (default ./.chaos)
-  --keep        keeps them in any case
-  --if-possible say so and end well on a machine that cannot do it, or in a clone without the first release
-  --sabotage    clients record wrong answers: the run must then fail
+  --seed N       repeat a run's load (default: random, printed)
+  --dir DIR      folder for logs and the history, kept after a failure (default ./.chaos)
+  --keep         always keep the logs and history
+  --if-possible  skip with exit code 0 if the machine is unsuitable or the first release is missing
+  --sabotage     make clients record wrong results; the run must then fail
   --help
 
-Exit codes: 0 nothing found, 1 a promise was broken, 2 wrong arguments or a machine that cannot do it.`;
+Exit codes: 0 passed, 1 a guarantee was broken, 2 bad arguments or an unsuitable machine.`;
 
 const usual: readonly PodAct[] = ["failover", "rolling", "together"];
 const root = join(dirname(fileURLToPath(import.meta.url)), "..", "..", "..", "..", "..");
-const noFirstRelease = `this clone does not have ${FIRST_RELEASE}, as a whole one has (git fetch --unshallow)`;
+const noFirstRelease = `this clone does not have commit ${FIRST_RELEASE}; run git fetch --unshallow`;
 
 function parse() {
   const { values, positionals } = parseArgs({
@@ -53,16 +54,16 @@ function parse() {
   const seed = Number(values.seed);
   if (!Number.isSafeInteger(seed)) throw new RangeError("--seed must be an integer");
   const acts = positionals.length === 0 ? usual : positionals.map(actOf);
-  if (acts.lastIndexOf("upgrade") > 0) throw new RangeError("upgrade can only be the first act");
+  if (acts.lastIndexOf("upgrade") > 0) throw new RangeError("upgrade must be the first act");
   if (acts.includes("upgrade") && acts.includes("empty")) {
-    throw new RangeError("empty cannot follow upgrade, which changes the names of the pods");
+    throw new RangeError("empty cannot follow upgrade, which changes the pods' names");
   }
   return { acts, seed, keep, sabotage, mayBeImpossible, folder: resolve(dir) };
 }
 
 function actOf(name: string): PodAct {
   if (Object.hasOwn(POD_ACTS, name)) return name as PodAct;
-  throw new RangeError(`there is no act "${name}"`);
+  throw new RangeError(`unknown act "${name}"`);
 }
 
 async function main(settings: NonNullable<ReturnType<typeof parse>>): Promise<number> {
@@ -86,11 +87,9 @@ async function main(settings: NonNullable<ReturnType<typeof parse>>): Promise<nu
     progress: (line) => console.error(line),
   });
   const { longestMs, failures, violations, acknowledged } = report;
-  console.log(
-    `${acknowledged} writes acknowledged; the longest time for which a client could not write:`,
-  );
+  console.log(`${acknowledged} writes acknowledged; longest write outage per act:`);
   for (const [act, ms] of Object.entries(longestMs)) console.log(`${act.padEnd(10)} ${ms} ms`);
-  for (const failure of failures) console.log(`a client was told: ${failure}`);
+  for (const failure of failures) console.log(`client error: ${failure}`);
   for (const violation of violations) console.log(`FOUND: ${violation}`);
   return violations.length === 0 ? 0 : 1;
 }

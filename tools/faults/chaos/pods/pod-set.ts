@@ -5,13 +5,13 @@ import { setTimeout as pause } from "node:timers/promises";
 import type { Life } from "../chaos-cluster.js";
 import { type Host, OUTSIDE } from "../network/host.js";
 import type { NamespaceNetwork } from "../network/namespace-network.js";
-import type { NodePlaces } from "../network/network.js";
+import type { NodeLocations } from "../network/network.js";
 import { type NodeExit, NodeProcess } from "../node-process.js";
 import type { DnsServer } from "./dns-server.js";
 
-/** What pods run, and the variables of their environment: one for all, or what a manifest fills in. */
+/** The build and environment variables that pods run with. */
 export interface PodTemplate {
-  /** The root of a checkout whose command line is built. */
+  /** The root of a built checkout. */
   readonly root: string;
   readonly env: (pod: number) => Readonly<Record<string, string>>;
 }
@@ -22,7 +22,7 @@ export interface PodSetOptions {
   /** Holds the volumes and the logs. */
   readonly folder: string;
   readonly template: PodTemplate;
-  /** Told of an end that nobody asked for. */
+  /** Called when a pod exits unexpectedly. */
   readonly onUnexpectedEnd: (problem: string) => void;
 }
 
@@ -36,11 +36,11 @@ const port = 9081;
 const probePort = 9091;
 const probeEveryMs = 100;
 const probeTimeoutMs = 2_000;
-/** Behind these, pods find names, as in the namespace `d-engine` of Kubernetes. */
+/** The DNS search domains of a pod in the Kubernetes namespace `d-engine`. */
 export const SEARCH_DOMAINS = ["d-engine.svc.cluster.local", "svc.cluster.local", "cluster.local"];
-const alike = { D_ENGINE__SERVER__ADMIN_LISTEN_ADDRESS: `0.0.0.0:${probePort}` };
+const commonEnv = { D_ENGINE__SERVER__ADMIN_LISTEN_ADDRESS: `0.0.0.0:${probePort}` };
 const startTimeoutMs = 60_000;
-/** As the manifest gives them, `terminationGracePeriodSeconds`. */
+/** The manifest's `terminationGracePeriodSeconds`. */
 const graceMs = 30_000;
 const enterPod = [
   'echo "$1" > /proc/sys/kernel/hostname',
@@ -50,13 +50,13 @@ const enterPod = [
 ].join(" && ");
 
 /**
- * The pods of a StatefulSet, `d-engine-1` to `d-engine-3`: each is a process with a host name and a
- * network of its own, and a volume that is at the same place for all. A new pod has a new address,
- * which the DNS knows; nobody answers at the old one any more.
+ * Simulates a StatefulSet of `d-engine-1` to `d-engine-3`. Each pod is a process with its own host
+ * name, network and volume, mounted at the same path. A new pod gets a new address in DNS, and the
+ * old address goes silent.
  */
-export class PodSet implements NodePlaces {
+export class PodSet implements NodeLocations {
   readonly nodes = PODS;
-  /** Every start, in order. */
+  /** Every pod start, in order. */
   readonly lives: Life[] = [];
   readonly #options: PodSetOptions;
   readonly #pods = new Map<number, Pod>();
@@ -69,18 +69,18 @@ export class PodSet implements NodePlaces {
     this.#options = options;
     this.#template = options.template;
     for (const folder of [this.#mountPoint, this.#volumes]) mkdirSync(folder, { recursive: true });
-    // Disks are not what is tested: in memory a new log of 64 MiB is there at once.
+    // Disks are not under test, and on tmpfs a new 64 MiB log is created instantly.
     execFileSync("mount", ["-t", "tmpfs", "none", this.#volumes]);
   }
 
-  /** What pods run that are made from now on. */
+  /** Sets the template for pods created from now on. */
   set template(template: PodTemplate) {
     this.#template = template;
   }
 
-  /** The pod whose node was elected last. */
+  /** The pod whose node was most recently elected. */
   get leader(): number {
-    if (this.#leader === undefined) throw new Error("no node says that it leads");
+    if (this.#leader === undefined) throw new Error("the cluster has no leader");
     return this.#leader.pod;
   }
 
@@ -92,20 +92,20 @@ export class PodSet implements NodePlaces {
     return `0.0.0.0:${port}`;
   }
 
-  /** Clients are in the network of the pods, and in none of them. */
+  /** Clients run in the pods' network, but outside any pod. */
   commandPrefix(): readonly string[] {
     return [];
   }
 
   joined(): void {
-    // A process is where its namespace is.
+    // The namespace already determines a process's host.
   }
 
   left(): void {
-    // A process is where its namespace is.
+    // The namespace already determines a process's host.
   }
 
-  /** Makes the pod, with a new address and the volume of the one before. */
+  /** Creates the pod with a new address and its predecessor's volume. */
   create(pod: number): void {
     const { network, dns } = this.#options;
     this.#lastHost += 1;
@@ -114,12 +114,14 @@ export class PodSet implements NodePlaces {
     this.#launch(pod, this.#lastHost);
   }
 
-  /** Resolves when the node in this pod listens; rejects when it ended before, or is late. */
+  /** Resolves once the pod's node listens. Rejects on exit or timeout. */
   async listening(pod: number): Promise<void> {
-    await this.#pod(pod).process.told("listening", startTimeoutMs);
+    await this.#pod(pod).process.waitForEvent("listening", startTimeoutMs);
   }
 
-  /** Resolves when the pod answers its readiness probe, after which Kubernetes goes on to the next one. */
+  /**
+   * Resolves once the pod passes its readiness probe, when Kubernetes would move to the next pod.
+   */
   async ready(pod: number): Promise<void> {
     const { host, process } = this.#pod(pod);
     const [address] = this.#options.network.addressOf(host).split(":");
@@ -140,25 +142,25 @@ export class PodSet implements NodePlaces {
     }
   }
 
-  /** Ends the pod as Kubernetes does: it is asked, and its address is gone when it has ended. */
+  /** Deletes the pod as Kubernetes does: sends SIGTERM, then removes its address after it exits. */
   async delete(pod: number): Promise<void> {
     const { network, dns, onUnexpectedEnd } = this.#options;
     const { host, process } = this.#pod(pod);
     const { code, signal } = await this.#end(process, "SIGTERM");
     if (code !== 0) {
-      onUnexpectedEnd(`SIGTERM ended pod ${pod} with ${signal ?? code}:\n${process.output}`);
+      onUnexpectedEnd(`pod ${pod} exited with ${signal ?? code} after SIGTERM:\n${process.output}`);
     }
     await network.unplug(host);
     dns.records.delete(nameOf(pod));
     this.#pods.delete(pod);
   }
 
-  /** Loses what a pod that was deleted has written. */
+  /** Wipes the volume of a deleted pod. */
   emptyVolume(pod: number): void {
     rmSync(this.#volume(pod), { recursive: true, force: true });
   }
 
-  /** `kill -9` of the process in the pod, which is started again: same pod, same address. */
+  /** Kills the pod's process and restarts it at the same address. */
   async restart(pod: number): Promise<void> {
     const { host, process } = this.#pod(pod);
     await this.#end(process, "SIGKILL");
@@ -183,7 +185,7 @@ export class PodSet implements NodePlaces {
 
   #pod(pod: number): Pod {
     const found = this.#pods.get(pod);
-    if (found === undefined) throw new Error(`there is no pod ${pod} now`);
+    if (found === undefined) throw new Error(`pod ${pod} does not exist`);
     return found;
   }
 
@@ -202,7 +204,7 @@ export class PodSet implements NodePlaces {
     const volume = this.#volume(pod);
     mkdirSync(volume, { recursive: true });
     this.lives.push({ node: pod, startedNs: process.hrtime.bigint() });
-    const variables = Object.entries({ ...alike, ...env(pod) }).map(
+    const variables = Object.entries({ ...commonEnv, ...env(pod) }).map(
       ([name, value]) => `${name}=${value}`,
     );
     const place = [`d-engine-${pod}`, volume, this.#mountPoint];
@@ -213,19 +215,19 @@ export class PodSet implements NodePlaces {
       execArgs: [],
       args: [],
       logFile: join(folder, `d-engine-${pod}.log`),
-      onLog: (message) => this.#heard(pod, message),
+      onLog: (message) => this.#onLog(pod, message),
       onEvent: () => undefined,
     });
     this.#pods.set(pod, { host, process: started });
     void started.exited.then(({ code, signal }) => {
       if (this.#ending.has(started)) return;
       onUnexpectedEnd(
-        `pod ${pod} ended by itself with ${signal ?? `code ${code}`}:\n${started.output}`,
+        `pod ${pod} exited unexpectedly with ${signal ?? `code ${code}`}:\n${started.output}`,
       );
     });
   }
 
-  #heard(pod: number, message: string): void {
+  #onLog(pod: number, message: string): void {
     const term = Number(/^leader in term (\d+)/.exec(message)?.[1] ?? 0);
     if (term <= (this.#leader?.term ?? 0)) return;
     this.#leader = { pod, term };

@@ -8,8 +8,8 @@ import { runPods } from "./run-pods.js";
 
 const why = whyNoPods();
 
-// By `npm run pods -- upgrade`, pods of the first release are replaced, too: that has to be built first.
-it("pods are replaced under load, with and without volumes, in turn and together", async ({
+// `npm run pods -- upgrade` also upgrades from the first release, which must be built first.
+it("survives pod replacement under load: rolling, with empty volumes, and all at once", async ({
   skip,
   signal,
 }) => {
@@ -17,14 +17,14 @@ it("pods are replaced under load, with and without volumes, in turn and together
     console.log(`pods skipped: ${why}`);
     skip(why);
   }
-  const told: string[] = [];
+  const lines: string[] = [];
   const { violations } = await runPods({
     acts: ["failover", "rolling", "empty", "together"],
     root: join(import.meta.dirname, "..", "..", "..", ".."),
     folder: mkdtempSync(join(tmpdir(), "d-engine-pods-")),
     seed: randomInt(2 ** 31),
-    progress: (line) => told.push(line),
+    progress: (line) => lines.push(line),
     signal,
-  }).finally(() => console.log(told.join("\n")));
+  }).finally(() => console.log(lines.join("\n")));
   expect(violations).toEqual([]);
 }, 300_000);

@@ -13,7 +13,7 @@ import { ServiceGaps } from "./service-gaps.js";
 import { firstManifest, oneConfiguration } from "./templates.js";
 
 export interface InsideOptions {
-  /** What happens to the pods, in this order. */
+  /** The acts to perform, in order. */
   readonly acts: readonly PodAct[];
   /** The checkout whose nodes are tested. */
   readonly root: string;
@@ -21,32 +21,32 @@ export interface InsideOptions {
   readonly olderRoot?: string | undefined;
   /** Holds logs and the history. */
   readonly folder: string;
-  /** The file that is /etc/resolv.conf here. */
+  /** The file mounted as /etc/resolv.conf. */
   readonly resolvConf: string;
   readonly seed: number;
-  /** Clients record wrong answers: something must be found then. */
+  /** Makes clients record wrong results, which the run must detect. */
   readonly sabotage?: boolean;
 }
 
 export interface PodsReport {
   readonly acknowledged: number;
-  /** The longest time in each act for which a client could not write, in milliseconds. */
+  /** The longest write outage of any client in each act, in milliseconds. */
   readonly longestMs: Readonly<Partial<Record<PodAct, number>>>;
-  /** What writers were told, who try again for 20 seconds. */
+  /** Write errors that remained after 20 seconds of retries. */
   readonly failures: readonly string[];
   readonly violations: readonly string[];
 }
 
-/** Each writes without a pause, through connections of its own. */
+/** Each client writes continuously over its own connections. */
 const clients = 2;
 const thinkMs = 10;
 const thinkMsMax = 200;
 const servedWithinMs = 30_000;
-/** Two of them differ by as much: each election waits for one to two timeouts. */
+/** Two failovers can differ by this factor, because an election waits one to two timeouts. */
 const failoversMax = 2;
-/** Calls of the judged clients are bounded by times around this one. */
+/** The checked clients draw their call timeouts relative to this value. */
 const electionTimeoutMs = 1_000;
-/** For acts in which volumes are lost: the least that goes with the usual election timeout. */
+/** For acts that lose volumes: the minimum allowed with the default election timeout. */
 const replaceAfterMs = 2_000;
 
 /** Three pods under load, in an isolated network. */
@@ -64,7 +64,7 @@ export class InsideRun {
     this.#random = new Prng(options.seed);
   }
 
-  async toTheEnd(): Promise<PodsReport> {
+  async run(): Promise<PodsReport> {
     const { folder, olderRoot, acts } = this.#options;
     const { network, dns } = await this.#openNetwork();
     const pods = new PodSet({
@@ -79,7 +79,7 @@ export class InsideRun {
       await Promise.all(PODS.map((pod) => pods.ready(pod)));
       this.#note("three pods are ready");
       await this.#underLoad(pods, async () => {
-        for (const act of acts) await this.#carryOut(act, pods);
+        for (const act of acts) await this.#perform(act, pods);
       });
       this.#judgeService();
     } catch (error) {
@@ -96,7 +96,7 @@ export class InsideRun {
     };
   }
 
-  /** Of pods of today. */
+  /** The pod template of the current version. */
   get #template(): PodTemplate {
     const { root, acts } = this.#options;
     return oneConfiguration(root, acts.includes("empty") ? replaceAfterMs : 0);
@@ -104,7 +104,7 @@ export class InsideRun {
 
   async #openNetwork(): Promise<{ network: NamespaceNetwork; dns: DnsServer }> {
     const { acts, resolvConf } = this.#options;
-    // Each pod has one address at first, and gets one more in each act but this.
+    // Each pod starts with one address, and gets a new one in every act except failover.
     const addresses = PODS.length * (1 + acts.filter((act) => act !== "failover").length);
     const network = await NamespaceNetwork.open(addresses, this.#random);
     const [nameserver] = network.addressOf(OUTSIDE).split(":");
@@ -117,7 +117,7 @@ export class InsideRun {
     return { network, dns: await DnsServer.open(nameserver!) };
   }
 
-  /** Clients of every kind call the pods meanwhile; what they saw is judged in the end. */
+  /** Runs `work` under a mixed client load, then checks the clients' history. */
   async #underLoad(pods: PodSet, work: () => Promise<void>): Promise<void> {
     await using judged = new JudgedLoad({
       cluster: pods,
@@ -137,11 +137,11 @@ export class InsideRun {
       this.#violations.push(...(await judged.stop()));
     }
     this.#violations.push(...(await judged.verify()));
-    this.#note(`the history of ${judged.history.operations.length} operations is judged`);
+    this.#note(`checked a history of ${judged.history.operations.length} operations`);
   }
 
-  /** Measures how long a client could not write, and looks for every write that was acknowledged. */
-  async #carryOut(act: PodAct, pods: PodSet): Promise<void> {
+  /** Performs an act, measures its write outage and verifies all acknowledged writes. */
+  async #perform(act: PodAct, pods: PodSet): Promise<void> {
     const gaps = new ServiceGaps(clients);
     const loads = await Promise.all(
       Array.from({ length: clients }, async (_, at) => {
@@ -153,11 +153,11 @@ export class InsideRun {
       }),
     );
     try {
-      // The first calls are slow: programs are compiled, and connections made.
+      // Warm up, because JIT compilation and connecting slow down the first calls.
       await gaps.during(async () => undefined, servedWithinMs);
       const work = (): Promise<void> => POD_ACTS[act]({ pods, today: this.#template, gaps });
       this.#longestMs[act] = await gaps.during(work, servedWithinMs);
-      this.#note(`${act}: a client could not write for ${this.#longestMs[act]} ms`);
+      this.#note(`${act}: longest write outage ${this.#longestMs[act]} ms`);
       await Promise.all(loads.map((load) => load.stop()));
       for (const load of loads) this.#violations.push(...(await load.findLost()));
     } finally {
@@ -169,19 +169,19 @@ export class InsideRun {
 
   #count(act: PodAct, { acknowledged, failures }: WriteLoad): void {
     this.#acknowledged += acknowledged.count;
-    const told = failures.map((failure) => `${act}: ${failure}`);
-    this.#failures.push(...told);
-    if (IN_TURN.has(act)) this.#violations.push(...told);
+    const errors = failures.map((failure) => `${act}: ${failure}`);
+    this.#failures.push(...errors);
+    if (IN_TURN.has(act)) this.#violations.push(...errors);
   }
 
-  /** No act may keep a client waiting for longer than leaders that are killed do. */
+  /** Checks that no act causes a much longer outage than killing the leader. */
   #judgeService(): void {
     const { failover, ...others } = this.#longestMs;
     if (failover === undefined) return;
     for (const [act, longestMs] of Object.entries(others)) {
       if (longestMs <= failoversMax * failover) continue;
       this.#violations.push(
-        `${act}: a client could not write for ${longestMs} ms, and for ${failover} ms in a failover`,
+        `${act}: write outage of ${longestMs} ms, compared with ${failover} ms in a failover`,
       );
     }
   }

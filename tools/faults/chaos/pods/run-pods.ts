@@ -9,17 +9,17 @@ import type { InsideOptions, PodsReport } from "./run-inside.js";
 
 export interface PodsOptions extends Omit<InsideOptions, "resolvConf"> {
   readonly progress: (line: string) => void;
-  /** Leaves logs and history in the folder, whatever was found. */
+  /** Keeps the logs and history even if the run passes. */
   readonly keep?: boolean;
-  /** Ends everything at once. */
+  /** Aborts the run immediately. */
   readonly signal?: AbortSignal;
 }
 
 const script = fileURLToPath(new URL("./inside-main.js", import.meta.url));
 
 /**
- * Three pods under load, to which something happens. Rejects where `whyNoPods` says so. The folder is
- * removed when nothing was found, unless it is to be kept.
+ * Performs the acts on three pods under load. Rejects if `whyNoPods` returns a reason. Removes the
+ * folder after a passing run, unless `keep` is set.
  */
 export async function runPods({
   progress,
@@ -44,7 +44,8 @@ export async function runPods({
   signal?.addEventListener("abort", () => child.kill("SIGKILL"));
   const code = await new Promise((resolve) => child.once("close", resolve));
   const [report] = reports;
-  if (report === undefined) throw new Error(`ended with code ${code}:\n${errors.join("\n")}`);
+  if (report === undefined)
+    throw new Error(`the pod run exited with code ${code}:\n${errors.join("\n")}`);
   if (keep || report.violations.length > 0) progress(`logs and history are in ${folder}`);
   else rmSync(folder, { recursive: true, force: true });
   return report;

@@ -1,11 +1,11 @@
 import type { Acknowledged } from "../failover/write-load.js";
 
-/** The longest time for which one of some clients, none of which ever pauses, was without service. */
+/** Measures the longest outage seen by any of several continuously writing clients. */
 export class ServiceGaps {
-  /** When a write of each client was acknowledged last. */
+  /** The time of each client's last acknowledgment. */
   readonly #lastMs: number[];
   #longestMs = 0;
-  /** Clients that have yet to show that they are served again, by a write that begins after `#endMs`. */
+  /** Clients that have not yet completed a write issued after `#endMs`. */
   readonly #missed = new Set<number>();
   #endMs = 0;
   #allServed: () => void = () => undefined;
@@ -15,7 +15,7 @@ export class ServiceGaps {
     this.#lastMs = new Array<number>(clients).fill(performance.now());
   }
 
-  /** To be called at each acknowledgement. */
+  /** Records an acknowledged write. */
   acknowledged(client: number, { calledMs, returnedMs }: Acknowledged): void {
     this.#longestMs = Math.max(this.#longestMs, returnedMs - this.#lastMs[client]!);
     this.#lastMs[client] = returnedMs;
@@ -23,15 +23,15 @@ export class ServiceGaps {
     if (this.#missed.size === 0) this.#allServed();
   }
 
-  /** What was until now does not count. */
-  beginAgain(): void {
+  /** Discards the measurements so far. */
+  reset(): void {
     this.#lastMs.fill(performance.now());
     this.#longestMs = 0;
   }
 
   /**
-   * The longest time, in milliseconds, between the start of `work` and the first writes that clients
-   * begin after its end. Rejects when one of them is not served within `withinMs`.
+   * Returns the longest outage, in milliseconds, from the start of `work` until every client
+   * completes a write issued after it. Rejects if that takes more than `withinMs`.
    */
   async during(work: () => Promise<void>, withinMs: number): Promise<number> {
     this.#longestMs = 0;
@@ -40,7 +40,7 @@ export class ServiceGaps {
     for (const client of this.#lastMs.keys()) this.#missed.add(client);
     await new Promise<void>((served, reject) => {
       this.#allServed = served;
-      const problem = `a client is not served within ${withinMs} ms`;
+      const problem = `a client had no successful write within ${withinMs} ms`;
       setTimeout(() => reject(new Error(problem)), withinMs).unref();
     });
     return Math.round(this.#longestMs);

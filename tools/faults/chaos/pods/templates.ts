@@ -1,8 +1,8 @@
 import { PODS, type PodTemplate } from "./pod-set.js";
 
 /**
- * One configuration for all pods, and for good. `replaceAfterMs`: how long a member is silent until an empty
- * volume may take its place; 0 for never.
+ * One permanent configuration for all pods. `replaceAfterMs` is how long a member must be silent
+ * before a pod with an empty volume may replace it; 0 means never.
  */
 export function oneConfiguration(root: string, replaceAfterMs = 0): PodTemplate {
   const env = {
@@ -12,10 +12,10 @@ export function oneConfiguration(root: string, replaceAfterMs = 0): PodTemplate 
   return { root, env: () => env };
 }
 
-/** Whose data and manifests every later version must take over. */
+/** The commit whose data and manifests every later version must accept. */
 export const FIRST_RELEASE = "d4c5d88";
 
-/** What the manifest of the first release gives its pods: an id each, and a list of long names. */
+/** The first release's manifest: an explicit id per pod and a list of fully qualified names. */
 export function firstManifest(root: string): PodTemplate {
   const addressOf = (pod: number): string => `d-engine-${pod}.d-engine.d-engine.svc:9081`;
   const list = PODS.map((pod) => `${pod}=${addressOf(pod)}`).join(",");

@@ -6,7 +6,7 @@ import { TestCluster } from "./test-cluster.js";
 
 const strongLevels = ["linearizable", "lease"] as const satisfies readonly Consistency[];
 
-/** One read that knows this node only and does not wait for a better time. */
+/** Attempts one read on a single node, and returns the value or the error. */
 async function readOnce(
   client: EngineClient,
   consistency: Consistency,
@@ -20,8 +20,8 @@ async function readOnce(
   }
 }
 
-/** Tries until it is acknowledged: what was sent to the old leader has no end in time. */
-async function putInTheEnd(client: EngineClient, timeoutMs: number): Promise<void> {
+/** Retries until the write is acknowledged, because one sent to the old leader times out. */
+async function putUntilAcknowledged(client: EngineClient, timeoutMs: number): Promise<void> {
   for (;;) {
     try {
       await client.put("k", "after", { timeoutMs });
@@ -32,11 +32,11 @@ async function putInTheEnd(client: EngineClient, timeoutMs: number): Promise<voi
   }
 }
 
-/** A call that never ends is to be found, and not a machine that others use. */
+/** Generous, so that tests catch a hung call but tolerate a busy machine. */
 const graceMs = 10_000;
 
 describe.concurrent("a leader that lost its majority", () => {
-  it("whose followers are stopped answers no strong read after its lease (scenarios 38, 60)", async () => {
+  it("serves no strong read after its lease expires while the followers are frozen", async () => {
     await using test = await TestCluster.start();
     const { electionTimeoutMs } = test;
     await using client = connectLazily(test.addresses([test.leader]));
@@ -44,7 +44,7 @@ describe.concurrent("a leader that lost its majority", () => {
     for (const level of strongLevels) expect(await readOnce(client, level, 5_000)).toBe("before");
     const stopped = test.followers.map((node) => test.cluster.process(node)!);
     for (const process of stopped) process.signal("SIGSTOP");
-    // Longer than any lease that was granted before.
+    // Wait until every earlier leader lease has expired.
     await pause(electionTimeoutMs);
     for (const level of strongLevels) {
       const timeoutMs = 2 * electionTimeoutMs;
@@ -59,7 +59,7 @@ describe.concurrent("a leader that lost its majority", () => {
     expect(test.unexpected).toEqual([]);
   }, 180_000);
 
-  it("that is cut off never shows an older value than was acknowledged elsewhere (I10)", async () => {
+  it("never serves a value older than one acknowledged by the majority", async () => {
     await using test = await TestCluster.start();
     const old = test.leader;
     await using everywhere = await connect(test.addresses());
@@ -68,7 +68,7 @@ describe.concurrent("a leader that lost its majority", () => {
     const isolatedMs = performance.now();
     await using beside = connectLazily(test.addresses([old]));
     let acknowledgedMs = Number.POSITIVE_INFINITY;
-    const write = putInTheEnd(everywhere, 2 * test.electionTimeoutMs).then(() => {
+    const write = putUntilAcknowledged(everywhere, 2 * test.electionTimeoutMs).then(() => {
       acknowledgedMs = performance.now();
     });
     let last = 0;
@@ -78,7 +78,7 @@ describe.concurrent("a leader that lost its majority", () => {
       const answer = await readOnce(beside, level, 100);
       if (answer instanceof EngineError) continue;
       expect(calledMs, `${level} read of "${answer}"`).toBeLessThan(acknowledgedMs);
-      // The lease began before the cut.
+      // The lease began before the partition.
       expect(calledMs - isolatedMs).toBeLessThan(test.electionTimeoutMs);
     }
     await write;
@@ -86,13 +86,13 @@ describe.concurrent("a leader that lost its majority", () => {
     expect(test.unexpected).toEqual([]);
   }, 180_000);
 
-  it("is left by its clients within their deadline (scenario 63)", async () => {
+  it("is abandoned by its clients within their deadline", async () => {
     await using test = await TestCluster.start();
     const old = test.leader;
     await using client = await connect(test.addresses([old]));
     await client.put("k", "before");
     await test.cutBetween([old], test.followers);
-    // Until it notices, and the others have elected, the outcome may be unknown; then all is well.
+    // Outcomes may be unknown until the old leader steps down and a new one is elected.
     await test.cluster.nextLeader(30 * test.electionTimeoutMs);
     const timeoutMs = 8 * test.electionTimeoutMs;
     const startedMs = performance.now();
@@ -103,7 +103,7 @@ describe.concurrent("a leader that lost its majority", () => {
     expect(test.unexpected).toEqual([]);
   }, 180_000);
 
-  it("says that it cannot serve to a client that knows nobody else (scenario 63)", async () => {
+  it("reports unavailability to a client that knows no other node", async () => {
     await using test = await TestCluster.start();
     await using client = connectLazily(test.addresses([test.leader]));
     await client.put("k", "before");

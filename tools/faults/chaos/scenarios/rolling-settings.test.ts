@@ -5,10 +5,10 @@ import { TestCluster } from "./test-cluster.js";
 
 const slowMs = 1_000;
 const quickMs = 300;
-/** Acknowledged after each step: somebody leads and takes writes (L1). */
+/** Puts that must be acknowledged after each step, to show that the cluster is available. */
 const putsPerStep = 20;
 
-/** What `d-engine start` is told in place of the settings that a test cluster begins with. */
+/** Returns `d-engine start` options that override the test cluster's election settings. */
 function election(timeoutMs: number): string[] {
   return ["--election-timeout-ms", `${timeoutMs}`, "--heartbeat-interval-ms", `${timeoutMs / 10}`];
 }
@@ -16,10 +16,10 @@ function election(timeoutMs: number): string[] {
 async function untilServed(test: TestCluster, { history }: JudgedLoad): Promise<void> {
   const puts = (): number => history.count(({ op, status }) => op === "put" && status === "ok");
   const before = puts();
-  await test.until("writes are acknowledged", () => puts() >= before + putsPerStep, 60_000);
+  await test.until("acknowledged writes", () => puts() >= before + putsPerStep, 60_000);
 }
 
-/** Its followers hear no leader, whatever each of them is set to; the clients beside it see it alone. */
+/** Partitions the leader and waits for a follower to take over, whatever their settings. */
 async function cutLeaderOff(test: TestCluster): Promise<void> {
   const { leader, followers } = test;
   const next = test.cluster.nextLeader(20 * slowMs);
@@ -27,8 +27,8 @@ async function cutLeaderOff(test: TestCluster): Promise<void> {
   expect(followers).toContain(await next);
 }
 
-describe("a rolling restart that changes the election settings (scenario 13)", () => {
-  it("loses nothing and answers no read wrongly, though the leader is cut off in between", async () => {
+describe("a rolling restart that changes the election settings", () => {
+  it("loses no write and stays linearizable, even if the leader is partitioned midway", async () => {
     await using test = await TestCluster.start(3, slowMs);
     await using load = test.judgedLoad();
     const restart = async (node: Host, timeoutMs: number): Promise<void> => {

@@ -6,7 +6,7 @@ import { TestCluster } from "./test-cluster.js";
 /** Stops one follower and starts it again with an empty directory. */
 async function replaceFollower(test: TestCluster, args: readonly string[]): Promise<number> {
   const node = test.followers[0]!;
-  await test.until("every instance is recorded", () =>
+  await test.until("every instance to be recorded", () =>
     test.cluster.nodes.every((id) =>
       new RegExp(`recorded instance [0-9a-f]{32} of node ${id}\\b`).test(test.output),
     ),
@@ -17,34 +17,34 @@ async function replaceFollower(test: TestCluster, args: readonly string[]): Prom
   return node;
 }
 
-describe.concurrent("a node that is not the member it says", () => {
+describe.concurrent("an impostor node", () => {
   it.each([
     {
-      name: "whose data directory was wiped (scenario 35)",
+      name: "with a wiped data directory",
       args: [],
       says: (node: number) =>
         new RegExp(
           `node ${node} is known as instance.*member replace ${node}.*then start it again`,
         ),
-      ends: [expect.stringContaining("ended by itself with code 6")],
+      ends: [expect.stringContaining("exited unexpectedly with code 6")],
     },
     {
-      name: "that belongs to another cluster (scenario 36)",
+      name: "from another cluster",
       args: ["--cluster-token", "another"],
       says: (node: number) =>
         new RegExp(`node ${node} belongs to cluster.*compare initial_cluster and cluster_token`),
       ends: [],
     },
   ])(
-    "$name is refused with the way out and never counted",
+    "$name is refused with a remedy and never counts toward quorum",
     async ({ args, says, ends }) => {
       await using test = await TestCluster.start();
       const { leader } = test;
       await using client = connectLazily(test.addresses([leader]));
       await client.put("k", "before");
       const stranger = await replaceFollower(test, args);
-      await test.until("it is refused", () => says(stranger).test(test.output));
-      // With the third node gone, the stranger would be the second of a majority.
+      await test.until("the node to be refused", () => says(stranger).test(test.output));
+      // With the third node down, only the impostor could complete a majority.
       const third = test.cluster.nodes.find((node) => node !== leader && node !== stranger)!;
       await test.cluster.kill(third);
       const term = test.cluster.term;

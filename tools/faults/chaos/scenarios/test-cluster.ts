@@ -12,12 +12,12 @@ import { ProxyNetwork } from "../network/proxy-network.js";
 const root = join(import.meta.dirname, "..", "..", "..", "..");
 const pollMs = 20;
 
-/** Several nodes as processes with a network between them that can be cut. For one test. */
+/** A cluster of node processes with a breakable network, for use in one test. */
 export class TestCluster implements AsyncDisposable {
   readonly network: ProxyNetwork;
   readonly cluster: ChaosCluster;
   readonly electionTimeoutMs: number;
-  /** Ends of processes that the test did not ask for. */
+  /** Process exits that the test did not request. */
   readonly unexpected: string[] = [];
   readonly #folder: string;
 
@@ -42,7 +42,7 @@ export class TestCluster implements AsyncDisposable {
     try {
       await Promise.all(started.cluster.nodes.map((node) => started.cluster.start(node)));
       for (const node of started.cluster.nodes) {
-        await started.cluster.process(node)!.told("ready", 60_000);
+        await started.cluster.process(node)!.waitForEvent("ready", 60_000);
       }
       return started;
     } catch (error) {
@@ -53,7 +53,7 @@ export class TestCluster implements AsyncDisposable {
 
   get leader(): Host {
     const { leader } = this.cluster;
-    if (leader === undefined) throw new Error("no node leads");
+    if (leader === undefined) throw new Error("the cluster has no leader");
     return leader;
   }
 
@@ -65,7 +65,7 @@ export class TestCluster implements AsyncDisposable {
     return nodes.map((node) => this.network.addressOf(node));
   }
 
-  /** Clients everywhere, at work from now on; what they see is to be judged. */
+  /** Starts clients on every host and records their history for checking. */
   judgedLoad(): JudgedLoad {
     const load = new JudgedLoad({
       cluster: this.cluster,
@@ -82,7 +82,7 @@ export class TestCluster implements AsyncDisposable {
     return load;
   }
 
-  /** Nothing passes between these nodes; clients see both. */
+  /** Partitions two groups of nodes from each other. Outside clients can still reach both. */
   async cutBetween(some: readonly Host[], others: readonly Host[]): Promise<void> {
     for (const one of some) {
       for (const other of others) {
@@ -98,26 +98,27 @@ export class TestCluster implements AsyncDisposable {
     }
   }
 
-  /** What all nodes that run have printed, for patterns and for people. */
+  /** The recent output of all running nodes. */
   get output(): string {
     return this.cluster.nodes
-      .map((node) => `node ${node}:\n${this.cluster.process(node)?.output ?? "does not run"}`)
+      .map((node) => `node ${node}:\n${this.cluster.process(node)?.output ?? "not running"}`)
       .join("\n");
   }
 
-  /** Rejects, with what the nodes say about it, if there is an election within this time. */
+  /** Rejects with the nodes' output if an election happens within this many election timeouts. */
   async expectNoElection(timeouts: number): Promise<void> {
     const before = this.cluster.elections;
     await pause(timeouts * this.electionTimeoutMs);
     if (this.cluster.elections === before) return;
-    throw new Error(`an election within ${timeouts} election timeouts:\n${this.output}`);
+    throw new Error(`unexpected election within ${timeouts} election timeouts:\n${this.output}`);
   }
 
-  /** Resolves when `condition` holds; rejects, saying what was awaited, when it is late. */
+  /** Polls until `condition` holds, or rejects on timeout. */
   async until(what: string, condition: () => boolean, timeoutMs = 30_000): Promise<void> {
     const deadlineMs = performance.now() + timeoutMs;
     while (!condition()) {
-      if (performance.now() > deadlineMs) throw new Error(`${what}: not within ${timeoutMs} ms`);
+      if (performance.now() > deadlineMs)
+        throw new Error(`timed out after ${timeoutMs} ms waiting for ${what}`);
       await pause(pollMs);
     }
   }

@@ -4,7 +4,7 @@ import { describe, expect, it } from "vitest";
 import { TestCluster } from "./test-cluster.js";
 
 describe.concurrent("leadership under broken links", () => {
-  it("a node cut off for long comes back without a change of leader (scenario 6)", async () => {
+  it("keeps the leader when a long-partitioned node rejoins", async () => {
     await using test = await TestCluster.start();
     const { leader, followers } = test;
     const { term } = test.cluster;
@@ -23,7 +23,7 @@ describe.concurrent("leadership under broken links", () => {
     expect(await local.getString("k", { consistency: "linearizable" })).toBe("while it was away");
   }, 180_000);
 
-  it("a leader that hears nobody steps down, and the others elect (scenario 7)", async () => {
+  it("elects a new leader when the old one can send but not receive", async () => {
     await using test = await TestCluster.start();
     const deaf = test.leader;
     for (const node of test.followers) await test.network.block(node, deaf);
@@ -33,7 +33,7 @@ describe.concurrent("leadership under broken links", () => {
     await test.expectNoElection(6);
   }, 180_000);
 
-  it("a follower that hears nobody disturbs nobody (scenario 8, L4)", async () => {
+  it("keeps the leader when a follower can send but not receive", async () => {
     await using test = await TestCluster.start();
     const { leader } = test;
     const deaf = test.followers[0]!;
@@ -46,14 +46,14 @@ describe.concurrent("leadership under broken links", () => {
     expect(test.leader).toBe(leader);
   }, 180_000);
 
-  it("an old leader that reaches one voter does not block the others (scenario 9)", async () => {
+  it("elects a new leader when the old one still reaches a single voter", async () => {
     await using test = await TestCluster.start(5);
     const old = test.leader;
     const [bridge, third, fourth, gone] = test.followers;
     await test.cluster.kill(gone!);
     await test.cutBetween([old], [third!, fourth!]);
     await test.until(
-      "one of the connected quorum leads",
+      "a leader in the connected quorum",
       () => [bridge, third, fourth].includes(test.cluster.leader),
       20 * test.electionTimeoutMs,
     );
@@ -61,10 +61,10 @@ describe.concurrent("leadership under broken links", () => {
     await client.put("k", "v", { timeoutMs: 10_000 });
   }, 180_000);
 
-  it("two nodes that see only the third agree on a leader and keep it (scenario 10)", async () => {
+  it("keeps a stable leader when two nodes can reach only the third", async () => {
     await using test = await TestCluster.start();
     const [middle, end] = test.followers;
-    // The leader is one of the two ends: the other loses it, the middle hears both.
+    // The leader and `end` lose each other, while `middle` reaches both.
     await test.cutBetween([test.leader], [end!]);
     await pause(5 * test.electionTimeoutMs);
     await test.expectNoElection(6);

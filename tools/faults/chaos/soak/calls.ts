@@ -2,12 +2,12 @@ import { livesOf } from "./lives.js";
 import type { FaultLine, LoadLine, NodeLine } from "./soak-lines.js";
 import type { Point } from "./trend.js";
 
-/** After a fault callers catch up. */
+/** Time for callers to catch up after a fault. */
 const recoveryS = 20;
-/** Loads and readings are told every ten seconds, each by its own clock. */
+/** Load and node samples arrive every ten seconds, but on independent timers. */
 const withinS = 5.5;
 
-/** Loads in whose time callers waited for nothing but ordinary work. */
+/** Returns the load samples that no fault or recovery overlaps. */
 export function calmLoads(
   loads: readonly LoadLine[],
   faults: readonly FaultLine[],
@@ -19,8 +19,8 @@ export function calmLoads(
 }
 
 /**
- * Milliseconds of CPU that all nodes together have spent for a call, at the times of these loads: what
- * others do to the machine moves it far less than any latency.
+ * Returns the total node CPU milliseconds per call at each load sample. This is far less sensitive
+ * to other activity on the machine than latency.
  */
 export function cpuPerCall(
   loads: readonly LoadLine[],
@@ -30,7 +30,7 @@ export function cpuPerCall(
   const rates = nodes.map((node) => livesOf(readings, node).flatMap(ratesOf));
   return loads.flatMap(({ atS, offeredPerSecond }) => {
     const each = rates.map((own) => own.find((rate) => Math.abs(rate.atS - atS) < withinS));
-    if (each.includes(undefined)) return []; // one has just been started
+    if (each.includes(undefined)) return []; // a node has just restarted
     const perSecond = each.reduce((sum, rate) => sum + (rate?.cpuMsPerSecond ?? 0), 0);
     return [{ atH: atS / 3600, value: perSecond / offeredPerSecond }];
   });

@@ -1,31 +1,31 @@
 import type { Point } from "./trend.js";
 
-/** Several panels above each other that share the axis of time, as SVG. */
+/** An SVG chart of stacked panels with a shared time axis. */
 export interface Chart {
   readonly title: string;
   readonly hours: number;
   readonly panels: readonly Panel[];
-  /** Stretches of time that are marked through all panels. */
+  /** Time ranges highlighted across all panels. */
   readonly marks: readonly Mark[];
 }
 
 export interface Panel {
   readonly title: string;
-  /** Of the axis: from 0 up, or by powers of ten. */
+  /** A linear axis starts at 0; a logarithmic one steps by powers of ten. */
   readonly scale: "linear" | "logarithmic";
   readonly series: readonly Series[];
 }
 
 export interface Series {
   readonly name: string;
-  readonly colour: string;
-  /** Lines that do not belong together, the lives of a process, say. */
+  readonly color: string;
+  /** Disconnected line segments, such as one per incarnation of a process. */
   readonly lines: readonly (readonly Point[])[];
 }
 
 export interface Mark {
   readonly name: string;
-  readonly colour: string;
+  readonly color: string;
   readonly fromH: number;
   readonly untilH: number;
 }
@@ -67,10 +67,10 @@ function drawPanel(panel: Panel, y: number, x: (atH: number) => number, chart: C
   const values = panel.series.flatMap(({ lines }) => lines.flat().map(({ value }) => value));
   const axis = panel.scale === "linear" ? linearAxis(values) : logarithmicAxis(values);
   const height = (value: number): number => y + panelHeight * (1 - axis.share(value));
-  const marks = chart.marks.map(({ fromH, untilH, colour }) => {
+  const marks = chart.marks.map(({ fromH, untilH, color }) => {
     const wide = Math.max(markWidthMin, x(untilH) - x(fromH));
     const place = `x="${fixed(x(fromH))}" y="${y}" width="${fixed(wide)}" height="${panelHeight}"`;
-    return `<rect ${place} fill="${colour}" fill-opacity="0.4"/>`;
+    return `<rect ${place} fill="${color}" fill-opacity="0.4"/>`;
   });
   const rules = axis.ticks.map((tick) => {
     const at = fixed(height(tick));
@@ -84,7 +84,7 @@ function drawPanel(panel: Panel, y: number, x: (atH: number) => number, chart: C
   const lines = panel.series.flatMap((series) =>
     series.lines.map((line) => {
       const places = line.map(({ atH, value }) => `${fixed(x(atH))} ${fixed(height(value))}`);
-      const pen = `fill="none" stroke="${series.colour}" stroke-width="1.4"`;
+      const pen = `fill="none" stroke="${series.color}" stroke-width="1.4"`;
       return `<path d="M${places.join("L")}" ${pen}/>`;
     }),
   );
@@ -99,14 +99,14 @@ function drawPanel(panel: Panel, y: number, x: (atH: number) => number, chart: C
   ].join("\n");
 }
 
-type Named = Pick<Series, "name" | "colour">;
+type Named = Pick<Series, "name" | "color">;
 
 function drawLegend(entries: readonly Named[], x: number, y: number): string {
   const charWidth = 6;
   let at = x;
   return entries
-    .map(({ name, colour }) => {
-      const box = `<rect x="${at}" y="${y - 8}" width="10" height="8" fill="${colour}"/>`;
+    .map(({ name, color }) => {
+      const box = `<rect x="${at}" y="${y - 8}" width="10" height="8" fill="${color}"/>`;
       const text = `<text x="${at + 14}" y="${y}">${escaped(name)}</text>`;
       at += 14 + name.length * charWidth + 14;
       return box + text;
@@ -115,12 +115,12 @@ function drawLegend(entries: readonly Named[], x: number, y: number): string {
 }
 
 function namesOf(marks: readonly Mark[]): readonly Named[] {
-  return [...new Map(marks.map(({ name, colour }) => [name, { name, colour }])).values()];
+  return [...new Map(marks.map(({ name, color }) => [name, { name, color }])).values()];
 }
 
 interface Axis {
   readonly ticks: readonly number[];
-  /** How far up a value lies, from 0 to 1. */
+  /** Maps a value to its relative height, from 0 to 1. */
   readonly share: (value: number) => number;
 }
 
@@ -148,7 +148,7 @@ function logarithmicAxis(values: readonly number[]): Axis {
   };
 }
 
-/** More than 0, so that there is an axis where nothing was measured. */
+/** Returns the maximum, or 1 if no value is positive, so that an empty panel still has an axis. */
 function largest(values: readonly number[]): number {
   const most = values.reduce((a, b) => Math.max(a, b), 0);
   return most > 0 ? most : 1;

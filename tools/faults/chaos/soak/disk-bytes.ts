@@ -3,7 +3,7 @@ import { join } from "node:path";
 
 const blockBytes = 512;
 
-/** What a folder takes on the disk, space that is held in advance included. */
+/** Returns a folder's disk usage, including preallocated space. */
 export async function diskBytes(folder: string): Promise<number> {
   const entries = await unlessGone(readdir(folder, { withFileTypes: true }), []);
   const sizes = entries.map(async (entry) => {
@@ -17,7 +17,7 @@ export async function diskBytes(folder: string): Promise<number> {
   return (await Promise.all(sizes)).reduce((sum, bytes) => sum + bytes, 0);
 }
 
-/** A node makes and removes files while somebody counts. */
+/** The node may delete files during the scan. */
 async function unlessGone<T>(found: Promise<T>, gone: T): Promise<T> {
   try {
     return await found;

@@ -12,9 +12,9 @@ export interface FaultPlanOptions {
   readonly network: Network;
   readonly random: Prng;
   readonly electionTimeoutMs: number;
-  /** The one node whose process is ended; the others live as long as the run. */
+  /** The only node that gets restarted. The others live for the whole run. */
   readonly mortal: Host;
-  /** Time without a fault between two, drawn from half of this to one and a half. */
+  /** The mean time between faults, drawn from 0.5 to 1.5 times this value. */
   readonly calmMs: number;
   readonly nowS: () => number;
   readonly onFault: (fault: FaultLine) => void;
@@ -40,8 +40,8 @@ const names: readonly FaultName[] = [
 const transferTimeoutMs = 5_000;
 
 /**
- * One fault after the other, with calm in between, until the signal. Only one node is ever ended: what
- * a process gathers over an hour is seen only in one that lives for an hour.
+ * Injects faults at intervals until the signal aborts. Only one node is ever restarted, because
+ * slow leaks show only in long-lived processes.
  */
 export async function injectFaults(options: FaultPlanOptions, signal: AbortSignal): Promise<void> {
   const { cluster, network, random, calmMs, mortal, nowS, onFault, note } = options;
@@ -56,7 +56,7 @@ export async function injectFaults(options: FaultPlanOptions, signal: AbortSigna
     const fromS = nowS();
     if (endTheLeader.includes(name)) {
       const reason = await handOver(cluster, network, mortal, transferTimeoutMs);
-      if (reason !== undefined) note(`no transfer to ${mortal}: ${reason}`);
+      if (reason !== undefined) note(`leadership transfer to ${mortal} failed: ${reason}`);
     }
     const context = {
       ...options,

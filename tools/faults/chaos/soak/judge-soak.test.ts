@@ -5,7 +5,7 @@ import type { LoadLine, NodeLine, SoakLine } from "./soak-lines.js";
 
 const mebibyte = 1024 * 1024;
 
-/** By how much something grows in an hour: of node 2, or of all calls. */
+/** Hourly growth to simulate, in node 2's resources or in the cost of all calls. */
 interface Growth {
   readonly liveMiB?: number;
   readonly outsideMiB?: number;
@@ -15,7 +15,7 @@ interface Growth {
   readonly cpuPercent?: number;
 }
 
-/** The record of two nodes, with the noise of real ones. */
+/** Generates a record of two nodes with realistic noise. */
 function record(growth: Growth, hours = 1, seed = 1): SoakLine[] {
   const random = new Prng(seed);
   const noise = (size: number): number => random.uniform(-size, size);
@@ -38,7 +38,7 @@ function record(growth: Growth, hours = 1, seed = 1): SoakLine[] {
         anonymousBytes: (heap + outside) * mebibyte,
         liveBytes: atS % 60 === 0 ? (42 + noise(1) + grown(growth.liveMiB)) * mebibyte : undefined,
         descriptors: Math.round(45 + noise(3) + grown(growth.descriptors)),
-        // A log that fills, and is purged every two minutes.
+        // A log that grows and is purged every two minutes.
         diskBytes: (10 + 5 * ((atS % 120) / 120) + grown(growth.diskMiB)) * mebibyte,
         cpuMs,
       } as NodeLine);
@@ -51,7 +51,7 @@ function record(growth: Growth, hours = 1, seed = 1): SoakLine[] {
 }
 
 describe("judgeSoak", () => {
-  it.each([1, 2, 3, 4, 5, 6, 7, 8])("takes noise for noise (seed %i)", (seed) => {
+  it.each([1, 2, 3, 4, 5, 6, 7, 8])("does not mistake noise for growth (seed %i)", (seed) => {
     const { problems, measures } = judgeSoak(record({}, 1, seed));
     expect(problems).toEqual([]);
     expect(measures).toHaveLength(2 * 4 + 2);
@@ -64,15 +64,15 @@ describe("judgeSoak", () => {
     { growth: { diskMiB: 20 }, problem: /^disk of node 2 / },
     { growth: { p99Percent: 900 }, problem: /^p99 of puts/ },
     { growth: { cpuPercent: 80 }, problem: /^CPU for a call/ },
-  ])("finds what grows: $growth", ({ growth, problem }) => {
+  ])("detects growth: $growth", ({ growth, problem }) => {
     expect(judgeSoak(record(growth)).problems).toEqual([expect.stringMatching(problem)]);
   });
 
-  it("says nothing of growth after ten minutes", () => {
+  it("does not judge growth in a ten-minute run", () => {
     expect(judgeSoak(record({ liveMiB: 100 }, 1 / 6))).toEqual({ problems: [], measures: [] });
   });
 
-  it("judges no process that did not live through the second half", () => {
+  it("skips a process that restarted during the second half", () => {
     const lines = record({ liveMiB: 100 }).map((line) =>
       line.kind === "node" && line.node === 2 && line.atS > 2400 ? { ...line, life: 2 } : line,
     );
@@ -81,9 +81,9 @@ describe("judgeSoak", () => {
     expect(measures).toHaveLength(4 + 2);
   });
 
-  it("passes on what the run found, and fails one that was broken off", () => {
+  it("reports the run's own findings, and fails an interrupted run", () => {
     const found: SoakLine = { kind: "found", atS: 5, problem: "key 7 is gone" };
     const lines = [found, ...record({}).slice(0, -1)];
-    expect(judgeSoak(lines).problems).toEqual(["key 7 is gone", "the run did not come to its end"]);
+    expect(judgeSoak(lines).problems).toEqual(["key 7 is gone", "the run did not finish"]);
   });
 });

@@ -3,21 +3,21 @@ import { livesOf } from "./lives.js";
 import type { NodeLine, SoakLine } from "./soak-lines.js";
 import { type Growth, growthOf, median, type Point } from "./trend.js";
 
-/** How something went in the second half of a run. */
+/** The trend of one quantity over the second half of a run. */
 export interface Measure {
   readonly what: string;
   readonly unit: string;
-  /** The middle value. */
+  /** The median value. */
   readonly level: number;
   readonly growth: Growth;
-  /** Of the growth in an hour. */
+  /** The maximum allowed growth per hour. */
   readonly bound: number;
 }
 
 export interface SoakVerdict {
-  /** One for each broken promise, and for whatever grows. */
+  /** Broken guarantees, and quantities that grow too fast. */
   readonly problems: readonly string[];
-  /** None when the run was too short to say. */
+  /** Empty if the run was too short to judge. */
   readonly measures: readonly Measure[];
 }
 
@@ -28,40 +28,40 @@ interface NodeQuantity extends About {
 }
 
 const mebibyte = 1024 * 1024;
-/** A half of less says nothing of an hour: a purge comes every two minutes. */
+/** A shorter second half shows no trend, because purges come only every two minutes. */
 const judgedMinutesMin = 10;
 
 const nodeQuantities: readonly NodeQuantity[] = [
-  // At 200 calls a second one leaked pointer a call is more than five.
+  // At 200 calls per second, leaking one pointer per call exceeds 5 MiB per hour.
   { what: "live memory", unit: "MiB", bound: 3, of: (line) => inMebibytes(line.liveBytes) },
-  // What V8 keeps in reserve goes up and down by ten, and is no part of this.
+  // Excludes V8's reserved heap, which fluctuates by about 10 MiB.
   { what: "memory outside the heap", unit: "MiB", bound: 8, of: outsideHeap },
   { what: "descriptors", unit: "", bound: 4, of: ({ descriptors }) => descriptors },
   { what: "disk", unit: "MiB", bound: 4, of: (line) => inMebibytes(line.diskBytes) },
 ];
-/** In percent of what it was. */
+/** Allowed growth, in percent per hour. */
 const latencyBound = 50;
 const cpuBound = 30;
 
-/** Judges the record of a run: what it was found guilty of, and whether anything grew with time. */
+/** Evaluates a run's record: its reported problems, and whether anything grew over time. */
 export function judgeSoak(lines: readonly SoakLine[]): SoakVerdict {
   const found = lines.filter((line) => line.kind === "found").map(({ problem }) => problem);
-  if (!lines.some(({ kind }) => kind === "end")) found.push("the run did not come to its end");
+  if (!lines.some(({ kind }) => kind === "end")) found.push("the run did not finish");
   const measures = measuresOf(lines);
   return { problems: [...found, ...measures.filter(grows).map(describe)], measures };
 }
 
-/** More than it may, and surely at all. */
+/** Whether growth exceeds the limit and its confidence interval lies above zero. */
 function grows({ growth, bound }: Measure): boolean {
   return growth.perHour > bound && growth.least > 0;
 }
 
 function describe({ what, unit, growth, bound }: Measure): string {
   const grown = `${growth.perHour.toFixed(1)} ${unit}`.trim();
-  return `${what} grows by ${grown} an hour, at most ${bound} is allowed`;
+  return `${what} grows by ${grown} an hour; the limit is ${bound}`;
 }
 
-/** Of the second half only: at first memory, caches and logs fill up to their bounds. */
+/** Measures only the second half, because memory, caches and logs fill to their limits at first. */
 function measuresOf(lines: readonly SoakLine[]): readonly Measure[] {
   const loads = lines.filter((line) => line.kind === "load");
   const faults = lines.filter((line) => line.kind === "fault");
@@ -103,7 +103,7 @@ function measure(about: About, points: readonly Point[]): Measure | undefined {
   return { ...about, level: median(points.map(({ value }) => value)), growth };
 }
 
-/** Of what grows by a share of itself, if at all. */
+/** Measures relative growth, in percent per hour. */
 function measureShare(about: About, points: readonly Point[]): Measure | undefined {
   const logarithms = points.map(({ atH, value }) => ({ atH, value: Math.log(value) }));
   const measured = measure(about, logarithms);

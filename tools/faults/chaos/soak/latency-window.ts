@@ -3,7 +3,7 @@ import type { Percentiles } from "./soak-lines.js";
 
 const usPerMs = 1000;
 
-/** Durations since it was read last. */
+/** A histogram of the durations recorded since the last `take`. */
 export class LatencyWindow {
   readonly #histogram = createHistogram();
 

@@ -1,7 +1,7 @@
 import type { Host } from "../network/host.js";
 import type { NodeLine } from "./soak-lines.js";
 
-/** The readings of one node, those of each process for themselves. */
+/** Groups a node's samples by process incarnation. */
 export function livesOf(lines: readonly NodeLine[], node: Host): readonly (readonly NodeLine[])[] {
   const own = lines.filter((line) => line.node === node);
   const lives = [...new Set(own.map(({ life }) => life))];

@@ -1,6 +1,6 @@
 /**
- * The process of the load. Measures what the cluster takes, then offers a part of that at a fixed
- * rate until its standard input ends, and prints what it saw as lines of JSON.
+ * The load generator. Measures the cluster's capacity, then offers a fraction of it at a fixed rate
+ * until stdin closes, and prints its samples as JSON lines.
  */
 import { Prng } from "@d-engine/simulator";
 import { Load } from "./load.js";
@@ -8,7 +8,7 @@ import type { LoadOptions } from "./load-options.js";
 import { OpenLoop } from "./open-loop.js";
 import type { FoundLine, LoadLine } from "./soak-lines.js";
 
-/** So many that the log always has a batch to write. */
+/** Enough callers that the log always has a batch to write. */
 const calibratingCallers = 256;
 const inFlightMax = 2_000;
 const lateMsMax = 30_000;
@@ -35,14 +35,14 @@ const loop = new OpenLoop({
 });
 let omitted = 0;
 load.take();
-const telling = setInterval(tell, options.everyMs);
+const telling = setInterval(report, options.everyMs);
 await loop.run(stop.signal);
 clearInterval(telling);
-tell();
+report();
 await load.compare();
 for (const problem of load.problems) print({ kind: "found", atS: nowS(), problem });
 
-function tell(): void {
+function report(): void {
   print({
     kind: "load",
     atS: nowS(),
@@ -55,7 +55,7 @@ function tell(): void {
   omitted = loop.omitted;
 }
 
-/** Calls a second that are answered when each of some callers asks again at once. */
+/** Measures closed-loop throughput, in calls per second. */
 async function calibrate(): Promise<number> {
   const { calibrateMs } = options;
   const warmMs = performance.now() + calibrateMs / 4;

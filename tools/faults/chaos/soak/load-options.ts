@@ -1,19 +1,19 @@
-/** What the process of the load is told when it is started, as JSON on its command line. */
+/** Options of the load generator, passed as JSON on its command line. */
 export interface LoadOptions {
   readonly name: string;
   /** `host:port` of all nodes. */
   readonly endpoints: readonly string[];
   readonly seed: number;
-  /** The instant, on the machine's monotonic clock, from which times are counted. Decimal. */
+  /** The monotonic start time of the run, in nanoseconds, as a decimal string. */
   readonly startNs: string;
-  /** How long it is measured at first what the cluster takes. */
+  /** How long to measure the cluster's capacity at the start. */
   readonly calibrateMs: number;
-  /** How much of that is offered from then on. */
+  /** The fraction of that capacity to offer afterwards. */
   readonly share: number;
-  /** And not more than this, if given: on a machine that others use. */
+  /** An optional cap on the rate, for shared machines. */
   readonly perSecondMax: number | undefined;
   readonly everyMs: number;
 }
 
-/** All keys of the load begin with this; those of everybody else sort before it. */
+/** The prefix of the load's keys. All other keys sort before it. */
 export const loadPrefix = "~load/";

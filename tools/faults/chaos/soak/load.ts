@@ -18,17 +18,17 @@ const valueBytes = 128;
 const connections = 3;
 const getShare = 0.3;
 const levels: readonly Consistency[] = ["linearizable", "lease", "eventual"];
-/** Longer than any fault lasts, so that few puts end without an outcome. */
+/** Longer than any fault, so that few puts have an unknown outcome. */
 const callTimeoutMs = 20_000;
 const readyTimeoutMs = 60_000;
 const pollMs = 50;
 
 export type LoadCounts = Pick<LoadLine, "puts" | "gets" | "failures" | "events">;
 
-/** Puts and gets over a bounded set of keys, each put followed until a watch has told it. */
+/** Runs puts and gets over a fixed set of keys, and tracks each put until a watch delivers it. */
 export class Load implements AsyncDisposable {
   readonly #clients: readonly EngineClient[];
-  /** Of each client: what a lost answer leaves unknown it finds out. */
+  /** One exactly-once session per client, so that a write with a lost response can be retried. */
   readonly #sessions: (Promise<ClientSession> | undefined)[] = [];
   readonly #random: Prng;
   readonly #journal = new WriteJournal(keys);
@@ -57,7 +57,7 @@ export class Load implements AsyncDisposable {
     return this.#journal.problems;
   }
 
-  /** What came about since this was called last. */
+  /** Returns and resets the counts. */
   take(): LoadCounts {
     const taken = {
       puts: this.#puts.take(),
@@ -70,7 +70,7 @@ export class Load implements AsyncDisposable {
     return taken;
   }
 
-  /** One put or get, by chance, that was due at this time. */
+  /** Makes one random put or get, which was due at `dueMs`. */
   async call(dueMs: number): Promise<void> {
     this.#calls += 1;
     const at = this.#calls % this.#clients.length;
@@ -83,12 +83,13 @@ export class Load implements AsyncDisposable {
     }
   }
 
-  /** To be called when nothing is under way: whether every key holds what it must. */
+  /** Checks that every key holds its expected value. Call only when no call is in flight. */
   async compare(): Promise<void> {
     const deadlineMs = performance.now() + callTimeoutMs;
-    while (this.#journal.untold > 0 && performance.now() < deadlineMs) await pause(pollMs);
-    const { untold } = this.#journal;
-    if (untold > 0) throw new Error(`a watch did not tell ${untold} puts in ${callTimeoutMs} ms`);
+    while (this.#journal.undelivered > 0 && performance.now() < deadlineMs) await pause(pollMs);
+    const { undelivered } = this.#journal;
+    if (undelivered > 0)
+      throw new Error(`the watch did not deliver ${undelivered} puts within ${callTimeoutMs} ms`);
     const consistency = "linearizable";
     const { entries } = await this.#clients[0]!.range({ prefix: loadPrefix }, { consistency });
     const held = entries.map(({ key, value, modRevision }) => {
@@ -101,7 +102,7 @@ export class Load implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     this.#watching.abort();
     await this.#watched;
-    // One that could not be opened is none.
+    // A session that failed to open needs no closing.
     const sessions = await Promise.allSettled(this.#sessions);
     for (const opened of sessions) if (opened.status === "fulfilled") await opened.value?.close();
     await Promise.all(this.#clients.map((client) => client.close()));
@@ -109,7 +110,7 @@ export class Load implements AsyncDisposable {
 
   async #put(session: ClientSession, dueMs: number): Promise<void> {
     const put = this.#journal.call();
-    if (put === undefined) return this.#failed("every key has a put under way");
+    if (put === undefined) return this.#failed("every key has a put in flight");
     const value = `${put.number} `.padEnd(valueBytes, ".");
     try {
       const { revision } = await session.put(`${loadPrefix}${put.key}`, value);
@@ -122,7 +123,7 @@ export class Load implements AsyncDisposable {
     }
   }
 
-  /** The session of a client, or another one when it has ended. */
+  /** Returns a client's session, opening a new one if it has expired. */
   async #session(at: number): Promise<ClientSession> {
     this.#sessions[at] ??= this.#clients[at]!.openSession();
     const opening = this.#sessions[at];
@@ -147,7 +148,7 @@ export class Load implements AsyncDisposable {
     this.#failures[code] = (this.#failures[code] ?? 0) + 1;
   }
 
-  /** Resolves when the watch is there. */
+  /** Resolves once the watch is established. */
   async #watch(fromRevision?: number): Promise<void> {
     const { signal } = this.#watching;
     const from = fromRevision === undefined ? {} : { fromRevision };
@@ -159,16 +160,19 @@ export class Load implements AsyncDisposable {
         for await (const { revision, events } of watch) {
           for (const event of events) {
             if (event.kind === "delete") throw new Error("a key of the load was deleted");
-            this.#journal.told(journaled(event.record.key, event.record.value), event.revision);
+            this.#journal.delivered(
+              journaled(event.record.key, event.record.value),
+              event.revision,
+            );
           }
           this.#events += events.length;
-          this.#journal.toldUntil(revision);
+          this.#journal.deliveredUntil(revision);
         }
       } catch (error) {
         if (signal.aborted) return;
         if (!isEngineError(error)) throw error;
         this.#failed(`watch ${error.code}`);
-        // Without a gap where that can be had; COMPACTED says that it cannot.
+        // Resume without a gap, unless that history has been compacted.
         await this.#watch(error.code === "COMPACTED" ? undefined : watch.revision + 1);
       }
     })();

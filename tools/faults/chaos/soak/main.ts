@@ -9,21 +9,21 @@ import { runSoak } from "./run-soak.js";
 import { graphOf } from "./soak-graph.js";
 import type { SoakLine } from "./soak-lines.js";
 
-const help = `Runs three processes under a steady load with faults now and then, for an hour or a day, and
-checks that nothing acknowledged is lost and that memory, descriptors, disk and latency stay as they are.
+const help = `Runs three node processes for hours under a steady load with occasional faults. Checks that no
+acknowledged write is lost, and that memory, descriptors, disk usage and latency do not grow.
 
 Usage: npm run soak -- [options]
 
-  --minutes N         how long (default 65); growth is judged from 20 on, in the second half
-  --out DIR           gets soak.jsonl, all that was measured, and soak.svg (default ./.chaos/soak)
-  --share N           how much of what the cluster takes at first is offered (default 0.8)
-  --per-second-max N  and no more calls than this, on a machine that others use
-  --seed N            draws the same faults again (default: drawn, and printed)
-  --judge FILE        judges and draws an earlier soak.jsonl instead
-  --json              the verdict as JSON on stdout
+  --minutes N         duration (default 65); from 20 on, the second half is checked for growth
+  --out DIR           folder for the record soak.jsonl and the graph soak.svg (default ./.chaos/soak)
+  --share N           fraction of the initially measured capacity to offer (default 0.8)
+  --per-second-max N  cap on calls per second, for shared machines
+  --seed N            repeat a run's faults (default: random, printed)
+  --judge FILE        evaluate and draw an earlier soak.jsonl instead
+  --json              print the verdict as JSON
   --help
 
-Exit codes: 0 nothing found, 1 a promise was broken or something grows, 2 wrong arguments.`;
+Exit codes: 0 passed, 1 a guarantee was broken or usage grew, 2 bad arguments.`;
 
 function parse() {
   const { values } = parseArgs({
@@ -86,7 +86,7 @@ function print({ problems, measures }: SoakVerdict): void {
       `${what.padEnd(34)} ${level.toFixed(1).padStart(7)}; in an hour ${trend} (${interval}; at most ${bound})`,
     );
   }
-  if (measures.length === 0) console.log("too short to judge whether anything grows");
+  if (measures.length === 0) console.log("the run was too short to judge growth");
   for (const problem of problems) console.log(`FOUND: ${problem}`);
   if (problems.length === 0) console.log("nothing acknowledged is missing, nothing grows");
 }
@@ -100,7 +100,7 @@ async function main(settings: Settings): Promise<number> {
   const verdict = judgeSoak(lines);
   if (json) console.log(JSON.stringify(verdict));
   else print(verdict);
-  console.error(`the graph is ${graph}`);
+  console.error(`wrote the graph to ${graph}`);
   return verdict.problems.length === 0 ? 0 : 1;
 }
 

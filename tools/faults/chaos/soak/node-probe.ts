@@ -1,7 +1,7 @@
 /**
- * Loaded into a node before its program (`--import`): tells now and then, as an event on standard
- * output, what the process holds. The address of this module says how often: `?everyMs=10000`, and
- * at how many of these times all garbage is collected first: `&collectEvery=6`.
+ * Preloaded into a node (`--import`) to print its resource usage periodically as a stdout event.
+ * The module URL sets the interval (`?everyMs=10000`) and every how many samples to run a full GC
+ * (`&collectEvery=6`).
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { monitorEventLoopDelay } from "node:perf_hooks";
@@ -17,10 +17,10 @@ let count = 0;
 
 if (isMainThread) {
   delays.enable();
-  setInterval(tell, everyMs).unref();
+  setInterval(report, everyMs).unref();
 }
 
-function tell(): void {
+function report(): void {
   const { rss, heapUsed, heapTotal, external, arrayBuffers } = process.memoryUsage();
   const { user, system } = process.cpuUsage();
   const reading: NodeReading = {
@@ -32,7 +32,7 @@ function tell(): void {
     arrayBufferBytes: arrayBuffers,
     descriptors: descriptors(),
     cpuMs: Math.round((user + system) / 1000),
-    // The histogram counts whole waits; what a timer on time has is the resolution.
+    // The histogram records whole waits, so an on-time timer shows up as the resolution.
     loopDelayP99Ms: delays.percentile(99) / nsPerMs,
     loopDelayMaxMs: delays.max / nsPerMs,
     liveBytes: count % collectEvery === 0 ? liveBytes() : undefined,
@@ -42,7 +42,7 @@ function tell(): void {
   process.stdout.write(`${JSON.stringify({ event: "probe", ...reading })}\n`);
 }
 
-/** What is left when all garbage is gone. Twice: buffers of the first round are freed in the second. */
+/** Returns memory in use after a full GC. Collects twice, as the second pass frees the buffers. */
 function liveBytes(): number | undefined {
   if (globalThis.gc === undefined) return undefined;
   globalThis.gc();
@@ -51,14 +51,14 @@ function liveBytes(): number | undefined {
   return heapUsed + external;
 }
 
-/** Resident memory that is no part of a file; where the system does not say, `undefined`. */
+/** Returns anonymous resident memory, or `undefined` if the system does not report it. */
 function anonymousBytes(): number | undefined {
   if (process.platform !== "linux") return undefined;
   const kibibytes = /^RssAnon:\s+(\d+) kB$/m.exec(readFileSync("/proc/self/status", "utf8"))?.[1];
   return kibibytes === undefined ? undefined : Number(kibibytes) * 1024;
 }
 
-/** Without the one that looks. */
+/** Counts open file descriptors, excluding the one used for counting. */
 function descriptors(): number | undefined {
   return process.platform === "linux" ? readdirSync("/proc/self/fd").length - 1 : undefined;
 }

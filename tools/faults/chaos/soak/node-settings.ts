@@ -1,7 +1,6 @@
 /**
- * What fills up in normal operation until a bound is reached is full within a minute or two here, so
- * that the run shows what happens then: a snapshot and a purge every 20,000 entries, and a history
- * of some seconds.
+ * Small limits, so that the run reaches steady state within a minute or two: a snapshot and purge
+ * every 20,000 entries, and only seconds of history.
  */
 export const soakNodeArgs: readonly string[] = Object.entries({
   "snapshot-entries": 20_000,

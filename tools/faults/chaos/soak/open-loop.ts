@@ -2,19 +2,21 @@ import { setTimeout as pause } from "node:timers/promises";
 
 export interface OpenLoopOptions {
   readonly perSecond: number;
-  /** Calls under way at most; what is due beyond that waits, and its wait counts. */
+  /**
+   * The maximum number of concurrent calls. Further calls queue, and the wait counts as latency.
+   */
   readonly inFlightMax: number;
-  /** What is due for longer than this is left out, and counted. */
+  /** Calls that are overdue by more than this are skipped and counted. */
   readonly lateMsMax: number;
-  /** Makes one call that was due at `dueMs` of `performance.now`. Must not reject. */
+  /** Makes one call that was due at `dueMs` (`performance.now` time). Must not reject. */
   readonly call: (dueMs: number) => Promise<void>;
 }
 
 const turnMs = 5;
 
 /**
- * Calls at a fixed rate, whether or not those before were answered: a server that stands still for a
- * second is asked as often as one that does not, and pays for each of these calls.
+ * Issues calls at a fixed rate without waiting for responses, so that a stalled server's latency
+ * counts for every call that was due (no coordinated omission).
  */
 export class OpenLoop {
   readonly #options: OpenLoopOptions;
@@ -33,7 +35,7 @@ export class OpenLoop {
     return this.#omitted;
   }
 
-  /** Resolves when the signal has ended it and the last call was answered. */
+  /** Resolves once the signal has aborted and the last call has finished. */
   async run(signal: AbortSignal): Promise<void> {
     const { perSecond, inFlightMax, lateMsMax } = this.#options;
     const everyMs = 1000 / perSecond;

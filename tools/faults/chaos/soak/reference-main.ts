@@ -1,6 +1,6 @@
 /**
- * Writes what a node writes for a small batch, with the same guarantee and at a fixed rate, to the
- * same disk: what becomes of its times is the machine's doing. Ends with its standard input.
+ * A disk baseline: writes small synced batches at a fixed rate to the nodes' disk, so any change in
+ * its latency is caused by the machine. Exits when stdin closes.
  */
 import { constants } from "node:fs";
 import { open, rm } from "node:fs/promises";

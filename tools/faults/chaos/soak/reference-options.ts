@@ -1,9 +1,9 @@
-/** What the process of the reference is told when it is started, as JSON on its command line. */
+/** Options of the disk baseline process, passed as JSON on its command line. */
 export interface ReferenceOptions {
   readonly name: string;
-  /** Is made, written to, and removed. */
+  /** A scratch file, removed at the end. */
   readonly file: string;
   readonly everyMs: number;
-  /** The instant, on the machine's monotonic clock, from which times are counted. Decimal. */
+  /** The monotonic start time of the run, in nanoseconds, as a decimal string. */
   readonly startNs: string;
 }

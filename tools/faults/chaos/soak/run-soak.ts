@@ -21,46 +21,46 @@ import type { ReferenceOptions } from "./reference-options.js";
 import type { FoundLine, LoadLine, NodeReading, ReferenceLine, SoakLine } from "./soak-lines.js";
 
 export interface SoakOptions {
-  /** The root of the checkout; its packages and this tool must be built. */
+  /** The root of a checkout in which the packages and this tool are built. */
   readonly root: string;
-  /** Holds data directories, logs and the history; removed when nothing was found. */
+  /** Holds data directories, logs and the history. Removed if the run passes. */
   readonly folder: string;
-  /** Where the record goes, as lines of JSON. */
+  /** The file that receives the record, as JSON lines. */
   readonly record: string;
   readonly minutes: number;
   readonly seed: number;
   readonly electionTimeoutMs: number;
-  /** How much of what the cluster takes is offered. */
+  /** The fraction of the cluster's capacity to offer. */
   readonly share: number;
-  /** Calls a second at most, if given. */
+  /** An optional cap on calls per second. */
   readonly perSecondMax: number | undefined;
   readonly calibrateMs: number;
   readonly everyMs: number;
-  /** At how many readings of a node its garbage is collected first. */
+  /** Runs a full GC on every nth sample of a node. */
   readonly collectEvery: number;
   readonly calmMs: number;
-  /** Locks, leases and watches are at work too. */
+  /** Also runs locks, leases and watches. */
   readonly coordination: boolean;
   readonly progress: (line: string) => void;
 }
 
 const nodeCount = 3;
 const mortal: Host = 1;
-/** So slow that the whole history of an hour can be kept and judged. */
+/** Slow enough that an hour's history can be kept and checked. */
 const thinkMsMax = 600;
-/** Keys of the judged clients are used again after ten minutes. */
+/** The checked clients reuse their keys after ten minutes. */
 const keyEpochsMax = 30;
 const siteStopTimeoutMs = 120_000;
 const settledMs = 3_000;
-/** For starting it and for measuring what the cluster takes. */
+/** Time for the load generator to start and calibrate. */
 const loadTimeoutMs = 120_000;
 const pollMs = 100;
 const probe = new URL("./node-probe.js", import.meta.url);
 
-/** Runs a cluster under load for as long as is asked; returns what was recorded. */
+/** Runs a cluster under load for the requested time, and returns the record. */
 export async function runSoak(options: SoakOptions): Promise<readonly SoakLine[]> {
   await mkdir(options.folder, { recursive: true });
-  const lines = await new SoakRun(options).toTheEnd();
+  const lines = await new SoakRun(options).run();
   if (!lines.some(({ kind }) => kind === "found")) {
     await rm(options.folder, { recursive: true, force: true });
   } else options.progress(`data, logs and history are kept in ${options.folder}`);
@@ -80,7 +80,7 @@ class SoakRun {
     this.#file = createWriteStream(options.record);
   }
 
-  async toTheEnd(): Promise<readonly SoakLine[]> {
+  async run(): Promise<readonly SoakLine[]> {
     const { root, folder, electionTimeoutMs, everyMs, collectEvery } = this.#options;
     const network = await ProxyNetwork.open(nodeCount, this.#random.split("network"));
     const cluster: ChaosCluster = new ChaosCluster({
@@ -110,7 +110,7 @@ class SoakRun {
     return this.#lines;
   }
 
-  /** Everybody at work, faults for as long as was asked, and then the judgement of what was seen. */
+  /** Starts all clients, injects faults for the requested time, then checks the results. */
   async #work(cluster: ChaosCluster, network: Network): Promise<void> {
     const { electionTimeoutMs, folder } = this.#options;
     const shared = { cluster, network, startNs: this.#startNs };
@@ -155,11 +155,12 @@ class SoakRun {
     });
   }
 
-  /** Resolves when the load is offered: from then on the time counts, and things may break. */
+  /** Waits for the first load sample, after which timing and faults begin. */
   async #loaded(timeoutMs: number): Promise<void> {
     const deadlineMs = performance.now() + timeoutMs;
     while (!this.#lines.some(({ kind }) => kind === "load")) {
-      if (performance.now() > deadlineMs) throw new Error(`no load within ${timeoutMs} ms`);
+      if (performance.now() > deadlineMs)
+        throw new Error(`the load did not start within ${timeoutMs} ms`);
       await pause(pollMs);
     }
   }
@@ -238,7 +239,7 @@ class SoakRun {
   }
 
   #add(line: SoakLine): void {
-    // A reading that was still being taken when its node was killed for good.
+    // A sample may still be in flight when the nodes are killed at the end.
     if (this.#file.writableEnded) return;
     this.#lines.push(line);
     this.#file.write(`${JSON.stringify(line)}\n`);

@@ -6,16 +6,16 @@ import { type Point, thinned } from "./trend.js";
 
 const mebibyte = 1024 * 1024;
 const pointsPerLineMax = 200;
-/** Told apart by everybody, after Okabe and Ito. */
-const nodeColours = ["#e69f00", "#0072b2", "#009e73"] as const;
-const otherColours = { p99: "#d55e00", p50: "#0072b2", reference: "#999999" } as const;
+/** The colorblind-safe Okabe-Ito palette. */
+const nodeColors = ["#e69f00", "#0072b2", "#009e73"] as const;
+const otherColors = { p99: "#d55e00", p50: "#0072b2", reference: "#999999" } as const;
 const faultKinds = {
-  process: { name: "a process ended", colour: "#d55e00" },
-  pause: { name: "processes paused", colour: "#cc79a7" },
-  network: { name: "network broken", colour: "#56b4e9" },
+  process: { name: "restart", color: "#d55e00" },
+  pause: { name: "pause", color: "#cc79a7" },
+  network: { name: "network fault", color: "#56b4e9" },
 } as const;
 
-/** The record of a soak as a picture: what each node held, and what callers waited for. */
+/** Draws a soak record as SVG: resource usage per node, and call latency. */
 export function graphOf(lines: readonly SoakLine[]): string {
   const nodes = lines.filter((line) => line.kind === "node");
   const loads = lines.filter((line) => line.kind === "load");
@@ -31,7 +31,7 @@ export function graphOf(lines: readonly SoakLine[]): string {
   };
   const putMs = (name: "p50" | "p99"): Series => ({
     name: `puts, ${name}`,
-    colour: otherColours[name],
+    color: otherColors[name],
     lines: [points(loads, ({ puts }: LoadLine) => puts[name])],
   });
   const lastS = lines.reduce((last, line) => Math.max(last, "atS" in line ? line.atS : 0), 1);
@@ -41,7 +41,7 @@ export function graphOf(lines: readonly SoakLine[]): string {
     marks: lines.filter((line) => line.kind === "fault").map(markOf),
     panels: [
       perNode(
-        "live memory after a full collection, MiB",
+        "live memory after a full GC, MiB",
         mebibytes((line) => line.liveBytes),
       ),
       perNode(
@@ -60,8 +60,8 @@ export function graphOf(lines: readonly SoakLine[]): string {
           putMs("p99"),
           putMs("p50"),
           {
-            name: "a synced write without a node, p99",
-            colour: otherColours.reference,
+            name: "baseline synced write, p99",
+            color: otherColors.reference,
             lines: [points(references, ({ writes }) => writes.p99)],
           },
         ],
@@ -73,7 +73,7 @@ export function graphOf(lines: readonly SoakLine[]): string {
 function titleOf(lines: readonly SoakLine[]): string {
   const run = lines.find((line) => line.kind === "run");
   const load = lines.find((line) => line.kind === "load");
-  const rate = load === undefined ? "" : `, ${Math.round(load.offeredPerSecond)} calls a second`;
+  const rate = load === undefined ? "" : `, ${Math.round(load.offeredPerSecond)} calls per second`;
   return `Three nodes for ${run?.minutes ?? "?"} minutes${rate}`;
 }
 
@@ -84,7 +84,7 @@ function seriesOf(
   const nodes = [...new Set(lines.map(({ node }) => node))].sort((a, b) => a - b);
   return nodes.map((node) => ({
     name: `node ${node}`,
-    colour: nodeColours[(node - 1) % nodeColours.length]!,
+    color: nodeColors[(node - 1) % nodeColors.length]!,
     lines: livesOf(lines, node).map((life) => points(life, of)),
   }));
 }

@@ -3,8 +3,8 @@ import type { FaultName } from "../faults/fault-deck.js";
 import type { Host } from "../network/host.js";
 
 /**
- * A record of a soak: lines of JSON in the order in which they came about. Times are seconds since
- * the run began.
+ * One JSON line of a soak record, which is in chronological order. Times are seconds since the run
+ * began.
  */
 export type SoakLine =
   | RunLine
@@ -15,7 +15,7 @@ export type SoakLine =
   | FoundLine
   | EndLine;
 
-/** The first line: what was run, and on what. */
+/** The first line: the run's parameters and machine. */
 export interface RunLine {
   readonly kind: "run";
   readonly seed: number;
@@ -23,26 +23,26 @@ export interface RunLine {
   readonly minutes: number;
   readonly machine: string;
   readonly nodeArgs: readonly string[];
-  /** Nodes whose processes were never ended. */
+  /** Nodes that were never restarted. */
   readonly spared: readonly Host[];
 }
 
-/** What one process of a node holds. */
+/** A sample of one node process's resource usage. */
 export interface NodeReading {
   readonly rssBytes: number;
-  /** Resident memory that is no part of a file. */
+  /** Resident memory that is not backed by a file. */
   readonly anonymousBytes: number | undefined;
   readonly heapUsedBytes: number;
   readonly heapTotalBytes: number;
-  /** Memory outside the heap of V8 that belongs to objects in it. */
+  /** Memory outside the V8 heap that is owned by JavaScript objects. */
   readonly externalBytes: number;
   readonly arrayBufferBytes: number;
   readonly descriptors: number | undefined;
-  /** Since the process began. */
+  /** CPU time since the process started. */
   readonly cpuMs: number;
   readonly loopDelayP99Ms: number;
   readonly loopDelayMaxMs: number;
-  /** Heap and external memory right after all garbage was collected, which happens now and then. */
+  /** Heap plus external memory after a full GC. Only some samples have it. */
   readonly liveBytes: number | undefined;
 }
 
@@ -50,14 +50,14 @@ export interface NodeLine extends NodeReading {
   readonly kind: "node";
   readonly atS: number;
   readonly node: Host;
-  /** 1 for the first process of this node. */
+  /** The node's incarnation, starting at 1. */
   readonly life: number;
   readonly leads: boolean;
-  /** What its data directory takes on the disk. */
+  /** Disk usage of the data directory. */
   readonly diskBytes: number;
 }
 
-/** Milliseconds from when a call was due, whenever it was made, until its answer. */
+/** Latency in milliseconds, measured from when a call was due, not when it was sent. */
 export interface Percentiles {
   readonly count: number;
   readonly p50: number;
@@ -65,25 +65,25 @@ export interface Percentiles {
   readonly max: number;
 }
 
-/** What the load saw since its line before. */
+/** The load generator's statistics since its previous line. */
 export interface LoadLine {
   readonly kind: "load";
   readonly atS: number;
-  /** What the cluster took when it was measured at the beginning, and what is offered since. */
+  /** The capacity measured at the start. `offeredPerSecond` is the rate offered since. */
   readonly sustainedPerSecond: number;
   readonly offeredPerSecond: number;
   readonly puts: Percentiles;
   readonly gets: Percentiles;
-  /** By the code of the error. */
+  /** Counts by error code. */
   readonly failures: Readonly<Record<string, number>>;
-  /** Calls that were due for so long that they were left out. */
+  /** Calls skipped because they were overdue. */
   readonly omitted: number;
   readonly inFlight: number;
-  /** Events that the watch of all these puts told. */
+  /** Events delivered by the watch on the load's keys. */
   readonly events: number;
 }
 
-/** The same writes to the same disk without any node: what the machine does to them. */
+/** Latency of the same writes to the same disk without a node, as a baseline. */
 export interface ReferenceLine {
   readonly kind: "reference";
   readonly atS: number;
@@ -98,17 +98,17 @@ export interface FaultLine {
   readonly hit: boolean;
 }
 
-/** The last line: what was judged at the end. */
+/** The last line: a summary of the final checks. */
 export interface EndLine {
   readonly kind: "end";
   readonly atS: number;
   readonly elections: number;
-  /** Operations of the history that was judged as linearizable. */
+  /** The number of operations checked for linearizability. */
   readonly judged: number;
   readonly coordination: CoordinationCounts | undefined;
 }
 
-/** A promise that was broken. */
+/** A broken guarantee. */
 export interface FoundLine {
   readonly kind: "found";
   readonly atS: number;

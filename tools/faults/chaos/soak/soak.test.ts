@@ -6,8 +6,8 @@ import { judgeSoak } from "./judge-soak.js";
 import { runSoak } from "./run-soak.js";
 import { graphOf } from "./soak-graph.js";
 
-// In small; `npm run soak` goes on for an hour or a day, and judges what grows.
-it("a soak of seconds keeps every promise, and records and draws all that it measured", async () => {
+// A short version of `npm run soak`, which runs for hours and also checks for growth.
+it("passes a soak of a few seconds, and records and draws all measurements", async () => {
   const out = mkdtempSync(join(tmpdir(), "d-engine-soak-"));
   try {
     const record = join(out, "soak.jsonl");

@@ -6,17 +6,17 @@ const every = (count: number, of: (at: number) => number): Point[] =>
   Array.from({ length: count }, (_, at) => ({ atH: at / count, value: of(at) }));
 
 describe("growthOf", () => {
-  it("is the slope of a line", () => {
+  it("returns the slope of a straight line", () => {
     const growth = growthOf(every(30, (at) => 7 + (3 * at) / 30));
     for (const slope of Object.values(growth!)) expect(slope).toBeCloseTo(3);
   });
 
-  it("does not follow a quarter of outliers", () => {
+  it("ignores outliers in a quarter of the points", () => {
     const growth = growthOf(every(40, (at) => (at > 20 && at % 2 === 0 ? 1e6 : 5)));
     expect(growth?.perHour).toBeCloseTo(0);
   });
 
-  it("is sure of what stands out of the noise, and of nothing else", () => {
+  it("excludes zero from the interval only when growth exceeds the noise", () => {
     const random = new Prng(7);
     const noisy = (perHour: number) =>
       growthOf(every(40, (at) => random.uniform(-1, 1) + (perHour * at) / 40))!;
@@ -26,14 +26,14 @@ describe("growthOf", () => {
     expect(most).toBeGreaterThan(0);
   });
 
-  it("knows nothing of few points, and looks at a whole day", () => {
+  it("returns undefined for too few points, and handles a full day of samples", () => {
     expect(growthOf(every(5, (at) => at))).toBeUndefined();
     expect(growthOf(every(8640, (at) => (at * 2) / 8640))?.perHour).toBeCloseTo(2);
   });
 });
 
 describe("thinned", () => {
-  it("puts neighbours together by their medians, the last ones too", () => {
+  it("merges neighboring points by their medians, including a short last group", () => {
     const points = [1, 9, 2, 3, 4].map((value, atH) => ({ atH, value }));
     expect(thinned(points, 2)).toEqual([
       { atH: 1, value: 2 },

@@ -1,10 +1,10 @@
-/** One measurement: when, in hours, and what. */
+/** A measurement and its time in hours. */
 export interface Point {
   readonly atH: number;
   readonly value: number;
 }
 
-/** How fast something grows in an hour, and between which bounds that lies in 99 of 100 cases. */
+/** Growth per hour, with its 99% confidence interval. */
 export interface Growth {
   readonly perHour: number;
   readonly least: number;
@@ -12,17 +12,17 @@ export interface Growth {
 }
 
 /**
- * Neighbours are put together until there are no more points than this: what lasts for a minute or two
- * is one event, and does not count as many.
+ * Neighboring points are merged down to this many, so that an event lasting a minute or two counts
+ * only once.
  */
 const pointsMax = 40;
 const pointsMin = 6;
-/** Of the normal distribution, for 99 of 100. */
+/** The z-score of a two-sided 99% interval. */
 const deviations = 2.576;
 
 /**
- * The trend after Theil and Sen: the median slope of all pairs, which outliers do not move up to almost
- * a third of all points; its bounds by ranks, after Sen and Kendall. `undefined` for too few points.
+ * Estimates the trend with Theil-Sen: the median slope over all pairs, which tolerates almost a
+ * third of outliers. The interval uses Sen's rank method. Returns `undefined` for too few points.
  */
 export function growthOf(points: readonly Point[]): Growth | undefined {
   const some = thinned(points, pointsMax);
@@ -41,7 +41,7 @@ export function growthOf(points: readonly Point[]): Growth | undefined {
   };
 }
 
-/** The middle value, or the mean of the two in the middle; NaN for none. */
+/** Returns the median, or NaN for no values. */
 export function median(values: readonly number[]): number {
   const sorted = Float64Array.from(values).sort();
   const upper = sorted[sorted.length >> 1] ?? Number.NaN;
@@ -49,7 +49,7 @@ export function median(values: readonly number[]): number {
   return ((sorted[(sorted.length >> 1) - 1] ?? Number.NaN) + upper) / 2;
 }
 
-/** Neighbours in time, put together by their medians until there are few enough. */
+/** Merges consecutive points by their medians, leaving at most `countMax`. */
 export function thinned(points: readonly Point[], countMax: number): readonly Point[] {
   const size = Math.ceil(points.length / countMax);
   if (size <= 1) return points;

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { WriteJournal } from "./write-journal.js";
 
-/** Some keys, watched from behind revision 10 on. */
+/** Creates a journal whose watch starts after revision 10. */
 function journal(keys = 2): WriteJournal {
   const started = new WriteJournal(keys);
   started.watchBegan(10);
@@ -9,71 +9,71 @@ function journal(keys = 2): WriteJournal {
 }
 
 describe("WriteJournal", () => {
-  it("is content with puts that are told before or after their answer", () => {
+  it("accepts puts that are delivered before or after their response", () => {
     const writes = journal();
     const [first, second] = [writes.call()!, writes.call()!];
     expect(writes.call()).toBeUndefined();
-    writes.told(first, 11);
-    writes.toldUntil(11);
+    writes.delivered(first, 11);
+    writes.deliveredUntil(11);
     writes.acknowledged(first, 11);
     writes.acknowledged(second, 12);
-    expect(writes.untold).toBe(1);
-    writes.told(second, 12);
-    writes.toldUntil(12);
+    expect(writes.undelivered).toBe(1);
+    writes.delivered(second, 12);
+    writes.deliveredUntil(12);
     writes.compare(
       new Map([
         [first.key, { number: first.number, revision: 11 }],
         [second.key, { number: second.number, revision: 12 }],
       ]),
     );
-    expect(writes).toMatchObject({ problems: [], untold: 0 });
+    expect(writes).toMatchObject({ problems: [], undelivered: 0 });
   });
 
-  it("lets a put of unknown outcome happen once, or never", () => {
+  it("allows a put of unknown outcome to happen at most once", () => {
     const writes = journal();
     const [one, other] = [writes.call()!, writes.call()!];
     writes.unknown(one);
     writes.unknown(other);
-    writes.told(one, 11);
+    writes.delivered(one, 11);
     writes.compare(new Map([[one.key, { number: one.number, revision: 11 }]]));
     expect(writes.problems).toEqual([]);
-    writes.told(one, 12);
-    expect(writes.problems).toEqual([expect.stringMatching(/told twice/)]);
+    writes.delivered(one, 12);
+    expect(writes.problems).toEqual([expect.stringMatching(/delivered twice/)]);
   });
 
   it.each([
     {
-      name: "an acknowledged put that the watch passes over",
-      problem: /revision 11, was left out/,
+      name: "an acknowledged put that the watch skips",
+      problem: /revision 11, was skipped/,
       act: (writes: WriteJournal) => {
         writes.acknowledged(writes.call()!, 11);
-        writes.toldUntil(12);
+        writes.deliveredUntil(12);
       },
     },
     {
-      name: "one that it had passed over before the answer",
-      problem: /revision 11, was left out/,
+      name: "a put that the watch skipped before it was acknowledged",
+      problem: /revision 11, was skipped/,
       act: (writes: WriteJournal) => {
-        writes.toldUntil(12);
+        writes.deliveredUntil(12);
         writes.acknowledged(writes.call()!, 11);
       },
     },
     {
-      name: "a refused put that is told",
-      problem: /was refused, and was told/,
+      name: "a refused put that is delivered",
+      problem: /was refused but delivered/,
       act: (writes: WriteJournal) => {
         const put = writes.call()!;
-        writes.told(put, 11);
+        writes.delivered(put, 11);
         writes.refused(put);
       },
     },
     {
-      name: "another revision than was acknowledged",
-      problem: /acknowledged as revision 11 and told as 12/,
+      name: "a put delivered at the wrong revision",
+      problem: /acknowledged as revision 11 but delivered as 12/,
       act: (writes: WriteJournal) => {
         const put = writes.call()!;
         writes.acknowledged(put, 11);
-        writes.told(put, 12);
+        writes.delivered(put, 12);
       },
     },
     {
@@ -85,7 +85,7 @@ describe("WriteJournal", () => {
       },
     },
     {
-      name: "an older value than was acknowledged last",
+      name: "a value older than the last acknowledged one",
       problem: /key 0 holds put 1, but put 2 was acknowledged last/,
       act: (writes: WriteJournal) => {
         writes.acknowledged(writes.call()!, 5);
@@ -99,12 +99,12 @@ describe("WriteJournal", () => {
     expect(writes.problems).toEqual([expect.stringMatching(problem)]);
   });
 
-  it("does not judge what came before the watch", () => {
+  it("ignores revisions from before the watch began", () => {
     const writes = journal();
     writes.acknowledged(writes.call()!, 9);
     writes.acknowledged(writes.call()!, 15);
     writes.watchBegan(20);
-    writes.toldUntil(30);
-    expect(writes).toMatchObject({ problems: [], untold: 0 });
+    writes.deliveredUntil(30);
+    expect(writes).toMatchObject({ problems: [], undelivered: 0 });
   });
 });

@@ -1,4 +1,4 @@
-/** A put that was called. Its number, which no other has, is what its value begins with. */
+/** An issued put. Its value starts with its unique number. */
 export interface JournaledPut {
   readonly key: number;
   readonly number: number;
@@ -7,30 +7,29 @@ export interface JournaledPut {
 interface KeyHistory {
   isBusy: boolean;
   acknowledged: { readonly number: number; readonly revision: number } | undefined;
-  /** Puts of unknown outcome, and whether they turned out to have happened. */
-  readonly unknown: Map<number, { told: boolean }>;
+  /** Puts of unknown outcome, and whether the watch has delivered them. */
+  readonly unknown: Map<number, { delivered: boolean }>;
 }
 
 const problemsMax = 20;
 
 /**
- * What the callers of a load were told about their puts, beside what a watch of the same keys tells.
- * Every acknowledged put must be told once, with its revision; nothing may be told that was refused;
- * and at the end each key must hold what was acknowledged last. Holds what is under way, and one
- * entry for each key.
+ * Compares the results of puts with a watch on the same keys. Every acknowledged put must be
+ * delivered once at its revision, no refused put may be delivered, and each key must end with its
+ * last acknowledged value. Stores only in-flight puts and one entry per key.
  */
 export class WriteJournal {
   readonly problems: string[] = [];
   readonly #keys: KeyHistory[];
-  /** Under way: called, and neither answered nor given up. */
+  /** Puts in flight. */
   readonly #called = new Set<number>();
-  /** Acknowledged with this revision, and not told yet. */
-  readonly #untold = new Map<number, number>();
-  /** Told with this revision, and not answered yet. */
+  /** Revisions of puts that were acknowledged but not yet delivered. */
+  readonly #undelivered = new Map<number, number>();
+  /** Revisions of puts that were delivered but not yet acknowledged. */
   readonly #unanswered = new Map<number, number>();
   #numbers = 0;
   #next = 0;
-  /** The watch has told everything from behind the first of these revisions up to the second. */
+  /** The watch has covered all revisions in (`after`, `until`]. */
   #watched = { after: 0, until: 0 };
 
   constructor(keys: number) {
@@ -41,12 +40,12 @@ export class WriteJournal {
     }));
   }
 
-  /** How many puts were acknowledged that the watch has not told yet. */
-  get untold(): number {
-    return this.#untold.size;
+  /** The number of acknowledged puts that the watch has not delivered yet. */
+  get undelivered(): number {
+    return this.#undelivered.size;
   }
 
-  /** The next put, of a key that has none under way; `undefined` when all have. */
+  /** Starts a put on the next idle key, or returns `undefined` if all keys are busy. */
   call(): JournaledPut | undefined {
     for (let tried = 0; tried < this.#keys.length; tried++) {
       const key = this.#next;
@@ -63,81 +62,85 @@ export class WriteJournal {
 
   acknowledged({ key, number }: JournaledPut, revision: number): void {
     this.#end(key, number).acknowledged = { number, revision };
-    const told = this.#unanswered.get(number);
+    const delivered = this.#unanswered.get(number);
     this.#unanswered.delete(number);
-    if (told === revision) return;
+    if (delivered === revision) return;
     const name = `put ${number} of key ${key}`;
-    if (told !== undefined) {
-      this.#found(`${name} was acknowledged as revision ${revision} and told as ${told}`);
+    if (delivered !== undefined) {
+      this.#report(
+        `${name} was acknowledged as revision ${revision} but delivered as ${delivered}`,
+      );
     } else if (revision > this.#watched.until) {
-      this.#untold.set(number, revision);
+      this.#undelivered.set(number, revision);
     } else if (revision > this.#watched.after) {
-      this.#found(`${name}, revision ${revision}, was left out by the watch`);
+      this.#report(`${name}, revision ${revision}, was skipped by the watch`);
     }
   }
 
-  /** It has had no effect, and will have none. */
+  /** Records that a put will never take effect. */
   refused({ key, number }: JournaledPut): void {
     this.#end(key, number);
-    if (this.#unanswered.delete(number)) this.#found(`put ${number} was refused, and was told`);
+    if (this.#unanswered.delete(number)) this.#report(`put ${number} was refused but delivered`);
   }
 
-  /** It may have happened, or happen yet. */
+  /** Records that a put may have taken effect, or still may. */
   unknown({ key, number }: JournaledPut): void {
-    const told = this.#unanswered.delete(number);
-    this.#end(key, number).unknown.set(number, { told });
+    const delivered = this.#unanswered.delete(number);
+    this.#end(key, number).unknown.set(number, { delivered });
   }
 
-  /** A watch begins behind this revision; what came before it is not judged. */
+  /** Records that a watch starts after this revision. Earlier puts are not checked. */
   watchBegan(afterRevision: number): void {
     this.#watched = { after: afterRevision, until: afterRevision };
-    for (const [number, revision] of this.#untold) {
-      if (revision <= afterRevision) this.#untold.delete(number);
+    for (const [number, revision] of this.#undelivered) {
+      if (revision <= afterRevision) this.#undelivered.delete(number);
     }
   }
 
-  /** The watch told a put. */
-  told({ key, number }: JournaledPut, revision: number): void {
-    const acknowledged = this.#untold.get(number);
+  /** Records that the watch delivered a put. */
+  delivered({ key, number }: JournaledPut, revision: number): void {
+    const acknowledged = this.#undelivered.get(number);
     const unknown = this.#keys[key]?.unknown.get(number);
     if (acknowledged !== undefined) {
-      this.#untold.delete(number);
+      this.#undelivered.delete(number);
       if (acknowledged === revision) return;
-      const both = `was acknowledged as revision ${acknowledged} and told as ${revision}`;
-      this.#found(`put ${number} of key ${key} ${both}`);
+      const both = `was acknowledged as revision ${acknowledged} but delivered as ${revision}`;
+      this.#report(`put ${number} of key ${key} ${both}`);
     } else if (this.#called.has(number) && !this.#unanswered.has(number)) {
       this.#unanswered.set(number, revision);
-    } else if (unknown?.told === false) {
-      unknown.told = true;
+    } else if (unknown?.delivered === false) {
+      unknown.delivered = true;
     } else {
-      this.#found(`put ${number} of key ${key} was told twice or had been refused (${revision})`);
+      this.#report(
+        `put ${number} of key ${key} was delivered twice or had been refused (${revision})`,
+      );
     }
   }
 
-  /** The watch has told everything up to this revision. */
-  toldUntil(revision: number): void {
+  /** Records that the watch has delivered everything up to this revision. */
+  deliveredUntil(revision: number): void {
     this.#watched.until = Math.max(this.#watched.until, revision);
-    for (const [number, acknowledged] of this.#untold) {
+    for (const [number, acknowledged] of this.#undelivered) {
       if (acknowledged > revision) continue;
-      this.#untold.delete(number);
-      this.#found(`put ${number}, revision ${acknowledged}, was left out by the watch`);
+      this.#undelivered.delete(number);
+      this.#report(`put ${number}, revision ${acknowledged}, was skipped by the watch`);
     }
   }
 
-  /** Compares with what the store holds when nothing is under way. */
+  /** Compares the journal with the store's contents. No put may be in flight. */
   compare(held: ReadonlyMap<number, { readonly number: number; readonly revision: number }>): void {
     this.#keys.forEach(({ acknowledged, unknown }, key) => {
       const found = held.get(key);
       if (found === undefined) {
         if (acknowledged === undefined) return;
-        this.#found(`key ${key} is gone; put ${acknowledged.number} was acknowledged last`);
+        this.#report(`key ${key} is gone; put ${acknowledged.number} was acknowledged last`);
         return;
       }
       const { number, revision } = found;
       if (number === acknowledged?.number) return;
       if (unknown.has(number) && revision > (acknowledged?.revision ?? 0)) return;
       const last = acknowledged === undefined ? "nothing" : `put ${acknowledged.number}`;
-      this.#found(`key ${key} holds put ${number}, but ${last} was acknowledged last`);
+      this.#report(`key ${key} holds put ${number}, but ${last} was acknowledged last`);
     });
   }
 
@@ -148,7 +151,7 @@ export class WriteJournal {
     return history;
   }
 
-  #found(problem: string): void {
+  #report(problem: string): void {
     if (this.problems.length < problemsMax) this.problems.push(problem);
   }
 }

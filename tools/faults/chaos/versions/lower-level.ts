@@ -1,7 +1,6 @@
 /**
- * Loaded into a node before its program (`--import`): makes it a build of an older feature level, by
- * changing the one line that says so as it is read. The address of this module says which:
- * `?level=2`.
+ * Preloaded into a node (`--import`) to simulate an older build by lowering its feature level at
+ * load time. The module URL gives the level: `?level=2`.
  */
 import { register } from "node:module";
 

@@ -6,21 +6,21 @@ import { runProgram } from "../run-program.js";
 import { buildOf, commitOf } from "./old-build.js";
 import { runVersions, type VersionsReport } from "./run-versions.js";
 
-const help = `Upgrades three processes of an earlier commit to this checkout, one by one and under load, lets one go
-back on the way, and tries to go back behind the first use of what the earlier commit does not know.
+const help = `Upgrades three node processes from an earlier commit to this checkout, one by one and under
+load, with a downgrade along the way. Then uses a new feature and checks that a downgrade is refused.
 
 Usage: npm run versions -- --old REVISION [options]
 
-  --old REVISION           of this repository; it is built once, in DIR
-  --quick                  a plain upgrade: nobody goes back, or is away until it needs a snapshot
-  --if-in-history          say so and end well where this clone does not have REVISION
-  --election-timeout-ms N  of the nodes (default 1000)
-  --seed N                 the same order again (default: drawn, and printed)
-  --dir DIR                where builds and data go (default ./.chaos/versions)
-  --json                   the report as JSON on stdout
+  --old REVISION           a commit of this repository, built once in DIR
+  --quick                  a plain upgrade, without intermediate downgrades or snapshot transfers
+  --if-in-history          skip with exit code 0 if this clone does not have REVISION
+  --election-timeout-ms N  the nodes' election timeout (default 1000)
+  --seed N                 repeat a run's order (default: random, printed)
+  --dir DIR                folder for builds and data (default ./.chaos/versions)
+  --json                   print the report as JSON
   --help
 
-Exit codes: 0 nothing found, 1 a promise was broken, 2 wrong arguments.`;
+Exit codes: 0 passed, 1 a guarantee was broken, 2 bad arguments.`;
 
 function parse() {
   const { values } = parseArgs({
@@ -37,7 +37,7 @@ function parse() {
   });
   if (values.help) return undefined;
   const { old, dir, json } = values;
-  if (old === undefined) throw new RangeError("--old REVISION is missing");
+  if (old === undefined) throw new RangeError("--old REVISION is required");
   return {
     old,
     json,
@@ -57,7 +57,7 @@ function positive(name: string, text: string): number {
 
 function print({ violations, ...figures }: VersionsReport): void {
   for (const [name, value] of Object.entries(figures)) {
-    console.log(`${name.padEnd(18)} ${value ?? "nothing: both know the same"}`);
+    console.log(`${name.padEnd(18)} ${value ?? "nothing: both have the same feature level"}`);
   }
   for (const violation of violations) console.log(`FOUND: ${violation}`);
   if (violations.length === 0) console.log("linearizable; nothing acknowledged is missing");
@@ -68,14 +68,12 @@ async function main(settings: NonNullable<ReturnType<typeof parse>>): Promise<nu
   const root = join(dirname(fileURLToPath(import.meta.url)), "..", "..", "..", "..", "..");
   const commit = await commitOf(old, root).catch((error: Error) => {
     if (!mayBeMissing) throw error;
-    console.log(`two versions in one cluster skipped: this clone does not have ${old}, which a`);
-    console.log(
-      `whole one has (git fetch --unshallow). ${error.message.trim().split("\n").at(-1)}`,
-    );
+    console.log(`mixed-version test skipped: this clone does not have commit ${old}.`);
+    console.log(`Run git fetch --unshallow. ${error.message.trim().split("\n").at(-1)}`);
     return undefined;
   });
   if (commit === undefined) return 0;
-  console.error(`seed ${asked.seed}; building ${commit} unless that was done before …`);
+  console.error(`seed ${asked.seed}; building ${commit} unless it is cached …`);
   const older = await buildOf(commit, { root, folder });
   const report = await runVersions({
     ...asked,

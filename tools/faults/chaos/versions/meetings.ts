@@ -2,65 +2,68 @@ import type { HistoryOperation } from "@d-engine/simulator";
 import type { ChaosCluster } from "../chaos-cluster.js";
 import type { Host } from "../network/host.js";
 
-/** Who was answered by whom: what a run of two versions has tried at all. */
-export interface MeetingCounts {
-  /** Operations of older clients that were answered in a session. */
+/** How often each combination of client and member version was exercised. */
+export interface CoverageCounts {
+  /** Successful operations of older clients over the operation stream. */
   readonly olderBySession: number;
-  /** Those that were answered as calls of their own. */
+  /** Successful operations of older clients as unary calls. */
   readonly olderByCalls: number;
-  /** Reads that older clients were answered by members of the present version themselves. */
+  /** Reads of older clients that a current member served locally. */
   readonly olderAtPresent: number;
-  /** Reads that present clients were answered by older members themselves. */
+  /** Reads of current clients that an older member served locally. */
   readonly presentAtOlder: number;
 }
 
-/** Few, so that it takes a moment only. */
+/** The operations required per combination. Few, to keep the run short. */
 const enough = 5;
 
-const nothing: MeetingCounts = {
+const nothing: CoverageCounts = {
   olderBySession: 0,
   olderByCalls: 0,
   olderAtPresent: 0,
   presentAtOlder: 0,
 };
 
-/** Remembers which version each life of a node was one of, for the history tells lives. */
-export class Meetings {
+/** Tracks the version of each node incarnation, because the history names only incarnations. */
+export class VersionCoverage {
   readonly #lives = new Map<string, "older" | "present">();
 
-  /** To be called when a node has been started. */
+  /** Records the version of a node that has just started. */
   started(cluster: ChaosCluster, node: Host, version: "older" | "present"): void {
     const life = cluster.lives.filter((life) => life.node === node).length;
     this.#lives.set(`${node}#${life}`, version);
   }
 
-  count(operations: readonly HistoryOperation[]): MeetingCounts {
-    const counts: Record<keyof MeetingCounts, number> = { ...nothing };
+  count(operations: readonly HistoryOperation[]): CoverageCounts {
+    const counts: Record<keyof CoverageCounts, number> = { ...nothing };
     for (const { client, node, status } of operations) {
       if (status !== "ok") continue;
-      const way = /\.older-(session|calls)-/.exec(client)?.[1];
-      if (way !== undefined) counts[way === "session" ? "olderBySession" : "olderByCalls"] += 1;
-      // Only eventual reads name the node: others are answered by the leader, whoever is asked.
+      const transport = /\.older-(session|calls)-/.exec(client)?.[1];
+      if (transport !== undefined)
+        counts[transport === "session" ? "olderBySession" : "olderByCalls"] += 1;
+      // Only eventual reads name a node; all other operations go to the leader.
       const version = this.#lives.get(node ?? "");
-      if (way !== undefined && version === "present") counts.olderAtPresent += 1;
-      if (way === undefined && version === "older") counts.presentAtOlder += 1;
+      if (transport !== undefined && version === "present") counts.olderAtPresent += 1;
+      if (transport === undefined && version === "older") counts.presentAtOlder += 1;
     }
     return counts;
   }
 }
 
-/** Whether each has met each since then. */
-export function haveMet(before: MeetingCounts, now: MeetingCounts): boolean {
-  const names = Object.keys(nothing) as (keyof MeetingCounts)[];
+/** Whether every combination has been exercised enough since `before`. */
+export function isCovered(before: CoverageCounts, now: CoverageCounts): boolean {
+  const names = Object.keys(nothing) as (keyof CoverageCounts)[];
   return names.every((name) => now[name] >= before[name] + enough);
 }
 
-/** What calls of this load can be told only by somebody who does not understand them, or whom they do not. */
-const neverTold = /(?:INVALID_REQUEST|INVALID_RESPONSE|VERSION_MISMATCH|UNIMPLEMENTED)$/;
+/** Errors that this load can get only from a protocol mismatch between versions. */
+const protocolMismatch = /(?:INVALID_REQUEST|INVALID_RESPONSE|VERSION_MISMATCH|UNIMPLEMENTED)$/;
 
-/** Calls that failed as no fault and no change of leaders explains; `counts` are those of the recorder. */
-export function misunderstandings(counts: ReadonlyMap<string, number>): string[] {
+/**
+ * Lists failures that no fault or leader change explains. `counts` comes from the history recorder.
+ */
+export function protocolMismatches(counts: ReadonlyMap<string, number>): string[] {
   return [...counts]
-    .filter(([kind]) => neverTold.test(kind))
-    .map(([kind, count]) => `${count} calls were not understood: ${kind}`);
+    .filter(([kind]) => protocolMismatch.test(kind))
+    .map(([kind, count]) => `${count} calls failed with a protocol mismatch: ${kind}`);
 }

@@ -4,19 +4,19 @@ import { mkdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import type { NodeBuild } from "../chaos-cluster.js";
-import { lockTheSame, shareInstalled } from "./share-installed.js";
+import { haveSameDependencies, shareInstalled } from "./share-installed.js";
 
 const run = promisify(execFile);
 
-/** The whole name of a commit of this repository; rejects when this clone does not have it. */
+/** Resolves a revision to its full commit hash. Rejects if this clone does not have it. */
 export async function commitOf(revision: string, root: string): Promise<string> {
   const asked = ["rev-parse", "--verify", "--end-of-options", `${revision}^{commit}`];
   return (await run("git", asked, { cwd: root })).stdout.trim();
 }
 
 /**
- * An earlier commit of this repository, installed and compiled in a folder of its own, which is kept
- * for the next time. Rejects when it does not build.
+ * Installs and builds an earlier commit in its own folder, which is cached. Rejects if the build
+ * fails.
  */
 export async function buildOf(
   commit: string,
@@ -25,9 +25,9 @@ export async function buildOf(
   const checkout = join(folder, commit);
   const lockFile = "package-lock.json";
   const lock = (await run("git", ["show", `${commit}:${lockFile}`], { cwd: root })).stdout;
-  const mayShare = lockTheSame(lock, await readFile(join(root, lockFile), "utf8"));
-  // Written last, as a build may be interrupted. One that shares is none of that commit any more
-  // when something else is installed here.
+  const mayShare = haveSameDependencies(lock, await readFile(join(root, lockFile), "utf8"));
+  // Written last, in case the build is interrupted. A build that shares our node_modules becomes
+  // invalid when our dependencies change.
   const doneFile = join(checkout, ".built");
   const done = await readFile(doneFile, "utf8").catch(() => undefined);
   if (done === "alone" || (done === "shares" && mayShare)) return { root: checkout };

@@ -11,29 +11,29 @@ import type { HistoryRecorder } from "../history-recorder.js";
 import { runBallast } from "../membership/ballast.js";
 import type { Host } from "../network/host.js";
 import { ProxyNetwork } from "../network/proxy-network.js";
-import { haveMet, type MeetingCounts, Meetings, misunderstandings } from "./meetings.js";
+import { type CoverageCounts, isCovered, protocolMismatches, VersionCoverage } from "./meetings.js";
 
 export interface VersionsOptions {
   readonly older: NodeBuild;
   readonly present: NodeBuild;
-  /** Holds data directories, logs and the history; removed when nothing was found. */
+  /** Holds data directories, logs and the history. Removed if the run passes. */
   readonly folder: string;
   readonly seed: number;
   readonly electionTimeoutMs: number;
   /**
-   * Nodes also need snapshots of the other version, and one goes back before anything new is used; a
-   * short run is a plain upgrade.
+   * Also sends snapshots between versions, and downgrades a node before any new feature is used.
+   * Otherwise the run is a plain upgrade.
    */
   readonly thorough: boolean;
   readonly progress: (line: string) => void;
 }
 
-export interface VersionsReport extends MeetingCounts {
+export interface VersionsReport extends CoverageCounts {
   readonly seed: number;
   readonly seconds: number;
-  /** What a command of the present version was answered while an older node was a member. */
+  /** The error for using a new feature while an older node was still a member. */
   readonly refusedWhileMixed: string | undefined;
-  /** What the older version said when it was installed again after that command had been used. */
+  /** The older version's error when it was restarted after the new feature had been used. */
   readonly refusedToGoBack: string | undefined;
   readonly answered: number;
   readonly unknown: number;
@@ -41,14 +41,16 @@ export interface VersionsReport extends MeetingCounts {
 }
 
 const nodeCount = 3;
-/** Twice that of other runs, as there are twice as many clients: half of them are older ones. */
+/** Twice that of other runs, because the older clients double the client count. */
 const thinkMsMax = 80;
 const timeoutMs = 120_000;
 const callTimeoutMs = 5_000;
-const meetWithinMs = 15_000;
+const handshakeTimeoutMs = 15_000;
 const pollMs = 100;
 const errorCharsMax = 600;
-/** A node that was away for some seconds needs a snapshot. Both versions must know these. */
+/**
+ * Short logs, so that a briefly stopped node needs a snapshot. Both versions must support these.
+ */
 const shortLogArgs: readonly string[] = Object.entries({
   "snapshot-entries": 500,
   "snapshot-log-bytes": 256 * 1024,
@@ -62,12 +64,12 @@ const purgedMessage = /^log purged up to /;
 const installedMessage = /^state replaced by the snapshot /;
 
 /**
- * A rolling upgrade of three nodes under load, one going back on the way, then the first use of what
- * the older version does not know, and an attempt to go back behind that (scenario 74).
+ * Upgrades three nodes one by one under load, with one downgrade along the way. Then uses a feature
+ * that the older version lacks, and checks that a downgrade is now refused.
  */
 export async function runVersions(options: VersionsOptions): Promise<VersionsReport> {
   await mkdir(options.folder, { recursive: true });
-  const report = await new VersionsRun(options).toTheEnd();
+  const report = await new VersionsRun(options).run();
   if (report.violations.length === 0) await rm(options.folder, { recursive: true, force: true });
   else options.progress(`data, logs and history are kept in ${options.folder}`);
   return report;
@@ -80,7 +82,7 @@ class VersionsRun {
   readonly #violations: string[] = [];
   readonly #purges = new Map<Host, number>();
   readonly #installs = new Map<Host, number>();
-  readonly #meetings = new Meetings();
+  readonly #coverage = new VersionCoverage();
   #refusedWhileMixed: string | undefined;
   #refusedToGoBack: string | undefined;
 
@@ -89,7 +91,7 @@ class VersionsRun {
     this.#random = new Prng(options.seed);
   }
 
-  async toTheEnd(): Promise<VersionsReport> {
+  async run(): Promise<VersionsReport> {
     const { older, folder, electionTimeoutMs } = this.#options;
     const network = await ProxyNetwork.open(nodeCount, this.#random.split("network"));
     const cluster = new ChaosCluster({
@@ -99,7 +101,7 @@ class VersionsRun {
       network,
       electionTimeoutMs,
       nodeArgs: shortLogArgs,
-      onLog: (message, node) => this.#heard(message, node),
+      onLog: (message, node) => this.#onLog(message, node),
       onUnexpectedEnd: (problem) => this.#violations.push(problem),
     });
     await using load = new JudgedLoad({
@@ -134,7 +136,7 @@ class VersionsRun {
       await cluster.killAll();
       await network.close();
     }
-    this.#violations.push(...misunderstandings(load.history.counts));
+    this.#violations.push(...protocolMismatches(load.history.counts));
     const count = (wanted: string): number => load.history.count(({ status }) => status === wanted);
     return {
       seed: this.#options.seed,
@@ -143,7 +145,7 @@ class VersionsRun {
       refusedToGoBack: this.#refusedToGoBack,
       answered: count("ok"),
       unknown: count("unknown"),
-      ...this.#meetings.count(load.history.operations),
+      ...this.#coverage.count(load.history.operations),
       violations: this.#violations,
     };
   }
@@ -157,44 +159,45 @@ class VersionsRun {
     const [first, second, third] = this.#random.shuffle(cluster.nodes) as [Host, Host, Host];
     const replace = (node: Host, by: NodeBuild, needsSnapshot = false): Promise<void> =>
       this.#replace(cluster, node, by, needsSnapshot);
-    // From an older leader to a present follower, and the other way round.
+    // Exercise an older leader with a current follower, then the reverse.
     await this.#lead(cluster, network, second);
     await replace(first, present, thorough);
-    await this.#allMeet(history);
+    await this.#waitForCoverage(history);
     await this.#lead(cluster, network, first);
-    await this.#allMeet(history);
+    await this.#waitForCoverage(history);
     if (thorough) await replace(second, older, true);
-    this.#refusedWhileMixed = await this.#useWhatIsNew(cluster, network, first);
+    this.#refusedWhileMixed = await this.#useNewFeature(cluster, network, first);
     await replace(second, present);
     await replace(third, present);
     if (thorough) {
-      // Nothing has been used that the older version does not know: it still goes back.
+      // No new feature has been used yet, so a downgrade must still work.
       await replace(second, older);
       await replace(second, present);
     }
     if (this.#refusedWhileMixed === undefined) return;
-    // The leader hears what the last one knows when they meet again, a moment after its start.
-    const deadlineMs = performance.now() + meetWithinMs;
+    // The leader learns the last node's feature level in a handshake shortly after it starts.
+    const deadlineMs = performance.now() + handshakeTimeoutMs;
     for (;;) {
-      const refusal = await this.#useWhatIsNew(cluster, network, first);
+      const refusal = await this.#useNewFeature(cluster, network, first);
       if (refusal === undefined) break;
-      if (performance.now() > deadlineMs) throw new Error(`all are upgraded, and yet: ${refusal}`);
+      if (performance.now() > deadlineMs)
+        throw new Error(`refused although all nodes are upgraded: ${refusal}`);
       await pause(pollMs);
     }
-    this.#note(`node ${third} is to go back to the older version`);
+    this.#note(`attempting to downgrade node ${third}`);
     await cluster.closeGracefully(third);
     cluster.install(third, older);
     const said = await cluster.startRefused(third, timeoutMs);
     this.#refusedToGoBack = said.slice(said.indexOf('{"error"')).slice(0, errorCharsMax);
     if (!said.includes("VERSION_MISMATCH")) {
-      throw new Error(`node ${third} does not say that it is too old:\n${said}`);
+      throw new Error(`node ${third} did not report that it is too old:\n${said}`);
     }
     await this.#start(cluster, third, present);
   }
 
   /**
-   * Ends a node as an operator would, and starts another version in its directory: at once, or when
-   * the others have nothing but a snapshot for it.
+   * Stops a node gracefully and starts another version on its directory. With `needsSnapshot`,
+   * first waits until the others can only catch it up with a snapshot.
    */
   async #replace(
     cluster: ChaosCluster,
@@ -203,37 +206,37 @@ class VersionsRun {
     needsSnapshot: boolean,
   ): Promise<void> {
     const version = build === this.#options.present ? "present" : "older";
-    this.#note(`node ${node} becomes one of the ${version} version`);
+    this.#note(`switching node ${node} to the ${version} version`);
     await cluster.closeGracefully(node);
     const installs = this.#installs.get(node) ?? 0;
     if (needsSnapshot) {
-      // What it lacks is gone from all logs by the second purge from now on.
+      // After two more purges, no log has the entries that the node is missing.
       const others = cluster.nodes.filter((other) => other !== node);
       const purges = new Map(others.map((other) => [other, this.#purges.get(other) ?? 0]));
-      await this.#until("the others have purged their logs", () =>
+      await this.#until("the other nodes to purge their logs", () =>
         others.every((other) => (this.#purges.get(other) ?? 0) >= purges.get(other)! + 2),
       );
     }
     await this.#start(cluster, node, build);
     if (!needsSnapshot) return;
-    await this.#until(`node ${node} has installed a snapshot`, () => {
+    await this.#until(`node ${node} to install a snapshot`, () => {
       return (this.#installs.get(node) ?? 0) > installs;
     });
   }
 
-  /** Goes on when clients and members of both versions have had to do with each other as it is now. */
-  async #allMeet({ operations }: HistoryRecorder): Promise<void> {
-    const before = this.#meetings.count(operations);
-    await this.#until("clients and members of both versions have met", () =>
-      haveMet(before, this.#meetings.count(operations)),
+  /** Waits until every combination of client and member version has been exercised again. */
+  async #waitForCoverage({ operations }: HistoryRecorder): Promise<void> {
+    const before = this.#coverage.count(operations);
+    await this.#until("clients and members of both versions to interact", () =>
+      isCovered(before, this.#coverage.count(operations)),
     );
   }
 
   async #start(cluster: ChaosCluster, node: Host, build: NodeBuild): Promise<void> {
     cluster.install(node, build);
     await cluster.start(node);
-    this.#meetings.started(cluster, node, build === this.#options.older ? "older" : "present");
-    await cluster.process(node)?.told("ready", timeoutMs);
+    this.#coverage.started(cluster, node, build === this.#options.older ? "older" : "present");
+    await cluster.process(node)?.waitForEvent("ready", timeoutMs);
   }
 
   async #lead(cluster: ChaosCluster, network: ProxyNetwork, node: Host): Promise<void> {
@@ -241,16 +244,17 @@ class VersionsRun {
     for (;;) {
       const reason = await handOver(cluster, network, node, callTimeoutMs);
       if (reason === undefined) return;
-      if (performance.now() > deadlineMs) throw new Error(`node ${node} does not lead: ${reason}`);
+      if (performance.now() > deadlineMs)
+        throw new Error(`node ${node} did not become leader: ${reason}`);
       await pause(pollMs);
     }
   }
 
   /**
-   * Changes a value and keeps the lease of its key, by a leader of the present version; resolves to the
-   * refusal. A leader of the older version, which may have been elected meanwhile, cannot read that.
+   * Sends a `keepLease` put to a current-version leader, and resolves with the refusal, if any.
+   * Retries if an older node, which cannot decode it, has become leader meanwhile.
    */
-  async #useWhatIsNew(
+  async #useNewFeature(
     cluster: ChaosCluster,
     network: ProxyNetwork,
     leader: Host,
@@ -275,12 +279,13 @@ class VersionsRun {
   async #until(what: string, condition: () => boolean): Promise<void> {
     const deadlineMs = performance.now() + timeoutMs;
     while (!condition()) {
-      if (performance.now() > deadlineMs) throw new Error(`${what}: not within ${timeoutMs} ms`);
+      if (performance.now() > deadlineMs)
+        throw new Error(`timed out after ${timeoutMs} ms waiting for ${what}`);
       await pause(pollMs);
     }
   }
 
-  #heard(message: string, node: Host): void {
+  #onLog(message: string, node: Host): void {
     const counts = purgedMessage.test(message)
       ? this.#purges
       : installedMessage.test(message)

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { lockTheSame } from "./share-installed.js";
+import { haveSameDependencies } from "./share-installed.js";
 
 const lock = (packages: object): string => JSON.stringify({ packages });
 const present = {
@@ -9,13 +9,13 @@ const present = {
   "node_modules/yaml": { version: "2.8.0" },
 };
 
-it("compares what is of others, and not how the repository is divided", () => {
+it("compares third-party packages and ignores the workspace layout", () => {
   const divided = {
     ...present,
     "packages/node": {},
     "node_modules/@d-engine/node": { link: true },
   };
-  expect(lockTheSame(lock(present), lock(divided))).toBe(true);
+  expect(haveSameDependencies(lock(present), lock(divided))).toBe(true);
   const updated = { ...present, "node_modules/yaml": { version: "2.9.0" } };
-  expect(lockTheSame(lock(present), lock(updated))).toBe(false);
+  expect(haveSameDependencies(lock(present), lock(updated))).toBe(false);
 });

@@ -6,8 +6,8 @@ interface Lock {
   readonly packages: Readonly<Record<string, { readonly link?: boolean; resolved?: string }>>;
 }
 
-/** Whether two lock files name the same packages of others, whatever the repository itself is made of. */
-export function lockTheSame(one: string, other: string): boolean {
+/** Whether two lock files pin the same third-party packages, ignoring workspace packages. */
+export function haveSameDependencies(one: string, other: string): boolean {
   const [ours, theirs] = [one, other].map((text) => {
     const packages = Object.entries((JSON.parse(text) as Lock).packages);
     return JSON.stringify(packages.filter(([path, { link }]) => isInstalled(path) && !link));
@@ -16,8 +16,8 @@ export function lockTheSame(one: string, other: string): boolean {
 }
 
 /**
- * Makes a checkout installed without an installation, which takes longer than all else: what is of
- * others is linked to `root`, which must lock the same, and the packages of the checkout to itself.
+ * Avoids a slow install by symlinking third-party packages to those in `root`, which must have an
+ * equivalent lock file. Workspace packages link to the checkout's own.
  */
 export async function shareInstalled(root: string, checkout: string, lock: string): Promise<void> {
   const target = join(checkout, "node_modules");
@@ -30,9 +30,9 @@ export async function shareInstalled(root: string, checkout: string, lock: strin
     if (name.startsWith(".") || existsSync(join(target, name))) continue;
     await symlink(join(root, "node_modules", name), join(target, name));
   }
-  // By this file npm, and `ensure-built.mjs`, tell that an installation was finished.
+  // npm and `ensure-built.mjs` take this file as the mark of a finished installation.
   await writeFile(join(target, ".package-lock.json"), lock);
 }
 
-/** Others are folders of the repository. */
+/** All other lock entries are workspace folders. */
 const isInstalled = (path: string): boolean => path.startsWith("node_modules/");

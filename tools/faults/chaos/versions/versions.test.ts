@@ -7,14 +7,14 @@ import { runVersions } from "./run-versions.js";
 
 const root = join(import.meta.dirname, "..", "..", "..", "..");
 
-/** Makes this build take itself for one of the level before: one of its modules does. */
+/** Makes this build report the previous feature level, by patching one unbundled module. */
 const lowerLevel = [
   "--conditions=d-engine-modules",
   ...preload(new URL("./lower-level.js", import.meta.url), { level: 3 }),
 ];
 
-// In small; `npm run versions -- --old REVISION` does it with a real earlier build, and with snapshots.
-it("two feature levels serve together, and the lower one refuses to go on behind the higher (scenario 74)", async () => {
+// A short version of `npm run versions -- --old REVISION`, which uses a real older build.
+it("serves with mixed feature levels, and refuses a downgrade once the higher level is used", async () => {
   const folder = mkdtempSync(join(tmpdir(), "d-engine-versions-"));
   try {
     const report = await runVersions({
@@ -28,9 +28,11 @@ it("two feature levels serve together, and the lower one refuses to go on behind
     });
     expect(report.violations, `seed ${report.seed}`).toEqual([]);
     expect(report.refusedWhileMixed).toMatch(
-      /needs feature level 4, which node \d .* does not know/,
+      /needs feature level 4, which node \d .* does not support/,
     );
-    expect(report.refusedToGoBack).toMatch(/uses feature level 4, and this version knows 3/);
+    expect(report.refusedToGoBack).toMatch(
+      /uses feature level 4, but this version supports only up to 3/,
+    );
     expect(report.answered).toBeGreaterThan(20);
   } finally {
     rmSync(folder, { recursive: true, force: true });

@@ -2,7 +2,7 @@ import { readdirSync, readlinkSync } from "node:fs";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 
-/** Bytes that this process uses after a collection of garbage, outside of the heap too. */
+/** Returns this process's heap and external memory after a full GC. */
 export function bytesInUse(): number {
   collectGarbage();
   const { heapUsed, external } = process.memoryUsage();
@@ -12,7 +12,7 @@ export function bytesInUse(): number {
 setFlagsFromString("--expose-gc");
 const collectGarbage = runInNewContext("gc") as () => void;
 
-/** Sockets of this process; 0 where the system does not show them. */
+/** Counts this process's open sockets, or returns 0 if the system does not expose them. */
 export function openSockets(): number {
   try {
     return readdirSync("/proc/self/fd").filter(isSocket).length;

@@ -1,6 +1,8 @@
 import { connect, type EngineClient } from "@d-engine/client";
 
-/** A client that behaves, while others do not: it writes and reads back until it is stopped. */
+/**
+ * A well-behaved client that writes and reads back until stopped, while other clients misbehave.
+ */
 export class GoodClient {
   readonly #client: EngineClient & AsyncDisposable;
   readonly #done: Promise<void>;
@@ -10,7 +12,7 @@ export class GoodClient {
   private constructor(client: EngineClient & AsyncDisposable) {
     this.#client = client;
     this.#done = this.#work();
-    // Told by `stop`.
+    // `stop` reports the failure.
     this.#done.catch(() => undefined);
   }
 
@@ -18,12 +20,12 @@ export class GoodClient {
     return new GoodClient(await connect([...addresses]));
   }
 
-  /** Rounds so far: each was acknowledged and read back. */
+  /** The number of completed write-and-read rounds. */
   get rounds(): number {
     return this.#rounds;
   }
 
-  /** Resolves when another few rounds have succeeded; rejects when one has not. */
+  /** Resolves after a few more successful rounds. Rejects if one fails. */
   async servedAgain(): Promise<void> {
     const wanted = this.#rounds + 3;
     while (this.#rounds < wanted) {
@@ -32,7 +34,7 @@ export class GoodClient {
     }
   }
 
-  /** Rejects with what went wrong for it, if anything did. */
+  /** Stops the client, and rejects if any round failed. */
   async stop(): Promise<void> {
     this.#stopped = true;
     try {

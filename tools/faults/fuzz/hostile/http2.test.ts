@@ -60,49 +60,52 @@ beforeEach(async () => {
   socketsBefore = openSockets();
 });
 
-/** The node lives, its client was served all the time, and what the others took has come back. */
+/** Checks that the node is still running, kept serving its client, and leaked no sockets. */
 afterEach(async () => {
   await good.servedAgain();
   expect(engine.state).toBe("running");
   await expect.poll(openSockets).toBeLessThanOrEqual(socketsBefore);
 });
 
-describe("bytes that are not HTTP/2 (scenario 78)", () => {
+describe("bytes that are not valid HTTP/2", () => {
   const random = new Prng(78);
   it.each([
     { name: "random bytes", bytes: () => random.bytes(4_096) },
     { name: "HTTP/1.1", bytes: () => Buffer.from("GET / HTTP/1.1\r\nHost: x\r\n\r\n") },
-    { name: "a TLS greeting", bytes: () => Buffer.from("160301020001000001fc0303", "hex") },
+    { name: "a TLS ClientHello", bytes: () => Buffer.from("160301020001000001fc0303", "hex") },
     {
-      name: "half of the preface, then rubbish",
+      name: "half of the preface, then garbage",
       bytes: () => joined(PREFACE.subarray(0, 12), random.bytes(64)),
     },
-    { name: "no settings", bytes: () => joined(PREFACE, frame(FRAME.PING, 0, 0, Buffer.alloc(8))) },
+    {
+      name: "no SETTINGS frame",
+      bytes: () => joined(PREFACE, frame(FRAME.PING, 0, 0, Buffer.alloc(8))),
+    },
     {
       name: "a truncated frame",
       bytes: () => joined(PREFACE, frame(FRAME.SETTINGS, 0, 0, Buffer.alloc(0), 60)),
     },
-    { name: "random bytes behind the preface", bytes: () => joined(PREFACE, random.bytes(4_096)) },
+    { name: "random bytes after the preface", bytes: () => joined(PREFACE, random.bytes(4_096)) },
     {
       name: "an oversized frame",
       bytes: () =>
         joined(PREFACE, settings, frame(FRAME.DATA, 0, 1, Buffer.alloc(20_000), 2 ** 24 - 1)),
     },
     {
-      name: "settings of an odd length",
+      name: "SETTINGS with an invalid length",
       bytes: () => joined(PREFACE, frame(FRAME.SETTINGS, 0, 0, Buffer.alloc(7))),
     },
     {
-      name: "a window that overflows",
+      name: "a flow-control window overflow",
       bytes: () =>
         joined(PREFACE, settings, frame(FRAME.WINDOW_UPDATE, 0, 0, Buffer.from("7fffffff", "hex"))),
     },
     {
-      name: "HPACK rubbish",
+      name: "invalid HPACK data",
       bytes: () => joined(PREFACE, settings, frame(FRAME.HEADERS, 5, 1, random.bytes(512))),
     },
     {
-      name: "an HPACK index that is none",
+      name: "an out-of-range HPACK index",
       bytes: () =>
         joined(PREFACE, settings, frame(FRAME.HEADERS, 5, 1, Buffer.from("ffffffff0f", "hex"))),
     },
@@ -115,11 +118,11 @@ describe("bytes that are not HTTP/2 (scenario 78)", () => {
       bytes: () => joined(PREFACE, settings, frame(FRAME.HEADERS, 5, 2, callHeaders(WRITE))),
     },
     {
-      name: "data of a stream that was never opened",
+      name: "DATA on a stream that was never opened",
       bytes: () => joined(PREFACE, settings, frame(FRAME.DATA, 1, 9, grpcFrame(putKV))),
     },
     {
-      name: "a header that never ends",
+      name: "an endless header block",
       bytes: () =>
         joined(
           PREFACE,
@@ -128,17 +131,17 @@ describe("bytes that are not HTTP/2 (scenario 78)", () => {
           ...many(2_000, () => frame(FRAME.CONTINUATION, 0, 1, random.bytes(100))),
         ),
     },
-  ])("$name: each connection ends, and nobody else is disturbed", async ({ bytes }) => {
+  ])("closes only the offending connections: $name", async ({ bytes }) => {
     const sockets = await Promise.all(many(10, () => RawSocket.open(address)));
     for (const socket of sockets) socket.send(bytes());
-    // Those that wait for more are ended by the time that is allowed for the beginning.
+    // Connections with incomplete input are closed by the handshake timeout.
     await Promise.all(sockets.map(({ closed }) => closed));
     await good.servedAgain();
   });
 });
 
-describe("streams that are opened to be broken off (scenario 78)", () => {
-  it("a storm of resets ends that connection", async () => {
+describe("streams that are opened and immediately reset", () => {
+  it("closes a connection that floods resets", async () => {
     const socket = await RawSocket.open(address);
     socket.greet();
     for (let stream = 1; stream < 20_000 && !socket.socket.destroyed; stream += 2) {
@@ -146,12 +149,12 @@ describe("streams that are opened to be broken off (scenario 78)", () => {
       socket.send(frame(FRAME.HEADERS, 4, stream, callHeaders(READ)), cancel);
       if (stream % 1_001 === 0) await good.servedAgain();
     }
-    // The library says GOAWAY and takes no more, but leaves it open until it asks for a sign of life.
+    // The server sends GOAWAY and stops reading, but closes only at the next keepalive.
     await socket.closed;
     expect(socket.received.includes(frame(FRAME.GOAWAY, 0, 0).subarray(3, 9))).toBe(true);
   });
 
-  it("a client that cancels everything costs nothing that stays", async () => {
+  it("leaks nothing when a client cancels every call", async () => {
     const session = connectHttp2(`http://${address}`);
     session.on("error", () => undefined);
     for (let round = 0; round < 20; round += 1) {
@@ -166,27 +169,27 @@ describe("streams that are opened to be broken off (scenario 78)", () => {
   });
 });
 
-describe("frames of gRPC that are none (scenario 78)", () => {
-  // The contract tells of a message that is none in its answer, and so with status 0.
+describe("malformed gRPC frames", () => {
+  // The upstream API reports an invalid message in its response, so the gRPC status is 0.
   const bomb = gzipSync(Buffer.alloc(64 * MiB));
   it.each([
-    { name: "a length far beyond the bound", body: grpcFrame(putKV, 0, 0xffffffff), status: "8" },
-    { name: "a flag without an encoding", body: grpcFrame(putKV, 1), status: "13" },
+    { name: "a length far above the limit", body: grpcFrame(putKV, 0, 0xffffffff), status: "8" },
+    { name: "a compressed flag without an encoding", body: grpcFrame(putKV, 1), status: "13" },
     {
-      name: "rubbish that says it is compressed",
+      name: "garbage marked as compressed",
       body: grpcFrame(Buffer.from("rubbish"), 1),
       encoding: "gzip",
       status: "13",
     },
     { name: "a bomb", body: grpcFrame(bomb, 1), encoding: "gzip", status: "8" },
     {
-      name: "an encoding that nobody knows",
+      name: "an unknown encoding",
       body: grpcFrame(putKV, 1),
       encoding: "zz",
       status: "12",
     },
     {
-      name: "two messages where one is due",
+      name: "two messages in a unary call",
       body: joined(grpcFrame(putKV), grpcFrame(putKV)),
       status: "12",
     },
@@ -196,9 +199,9 @@ describe("frames of gRPC that are none (scenario 78)", () => {
       body: grpcFrame(putKV.subarray(0, 4), 0, putKV.length),
       status: "12",
     },
-    { name: "half a length", body: Buffer.from([0, 0, 0]), status: "12" },
+    { name: "a truncated length prefix", body: Buffer.from([0, 0, 0]), status: "12" },
     { name: "an empty message", body: grpcFrame(Buffer.alloc(0)), status: "0" },
-  ])("$name is refused with status $status", async ({ body, status, encoding }) => {
+  ])("returns status $status for $name", async ({ body, status, encoding }) => {
     const session = connectHttp2(`http://${address}`);
     session.on("error", () => undefined);
     const answers = many(5, () => {
@@ -216,7 +219,7 @@ describe("frames of gRPC that are none (scenario 78)", () => {
     expect(await client.get("k")).toBeUndefined();
   });
 
-  it("calls with odd headers are refused", async () => {
+  it("survives calls with invalid headers", async () => {
     const session = connectHttp2(`http://${address}`);
     session.on("error", () => undefined);
     for (const [path, headers] of [
@@ -238,9 +241,9 @@ describe("frames of gRPC that are none (scenario 78)", () => {
   });
 });
 
-describe("after all of that", () => {
-  it("the memory that it took is free again", async () => {
-    // But for the log that the good client has written meanwhile.
+describe("after all the malformed traffic", () => {
+  it("has released the memory that it used", async () => {
+    // The margin covers the log that the good client has written meanwhile.
     await expect.poll(() => bytesInUse() - bytesBefore).toBeLessThan(48 * MiB);
   });
 });
@@ -271,13 +274,13 @@ function openCall(
   return call.resume();
 }
 
-/** The status of gRPC that a call ends with, or how the stream ended without one. */
+/** Resolves with a call's gRPC status, or with the reset code if it has none. */
 function statusOf(call: ClientHttp2Stream): Promise<string> {
   return new Promise((resolve) => {
-    const look = (headers: Record<string, unknown>): void => {
+    const onHeaders = (headers: Record<string, unknown>): void => {
       if (headers["grpc-status"] !== undefined) resolve(String(headers["grpc-status"]));
     };
-    call.on("response", look).on("trailers", look);
+    call.on("response", onHeaders).on("trailers", onHeaders);
     call.once("close", () => resolve(`no status, RST_STREAM ${call.rstCode}`));
   });
 }

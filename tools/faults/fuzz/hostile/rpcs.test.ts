@@ -33,7 +33,7 @@ const random = new Prng(781);
 let engines: EmbeddedEngine[];
 let good: GoodClient;
 let base: string;
-/** What nodes say of themselves at the level of errors, in the order of the calls. */
+/** The nodes' error-level log lines, in order. */
 const bugs: string[] = [];
 beforeAll(async () => {
   base = mkdtempSync(join(tmpdir(), "hostile-"));
@@ -62,7 +62,7 @@ afterAll(async () => {
   rmSync(base, { recursive: true });
 });
 
-/** What every test ends with: all nodes serve, and nobody was made to break off. */
+/** Checks that all nodes are still running and serving. */
 async function allLive(): Promise<void> {
   await good.servedAgain();
   expect(engines.map((engine) => engine.state)).toEqual(["running", "running", "running"]);
@@ -70,19 +70,19 @@ async function allLive(): Promise<void> {
   for (const engine of engines) await engine.client().get("good", level);
 }
 
-/** Most is decided there. */
+/** Returns the leader, which handles most requests. */
 function leader(): EmbeddedEngine {
   return engines.find((engine) => engine.localNode.status().role === "leader") ?? engines[0]!;
 }
 
-/** The headers of the member whose id is given, with its proof. */
+/** Returns a member's identity headers, signed with the cluster secret. */
 function memberHeaders(id: number): Record<string, string> {
   const { clusterId, instanceId } = engines[id - 1]!.identity;
   const identity = { clusterId, instanceId, nodeId: nodeId(id), featureLevel: 1 };
   return { ...new PeerSecret(clusterSecret).sign(identityHeaders(identity), identity) };
 }
 
-/** Calls with a session of its own for each node; resolves to the status. */
+/** Makes raw gRPC calls over one HTTP/2 session, and resolves with their status. */
 class Caller {
   readonly #session: ClientHttp2Session;
 
@@ -95,7 +95,7 @@ class Caller {
     return this.exchange(path, grpcFrame(message), headers);
   }
 
-  /** The same, of a body with as many messages as one likes. */
+  /** Like `call`, but the body may hold any number of messages. */
   exchange(path: string, body: Uint8Array, headers: Record<string, string> = {}): Promise<number> {
     return new Promise((resolve) => {
       const call = this.#session.request({
@@ -129,8 +129,8 @@ const INTERNAL = 13;
 
 describe.each([
   { who: "a client", headers: () => ({}) },
-  { who: "a proved member", headers: () => memberHeaders(3) },
-])("every method, called by $who with what nobody should send (scenario 78)", ({ headers }) => {
+  { who: "an authenticated member", headers: () => memberHeaders(3) },
+])("every method, called by $who with malformed requests", ({ headers }) => {
   it.each(EVERY_RPC.map((method) => ({ path: pathOf(method), method })))(
     "$path",
     async ({ path, method }) => {
@@ -149,15 +149,15 @@ describe.each([
       const found = await Promise.all(inputs.map((bytes) => caller.call(path, bytes, headers())));
       caller.close();
       expect(bugs).toEqual([]);
-      // Refused by what it is, or not answered in time; never by a bug.
+      // A request may be rejected or time out, but must never hit an internal error.
       expect(found.filter((status) => status === UNKNOWN || status === INTERNAL)).toEqual([]);
       await good.servedAgain();
     },
   );
 });
 
-describe("a stream of watches, sent what nobody should send while there are events", () => {
-  it("ends by itself, or goes on", async () => {
+describe("a watch stream that receives malformed requests during events", () => {
+  it("either ends or continues without an internal error", async () => {
     const schema = kvService.WatchStreamRequestSchema;
     const all = { key: Buffer.from("a"), rangeEnd: Buffer.from("z") };
     const caller = new Caller(engines[1]!.address!);
@@ -181,7 +181,7 @@ describe("a stream of watches, sent what nobody should send while there are even
     const ofLarge = caller.exchange(path, grpcFrame(toBinary(schema, large)));
     await good.servedAgain();
     const found = await Promise.all(calls);
-    expect(await ofLarge).toBe(3); // with an event it would have to be given back
+    expect(await ofLarge).toBe(3); // the oversized id could not be echoed in an event
     caller.close();
     expect(bugs).toEqual([]);
     expect(found.filter((status) => status === UNKNOWN || status === INTERNAL)).toEqual([]);
@@ -189,10 +189,10 @@ describe("a stream of watches, sent what nobody should send while there are even
   });
 });
 
-describe("a proved member that says what cannot be", () => {
+describe("an authenticated member that sends impossible values", () => {
   const absurd = Number.MAX_SAFE_INTEGER;
 
-  it("is not followed into a term from which there is no next", async () => {
+  it("cannot push the cluster to a term that has no successor", async () => {
     const terms = () => engines.map((engine) => engine.localNode.status().term);
     const before = Math.max(...terms());
     const three = nodeId(3);
@@ -227,7 +227,7 @@ describe("a proved member that says what cannot be", () => {
     expect(Math.max(...terms())).toBeLessThan(before + 10);
   });
 
-  it("does not commit, or overwrite, by indexes and counts beyond what there is", async () => {
+  it("cannot commit or overwrite entries with out-of-range indexes", async () => {
     const three = nodeId(3);
     const { term, commitIndex } = engines[0]!.localNode.status();
     const base = { kind: "appendEntries", term, leaderId: three, round: 1, entries: [] } as const;
@@ -252,7 +252,7 @@ describe("a proved member that says what cannot be", () => {
     await allLive();
   });
 
-  it("gets no answer to a question whose number could not be given back", async () => {
+  it("is refused if its nonce or sequence is too large to echo", async () => {
     const schema = peer.ReadIndexRequestSchema;
     const largest = 2n ** 64n - 1n;
     for (const engine of engines.slice(0, 2)) {
@@ -267,7 +267,7 @@ describe("a proved member that says what cannot be", () => {
     await allLive();
   });
 
-  it("is held to its own name, and a client is believed none of it", async () => {
+  it("cannot act as another member, and neither can a client", async () => {
     const caller = new Caller(engines[0]!.address!);
     const lastLog = { term: 1 as Term, index: 1 as LogIndex };
     const vote = {

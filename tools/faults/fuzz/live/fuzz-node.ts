@@ -5,7 +5,7 @@ import { type Input, randomInput } from "./traffic.js";
 
 export interface LiveRun {
   readonly seed: number;
-  /** Number of the first input. Each input depends only on the seed and its number. */
+  /** The number of the first input. Each input depends only on the seed and its number. */
   readonly from: number;
   readonly inputs: number;
   readonly seconds: number;
@@ -14,7 +14,7 @@ export interface LiveRun {
 export interface LiveResult {
   /** Inputs sent, by protocol and corrupted layer. */
   readonly counts: ReadonlyMap<string, number>;
-  /** Inputs of which at least one request succeeded. */
+  /** Inputs in which at least one request succeeded. */
   readonly served: number;
   readonly residentMiBPeak: number;
 }
@@ -28,7 +28,7 @@ const logInEvery = 20_000;
 /**
  * Sends corrupted traffic to a real node, and checks after each input that the node still serves a put.
  *
- * @throws Error at the first finding, with the command that repeats its input
+ * @throws Error at the first finding, with the command that reproduces it
  */
 export async function fuzzNode({ seed, from, inputs, seconds }: LiveRun): Promise<LiveResult> {
   await using node = await FuzzedNode.start();
@@ -51,7 +51,9 @@ export async function fuzzNode({ seed, from, inputs, seconds }: LiveRun): Promis
   return { counts, served, residentMiBPeak: node.residentMiBPeak };
 }
 
-/** Resolves with the start of the node's output when it has closed the connection. */
+/**
+ * Sends an input, and resolves with the start of the response once the node closes the connection.
+ */
 function send({ address, bytes }: Input): Promise<string> {
   const [host = "", port] = address.split(":");
   const socket = port === undefined ? connect(address) : connect(Number(port), host);
@@ -79,7 +81,9 @@ function send({ address, bytes }: Input): Promise<string> {
   });
 }
 
-/** The node's HPACK encoder uses no Huffman codes, so the first status of a connection is readable. */
+/**
+ * The node's HPACK encoder uses no Huffman coding, so a connection's first status is plain text.
+ */
 function isSuccess(output: string): boolean {
   return ["grpc-status\x010", "HTTP/1.1 200", '{"header"'].some((text) => output.includes(text));
 }

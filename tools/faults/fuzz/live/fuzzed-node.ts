@@ -7,12 +7,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 
-/** V8 aborts the node beyond the first; the second also covers buffers. */
+/** V8 aborts the node above `heapMiB`. The resident limit also covers buffers. */
 const heapMiB = 192;
 const residentMiBMax = 448;
 const requestTimeoutMs = 10_000;
 
-/** A standalone node in its own process, with a memory cap, etcd's API, the console and users. */
+/** A standalone node process with a memory cap, the etcd API, the console and authentication. */
 export class FuzzedNode implements AsyncDisposable {
   readonly address: string;
   readonly adminAddress: string;
@@ -68,9 +68,9 @@ export class FuzzedNode implements AsyncDisposable {
   }
 
   /**
-   * Deletes the keys and leases that valid inputs have left, so that only leaks can fill the memory.
+   * Deletes the keys and leases created by valid inputs, so that only leaks can fill memory.
    *
-   * @throws Error if the node is above its cap
+   * @throws Error if the node exceeds its memory cap
    */
   async tidy(): Promise<void> {
     const metrics = await (await fetch(`http://${this.adminAddress}/metrics`)).text();
@@ -114,7 +114,7 @@ export class FuzzedNode implements AsyncDisposable {
     await this.logIn();
   }
 
-  /** Logins last an hour. */
+  /** Refreshes the tokens, which expire after an hour. */
   async logIn(): Promise<void> {
     for (const name of ["root", "writer"] as const) {
       const { token } = await this.#post("auth/authenticate", { name, password: name });
@@ -142,7 +142,7 @@ function packageRoot(): URL {
   );
 }
 
-/** A free loopback port among the 6,000 from `first`, which the system does not give to connections. */
+/** Finds a free loopback port among the 6,000 from `first`, below the ephemeral range. */
 async function freeAddress(first: number): Promise<string> {
   for (let tries = 0; tries < 100; tries++) {
     const port = first + randomInt(6_000);

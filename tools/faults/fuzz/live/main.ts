@@ -4,9 +4,9 @@ import { fuzzNode } from "./fuzz-node.js";
 
 const USAGE = `npm run fuzz:node -- [--seconds N] [--seed N] [--from N] [--inputs N]
 
-  --seconds N  how long to run (60)
-  --seed N     the same seed gives the same inputs (random, and printed)
-  --from N     number of the first input (0)
+  --seconds N  how long to run (default 60)
+  --seed N     repeat a run's inputs (default: random, printed)
+  --from N     number of the first input (default 0)
   --inputs N   stop after this many inputs`;
 
 const { values } = parseArgs({

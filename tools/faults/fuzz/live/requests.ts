@@ -28,7 +28,7 @@ const etcdMethods = Object.values(etcd)
   .filter((value) => (value as DescService).kind === "service")
   .flatMap((service) => (service as DescService).methods);
 const allMethods = [...new Set([...EVERY_RPC, ...etcdMethods])];
-/** With all rights, these could lock the fuzzer out or take the node's quorum, as they should. */
+/** Methods that, with root rights, could legitimately lock the fuzzer out or break the quorum. */
 const isAdministrative = (method: DescMethod): boolean =>
   /Auth|Cluster|Election(Service)|Replication|Snapshot(Service)|Peer|Greeting/.test(
     method.parent.name,
@@ -36,7 +36,7 @@ const isAdministrative = (method: DescMethod): boolean =>
 /** The local socket gives every caller all rights. */
 const localMethods = EVERY_RPC.filter((method) => !isAdministrative(method));
 
-/** Names that an object literal inherits, and values at which parsers turn. */
+/** Inherited object property names, and edge-case values for parsers. */
 const ODD_WORDS = [
   ...["__proto__", "constructor", "valueOf", "toString", "hasOwnProperty", "length", "then"],
   ...["", " ", "0", "-1", "1e999", "99999999999999999999", "%", "%00", "\0", "\r\n", "\xff", ","],
@@ -141,7 +141,7 @@ export function corrupted(bytes: Uint8Array, random: Prng): Uint8Array {
   return mutated(bytes, random, bytes);
 }
 
-/** Replaces names and values, so that the text mostly stays JSON. */
+/** Replaces names and values in a way that mostly keeps the JSON valid. */
 function jsonBody(text: string, random: Prng, layer: Layer): Buffer {
   if (layer !== "message") return Buffer.from(text);
   const token = /"[^"]*"|-?\d+|\{\}|true|false/g;

@@ -27,7 +27,7 @@ const HTTP2_LAYERS: readonly Layer[] = [...HTTP1_LAYERS, "message", "hpack", "fr
 /** A literal field whose name and value are Huffman-coded (RFC 7541, appendix C.4.3). */
 const huffmanField = Buffer.from("008825a849e95ba97d7f8925a849e95bb8e8b4bf", "hex");
 
-/** Valid traffic of one to three requests, corrupted in one layer. */
+/** Generates one to three valid requests, corrupted in one layer. */
 export function randomInput(random: Prng, node: FuzzedNode): Input {
   const { address, adminAddress, socketPath, tokens } = node;
   const grpc = (layer: Layer): Request => grpcRequest(random, layer, tokens);
@@ -101,7 +101,7 @@ function http2(requests: readonly Request[], random: Prng, layer: Layer): Buffer
   return Buffer.concat([PREFACE, ...settings, ...frames]);
 }
 
-/** At least one piece, each of which fits into a frame. */
+/** Splits bytes into at least one piece, each of which fits in a frame. */
 function pieces(bytes: Uint8Array, random: Prng): Uint8Array[] {
   const found: Uint8Array[] = [];
   let at = 0;
@@ -113,7 +113,7 @@ function pieces(bytes: Uint8Array, random: Prng): Uint8Array[] {
   return found;
 }
 
-/** Mostly well-formed, on any stream and with values at their limits. */
+/** Generates a mostly well-formed control frame with boundary values, on any stream. */
 function controlFrame(random: Prng): Buffer {
   const value = Buffer.alloc(4);
   value.writeUInt32BE(random.pick([0, 1, 8, 16_384, 2 ** 31 - 1, 2 ** 32 - 1]));

@@ -34,7 +34,7 @@ function sample(encoding: string, message: Uint8Array): Buffer {
   ]);
 }
 
-/** Our client, given a server's response. The call must end, and nothing may throw. */
+/** Fuzzes our client with server responses. The call must finish, and nothing may throw. */
 export const clientTarget: FuzzTarget = {
   name: "framing/response",
   shortRun: 300,

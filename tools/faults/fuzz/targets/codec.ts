@@ -36,17 +36,17 @@ import {
 } from "@d-engine/proto";
 import type { Prng } from "../prng.js";
 import { randomMessage } from "../random-message.js";
-import { type FuzzTarget, keepsMeaning } from "../target.js";
+import { checkRoundTrip, type FuzzTarget } from "../target.js";
 
 interface CodecRow<T> {
   readonly name: string;
-  /** The message of the proto files that it reads; samples come from the generated code. */
+  /** The protobuf message that it decodes. Samples are built with the generated code. */
   readonly schema: DescMessage;
   readonly decode: (bytes: Uint8Array) => T;
   readonly encode?: (value: T) => Uint8Array;
 }
 
-/** What the codec says to bytes that are not what they should be. */
+/** Whether an error is one that the codec throws for invalid input. */
 export function isCodecRefusal(error: unknown): boolean {
   return (
     error instanceof CodecError ||
@@ -64,13 +64,13 @@ function codecTarget<T>({ name, schema, decode, encode }: CodecRow<T>): FuzzTarg
     samples: (random) => understood(schema, random, read),
     run: (bytes) => {
       const decoded = read(bytes);
-      if (encode !== undefined) keepsMeaning(decoded, encode, read);
+      if (encode !== undefined) checkRoundTrip(decoded, encode, read);
     },
     isRefusal: isCodecRefusal,
   };
 }
 
-/** Random messages, as far as they mean anything: many would be refused for what they say. */
+/** Generates random messages, dropping the many that the decoder refuses as invalid. */
 function understood(schema: DescMessage, random: Prng, read: (bytes: Uint8Array) => unknown) {
   const samples: Uint8Array[] = [];
   for (let tries = 0; tries < 4_000 && samples.length < samplesWanted; tries += 1) {
@@ -150,7 +150,7 @@ export const codecTargets: readonly FuzzTarget[] = [
   }),
 ];
 
-/** As snapshots name the members. */
+/** The membership record stored in snapshots. */
 export const configurationTarget: FuzzTarget = {
   name: "codec/configuration",
   samples: () => [
@@ -163,7 +163,7 @@ export const configurationTarget: FuzzTarget = {
     } as never),
   ],
   run: (bytes) => {
-    keepsMeaning(
+    checkRoundTrip(
       decodeConfigurationRecord(bytes),
       encodeConfigurationRecord,
       decodeConfigurationRecord,

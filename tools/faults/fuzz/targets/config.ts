@@ -54,7 +54,7 @@ function pairs(bytes: Uint8Array): Record<string, string> {
   return Object.fromEntries(entries) as Record<string, string>;
 }
 
-/** All problems at once, as an error with the code for it, in text that fits on lines. */
+/** Invalid configuration must be reported as INVALID_REQUEST. */
 function isRefusal(error: unknown): boolean {
   return isEngineError(error, "INVALID_REQUEST");
 }

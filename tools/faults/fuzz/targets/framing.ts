@@ -9,19 +9,19 @@ import {
   MessageReader,
 } from "@d-engine/rpc/http2";
 import type { Prng } from "../prng.js";
-import { type FuzzTarget, keepsMeaning, MeaningLost } from "../target.js";
+import { checkRoundTrip, type FuzzTarget, RoundTripError } from "../target.js";
 
 const isFault = (error: unknown): boolean => error instanceof ConnectionFault;
 const samplesWanted = 20;
 
 function many(random: Prng, make: () => Uint8Array): Uint8Array[] {
   return Array.from({ length: samplesWanted }, () => make()).map((one) =>
-    // Several of them in a row are an input, too.
+    // Also try several items in a row.
     random.below(3) === 0 ? Buffer.concat([one, make(), make()]) : one,
   );
 }
 
-/** All fields of a block that comes first on its connection. */
+/** Decodes a header block with a fresh HPACK table. */
 function fieldsOf(block: Uint8Array): readonly HeaderField[] {
   let found: readonly HeaderField[] = [];
   const decoder = new HpackDecoder(64 * 1024, (fields, isTooLarge) => {
@@ -51,13 +51,13 @@ const headersTarget: FuzzTarget = {
     }),
   run: (block) => {
     const fields = fieldsOf(block);
-    // Characters that no header may have are replaced when they are written.
+    // The encoder replaces illegal header characters, so those do not round-trip.
     const isPlain = fields.every(({ name, value }) => /^[\x20-\x7e]*$/.test(name + value));
-    if (isPlain) keepsMeaning(fields, encoded, fieldsOf);
+    if (isPlain) checkRoundTrip(fields, encoded, fieldsOf);
   },
 };
 
-/** What a reader says of bytes that arrive in pieces of these lengths. */
+/** Returns what a reader emits when the bytes arrive in pieces of `pieceBytes`. */
 type Reading = (bytes: Buffer, pieceBytes: number) => readonly string[];
 
 function inPieces(bytes: Buffer, pieceBytes: number, push: (piece: Buffer) => void): void {
@@ -65,36 +65,36 @@ function inPieces(bytes: Buffer, pieceBytes: number, push: (piece: Buffer) => vo
 }
 
 const frames: Reading = (bytes, pieceBytes) => {
-  const told: string[] = [];
+  const emitted: string[] = [];
   const reader = new FrameReader((type, flags, stream, payload) => {
-    told.push(`${type} ${flags} ${stream} ${payload.toString("hex")}`);
+    emitted.push(`${type} ${flags} ${stream} ${payload.toString("hex")}`);
   });
   try {
     inPieces(bytes, pieceBytes, (piece) => reader.push(piece));
   } catch (error) {
     if (!isFault(error)) throw error;
-    told.push("fault");
+    emitted.push("fault");
   }
-  return told;
+  return emitted;
 };
 
 const messages: Reading = (bytes, pieceBytes) => {
-  const told: string[] = [];
+  const emitted: string[] = [];
   const reader = new MessageReader(
     {
-      message: (message) => void told.push(message.toString("hex")),
-      ended: () => void told.push("end"),
-      failed: (kind) => void told.push(kind),
+      message: (message) => void emitted.push(message.toString("hex")),
+      ended: () => void emitted.push("end"),
+      failed: (kind) => void emitted.push(kind),
     },
     1_000,
     "",
   );
   inPieces(bytes, pieceBytes, (piece) => reader.push(piece, false));
   reader.push(Buffer.alloc(0), true);
-  return told;
+  return emitted;
 };
 
-/** Whatever pieces bytes arrive in, they mean the same. */
+/** Checks that a reader's output does not depend on how its input is split. */
 function piecesTarget(name: string, read: Reading, sample: FuzzTarget["samples"]): FuzzTarget {
   return {
     name,
@@ -106,7 +106,7 @@ function piecesTarget(name: string, read: Reading, sample: FuzzTarget["samples"]
       for (const pieceBytes of [1, 2, 5, 9, 10, 33]) {
         const parts = read(bytes, pieceBytes);
         if (isDeepStrictEqual(parts, whole)) continue;
-        throw new MeaningLost(
+        throw new RoundTripError(
           `in pieces of ${pieceBytes} bytes it was read as ${parts}, not ${whole}`,
         );
       }
@@ -114,7 +114,7 @@ function piecesTarget(name: string, read: Reading, sample: FuzzTarget["samples"]
   };
 }
 
-/** `headBytes` zeros, a length before them or within, and as many bytes behind them. */
+/** Builds a zeroed header of `headBytes` with a length field, followed by that many bytes. */
 function prefixed(random: Prng, headBytes: number, lengthAt: number, lengthBytes: number): Buffer {
   const length = random.below(60);
   const bytes = Buffer.alloc(headBytes + length, random.below(256));
@@ -123,7 +123,7 @@ function prefixed(random: Prng, headBytes: number, lengthAt: number, lengthBytes
   return bytes;
 }
 
-/** What every connection is read with. */
+/** The HTTP/2 and gRPC framing that every connection passes through. */
 export const framingTargets: readonly FuzzTarget[] = [
   headersTarget,
   piecesTarget("framing/frames", frames, (random) => many(random, () => prefixed(random, 9, 0, 3))),

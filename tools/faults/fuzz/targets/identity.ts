@@ -21,7 +21,7 @@ const KEYS = [
 ];
 const encoder = new TextEncoder();
 
-/** The headers by which a member shows who it is, one a line. */
+/** A member's identity headers, one per line. */
 const proofTarget: FuzzTarget = {
   name: "identity/proof",
   samples: () => {
@@ -32,7 +32,7 @@ const proofTarget: FuzzTarget = {
     const lines = Buffer.from(bytes).toString("latin1").split("\n");
     const metadata = new Metadata();
     for (const [at, key] of KEYS.entries()) {
-      // What the library lets through of a header: the rest it refuses by itself.
+      // `Metadata` rejects non-printable characters itself, so replace them.
       metadata.set(key, (lines[at] ?? "").replace(/[^\x20-\x7e]/g, "?"));
     }
     const read = readIdentity(metadata);
@@ -41,7 +41,7 @@ const proofTarget: FuzzTarget = {
     if (refusal !== undefined) throw new EngineError("PERMISSION_DENIED", refusal);
     const { nodeId, instanceId } = read.identity;
     if (nodeId === identity.nodeId && instanceId === identity.instanceId) return;
-    throw new TypeError(`believed node ${nodeId} of ${instanceId} by the proof of another`);
+    throw new TypeError(`accepted node ${nodeId} of ${instanceId} with another node's proof`);
   },
   isRefusal: (error) =>
     isEngineError(error, "INVALID_REQUEST") || isEngineError(error, "PERMISSION_DENIED"),
@@ -57,7 +57,7 @@ const forged = [
   return `Bearer ${kind}.${encoded.join(".")}`;
 });
 
-/** Headers of tokens, of which none is good here. */
+/** Authorization headers with forged tokens, all of which must be refused. */
 const tokenTarget: FuzzTarget = {
   name: "identity/token",
   samples: () => [],
@@ -66,7 +66,7 @@ const tokenTarget: FuzzTarget = {
     const { auth } = new KvStateMachine();
     const callers = new Callers({ clusterId: identity.clusterId, nowMs: () => 0 });
     const { user } = callers.ofHeader(Buffer.from(bytes).toString("latin1")).identityIn(auth);
-    throw new TypeError(`a header that nobody gave out is that of "${user}"`);
+    throw new TypeError(`a forged header was accepted as user "${user}"`);
   },
   isRefusal: (error) =>
     isEngineError(error, "UNAUTHENTICATED") || isEngineError(error, "CLUSTER_UNAVAILABLE"),

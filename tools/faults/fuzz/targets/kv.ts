@@ -4,9 +4,9 @@ import { isEngineError } from "@d-engine/core";
 import { KvStateMachine } from "@d-engine/kv";
 import { client, type DescMessage, toBinary } from "@d-engine/proto";
 import { randomMessage } from "../random-message.js";
-import { type FuzzTarget, MeaningLost } from "../target.js";
+import { type FuzzTarget, RoundTripError } from "../target.js";
 
-/** Two replicas of a store, which are given the same commands. */
+/** Two replicas of a store that apply the same commands. */
 class Replicas {
   readonly a = new KvStateMachine();
   readonly b = new KvStateMachine();
@@ -17,7 +17,7 @@ const commandsMax = 300;
 let replicas = new Replicas();
 const slab = new Slab();
 
-/** What is let in is applied without a failure, and alike everywhere. */
+/** Checks that every validated command applies without error, and identically on both replicas. */
 function run(bytes: Uint8Array): void {
   if (replicas.index >= commandsMax) replicas = new Replicas();
   const { a, b } = replicas;
@@ -32,9 +32,9 @@ function run(bytes: Uint8Array): void {
     outcomes = [a.apply(index, command), b.apply(index, Uint8Array.from(command))];
   } catch (error) {
     replicas = new Replicas();
-    throw new Error(`what was let in cannot be applied: ${String(error)}`, { cause: error });
+    throw new Error(`a validated command failed to apply: ${String(error)}`, { cause: error });
   }
-  if (!isDeepStrictEqual(outcomes[0], outcomes[1])) throw new MeaningLost("two replicas differ");
+  if (!isDeepStrictEqual(outcomes[0], outcomes[1])) throw new RoundTripError("two replicas differ");
 }
 
 export const kvTarget: FuzzTarget = {
@@ -61,7 +61,7 @@ export const kvTarget: FuzzTarget = {
   isRefusal: (error) =>
     isEngineError(error, "INVALID_REQUEST") ||
     isEngineError(error, "RATE_LIMITED") ||
-    // A field that only a newer version knows: what it changes cannot be left out.
+    // A field from a newer version, whose effect cannot be ignored.
     isEngineError(error, "VERSION_MISMATCH"),
 };
 

@@ -3,7 +3,7 @@ import * as proto from "@d-engine/proto";
 import { create, type DescMessage, fromBinary, kvService, toBinary } from "@d-engine/proto";
 import { decodeRequest } from "@d-engine/server/internal";
 import { randomMessage } from "../random-message.js";
-import { type FuzzTarget, keepsMeaning } from "../target.js";
+import { checkRoundTrip, type FuzzTarget } from "../target.js";
 
 const SCHEMAS: readonly DescMessage[] = Object.values(proto)
   .flatMap((file) => (typeof file === "object" ? Object.values(file as object) : []))
@@ -11,11 +11,11 @@ const SCHEMAS: readonly DescMessage[] = Object.values(proto)
 
 function schemaOf(bytes: Uint8Array): DescMessage {
   const schema = SCHEMAS[((bytes[0] ?? 0) * 256 + (bytes[1] ?? 0)) % SCHEMAS.length];
-  if (schema === undefined) throw new Error("there are no messages");
+  if (schema === undefined) throw new Error("no message schemas were found");
   return schema;
 }
 
-/** All messages of the contract and of ours, through the generated code, as the services do. */
+/** Decodes every upstream and own message with the generated code, as the services do. */
 const messagesTarget: FuzzTarget = {
   name: "protobuf/messages",
   samples: (random) =>
@@ -28,14 +28,14 @@ const messagesTarget: FuzzTarget = {
   run: (bytes) => {
     const schema = schemaOf(bytes);
     const decode = (body: Uint8Array) => decodeRequest(schema, body);
-    keepsMeaning(decode(bytes.subarray(2)), (message) => toBinary(schema, message), decode);
+    checkRoundTrip(decode(bytes.subarray(2)), (message) => toBinary(schema, message), decode);
   },
   isRefusal: (error) => isEngineError(error, "INVALID_REQUEST"),
 };
 
 const watchSchema = kvService.WatchStreamRequestSchema;
 
-/** What clients send on a stream of watches. */
+/** Client requests on a watch stream. */
 const watchTarget: FuzzTarget = {
   name: "watch/requests",
   samples: (random) => [
@@ -46,7 +46,7 @@ const watchTarget: FuzzTarget = {
   ],
   run: (bytes) => {
     const decode = (body: Uint8Array) => fromBinary(watchSchema, body);
-    keepsMeaning(
+    checkRoundTrip(
       decodeRequest(watchSchema, bytes),
       (message) => toBinary(watchSchema, message),
       decode,

@@ -19,14 +19,16 @@ import {
   encodeTimeoutNow,
 } from "@d-engine/server/internal";
 import { randomMessage } from "../random-message.js";
-import { type FuzzTarget, keepsMeaning } from "../target.js";
+import { checkRoundTrip, type FuzzTarget } from "../target.js";
 import { isCodecRefusal } from "./codec.js";
 
-/** What the services of peers answer INVALID_ARGUMENT to: malformed bytes, numbers out of range. */
+/**
+ * Whether peer services map the error to INVALID_ARGUMENT: malformed bytes or out-of-range numbers.
+ */
 export function isPeerRefusal(error: unknown): boolean {
   if (isCodecRefusal(error) || error instanceof RangeError) return true;
   if (isEngineError(error, "INVALID_REQUEST")) return true;
-  // The runtime of the generated code throws no class of its own.
+  // The protobuf runtime throws plain `Error`s.
   return error instanceof Error && error.constructor === Error;
 }
 
@@ -46,7 +48,7 @@ function frameTarget<T>(
     },
     run: (bytes) => {
       const decoded = decode(bytes);
-      if (encode !== undefined) keepsMeaning(decoded, encode, decode);
+      if (encode !== undefined) checkRoundTrip(decoded, encode, decode);
     },
     isRefusal: isPeerRefusal,
   };
@@ -63,7 +65,7 @@ function isTaken(read: () => unknown): boolean {
   }
 }
 
-/** Frames of peers, by themselves. */
+/** Individual peer message decoders. */
 export const peerTargets: readonly FuzzTarget[] = [
   frameTarget("request-vote", election.VoteRequestSchema, decodeRequestVote, (vote) =>
     encodeRequestVote(vote.from, vote.message),

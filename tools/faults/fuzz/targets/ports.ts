@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { EmbeddedEngine } from "d-engine";
 import type { FuzzTarget } from "../target.js";
 
-/** A node that bytes are sent to, one for both of its ports. */
+/** A node shared by the targets for its two ports. */
 class Node {
   #engine: EmbeddedEngine | undefined;
   #directory: string | undefined;
@@ -21,7 +21,7 @@ class Node {
       adminListen: "127.0.0.1:0",
       segmentBytes: 4 * 1024 * 1024,
       handshakeTimeoutMs: 100,
-      // What the library leaves open behind its GOAWAY ends with the next sign of life.
+      // A connection left open after GOAWAY closes at the next keepalive.
       keepaliveIntervalMs: 100,
       keepaliveTimeoutMs: 100,
     });
@@ -39,7 +39,7 @@ class Node {
     return this.#engine?.[port] ?? "";
   }
 
-  /** Rejects when the node has ended over it. */
+  /** Throws if the node has stopped. */
   check(): void {
     const state = this.#engine?.state;
     if (state !== "running") throw new TypeError(`the node is ${state}`);
@@ -48,7 +48,7 @@ class Node {
 
 const node = new Node();
 
-/** Sends bytes, and resolves to what came back when the connection has ended. */
+/** Sends bytes, and resolves with the response once the connection closes. */
 function exchange(address: string, bytes: Uint8Array): Promise<Buffer> {
   const at = address.lastIndexOf(":");
   return new Promise((resolve) => {
@@ -69,7 +69,7 @@ const common = {
   isRefusal: () => false,
   msMax: 5_000,
   shortRun: 30,
-  // What the node does besides counts too.
+  // Generous, because the node's background work is counted too.
   bytesMax: 64 * 1024 * 1024,
 } as const;
 
@@ -86,8 +86,9 @@ const adminTarget: FuzzTarget = {
   run: async (bytes) => {
     const answer = (await exchange(node.address("adminAddress"), bytes)).toString("latin1");
     node.check();
-    if (answer !== "" && !answer.startsWith("HTTP/1.1 ")) throw new TypeError(`answered ${answer}`);
-    if (/^HTTP\/1.1 500/.test(answer)) throw new TypeError("answered that it has a bug");
+    if (answer !== "" && !answer.startsWith("HTTP/1.1 "))
+      throw new TypeError(`invalid HTTP response: ${answer}`);
+    if (/^HTTP\/1.1 500/.test(answer)) throw new TypeError("the node responded with status 500");
   },
 };
 

@@ -36,7 +36,7 @@ import { isPeerRefusal } from "./peers.js";
 
 const two = 2 as NodeId;
 
-/** What may come from another member, in the order of the first byte of a frame. */
+/** Decoders of peer messages, indexed by a frame's first byte. */
 const decoders: readonly ((bytes: Uint8Array) => Message)[] = [
   (bytes) => decodeAppendEntriesRequest(bytes),
   (bytes) => decodeAppendEntriesResponse(bytes).response,
@@ -51,10 +51,10 @@ const decoders: readonly ((bytes: Uint8Array) => Message)[] = [
   (bytes) => decodeSnapshotResponse(bytes, { term: 4, index: 3 } as never),
 ];
 
-/** One chunk as the message that the receiving end makes of a call. */
+/** Turns a single chunk into the InstallSnapshot message that a receiver would build. */
 function installOf(bytes: Uint8Array): Message {
   const { metadata, chunk, term, leaderId, totalChunks } = decodeChunk(bytes);
-  if (metadata === undefined) throw new RangeError("the first chunk names no snapshot");
+  if (metadata === undefined) throw new RangeError("the first chunk has no snapshot metadata");
   return { kind: "installSnapshot", term, leaderId, totalChunks, ...metadata, chunks: [chunk] };
 }
 
@@ -76,7 +76,7 @@ function* messagesOf(input: Uint8Array): Generator<Message> {
   }
 }
 
-/** A member of three with five entries of term 4, three of them committed. */
+/** One of three members, with five entries of term 4 of which three are committed. */
 class Subject {
   readonly #node: RaftNode;
   #nowMs = 10_000;
@@ -105,7 +105,7 @@ class Subject {
     } as never);
   }
 
-  /** Makes it the leader of term 5. */
+  /** Makes the member the leader of term 5. */
   lead(): this {
     this.#nowMs += 10_000;
     this.#step({ kind: "tick" });
@@ -130,7 +130,8 @@ class Subject {
         `term ${term} → ${node.term}, commit ${commitIndex} → ${node.commitIndex}`,
       );
     }
-    if (!Number.isSafeInteger(node.term + 2 ** 33)) throw new TypeError("no term is left");
+    if (!Number.isSafeInteger(node.term + 2 ** 33))
+      throw new TypeError("the term is too close to overflowing");
   }
 
   #step(input: object): void {
@@ -212,7 +213,7 @@ const valid: readonly Uint8Array[] = [
 const absurd = Number.MAX_SAFE_INTEGER;
 const nowhere = { term: absurd, index: absurd };
 
-/** Terms from which there is no next, positions that no log has. */
+/** Messages with maximal terms and impossible log positions. */
 const beyond: readonly Uint8Array[] = [
   frame(0, encodeAppendEntriesRequest({ ...append, term: absurd, leaderCommit: absurd } as never)),
   frame(0, encodeAppendEntriesRequest({ ...append, prev: nowhere, entries: [] } as never)),
@@ -237,19 +238,21 @@ const beyond: readonly Uint8Array[] = [
 ];
 
 /**
- * A leader that contradicts what is committed: one of both has lost data, and this node stops. So it
- * does at a change of members that cannot be, like leaving a joint state that is none (rule R12).
+ * A node deliberately stops if a leader contradicts its committed log, because one of them has lost
+ * data. It also stops on an impossible membership change, such as leaving a joint configuration
+ * that does not exist (rule: membership-changes).
  */
-const contradiction = /at committed index|committed to|changes the members/;
+const contradiction =
+  /at committed index|committed to|is already committed|invalid membership change/;
 
-/** Messages of a proved member, to a follower and to a leader. */
+/** Messages from an authenticated member to a follower and to a leader. */
 export const raftTarget: FuzzTarget = {
   name: "peers/raft",
   samples: () => [...valid, Buffer.concat(valid), Buffer.concat(valid.slice(0, 4))],
   first: beyond,
   run: (input) => {
     const leader = new Subject().lead();
-    if (!leader.leads) throw new TypeError("the subject does not lead");
+    if (!leader.leads) throw new TypeError("the test node did not become leader");
     for (const message of messagesOf(input)) leader.receive(message);
     const follower = new Subject();
     for (const message of messagesOf(input)) follower.receive(message);

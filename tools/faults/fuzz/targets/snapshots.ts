@@ -19,7 +19,7 @@ function isDamage(error: unknown): boolean {
   return isEngineError(error, "DATA_CORRUPTION") || isEngineError(error, "VERSION_MISMATCH");
 }
 
-/** A store with values, an overwritten one, a deleted one, and its members. */
+/** Builds a snapshot with live, overwritten and deleted keys, and a membership record. */
 function exampleSnapshot(): Uint8Array {
   const store = new KvStateMachine();
   const slab = new Slab();
@@ -51,7 +51,7 @@ function exampleSnapshot(): Uint8Array {
   return Buffer.concat(parts);
 }
 
-/** The file in pieces of an odd size, so that every frame is cut somewhere. */
+/** Splits a file into odd-sized pieces, so that frames straddle piece boundaries. */
 function* pieces(bytes: Uint8Array, size: number): Generator<Uint8Array> {
   for (let at = 0; at < bytes.length; at += size) yield bytes.subarray(at, at + size);
 }
@@ -87,7 +87,7 @@ export const snapshotTargets: readonly FuzzTarget[] = [
       }
       decoder.end();
       restoration.finish(12 as never);
-      // What was believed can be used.
+      // A snapshot that was accepted must leave a usable store.
       store.apply(13 as never, encodePut(new Slab(), Uint8Array.of(1), Uint8Array.of(2)));
       const snapshot = store.snapshot();
       while (snapshot.next(4_096).length > 0);

@@ -2,7 +2,7 @@ import { type Entry, isEngineError, type LogIndex, type Term } from "@d-engine/c
 import { nodeFileStorage } from "@d-engine/storage";
 import { readDataRecords } from "@d-engine/storage/internal";
 import { MemoryFiles } from "../memory-files.js";
-import { type FuzzTarget, MeaningLost } from "../target.js";
+import { type FuzzTarget, RoundTripError } from "../target.js";
 
 const directory = "/data";
 const tuning = { segmentBytes: 4096, batchBytesMax: 1024, spareSegmentsMax: 0, sealAfterMs: 1 };
@@ -25,14 +25,15 @@ function openIn(files: MemoryFiles) {
   });
 }
 
-/** Opens what is there, reads every entry, and closes it. */
+/** Opens the storage, reads every log entry, and closes it. */
 async function readAll(files: MemoryFiles): Promise<void> {
   const { log, close } = await opened(files);
   try {
     const { base, last } = log.recovered;
     for (let next = base.index + 1; next <= last.index; ) {
       const piece = await log.read(next as LogIndex, (last.index + 1) as LogIndex, 64 * 1024);
-      if (piece.length === 0) throw new TypeError(`the log has no entry ${next}, but a later one`);
+      if (piece.length === 0)
+        throw new TypeError(`the log lacks entry ${next} but has a later one`);
       for (const entry of piece) checkEntry(entry);
       next += piece.length;
     }
@@ -41,10 +42,10 @@ async function readAll(files: MemoryFiles): Promise<void> {
   }
 }
 
-/** Damage may cost the end of a log, or the whole of it, but never makes another entry. */
+/** Corruption may lose part or all of the log, but must never produce a different entry. */
 function checkEntry({ index, payload }: Entry): void {
   if (payload.kind === "command" && payload.command.every((byte) => byte === index)) return;
-  throw new MeaningLost(`entry ${index} is another than was written`);
+  throw new RoundTripError(`entry ${index} differs from what was written`);
 }
 
 async function opened(files: MemoryFiles) {
@@ -57,7 +58,7 @@ async function opened(files: MemoryFiles) {
   return { log: storage.log, close: () => storage.close() };
 }
 
-/** A directory with a vote, entries in three segments, and entries that were replaced. */
+/** Builds a directory with a vote, entries in three segments, and some overwritten entries. */
 async function exampleFiles(): Promise<MemoryFiles> {
   const files = new MemoryFiles();
   const storage = await openIn(files);
@@ -97,16 +98,16 @@ async function exampleFiles(): Promise<MemoryFiles> {
 const example = exampleFiles();
 
 async function fileOf(part: RegExp, which: "first" | "last"): Promise<string> {
-  // The newest of all is held ready and has nothing in it yet.
+  // Skip the preallocated next segment, which is still empty.
   const isUsed = (bytes: Uint8Array): boolean => bytes.some((byte) => byte !== 0);
   const used = [...(await example).files].filter(([, bytes]) => isUsed(bytes));
   const names = used.flatMap(([name]) => (part.test(name) ? [name] : [])).sort();
   const name = which === "first" ? names[0] : names.at(-1);
-  if (name === undefined) throw new Error(`the example has no file like ${part}`);
+  if (name === undefined) throw new Error(`the example has no file matching ${part}`);
   return name;
 }
 
-/** One file of a data directory is replaced by the input, the others are as they were. */
+/** A target that replaces one file of a valid data directory with the input. */
 function fileTarget(name: string, part: RegExp, which: "first" | "last"): FuzzTarget {
   return {
     name: `storage/${name}`,
@@ -120,7 +121,7 @@ function fileTarget(name: string, part: RegExp, which: "first" | "last"): FuzzTa
       files.files.set(await fileOf(part, which), bytes);
       await readAll(files);
     },
-    // With the code and the way out that people are given; anything else would be a stack trace.
+    // These errors have a code and a remedy. Any other would reach users as a stack trace.
     isRefusal: (error) =>
       isEngineError(error, "DATA_CORRUPTION") || isEngineError(error, "VERSION_MISMATCH"),
   };
@@ -133,7 +134,7 @@ export const storageTargets: readonly FuzzTarget[] = [
   fileTarget("newest-segment", /\.log$/, "last"),
   fileTarget("identity", /identity\.json$/, "first"),
   {
-    // Behind the checksum, which lets hardly anything through: what a bug of ours could write.
+    // Bypasses the checksum, which rejects almost all mutations, to cover records written by a bug.
     name: "storage/records",
     samples: async () => {
       const segments = [...(await example).files].filter(([name]) => /\/log\//.test(name));
