@@ -182,7 +182,7 @@ export const portMutations: readonly Mutation[] = [
     name: "stream-never-ages",
     breaks: "streams are replaced before a proxy's timeout",
     file: "packages/client/src/connections/operations/operation-stream.ts",
-    find: "onLook: () => this.#streams.sweep(),",
+    find: "onTick: () => this.#streams.sweep(),",
     replace: "",
     tests: ["packages/client/test/stream-rotation.test.ts"],
   },
