@@ -8,6 +8,7 @@ import {
   readSources,
   readText,
 } from "./tidy/checkout.js";
+import { findBadCitations, findUnguardedRules, ruleNames } from "./tidy/citations.js";
 import { findUndocumented } from "./tidy/doc-rules.js";
 import {
   findCycles,
@@ -103,6 +104,16 @@ describe("the sources of this checkout", () => {
     const deprecated = deprecatedExports(byPath.get("packages/client/src/index.ts")!);
     expectNone(files.flatMap((file) => findDeprecatedImports(file, deprecated)));
     expect(deprecated.size).toBe(156);
+  });
+
+  it("cite only rules that docs/design-rules.md defines and links to a test", () => {
+    const designRules = readText("docs/design-rules.md");
+    const rules = ruleNames(designRules);
+    const paths = listPaths().filter(
+      (path) => /\.(?:ts|mjs|md|proto|txt)$/.test(path) && !/\/released\/|\/tidy\//.test(path),
+    );
+    expectNone(paths.flatMap((path) => findBadCitations(path, readText(path), rules)));
+    expect(findUnguardedRules(designRules)).toEqual([]);
   });
 
   const offered =

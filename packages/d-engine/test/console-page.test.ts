@@ -4,12 +4,12 @@ import { join } from "node:path";
 import { tryLock, withLock } from "@d-engine/coordination";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { ensureBuilt } from "../../../tools/build/ensure-built.mjs";
-import { tellSkipped } from "../../../tools/checks/interop/foreign-client.js";
+import { reportSkipped } from "../../../tools/checks/interop/foreign-client.js";
 import type { EmbeddedEngine } from "../src/index.js";
 import { type Browser, hasChromium, openBrowser } from "./chromium.js";
 import { type ThreeEngines, threeEngines } from "./three-engines.js";
 
-if (!hasChromium) tellSkipped("a browser", "no chromium (Debian: chromium)");
+if (!hasChromium) reportSkipped("a browser", "no chromium (Debian: chromium)");
 
 /** A stored XSS payload. */
 const markup = "<img src=x onerror=alert(1)><script>alert(1)</script>";

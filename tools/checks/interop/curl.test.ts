@@ -7,10 +7,10 @@ import { EmbeddedEngine } from "d-engine";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { Authority, hasOpenssl } from "../../../packages/server/test/certificates.js";
 import { grpcFrame } from "../../../packages/server/test/raw-socket.js";
-import { isOnPath, tellSkipped } from "./foreign-client.js";
+import { isOnPath, reportSkipped } from "./foreign-client.js";
 
 const isThere = isOnPath("curl") && /\bHTTP2\b/.test(execFileSync("curl", ["-V"]).toString());
-if (!isThere) tellSkipped("curl", "no curl with HTTP/2");
+if (!isThere) reportSkipped("curl", "no curl with HTTP/2");
 
 const WRITE = "/d_engine.client.RaftClientService/HandleClientWrite";
 const putKV = Buffer.from("12080a060a016b120176", "hex");

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { runClient, tellSkipped } from "./foreign-client.js";
+import { reportSkipped, runClient } from "./foreign-client.js";
 import { ThreeNodes } from "./three-nodes.js";
 
 const root = join(import.meta.dirname, "..", "..", "..");
@@ -13,11 +13,11 @@ const python = ["python3", "/usr/bin/python3"].find(
   (name) => spawnSync(name, ["-c", "import etcd3"]).status === 0,
 );
 if (python === undefined) {
-  tellSkipped("python-etcd3", "no python3 with the etcd3 module (Debian: python3-etcd3)");
+  reportSkipped("python-etcd3", "no python3 with the etcd3 module (Debian: python3-etcd3)");
 }
 /** Also downloads etcd's client, unless it is cached. */
 const hasGo = spawnSync("go", ["mod", "download"], { cwd: sources, timeout: 120_000 }).status === 0;
-if (!hasGo) tellSkipped("etcd's Go client", "needs Go 1.24 or later that can download modules");
+if (!hasGo) reportSkipped("etcd's Go client", "needs Go 1.24 or later that can download modules");
 
 /** Where the Node.js etcd client is installed, as it is not one of our dependencies. */
 const nodeClient = join(root, ".tmp", "interop-etcd3");
@@ -26,7 +26,7 @@ const hasNodeClient =
   spawnSync("npm", ["install", "--prefix", nodeClient, ...flags, "etcd3@1.1.2"], {
     timeout: 60_000,
   }).status === 0;
-if (!hasNodeClient) tellSkipped("the etcd3 package", "npm cannot install it");
+if (!hasNodeClient) reportSkipped("the etcd3 package", "npm cannot install it");
 
 describe("etcd client libraries", () => {
   let folder: string;

@@ -63,7 +63,7 @@ function passedChecks(command: string, args: readonly string[], result: Ended): 
 }
 
 /** Reports a skipped test on stderr, so that the skip is never silent. */
-export function tellSkipped(what: string, why: string): void {
+export function reportSkipped(what: string, why: string): void {
   process.stderr.write(`interop with ${what} skipped: ${why}\n`);
 }
 

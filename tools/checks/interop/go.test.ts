@@ -4,7 +4,7 @@ import { basename, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { Authority, hasOpenssl } from "../../../packages/server/test/certificates.js";
 import { checkWire } from "./check-wire.js";
-import { isOnPath, runClient, runTool, tellSkipped } from "./foreign-client.js";
+import { isOnPath, reportSkipped, runClient, runTool } from "./foreign-client.js";
 import { ThreeNodes } from "./three-nodes.js";
 
 const root = join(import.meta.dirname, "..", "..", "..");
@@ -21,7 +21,7 @@ const missing =
         )
       ? undefined
       : "no gRPC sources (Debian: golang-google-grpc-dev, golang-google-protobuf-dev)";
-if (missing !== undefined) tellSkipped("Go", missing);
+if (missing !== undefined) reportSkipped("Go", missing);
 
 describe.skipIf(missing !== undefined)("a Go client generated from the .proto files", () => {
   let folder: string;

@@ -6,11 +6,11 @@ import { EmbeddedEngine } from "d-engine";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { Authority, hasOpenssl } from "../../../packages/server/test/certificates.js";
 import { freePort } from "../../../packages/server/test/free-port.js";
-import { runTool, tellSkipped } from "./foreign-client.js";
+import { reportSkipped, runTool } from "./foreign-client.js";
 
 const module = join(import.meta.dirname, "h2spec");
 const hasGo = spawnSync("go", ["mod", "download"], { cwd: module, timeout: 120_000 }).status === 0;
-if (!hasGo) tellSkipped("h2spec", "needs Go 1.26 or later that can download modules");
+if (!hasGo) reportSkipped("h2spec", "needs Go 1.26 or later that can download modules");
 
 describe.skipIf(!hasGo)("h2spec", () => {
   let directory: string;

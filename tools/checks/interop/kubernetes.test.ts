@@ -5,7 +5,7 @@ import { nodeChannel } from "@d-engine/client/internal";
 import { KV } from "@d-engine/proto/etcd";
 import { expect, it } from "vitest";
 import { EtcdChannel } from "../../../packages/etcd/test/etcd-channel.js";
-import { tellSkipped } from "./foreign-client.js";
+import { reportSkipped } from "./foreign-client.js";
 import { type Answer, ApiServer } from "./kubernetes/api-server.js";
 import { ThreeNodes } from "./three-nodes.js";
 
@@ -13,7 +13,7 @@ const root = join(import.meta.dirname, "..", "..", "..");
 const program = join(root, ".tmp/interop-kubernetes/apiserver");
 const isThere = existsSync(program);
 if (!isThere)
-  tellSkipped("Kubernetes", "build it with `npm run interop:kubernetes` (about 15 minutes)");
+  reportSkipped("Kubernetes", "build it with `npm run interop:kubernetes` (about 15 minutes)");
 
 const objects = Number(process.env.OBJECTS ?? 2_000);
 const callers = 24;

@@ -8,10 +8,10 @@ import { EmbeddedEngine } from "d-engine";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { Authority, hasOpenssl } from "../../../packages/server/test/certificates.js";
 import { grpcFrame } from "../../../packages/server/test/raw-socket.js";
-import { isOnPath, tellSkipped } from "./foreign-client.js";
+import { isOnPath, reportSkipped } from "./foreign-client.js";
 
 const isThere = isOnPath("nghttp") && isOnPath("h2load");
-if (!isThere) tellSkipped("nghttp2", "no nghttp (Debian: nghttp2-client)");
+if (!isThere) reportSkipped("nghttp2", "no nghttp (Debian: nghttp2-client)");
 
 const run = promisify(execFile);
 const value = Buffer.alloc(2 ** 20, "0123456789");

@@ -12,7 +12,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { freePort } from "../../../packages/server/test/free-port.js";
-import { isOnPath, tellSkipped } from "./foreign-client.js";
+import { isOnPath, reportSkipped } from "./foreign-client.js";
 import { ThreeNodes } from "./three-nodes.js";
 
 const root = join(import.meta.dirname, "..", "..", "..");
@@ -26,7 +26,7 @@ const missing =
   !isOnPath("patroni") || programs === undefined || (isRoot && user === undefined)
     ? "needs the Debian packages patroni and postgresql"
     : undefined;
-if (missing !== undefined) tellSkipped("Patroni", missing);
+if (missing !== undefined) reportSkipped("Patroni", missing);
 
 const failoverMs = 90_000;
 

@@ -14,7 +14,7 @@ import {
   type RemoteClient,
 } from "../../../packages/client/src/index.js";
 import { freePort } from "../../../packages/server/test/free-port.js";
-import { tellSkipped } from "./foreign-client.js";
+import { reportSkipped } from "./foreign-client.js";
 import { PROXY_PATH, type ProxyProgram, ReverseProxy } from "./reverse-proxy.js";
 import { ThreeNodes } from "./three-nodes.js";
 
@@ -28,7 +28,7 @@ const patient = {
 
 for (const program of ["nginx", "haproxy"] satisfies ProxyProgram[]) {
   const isThere = spawnSync(program, ["-v"], { env: { PATH: PROXY_PATH } }).status === 0;
-  if (!isThere) tellSkipped(program, `no ${program} (Debian: ${program})`);
+  if (!isThere) reportSkipped(program, `no ${program} (Debian: ${program})`);
 
   describe.skipIf(!isThere)(`three nodes behind ${program} with default settings`, () => {
     let folder: string;

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { Authority, hasOpenssl } from "../../../packages/server/test/certificates.js";
 import { checkWire } from "./check-wire.js";
-import { isOnPath, runClient, runTool, tellSkipped } from "./foreign-client.js";
+import { isOnPath, reportSkipped, runClient, runTool } from "./foreign-client.js";
 import { ThreeNodes } from "./three-nodes.js";
 
 const root = join(import.meta.dirname, "..", "..", "..");
@@ -23,7 +23,7 @@ const missing =
     : ["protoc", plugin].some((name) => !isOnPath(name))
       ? `no protoc with ${plugin} (Debian: protobuf-compiler, protobuf-compiler-grpc)`
       : undefined;
-if (missing !== undefined) tellSkipped("Python", missing);
+if (missing !== undefined) reportSkipped("Python", missing);
 
 describe.skipIf(missing !== undefined)("a Python client generated from the .proto files", () => {
   let folder: string;

@@ -4,12 +4,12 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { Authority, hasOpenssl } from "../../../packages/server/test/certificates.js";
 import { checkWire } from "./check-wire.js";
-import { tellSkipped } from "./foreign-client.js";
+import { reportSkipped } from "./foreign-client.js";
 
 const root = join(import.meta.dirname, "..", "..", "..");
 const program = join(root, ".tmp/interop-rust/debug/interop");
 const isThere = existsSync(program);
-if (!isThere) tellSkipped("Rust", "build it with `npm run interop:rust` (several minutes)");
+if (!isThere) reportSkipped("Rust", "build it with `npm run interop:rust` (several minutes)");
 
 describe.skipIf(!isThere)("a Rust client generated from the .proto files", () => {
   let folder: string;

@@ -11,7 +11,12 @@ import type { HistoryRecorder } from "../history-recorder.js";
 import { runBallast } from "../membership/ballast.js";
 import type { Host } from "../network/host.js";
 import { ProxyNetwork } from "../network/proxy-network.js";
-import { type CoverageCounts, isCovered, protocolMismatches, VersionCoverage } from "./meetings.js";
+import {
+  type CoverageCounts,
+  isCovered,
+  protocolMismatches,
+  VersionCoverage,
+} from "./version-coverage.js";
 
 export interface VersionsOptions {
   readonly older: NodeBuild;
