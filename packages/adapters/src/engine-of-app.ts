@@ -1,9 +1,6 @@
 import type { EngineClient } from "@d-engine/client";
 
-/**
- * An engine that the app owns, such as a `SharedEngine`, `EmbeddedEngine` or `ThreadedEngine` from
- * `d-engine`.
- */
+/** An engine that the app owns, such as a `SharedEngine`, `EmbeddedEngine` or `ThreadedEngine`. */
 export interface EngineOfApp {
   /** Returns the client for the app to use. */
   client(): EngineClient;

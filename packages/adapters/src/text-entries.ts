@@ -9,10 +9,7 @@ export function textOf(bytes: Uint8Array): string {
   return utf8.decode(bytes);
 }
 
-/**
- * Yields the keys under `root + prefix`, with `root` stripped, and their values. All are read at
- * one revision.
- */
+/** Yields the entries under `root + prefix` at one revision, with `root` stripped from keys. */
 export async function* textEntries(
   client: EngineClient,
   root: string,

@@ -26,10 +26,7 @@ export function encodeWriteSuccess(slab: Slab, success: WriteSuccess): Uint8Arra
   return writer.finish();
 }
 
-/**
- * Encodes a `ClientResponse` with `read_data` into `slab`. Keys whose value is `undefined` are
- * omitted.
- */
+/** Encodes a `ClientResponse` with `read_data` into `slab`, omitting keys without a value. */
 export function encodeReadSuccess(
   slab: Slab,
   keys: readonly Uint8Array[],
@@ -55,10 +52,7 @@ export function encodeReadSuccess(
 const detailTag = (102 << 3) | 2;
 const noBytes = new Uint8Array(0);
 
-/**
- * Allocates a nested message of `size` bytes and returns a writer positioned after its tag and
- * length.
- */
+/** Allocates a nested message of `size` bytes and returns a writer for its body. */
 function nested(slab: Slab, tag: number, size: number): Writer {
   const writer = new Writer(slab.take(nestedSize(size)));
   writer.byte(tag);

@@ -1,7 +1,6 @@
 /**
- * Helpers that write fields directly into an array. Every acknowledged write takes this path, where
- * creating a `Writer` would cost more than the encoding itself. Each helper returns the offset of
- * the next field.
+ * Helpers that write fields directly into an array and return the next offset. They run for every
+ * acknowledged write, where creating a `Writer` would cost more than the encoding itself.
  */
 
 /** Writes the tag and length of a `size`-byte message at the start of `target`. */

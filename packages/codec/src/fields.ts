@@ -1,10 +1,7 @@
 import { delimitedSize } from "./wire-type.js";
 import type { Writer } from "./writer.js";
 
-/**
- * Helpers for fields with a one-byte tag (field numbers 1 to 15). As in proto3, empty values are
- * omitted.
- */
+/** Helpers for fields with one-byte tags (1 to 15). As in proto3, empty values are omitted. */
 
 export function bytesFieldSize(bytes: Uint8Array): number {
   return bytes.length === 0 ? 0 : delimitedSize(bytes.length);

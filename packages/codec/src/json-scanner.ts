@@ -2,10 +2,7 @@ import { LimitError } from "./request-limits.js";
 
 /** Maximum nesting depth of objects and arrays. */
 const JSON_DEPTH_MAX = 100;
-/**
- * Number length is limited because `JSON.parse` is ten times slower per digit than per string
- * character.
- */
+/** Limited because `JSON.parse` is ten times slower per digit than per string character. */
 const numberLengthMax = 128;
 
 const [quote, backslash, comma, colon] = [0x22, 0x5c, 0x2c, 0x3a];
@@ -93,10 +90,7 @@ function stringEnd(bytes: Uint8Array, from: number): number {
   return bytes.length;
 }
 
-/**
- * Returns the position after a number, `true`, `false` or `null` whose second character is at
- * `from`.
- */
+/** Returns the end of a number, `true`, `false` or `null` whose second character is at `from`. */
 function literalEnd(bytes: Uint8Array, from: number): number {
   let at = from;
   while (at < bytes.length && !endsLiteral(bytes[at]!)) {

@@ -17,10 +17,7 @@ export function keyToString(key: Uint8Array, from = 0, to: number = key.length):
  */
 const shortKeyMax = 12;
 
-/**
- * Uses calls with a fixed number of arguments, which V8 inlines, unlike calls with an argument
- * array.
- */
+/** Passes a fixed number of arguments, because V8 does not inline calls with an array of them. */
 function shortKeyToString(key: Uint8Array, from: number, to: number): string {
   let text = "";
   let i = from;

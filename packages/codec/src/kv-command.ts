@@ -1,15 +1,11 @@
 import type { PutCommand } from "./put-command.js";
 
 /**
- * The commands, results and queries of `d_engine.kv.v1` as plain values. They cover the store's
- * features beyond the three basic writes of the upstream protocol. Decoded byte arrays are views of
- * the message.
+ * The commands, results and queries of `d_engine.kv.v1` as plain values, for features beyond the
+ * upstream protocol's three basic writes. Decoded byte arrays are views of the message.
  */
 
-/**
- * The key range [`key`, `rangeEnd`). An `undefined` end selects only `key`; an empty end means no
- * upper bound.
- */
+/** The range [`key`, `rangeEnd`). An empty end is unbounded; `undefined` selects only `key`. */
 export interface KeySpan {
   readonly key: Uint8Array;
   readonly rangeEnd: Uint8Array | undefined;
@@ -90,10 +86,7 @@ export interface LeaseRevokeCommand {
   readonly alias?: bigint;
 }
 
-/**
- * Discards values overwritten or deleted before `revision`, which becomes the oldest readable
- * revision.
- */
+/** Discards values overwritten or deleted before `revision`, making it the oldest readable one. */
 export interface CompactCommand {
   readonly kind: "compact";
   readonly revision: number;

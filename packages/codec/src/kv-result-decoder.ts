@@ -9,8 +9,7 @@ import { Reader } from "./reader.js";
 
 /**
  * Decodes a `d_engine.kv.v1.CommandResult`. Keys and values are views of `bytes`. Throws
- * `CodecError` for malformed bytes, an unknown kind of result, or transactions nested deeper than
- * 8.
+ * `CodecError` for malformed bytes, an unknown result kind, or transactions nested deeper than 8.
  */
 export function decodeCommandResult(bytes: Uint8Array): CommandResult {
   const reader = new Reader(bytes);

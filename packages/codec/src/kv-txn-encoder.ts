@@ -22,10 +22,7 @@ import { type LeasePutCommand, putSize, writePut } from "./put-command.js";
 import { delimitedSize, uintFieldSize } from "./wire-type.js";
 import type { Writer } from "./writer.js";
 
-/**
- * Encoder for `d_engine.kv.v1.Txn` and its parts. Throws `CodecError` for values that cannot be
- * encoded.
- */
+/** Encodes `d_engine.kv.v1.Txn` and its parts. Throws `CodecError` for unencodable values. */
 
 /** `depth` is the nesting level, 1 for the outermost transaction. */
 export function txnSize(txn: TxnCommand, depth: number): number {

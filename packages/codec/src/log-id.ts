@@ -4,10 +4,7 @@ import { refuseUnknownField } from "./unknown-field.js";
 import { delimitedSize, uintFieldSize } from "./wire-type.js";
 import type { Writer } from "./writer.js";
 
-/**
- * Encoded size of a `d_engine.common.LogId` field in a stored message. The field is written even
- * for (0, 0).
- */
+/** Size of a `d_engine.common.LogId` field in a stored message, where even (0, 0) is written. */
 
 export function logIdFieldSize(logId: LogId): number {
   return delimitedSize(logIdSize(logId));
@@ -21,10 +18,7 @@ export function writeLogIdField(writer: Writer, tag: number, logId: LogId, field
   writer.uint64Field(indexTag, logId.index, `${field}.index`);
 }
 
-/**
- * Reads one occurrence of the field and merges it into `before`, as protobuf does for a repeated
- * message.
- */
+/** Reads the field and merges it into `before`, as protobuf does when a message occurs twice. */
 export function readLogIdField(reader: Reader, before: LogId, field: string): LogId {
   let { term, index } = before;
   const outer = reader.enter(field);

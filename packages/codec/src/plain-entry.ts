@@ -37,10 +37,7 @@ export function plainEntry(
   return { index: index as LogIndex, term: term as Term, payload };
 }
 
-/**
- * Tags of the index, term, payload and command. Each is followed by a varint; the last two are
- * lengths.
- */
+/** Tags of the index, term, payload length and command length. A varint follows each. */
 const tags = [0x08, 0x10, 0x1a, 0x12];
 /** Limits varints to seven bytes, which keeps them below 2^53. */
 const scaleMax = 0x80 ** 6;

@@ -53,10 +53,7 @@ export class Reader {
     this.fieldCountdown = max + 1;
   }
 
-  /**
-   * Allows `count` more fields for a list item. Unused allowance never accumulates beyond the
-   * limit.
-   */
+  /** Allows `count` more fields for a list item. The allowance never grows beyond the limit. */
   allowFields(count: number): void {
     if (this.fieldsMax === 0) return;
     this.fieldCountdown = Math.min(this.fieldCountdown + count, this.fieldsMax + 1);
@@ -126,10 +123,7 @@ export class Reader {
     return BigInt.asIntN(64, (BigInt(this.littleEndian32()) << 32n) | low);
   }
 
-  /**
-   * Reads a varint and truncates it to its low 32 bits, unsigned, as protobuf does for 32-bit
-   * fields.
-   */
+  /** Reads a varint and keeps its low 32 bits, unsigned, as protobuf does for 32-bit fields. */
   uint32(field: string): number {
     const bytes = this.bytes;
     const limit = this.limit;
@@ -181,10 +175,7 @@ export class Reader {
     this.depth--;
   }
 
-  /**
-   * Skips an unknown field. Throws if `isKnown`, because a known field only gets here with the
-   * wrong wire type.
-   */
+  /** Skips an unknown field. Throws if `isKnown`, which means that the wire type is wrong. */
   skipUnknown(message: string, tag: number, isKnown: boolean): void {
     if (isKnown) this.fail(`${message} field ${tag >>> 3}`, `unexpected wire type ${tag & 7}`);
     this.skip(message, tag, depthMax - this.depth);

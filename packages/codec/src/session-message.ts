@@ -8,10 +8,7 @@ export interface SessionRequest {
   readonly ping?: number | undefined;
 }
 
-/**
- * An operation sent by a client. The decoded form adds `none` for an operation from a newer
- * version.
- */
+/** A client's operation. The decoded form adds `none` for operations from a newer version. */
 export type SessionOperation =
   | SessionWrite
   | SessionRead
@@ -98,10 +95,7 @@ export interface SessionWriteResult {
   readonly succeeded: boolean;
   readonly revision: number;
   readonly existed: boolean;
-  /**
-   * An encoded `d_engine.kv.v1.CommandResult`; `undefined` for basic put, delete and
-   * compare-and-swap.
-   */
+  /** An encoded `d_engine.kv.v1.CommandResult`; `undefined` for the three basic writes. */
   readonly detail?: Uint8Array | undefined;
 }
 

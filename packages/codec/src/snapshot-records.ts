@@ -5,10 +5,7 @@ import { refuseUnknownField } from "./unknown-field.js";
 import { delimitedSize } from "./wire-type.js";
 import { Writer } from "./writer.js";
 
-/**
- * Snapshot records are `d_engine.common.SnapshotEntry` messages in repeated field 2 of the
- * snapshot.
- */
+/** Records are `d_engine.common.SnapshotEntry` messages in the snapshot's repeated field 2. */
 
 export const snapshotRecordTag = 0x12;
 

@@ -1,9 +1,8 @@
 import { CodecError } from "./codec-error.js";
 
 /**
- * UTF-8 conversion for pure packages, which have no `TextEncoder` or `TextDecoder`. Lone surrogates
- * and malformed bytes throw instead of silently becoming U+FFFD. A byte order mark is treated as
- * ordinary text.
+ * UTF-8 conversion for pure packages, which lack `TextEncoder` and `TextDecoder`. Lone surrogates
+ * and malformed bytes throw instead of becoming U+FFFD. A byte order mark is ordinary text.
  */
 
 /** Encodes `text` as UTF-8. Throws `CodecError` for a lone surrogate. */

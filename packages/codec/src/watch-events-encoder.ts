@@ -28,10 +28,7 @@ export function encodeWatchEvents(changes: readonly WatchedChange[], revision: n
   return writer.finish();
 }
 
-/**
- * Encodes a `d_engine.kv.v1.WatchStreamResponse` that delivers already encoded events to watch
- * `id`.
- */
+/** Wraps encoded events in a `d_engine.kv.v1.WatchStreamResponse` for watch `id`. */
 export function encodeWatchAnswer(id: number, events: Uint8Array): Uint8Array {
   const size = uintFieldSize(id) + delimitedSize(events.length);
   const writer = new Writer(new Uint8Array(size));
@@ -40,10 +37,7 @@ export function encodeWatchAnswer(id: number, events: Uint8Array): Uint8Array {
   return writer.finish();
 }
 
-/**
- * Encodes only the header of a watch response. The caller appends `eventsBytes` bytes of encoded
- * events.
- */
+/** Encodes a watch response's header. The caller appends `eventsBytes` bytes of events. */
 export function encodeWatchAnswerHead(id: number, eventsBytes: number): Uint8Array {
   const size = uintFieldSize(id) + delimitedSize(eventsBytes) - eventsBytes;
   const writer = new Writer(new Uint8Array(size));
@@ -51,10 +45,7 @@ export function encodeWatchAnswerHead(id: number, eventsBytes: number): Uint8Arr
   return writer.finish();
 }
 
-/**
- * Batches one or more encoded responses into one `WatchStreamResponse`. None may be a batch
- * already.
- */
+/** Batches one or more encoded responses into a `WatchStreamResponse`. Batches cannot nest. */
 export function joinWatchAnswers(answers: readonly Uint8Array[]): Uint8Array {
   const [first, ...others] = answers as readonly [Uint8Array, ...Uint8Array[]];
   if (others.length === 0) return first;

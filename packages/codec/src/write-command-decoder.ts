@@ -74,10 +74,7 @@ const NO_COMMAND: NoCommand = Object.freeze({ kind: "none" });
 /** Shared placeholder for commands other than inserts. */
 const noInsert = new InsertDraft();
 
-/**
- * A partially decoded command. A repeated occurrence of the same operation is merged into the
- * first.
- */
+/** A partially decoded command. Repeats of the same operation are merged into the first. */
 class CommandDraft {
   tag = 0;
   key: Uint8Array = noBytes;

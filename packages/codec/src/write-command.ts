@@ -20,10 +20,7 @@ export interface Marks {
   readonly identity?: Identity;
 }
 
-/**
- * The result of decoding. `none` means a missing operation or one from a newer version; callers
- * reject it.
- */
+/** A decoded command. `none`, which callers reject, means a missing or too new operation. */
 export type DecodedWriteCommand = WriteCommand | NoCommand;
 
 export interface DeleteCommand {

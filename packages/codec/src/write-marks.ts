@@ -44,10 +44,7 @@ export function withSession(slab: Slab, command: Uint8Array, mark: SessionMark):
   return writer.finish();
 }
 
-/**
- * Copies an encoded command and appends the writer's identity. The command must have no identity or
- * timestamp yet.
- */
+/** Copies an encoded command, which must have no identity or timestamp, and adds `identity`. */
 export function withIdentity(slab: Slab, command: Uint8Array, identity: Identity): Uint8Array {
   const size = identitySize(identity);
   const writer = new Writer(slab.take(command.length + longTagSize(size)));

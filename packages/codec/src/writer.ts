@@ -66,10 +66,7 @@ export class Writer {
     this.varint(value);
   }
 
-  /**
-   * Like `uint64Field`, but accepts a tag of any length and also writes zero, for explicit
-   * presence.
-   */
+  /** Like `uint64Field`, but takes a tag of any length and writes zero too, to mark presence. */
   presentUint64Field(tag: number, value: number, field: string): void {
     checkUint64(value, field);
     this.varint(tag);

@@ -122,10 +122,7 @@ export interface LocksAnswer {
 /** One schedule; times are milliseconds since the epoch. */
 export interface ScheduleEntry {
   readonly name: string;
-  /**
-   * The cron expression and its time zone; `null` until a process of this version joins the
-   * schedule.
-   */
+  /** The cron expression and time zone; `null` until a process of this version joins. */
   readonly cron: string | null;
   readonly timezone: string | null;
   /** State of the last run. `stopped` means that its process went away mid-run. */

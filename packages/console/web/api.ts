@@ -21,10 +21,7 @@ export class NoAnswer extends Error {
 
 const tokenKey = "d-engine.token";
 
-/**
- * The login token, stored per tab until the tab closes. It is sent in a header, so other sites
- * cannot use it.
- */
+/** The login token, kept for the tab's lifetime. Sent in a header, so other sites cannot use it. */
 export const token = {
   get: (): string | null => sessionStorage.getItem(tokenKey),
   set: (value: string): void => sessionStorage.setItem(tokenKey, value),

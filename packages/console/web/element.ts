@@ -1,10 +1,7 @@
 type Child = Node | string | undefined | false;
 type Attributes = Readonly<Record<string, string | boolean | undefined>>;
 
-/**
- * Creates an element. Strings always become text nodes, so keys and values are never parsed as
- * markup.
- */
+/** Creates an element. Strings become text nodes, so keys and values are never parsed as HTML. */
 export function element<Name extends keyof HTMLElementTagNameMap>(
   name: Name,
   attributes: Attributes = {},

@@ -18,10 +18,7 @@ export class ClockWatch {
     this.#monotonicMs = clock.nowMs();
   }
 
-  /**
-   * Returns how many milliseconds the wall clock gained since the last check, or 0 if within the
-   * threshold.
-   */
+  /** Milliseconds that the wall clock gained since the last check, or 0 within the threshold. */
   jumpMs(): number {
     const wallMs = this.#clock.wallMs();
     const monotonicMs = this.#clock.nowMs();

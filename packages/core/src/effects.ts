@@ -22,10 +22,7 @@ export type InputEvent =
   /** Time has passed. The driver should tick at least ten times per heartbeat interval. */
   | { readonly kind: "tick" }
   | { readonly kind: "receive"; readonly from: NodeId; readonly message: Message }
-  /**
-   * Proposes commands, which are accepted or rejected together with a `proposed` or `refused`
-   * reply.
-   */
+  /** Proposes commands. A single `proposed` or `refused` reply covers all of them. */
   | {
       readonly kind: "propose";
       readonly requestId: RequestId;
@@ -35,10 +32,7 @@ export type InputEvent =
   | { readonly kind: "read"; readonly requestId: RequestId }
   /** This batch and all earlier batches are durable. */
   | { readonly kind: "persisted"; readonly batch: BatchId }
-  /**
-   * The state machine has applied every entry up to `upTo`. Ignored if an installed snapshot is
-   * already past it.
-   */
+  /** All entries up to `upTo` are applied. Ignored if an installed snapshot is already past it. */
   | { readonly kind: "applied"; readonly upTo: LogIndex }
   /** The entries requested by `Effects.readLog`, or `undefined` if the read failed. */
   | {
@@ -60,15 +54,9 @@ export type InputEvent =
       readonly change: MembershipChange;
       readonly version: LogIndex | undefined;
     }
-  /**
-   * A durable snapshot covers the log through `base`, so entries up to it will be deleted from
-   * disk.
-   */
+  /** A durable snapshot covers the log through `base`, so those entries will be deleted. */
   | { readonly kind: "compact"; readonly base: LogId }
-  /**
-   * A snapshot from another node is durable locally and ready to install. The reply is `installed`
-   * or `refused`.
-   */
+  /** A received snapshot is durable and ready to install. The reply is `installed` or `refused`. */
   | {
       readonly kind: "snapshotReceived";
       readonly requestId: RequestId;
@@ -88,10 +76,7 @@ export type InputEvent =
   | {
       readonly kind: "snapshotSent";
       readonly peer: NodeId;
-      /**
-       * The last entry in the snapshot that the peer installed, or `undefined` if the transfer
-       * failed.
-       */
+      /** The last entry of the snapshot the peer installed; `undefined` if the transfer failed. */
       readonly lastIncluded: LogId | undefined;
     }
   /**
@@ -105,9 +90,8 @@ export type InputEvent =
   | { readonly kind: "abstain"; readonly term: Term };
 
 /**
- * The work that the driver must do after a step. The order within each field must be preserved.
- * `send` and `apply` need not wait for the disk; `sendAfterPersist` must wait until `batch` is
- * durable.
+ * The driver's work after a step. The order within each field must be preserved. `send` and `apply`
+ * need not wait for the disk; `sendAfterPersist` must wait until `batch` is durable.
  */
 export interface Effects {
   /**
@@ -127,10 +111,7 @@ export interface Effects {
   /** Committed entries to apply, in log order, without gaps or duplicates. */
   readonly apply: readonly Entry[];
   readonly replies: readonly Reply[];
-  /**
-   * Requests for old entries that the core no longer caches. The driver responds with a `logRead`
-   * input.
-   */
+  /** Requests for entries that are no longer cached. The driver responds with `logRead`. */
   readonly readLog: readonly LogReadRequest[];
   readonly snapshots: readonly SnapshotWork[];
   /** Set when the configuration changed through an append, a rollback or a snapshot install. */
@@ -154,8 +135,7 @@ export interface LogReadRequest {
 export type SnapshotWork =
   /**
    * Send a snapshot to a peer that needs compacted entries. The driver responds with
-   * `snapshotSent`. If a transfer to the peer is already running, its completion serves as the
-   * response.
+   * `snapshotSent`. If a transfer to the peer is already running, its result is the response.
    */
   | { readonly kind: "send"; readonly peer: NodeId }
   /** Chunks from the current leader. The driver responds with `snapshotProgress`. */

@@ -1,9 +1,6 @@
 import type { LogIndex, NodeId, Term } from "./ids.js";
 
-/**
- * An entry of the replicated log. Entries are immutable: the command bytes belong to the log and
- * must not be modified.
- */
+/** An immutable log entry. The command bytes belong to the log and must not be modified. */
 export interface Entry {
   readonly index: LogIndex;
   readonly term: Term;

@@ -37,10 +37,7 @@ export const ENGINE_ERRORS = {
   CONNECTION_TIMEOUT: { outcome: "rejected", retry: "after a pause" },
   /** An endpoint cannot be parsed. */
   INVALID_ADDRESS: { outcome: "rejected", retry: "never" },
-  /**
-   * The write was sent but no response arrived, so it may or may not take effect. Read before
-   * retrying.
-   */
+  /** The write was sent but got no response, so it may still take effect. Read before retrying. */
   OUTCOME_UNKNOWN: { outcome: "unknown", retry: "after reading" },
   /** The entry was overwritten by a later leader and will never take effect. */
   PROPOSE_FAILED: { outcome: "rejected", retry: "at once" },
@@ -105,10 +102,7 @@ export interface EngineErrorOptions {
   readonly retryAfterMs?: number | undefined;
   /** The oldest available revision, when a watch fails with `COMPACTED`. */
   readonly oldestRevision?: number | undefined;
-  /**
-   * Overrides the code's default outcome when the thrower knows better, such as for an aborted
-   * read.
-   */
+  /** Overrides the code's default outcome where more is known, such as for an aborted read. */
   readonly outcome?: Outcome;
 }
 

@@ -2,10 +2,7 @@ import type { Timer } from "./ports/clock.js";
 
 type StartTimer = (delayMs: number, callback: () => void) => Timer;
 
-/**
- * The longest delay that a JavaScript timer supports, about 24.8 days. Longer delays fire
- * immediately.
- */
+/** The longest JavaScript timer delay, about 24.8 days. Longer delays fire immediately. */
 export const timerMsMax = 2 ** 31 - 1;
 
 /** Calls back once after `delayMs`, chaining several timers if the delay exceeds `timerMsMax`. */

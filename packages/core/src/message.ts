@@ -26,10 +26,7 @@ export interface AppendEntries {
   readonly kind: "appendEntries";
   readonly term: Term;
   readonly leaderId: NodeId;
-  /**
-   * The entry just before `entries[0]`. At the start of the log it is (0, 0), which gets no special
-   * treatment.
-   */
+  /** The entry just before `entries[0]`. At the start of the log it is an ordinary (0, 0). */
   readonly prev: LogId;
   /** Contiguous entries starting at `prev.index + 1`. */
   readonly entries: readonly Entry[];
@@ -42,17 +39,11 @@ export interface AppendEntriesResponse {
   readonly kind: "appendEntriesResponse";
   /** The responder's term after handling the request. */
   readonly term: Term;
-  /**
-   * The request's round, or `undefined` if the peer is another implementation that does not echo
-   * it.
-   */
+  /** The request's round, or `undefined` from another implementation that does not echo it. */
   readonly round: number | undefined;
   /** The responder's minimum election timeout in milliseconds, or 0 if unknown. */
   readonly minElectionTimeoutMs: number;
-  /**
-   * Set if the responder has no disk space for another segment. Only drivers set and read this
-   * field.
-   */
+  /** Set if the responder has no disk space for another segment. Only drivers use this field. */
   readonly noRoom?: true;
   readonly result: AppendResult;
   /**
@@ -92,10 +83,7 @@ export interface RequestVoteResponse {
   readonly lastLog: LogId;
 }
 
-/**
- * Asks whether the sender could win an election in `term`, without changing any node's term (thesis
- * §9.6).
- */
+/** Asks whether the sender could win an election in `term`, but changes no term (thesis §9.6). */
 export interface PreVote {
   readonly kind: "preVote";
   /** The term that the sender would campaign in: its current term plus one. */
@@ -143,10 +131,7 @@ export interface ReadIndexResponse {
   readonly index: LogIndex | undefined;
 }
 
-/**
- * Identifies a snapshot. Snapshots with the same last entry hold the same state, though their bytes
- * may differ.
- */
+/** Identifies a snapshot. The same last entry implies the same state, but not the same bytes. */
 export interface SnapshotLabel {
   /** The last log entry included in the snapshot. */
   readonly lastIncluded: LogId;

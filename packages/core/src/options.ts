@@ -8,10 +8,7 @@ export interface RaftOptions {
    * `heartbeatIntervalMs`. Too low causes needless elections; too high slows failover.
    */
   readonly electionTimeoutMs: number;
-  /**
-   * The interval between heartbeats. An idle leader may stretch it to a quarter of the election
-   * timeout.
-   */
+  /** The heartbeat interval. An idle leader may stretch it to a quarter of the election timeout. */
   readonly heartbeatIntervalMs: number;
   /**
    * How long the leader may serve lease reads after a confirmed round, counted from when the round
@@ -30,15 +27,9 @@ export interface RaftOptions {
   readonly inflightBytesMax: number;
   /** A leader with more uncommitted bytes than this refuses proposals with `RATE_LIMITED`. */
   readonly uncommittedBytesMax: number;
-  /**
-   * Maximum number of local and forwarded reads waiting for confirmation. Further reads fail with
-   * `RATE_LIMITED`.
-   */
+  /** Limit on unconfirmed local and forwarded reads. Further reads fail with `RATE_LIMITED`. */
   readonly pendingReadsMax: number;
-  /**
-   * Size of the log cache. Applied, durable entries beyond it are evicted and read from disk when
-   * needed.
-   */
+  /** Size of the log cache. Applied, durable entries beyond it are read from disk on demand. */
   readonly logCacheBytes: number;
   /** Whether the leader promotes learners that have caught up, keeping the number of voters odd. */
   readonly autoPromote: boolean;
@@ -163,10 +154,7 @@ export function raftConflicts(options: RaftOptions): SettingConflict[] {
   return conflicts;
 }
 
-/**
- * The exclusive upper limit for a lease. A lease this long could outlast the promise of a voter
- * with a fast clock.
- */
+/** A lease must be shorter than this, or it could outlast the promise of a fast-clocked voter. */
 function leaseLimitOf(options: RaftOptions): number {
   return options.electionTimeoutMs * (1 - options.clockDriftMax);
 }

@@ -79,10 +79,7 @@ export class RaftNode {
     return nowMs < this.leaseUntilMs;
   }
 
-  /**
-   * The time until which `leaseHolds` is true, unless a later step changes it. `-Infinity` if there
-   * is no lease.
-   */
+  /** When `leaseHolds` turns false, unless a later step changes it. `-Infinity` without a lease. */
   get leaseUntilMs(): number {
     this.#leaseUntilMs ??= this.#leaseEnd();
     return this.#leaseUntilMs;
@@ -96,10 +93,7 @@ export class RaftNode {
     return tickDueMs(this.#state);
   }
 
-  /**
-   * Learners that are ready for promotion, in the leader's order of preference. Empty on other
-   * nodes.
-   */
+  /** Learners that are ready for promotion, best first. Empty unless this node is the leader. */
   get readyLearners(): readonly NodeId[] {
     const node = this.#state;
     return node.role.kind === "leader" ? readyLearners(node, node.role) : [];
@@ -136,10 +130,7 @@ export class RaftNode {
     return typeof found === "number" ? found : undefined;
   }
 
-  /**
-   * The peer's replication state, or `undefined` if this node is not the leader or the peer is
-   * unknown.
-   */
+  /** The peer's replication state, or `undefined` on a non-leader or for an unknown peer. */
   replicationStateOf(peer: NodeId): ReplicationState | undefined {
     const { role } = this.#state;
     return role.kind === "leader" ? role.progress.get(peer)?.state : undefined;

@@ -14,9 +14,8 @@ import type { RaftState } from "./state.js";
 const readBackBytesMax = 256 * 1024;
 
 /**
- * Maximum bytes sent to one peer per step, about the size of the largest proposal. Each response
- * triggers as much again, so the window fills in a few round trips instead of being encoded all at
- * once.
+ * Maximum bytes sent to one peer per step, about the largest proposal. Each response triggers as
+ * much again, so the window fills in a few round trips instead of being encoded all at once.
  */
 const stepBytesMax = 4 * 1024 * 1024;
 
@@ -49,8 +48,7 @@ function roundIntervalMs({ log, options }: RaftState, { progress, rounds }: Lead
 
 /**
  * Sends an empty append, whose response does not wait for the disk (rule: minimal-sync-wait). It
- * refers to the entry just before `nextIndex`, so the response also reveals a lost request or a
- * failed probe.
+ * names the entry before `nextIndex`, so the response reveals a lost request or failed probe.
  */
 export function sendHeartbeat(
   node: RaftState,
@@ -102,8 +100,7 @@ export function replicateTo(
     if (sentBytes >= stepBytesMax) return;
     const prev = position(node, (progress.nextIndex - 1) as LogIndex);
     if (prev === undefined) {
-      // The previous entry has been compacted. A request must never skip entries, so the peer needs
-      // a snapshot.
+      // The previous entry is compacted and requests never skip entries, so send a snapshot.
       sendSnapshot(node, peer, progress);
       return;
     }
@@ -193,10 +190,7 @@ export function broadcastCommit(node: RaftState, leader: LeaderRole): void {
   for (const [peer, progress] of leader.progress) sendCommitTo(node, leader, peer, progress);
 }
 
-/**
- * Sends the commit index to one peer if it is out of date, for example before a read-index
- * response.
- */
+/** Sends the commit index to a peer that lacks it, for example before a read-index response. */
 export function sendCommitTo(
   node: RaftState,
   leader: LeaderRole,

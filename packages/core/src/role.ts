@@ -3,10 +3,7 @@ import type { Progress } from "./progress/progress.js";
 import type { ReadQueue } from "./reads/read-queue.js";
 import type { Rounds } from "./reads/rounds.js";
 
-/**
- * A node's current role and the state specific to it (paper Figure 4). Only `transitions.ts`
- * assigns it.
- */
+/** A node's role and role-specific state (paper Figure 4). Only `transitions.ts` assigns it. */
 export type Role = FollowerRole | PreCandidateRole | CandidateRole | LeaderRole;
 
 /** A learner is a follower that never campaigns. */
@@ -32,10 +29,7 @@ export interface CandidateRole {
 
 export interface LeaderRole {
   readonly kind: "leader";
-  /**
-   * Progress of every other member, including learners and removed members that may not know of
-   * their removal yet.
-   */
+  /** Progress of all peers, including learners and members that may not know they were removed. */
   readonly progress: Map<NodeId, Progress>;
   /** The removed peers that are still in `progress`. */
   readonly departing: Map<NodeId, Departure>;
@@ -51,10 +45,7 @@ export interface LeaderRole {
   /** Total size of the entries after the commit index. */
   uncommittedBytes: number;
   transfer: Transfer | undefined;
-  /**
-   * Set once TimeoutNow is sent, which disables lease reads for the rest of the term
-   * (rule: leadership-transfer).
-   */
+  /** Set by sending TimeoutNow. Disables lease reads for this term (rule: leadership-transfer). */
   leaseForbidden: boolean;
   /** Rounds up to and including this one preceded a clock jump and grant no lease. */
   leaseVoidRound: number;
@@ -64,10 +55,7 @@ export interface LeaderRole {
 export interface Departure {
   /** The index of the entry that removes the peer. */
   readonly index: LogIndex;
-  /**
-   * Set once the removal commits: the round that announces the commit, and the deadline for
-   * dropping the peer.
-   */
+  /** Set once the removal commits: the round that announces it, and when to drop the peer. */
   farewell?: { readonly round: number; readonly deadlineMs: number };
 }
 

@@ -8,10 +8,7 @@ const digits = 6;
 const startsMax = 64;
 const wellFormed = new RegExp(`^(?:[0-9a-f]{${digits}}){1,${startsMax}}$`);
 
-/**
- * Returns the start that follows `last` in the same directory, or the first start if there is no
- * `last`.
- */
+/** Returns the start that follows `last` in the same directory, or else the first start. */
 export function startAfter(last: DirectoryStart | undefined, nonce: string): DirectoryStart {
   if (last === undefined) return { count: 1, nonce };
   const lineage = last.nonce.slice(0, digits) + (last.lineage ?? "");

@@ -98,10 +98,7 @@ export class RaftState {
   batch = 0 as BatchId;
   /** Whether the term or vote changed in this step. */
   termUnsaved = false;
-  /**
-   * The batch that carries the latest term and vote. Messages that depend on them wait until it is
-   * durable.
-   */
+  /** The batch with the latest term and vote. Dependent messages wait until it is durable. */
   termBatch = 0 as BatchId;
   /** Promised election timeouts that are not durable yet. */
   promisesPending: { readonly batch: BatchId; readonly minElectionTimeoutMs: number }[] = [];
@@ -143,10 +140,9 @@ export class RaftState {
     }
     this.followed = this.configurations.current;
     this.voters = voterSetsOf(this.followed);
-    // A starting node acts as if it had just heard from a leader, because an earlier promise may
-    // still bind it (rule: lease-timeouts). A single voter has made no promise. But if the entry
-    // that left it alone may be uncommitted, it may have promised a leader that will replace that
-    // entry.
+    // A starting node acts as if it had just heard from a leader, since an earlier promise may
+    // still bind it (rule: lease-timeouts). A lone voter has made none, unless the entry that left
+    // it alone may be uncommitted: it may have promised a leader that will replace that entry.
     const lone = !this.configurationPending && isLoneVoter(this.voters, this.id);
     this.leaderHeardMs = lone ? Number.NEGATIVE_INFINITY : setup.nowMs;
     this.heardLeader = undefined;
@@ -244,10 +240,7 @@ export class RaftState {
     this.saveHardState();
   }
 
-  /**
-   * Persists the hard state with this step's batch, including the election timeout that may be
-   * promised now.
-   */
+  /** Persists the hard state in this step's batch, with the election timeout it may now promise. */
   saveHardState(): void {
     this.outbox.hardState = {
       term: this.term,
@@ -277,10 +270,7 @@ export class RaftState {
     return !this.termUnsaved && this.termBatch <= this.durability.batch;
   }
 
-  /**
-   * Sends immediately if the term is durable, and otherwise after this step's batch
-   * (rule: durable-before-ack).
-   */
+  /** Sends now if the term is durable, else after this step's batch (rule: durable-before-ack). */
   post(to: NodeId, message: Message): void {
     if (this.termDurable) this.outbox.send({ to, message });
     else this.outbox.sendAfterPersist({ to, message });
@@ -314,10 +304,7 @@ export class RaftState {
     this.configurations.truncateFrom(from);
   }
 
-  /**
-   * Advances the commit index and passes the newly committed entries to the driver, once each and
-   * in order.
-   */
+  /** Advances the commit index and passes the new entries to the driver, once each and in order. */
   advanceCommit(to: LogIndex): readonly Entry[] {
     if (to <= this.commitIndex) return [];
     invariant(
@@ -374,10 +361,7 @@ export class RaftState {
     if (replicatedIndex < evictable) this.log.evict(evictable, logCacheBytes);
   }
 
-  /**
-   * Passes committed entries to the driver. Also runs after startup, for entries that were
-   * committed but not applied.
-   */
+  /** Passes committed entries to the driver, including those still unapplied at startup. */
   handOutCommitted(): readonly Entry[] {
     const from = (this.handedToApply + 1) as LogIndex;
     const to = (this.commitIndex + 1) as LogIndex;

@@ -24,10 +24,7 @@ export interface RaftStatus {
   readonly configuration: MembershipConfiguration;
   /** The latest configuration that this node knows to be committed. */
   readonly committedConfiguration: MembershipConfiguration;
-  /**
-   * Whether a change is uncommitted or the configuration is joint. Further changes are refused
-   * until then.
-   */
+  /** Whether a change is uncommitted or the configuration is joint, which blocks other changes. */
   readonly changeOutstanding: boolean;
   readonly peers: readonly PeerStatus[];
   /**

@@ -10,10 +10,7 @@ import { replicateToAll } from "./replication.js";
 import type { LeaderRole, Role } from "./role.js";
 import type { RaftState } from "./state.js";
 
-/**
- * Adopts a higher term, which is persisted before any message that depends on it is sent (paper
- * §5.1).
- */
+/** Adopts a higher term. It is persisted before any dependent message is sent (paper §5.1). */
 export function adoptTerm(node: RaftState, term: Term, reason: string): void {
   invariant(term > node.term, () => `adopting term ${term} in term ${node.term}`);
   becomeFollower(node, term, undefined, { code: "higherTerm", reason });
@@ -49,10 +46,7 @@ export function becomeFollower(
   announce(node, cause);
 }
 
-/**
- * Records contact with the current leader and restarts the election timer
- * (rule: election-stability).
- */
+/** Records contact with the leader and restarts the election timer (rule: election-stability). */
 export function hearLeader(node: RaftState, leaderId: NodeId): void {
   const role = node.role;
   invariant(
@@ -187,10 +181,7 @@ export function peersOf(node: RaftState): readonly NodeId[] {
   return [...ids].sort((a, b) => a - b);
 }
 
-/**
- * The size of all entries not yet passed to the driver. Committing them subtracts exactly this
- * amount.
- */
+/** The size of entries not yet passed to the driver. Committing them subtracts exactly this. */
 function uncommittedBytesOf(node: RaftState): number {
   const from = (node.handedToApply + 1) as LogIndex;
   const to = (node.log.lastIndex + 1) as LogIndex;
@@ -228,10 +219,7 @@ function leaveLeadership(node: RaftState, left: LeaderRole): void {
     );
 }
 
-/**
- * Fails reads that were forwarded to a different leader, since the new one will not respond to
- * them.
- */
+/** Fails reads forwarded to a different leader, since the new one will not respond to them. */
 function refuseForwardedReads(node: RaftState, leaderId: NodeId | undefined): void {
   for (const read of node.forwardedReads.takeOthers(leaderId)) {
     node.refuse(
@@ -242,10 +230,7 @@ function refuseForwardedReads(node: RaftState, leaderId: NodeId | undefined): vo
   }
 }
 
-/**
- * Describes why the node campaigns: how long it has had no leader, and which voters ignored its
- * last campaign.
- */
+/** Explains a campaign: the time without a leader, and which voters ignored the last campaign. */
 function whyCampaign({ id, nowMs, leaderHeardMs, role, voters }: RaftState): string {
   const silentMs = Math.round(nowMs - leaderHeardMs);
   const silence = Number.isFinite(silentMs)

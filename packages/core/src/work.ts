@@ -1,7 +1,4 @@
-/**
- * The kinds of work that grow with a node's load. The names appear in log lines that explain a slow
- * event-loop iteration.
- */
+/** Kinds of work that grow with load, named in log lines about slow event-loop iterations. */
 export const WORK_KINDS = [
   "reading keys",
   "applying commands",
@@ -34,10 +31,7 @@ export function stepsDone(): number {
   return steps;
 }
 
-/**
- * The work counted in this thread since it started. Unlike timings, step counts are comparable
- * between runs.
- */
+/** All work counted in this thread. Unlike timings, step counts are comparable between runs. */
 export function workDone(): WorkDone {
   return { ...done };
 }

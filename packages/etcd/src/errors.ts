@@ -93,10 +93,7 @@ const byCode: { readonly [Code in EngineErrorCode]?: RefusalName } = {
   PERMISSION_DENIED: "notAllowed",
 };
 
-/**
- * Translates an error into the one that etcd would return. Unexpected errors (bugs) are left
- * unchanged.
- */
+/** Translates an error into etcd's equivalent. Unexpected errors (bugs) are left unchanged. */
 export function toEtcdError(error: unknown): unknown {
   if (!isEngineError(error)) return error;
   if (error.message === NOBODY.message) return refusal("noUser");

@@ -187,10 +187,7 @@ const ownCall: UnaryRequest = {
 /** The same limit as etcd's. */
 const requestBytesMax = 1.5 * 1024 * 1024;
 
-/**
- * Builds the response to an applied write. A failure at this point must not look as if the write
- * was rejected.
- */
+/** Builds the response to an applied write. A failure here must not look like a rejection. */
 export async function finishResponse(answering: PendingResponse): Promise<Uint8Array> {
   if (answering instanceof Uint8Array) return answering;
   try {

@@ -163,10 +163,7 @@ function queues(etcd: EtcdNode, services: readonly ServedService[]): readonly Se
   ];
 }
 
-/**
- * Wraps a service so that its unary methods authenticate the caller first and fail with etcd's
- * errors.
- */
+/** Makes a service's unary methods authenticate the caller first and fail with etcd's errors. */
 function guarded({ node }: EtcdNode, served: ServedService): ServedService {
   const toldOf = errorsOf(served.service);
   const fail = (error: unknown): Promise<never> => Promise.reject(toldOf(error));

@@ -64,10 +64,7 @@ function partsOf(store: KvStore, command: LargeCommand): InParts<WriteOutcome> {
   }
 }
 
-/**
- * Returns the outcome if the command must not be executed; otherwise the writer's access, or
- * `undefined` if unrestricted.
- */
+/** Returns the outcome if the command must not run, or else the writer's access, if restricted. */
 function admit(store: KvStore, command: WriteCommand): WriteOutcome | Access | undefined {
   const { stampMs, mark } = command;
   if (stampMs !== undefined) store.leases.advance(stampMs);

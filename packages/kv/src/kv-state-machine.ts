@@ -137,10 +137,7 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
     return this.#store.history.oldestRevision;
   }
 
-  /**
-   * The oldest revision whose events can be visited. After restoring a state without history, this
-   * is `oldestRevision` + 1.
-   */
+  /** The oldest revision with events to visit: `oldestRevision` + 1 if restored without history. */
   get oldestEventRevision(): number {
     return this.#store.history.wholeSince;
   }
@@ -189,10 +186,7 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
     return this.demandsOf(bytes).stamp;
   }
 
-  /**
-   * Returns a command's requirements: the leader's timestamp, or features that all members must
-   * support.
-   */
+  /** Returns what a command needs: the leader's timestamp, or features all members must support. */
   demandsOf(bytes: Uint8Array): CommandDemands {
     return this.#admission.demandsOf(bytes);
   }
@@ -345,10 +339,7 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
     return compactionDue(this.#store.history, this.limits);
   }
 
-  /**
-   * Returns an immutable view of the current state. Takes microseconds; see `OrderedIndex` for the
-   * cost to later writes.
-   */
+  /** Returns an immutable view in microseconds. See `OrderedIndex` for the cost to later writes. */
   view(): KvView<IndexedState> {
     return this.#inProgress?.view ?? new KvView(this.#store.snapshot(), this.lastApplied);
   }
@@ -401,10 +392,7 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
     return outcome;
   }
 
-  /**
-   * Returns the put if `bytes` is a plain put that needs no further checks. `#plainPut` has then
-   * read it.
-   */
+  /** If `bytes` is a plain put needing no more checks, reads it into `#plainPut` and returns it. */
   #allowedPut(bytes: Uint8Array, auth: AuthState): Uint8Array | undefined {
     if (auth.enabled) return this.#namedPut.allowed(bytes, auth);
     return this.#plainPut.read(bytes) ? bytes : undefined;

@@ -90,8 +90,7 @@ export class KvStore implements LeaseStore {
 
   /**
    * Sets `key` to the slice [`from`, `to`) of `bytes` and attaches it to `lease`, which must exist
-   * (0 for none). `row` must be the result of `find`, and the command must not have changed the key
-   * already.
+   * (0 for none). `row` must come from `find`, and the command may change a key only once.
    */
   set(
     key: string,

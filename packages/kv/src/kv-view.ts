@@ -5,10 +5,7 @@ import type { RecordVisitor } from "./records/ordered-index.js";
 import { type StateHash, stateHash } from "./state-hash.js";
 import type { StoreState } from "./store-state.js";
 
-/**
- * An immutable view of the store. It needs no closing, but while referenced it keeps overwritten
- * data in memory.
- */
+/** An immutable view of the store. It needs no closing, but pins overwritten data in memory. */
 export class KvView<State extends StoreState = StoreState> implements KvReader {
   readonly revision: number;
   /** Index of the last log entry reflected in the view. */

@@ -106,8 +106,7 @@ export function resolveKvLimits({ room, ...given }: Partial<KvLimits> = {}): KvL
   return Object.freeze({
     ...limits,
     room,
-    // Deleted values stay in the history. If it could use the whole quota, deletes would never free
-    // space.
+    // The history keeps deleted values. If it could fill the quota, deletes would free nothing.
     get historyBytesMax(): number {
       const share = Math.floor(room.reading.max.totalBytes * historyShare);
       return Math.min(limits.historyBytesMax, Math.max(bytesMin, share));

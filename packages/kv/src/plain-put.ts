@@ -45,10 +45,7 @@ export class PlainPut {
     return keyToString(bytes, this.keyFrom, this.keyTo);
   }
 
-  /**
-   * Reads a varint of up to four bytes. Returns an out-of-range length if it is longer or
-   * truncated.
-   */
+  /** Reads a varint of up to four bytes. A longer or truncated one gives an out-of-range length. */
   #length(bytes: Uint8Array): number {
     let value = 0;
     for (let shift = 0; shift < 28; shift += 7) {

@@ -124,10 +124,7 @@ export function* leaseListInParts({ leases }: LeaseView): InParts<KvQueryResult>
 
 type RangeAnswer = RangeResult & { readonly kind: "range" };
 
-/**
- * Reads the rest of a range after `first`, the result of its first step. The combined result equals
- * that of a single-step query.
- */
+/** Reads the rest of a range after its `first` step. The result equals a single-step query's. */
 function* readRemaining(
   query: SelectiveRangeQuery,
   first: RangeAnswer,

@@ -1,9 +1,6 @@
 const shownMax = 64;
 
-/**
- * Formats a key for messages: quoted, truncated if long, with unprintable and non-ASCII bytes
- * escaped.
- */
+/** Quotes a key for messages, truncating it and escaping unprintable and non-ASCII bytes. */
 export function shownKey(key: string): string {
   const cut = key.length > shownMax ? `${key.slice(0, shownMax)}…` : key;
   const escaped = cut.replace(/[^ -~…]/g, (unit) => {

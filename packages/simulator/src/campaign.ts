@@ -54,10 +54,7 @@ export async function runCampaign(options: CampaignOptions): Promise<void> {
   for (let seed = next(); seed !== undefined; seed = next()) onOutcome(await runSeed(seed, focus));
 }
 
-/**
- * Seeds create much short-lived garbage and many unread errors. To get stack traces, run a seed on
- * its own.
- */
+/** Seeds create much short-lived garbage and unread errors. For stack traces, run a seed alone. */
 const workerFlags = ["--max-semi-space-size=64", "--stack-trace-limit=0"];
 
 /**

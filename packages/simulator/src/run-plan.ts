@@ -22,10 +22,7 @@ export interface RunOptions {
   readonly tailLines?: number;
 }
 
-/**
- * Runs a plan: injects faults under load, heals, waits a bounded time for recovery, and checks the
- * history.
- */
+/** Injects faults under load, heals, waits a bounded time for recovery, and checks the history. */
 export async function runPlan(plan: Plan, options: RunOptions = {}): Promise<RunResult> {
   const run = new Run(plan);
   run.begin();

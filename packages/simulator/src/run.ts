@@ -121,8 +121,7 @@ export class Run {
       witness.report("L2", "a call did not finish within its timeout");
     }
     const hearMs = quietMs + silentMs;
-    // A mute node cannot acknowledge entries, so it gets no more and its watchers starve (seed
-    // 236).
+    // A mute node cannot acknowledge entries, so they stop and its watchers starve (seed 236).
     const isMute = brokenOf(this.#plan).some(({ how }) => how === "mute");
     const hear = (): string | undefined =>
       isMute ? undefined : this.#coordination.findUndelivered(this.#broken);

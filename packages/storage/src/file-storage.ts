@@ -112,10 +112,7 @@ export class FileStorage implements StorageEngine {
     return identity;
   }
 
-  /**
-   * Reports a full disk as `DISK_FULL` rather than as an I/O failure, because the stored data is
-   * safe.
-   */
+  /** Reports a full disk as `DISK_FULL`, not as an I/O failure, because the stored data is safe. */
   #asDiskFull(error: unknown): unknown {
     if (!(error instanceof EngineError) || !isNoSpace(error.cause)) return error;
     const bytes = this.#context.segmentBytes;

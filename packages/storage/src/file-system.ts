@@ -17,10 +17,7 @@ export interface FileSystem {
   unlink(path: string): Promise<void>;
   /** Lists a directory's entries, in no particular order. */
   readdir(path: string): Promise<readonly string[]>;
-  /**
-   * Creates a directory and any missing parents. The directory is durable afterward, even if it
-   * already existed.
-   */
+  /** Creates a directory and its parents, and makes it durable even if it already existed. */
   mkdir(path: string): Promise<void>;
   /** Durably removes an empty directory. */
   rmdir(path: string): Promise<void>;
@@ -34,9 +31,8 @@ export interface FileSystem {
    */
   lock(directory: string): Promise<LockOutcome>;
   /**
-   * Binds all paths under a data directory to the directory that exists now, even if it is later
-   * deleted or renamed. The returned function unpins it, unless a lock taken in the meantime keeps
-   * it pinned.
+   * Binds all paths under a data directory to the current directory, even if it is later deleted or
+   * renamed. The returned function unpins it, unless a lock taken since keeps it pinned.
    */
   pin?(directory: string): Promise<() => void>;
 }
@@ -72,10 +68,7 @@ export interface FileStatus {
 
 export type LockOutcome =
   | { readonly kind: "locked"; readonly lock: DirectoryLock }
-  /**
-   * The lock is already held. `holder` describes the owner, if known, and `isSelf` is true if that
-   * is this process.
-   */
+  /** The lock is held. `holder` describes the owner, if known; `isSelf` means this process. */
   | { readonly kind: "held"; readonly holder: string | undefined; readonly isSelf?: boolean };
 
 export interface DirectoryLock {

@@ -1,7 +1,4 @@
-/**
- * Internals for this repository's other packages, tests and tools. Applications must not depend on
- * them.
- */
+/** Internals for this repository's packages, tests and tools. Applications must not use them. */
 export { LOCK_NAME, LOG_NAME } from "./directory/data-directory.js";
 export { IDENTITY_NAME } from "./directory/identity-file.js";
 export { removeTree } from "./directory/remove-tree.js";

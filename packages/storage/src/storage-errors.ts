@@ -53,10 +53,7 @@ export const overwriteDiskFullAdvice =
   "some space and restart the node; see 'File systems' in docs/deployment.md for how to " +
   "avoid this";
 
-/**
- * Turns a failed file operation into an error that names its likely cause. `withoutSpace` is the
- * advice for a full disk.
- */
+/** Builds an error naming a file failure's likely cause. `withoutSpace` is full-disk advice. */
 export function storageError(
   doing: string,
   path: string,

@@ -16,10 +16,7 @@ export interface FileStorageOptions extends FileStorageTuning {
   readonly clock: Clock;
   readonly crc32: Crc32;
   readonly sha256: NewSha256;
-  /**
-   * Returns `count` bytes that never repeat across restarts. Must be cryptographically random in
-   * production.
-   */
+  /** Returns bytes that never repeat across restarts. Production needs cryptographic randomness. */
   readonly randomBytes: (count: number) => Uint8Array;
   /**
    * Bytes of a snapshot to write between syncs. Smaller values lose less of a transfer in a crash

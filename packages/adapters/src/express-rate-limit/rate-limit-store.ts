@@ -142,10 +142,7 @@ class EngineRateLimitStore implements RateLimitStore {
     return { hits: `${this.prefix}hits/${key}`, end: `${this.prefix}end/${key}` };
   }
 
-  /**
-   * Starts a new window. If one key briefly outlived the other, deletes it instead, and the caller
-   * retries.
-   */
+  /** Starts a new window, or deletes a key that outlived the other so the caller can retry. */
   #begin(hits: string, end: string, endsMs: number): TxnStep {
     const ttlMs = this.#windowMs;
     return {

@@ -152,10 +152,7 @@ function write(stored: Stored): string {
   return JSON.stringify(stored);
 }
 
-/**
- * Calls `done` outside the promise chain, so an error it throws is not mistaken for a failure of
- * `work`.
- */
+/** Calls `done` outside the promise chain, so its errors do not look like failures of `work`. */
 function callbackWith<Result>(
   done: Callback<Result> | undefined,
   work: () => Promise<Result>,

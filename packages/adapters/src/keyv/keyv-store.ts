@@ -55,10 +55,7 @@ export function keyvStore(client: EngineClient, options: KeyvStoreOptions = {}):
   return new EngineKeyvStore(client, options.prefix ?? "keyv/");
 }
 
-/**
- * Every method must be declared `async`, because that is how Keyv 6 distinguishes a store from a
- * `Map`.
- */
+/** All methods must be declared `async`: that is how Keyv 6 tells a store from a `Map`. */
 class EngineKeyvStore extends EventEmitter implements KeyvStore {
   readonly opts = { dialect: "etcd", url: "" } as const;
   /**

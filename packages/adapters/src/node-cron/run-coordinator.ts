@@ -4,10 +4,7 @@ import { claim, isClient } from "@d-engine/coordination/internal";
 
 /** A coordinator to pass to `cron.setRunCoordinator` in node-cron 4. */
 export interface RunCoordinator {
-  /**
-   * Returns whether this process should execute the run. `key` identifies the task and its
-   * scheduled time.
-   */
+  /** Returns whether this process should execute the run. `key` names the task and its time. */
   shouldRun(key: string, ttlMs: number): Promise<boolean>;
 }
 

@@ -1,9 +1,6 @@
 import type { EngineClient } from "@d-engine/client";
 
-/**
- * The outcome of one attempt, in redlock's format. The whole cluster counts as one member with one
- * vote.
- */
+/** The outcome of one attempt, in redlock's format. The cluster counts as a single voter. */
 export interface ExecutionStats {
   readonly membershipSize: number;
   readonly quorumSize: number;
@@ -21,10 +18,7 @@ export class ResourceLockedError extends Error {
   override readonly name = "ResourceLockedError";
 }
 
-/**
- * All attempts to acquire, extend or release a lock failed. `cause` is the error from the last
- * attempt.
- */
+/** All attempts to acquire, extend or release a lock failed. `cause` is the last error. */
 export class ExecutionError extends Error {
   override readonly name = "ExecutionError";
   readonly attempts: readonly Promise<ExecutionStats>[];

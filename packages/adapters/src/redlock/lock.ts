@@ -12,10 +12,7 @@ export interface LockParts {
   readonly untilMs: number;
 }
 
-/**
- * A lock on a set of resources. It lasts until `expiration` unless it is released or extended
- * first.
- */
+/** A lock on a set of resources. It lasts until `expiration` unless released or extended. */
 export class Lock implements AsyncDisposable {
   readonly redlock: Redlock;
   readonly resources: readonly string[];

@@ -46,10 +46,7 @@ export class Redlock extends EventEmitter {
   readonly settings: Settings;
   readonly #client: EngineClient;
 
-  /**
-   * Takes a client or, for compatibility with redlock, an array of one client. The cluster provides
-   * its own quorum.
-   */
+  /** Takes a client or, as in redlock, an array of one. The cluster provides its own quorum. */
   constructor(client: EngineClient | readonly [EngineClient], settings: Partial<Settings> = {}) {
     super();
     const [first, ...others] = Array.isArray(client) ? client : [client];

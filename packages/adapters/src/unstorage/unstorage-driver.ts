@@ -29,10 +29,7 @@ export interface UnstorageDriver {
   getKeys(base?: string): Promise<string[]>;
   /** Removes all items whose keys start with `base`. */
   clear(base?: string): Promise<void>;
-  /**
-   * Calls `listener` for each change made by any process. Resolves to a function that stops the
-   * watch.
-   */
+  /** Calls `listener` for each change by any process. Resolves to a function to stop watching. */
   watch(listener: ChangeListener): Promise<() => void>;
   /** Stops all watches. The client stays open. */
   dispose(): void;

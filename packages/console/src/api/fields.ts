@@ -1,10 +1,7 @@
 import type { Fields } from "../http/read-json.js";
 import { invalid } from "../http/refusal.js";
 
-/**
- * Reads a string field. Like the other field readers, throws `INVALID_REQUEST` for an invalid
- * value.
- */
+/** Reads a string field. Like all field readers, throws `INVALID_REQUEST` if it is invalid. */
 export function textOf(fields: Fields, name: string): string {
   const value = fields[name];
   if (typeof value === "string") return value;

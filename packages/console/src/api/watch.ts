@@ -48,10 +48,7 @@ class WatchedKeys {
     this.#read();
   }
 
-  /**
-   * Drains the watch, one slice per event-loop iteration. An unread watch would overflow its buffer
-   * and end.
-   */
+  /** Drains the watch one slice per event-loop iteration, so that it does not overflow and end. */
   #read(): void {
     if (this.#readScheduled) return;
     try {

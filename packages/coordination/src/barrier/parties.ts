@@ -60,10 +60,7 @@ export async function followParties(setup: PartiesSetup): Promise<"open" | "gone
   }
 }
 
-/**
- * Tries to open the barrier. The follower sees the result: either the barrier opens or a waiter has
- * left.
- */
+/** Tries to open the barrier. The follower then sees it open, or sees that a waiter left. */
 function open(
   { client, openKey: door, signal, parties }: PartiesSetup,
   waiting: readonly KeyRecord[],

@@ -8,19 +8,13 @@ export interface Pending {
   readonly reject: (error: unknown) => void;
 }
 
-/**
- * A counter's value and the revision that wrote it. The revision is 0 if the counter was never
- * written.
- */
+/** A counter's value and the revision that wrote it, which is 0 if it was never written. */
 export interface CounterState {
   readonly value: number;
   readonly modRevision: number;
 }
 
-/**
- * Applies `batch` in order. Returns the final value and a function that settles each addition with
- * its own result.
- */
+/** Applies `batch` in order. Returns the total and a function that settles each addition. */
 export function applyAdditions(what: string, { value }: CounterState, batch: readonly Pending[]) {
   let total = value;
   const settlers = batch.map(({ by, resolve, reject }) => {

@@ -100,9 +100,8 @@ export class Counter implements AsyncDisposable {
   }
 
   /**
-   * Waits for pending additions and closes the counter's session. If no node responds, this takes a
-   * second or two and the additions reject with `OUTCOME_UNKNOWN`. Safe to call more than once.
-   * Never rejects.
+   * Waits for pending additions and closes the session. If no node responds, they reject with
+   * `OUTCOME_UNKNOWN` after a second or two. Safe to call more than once. Never rejects.
    */
   close(): Promise<void> {
     this.#closed ??= this.#end();

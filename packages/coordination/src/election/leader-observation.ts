@@ -19,27 +19,18 @@ export interface ObserveOptions {
   readonly signal?: AbortSignal;
 }
 
-/**
- * Limits on the number and total size of candidates. Exceeding them fails the observation with
- * `RATE_LIMITED`.
- */
+/** Limits on the candidates' count and total size. Exceeding them fails with `RATE_LIMITED`. */
 const candidatesMax = 1_000_000;
 const bytesMax = 256 * 1024 * 1024;
 
 type Result = IteratorResult<Leader | undefined, undefined>;
 
-/**
- * Watches an election's candidates and buffers the latest leader change until the consumer reads
- * it.
- */
+/** Watches an election's candidates and buffers the latest leader change until it is read. */
 export class LeaderObservation implements AsyncIterableIterator<Leader | undefined, undefined> {
   readonly #follower: PrefixFollower;
   readonly #signal: AbortSignal | undefined;
   #first: KeyRecord | undefined;
-  /**
-   * Whether the leader has changed since the consumer last read it. The initial state counts as a
-   * change.
-   */
+  /** Whether the consumer has yet to read a leader change. The initial state counts as one. */
   #hasChanged = false;
   #isKnown = false;
   #end: { readonly error: unknown } | undefined;
@@ -102,10 +93,7 @@ export class LeaderObservation implements AsyncIterableIterator<Leader | undefin
     this.#wake?.();
   }
 
-  /**
-   * New candidates always join at the back with a new key, so the leader stays first until its key
-   * is deleted.
-   */
+  /** Candidates join at the back with a new key, so the leader is first until its key is gone. */
   #stillFirst(): KeyRecord | undefined {
     return this.#first && this.#follower.records.get(keyString(this.#first.key));
   }

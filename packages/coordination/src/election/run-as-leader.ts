@@ -90,10 +90,7 @@ async function lead<T>(
   return { kind: "lost", failure };
 }
 
-/**
- * After a stall, the signal may not have aborted yet. `assertHeld` aborts it if the lease has
- * expired.
- */
+/** After a stall the signal may be late. `assertHeld` aborts it if the lease has expired. */
 function isLost(leadership: HeldLeadership): boolean {
   if (leadership.isResigned) return false;
   try {

@@ -16,10 +16,7 @@ export interface RecordChange {
 export interface FollowerSetup {
   readonly ports: RecipePorts;
   readonly prefix: string;
-  /**
-   * Limits on the key count and on the total bytes of keys and values. Exceeding them fails with
-   * `RATE_LIMITED`.
-   */
+  /** Limits on the key count and key plus value bytes. Exceeding them causes `RATE_LIMITED`. */
   readonly entriesMax: number;
   readonly bytesMax: number;
   /**
@@ -137,10 +134,7 @@ export class PrefixFollower {
     throw new EngineError("CLOSED", `the client was closed, so ${prefix} is no longer followed`);
   }
 
-  /**
-   * Skips revisions that the watch reported as having no events, so the next watch does not need
-   * them in the history.
-   */
+  /** Skips revisions known to have no events, so the next watch does not need their history. */
   #skipTo(watch: Watch): void {
     this.#revision = Math.max(this.#revision ?? 0, watch.revision);
   }

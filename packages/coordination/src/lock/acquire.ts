@@ -18,10 +18,7 @@ const leaveMsMax = 1_000;
 
 /** Options for acquiring a lock, permit or leadership. */
 export interface AcquireOptions extends CallOptions {
-  /**
-   * Cancels the wait. Aborting after acquisition also aborts the holder's signal, but does not
-   * release anything.
-   */
+  /** Cancels the wait. After acquisition, it aborts the holder's signal but releases nothing. */
   readonly signal?: AbortSignal;
   /**
    * How many milliseconds to wait before failing with `WAIT_TIMEOUT`. The call may take up to a
@@ -84,8 +81,7 @@ async function takeOrLeave(clock: Clock, place: QueueEntry, signal: AbortSignal)
   try {
     return await place.take(signal);
   } catch (error) {
-    // Leaving usually takes one round trip. Wait briefly for it, because the caller may exit the
-    // process next.
+    // Wait briefly, since the process may exit next. Leaving usually takes one round trip.
     await settlesWithin(clock, place.leave(), leaveMsMax);
     throw error;
   }

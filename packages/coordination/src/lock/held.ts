@@ -27,10 +27,7 @@ export interface Held {
    * has had a chance to abort.
    */
   assertHeld(): void;
-  /**
-   * Sets a key if this is still held when the write takes effect. Rejects with `LOCK_LOST`
-   * otherwise.
-   */
+  /** Sets a key if this is still held when the write applies, or rejects with `LOCK_LOST`. */
   put(key: Bytes, value: Bytes, options?: PutOptions): Promise<PutResult>;
   /**
    * Deletes a key if this is still held, and resolves to whether the key existed. Rejects with

@@ -370,8 +370,7 @@ export class LiveMap<T> implements AsyncDisposable {
     }
     try {
       const bytes = this.#codec.encode(value);
-      // Validate the value as readers will see it, since a round trip through the codec may change
-      // it.
+      // Validate the value as readers will see it, since the codec may change it.
       checked(this.#options.check, this.#codec.decode(toBytes(bytes, "value")));
       return bytes;
     } catch (cause) {

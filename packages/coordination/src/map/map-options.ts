@@ -19,10 +19,7 @@ export interface MapOptions<T> {
    * @defaultValue JSON
    */
   readonly codec?: Codec;
-  /**
-   * Validates each value. Either a function that returns the value or throws, or a schema with a
-   * `parse` method.
-   */
+  /** A function that returns each value or throws if it is invalid, or a schema with `parse`. */
   readonly check?: Check<T>;
   /**
    * Called for each stored value that cannot be decoded or fails the check, and for each key that

@@ -18,10 +18,7 @@ export interface OnceOptions<T> extends AcquireOptions {
    * @defaultValue JSON
    */
   readonly codec?: Codec;
-  /**
-   * Validates the stored result. Either a function that returns the value or throws, or a schema
-   * with a `parse` method.
-   */
+  /** A function that returns the stored result or throws if invalid, or a schema with `parse`. */
   readonly check?: Check<T>;
 }
 
@@ -115,10 +112,7 @@ async function resultOf(
   return (await client.range(key, { ...bounds, consistency: "linearizable" })).entries[0];
 }
 
-/**
- * Watches for the result. Returns `undefined` if the wait is canceled or the watch fails
- * permanently.
- */
+/** Watches for the result. Returns `undefined` on cancellation or a permanent watch failure. */
 async function watchResult(
   client: CoordinationClient,
   key: string,

@@ -61,8 +61,7 @@ export function onlyOne<Given extends readonly unknown[], Result>(
     warnIfTooFrequent(clock.nowMs());
     let isFirst: boolean;
     try {
-      // A call that waited longer could arrive after the first claim has expired and run the work
-      // again.
+      // A slower call could arrive after the first claim has expired and run the work again.
       isFirst = await claim(client, key, { ttlMs: withinMs, timeoutMs: withinMs / 2 });
     } catch (error) {
       reports.failed("claiming the run", error);

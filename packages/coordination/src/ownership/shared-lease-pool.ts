@@ -20,10 +20,7 @@ export class SharedLeasePool {
     this.#ttlMs = ttlMs;
   }
 
-  /**
-   * Returns a live lease with one use added, granting a new lease if needed. Rejects if the grant
-   * fails.
-   */
+  /** Adds a use to a live lease and returns it, granting one if needed. Rejects if that fails. */
   async enter(signal: AbortSignal): Promise<SharedLease> {
     for (;;) {
       const ownership = await this.#held(signal);

@@ -58,18 +58,12 @@ export class Registration<T> implements AsyncDisposable {
     return this.#state;
   }
 
-  /**
-   * Aborts when the registration ends permanently: with `LOCK_LOST` if it was replaced, or `CLOSED`
-   * if it was closed.
-   */
+  /** Aborts when the registration ends: with `LOCK_LOST` if replaced, or `CLOSED` if closed. */
   get ended(): AbortSignal {
     return this.#ended.signal;
   }
 
-  /**
-   * Resolves when the instance is registered. Rejects if `ended` or `signal` aborts, or if
-   * `timeoutMs` elapses.
-   */
+  /** Resolves once registered. Rejects if `ended` or `signal` aborts, or after `timeoutMs`. */
   async ready(options: CallOptions = {}): Promise<void> {
     checkReady(options);
     await this.#wait(1, options);
@@ -151,10 +145,7 @@ export class Registration<T> implements AsyncDisposable {
     }
   }
 
-  /**
-   * Resolves to a revision at which the key holds the latest value, or `undefined` if the instance
-   * was replaced.
-   */
+  /** Resolves to a revision where the key has the latest value, or `undefined` if replaced. */
   async #announce(ownership: SharedLease, signal: AbortSignal): Promise<number | undefined> {
     const { ports, key } = this.#setup;
     const { client } = ports;
@@ -181,10 +172,7 @@ export class Registration<T> implements AsyncDisposable {
     }
   }
 
-  /**
-   * Watches the key. Returns `changed` if it was deleted or replaced, or if there is a new value to
-   * write.
-   */
+  /** Returns `changed` once the key is deleted or replaced, or there is a new value to write. */
   async #guard(revision: number, signal: AbortSignal): Promise<"changed" | "broken"> {
     const { ports, key } = this.#setup;
     try {

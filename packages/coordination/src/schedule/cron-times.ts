@@ -1,10 +1,7 @@
 import { EngineError } from "@d-engine/client";
 import { Cron } from "croner";
 
-/**
- * The times that match a cron expression, in milliseconds since the epoch. They are always whole
- * seconds.
- */
+/** The times that match a cron expression, in Unix milliseconds. They are whole seconds. */
 export interface CronTimes {
   /** Returns the last match at or before `atMs`, or `undefined` if there is none. */
   latest(atMs: number): number | undefined;

@@ -11,10 +11,7 @@ export interface Situation {
   /** How long this process has seen the record unchanged. */
   readonly quietMs: number;
   readonly times: CronTimes;
-  /**
-   * Whether the record is for a different expression or time zone, and this process has not yet
-   * recorded its own.
-   */
+  /** Whether the record has another expression or time zone, and ours is not recorded yet. */
   readonly isNewPlan: boolean;
   /** This process ignores times up to and including this one. */
   readonly afterMs: number;

@@ -11,10 +11,7 @@ export interface RunReportsSetup {
 /** Rate-limits warnings, so that a job failing every second does not flood the log. */
 const warnEveryMs = 60_000;
 
-/**
- * Reports a schedule's problems to the application's callbacks, or as process warnings if there are
- * none.
- */
+/** Reports a schedule's problems to the application's callbacks, or else as process warnings. */
 export class RunReports {
   readonly #setup: RunReportsSetup;
   #warnedMs = Number.NEGATIVE_INFINITY;

@@ -36,10 +36,7 @@ export function wasRun(runs: readonly Span[], slotMs: number): boolean {
   return runs.some(({ fromMs, toMs }) => fromMs <= slotMs && slotMs <= toMs);
 }
 
-/**
- * Drops one span by closing the oldest gap if it is in the past, or else by removing the span
- * furthest in the future.
- */
+/** Drops one span: closes the oldest gap if it is in the past, or else removes the last span. */
 function shortened(spans: readonly Span[], nowMs: number): readonly Span[] {
   const [first, second, ...rest] = spans;
   if (first === undefined || second === undefined) return spans;

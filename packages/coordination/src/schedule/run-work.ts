@@ -14,10 +14,7 @@ export interface RunWorkSetup {
   readonly signal: AbortSignal;
 }
 
-/**
- * Grace period for aborted work to stop. After it, the next run may start even if this one
- * continues.
- */
+/** Grace period for aborted work. After it, the next run may start even if this one continues. */
 const endMsMax = 10_000;
 
 /** Executes one run and resolves to its outcome. Never rejects. */

@@ -25,10 +25,7 @@ export interface ScheduleRecord extends ScheduleState {
   readonly modRevision: number;
 }
 
-/**
- * Encodes the two words that versions before 0.2 read and write, followed by the other fields as
- * JSON.
- */
+/** Encodes the two words that versions before 0.2 use, followed by the other fields as JSON. */
 export function encodeRecord({ slotMs, isDone, ...rest }: ScheduleState): string {
   const { runs, leftOut, plan, outcome } = rest;
   const more = {

@@ -19,10 +19,7 @@ export interface Schedule extends AsyncDisposable {
   readonly next: Date | undefined;
   /** Aborts when the schedule is closed or stopped by a cluster error. */
   readonly ended: AbortSignal;
-  /**
-   * Stops starting runs, aborts this process's current run, and resolves when that run has ended.
-   * Never rejects.
-   */
+  /** Stops starting runs, aborts this process's run and waits for it to end. Never rejects. */
   close(): Promise<void>;
 }
 

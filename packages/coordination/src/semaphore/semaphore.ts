@@ -11,9 +11,8 @@ const checkWithPermit = declareCall("withPermit", { work: isFunction, options })
 const checkTryAcquire = declareCall("tryAcquire", { options });
 
 /**
- * A semaphore permit that this process holds, with the same API as a `Lock`. Several processes hold
- * permits at once, so a higher `token` means only that its holder came later, not that it is the
- * sole holder.
+ * A semaphore permit held by this process, with the API of a `Lock`. Several processes hold permits
+ * at once, so a higher `token` means a later holder, not the sole holder.
  */
 export type Permit = Lock;
 
@@ -23,10 +22,7 @@ export interface Semaphore {
   readonly limit: number;
   /** Runs `work` while holding a permit. Behaves like `withLock` in every other respect. */
   withPermit<T>(work: (permit: Permit) => Promise<T> | T, options?: AcquireOptions): Promise<T>;
-  /**
-   * Returns a permit if one is free, or `undefined` if not. Behaves like `tryLock` in every other
-   * respect.
-   */
+  /** Returns a permit, or `undefined` if none is free. Otherwise behaves like `tryLock`. */
   tryAcquire(options?: AcquireOptions): Promise<Permit | undefined>;
 }
 

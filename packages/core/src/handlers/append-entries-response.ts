@@ -42,10 +42,7 @@ export function onAppendEntriesResponse(
   if (committed || leader.departing.size > 0) advanceMembership(node, leader);
 }
 
-/**
- * Any response in this term shows that the peer is alive, but only an echoed round confirms reads
- * and leases.
- */
+/** Any response in this term proves liveness, but reads and leases need an echoed round. */
 function noteRound(
   node: RaftState,
   leader: LeaderRole,

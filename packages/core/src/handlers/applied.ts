@@ -2,10 +2,7 @@ import type { LogIndex } from "../ids.js";
 import { invariant } from "../invariant.js";
 import type { RaftState } from "../state.js";
 
-/**
- * Records the state machine's progress, which lets older entries be evicted from memory
- * (rule: log-retention).
- */
+/** Records the applied index, so older entries can be evicted from memory (rule: log-retention). */
 export function onApplied(node: RaftState, upTo: LogIndex): void {
   // This notification refers to state that a snapshot install has since replaced.
   if (node.installedIndex !== undefined && upTo <= node.installedIndex) return;

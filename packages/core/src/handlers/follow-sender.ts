@@ -3,10 +3,7 @@ import type { RaftState } from "../state.js";
 import { becomeFollower, hearLeader } from "../transitions.js";
 import { settleTransfer } from "./transfer.js";
 
-/**
- * Follows the sender of a message from the leader of the current or a later term
- * (rule: election-stability).
- */
+/** Follows the sender, which leads the current or a later term (rule: election-stability). */
 export function followSender(node: RaftState, from: NodeId, term: Term): void {
   const { role } = node;
   const follows = role.kind === "follower" || role.kind === "learner";
@@ -18,10 +15,7 @@ export function followSender(node: RaftState, from: NodeId, term: Term): void {
   settleTransfer(node, from);
 }
 
-/**
- * Whether the sender claims a term that already has another leader. Such a node is faulty, since a
- * term has only one leader.
- */
+/** Whether the sender claims a term that already has another leader, which makes it faulty. */
 export function isRival(node: RaftState, from: NodeId, term: Term): boolean {
   if (term > node.term) return false;
   return node.leaderId !== undefined && node.leaderId !== from;

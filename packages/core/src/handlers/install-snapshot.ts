@@ -27,10 +27,7 @@ export function onInstallSnapshot(node: RaftState, from: NodeId, request: Instal
   else node.outbox.snapshot({ kind: "chunks", from, message: request });
 }
 
-/**
- * The last included entry must be possible in the leader's term, and the chunks must be contiguous
- * and in range.
- */
+/** The last entry must be possible in the leader's term, and the chunks contiguous and in range. */
 function isWellFormed({ term, label, totalChunks, chunkBytes, chunks }: InstallSnapshot): boolean {
   const { lastIncluded } = label;
   if (lastIncluded.index < 1 || lastIncluded.term < 1 || lastIncluded.term > term) return false;

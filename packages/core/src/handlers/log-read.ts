@@ -33,10 +33,7 @@ function previousOf(node: RaftState, from: LogIndex): LogId | undefined {
   return typeof term === "number" ? { term, index } : undefined;
 }
 
-/**
- * Checks that the entries are still in the log. The read may have started in an earlier term,
- * before a truncation.
- */
+/** Checks that the entries are still in the log, which may have been truncated since the read. */
 function isStillOurs(node: RaftState, from: LogIndex, entries: readonly Entry[]): boolean {
   return entries.every((entry, at) => {
     return entry.index === from + at && node.log.termAt(entry.index) === entry.term;

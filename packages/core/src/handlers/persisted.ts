@@ -5,10 +5,7 @@ import type { RaftState } from "../state.js";
 import { confirmReads, unparkReads } from "./read.js";
 import { countVote } from "./vote-responses.js";
 
-/**
- * A batch and all earlier ones are durable, so this node's own vote and entries now count toward a
- * quorum.
- */
+/** All batches up to `batch` are durable, so our own vote and entries count toward a quorum. */
 export function onPersisted(node: RaftState, batch: BatchId): void {
   node.durability.persisted(batch);
   node.evictApplied();

@@ -116,8 +116,7 @@ function replyWithIndex(
     node.outbox.reply({ kind: "readIndex", requestId: origin.requestId, index: at });
     return;
   }
-  // The requester will wait for this index, so send it the commit index now rather than with the
-  // next heartbeat.
+  // The requester will wait for this index, so send the commit index before the next heartbeat.
   const progress = leader.progress.get(origin.from);
   if (progress !== undefined) sendCommitTo(node, leader, origin.from, progress);
   const { term } = node;

@@ -51,9 +51,8 @@ export function onRequestVote(node: RaftState, from: NodeId, request: RequestVot
 }
 
 /**
- * Reports whether this node would vote for the sender in the given term (thesis §9.6). This
- * promises nothing and leaves the term unchanged, but granting it briefly delays this node's own
- * campaign.
+ * Reports whether this node would vote for the sender in the given term (thesis §9.6). A grant
+ * promises nothing and leaves the term unchanged, but briefly delays our own campaign.
  */
 export function onPreVote(node: RaftState, from: NodeId, request: PreVote): void {
   const granted =
@@ -91,8 +90,7 @@ function yieldToRival(node: RaftState, rival: NodeId, request: PreVote): void {
 
 /**
  * Shortens the election timer after a likely split vote. A random fraction of the timeout separates
- * the candidates just as well as a full one. If the rival wins after all, the next pre-vote is
- * refused.
+ * candidates as well as a full one. If the rival wins, the next pre-vote is refused.
  */
 function retrySoon(node: RaftState, role: CandidateRole): void {
   const soonMs = node.stickinessMs * (0.1 + 0.4 * node.random.next());

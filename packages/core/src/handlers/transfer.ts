@@ -38,10 +38,7 @@ export function onTransfer(node: RaftState, requestId: RequestId, target: NodeId
   beginTransfer(node, leader, target, requestId);
 }
 
-/**
- * `requestId` is `undefined` when a removed leader hands over. It steps down even if the transfer
- * fails.
- */
+/** `requestId` is `undefined` for a removed leader, which steps down even if the transfer fails. */
 export function beginTransfer(
   node: RaftState,
   leader: LeaderRole,
@@ -99,10 +96,7 @@ export function expireTransfer(node: RaftState): void {
   becomeFollower(node, node.term, undefined, { code: "removed", reason });
 }
 
-/**
- * Settles a pending transfer on hearing from a new leader, which is either the target or a faster
- * node.
- */
+/** Settles a pending transfer on hearing from a new leader: the target or a faster node. */
 export function settleTransfer(node: RaftState, leaderId: NodeId): void {
   const transfer = node.transferAwaited;
   if (transfer === undefined) return;

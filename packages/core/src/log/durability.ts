@@ -18,10 +18,7 @@ export class Durability {
     this.#index = durableIndex;
   }
 
-  /**
-   * Every entry up to this index is on disk with the same term as in memory, or is covered by a
-   * durable snapshot.
-   */
+  /** Entries up to this index are on disk with the same term, or in a durable snapshot. */
   get index(): LogIndex {
     return this.#index;
   }
@@ -43,20 +40,14 @@ export class Durability {
     this.#pending.push({ batch, claim: lastIndex });
   }
 
-  /**
-   * Records a truncation at `index`, so that earlier writes no longer count for it or anything
-   * after it.
-   */
+  /** Records a truncation, so that earlier writes no longer count from `index` onward. */
   truncatedFrom(index: LogIndex): void {
     const last = (index - 1) as LogIndex;
     if (this.#index > last) this.#index = last;
     for (const write of this.#pending) if (write.claim > last) write.claim = last;
   }
 
-  /**
-   * Records a log reset to `base`, which a durable snapshot covers. Pending writes no longer count
-   * for anything after it.
-   */
+  /** Records a reset to a durable snapshot at `base`. Pending writes no longer count beyond it. */
   reset(base: LogIndex): void {
     this.truncatedFrom((base + 1) as LogIndex);
     this.#index = base;

@@ -60,10 +60,7 @@ export class RaftLog {
     }
   }
 
-  /**
-   * The index at which the first term run must start: just after the base, or at the base if the
-   * log is empty.
-   */
+  /** Where the first term run must start: just after the base, or at it if the log is empty. */
   #firstRetained(): number {
     return this.#last.index === this.#base.index ? this.#base.index : this.#base.index + 1;
   }
@@ -157,10 +154,7 @@ export class RaftLog {
     this.#base = base;
   }
 
-  /**
-   * Discards all entries and restarts the log after `base`, the last entry of an installed
-   * snapshot.
-   */
+  /** Empties the log and restarts it after `base`, the last entry of an installed snapshot. */
   reset(base: LogId): void {
     this.#base = base;
     this.#last = base;
@@ -202,10 +196,7 @@ export class RaftLog {
     this.#cachedFrom = (this.#cachedFrom + 1) as LogIndex;
   }
 
-  /**
-   * Splices only occasionally, because doing so on every eviction would move the whole array each
-   * time.
-   */
+  /** Splices only occasionally, because each splice moves the whole array. */
   #spliceHead(): void {
     if (this.#head <= 1024 || this.#head * 2 <= this.#entries.length) return;
     this.#entries.splice(0, this.#head);

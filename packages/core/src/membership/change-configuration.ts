@@ -43,10 +43,7 @@ export function changeConfiguration(
   }
 }
 
-/**
- * No joint configuration is needed if at most one voter is added or removed, because old and new
- * majorities always overlap.
- */
+/** Adding or removing one voter needs no joint configuration, as the majorities always overlap. */
 function changeVoters(
   before: MembershipConfiguration,
   logId: LogId,

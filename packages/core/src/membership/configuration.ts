@@ -14,10 +14,7 @@ export interface Member {
   readonly zone?: string;
 }
 
-/**
- * An immutable view of a cluster's members at one log position. A member is a voter if and only if
- * its status is `active`.
- */
+/** An immutable view of the members at one log position. The voters are the `active` members. */
 export interface MembershipConfiguration {
   /** The entry that created this configuration, or (0, 0) for the bootstrap configuration. */
   readonly logId: LogId;

@@ -2,17 +2,11 @@
 export interface Clock {
   /** Monotonic time in fractional milliseconds. */
   nowMs(): number;
-  /**
-   * Unix time in milliseconds. Use it only for display and for detecting clock jumps, never for
-   * decisions.
-   */
+  /** Unix time in milliseconds. Only for display and detecting clock jumps, never for decisions. */
   wallMs(): number;
   /** Calls back once after `delayMs`, as a separate event-loop task. */
   setTimer(delayMs: number, callback: () => void): Timer;
-  /**
-   * Calls back once, as soon as the current event-loop iteration and the work it queued have
-   * finished.
-   */
+  /** Calls back once, right after the current event-loop iteration and the work it queued. */
   defer(callback: () => void): void;
   /**
    * Like `defer`, but does not yield to other events first. Use it only for work that delays

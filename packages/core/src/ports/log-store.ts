@@ -22,10 +22,7 @@ export interface LogWrite {
 export interface LogStoreListener {
   /** This batch and all earlier ones are durable. Called once per write, in order. */
   persisted(batch: BatchId): void;
-  /**
-   * The disk failed. Nothing after the last `persisted` call is guaranteed durable, and the node
-   * must stop.
-   */
+  /** The disk failed, and the node must stop. Writes since the last `persisted` may be lost. */
   failed(error: Error): void;
   /**
    * Reports whether there is disk space for another segment. While `false`, the node refuses

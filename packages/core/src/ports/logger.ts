@@ -9,10 +9,7 @@ export interface Logger {
   info(message: string, fields?: LogFields): void;
   warn(message: string, fields?: LogFields): void;
   error(message: string, fields?: LogFields): void;
-  /**
-   * The number of lines dropped because the output was not being read, if the logger can drop
-   * lines. Exposed as a metric.
-   */
+  /** A metric: lines dropped because the output was not read, if the logger can drop lines. */
   readonly linesDropped?: number;
 }
 

@@ -49,15 +49,13 @@ export interface StateMachine<Result = unknown> {
   /** Receives the membership as of the last skipped entry or restored snapshot. Optional. */
   configured?(configuration: MembershipConfiguration): void;
   /**
-   * Returns an immutable view of the state as of `lastApplied`, unaffected by later commands. It
-   * should take about a millisecond. Without this method and `restore`, the node's log is never
-   * purged.
+   * Returns an immutable view of the state as of `lastApplied`. It should take about a millisecond.
+   * Without this method and `restore`, the node's log is never purged.
    */
   snapshot?(): StateSnapshot;
   /**
-   * The approximate number of records in a snapshot taken now. It is read often, so it must be
-   * cheap. If provided, the node skips snapshots that would load no faster than the log they
-   * replace.
+   * The approximate number of records in a snapshot taken now. It is read often, so keep it cheap.
+   * It lets the node skip snapshots that would load no faster than the log they replace.
    */
   readonly snapshotRecords?: number | undefined;
   /** Starts replacing the whole state. The current state keeps serving until `finish`. */

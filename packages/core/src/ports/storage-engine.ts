@@ -41,10 +41,7 @@ export interface OpenStorageOptions {
 export interface OpenedStorage {
   readonly identity: NodeIdentity;
   readonly log: LogStore;
-  /**
-   * The snapshot store. Without it, the log is never purged and peers cannot catch up from a
-   * snapshot.
-   */
+  /** Without a snapshot store, the log is never purged and peers cannot catch up from snapshots. */
   readonly snapshots?: SnapshotStore | undefined;
   /** The startup records. Without them, copied or rolled-back storage goes undetected. */
   readonly starts?: StartRecords | undefined;

@@ -11,10 +11,7 @@ export interface Transport {
   start(listener: TransportListener): void;
   /** Queues one message. Never blocks and never throws. */
   send(envelope: Envelope): void;
-  /**
-   * Sets the current members and their addresses, including this node. Called before the first
-   * message to a new member.
-   */
+  /** Sets all members, including this node. Called before the first message to a new member. */
   setMembers(members: readonly Member[]): void;
   /**
    * Reconnects to all members to repeat the handshake. A member that knows this node was removed

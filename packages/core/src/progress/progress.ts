@@ -35,10 +35,7 @@ export class Progress {
   refusedRound = 0;
   /** Whether entries are being read from disk for this peer. Only one read runs at a time. */
   readingLog = false;
-  /**
-   * In `snapshot`, set after a failed transfer: the earliest time at which a response triggers a
-   * retry.
-   */
+  /** After a failed snapshot transfer, the earliest time at which a response triggers a retry. */
   resendSnapshotMs: number | undefined;
   readonly inflight: InflightWindow;
   /**

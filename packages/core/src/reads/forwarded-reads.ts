@@ -32,10 +32,7 @@ export class ForwardedReads {
     return { nonce: this.#nonce, sequence: this.#sequence };
   }
 
-  /**
-   * Removes and returns the read with this `id`, or `undefined` if it is finished, abandoned or
-   * unknown.
-   */
+  /** Removes and returns a read, or `undefined` if it is finished, abandoned or unknown. */
   take(id: ReadIndexId, from: NodeId): ForwardedRead | undefined {
     if (id.nonce !== this.#nonce) return undefined;
     const read = this.#pending.get(id.sequence);

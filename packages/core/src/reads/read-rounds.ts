@@ -31,10 +31,7 @@ export function beginFollowingRound(node: RaftState, leader: LeaderRole, confirm
   }
 }
 
-/**
- * Whether reads are waiting on a narrow round, whose voters may have stalled. If so, the next tick
- * asks all peers.
- */
+/** Whether reads await a narrow round, whose voters may stall. If so, the next tick asks all. */
 export function awaitsNarrowRound({ narrowRound, rounds, reads }: LeaderRole): boolean {
   return narrowRound === rounds.current && reads.newestRound !== 0;
 }

@@ -12,10 +12,7 @@ export type SettingRule =
 
 export type SettingRules<Settings> = { readonly [K in keyof Settings]: SettingRule };
 
-/**
- * Describes why a value is invalid, as text to follow the setting's name. Returns `undefined` if it
- * is valid.
- */
+/** Returns why a value is invalid, as text to follow the setting's name, or else `undefined`. */
 export function problemOf(rule: SettingRule, value: unknown): string | undefined {
   return fits(rule, value) ? undefined : `must be ${demandOf(rule)}, got ${shownSetting(value)}`;
 }

@@ -19,10 +19,7 @@ import { nameOf } from "./change-users.js";
 type Caller = UnaryRequest["caller"];
 type ReadHandler = (state: AuthState, request: Uint8Array, caller: Caller) => Uint8Array;
 
-/**
- * Handlers for the methods that read users and roles. Root may see all of them; other users only
- * their own.
- */
+/** Handlers that read users and roles. Root may see all of them; other users only their own. */
 export function serveUserViews(etcd: EtcdNode): Readonly<Record<string, ServeUnary>> {
   const { auth } = etcd.node;
   const checkRoot = (caller: Caller): void => auth.checkRoot(caller, "see all users and roles");

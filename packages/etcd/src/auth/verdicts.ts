@@ -6,10 +6,7 @@ import type { RefusalName } from "../errors.js";
 /** The user that etcd requires for authentication. The root role has the same name. */
 const rootUser = ROOT_ROLE;
 
-/**
- * How etcd would treat a change: `go` to apply it, `done` if it is a no-op, or the name of the
- * error.
- */
+/** How etcd would treat a change: `go` to apply it, `done` for a no-op, or an error name. */
 export type Verdict = "go" | "done" | RefusalName;
 
 /** Evaluates a change against the current users and roles. */

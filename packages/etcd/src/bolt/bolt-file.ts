@@ -137,10 +137,7 @@ function keyOf(element: LeafElement): Uint8Array {
   return writer.finish().slice(0, element.keyBytes);
 }
 
-/**
- * Builds the branch pages above one level. Each has at least two children, so every level is at
- * most half the size of the one below.
- */
+/** Builds the branch pages above a level. Each has at least two children, so levels shrink. */
 function planBranches(
   level: readonly BranchElement[],
   space: PageSpace,

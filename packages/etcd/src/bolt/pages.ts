@@ -29,10 +29,7 @@ export function pagesFor(bytes: number): number {
   return Math.ceil(bytes / PAGE_BYTES);
 }
 
-/**
- * Builds a leaf page from the next `count` elements, whose keys and values total `dataBytes`. Reads
- * no further elements.
- */
+/** Builds a leaf page from exactly `count` elements, whose keys and values total `dataBytes`. */
 export function leafPage(
   id: number,
   elements: Iterator<LeafElement>,

@@ -51,10 +51,7 @@ class Observation implements ServedStream {
     this.#over.abort();
   }
 
-  /**
-   * Runs until the call ends. Looks up the leader again when its key is deleted or events were
-   * missed.
-   */
+  /** Until the call ends, rereads the leader whenever its key is deleted or events were missed. */
   async #observe(queue: Queue): Promise<void> {
     const { leaseNames } = this.#setup.etcd.node.store;
     for (;;) {

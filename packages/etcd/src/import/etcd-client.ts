@@ -138,10 +138,7 @@ export class EtcdClient {
     return messages;
   }
 
-  /**
-   * Converts a call's final status to an error. Fails over to the next endpoint if this one is
-   * unavailable.
-   */
+  /** Converts a call's final status to an error, and fails over if the endpoint is unavailable. */
   #failure({ code: status, details }: CallEnd, at: number): EngineError {
     const isOver = status === CALL_STATUS.UNAUTHENTICATED && this.#token !== undefined;
     // The token has expired; the next call logs in again.

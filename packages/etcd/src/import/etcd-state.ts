@@ -71,10 +71,7 @@ function readKeys(
   return { records, newest };
 }
 
-/**
- * Reads the leases, keyed by their etcd ID. An etcd ID that is not a valid native ID becomes an
- * alias.
- */
+/** Reads the leases, keyed by etcd ID. An ID that is not a valid native ID becomes an alias. */
 function readLeases(reader: BoltReader): ReadonlyMap<bigint, ForeignLease> {
   const leases = new Map<bigint, ForeignLease>();
   // Allocate IDs downward, as the store does for aliased leases.
@@ -108,10 +105,7 @@ function checkLeases(
   }
 }
 
-/**
- * Returns the compaction revision. After a compaction, no key may be left that carries the latest
- * revision.
- */
+/** Returns the compaction revision. Compaction may leave no key with the latest revision. */
 function compactedAt(reader: BoltReader): number {
   const marks = [...reader.entries("meta")].filter(({ key }) =>
     /^(?:scheduled|finished)CompactRev$/.test(key.toString("latin1")),

@@ -93,10 +93,7 @@ export class Follower {
     }
   }
 
-  /**
-   * Retries `ask` until it succeeds. Returns `undefined` if it still fails after `signal` has
-   * aborted.
-   */
+  /** Retries `ask` until it succeeds. Returns `undefined` if it fails after `signal` aborts. */
   async #untilReached<Result>(
     ask: () => Promise<Result>,
     signal: AbortSignal,
@@ -112,8 +109,7 @@ export class Follower {
   async #feedAfter(revision: number): Promise<RevisionFeed> {
     const { source, target, clock, copy } = this.#setup;
     if (copy !== undefined && (await target.clusterId()) === clusterNumber(copy.clusterId)) {
-      // The feed has buffered every revision since the copy, so later compactions in etcd do not
-      // matter.
+      // The feed has buffered every revision since the copy, so etcd's compactions are harmless.
       if (revision === copy.revision) return copy.feed;
       throw new EngineError("VERSION_CONFLICT", changedMessage(copy.revision, revision));
     }
@@ -153,10 +149,7 @@ export class Follower {
     }
   }
 
-  /**
-   * Syncs and renews all leases, so that clients switching to the target find theirs with a full
-   * TTL.
-   */
+  /** Syncs and renews all leases, so that clients switching to the target get a full TTL. */
   async #settle(revision: number): Promise<number> {
     await this.#leases.compare();
     await this.#leases.renewAll();

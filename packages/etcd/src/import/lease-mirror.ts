@@ -44,8 +44,7 @@ export class LeaseMirror {
         await this.#renew([...leases.map(({ ID }) => ID), ...this.#due()]);
         isBegun = true;
       } catch (error) {
-        // The follower reports connection problems. The renewal is retried before any lease
-        // expires.
+        // The follower reports connection problems. We retry before any lease expires.
         if (!isEngineError(error)) throw error;
       }
       await bell.wait(renewCheckMs);
@@ -69,10 +68,7 @@ export class LeaseMirror {
     if (this.#clock.nowMs() >= this.#tidyMs) await this.compare();
   }
 
-  /**
-   * Grants leases that exist only in etcd. Revokes leases that exist only on the target, unless
-   * they still have keys.
-   */
+  /** Grants leases that only etcd has. Revokes those only the target has, unless they have keys. */
   async compare(): Promise<void> {
     const { leases } = await this.#source.ask(Lease.method.leaseLeases, {});
     const there = new Set(leases.map(({ ID }) => ID));

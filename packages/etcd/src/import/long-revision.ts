@@ -8,10 +8,7 @@ import { isDelete, operationOf } from "./revision-txn.js";
 /** The transaction size limit of nodes that serve the etcd API. */
 const operationsMax = 4_096;
 
-/**
- * Whether a revision has too many changes for one operation each, so that its deletes must be
- * merged into ranges.
- */
+/** Whether a revision has so many changes that its deletes must be merged into ranges. */
 export function isLong({ changes }: Revision): boolean {
   return changes.length > operationsMax;
 }

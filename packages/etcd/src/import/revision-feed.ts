@@ -13,10 +13,7 @@ export interface Revision {
   readonly changes: readonly Change[];
 }
 
-/**
- * Maximum size of the buffered changes, which etcd is then free to compact. Reading from etcd
- * pauses at this limit.
- */
+/** Reading from etcd pauses at this many bytes of buffered changes, which etcd may compact. */
 const waitingBytesMax = 256 * 1024 * 1024;
 const pauseMs = 500;
 

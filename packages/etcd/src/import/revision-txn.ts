@@ -7,10 +7,7 @@ export function isDelete({ type }: Change): boolean {
   return type === Event_EventType.DELETE;
 }
 
-/**
- * Builds the transaction that replays a revision. It takes effect only if the revision containing
- * `mark` has been applied.
- */
+/** Builds a transaction that replays a revision, but only if the revision of `mark` is applied. */
 export function txnOf(
   { changes }: Revision,
   mark: Change | undefined,

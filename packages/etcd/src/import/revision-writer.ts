@@ -101,10 +101,7 @@ function nextBatch(revisions: readonly Revision[]): readonly Revision[] {
   return revisions.slice(0, Math.min(end, inFlightMax));
 }
 
-/**
- * The error for a missing revision. Later revisions must not be written, or they would get the
- * wrong numbers.
- */
+/** The error for a missing revision. Writing later ones would give them the wrong numbers. */
 function missingRevisionError(revision: number): EngineError {
   const message = `etcd did not deliver the changes of revision ${revision}; run the import again`;
   return new EngineError("INVALID_RESPONSE", message, { outcome: "rejected" });

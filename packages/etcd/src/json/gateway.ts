@@ -30,10 +30,7 @@ export interface GatewaySetup {
   ): Promise<void>;
 }
 
-/**
- * Serves the etcd API as JSON over HTTP, for clients without gRPC. It uses the same handlers and
- * protobuf's JSON mapping.
- */
+/** Serves the etcd API over HTTP in protobuf's JSON mapping, for clients without gRPC. */
 export function jsonGateway(setup: GatewaySetup): ServeHttp {
   return (call) => {
     serve(setup, call)
@@ -69,10 +66,7 @@ async function serve(setup: GatewaySetup, call: HttpCall): Promise<void> {
 const base64Growth = 4 / 3;
 const notPost = new StatusError("UNIMPLEMENTED", "Method Not Allowed");
 
-/**
- * etcd authorizes each watch, not the stream as a whole. This limit still fits a watch on long
- * keys.
- */
+/** etcd authorizes each watch, not the whole stream. This limit fits a watch on long keys. */
 const uncheckedStreamBytesMax = 16 * UNCHECKED_BYTES_MAX;
 
 async function answerPage(call: HttpCall, page: Page): Promise<void> {
@@ -98,10 +92,7 @@ async function answerOnce(
   call.answer(200, "application/json", await setup.inTurns(jsonInParts(method.output, body)));
 }
 
-/**
- * Converts a body's messages to protobuf. A body larger than `uncheckedBytesMax` is parsed only for
- * an authenticated caller.
- */
+/** Converts a body to protobuf. Above `uncheckedBytesMax`, the caller must be authenticated. */
 async function requestsOf(
   setup: GatewaySetup,
   { body, caller, signal }: HttpCall,

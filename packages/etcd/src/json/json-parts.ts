@@ -106,10 +106,7 @@ function wholeJson(schema: DescMessage, bytes: Uint8Array): string {
 /** The field names of `KeyValue`, indexed by field number. */
 const names = ["", "key", "create_revision", "mod_revision", "version", "value"];
 
-/**
- * Fast path for `KeyValue`, which makes up most of a large response. Returns `undefined` if the
- * message has other fields.
- */
+/** Fast path for `KeyValue`, the bulk of large responses. Returns `undefined` on other fields. */
 function keyValueJson(bytes: Uint8Array): string | undefined {
   const reader = new Reader(bytes);
   let members = "";

@@ -19,10 +19,7 @@ const valuesMax = 30 * KV_LIMIT_BOUNDS.txnOperationsMax[1];
 /** Maximum number of values parsed in one step. Only lists of messages may have more. */
 const pieceValuesMax = REQUEST_FIELDS_MAX;
 
-/**
- * Values to convert between two yields, a few milliseconds of work. Every 256 bytes count as one
- * value.
- */
+/** Values to convert between yields, a few milliseconds of work. 256 bytes count as one value. */
 const partValues = 2_000;
 const partBytes = 256 * partValues;
 
@@ -126,10 +123,7 @@ class JsonConversion {
     return items;
   }
 
-  /**
-   * Like `JsonScanner.skipValue`, but yields once enough input has been processed since the last
-   * yield.
-   */
+  /** Like `JsonScanner.skipValue`, but yields whenever enough input has been processed. */
   *#skip(max: number): InParts<number> {
     const from = this.#scanner.position;
     const values = this.#scanner.skipValue(max);
@@ -178,10 +172,7 @@ function fieldNamed({ fields }: DescMessage, name: unknown): Field | undefined {
   return fields.find((field) => field.name === name || field.jsonName === name);
 }
 
-/**
- * Appends the nested messages to `rest`. In all etcd requests their field numbers are below 16, so
- * each tag is one byte.
- */
+/** Appends the nested messages to `rest`. In etcd requests, their tags always fit in one byte. */
 function joined(rest: Uint8Array, nested: ReadonlyMap<Field, readonly Uint8Array[]>): Uint8Array {
   const size = [...nested.values()].flat().reduce((sum, { length }) => sum + nestedSize(length), 0);
   const writer = new Writer(new Uint8Array(rest.length + size));

@@ -48,10 +48,7 @@ export class JsonStream extends CarriedCall {
     http.signal.addEventListener("abort", () => this.#guard(() => this.over()), { once: true });
   }
 
-  /**
-   * Delivers the body's messages to the service a few at a time, waiting while it is paused. Never
-   * rejects.
-   */
+  /** Feeds the service a few messages at a time, waiting while it is paused. Never rejects. */
   async feed(requests: Promise<readonly Uint8Array[]>): Promise<void> {
     try {
       for (const [at, request] of (await requests).entries()) {

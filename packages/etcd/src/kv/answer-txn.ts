@@ -81,10 +81,7 @@ function rangesIn(request: TxnRequest, { succeeded, results }: TxnResult): Range
   });
 }
 
-/**
- * Estimates the cost of a response in key-value pairs. Stops counting once it exceeds one time
- * slice.
- */
+/** Estimates a response's cost in key-value pairs, counting no further than one time slice. */
 function workOf(
   store: ReadSource,
   request: TxnRequest,
@@ -110,10 +107,7 @@ function workOf(
   return work;
 }
 
-/**
- * Estimates the pairs that a range examines. Sorting or filtering visits every key, regardless of
- * the limit.
- */
+/** Estimates the pairs a range examines. Sorting or filtering visits all, whatever the limit. */
 function pairsOf(store: ReadSource, request: RangeRequest): number {
   const { query } = readingOf(request);
   if (query.rangeEnd === undefined) return 1;

@@ -38,10 +38,7 @@ export function compareOf(given: GivenCompare): Compare {
   return { ...same, number: Number(number), value: noBytes };
 }
 
-/**
- * Builds a compare with a fixed result. It keeps the key range, because the caller still needs read
- * permission for it.
- */
+/** Builds a compare with a fixed result. It keeps the range, which still needs read permission. */
 function constant(span: Pick<Compare, "key" | "rangeEnd">, holds: boolean): Compare {
   const result = holds ? "notEqual" : "equal";
   return { ...span, target: "version", result, number: Number(numberMax), value: noBytes };

@@ -47,10 +47,7 @@ export function putCommandOf({ ignoreValue, ignoreLease, ...request }: PutReques
   };
 }
 
-/**
- * Rechecks read permission after a write. A write that was applied must not be reported as
- * rejected.
- */
+/** Rechecks read permission after a write. An applied write must not be reported as rejected. */
 export function checkStillReader(check: () => void): void {
   try {
     check();
@@ -64,10 +61,7 @@ function previousOf({ history }: ReadSource) {
   return previous === undefined ? [] : [pairOf(key, previous, false)];
 }
 
-/**
- * Wraps the request as `WriteCommand.insert`. It is copied so that the log does not retain the
- * receive buffer.
- */
+/** Copies the request into a `WriteCommand.insert`, so the log does not pin the receive buffer. */
 function plainCommand({ commands }: EtcdNode, request: Uint8Array): Uint8Array {
   const writer = new Writer(commands.take(1 + varintSize(request.length) + request.length));
   writer.byte(0x0a);

@@ -40,10 +40,7 @@ export function sortTargetOf({ sortTarget }: Pick<RangeRequest, "sortTarget">): 
   return sortTargets[sortTarget] ?? "key";
 }
 
-/**
- * Returns the request's sorting and filtering, or `undefined` for plain key order. A bound of 0
- * means no bound.
- */
+/** Returns the sorting and filtering, or `undefined` for plain key order. A 0 bound is unset. */
 function selectionOf(request: RangeRequest): RangeSelection | undefined {
   const { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = request;
   const bounds = { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision };

@@ -9,10 +9,7 @@ import { type PlainRange, plainRangeOf } from "./plain-range.js";
 import { checkRange } from "./range-query.js";
 import { type RangeFound, type RangeReading, readingOf } from "./read-range.js";
 
-/**
- * Serves Range. A large read continues across event-loop iterations on a consistent view of the
- * state.
- */
+/** Serves Range. A large read spans event-loop iterations, on a consistent view of the state. */
 export function serveRange(etcd: EtcdNode): ServeUnary {
   const { node, answerBytesMax } = etcd;
   return async (bytes, call) => {
@@ -71,10 +68,7 @@ function exceeds(first: KvPair | undefined, bytesMax: number): boolean {
   return first !== undefined && first.key.length + first.value.length > bytesMax;
 }
 
-/**
- * The error for an oversized response. etcd never truncates responses, so its clients would not
- * notice a partial one.
- */
+/** An oversized response is an error: etcd never truncates, so clients would not notice. */
 export function tooLarge(
   answerBytesMax: number,
   hint = "ask for it in pages, with a limit",

@@ -2,10 +2,7 @@ import type { KeySpan } from "@d-engine/codec";
 import { readDenialOf, shortSpan, spanRange } from "@d-engine/kv";
 import { accessOf, type Caller, type KvNode, throwDenial } from "@d-engine/node";
 
-/**
- * Converts a request's key range. An empty `rangeEnd` means the single key; a zero byte means all
- * keys from `key` on.
- */
+/** Converts a key range. An empty `rangeEnd` means one key; a zero byte means no upper bound. */
 export function spanOf({
   key,
   rangeEnd,

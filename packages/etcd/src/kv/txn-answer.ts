@@ -26,10 +26,7 @@ export interface TxnState extends Omit<ReadSource, "history"> {
   readonly events: RevisionEvents | undefined;
 }
 
-/**
- * How the state is read: synchronously, or incrementally with the ranges at past revisions fetched
- * in advance.
- */
+/** How the state is read: synchronously, or incrementally with past ranges fetched in advance. */
 export type TxnReading =
   | { readonly kind: "atOnce"; readonly store: ReadSource }
   | { readonly kind: "inParts"; past(request: RangeRequest): RangeFound };
@@ -59,10 +56,7 @@ export class TxnComposer {
     this.#reading = reading;
   }
 
-  /**
-   * @throws StatusError if the response would be too large. The transaction has been applied
-   *   regardless.
-   */
+  /** @throws StatusError if the response is too large. The transaction stays applied. */
   *compose(request: TxnRequest, { succeeded, results }: TxnResult): InParts<TxnAnswer> {
     const branch = succeeded ? request.success : request.failure;
     const answers: KvAnswer[] = [];

@@ -119,10 +119,7 @@ function* operationsOf(branch: readonly RequestOp[], isLarge: boolean): InParts<
   return operations;
 }
 
-/**
- * Converts one operation. For a range, the log records only which keys are read; the responding
- * node builds the results.
- */
+/** For a range, the log records only the keys read; the responding node builds the results. */
 function operationOf(request: RequestOp["request"]): TxnOperation {
   switch (request.case) {
     case "requestRange":

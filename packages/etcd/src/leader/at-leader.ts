@@ -63,10 +63,7 @@ export function atLeader(
   };
 }
 
-/**
- * Serves a forwarded call without forwarding it again. Marks errors that had no effect, so that the
- * sender can retry.
- */
+/** Serves a forwarded call locally. Marks errors that had no effect, so the sender can retry. */
 async function serveForwarded(
   serve: ServeUnary,
   request: Uint8Array,

@@ -67,10 +67,7 @@ export class Queue {
     this.span = { key: this.#prefix, rangeEnd: Buffer.concat([name, Buffer.from("0")]) };
   }
 
-  /**
-   * Joins the end of the queue, or reuses the lease's existing entry. @throws StatusError like a
-   * put
-   */
+  /** Joins the queue, or reuses the lease's existing entry. @throws StatusError like a put */
   async enter(givenLease: bigint, value: Uint8Array): Promise<QueueEntry> {
     const lease = givenLease === 0n ? await this.#newLease() : givenLease;
     const key = Buffer.concat([this.#prefix, Buffer.from(lease.toString(16))]);
@@ -100,10 +97,7 @@ export class Queue {
     return { first: kvs[0], header, revision: Number(header?.revision ?? 0n) };
   }
 
-  /**
-   * Resolves when all earlier entries are gone. Rejects with the abort reason if the call is
-   * canceled.
-   */
+  /** Resolves when all earlier entries are gone. Rejects with the abort reason if canceled. */
   async waitForTurn({ revision }: Pick<QueueEntry, "revision">): Promise<void> {
     const newest = { limit: 1n, sortOrder: Order.DESCEND, sortTarget: SortTarget.CREATE };
     const before = { ...this.span, ...newest, maxCreateRevision: revision - 1n };

@@ -51,10 +51,7 @@ function* keyElements(view: KvView, { keys, order }: WrittenKeys): Generator<Lea
   }
 }
 
-/**
- * A key as etcd stores it: a `KeyValue` under the revision that wrote it. One instance is reused
- * for all keys.
- */
+/** A key as etcd stores it: a `KeyValue` under its mod revision. One instance serves all keys. */
 class KeyElement implements LeafElement {
   readonly keyBytes = revisionKeyBytes;
   valueBytes = 0;
@@ -95,10 +92,7 @@ function* leaseElements({ state }: KvView): Generator<LeafElement> {
   }
 }
 
-/**
- * These entries make etcd start at this revision, not at that of the newest key, and with no
- * history.
- */
+/** These entries make etcd start with no history at this revision, not at the newest key's. */
 function metaElements(revision: number): readonly LeafElement[] {
   return [
     leafElement(Buffer.from("consistent_index"), longBytes(1n)),
@@ -125,10 +119,7 @@ function longBytes(value: bigint): Uint8Array {
   return bytes;
 }
 
-/**
- * A stored record to be encoded as `KeyValue` directly, which is cheaper than building a response
- * pair first.
- */
+/** A record to encode directly as `KeyValue`, which is cheaper than building a pair first. */
 
 interface NamedRecord extends KvRecord {
   /** The lease ID that etcd clients use, if it differs from the native ID. */

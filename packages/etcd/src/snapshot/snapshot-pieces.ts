@@ -2,10 +2,7 @@ import { createHash } from "node:crypto";
 import type { KvView } from "@d-engine/kv";
 import { planEtcdFile } from "./etcd-file.js";
 
-/**
- * Yields an etcd snapshot of a state in chunks, followed by the checksum that `etcdctl snapshot
- * restore` requires.
- */
+/** Yields an etcd snapshot in chunks, then the checksum that `etcdctl snapshot restore` needs. */
 export async function* etcdSnapshotPieces(view: KvView): AsyncGenerator<Uint8Array, void> {
   const planning = planEtcdFile(view);
   let part = planning.next();

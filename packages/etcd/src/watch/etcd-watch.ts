@@ -11,10 +11,7 @@ import type { EtcdWatchSpec } from "./watch-request.js";
 export interface WatchHost {
   readonly events: RecentEvents;
   readonly pace: WatchPace;
-  /**
-   * One slab per stream, so that responses queued for a slow reader do not pin other streams'
-   * memory.
-   */
+  /** One slab per stream, so a slow reader's queued responses do not pin other streams' memory. */
   readonly answers: Slab;
   header(revision: number): Uint8Array;
   leaseNames(): LeaseNames;
@@ -77,10 +74,7 @@ export class EtcdWatch extends PumpedWatch implements ProgressSource {
     this.#host.ended(this, error);
   }
 
-  /**
-   * Encodes a large revision across event-loop iterations. It is still sent as one message, however
-   * many events it has.
-   */
+  /** Encodes a large revision across event-loop iterations, but always as a single message. */
   #encodeOn(
     message: WatchMessage,
     events: readonly KvEvent[],

@@ -6,10 +6,7 @@ const eventsMax = 256;
 /** Larger events take longer to copy into each response than to encode. */
 const eventBytesMax = 4_096;
 
-/**
- * Caches the encoding of recent events for all of a node's watches. Watches with the same options
- * receive the same event objects.
- */
+/** Caches encoded events for all watches. Those with the same options get the same objects. */
 export class RecentEvents {
   readonly #encoded = new Map<KvEvent, Uint8Array>();
 

@@ -4,10 +4,7 @@ import type { LocalWatch } from "@d-engine/node";
 const spanMs = 20;
 /** Responses per window before pacing starts. */
 const answersMax = 100;
-/**
- * The window grows with the number of busy watches, up to this multiple, which caps an event's
- * delay.
- */
+/** The window grows with the number of busy watches up to this multiple, capping event delay. */
 const spansMax = 3;
 
 type Paced = Pick<LocalWatch, "onReadable">;
@@ -15,8 +12,7 @@ type Paced = Pick<LocalWatch, "onReadable">;
 /**
  * Batches the events of a busy stream. Each response belongs to one watch and costs the client far
  * more than an event in it. Once a stream has sent many responses in a time window, each watch gets
- * only one per window, and later events are batched into the next. An idle watch is always notified
- * immediately.
+ * only one batch per window. An idle watch is always notified immediately.
  */
 export class WatchPace {
   readonly #clock: Pick<Clock, "nowMs" | "setTimer">;

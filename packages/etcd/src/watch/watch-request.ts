@@ -38,10 +38,7 @@ export function isEmptyRange({ key, rangeEnd }: WatchSpec): boolean {
   return rangeEnd !== undefined && rangeEnd.length > 0 && compareBytes(key, rangeEnd) >= 0;
 }
 
-/**
- * Revision 1 of an initialized store has no events, so a watch from 1 can start at 2 without
- * missing any.
- */
+/** Revision 1 of an initialized store has no events, so a watch from 1 can safely start at 2. */
 function startOf(
   start: number,
   { oldestRevision, oldestEventRevision }: Parameters<typeof specOf>[1],

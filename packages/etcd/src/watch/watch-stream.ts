@@ -192,8 +192,7 @@ class EtcdWatches implements ServedStream, WatchHost {
     const own = new EtcdWatch(id, watch, spec, this);
     this.#watches.set(id, own);
     this.#specs.set(id, spec);
-    // If the connection breaks before the next response, the client resumes after this response's
-    // revision.
+    // If the connection breaks now, the client resumes after this response's revision.
     const { revision } = this.#etcd.node.store;
     if (isNew) this.#sendControl(id, { created: true }, Math.min(revision, watch.revision));
     this.#pump.add(own);

@@ -12,10 +12,7 @@ export interface EncodedPairs {
   readonly bytes: number;
 }
 
-/**
- * Incrementally encodes pairs as a repeated field with this tag. Their values must not change until
- * it finishes.
- */
+/** Incrementally encodes pairs as a repeated field. Their values must not change meanwhile. */
 export function* encodePairs(
   tag: number,
   pairs: Iterable<KvPair>,

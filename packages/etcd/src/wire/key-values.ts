@@ -1,10 +1,7 @@
 import { varintSize, type Writer } from "@d-engine/codec";
 import type { EtcdPair } from "./etcd-pair.js";
 
-/**
- * Encoded size of a number field. As everywhere in these encoders, zero and empty fields are
- * omitted.
- */
+/** Encoded size of a number field. All of these encoders omit zero and empty fields. */
 
 export function numberSize(value: number): number {
   return value === 0 ? 0 : 1 + varintSize(value);

@@ -189,8 +189,7 @@ function deleteToken(auth: AuthState, user: AuthUser, id: string): Changed {
   if (tokens.length === user.tokens.length) {
     return refuse(`user "${user.name}" has no token "${id}"`);
   }
-  // The epoch stays: writes made with this token cannot be distinguished from the user's other
-  // writes.
+  // The epoch stays, because this token's writes look the same as the user's other writes.
   return withUser(auth, { ...user, tokens });
 }
 

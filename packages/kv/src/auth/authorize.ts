@@ -14,9 +14,8 @@ export interface LeaseOwnership {
 }
 
 /**
- * Returns why `access` does not allow a command, or `undefined` if it does. Every part of a
- * transaction is checked, including the branch not taken; otherwise a compare could leak unreadable
- * data.
+ * Returns why `access` does not allow a command, or `undefined` if it does. Even a transaction's
+ * untaken branch is checked; otherwise a compare could leak unreadable data.
  */
 export function denialOf(
   store: LeaseOwnership,
@@ -141,10 +140,7 @@ function write(access: Access, range: KeyRange): WriteRefusal | undefined {
   return access.mayWrite(range) ? undefined : deniedKeys(access, "write", range);
 }
 
-/**
- * Using a lease requires write access to its keys: revoking deletes them, and renewing keeps them
- * alive.
- */
+/** Using a lease requires write access to its keys: revoking deletes them, renewing keeps them. */
 function lease(
   { leases, sessions }: LeaseOwnership,
   id: number,

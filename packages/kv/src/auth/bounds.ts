@@ -11,10 +11,7 @@ export const AUTH_BOUNDS = Object.freeze({
   secretBytesMax: 256,
 });
 
-/**
- * Valid user, role and token names. Restricted because they appear in tokens, files and command
- * lines.
- */
+/** User, role and token names are restricted, as they appear in tokens, files and command lines. */
 export const AUTH_NAME = /^[A-Za-z0-9][A-Za-z0-9._@-]{0,63}$/;
 
 /**

@@ -1,9 +1,6 @@
 import { type KeyRange, lowestByte } from "../prefix-range.js";
 
-/**
- * An immutable set of key ranges. Adjacent and overlapping ranges are merged, so a single range
- * decides each check.
- */
+/** An immutable set of key ranges. Those that touch are merged, so one range decides each check. */
 export class KeyRanges {
   readonly #ranges: readonly KeyRange[];
 

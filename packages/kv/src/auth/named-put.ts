@@ -22,10 +22,7 @@ export class NamedPut {
     this.#plainPut = plainPut;
   }
 
-  /**
-   * If `bytes` is an allowed plain put, returns a view of the put, which the `PlainPut` has just
-   * read.
-   */
+  /** If `bytes` is an allowed plain put, reads it with the `PlainPut` and returns a view of it. */
   allowed(bytes: Uint8Array, auth: AuthState): Uint8Array | undefined {
     const end = endOfFirst(bytes);
     const isNamed =
@@ -52,10 +49,7 @@ export class NamedPut {
   }
 }
 
-/**
- * Returns `undefined` for an unauthenticated or malformed identity; the general path reports the
- * error.
- */
+/** Returns `undefined` if unauthenticated or malformed; the general path reports the error. */
 function accessOf(identity: Uint8Array, auth: AuthState): Access | undefined {
   try {
     const found = auth.accessFor(decodeIdentity(identity));
@@ -70,10 +64,7 @@ function accessOf(identity: Uint8Array, auth: AuthState): Access | undefined {
 const identityTag = [0xba, 0x06] as const;
 const insertTag = 0x0a;
 
-/**
- * Returns the end of the first field if it is an insert with a valid length, otherwise
- * `bytes.length`.
- */
+/** Returns the end of the first field if it is an insert of valid length, or `bytes.length`. */
 function endOfFirst(bytes: Uint8Array): number {
   if (bytes[0] !== insertTag) return bytes.length;
   let length = 0;

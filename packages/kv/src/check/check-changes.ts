@@ -8,10 +8,7 @@ interface Change extends RankedKey {
   readonly isPut: boolean;
   /** The end of a range delete; `undefined` for a single key. */
   readonly end: RankedKey | undefined;
-  /**
-   * Identifies the operation, in the branch being checked, that contains this change: the index of
-   * its first change.
-   */
+  /** The index of the first change of the enclosing operation in the branch being checked. */
   owner: number;
 }
 
@@ -56,10 +53,7 @@ function changeOf(operation: Extract<TxnOperation, { kind: "put" | "deleteRange"
   return { bytes: operation.key, rank: 0, isPut, end, owner: 0 };
 }
 
-/**
- * Changes with the same owner belong to one nested transaction, whose branches are checked
- * separately.
- */
+/** Changes with one owner belong to a nested transaction, whose branches are checked separately. */
 function checkBranch(branch: Branch, all: readonly Change[]): void {
   for (let at = 1; at < branch.length; at++) {
     const first = branch[at - 1]!;

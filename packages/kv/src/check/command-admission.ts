@@ -12,10 +12,7 @@ import { refuse } from "./check-sizes.js";
 import { decodeProposed } from "./decode-command.js";
 import { type CommandDemands, demandsOf, NO_DEMANDS } from "./demands.js";
 
-/**
- * Decides which commands this node admits to the log. Runs before a command is proposed, never when
- * it is applied.
- */
+/** Decides which commands enter the log. Runs before a command is proposed, never on apply. */
 export class CommandAdmission {
   readonly #limits: KvLimits;
   readonly #plainPut = new PlainPut();
@@ -81,10 +78,7 @@ export class CommandAdmission {
   }
 }
 
-/**
- * Rejects commands that only the leader may propose. Otherwise a client could advance cluster time
- * or write as another user.
- */
+/** Rejects leader-only commands, or a client could advance cluster time or pose as a user. */
 function checkClientCommand({ kind, stampMs, identity }: WriteCommand): void {
   if (identity !== undefined) {
     refuse("only the leader may set the user of a command; send a token with the request");
@@ -95,10 +89,7 @@ function checkClientCommand({ kind, stampMs, identity }: WriteCommand): void {
   refuse(`a command of kind ${kind} can only be proposed by the leader`);
 }
 
-/**
- * Returns the keys that a command may create, which count against the key limit, as one-byte
- * strings.
- */
+/** Returns the keys that a command may create, as one-byte strings, to check the key limit. */
 function keysCreated(command: WriteCommand | TxnOperation): string[] {
   switch (command.kind) {
     case "put":

@@ -11,10 +11,7 @@ import { KV_LIMIT_BOUNDS, type KvLimits } from "../limits.js";
 import { refuse } from "./check-sizes.js";
 import { checkTxnCount } from "./check-txn.js";
 
-/**
- * Decodes a committed command of any size. Throws `DATA_CORRUPTION` if the bytes are not a valid
- * command.
- */
+/** Decodes a committed command of any size. Throws `DATA_CORRUPTION` if it is invalid. */
 export function decodeLogged(bytes: Uint8Array, index: LogIndex): WriteCommand {
   try {
     return known(decodeWriteCommand(bytes), index);

@@ -1,10 +1,7 @@
 import type { TxnCommand, TxnOperation, WriteCommand } from "@d-engine/codec";
 import { assertNever } from "@d-engine/core";
 
-/**
- * Whether a command depends on cluster time and so needs the leader's timestamp
- * (rule: cluster-time).
- */
+/** Whether a command uses cluster time and needs the leader's timestamp (rule: cluster-time). */
 export function needsStamp(command: WriteCommand): boolean {
   switch (command.kind) {
     case "put":

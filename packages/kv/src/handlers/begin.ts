@@ -1,10 +1,7 @@
 import type { KvStore } from "../kv-store.js";
 import type { WriteOutcome } from "../write-outcome.js";
 
-/**
- * Moves an untouched store to revision 1, so that its first write gets revision 2, as in etcd. A
- * no-op for any other store.
- */
+/** If the store is untouched, moves it to revision 1, so its first write gets 2, as in etcd. */
 export function applyBegin(store: KvStore): WriteOutcome {
   store.begin();
   return { succeeded: true, revision: store.revision, existed: false };

@@ -5,9 +5,8 @@ import { type KvRecord, recordValue } from "../records/record.js";
 import type { WriteOutcome } from "../write-outcome.js";
 
 /**
- * Sets the key if it holds exactly the expected bytes. No expected value means that the key must be
- * absent; an empty value does not count as absent. A match behaves exactly like a put; a mismatch
- * changes nothing.
+ * Sets the key if it holds exactly the expected bytes. With no expected value, the key must be
+ * absent, not just empty. A match behaves exactly like a put; a mismatch changes nothing.
  */
 export function applyCompareAndSwap(store: KvStore, command: CompareAndSwapCommand): WriteOutcome {
   const key = keyToString(command.key);

@@ -16,10 +16,7 @@ import type { WriteOutcome } from "../write-outcome.js";
 import { removeSpan } from "./delete-range.js";
 import { setKey } from "./put.js";
 
-/**
- * Executes one branch of a transaction in order, with all changes in one revision. Any refusal
- * happens before the first change.
- */
+/** Executes one branch in order, in a single revision. Any refusal precedes the first change. */
 export function* txnInParts(store: KvStore, txn: TxnCommand): InParts<WriteOutcome> {
   const plan = yield* planInParts(store, txn);
   const refusal = planRefusal(store, plan);

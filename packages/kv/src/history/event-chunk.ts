@@ -188,10 +188,7 @@ const referencesPerEvent = 3;
  */
 const numbersPerEvent = 8;
 
-/**
- * Small enough that dropping or searching a chunk is cheap, large enough to keep the chunk list
- * short.
- */
+/** Small enough to drop or search a chunk cheaply, large enough to keep the chunk list short. */
 export const chunkEvents = 1024;
 
 /** Large compared with a chunk's arrays, small compared with the history limit. */

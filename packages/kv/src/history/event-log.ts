@@ -16,10 +16,7 @@ export class EventLog {
   #last: EventChunk | undefined;
   #events = 0;
   #bytes = 0;
-  /**
-   * Caches the size that `sizeFrom` last excluded. It is called every few writes with the same
-   * revision.
-   */
+  /** Caches the size `sizeFrom` last excluded, as it gets the same revision every few writes. */
   #excluded: (EventsSize & { readonly revision: number }) | undefined;
   /** Key indexes of revisions with many events, used by `find`. */
   readonly #indexes = new Map<number, RevisionIndex>();
@@ -58,10 +55,7 @@ export class EventLog {
     if (this.#chunks.length === 0) this.#last = undefined;
   }
 
-  /**
-   * Returns the events of the latest revision, which must exist. Valid until an event is added or
-   * dropped.
-   */
+  /** The events of the latest revision, which must exist. Valid until the log next changes. */
   latest(): RevisionEvents {
     const chunks = this.#chunks;
     let at = chunks.length - 1;
@@ -125,10 +119,7 @@ export class EventLog {
     return this.#indexOf(new StoredRevision(chunks, at, from)).find(key);
   }
 
-  /**
-   * Returns how many more keys `range` had at `revision` than it has now. Scans every create and
-   * delete since then.
-   */
+  /** How many more keys `range` had at `revision` than now. Scans all later creates and deletes. */
   keysLostSince(revision: number, range: KeyRange): number {
     const chunks = this.#chunks;
     let lost = 0;

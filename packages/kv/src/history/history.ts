@@ -65,10 +65,7 @@ export class History implements HistoryEvents {
     return this.#oldestEventRevision;
   }
 
-  /**
-   * The oldest revision from which no event is missing. The revision created by `begin` has no
-   * events.
-   */
+  /** The oldest revision from which no event is missing. `begin` creates no events. */
   get wholeSince(): number {
     return this.#oldestRevision === 0 ? 1 : this.#oldestEventRevision;
   }
@@ -159,10 +156,7 @@ export class History implements HistoryEvents {
     return this.#tombstones.get(key);
   }
 
-  /**
-   * Lazily yields the tombstones in a range, in ascending or descending key order. No events may be
-   * added during iteration.
-   */
+  /** Lazily yields a range's tombstones in either key order. No events may be added meanwhile. */
   *tombstones({ from, to }: KeyRange, descending: boolean): Generator<Tombstone> {
     const tombstones = this.#tombstones;
     const all = descending
@@ -204,10 +198,7 @@ export class History implements HistoryEvents {
     };
   }
 
-  /**
-   * Removes the tombstone of a recreated key. Returns the revision that deleted it, or 0 if
-   * unknown.
-   */
+  /** Removes a recreated key's tombstone. Returns the revision that deleted it, or 0 if unknown. */
   #takeTombstone(key: string): number {
     if (this.#tombstones.size === 0) return 0;
     const revision = this.#tombstones.get(key);
@@ -243,10 +234,7 @@ class PageCounts {
   }
 }
 
-/**
- * Number of concurrent paging clients supported. Beyond it, the oldest entry is evicted and
- * recounted if needed.
- */
+/** Limit on concurrent paging clients. Beyond it, the oldest is evicted and recounted on demand. */
 const countsMax = 256;
 
 function nameOf(revision: number, { from, to }: KeyRange): string {

@@ -25,10 +25,7 @@ export interface KvEvent {
 /** Called with each event in order. Return `false` to stop. */
 export type EventVisitor = (event: KvEvent) => boolean;
 
-/**
- * Returns the bytes that the history retains for an event: its key and its previous value, which
- * nothing else holds.
- */
+/** The bytes that only the history retains for an event: its key and its previous value. */
 export function eventBytes(keyBytes: number, previousBytes: number): number {
   return eventAllowance + keyBytes + previousBytes;
 }

@@ -13,8 +13,7 @@ import type { History, Tombstone } from "./history.js";
 
 /**
  * The records at a past, uncompacted revision: current records walked back through their events,
- * plus keys deleted since. The cost grows with the number of keys read and how often they were
- * written since.
+ * plus keys deleted since. The cost grows with the keys read and the writes to them since.
  */
 export class PastRecords implements RecordReader {
   readonly #present: RecordReader;
@@ -34,10 +33,7 @@ export class PastRecords implements RecordReader {
     return deletedRevision === undefined ? undefined : this.#before(key, deletedRevision);
   }
 
-  /**
-   * Adjusts the current count by the events since the revision. Cached, because every page of a
-   * range asks for it.
-   */
+  /** Adjusts the current count by later events. Cached, because every page of a range needs it. */
   count(range: KeyRange): number {
     const { counts } = this.#history;
     const known = counts.find(this.#revision, range);

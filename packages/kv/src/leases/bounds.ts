@@ -1,7 +1,4 @@
-/**
- * Ten years. A larger value is probably a unit mistake, and this one cannot overflow when added to
- * cluster time.
- */
+/** Ten years. More is probably a unit mistake, and adding this to cluster time cannot overflow. */
 export const LEASE_TTL_MS_MAX = 10 * 365 * 24 * 3_600_000;
 
 /** With a shorter TTL, a busy client's session could expire between keep-alives. */

@@ -6,10 +6,7 @@ import { LeaseKeys } from "./lease-keys.js";
 import { corruptLeases, type LeasePart } from "./lease-snapshot-reader.js";
 import { LeaseTable } from "./lease-table.js";
 
-/**
- * Rebuilds leases and sessions from a snapshot. Key records come first and say which lease each key
- * belongs to.
- */
+/** Rebuilds leases and sessions from a snapshot. Key records come first and name their leases. */
 export class LeaseRestoration {
   readonly #keys = new LeaseKeys();
   readonly #aliases = new LeaseAliases();

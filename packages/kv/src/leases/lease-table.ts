@@ -101,10 +101,7 @@ export class LeaseTable {
     return alias === undefined ? id : (this.#aliases.idOf(alias) ?? NO_LEASE);
   }
 
-  /**
-   * Returns the ID that etcd clients use for a lease, even after it has ended. Returns 0 for an
-   * implicit lease or none.
-   */
+  /** A lease's ID for etcd clients, even after it has ended. 0 for an implicit lease or none. */
   aliasOf(id: number): bigint {
     const visible = BigInt(visibleLease(id));
     if (this.hasNoAliases) return visible;

@@ -12,10 +12,7 @@ export interface Lease extends LeaseOptions {
   readonly deadlineMs: number;
   /** Whether the lease is an exactly-once session. */
   readonly session: boolean;
-  /**
-   * True for the implicit lease of a put with a TTL, which is hidden from clients and ends with its
-   * key.
-   */
+  /** True for the implicit lease of a put with a TTL. It is hidden and ends with its key. */
   readonly own: boolean;
 }
 
@@ -37,10 +34,7 @@ export function isAlias(alias: bigint): boolean {
   return alias < 0n || alias >= BigInt(OWN_LEASE_IDS_FROM);
 }
 
-/**
- * Returns a record's lease ID as clients see it: 0 for an implicit lease, of which they know only
- * the TTL.
- */
+/** Returns the lease ID that clients see: 0 for an implicit lease, which shows only its TTL. */
 export function visibleLease(id: number): number {
   return id < OWN_LEASE_IDS_FROM ? id : 0;
 }

@@ -32,9 +32,8 @@ export function readRecords(
 }
 
 /**
- * Runs a range query that filters or sorts its keys. The newest few keys are found through the
- * history, so that a lock waiter finds its predecessor quickly. Any other query scans the whole
- * range.
+ * Runs a range query that filters or sorts. The newest few keys are found through the history, so
+ * that a lock waiter finds its predecessor quickly. Other queries scan the whole range.
  */
 export function selectRange(
   source: SelectionSource,
@@ -64,10 +63,7 @@ export function selectRange(
 
 type Found = readonly [key: string, record: KvRecord];
 
-/**
- * Returns the first `wanted` records in `order`. Periodically discards the rest, so memory stays
- * bounded for any range.
- */
+/** Returns the first `wanted` records in `order`, discarding others as it goes to bound memory. */
 function bestOf(
   records: RecordReader,
   range: KeyRange,

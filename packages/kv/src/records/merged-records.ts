@@ -5,10 +5,7 @@ import type { KvRecord } from "./record.js";
 export interface MergedRecords {
   /** Visits the current records. */
   readonly present: (visit: RecordVisitor) => void;
-  /**
-   * Maps a key's current record to its record in the other state; `undefined` if it is absent
-   * there.
-   */
+  /** Maps a current record to the one in the other state, or `undefined` if it is absent there. */
   readonly instead: (key: string, record: KvRecord) => KvRecord | undefined;
   /** Keys that are absent now but may exist in the other state. Never overlaps the current keys. */
   readonly gone: Iterator<Gone, void>;

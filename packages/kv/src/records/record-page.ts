@@ -86,10 +86,7 @@ export class RecordPage {
   }
 }
 
-/**
- * Log2 of the rows per page: small enough that a copy is cheap, large enough to keep the page list
- * short.
- */
+/** Log2 of the rows per page: small enough to copy cheaply, large enough for a short page list. */
 export const pageBits = 8;
 export const pageRows = 1 << pageBits;
 

@@ -30,10 +30,7 @@ export function valueBytes(record: KvRecord): number {
   return record.to - record.from;
 }
 
-/**
- * Builds the record that replaces `previous`, with the slice [`from`, `to`) of `memory` as its
- * value and `lease` as its lease.
- */
+/** Builds the successor of `previous`. Its value is the slice [`from`, `to`) of `memory`. */
 export function nextRecord(
   previous: KvRecord | undefined,
   memory: ArrayBufferLike,

@@ -21,10 +21,7 @@ export class RecordsWithin implements RecordReader {
     for (const { key, previous } of later) this.#before.set(key, previous);
   }
 
-  /**
-   * Advances to a later operation that has also seen `events`. A revision changes each key only
-   * once.
-   */
+  /** Moves to a later operation that has also seen `events`. A revision changes a key only once. */
   advance(events: Iterable<KvEvent>): void {
     for (const { key } of events) this.#before.delete(key);
     this.#allGone = this.#allGone?.filter((key) => this.#before.has(key));

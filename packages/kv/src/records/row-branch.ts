@@ -56,8 +56,7 @@ export class RowBranch {
       leaf.insert(place, row, key);
       this.#sizes[at]!++;
     } else if (place === leaf.size && at === this.#leaves.length - 1) {
-      // Start a new leaf instead of splitting, so that sorted inserts, as from a snapshot, fill
-      // their leaves.
+      // Start a new leaf instead of splitting, so sorted inserts (snapshots) fill their leaves.
       const next = new RowLeaf(this.epoch, key);
       next.insert(0, row, key);
       this.#put(at + 1, next);
@@ -83,10 +82,7 @@ export class RowBranch {
     if (leaf.size === 0) this.#drop(at);
   }
 
-  /**
-   * Moves the second half of the leaves to a new branch. If the last leaf is new, as with sorted
-   * inserts, moves only that leaf.
-   */
+  /** Moves the upper half to a new branch, or only the last leaf if it is new (sorted inserts). */
   split(): RowBranch {
     const leaves = this.#leaves;
     const from = this.#sizes[leaves.length - 1] === 1 ? leaves.length - 1 : leaves.length >>> 1;
@@ -151,10 +147,7 @@ export class RowBranch {
   }
 }
 
-/**
- * Small enough that a copy is cheap, large enough that a few hundred branches hold ten million
- * rows.
- */
+/** Small enough to copy cheaply, large enough that a few hundred branches hold ten million rows. */
 const branchLeaves = 256;
 
 /** Returns the index of the last branch that starts at or before `key`, or 0 if there is none. */

@@ -1,9 +1,6 @@
 import type { Row } from "./record-rows.js";
 
-/**
- * Maps keys to rows. It is sharded because a growing `Map` rehashes in a single call, which would
- * block for 100 ms at a million keys.
- */
+/** Maps keys to rows. Sharded, because rehashing one `Map` of a million keys blocks for 100 ms. */
 export class RowMap {
   readonly #parts = Array.from({ length: partCount }, () => new Map<string, Row>());
   #size = 0;

@@ -14,10 +14,7 @@ import { HistoryRestoration } from "./history-restoration.js";
 import type { StoredRecord } from "./store-codec.js";
 import { KvSnapshotReader } from "./store-reader.js";
 
-/**
- * Builds a store from a snapshot alongside the live one. Each record costs one insert, and its
- * bytes are copied.
- */
+/** Builds a store from a snapshot beside the live one. Each record costs an insert and a copy. */
 export class KvRestoration implements StateRestoration {
   readonly #install: (store: KvStore, lastApplied: LogIndex) => void;
   readonly #reader = new KvSnapshotReader();

@@ -30,10 +30,7 @@ export class KvSnapshot implements StateSnapshot {
   #view: KvView | undefined;
   #step: "state" | "records" | "events" | "leases" | "end" | "done" = "state";
   #lastKey = "";
-  /**
-   * Revisions that wrote a still-current record. Most events belong to other revisions and need no
-   * lookup.
-   */
+  /** Revisions that wrote a current record. Most events belong to others and need no lookup. */
   readonly #present: RevisionMarks;
   /** Position of the next event. */
   #revision = 0;
@@ -157,10 +154,7 @@ class RecordBatch {
     this.add(keyBytes, writer.finish());
   }
 
-  /**
-   * Adds an event, omitting values that the snapshot stores elsewhere. `kept` means that the key
-   * still has the event's value.
-   */
+  /** Adds an event without values stored elsewhere. `kept` means the key still has its value. */
   addEvent(event: KvEvent, place: number, kept: boolean, oldestEventRevision: number): void {
     const { key, record, previous, revision } = event;
     const isSaid = previous !== undefined && previous.modRevision >= oldestEventRevision;

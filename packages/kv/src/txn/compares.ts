@@ -13,10 +13,7 @@ import { type KvRecord, recordValue } from "../records/record.js";
 /** Keys that range compares examine between two yields: about a millisecond of work. */
 const partKeys = 4_096;
 
-/**
- * Maximum events to examine in one step instead of the keys. With more, the keys are walked
- * incrementally.
- */
+/** Maximum events to examine in one step. With more, the keys are walked incrementally instead. */
 const recentEventsMax = 8 * partKeys;
 
 /** Keys that the compares of a transaction have examined since the last yield. */

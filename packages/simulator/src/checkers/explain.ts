@@ -7,10 +7,7 @@ import { searchKeyHistory } from "./key-search.js";
 /** How many operations to show before the first impossible result. */
 const shownMax = 16;
 
-/**
- * Explains why a key's history is not linearizable, by showing the earliest impossible result and
- * the operations around it.
- */
+/** Explains a non-linearizable key: its earliest impossible result and the operations around it. */
 export function explainImpossible(
   key: string,
   operations: readonly HistoryOperation[],

@@ -27,10 +27,7 @@ export interface AnsweredOperation {
   readonly rev: number | undefined;
 }
 
-/**
- * A group of equivalent writes with unknown outcomes. The search tries only the earliest unused
- * one.
- */
+/** Equivalent writes with unknown outcomes. The search tries only the earliest unused one. */
 export interface UnansweredClass {
   /** The required prior state, or `undefined` for an unconditional write. */
   readonly expect: KeyState | undefined;

@@ -45,8 +45,7 @@ export type HistoryVerdict = { readonly counts: HistoryCounts } & (
 
 /**
  * Checks a history of single-key operations: each key is linearizable, revisions follow real time
- * across all keys, and eventual reads never go backward. A violation takes precedence over an
- * undecided key.
+ * across keys, and eventual reads never go backward. A violation outranks an undecided key.
  */
 export function checkHistory(
   operations: readonly HistoryOperation[],

@@ -1,10 +1,7 @@
 import { checkInvariants } from "@d-engine/core/testing";
 import type { Checker } from "./witness.js";
 
-/**
- * Runs the core's own invariant checks after every step: indexes are ordered, roles agree with
- * votes, and nothing goes backward.
- */
+/** After every step, checks that indexes are ordered, roles match votes and nothing regresses. */
 export function nodeInvariants(): Checker {
   return {
     rule: "I9",

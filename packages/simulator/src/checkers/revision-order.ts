@@ -1,10 +1,7 @@
 import type { HistoryOperation } from "./history.js";
 import { compareInstants, describeOperation, isAcknowledgedWrite, precedes } from "./history.js";
 
-/**
- * Checks that revisions are unique and follow real-time order across all keys. Returns an
- * explanation of the first violation.
- */
+/** Explains the first revision that is not unique or breaks real-time order across all keys. */
 export function checkRevisionOrder(operations: readonly HistoryOperation[]): string | undefined {
   const writes = operations.filter(
     (operation) => operation.rev !== undefined && isAcknowledgedWrite(operation),

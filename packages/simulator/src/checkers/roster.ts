@@ -26,10 +26,7 @@ export class Roster {
     if (index > this.#committed.logId.index) this.#pending.set(`${term}/${index}`, configuration);
   }
 
-  /**
-   * Whether these nodes form a quorum in every possible configuration, even if a leader promotes
-   * learners that are not among them.
-   */
+  /** Whether these nodes are a quorum in every possible configuration, even after promotions. */
   isQuorum(has: (id: number) => boolean): boolean {
     return this.isQuorumWithout([], has);
   }

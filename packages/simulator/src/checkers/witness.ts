@@ -20,10 +20,7 @@ export interface AppliedEntry {
   readonly stored?: StoredCommand;
 }
 
-/**
- * Checks one invariant. Each hook observes a node and returns a description of the violation, or
- * `undefined`.
- */
+/** Checks one invariant. Each hook observes a node and describes a violation, if there is one. */
 export interface Checker {
   readonly rule: string;
   /** Called before a batch is written. `mirror` does not include the batch yet. */

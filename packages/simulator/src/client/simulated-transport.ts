@@ -35,10 +35,7 @@ export interface SimulatedTransportSetup {
 /** The share of clients that use operation streams. The rest make one call per operation. */
 const sessionChance = 0.8;
 
-/**
- * The production client connections, running over simulated channels to the nodes' production
- * services.
- */
+/** The production client connections and node services, joined by simulated channels. */
 export class SimulatedTransport extends NodeConnections {
   readonly #setup: SimulatedTransportSetup;
   readonly #last: { process: Process | undefined };

@@ -8,10 +8,7 @@ export const STRANGER_VALUE = "stranger";
 
 const rule = "stranger";
 
-/**
- * Configures a single-node foreign cluster at an address that our clients know. Any write of theirs
- * that lands there is a violation.
- */
+/** Configures a foreign one-node cluster at a known address. Our clients must never write to it. */
 export function strangerOf(
   setup: SimulatedNodeSetup,
   address: string,

@@ -15,10 +15,7 @@ const lateMsMax = 1_000;
 /** A margin for clocks that run slower than world time. */
 const clockRateMargin = 1.1;
 
-/**
- * Runs and checks the workload of transactions, ranges, watches and leases, using the production
- * client.
- */
+/** Runs and checks transactions, ranges, watches and leases, using the production client. */
 export class Coordination {
   readonly #cluster: Cluster;
   readonly #seen = new Observations();

@@ -79,9 +79,8 @@ export class NodeDisk {
   }
 
   /**
-   * Flips a bit in durable log data that valid data follows, so that startup must detect it. `head`
-   * targets the newest segment's first batch. Returns the location, or `undefined` if nothing is
-   * sealed yet.
+   * Flips a bit in durable log data followed by valid data, so startup must detect it. `head`
+   * targets the newest segment's first batch. Returns where, or `undefined` if nothing is sealed.
    */
   flipSealedBit(
     part: "any" | "head" = "any",

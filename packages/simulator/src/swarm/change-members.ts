@@ -17,10 +17,7 @@ type Answer =
   | { readonly kind: "changed"; readonly configuration: MembershipConfiguration }
   | { readonly kind: "refused" | "unknown" };
 
-/**
- * A simulated operator who requests membership changes, starts admitted nodes, and wipes nodes that
- * are re-added.
- */
+/** A simulated operator who changes membership, starts admitted nodes and wipes re-added ones. */
 export class MemberChanger {
   readonly #cluster: Cluster<ClusterPlan>;
   #stopped = false;

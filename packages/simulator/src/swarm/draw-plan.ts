@@ -164,10 +164,7 @@ function drawFaults(random: Prng, faultyMs: number, scope: FaultScope): Fault[] 
   return faults.sort((a, b) => a.atMs - b.atMs);
 }
 
-/**
- * Isolates two successive leaders and heals the first one last, so that the logs diverge across
- * terms and not only at their ends.
- */
+/** Isolates two successive leaders and heals the first last, so the logs diverge across terms. */
 function drawDivergence(random: Prng, faultyMs: number, scope: FaultScope): Fault[] {
   const { electionTimeoutMs } = scope;
   const leader = { kind: "partition", shape: "isolate", target: 0, side: [] } as const;

@@ -57,10 +57,7 @@ export class FaultInjector {
     }
   }
 
-  /**
-   * Ends all faults, then permanently breaks as many nodes of `wanted` as the quorum allows.
-   * Returns the nodes that it broke.
-   */
+  /** Ends all faults, then permanently breaks and returns as many of `wanted` as quorum allows. */
   heal(wanted: readonly BrokenNode[]): readonly BrokenNode[] {
     const { network, nodes, world, stalls } = this.#cluster;
     const broken = this.#tolerable(wanted);

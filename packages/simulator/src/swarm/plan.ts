@@ -139,9 +139,8 @@ export type MemberAction =
 export type FaultKind = Fault["kind"];
 
 /**
- * `isolate` cuts off the target. `halves` splits `side` from the rest. A `deaf` target can only
- * send, and a `mute` one can only receive. `bridge` connects `side` to the rest only through the
- * target.
+ * `isolate` cuts off the target. `halves` splits `side` from the rest, and `bridge` joins the two
+ * only through the target. A `deaf` target can only send; a `mute` one can only receive.
  */
 export type PartitionShape = "isolate" | "halves" | "deaf" | "mute" | "bridge";
 

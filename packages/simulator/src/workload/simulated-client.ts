@@ -3,10 +3,7 @@ import type { Cluster } from "../cluster/cluster.js";
 import type { Prng } from "../prng.js";
 import type { Answer, Call, Caller, Request } from "./call.js";
 
-/**
- * Calls the cluster sequentially and records the history. Each value is unique, so that it
- * identifies the attempt that wrote it.
- */
+/** Makes sequential calls and records the history. Unique values identify each write attempt. */
 export class SimulatedClient {
   readonly #cluster: Cluster;
   readonly #id: string;

@@ -12,9 +12,8 @@ export const SNAPSHOTS_NAME = "snapshots";
 export const LOCK_NAME = "lock";
 
 /**
- * Creates the directory if needed and locks it exclusively. Rejects with `INVALID_REQUEST` if it
- * holds unrelated files, `DATA_DIR_LOCKED` if it is in use, or `STORAGE_PERMISSION_DENIED` if it is
- * not writable.
+ * Creates and exclusively locks the directory. Rejects with `INVALID_REQUEST` if it holds unrelated
+ * files, `DATA_DIR_LOCKED` if in use, or `STORAGE_PERMISSION_DENIED` if not writable.
  */
 export async function claimDirectory(
   fileSystem: FileSystem,

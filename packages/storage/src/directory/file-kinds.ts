@@ -11,10 +11,7 @@ export function pathDamage(path: string, what: string): FileDamage {
   );
 }
 
-/**
- * Returns the damage if `status` is not of the `expected` kind. A missing path does not count as
- * damage.
- */
+/** Returns the damage if `status` is not of the `expected` kind. A missing path is not damage. */
 export function wrongKind(
   path: string,
   status: FileStatus | undefined,

@@ -117,9 +117,8 @@ export class BatchBuilder {
   }
 
   /**
-   * Adds an entry. Returns `false`, and adds nothing, if it does not fit. An entry that does not
-   * continue the current run starts a new one and calls `openRun`, which returns the previous
-   * entry's term.
+   * Adds an entry, or returns `false` if it does not fit. An entry that does not continue the
+   * current run starts a new one and calls `openRun`, which returns the previous entry's term.
    */
   addEntry(entry: Entry, openRun: (first: LogIndex, term: Term) => Term): boolean {
     const writer = this.#writer;

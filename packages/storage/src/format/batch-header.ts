@@ -70,9 +70,8 @@ export function parseBatchHeader(
 }
 
 /**
- * Returns the first sector, stepping from `from`, that may start with a header, or the length of
- * `bytes` if there is none. This must be fast, because startup scans whole segments that are mostly
- * zeros.
+ * Returns the first sector, stepping from `from`, that may start with a header, or else
+ * `bytes.length`. This must be fast, because startup scans whole segments that are mostly zeros.
  */
 export function nextCandidate(bytes: Uint8Array, from: number): number {
   for (let at = from; at < bytes.length; at += SECTOR_BYTES) {
@@ -81,10 +80,7 @@ export function nextCandidate(bytes: Uint8Array, from: number): number {
   return bytes.length;
 }
 
-/**
- * Whether the bytes at `at` have a header's magic number and this nonce, even if the header is
- * invalid.
- */
+/** Whether the bytes at `at` have a header's magic number and this nonce, valid or not. */
 export function looksLikeBatch(bytes: Uint8Array, at: number, nonce: Nonce): boolean {
   return getUint32(bytes, at) === magic && nonceAt(bytes, at + 8) === nonce;
 }

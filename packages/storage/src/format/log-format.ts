@@ -63,10 +63,7 @@ export const SECTOR_BYTES = 512;
 
 export const BATCH_HEADER_BYTES = 64;
 
-/**
- * Bytes per segment that data batches cannot use: the first sector and the sector reserved for the
- * roll.
- */
+/** Bytes per segment unavailable for data: the first sector and the one reserved for the roll. */
 export const SEGMENT_OVERHEAD_BYTES = 2 * SECTOR_BYTES;
 
 /** Rounds `bytes` up to whole sectors. */

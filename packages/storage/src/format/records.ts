@@ -19,10 +19,7 @@ export interface SegmentRecord {
   /** The last entry before this segment. */
   readonly position: LogId;
   readonly hardState: HardState | undefined;
-  /**
-   * Whether the previous segment is plain (see `Segment.isPlain`), which lets startup skip reading
-   * it.
-   */
+  /** Whether the previous segment is plain (see `Segment.isPlain`), so startup can skip it. */
   readonly followsPlain: boolean;
 }
 

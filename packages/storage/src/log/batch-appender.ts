@@ -20,9 +20,8 @@ export interface WritePosition {
 }
 
 /**
- * Appends batches to segments one at a time: the caller must await each call before making the
- * next. When a promise resolves, its batch is durable and in the map. Nothing may be written after
- * a rejection.
+ * Appends batches to segments. The caller must await each call before the next. When a promise
+ * resolves, its batch is durable and in the map. Nothing may be written after a rejection.
  */
 export class BatchAppender {
   readonly #context: LogContext;
@@ -47,10 +46,7 @@ export class BatchAppender {
     return this.#newest;
   }
 
-  /**
-   * Writes the contents of `builder` as one batch, rolling to the next segment from `pool` if
-   * needed.
-   */
+  /** Writes `builder` as one batch, rolling to the next segment from `pool` if needed. */
   async append(builder: BatchBuilder, commitIndex: LogIndex, pool: SegmentPool): Promise<void> {
     const bytes = builder.byteLength;
     if (this.#newest === "roll" || !this.#map.current.hasRoomFor(bytes)) {
@@ -120,9 +116,8 @@ export class BatchAppender {
   }
 
   /**
-   * Uses the commit index of batches already on disk, never that of a pending batch. After a crash,
-   * a pending batch's index would mark as committed the entries that the batch was about to
-   * replace.
+   * Uses the commit index of batches already on disk. After a crash, a pending batch's index would
+   * mark as committed the entries that the batch was about to replace.
    */
   async #appendControl(kind: BatchKind, end: number): Promise<void> {
     const segment = this.#map.current;

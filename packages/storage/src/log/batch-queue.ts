@@ -36,10 +36,7 @@ export class BatchQueue {
   #inFlight: FilledBatch | undefined;
   /** The first pending write that is not fully encoded. */
   #next = 0;
-  /**
-   * Progress within that write: its hard state is next, its reset is next, or the number of entries
-   * encoded.
-   */
+  /** What comes next in that write: its hard state, its reset, or the entry at this position. */
   #nextEntry = hardStateMissing;
   #commitIndex: LogIndex;
   #completes = 0;
@@ -66,9 +63,8 @@ export class BatchQueue {
   }
 
   /**
-   * Records a newer commit index for the next batch or seal. Ignored while a write is waiting to be
-   * encoded, because that write may replace entries that the index covers, and carries its own
-   * index.
+   * Records a newer commit index for the next batch or seal. Ignored while a write awaits encoding,
+   * because it may replace entries that the index covers, and carries its own index.
    */
   committed(index: LogIndex): void {
     if (this.#next < this.#pending.length || index > this.#pending.last) return;

@@ -18,10 +18,7 @@ export interface CheckedBatch {
 
 /** Values that a batch's header must have. */
 export interface ExpectedBatch {
-  /**
-   * `undefined` accepts any nonce. Used for the oldest segment, which has no predecessor to
-   * announce one.
-   */
+  /** `undefined` accepts any nonce, as the oldest segment has no predecessor to announce one. */
   readonly nonce: Nonce | undefined;
   /** `undefined` accepts any sequence number. */
   readonly sequence: number | undefined;

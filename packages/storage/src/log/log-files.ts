@@ -38,10 +38,7 @@ export async function findLogFiles(
   return { segments, spares: usable };
 }
 
-/**
- * Returns the sorted names in a log directory. Throws `DATA_CORRUPTION` if the directory is
- * missing.
- */
+/** Returns the sorted names in a log directory. Throws `DATA_CORRUPTION` if it is missing. */
 export function listLog({ directory, fileSystem }: LogContext): Promise<readonly string[]> {
   return naming("reading", directory, async () => {
     try {
@@ -65,10 +62,7 @@ function checkContiguous(directory: string, segments: readonly number[]): void {
   }
 }
 
-/**
- * Deletes spares of the wrong size or beyond the limit, which were left by a run with different
- * settings.
- */
+/** Deletes spares of the wrong size or beyond the limit, left by a run with other settings. */
 async function usableSpares(
   context: LogContext,
   spares: readonly number[],

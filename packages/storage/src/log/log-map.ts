@@ -14,8 +14,7 @@ export interface RunSlice {
 
 /**
  * Maps durable entries to their location on disk. It holds the retained segments in order, each
- * with the runs that are still part of the log. Invariant: the runs are contiguous from `base` to
- * `last`.
+ * with its live runs. Invariant: the runs are contiguous from `base` to `last`.
  */
 export class LogMap {
   readonly segments: Segment[] = [];
@@ -108,10 +107,7 @@ export class LogMap {
     return slice && { path: slice.segment.path, offset: slice.place.batchOffset };
   }
 
-  /**
-   * Stores the runs read from a previously unread segment, except those that have since been
-   * replaced.
-   */
+  /** Stores the runs of a previously unread segment, except those that have since been replaced. */
   fill(segment: Segment, runs: RunTable): void {
     const at = this.segments.indexOf(segment);
     const end = at < 0 || segment.runs.length === 0 ? 0 : this.#firstAfter(at);
@@ -145,10 +141,9 @@ export class LogMap {
   }
 
   /**
-   * Returns the base that a purge up to `upTo` would leave, or `undefined` if it could remove
-   * nothing. A segment is removed only if at least `tailBytes` of later segments remain. That tail
-   * does not protect segments emptied by a reset, unreadable segments, or any segment before an
-   * unreadable one.
+   * Returns the base after a purge up to `upTo`, or `undefined` if nothing can be removed. A
+   * segment is removed only if at least `tailBytes` of later segments remain. That tail does not
+   * protect segments that were emptied by a reset, are unreadable, or precede an unreadable one.
    */
   purgePoint(upTo: LogIndex, tailBytes: number): LogId | undefined {
     let behind = this.segments.reduce((sum, segment) => sum + segment.end, 0);
@@ -197,10 +192,7 @@ export class LogMap {
     this.#last = base;
   }
 
-  /**
-   * Returns the first index stored after segment `i`, or one past the end of the log if there is
-   * none.
-   */
+  /** Returns the first index stored after segment `i`, or else one past the end of the log. */
   #firstAfter(i: number): number {
     for (let next = i + 1; next < this.segments.length; next++) {
       const runs = this.segments[next]!.runs;

@@ -27,17 +27,11 @@ export class LogReader {
   #buffer: Uint8Array | undefined;
   #segment: Segment | undefined;
   #reader: SegmentReader | undefined;
-  /**
-   * The most recently verified batch in the buffer, cached because readers often fetch a batch in
-   * pieces.
-   */
+  /** The last verified batch in the buffer, cached because batches are often read in pieces. */
   #checked:
     | { readonly segment: Segment; readonly bytes: Uint8Array; readonly offset: number }
     | undefined;
-  /**
-   * Where the last read stopped within a run, so that the next read need not scan from the run's
-   * start.
-   */
+  /** Where the last read stopped in a run, so that the next need not scan from the run's start. */
   readonly #mark = { segment: undefined as Segment | undefined, run: 0, index: 0, at: 0 };
   readonly #tasks = new SerialQueue();
 
@@ -200,8 +194,7 @@ export class LogReader {
       const start = at + ENTRY_LENGTH_BYTES;
       const end = start + getUint32(batch, at);
       let entry = plainEntry(batch, start, end, this.#slab);
-      // Startup reads most runs before V8 has optimized anything, so plain entries take a fast
-      // path.
+      // Plain entries take a fast path, as startup reads most runs before V8 has warmed up.
       if (entry?.index !== index || entry.term !== term) {
         const stored = { path: segment.path, offset: place.batchOffset, bytes: batch };
         entry = new RunDecoder(stored, place.runOffset).decode(index, start, end, this.#slab);

@@ -69,10 +69,7 @@ export class LogReplay {
     return this.#hardState;
   }
 
-  /**
-   * Whether `hardState` is known to be the latest. If not, a newer one may have been in the lost
-   * bytes.
-   */
+  /** Whether `hardState` is known to be the latest. If not, the lost bytes may hold a newer one. */
   get knowsHardState(): boolean {
     return this.#knowsHardState;
   }
@@ -195,10 +192,7 @@ export class LogReplay {
     return segment;
   }
 
-  /**
-   * Detects a file that was copied, renamed or truncated, and so is not the segment its name
-   * claims.
-   */
+  /** Detects a copied, renamed or truncated file that is not the segment its name claims. */
   #checkRecord(file: HeldSegment, { header, record }: SegmentHead): void {
     if (record.ordinal !== file.ordinal) {
       throw dataCorruption(file.path, 0, `it holds segment ${record.ordinal}`);

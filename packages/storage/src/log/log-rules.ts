@@ -8,10 +8,7 @@ import type { LogMap } from "./log-map.js";
  * what some process wrote. Each function describes the first violation, or returns `undefined`.
  */
 
-/**
- * Whether a batch only appends entries of the last term, as nearly all do. Such a batch cannot
- * break a rule.
- */
+/** Whether a batch only appends entries of the last term, as most do. That breaks no rule. */
 export function onlyAppends(changes: readonly LogChange[], log: LogMap | undefined): boolean {
   const change = changes[0];
   if (log === undefined || changes.length !== 1 || change?.kind !== "run") return false;
@@ -82,10 +79,7 @@ export function conflictIn(
   return undefined;
 }
 
-/**
- * Returns the term of entry `first - 1` after applying the first `count` changes to `log`, if
- * known.
- */
+/** Returns the term of entry `first - 1` after the first `count` changes to `log`, if known. */
 function termBefore(
   first: LogIndex,
   changes: readonly LogChange[],

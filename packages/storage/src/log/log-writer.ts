@@ -142,10 +142,7 @@ export class LogWriter {
     this.fail(error);
   }
 
-  /**
-   * A single timer checks every `sealAfterMs` whether the log is idle, which is cheaper than a
-   * timer per write.
-   */
+  /** Checks for an idle log every `sealAfterMs`, which is cheaper than a timer per write. */
   #scheduleSeal(): void {
     const { clock, sealAfterMs } = this.#parts.context;
     this.#lastWriteMs = clock.nowMs();

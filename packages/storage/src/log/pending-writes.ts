@@ -73,10 +73,7 @@ export class PendingWrites {
     if (this.#reset.before < 0) this.#reset = undefined;
   }
 
-  /**
-   * Returns the lowest live index in a pending write, or one past the end of the log if there is
-   * none.
-   */
+  /** Returns the lowest live index in a pending write, or else one past the end of the log. */
   firstIndex(): LogIndex {
     if (this.#reset !== undefined) return (this.#reset.base.index + 1) as LogIndex;
     let first = this.#last + 1;

@@ -148,9 +148,8 @@ export class LogRecovery {
   }
 
   /**
-   * Distinguishes a torn tail from damage. A bad batch was once durable if any valid batch follows
-   * it. The same holds if two more segments exist, because the second is created only after the
-   * first is in use.
+   * Tells a torn tail from damage. A bad batch was once durable if a valid batch follows it, or if
+   * two more segments exist, because the second is created only after the first is in use.
    */
   async #refuseIfDamaged(i: number, offset: number, reader: SegmentReader): Promise<void> {
     const file = this.#files[i]!;
@@ -214,10 +213,7 @@ export class LogRecovery {
     return new SegmentReader(file.path, file.file, () => file.bytes, buffer);
   }
 
-  /**
-   * Returns a progress callback for file `i` that reports at most once per buffer, and at the end
-   * of the file.
-   */
+  /** Returns a progress callback for file `i`. It reports at most once a buffer, and at the end. */
   #progress(i: number): (offset: number) => void {
     const total = sum(this.#files);
     const before = sum(this.#files.slice(0, i));

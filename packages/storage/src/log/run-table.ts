@@ -11,9 +11,8 @@ export interface RunPlace {
 }
 
 /**
- * The runs of one segment in ascending order. Each run extends to the first index of the next. Runs
- * take only 20 bytes each, because a mostly idle log has one batch per sector, or two million per
- * gigabyte.
+ * The runs of one segment in ascending order, each extending to the next. A run takes only 20
+ * bytes, because a mostly idle log has one batch per sector, or two million per gigabyte.
  */
 export class RunTable {
   #first = new Float64Array(initialRuns);

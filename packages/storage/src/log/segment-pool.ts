@@ -60,10 +60,7 @@ export class SegmentPool {
     this.#held = held;
   }
 
-  /**
-   * Prepares segment `ordinal` and resolves when it is ready. Unlike `prepare`, it fails instead of
-   * waiting if the disk is full.
-   */
+  /** Prepares segment `ordinal`. Unlike `prepare`, fails instead of waiting if the disk is full. */
   async provide(ordinal: number): Promise<void> {
     if (this.#held !== undefined) return;
     this.#held = await naming("preparing a segment in", this.#directory, () => this.#make(ordinal));

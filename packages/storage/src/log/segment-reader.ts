@@ -2,10 +2,7 @@ import type { FileHandle } from "../file-system.js";
 import { SECTOR_BYTES } from "../format/log-format.js";
 import { naming } from "../storage-errors.js";
 
-/**
- * Reads a file sequentially through a reused buffer. The result of `view` is valid only until the
- * next `load`.
- */
+/** Reads a file sequentially through a reused buffer. Each `load` invalidates earlier views. */
 export class SegmentReader {
   readonly path: string;
   readonly #file: FileHandle;
@@ -41,10 +38,7 @@ export class SegmentReader {
     return Math.max(0, this.#start + this.#length - offset);
   }
 
-  /**
-   * Loads `length` bytes at `offset`, which must lie before the end, plus as many more as fit in
-   * the buffer.
-   */
+  /** Fills the buffer with at least `length` bytes from `offset`, which must lie before the end. */
   async load(offset: number, length: number): Promise<void> {
     if (length > this.#buffer.length) this.#buffer = new Uint8Array(length);
     const wanted = Math.min(this.#buffer.length, this.#end() - offset);

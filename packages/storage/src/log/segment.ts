@@ -28,15 +28,9 @@ export class Segment {
   readonly runs = new RunTable();
   /** Offset of the next batch. Everything before it is durable. */
   end = 0;
-  /**
-   * Whether the segment holds exactly the entries after `position`, each written once and all of
-   * one term.
-   */
+  /** Whether it holds exactly the entries after `position`, each written once, all of one term. */
   isPlain?: boolean = true;
-  /**
-   * The segment's last entry, set while the segment is unread. `runs` then holds one placeholder
-   * run.
-   */
+  /** The last entry, set while the segment is unread. `runs` then holds one placeholder run. */
   unreadTo?: LogId | undefined;
   /** Whether part of the segment is unreadable. */
   isDamaged?: boolean = false;

@@ -21,10 +21,7 @@ import {
   termRunsOf,
 } from "./memory-log-content.js";
 
-/**
- * The log of a `MemoryStorage`. Persists all queued writes together in a later event-loop
- * iteration.
- */
+/** The log of a `MemoryStorage`. Persists queued writes together in a later event-loop task. */
 export class MemoryLogStore implements LogStore {
   readonly recovered: RecoveredLog;
   readonly #clock: Clock;

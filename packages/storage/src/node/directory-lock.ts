@@ -22,22 +22,13 @@ export interface LockOptions {
   /** False if the directory is known not to support sockets. */
   readonly takesSockets?: boolean;
   readonly system?: LocalSystem;
-  /**
-   * Tries to take the kernel lock on the data directory. If omitted, only the socket protocol is
-   * used.
-   */
+  /** Tries to take the directory's kernel lock. If omitted, only the socket protocol is used. */
   readonly takeKernelLock?: (() => Promise<KernelLock | "held">) | undefined;
-  /**
-   * Makes this a temporary holder, as CLI commands are. Called when an engine is waiting for the
-   * lock.
-   */
+  /** Makes this a temporary holder, like a CLI command. Called when an engine wants the lock. */
   readonly onYield?: (() => void) | undefined;
 }
 
-/**
- * These add up to 2.5 s, which is enough for a holder to notice that its files are gone and restore
- * them.
- */
+/** These add up to 2.5 s, enough for a holder to notice its files are gone and restore them. */
 const retryDelaysMs = [5, 10, 20, 40, 75, 150, 200, 250, 250, 250, 250, 250, 250, 250, 250];
 
 /**
@@ -71,8 +62,7 @@ export async function lockDirectory(
     if (held !== undefined) return held;
     const kernelLock = await options.takeKernelLock?.();
     if (kernelLock !== "held") return await contend(attempt, kernelLock);
-    // The kernel lock's holder is about to publish a socket or release the lock, or has lost its
-    // socket.
+    // The kernel lock's holder has lost its socket, or is about to publish one or to unlock.
     await sleep(system.clock, delayMs);
   }
   return heldBy(undefined);
@@ -140,10 +130,7 @@ async function removeLeftovers(directory: string, { files }: LocalSystem): Promi
   }
 }
 
-/**
- * On Windows, only one process can own a named pipe, and the pipe disappears when that process
- * exits.
- */
+/** On Windows, a named pipe has a single owner and disappears when that process exits. */
 async function lockPipe(directory: string): Promise<LockOutcome> {
   const real = (await fs.realpath(directory)).toLowerCase();
   const name = createHash("sha256").update(real).digest("hex").slice(0, 32);

@@ -99,8 +99,7 @@ export class DirectoryMonitor implements DirectoryLock {
 
   async #release(): Promise<void> {
     this.#timer?.cancel();
-    // Check one last time, so that a guest does not take over a store that was lost since the last
-    // check.
+    // Check once more, so a guest does not take over a store lost since the last check.
     this.#check();
     this.#identity?.close();
     try {

@@ -20,10 +20,7 @@ export class FileLink {
   /** The original target of `#procPath`, on Linux. */
   readonly #target: string | undefined;
 
-  /**
-   * `path` must not go through a descriptor. Without `fd`, this tracks the file currently at
-   * `path`.
-   */
+  /** `path` must not go through a descriptor. Without `fd`, tracks the file now at `path`. */
   constructor(fd: number | undefined, path: string) {
     this.#fd = fd;
     this.#path = path;

@@ -52,10 +52,7 @@ export async function readRecords(
   return [own, isOurCopy ? undefined : legacy].filter((record) => record !== undefined);
 }
 
-/**
- * Returns the record that may belong to the lock socket `name`. Records from 0.2.0 do not name
- * their socket.
- */
+/** Returns the record that may belong to lock socket `name`. Records from 0.2.0 name no socket. */
 export function recordFor(
   records: readonly HolderRecord[],
   name: string,

@@ -40,10 +40,7 @@ export interface LocalSystem {
 export interface PinnedPaths {
   /** Device and inode of the directory. A copy has a different ID. */
   readonly id: string;
-  /**
-   * Maps a path in the data directory to the path to pass to the system. Use the result
-   * immediately.
-   */
+  /** Maps a path in the data directory to one for system calls. Use the result immediately. */
   resolve(path: string): string;
   /** Changes the owner of a newly created file to the owner of the data. */
   adopt(path: string): void;

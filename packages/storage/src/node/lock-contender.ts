@@ -35,10 +35,7 @@ export function heldBy(pid: number | undefined): Held {
   return { kind: "held", holder: `process ${pid}`, isSelf: pid === process.pid };
 }
 
-/**
- * Refuses the lock if a holder on another machine is sending heartbeats, since its socket looks
- * dead from here.
- */
+/** Refuses the lock while a remote holder sends heartbeats, as its socket looks dead from here. */
 export async function findRemoteHolder(contest: Contest): Promise<Held | undefined> {
   const remote = contest.records.filter((record) => !isFromMachine(record, contest.machine));
   if (remote.length === 0) return undefined;

@@ -94,8 +94,7 @@ export class LockHeartbeat {
       await files.rename(unfinished, this.#path);
     } catch (error) {
       if (!isNoSpace(error)) throw error;
-      // Overwrite the old record in place. Otherwise it would name a holder that is gone or appears
-      // frozen.
+      // Overwrite the old record in place, or it would name a dead or seemingly frozen holder.
       const { size } = await files.lstat(this.#path);
       await files.writeFile(this.#path, text.padEnd(size), { flag: "r+" });
     }

@@ -110,10 +110,7 @@ export async function lockFreed(
 const reconnectMs = 50;
 const receivedCharsMax = 16_384;
 
-/**
- * Returns `undefined` if the connection closed without a response, as happens when either side is
- * out of descriptors.
- */
+/** Returns `undefined` if closed without a response, as when either side is out of descriptors. */
 function awaitClose(socket: Socket, signal: AbortSignal): Promise<HolderExit | undefined> {
   socket.unref();
   socket.setEncoding("utf8");

@@ -57,10 +57,7 @@ export class NamedSocket {
     return `${this.#directory}/${name}`;
   }
 
-  /**
-   * Republishes the socket if it was deleted, and resolves to whether it did. Existing connections
-   * stay open.
-   */
+  /** Republishes a deleted socket, and resolves to whether it did. Connections stay open. */
   restore(): Promise<boolean> {
     if (this.#isFinal) return Promise.resolve(false);
     this.#restoring ??= this.#restore().finally(() => {
@@ -167,8 +164,7 @@ export class NamedSocket {
         reject(error);
       };
       server.once("error", onError);
-      // Without `exclusive`, the `node:cluster` primary would own the socket and outlive the
-      // worker.
+      // Without `exclusive`, the `node:cluster` primary owns the socket, outliving the worker.
       server.listen({ path, exclusive: true }, onListening);
     });
   }

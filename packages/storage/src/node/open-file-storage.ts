@@ -18,10 +18,7 @@ export interface NodeFileStorageOptions extends FileStorageTuning {
   readonly fileSystem?: FileSystem;
 }
 
-/**
- * Creates a `FileStorage` on the real file system, without doing any I/O. `directory` may be
- * relative.
- */
+/** Creates a `FileStorage` on the real file system, without I/O. `directory` may be relative. */
 export function nodeFileStorage(
   directory: string,
   options: NodeFileStorageOptions = {},

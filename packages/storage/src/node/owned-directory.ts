@@ -14,17 +14,11 @@ import { PinnedFileSystem } from "./pinned-file-system.js";
 
 /** Options for how an engine claims its data directory. */
 export interface DirectoryClaim {
-  /**
-   * The directory that this process has been using. If set, no other directory is opened or
-   * created.
-   */
+  /** The directory this process has been using. If set, no other is opened or created. */
   readonly directory?: DirectoryRef | undefined;
   /** Whether the directory must already hold a store. */
   readonly needsStore?: boolean | undefined;
-  /**
-   * Makes this a temporary holder, as CLI commands are. Called when an engine is waiting for the
-   * lock.
-   */
+  /** Makes this a temporary holder, like a CLI command. Called when an engine wants the lock. */
   readonly onYield?: (() => void) | undefined;
 }
 
@@ -104,10 +98,7 @@ export class OwnedDirectory {
     }
   }
 
-  /**
-   * Throws after the directory is released, so that a late operation cannot touch whatever is now
-   * at the path.
-   */
+  /** Throws after release, so that a late operation cannot touch whatever is now at the path. */
   #pinnedFiles(): PinnedFileSystem {
     if (this.#pinned === undefined) throw new EngineError("CLOSED", `${this.path} is closed`);
     return this.#pinned.files;
@@ -119,10 +110,7 @@ export class OwnedDirectory {
     return { directory, files };
   }
 
-  /**
-   * Creates the directory. If root creates it inside another user's directory, that user becomes
-   * its owner.
-   */
+  /** Creates the directory. If root does so in another user's directory, that user owns it. */
   async #create(path: string): Promise<void> {
     if (this.#claim.directory !== undefined) return;
     const missing: string[] = [];
@@ -141,8 +129,7 @@ export class OwnedDirectory {
     const { system } = directory;
     let monitor: DirectoryMonitor | undefined;
     try {
-      // A repair builds its result in a subdirectory, which the outer directory's lock already
-      // covers.
+      // A repair builds its result in a subdirectory, which the outer lock already covers.
       if (path !== `${this.path}/${LOCK_NAME}`) return await lockDirectory(path, { system });
       const { onYield, needsStore = false } = this.#claim;
       const options = { system, onYield, takeKernelLock: () => takeKernelLock(directory) };

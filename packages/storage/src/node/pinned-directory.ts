@@ -9,10 +9,7 @@ import { type DataOwner, giveTo, ownerBesidesRoot } from "./data-owner.js";
 import { FileLink, type LinkBreak } from "./file-link.js";
 import { type LocalSystem, localSystem, type PinnedPaths } from "./local-system.js";
 
-/**
- * Identifies a directory that this process has pinned, in a form that can be sent to another
- * thread.
- */
+/** Identifies a directory pinned by this process, in a form that can be sent to another thread. */
 export interface DirectoryRef {
   readonly realPath: string;
   readonly id: string;
@@ -36,10 +33,7 @@ export class PinnedDirectory implements PinnedPaths, DirectoryRef {
   #fd: number | undefined;
   readonly #link: FileLink;
   readonly #owner: DataOwner | undefined;
-  /**
-   * Number of operations in flight. The descriptor must stay open, so that its number is not
-   * reused, until they finish.
-   */
+  /** Operations in flight. They keep the descriptor open, so that its number is not reused. */
   #operations = 0;
   #isClosed = false;
 
@@ -54,9 +48,8 @@ export class PinnedDirectory implements PinnedPaths, DirectoryRef {
   }
 
   /**
-   * Pins the directory at `path`, or the `expected` directory regardless of where `path` now leads.
-   * Rejects with the system error, or with `DATA_DIR_LOST` if the expected directory has been moved
-   * or deleted.
+   * Pins the directory at `path`, or the `expected` one wherever `path` now leads. Rejects with the
+   * system error, or with `DATA_DIR_LOST` if the expected directory was moved or deleted.
    */
   static async open(path: string, expected?: DirectoryRef): Promise<PinnedDirectory> {
     const lost = () => lostError(`the data directory ${path}`, { kind: "moved", to: undefined });
@@ -92,10 +85,7 @@ export class PinnedDirectory implements PinnedPaths, DirectoryRef {
     return new FileLink(fd, this.realPath + path.slice(this.path.length));
   }
 
-  /**
-   * Maps a path to the one to pass to the system. Paths outside the directory are returned
-   * unchanged.
-   */
+  /** Maps a path to one for system calls. Paths outside the directory are returned unchanged. */
   resolve(path: string): string {
     if (!this.#contains(path)) return path;
     if (this.#isClosed) throw new EngineError("CLOSED", `${this.path} is closed`);

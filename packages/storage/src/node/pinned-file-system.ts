@@ -60,8 +60,7 @@ export class PinnedFileSystem implements Omit<FileSystem, "lock"> {
   async rename(from: string, to: string): Promise<void> {
     const directory = this.#directory;
     await this.#use(from, (resolved) => nodeFileSystem.rename(resolved, directory.resolve(to)));
-    // Write these together with the identity, so that a file watcher restarts the program only
-    // once.
+    // Write these with the identity, so that a file watcher restarts the program only once.
     if (to === `${directory.path}/${IDENTITY_NAME}`) this.addCompanionFiles();
   }
 
@@ -115,10 +114,7 @@ export class PinnedFileSystem implements Omit<FileSystem, "lock"> {
     return file;
   }
 
-  /**
-   * Breaks a hard link. Log files are written in place, so a copy made with `cp -al` would
-   * otherwise write into the original.
-   */
+  /** Breaks a hard link, or in-place log writes to a `cp -al` copy would change the original. */
   async #unshare(path: string): Promise<void> {
     const copy = `${path}.tmp`;
     const directory = this.#directory;

@@ -11,10 +11,7 @@ import { isRefusal, refusalProvesDeath, talkTo } from "./socket-path.js";
  */
 export type SocketState = "alive" | "dead" | "unreachable" | "unknown";
 
-/**
- * Connects to the socket that a name in a lock directory resolves to. Rejects if this process is
- * out of descriptors.
- */
+/** Connects to the socket behind a lock name. Rejects if this process is out of descriptors. */
 export async function probeSocket(name: string, system: LocalSystem): Promise<SocketState> {
   const path = await socketBehind(name, system);
   const error = await talkTo(path, system, (socket) =>

@@ -28,10 +28,7 @@ export async function thisMachine({ files, clock }: LocalSystem = localSystem): 
 /** An empty directory, shared by all users. If it is removed, a takeover may wait for one heartbeat timeout. */
 const markerPath = "/tmp/d-engine-machine";
 
-/**
- * Substitutes for the boot ID on systems that have none, using the inode and creation time of a
- * marker directory.
- */
+/** A substitute for a missing boot ID: the inode and creation time of a marker directory. */
 function markerId(): string | undefined {
   let id: string | undefined;
   bestEffort(() => mkdirSync(markerPath));

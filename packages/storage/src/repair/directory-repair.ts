@@ -85,10 +85,7 @@ export class DirectoryRepair {
     return state && fromNewestSnapshot(state, snapshots.good);
   }
 
-  /**
-   * The segment size for a replacement log. It matches the largest existing segment, so that every
-   * entry fits.
-   */
+  /** The segment size for a replacement log: the largest existing one, so that every entry fits. */
   get segmentBytes(): number {
     const segments = this.#findings.log.stretches.flatMap(({ map }) => map?.segments ?? []);
     const sizes = segments.map(({ bytes }) => padToSector(bytes));
@@ -102,9 +99,8 @@ export class DirectoryRepair {
   }
 
   /**
-   * Reads everything in the directory. Rejects with `INVALID_REQUEST` if it is not a data
-   * directory, `DATA_DIR_LOCKED` if a process has it open, or `VERSION_MISMATCH` if it has a newer
-   * format.
+   * Reads the whole directory. Rejects with `INVALID_REQUEST` if it is not a data directory,
+   * `DATA_DIR_LOCKED` if a process has it open, or `VERSION_MISMATCH` if its format is newer.
    */
   static async open(options: FileStorageOptions): Promise<DirectoryRepair> {
     const contexts = resolveOptions(options);
@@ -212,10 +208,7 @@ export class DirectoryRepair {
     return this.#exchange(keptIn, away, take);
   }
 
-  /**
-   * Sets everything aside, leaving an empty data directory. Returns the name of the directory with
-   * the old files.
-   */
+  /** Moves everything out of the data directory. Returns the directory that now holds it. */
   async reset(): Promise<string> {
     return this.#exchange(await this.#begin(), await dataFiles(this.#options), []);
   }

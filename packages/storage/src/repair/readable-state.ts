@@ -45,8 +45,7 @@ export function newestReadableState(
 ): ReadableState | undefined {
   // A complete state must include every snapshot, because any of them may have replaced the log.
   const all = [...snapshots.damaged, ...snapshots.good.map(({ lastIncluded }) => lastIncluded)];
-  // A later stretch may replace entries from an earlier one, which loses data if they were
-  // committed.
+  // A later stretch may replace earlier entries, which loses data if they were committed.
   for (const { map, isPlaced } of log.stretches) {
     if (map === undefined || !isPlaced || map.replayedCommit < map.base.index) continue;
     all.push({ index: map.replayedCommit, term: map.terms.termAt(map.replayedCommit) });
@@ -71,10 +70,7 @@ export function newestReadableState(
   return newest;
 }
 
-/**
- * Returns the same state, starting from the newest of `snapshots` that it includes, as startup
- * would.
- */
+/** Returns the same state, starting from the newest snapshot it includes, as startup would. */
 export function fromNewestSnapshot(
   state: ReadableState,
   snapshots: readonly SnapshotLabel[],

@@ -197,10 +197,7 @@ class LogSurveyor {
     return this.#files.slice(first, end < 0 ? undefined : end);
   }
 
-  /**
-   * Returns the segment to resume in, or `undefined` at a segment's first batch, where reading
-   * starts normally.
-   */
+  /** Returns the segment to resume in, or `undefined` to start normally at its first batch. */
   async #resumed({ file, offset, header }: BatchPosition): Promise<Segment | undefined> {
     if (offset === 0 && header.kind === "segment") return undefined;
     const held = this.#files[file]!;
@@ -244,9 +241,8 @@ class LogSurveyor {
   }
 
   /**
-   * Returns a segment's nonce as announced by its predecessor. If that is lost, uses the nonce of
-   * the batch with the highest sequence number, because leftovers in a recycled file have lower
-   * ones.
+   * Returns a segment's nonce as announced by its predecessor. If that is lost, uses the batch with
+   * the highest sequence number, because leftovers in a recycled file have lower ones.
    */
   async #nonceOf(file: number): Promise<Nonce | undefined> {
     const held = this.#files[file];

@@ -5,10 +5,7 @@ import type { SnapshotContext } from "./snapshot-context.js";
 import { snapshotCorruption } from "./snapshot-errors.js";
 import { checksumName, snapshotName } from "./snapshot-name.js";
 
-/**
- * Writes a snapshot's checksum file atomically and durably, before the snapshot itself is
- * published.
- */
+/** Writes a snapshot's checksum file atomically and durably, before the snapshot is published. */
 export async function writeChecksum(
   { directory, fileSystem }: SnapshotContext,
   lastIncluded: LogId,

@@ -147,10 +147,7 @@ export class FileSnapshotStore implements SnapshotStore {
     return writer;
   }
 
-  /**
-   * Only one snapshot is received at a time. Suspends the previous receiver, or aborts it if it has
-   * a different label.
-   */
+  /** Only one receiver may run. Suspends the previous one, or aborts it if its label differs. */
   async #endReceiver(label: SnapshotLabel): Promise<void> {
     const receiver = this.#receiver;
     if (receiver === undefined || this.#partial === undefined) return;
@@ -183,10 +180,7 @@ export class FileSnapshotStore implements SnapshotStore {
   }
 }
 
-/**
- * Returns the last entry that a snapshot claims to hold. Unreadable content is left for the loader
- * to report.
- */
+/** Returns the last entry a snapshot claims to hold. The loader reports unreadable content. */
 function positionIn(firstBytes: Uint8Array): LogId | undefined {
   const decoder = new SnapshotDecoder();
   try {

@@ -124,10 +124,9 @@ export class FileSnapshotWriter implements SnapshotWriter {
   }
 
   /**
-   * Syncing a large file only at the end would stall the log on the same disk for the whole sync.
-   * Syncs run in the background, so that a slow disk does not leave the network idle. Only one runs
-   * at a time, which limits unsynced data to twice `syncBytes`. A failure surfaces at the next sync
-   * or at the end.
+   * Syncing a large file only at the end would stall the log on the same disk. Syncs run in the
+   * background, so that a slow disk does not idle the network. Only one runs at a time, which
+   * limits unsynced data to twice `syncBytes`. A failure surfaces at the next sync or the end.
    */
   async #syncInBackground(): Promise<void> {
     await this.#syncing;
@@ -149,10 +148,7 @@ export class FileSnapshotWriter implements SnapshotWriter {
     );
   }
 
-  /**
-   * Syncs the content so far. For a received snapshot, also records the progress so that it
-   * survives a crash.
-   */
+  /** Syncs the content so far. For a received snapshot, also makes the progress durable. */
   async #noteProgress(): Promise<void> {
     const { received, hash } = this.#target;
     this.#syncedBytes = this.#bytes;
@@ -179,8 +175,7 @@ export class FileSnapshotWriter implements SnapshotWriter {
     try {
       return await naming("writing", this.#target.path, task);
     } catch (error) {
-      // Report the original failure. Anything that cannot be removed now is removed at the next
-      // start.
+      // Report the original failure. Any leftovers are removed at the next start.
       if (!this.#hasEnded) await this.#discard().catch(() => undefined);
       throw error;
     }

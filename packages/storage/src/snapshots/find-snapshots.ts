@@ -75,10 +75,7 @@ export async function findSnapshots(
   return { complete: labels, partial };
 }
 
-/**
- * Builds a snapshot's label from its checksum file and size, without reading its content. Throws
- * `DATA_CORRUPTION`.
- */
+/** Builds a snapshot's label from only its checksum file and size. Throws `DATA_CORRUPTION`. */
 export async function labelOf(
   context: SnapshotContext,
   lastIncluded: LogId,

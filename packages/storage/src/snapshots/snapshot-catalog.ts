@@ -107,10 +107,7 @@ export class SnapshotCatalog {
     }
   }
 
-  /**
-   * Deletes all snapshots except the newest `kept` and any that are open. Returns how many it
-   * deleted.
-   */
+  /** Deletes all but the newest `kept` snapshots and open ones. Returns how many it deleted. */
   async #removeOlderThan(kept: number): Promise<number> {
     const older = this.#complete.slice(0, -kept);
     const removed = older.filter(

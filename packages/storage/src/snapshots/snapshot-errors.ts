@@ -10,10 +10,7 @@ export function snapshotCorruption(path: string, what: string): FileDamage {
   );
 }
 
-/**
- * Returns the error for a received snapshot that does not match its label. Stored data is
- * unaffected.
- */
+/** The error for a received snapshot that does not match its label. Stored data is unaffected. */
 export function transferCorruption(path: string, what: string): EngineError {
   return new EngineError(
     "DATA_CORRUPTION",
