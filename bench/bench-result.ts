@@ -9,7 +9,7 @@ const FORMAT = 1;
 
 export interface ScenarioResult {
   readonly title: string;
-  /** The baseline subjects, starting with the raw limit. */
+  /** The baseline subjects, starting with the raw limit (a minimal durable store). */
   readonly references: readonly string[];
   readonly measurements: readonly Measurement[];
   readonly notes: readonly string[];

@@ -24,8 +24,8 @@ interface Placed {
 }
 
 /**
- * Warm-up time, in measurement periods. V8 optimizes per-message code only after ten seconds of
- * heavy load, when three nodes reach twice their throughput of the third second.
+ * Warm-up time, in measurement periods. V8 needs ten seconds of heavy load to optimize the
+ * per-message code. By then, three nodes are twice as fast as they were in the third second.
  */
 const warmUpShare = 10;
 /** A single caller takes longer to trigger V8's optimizer: 15,000 to 20,000 puts. */

@@ -16,7 +16,7 @@ export type NodeRequest =
 
 export interface NodeSetup {
   readonly dataDir: string;
-  /** The number of keys to prefill and then put to. */
+  /** The number of keys to prefill and then overwrite. */
   readonly keys: number;
   readonly valueBytes: number;
 }
@@ -36,7 +36,7 @@ export type WatchedKeys = "put" | "others";
 
 export interface ExpiryOptions {
   readonly callers: number;
-  /** The number of keys that expire at about the same moment. */
+  /** The number of keys that expire at about the same time. */
   readonly expiries: number;
 }
 

@@ -7,7 +7,7 @@ const clusters = [
 const operations = ["put", "linearizable read", "eventual read"] as const;
 const sides = { subject: "etcd's client", to: "etcd, own client" } as const;
 
-/** Targets for etcd's client: no slower than etcd with one caller, much faster with 100 or more. */
+/** Targets for etcd's client: match etcd with one caller, and be much faster with 100 or more. */
 export const ETCD_TARGETS: readonly Target[] = clusters.flatMap(({ scenario, where }) => {
   const target = (what: string, figure: Target["figure"], bound: Target["bound"]): Target => {
     const compared = figure === "perSecond" ? "to etcd" : "CPU time of the nodes to etcd's";

@@ -12,7 +12,7 @@ export interface Judgement {
   readonly verdict: Verdict;
   /** Absent if the target was not measured. */
   readonly value?: Estimate;
-  /** The other target whose success makes this one count as reached. */
+  /** The other target whose success makes this target count as reached. */
   readonly by?: string;
   /** Whether other processes used the machine during the run. */
   readonly isDisturbed: boolean;

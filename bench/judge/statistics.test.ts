@@ -12,7 +12,7 @@ describe("median and spread", () => {
   });
 });
 
-it("quantile returns the smallest value that covers the given share", () => {
+it("quantile returns the smallest value at or above the given fraction of all values", () => {
   const values = Array.from({ length: 200 }, (_, n) => 200 - n);
   expect([0, 0.5, 0.99, 1].map((share) => quantile(values, share))).toEqual([1, 100, 198, 200]);
 });
@@ -20,7 +20,7 @@ it("quantile returns the smallest value that covers the given share", () => {
 describe("medianInterval", () => {
   const upTo = (count: number) => Array.from({ length: count }, (_, n) => n + 1);
 
-  // The sign test table at 0.05, relaxed slightly so that five values suffice.
+  // Ranks from the sign test table at p = 0.05, relaxed slightly so that five values suffice.
   it.each([
     { count: 1, low: 1, high: 1 },
     { count: 5, low: 1, high: 5 },

@@ -5,7 +5,7 @@ export function median(values: readonly number[]): number {
   return sorted.length % 2 === 1 ? upper : ((sorted[middle - 1] ?? Number.NaN) + upper) / 2;
 }
 
-/** The smallest value that at least `share` of all values do not exceed. */
+/** Returns the smallest value that is at or above the fraction `share` of all values. */
 export function quantile(values: readonly number[], share: number): number {
   const sorted = [...values].sort((a, b) => a - b);
   return sorted[Math.max(0, Math.ceil(share * sorted.length) - 1)] ?? Number.NaN;
@@ -21,7 +21,9 @@ export interface Interval {
   readonly high: number;
 }
 
-/** Five values, the minimum that we measure, span the true median in 15 of 16 cases. */
+/**
+ * The range of five values, the fewest that we measure, contains the true median in 15 of 16 cases.
+ */
 const missedMax = 1 / 16;
 
 /**

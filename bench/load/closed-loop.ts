@@ -49,7 +49,7 @@ export async function runClosedLoop(
         check(await operate(keys[at]!));
         continue;
       }
-      // When every operation is timed, one clock reading ends one and starts the next.
+      // When every operation is timed, its end time doubles as the start time of the next.
       const beforeMs = inMemory ? performance.now() : lastMs;
       check(await operate(keys[at]!));
       const nowMs = performance.now();

@@ -3,13 +3,13 @@ import { Watchers } from "../coordination/watchers.js";
 import type { LoadFigures } from "./load.js";
 
 export interface EventLoad {
-  /** All watch the same key, so each put yields this many events. */
+  /** All watchers watch the same key, so each put yields this many events. */
   readonly watchers: number;
   readonly durationMs: number;
   readonly valueBytes: number;
 }
 
-/** Enough to keep both sides busy, but too few to fill a buffer. */
+/** Enough puts to keep the writer and watchers busy, but too few to fill a buffer. */
 const putsAheadMax = 16;
 
 /** Puts to a watched key as fast as the watchers keep up, then waits for the last events. */

@@ -32,7 +32,7 @@ describe("an open loop", () => {
     expect(figures.maxMs).toBeGreaterThan(99);
   });
 
-  it("records operations that never started with their age at the end", async () => {
+  it("records the time waited so far for operations that never started", async () => {
     // No operation finishes in time: 2,000 are in flight and the rest wait.
     let calls = 0;
     let end: () => void = () => undefined;

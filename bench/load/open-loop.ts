@@ -19,8 +19,9 @@ const inFlightMax = 2000;
 
 /**
  * Starts operations at a fixed rate and times each from its scheduled start, which avoids
- * coordinated omission. Operations that never started are recorded with their age at the end, so an
- * overloaded subject's percentiles are lower bounds. Rejects with the first failure.
+ * coordinated omission. Operations that never started are recorded with the time they had waited
+ * when the run ended, so an overloaded subject's percentiles are lower bounds. Rejects with the
+ * first failure.
  */
 export async function runOpenLoop(
   operate: Operate,

@@ -8,7 +8,7 @@ export function cpuMicros(pids: readonly number[]): number | undefined {
   try {
     return pids.reduce((sum, pid) => sum + ticksOf(pid) * microsPerTick, 0);
   } catch {
-    return undefined; // no /proc, or the process exited, which the load reports
+    return undefined; // no /proc, or the process exited (the load run reports that)
   }
 }
 

@@ -23,7 +23,7 @@ export function kernelCounts({ pid, threads }: CountedProcess): KernelCounts | u
     const sum = (name: keyof KernelCounts) => each.reduce((total, of) => total + of[name], 0);
     return { wakeUps: sum("wakeUps"), reads: sum("reads"), writes: sum("writes") };
   } catch {
-    return undefined; // no /proc, or the process exited, which the load reports
+    return undefined; // no /proc, or the process exited (the load run reports that)
   }
 }
 

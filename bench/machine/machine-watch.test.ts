@@ -15,7 +15,7 @@ it("computes other processes' CPU use as the total minus our own", () => {
 describe("a run", () => {
   const quiet = { loadBefore: 0.1, loadAfter: 3, others: 0.01, stolen: 0, calibrationSpread: 0.02 };
 
-  it("reports no disturbance on a quiet machine, however high its own load", () => {
+  it("reports no disturbance on a quiet machine, however high the benchmark's own load", () => {
     expect(disturbances(quiet, 2)).toEqual([]);
   });
 

@@ -11,7 +11,10 @@ interface ProfileNode {
   readonly children?: readonly number[] | undefined;
 }
 
-/** The phases of a put in order, then overhead. Idle and profiler time is not charged to it. */
+/**
+ * The phases of a put in execution order, then overhead. Idle and profiler time is not charged to
+ * puts.
+ */
 export const PHASES = [
   "callers",
   "client: limits, encode",

@@ -7,7 +7,7 @@ const copiesBytes = 8192;
 /** Split bursts at this size, so that writing overlaps with collecting the next batch. */
 const cutBytes = 16 * 1024;
 
-/** The value is `slab[start, start + valueBytes)`. A view per value would be too expensive. */
+/** The value is `slab[start, start + valueBytes)`. A subarray per value would cost too much. */
 interface Stored {
   slab: Buffer;
   start: number;

@@ -4,7 +4,7 @@ import { type ScaleStore, WATCHES_MAX } from "./scale-store.js";
 /** A kind of call whose cost must depend on its result or effect, not on the store's size. */
 export interface ScaleRow {
   readonly name: string;
-  /** How the cost may grow with the number of keys. */
+  /** How the cost is allowed to grow with the number of keys. */
   readonly grows: "not" | "with the keys";
   /** Whether CPU time is checked too, not only steps. @defaultValue true */
   readonly isTimed?: boolean | undefined;
@@ -74,8 +74,9 @@ const embedded: readonly ScaleRow[] = [
   {
     name: "delete 5% of the keys with 20 embedded watches",
     grows: "with the keys",
-    // Each watch gets its own event objects. Thousands die young, but the garbage collector must
-    // move tens of thousands, so even a loop that only allocates them exceeds the time limit.
+    // Each watch gets its own event objects. A few thousand objects die young, but tens of
+    // thousands survive and must be copied by the garbage collector, so even a loop that only
+    // allocates them exceeds the time limit.
     isTimed: false,
     calls: 1,
     prepare: async (store) => {

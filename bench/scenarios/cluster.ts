@@ -39,7 +39,7 @@ export const reads: Scenario = {
 };
 
 function putLoads({ callers, scale }: ScenarioContext): readonly Load[] {
-  // On three nodes, the intermediate caller counts show nothing new.
+  // On three nodes, the intermediate caller counts add no information.
   const few = callers.filter((_, at) => at === 0 || at === callers.length - 1);
   return [
     ...few.map((count) => ({ operation: "put", callers: count }) as const),

@@ -51,7 +51,7 @@ async function runFailover({ folder, scale, progress }: ScenarioContext): Promis
     child.once("error", reject);
     child.once("close", resolve);
   });
-  // Exit code 1 means a missed limit. Our own targets judge that.
+  // Exit code 1 means that the tool missed its limit. We check our own targets instead.
   if (code !== 0 && code !== 1) throw new Error(`failover exited with code ${code}`);
   return JSON.parse(Buffer.concat(output).toString()) as FailoverReport;
 }

@@ -12,7 +12,9 @@ import type { Scenario } from "./scenario.js";
 const TIMER = "a timer of 100 ms";
 const ETCD = "etcd, one node";
 const ETCD_LEADER = "etcd, leader of three";
-/** Idle periods last this many load durations, as the kernel counts CPU time in 10 ms units. */
+/**
+ * Idle periods last this many load durations, because the kernel counts CPU time in 10 ms units.
+ */
 const idleShare = 10;
 /** Load durations to wait for startup work and JIT compilation to finish. */
 const settleShare = 3;

@@ -49,8 +49,8 @@ export interface Scale {
 /** A scenario's measurements and explanatory notes. */
 export interface Measured {
   /**
-   * The baseline subjects. The first is the raw limit, or the same subject without the feature
-   * under test.
+   * The baseline subjects. The first is the raw limit (a minimal durable store), or the same
+   * subject without the feature under test.
    */
   readonly references: readonly string[];
   readonly measurements: readonly Measurement[];

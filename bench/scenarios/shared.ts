@@ -7,7 +7,7 @@ import type { Scenario, ScenarioContext } from "./scenario.js";
 const NETWORK = "over loopback TCP";
 const UNCHECKED = "without the check";
 const keys = 10_000;
-/** The number of hosts killed per repetition. */
+/** The number of host processes killed per repetition. */
 const killsShare = 20;
 
 /** Measures a guest's overhead, and the outage after its host is killed. */

@@ -9,9 +9,9 @@ export interface CheckCost {
 }
 
 /**
- * Measures the check, made before every acknowledgment, that the log file still exists. The check
- * is skipped per put, because it costs far less than the disk varies between seconds. Puts are
- * chosen at random, because a write's cost depends on its offset within a page.
+ * Measures the cost of checking, before every acknowledgment, that the log file still exists. The
+ * check is toggled per put, because its cost is far smaller than the second-to-second variation in
+ * disk latency. The toggle is random, because a write's cost depends on its offset within a page.
  */
 export async function measureCheckCost(
   client: EngineClient,

@@ -114,7 +114,7 @@ export class EngineSystem implements System {
     return this.#members.map(({ pid }) => pid);
   }
 
-  /** The process that led during the last load. */
+  /** The process that was the leader during the last load. */
   get asked(): CountedProcess | undefined {
     return this.#asked && { pid: this.#asked.pid, threads: "event loop" };
   }

@@ -17,7 +17,7 @@ const antietcdNotes = [
   "In-memory antietcd loses acknowledged writes in a crash. It shows antietcd's upper limit, and is not comparable with the rest.",
 ];
 
-/** The references for every load, where they were measured. */
+/** The subjects that serve as references for each load that they ran. */
 export const LIMITS: readonly SubjectName[] = ["raw limit", "etcd, own client", "etcd, etcd3"];
 
 /** The third-party systems requested with `--compare`, with the same node count as ours. */

@@ -1,7 +1,7 @@
 import { startProcessSystem } from "./process-system.js";
 import type { System, SystemOptions } from "./system.js";
 
-/** Starts the raw limit as a single-process system. */
+/** Starts the raw limit (a minimal durable store) as a single-process system. */
 export function startRawLimit(options: SystemOptions): Promise<System> {
   const { folder, segmentBytes } = options;
   const target = { kind: "raw", folder, segmentBytes } as const;

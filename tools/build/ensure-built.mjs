@@ -15,7 +15,10 @@ import { bundlePackages } from "./bundle.mjs";
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "..", "..");
 
-/** Set for `npm ci`, so that the checkout's `prepare` script knows that we started it. */
+/**
+ * Set while we run `npm ci`, so that the checkout's `prepare` script knows that we started the
+ * install.
+ */
 const installing = "D_ENGINE_INSTALLING";
 
 /** PID file of the running `npm ci`. */
@@ -52,7 +55,7 @@ export async function ensureBuilt(projects = ["."]) {
   const compiler = join(root, "node_modules", "typescript", "bin", "tsc");
   await runQuietly("tsc -b", process.execPath, [compiler, "-b", ...projects]);
   await bundlePackages();
-  // `import "d-engine"` in the folder of a clone finds this package, as the clone has its name.
+  // Inside a clone, `import "d-engine"` resolves to the root package, which has that name.
   const { joinPackages } = await import("./one-package/join-packages.mjs");
   await joinPackages();
 }
@@ -70,7 +73,7 @@ async function waitForOtherInstall() {
   }
 }
 
-/** An older PID file is ignored, because its PID may have been reused. */
+/** A PID file older than this is ignored, because its PID may have been reused. */
 const installMsMax = 600_000;
 
 /** @param {string} file a PID file */

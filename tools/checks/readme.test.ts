@@ -9,7 +9,7 @@ import { listPaths, readText } from "./tidy/checkout.js";
 /** Set `EXAMPLES=docs/recipes.md,README.md` to check only those pages. */
 const only = process.env.EXAMPLES?.split(",");
 const blocks = readBlocks(listPages().filter((path) => only?.includes(path) ?? true));
-/** One lane per CI processor. */
+/** The number of parallel lanes for running examples: one per CI processor. */
 const lanes = 2;
 /** Generous, for a busy machine. An example normally takes a few seconds. */
 const timeoutMs = 600_000;

@@ -29,7 +29,7 @@ export interface CustomEngineParts<Result> {
   readonly storage: StorageEngine;
   /**
    * The state machine, either empty or in the state left by an earlier run on the same storage.
-   * Only this engine may modify it after the start.
+   * Once the engine has started, nothing else may modify it.
    */
   readonly stateMachine: StateMachine<Result>;
   readonly config?: CustomEngineConfig;
@@ -91,8 +91,8 @@ export class CustomEngine<Result> extends EngineHandle<Result> {
   }
 
   /**
-   * Calls `serve` once and synchronously, when the state machine is as fresh as `consistency`
-   * requires, and resolves to its result.
+   * Waits until the state machine is as fresh as `consistency` requires, calls `serve` once,
+   * synchronously, and resolves to its result.
    *
    * @example
    * const total = await engine.read(() => counter.total, { consistency: "linearizable" });

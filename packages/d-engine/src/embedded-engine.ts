@@ -79,11 +79,11 @@ export class EmbeddedEngine extends EngineHandle<WriteOutcome> {
    * Resolves when local reads are up to date. A single node then accepts writes; in a cluster, use
    * `waitReady` to wait for a leader. If it rejects, nothing is left open.
    *
-   * @throws EngineError `DATA_DIR_LOCKED` if another engine has the directory; `DATA_CORRUPTION`,
-   *   with file and offset, if stored bytes have changed; `VERSION_MISMATCH` if a newer version
-   *   wrote the data; `STORAGE_PERMISSION_DENIED`, `DISK_FULL`, `STORAGE_IO_ERROR`;
-   *   `INVALID_ADDRESS` if the port is in use or the address cannot be used; `INVALID_REQUEST` with
-   *   every setting that is not valid
+   * @throws EngineError `DATA_DIR_LOCKED` if another engine has the directory open;
+   *   `DATA_CORRUPTION`, with file and offset, if stored data is damaged; `VERSION_MISMATCH` if a
+   *   newer version wrote the data; `STORAGE_PERMISSION_DENIED`, `DISK_FULL`, `STORAGE_IO_ERROR`;
+   *   `INVALID_ADDRESS` if the port is in use or the address cannot be used; `INVALID_REQUEST`,
+   *   listing every invalid setting
    * @example
    * // One of three members, each in its own process:
    * const initialCluster = "1=10.0.0.1:9081,2=10.0.0.2:9081,3=10.0.0.3:9081";
@@ -180,8 +180,8 @@ export class EmbeddedEngine extends EngineHandle<WriteOutcome> {
   }
 
   /**
-   * Manages users and roles. This program and its clients may always do everything; callers from
-   * outside need a user once authentication is enabled.
+   * Manages users and roles. This program and its embedded clients always have full access; remote
+   * callers must authenticate once authentication is enabled.
    *
    * @example
    * await engine.auth.addUser("root", { password });
@@ -268,7 +268,7 @@ export class EmbeddedEngine extends EngineHandle<WriteOutcome> {
   }
 }
 
-/** Applies etcd's limits as defaults for those that are not set. */
+/** Fills in unset limits with the defaults that etcd clients expect. */
 function withLimits<Settings extends object>(settings: Settings): Settings {
   const given = Object.entries(settings).filter(([, value]) => value !== undefined);
   return { ...ETCD_LIMITS, ...Object.fromEntries(given) } as Settings;

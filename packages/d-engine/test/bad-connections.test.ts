@@ -60,7 +60,7 @@ describe("compression", () => {
     },
   );
 
-  it("keeps the message of a unary call compressed until the request ends", async () => {
+  it("does not decompress a unary call's message until the request ends", async () => {
     const node = await start();
     const bomb = grpcFrame(gzipSync(Buffer.alloc(4_000_000)), 1);
     const session = node.session();
@@ -69,7 +69,7 @@ describe("compression", () => {
     }
     const held = new RegExp(`requests_unfinished_bytes\\S* ${10 * (bomb.length - 5)}\n`);
     await expect.poll(node.metrics).toMatch(held);
-    // This call is queued for decompression after any that the calls above started.
+    // This call's decompression is queued after any started by the calls above.
     const empty = grpcFrame(gzipSync(Buffer.alloc(0)), 1);
     await node.request(grpc(CHECK, { "grpc-encoding": "gzip" }), empty);
     expect(await node.metrics()).toMatch(held);

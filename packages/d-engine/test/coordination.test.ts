@@ -77,7 +77,7 @@ describe.each(kinds)("recipes over a client that is $name", ({ name, make }) => 
     expect(new Set(tokens).size).toBe(20);
   });
 
-  it("refuse a held lock and reject writes from a holder that lost it", async () => {
+  it("refuse to grant a held lock and reject writes from a holder that lost it", async () => {
     const first = await tryLock(client, `${name}/x`);
     expect(await tryLock(other, `${name}/x`)).toBeUndefined();
     // Simulate a lease that expired without the holder noticing.

@@ -35,7 +35,7 @@ describe.skipIf(process.platform === "win32")("a command with --data-dir", () =>
       start: (dataDir: string) => EmbeddedEngine.start(dataDir, small),
     },
     { owner: "a SharedEngine", start: (dataDir: string) => SharedEngine.start(dataDir, small) },
-  ])("yields to $owner, also after a restart, and continues as its guest", async ({ start }) => {
+  ])("hands over to $owner each time one starts, and continues as its guest", async ({ start }) => {
     const dataDir = await stoppedDirectory();
     const watch = command("watch", "key", "--progress", "--data-dir", dataDir);
     await watch.says(/progress/);
@@ -48,7 +48,7 @@ describe.skipIf(process.platform === "win32")("a command with --data-dir", () =>
     }
   });
 
-  it("yields to d-engine start and keeps its lock", async () => {
+  it("hands over to d-engine start and keeps the lock that the command holds", async () => {
     const dataDir = await stoppedDirectory();
     const job = [process.execPath, "-e", "console.log('working'); setInterval(() => {}, 1000)"];
     const lock = await command("lock", "job", "--data-dir", dataDir, "--", ...job).says(/working/);

@@ -67,7 +67,7 @@ describe.skipIf(process.platform !== "linux")("a copy of a data directory", () =
     },
   );
 
-  it("frees the locks held by the original's processes, for a single node", async () => {
+  it("frees the locks held by the original directory's processes, in a single-node cluster", async () => {
     const dataDir = join(scratchFolder(), "data");
     const holder = await startedProcess(dataDir);
     await holder.call("lock", "job");

@@ -116,13 +116,13 @@ describe.skipIf(process.platform !== "linux")("the lock on a data directory", ()
 });
 
 describe.skipIf(process.platform !== "linux")("a temporary shortage of file descriptors", () => {
-  it("does not close a guest during a takeover", async () => {
+  it("does not close a guest's engine during a takeover", async () => {
     const dataDir = scratchFolder();
     const host = await startedProcess(dataDir);
     const guest = await startedProcess(dataDir);
     await guest.call("exhaustDescriptors");
     await host.end("kill");
-    // Exhaust them again, since closing the connections to the host freed some.
+    // Exhaust the descriptors again, since closing the host connections freed some.
     await expect
       .poll(async () => {
         await guest.call("exhaustDescriptors");
@@ -146,7 +146,7 @@ describe.skipIf(process.platform !== "linux")("a temporary shortage of file desc
     expect(engine.closed).toBeUndefined();
   });
 
-  it("is reported as the cause of a failed start, instead of the disk", async () => {
+  it("is reported as the cause of a failed startup, rather than a disk error", async () => {
     const child = engineProcess(scratchFolder());
     await child.call("exhaustDescriptors");
     await expect(child.call("start")).rejects.toThrow(/EMFILE.*raise ulimit -n$/);

@@ -119,7 +119,7 @@ describe.skipIf(process.platform !== "linux")("a data directory in a project", (
     },
   );
 
-  it("blames the permission model rather than the disk for a failed start", () => {
+  it("reports the permission model, not the disk, as the cause of a failed startup", () => {
     const cwd = project('await (await SharedEngine.start("./data")).close();');
     const flag = process.allowedNodeEnvironmentFlags.has("--permission")
       ? "--permission"
@@ -200,7 +200,7 @@ describe.skipIf(user === undefined)("a script that runs as root (needs root)", (
     await service.call("lock", "job", 15_000);
   });
 
-  it("does not lock the service out with a leftover root-owned temporary file", async () => {
+  it("does not lock the service out by leaving a root-owned temporary file behind", async () => {
     const dataDir = serviceFolder();
     await (await startedProcess(dataDir, { user: user! })).end("exit");
     writeFileSync(join(dataDir, ".starts.tmp"), "", { mode: 0o600 });

@@ -26,7 +26,7 @@ it("restarts with the same configuration after the machine is renamed", async ()
   await expect(elsewhere).rejects.toThrow('this machine, "renamed"');
 });
 
-it("lets a node beyond the pattern's range join the initial members without changing its settings", async () => {
+it("lets a node outside the pattern's range join with the same initialCluster setting", async () => {
   let port = await freePort();
   for (let next = await freePort(); next !== port + 1; next = await freePort()) port = next;
   const initialCluster = `127.0.0.1:{${port}..${port}}`;

@@ -97,7 +97,7 @@ describe("join", () => {
   it("retries as the same node after a crash between the join response and saving the identity", async () => {
     const base = temporaryDirectory();
     const at = [`127.0.0.1:${await freePort()}`, `127.0.0.1:${await freePort()}`];
-    // The leader notifies a removed node for this long, so allow for a busy machine.
+    // The leader keeps notifying a removed node for this long, so allow for a busy machine.
     const electionTimeoutMs = 3_000;
     const founding = { dataDir: join(base, "1"), listen: at[0], nodeId: 1, electionTimeoutMs };
     const first = await start(founding);

@@ -57,7 +57,7 @@ class Trio implements AsyncDisposable {
     rmSync(join(this.#base, String(id)), { recursive: true });
   }
 
-  /** Restarts these nodes at new addresses, which all later starts use. */
+  /** Restarts these nodes at new addresses, which they keep on later restarts. */
   async move(...ids: readonly number[]): Promise<void> {
     await Promise.all(ids.map((id) => this.of(id).close()));
     for (const id of ids) this.#addresses[id - 1] = `127.0.0.1:${await freePort()}`;
@@ -134,7 +134,7 @@ describe("replacing a member manually", () => {
 });
 
 describe("two of three members that lost their directories", () => {
-  it("wait for a leader and never respond without the third member's data", async () => {
+  it("wait for a leader and never serve requests without the third member's data", async () => {
     await using trio = await Trio.start({ replaceAfterMs: 1_000 });
     await trio.lose(1);
     await trio.lose(2);

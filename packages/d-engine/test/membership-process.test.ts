@@ -80,7 +80,8 @@ describe("a node that was removed", () => {
       expect(await nodes.run("member", "remove", "3", ...endpoints)).toMatchObject({ status: 0 });
       const { status, stderr } = await nodes.start(3).ended;
       expect(status).toBe(6);
-      // It learns from another member, or from a snapshot sent while the leader still tracks it.
+      // The node finds out from another member, or from a snapshot sent while the leader still
+      // tracks it.
       const expected =
         /^d-engine: .*node 3 was removed .*(as reported by another member|or earlier)/m;
       expect(stderr).toMatch(expected);

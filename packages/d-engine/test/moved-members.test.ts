@@ -131,7 +131,7 @@ describe("a cluster whose members move", () => {
         await expect
           .poll(async () => (await client.listMembers()).map(({ address }) => address))
           .toContain(listen);
-        // Until then, the two moved members know each other only through the first.
+        // Until the address is recorded, the two moved members know each other only through node 1.
         const recorded = `recorded that node ${id} is at ${listen}`;
         await expect.poll(() => lines.includes(recorded), { timeout: 10_000 }).toBe(true);
       }

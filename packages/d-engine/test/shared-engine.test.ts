@@ -155,7 +155,7 @@ describe("processes that share a directory", () => {
     expect(processes.errors.join("\n")).toContain(expected);
   });
 
-  it("hand over leadership immediately when its holder is killed, whether host or guest", async () => {
+  it("hand over leadership immediately when the leader is killed, whether it is the host or a guest", async () => {
     // The lease lasts a minute, so waiting for it to expire would time out this test.
     const contenders = [processes.start("lead"), processes.start("lead"), processes.start("lead")];
     for (let leaders = 1; leaders <= 3; leaders++) {
@@ -176,7 +176,7 @@ describe("processes that share a directory", () => {
 });
 
 describe("SharedEngine", () => {
-  it("shares one engine between two starts in a process until both are closed", async () => {
+  it("shares one engine between two start calls in a process until both handles are closed", async () => {
     const engines = await Promise.all([1, 2].map(() => SharedEngine.start(directory)));
     const [one, other] = engines as [SharedEngine, SharedEngine];
     expect(one.host).toMatchObject({ pid: process.pid, isSelf: true });

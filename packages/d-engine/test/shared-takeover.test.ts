@@ -65,7 +65,7 @@ describe("the next host of a shared directory", () => {
     expect(processes.errors).toEqual([]);
   });
 
-  it("holds back its own calls during startup and sends them once it is serving", async () => {
+  it("defers its own calls during startup and sends them once it is serving", async () => {
     const dataDir = newDirectory();
     const steps: string[] = [];
     await using first = await EmbeddedEngine.start(dataDir);

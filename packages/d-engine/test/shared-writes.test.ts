@@ -89,12 +89,12 @@ describe.skipIf(process.platform === "win32")("a write through a SharedEngine", 
 });
 
 describe.skipIf(process.platform === "win32")("leases that are tied to a process", () => {
-  it("include only those that it created and keeps alive", async () => {
+  it("include only those with a generated ID that the process keeps alive", async () => {
     const dataDir = scratchFolder();
     await using engine = await SharedEngine.start(dataDir, small);
     const client = engine.client();
     await client.grantLease(60_000, { keepAlive: false });
-    // Another process may be using the same ID by the time this one is found dead.
+    // Another process may be using the same ID by the time this process is found dead.
     await client.grantLease(60_000, { id: 4711 });
     const own = await client.grantLease(60_000);
     const list = readdirSync(join(dataDir, "lock")).find((name) => name.endsWith(".leases"))!;

@@ -6,7 +6,7 @@ import { NodeProcesses } from "./node-processes.js";
 const ids = [1, 2, 3];
 const value = new Uint8Array(20_000);
 
-/** Writes keys until the store is full, and returns their number. */
+/** Writes keys until the store is full, and returns how many were written. */
 async function fill(client: EngineClient): Promise<number> {
   for (let keys = 0; ; keys++) {
     try {
@@ -19,7 +19,7 @@ async function fill(client: EngineClient): Promise<number> {
 }
 
 describe("a cluster whose members have different memory quotas", () => {
-  it("enforces the smallest quota, frees space on deletes, and restarts when full", async () => {
+  it("enforces the smallest quota, frees space on deletes, and can restart with a full store", async () => {
     await using nodes = await NodeProcesses.of(3);
     const start = (): Promise<unknown> =>
       Promise.all(

@@ -28,7 +28,7 @@ describe.skipIf(process.platform === "win32")("a command that hosts a directory"
 
     const place = await HostElection.open({ dataDir, isTemporary: true });
     const engine = place.engine as EmbeddedEngine;
-    // Compaction is decided in the same tick that logs the time.
+    // The tick that appends a time entry also decides whether to compact.
     await expect.poll(() => engine.metrics().timeEntries).toBeGreaterThan(1);
     await place.close();
     const args = ["get", "k/0", "--rev", "1", "--data-dir", dataDir];

@@ -114,7 +114,7 @@ describe.each(TRANSPORTS)("limits on $name", (transport) => {
     await node.store.put("large", Buffer.alloc(MiB, 1));
     const caller = await node.open();
     caller.raw.socket.pause();
-    // Far more than the kernel buffers.
+    // Far more data than the kernel can buffer.
     for (let count = 0; count < 50; count++) caller.send(transport.read("large"));
     caller.send(transport.put("last", small));
     await expect.poll(() => node.metric(limit("slow_reader_ms"))).toBeGreaterThan(0);
@@ -125,7 +125,7 @@ describe.each(TRANSPORTS)("limits on $name", (transport) => {
     await node.servesPut();
   });
 
-  // The console has smaller limits of its own: 512 KiB for a request, and it shortens values.
+  // The console has lower limits of its own: it caps requests at 512 KiB and truncates values.
   describe.skipIf(transport === OPERATORS_PORT)("for large messages", () => {
     it("rejects a response beyond answerBytesMax", async () => {
       const node = await start({ answerBytesMax: 16 * KiB });
@@ -137,7 +137,8 @@ describe.each(TRANSPORTS)("limits on $name", (transport) => {
 
     it("limits the memory of unfinished requests across all connections", async () => {
       const node = await start({});
-      // Within one window of HTTP/2, and about the same size when compressed or in base64.
+      // Fits in one HTTP/2 flow-control window, and stays about the same size when compressed or
+      // base64-encoded.
       const request = transport.put("k", randomBytes(1.4 * MiB));
       for (let bytes = 0; bytes < 132 * MiB; bytes += request.body.length) {
         (await node.open()).begin(request);

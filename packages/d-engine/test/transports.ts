@@ -46,14 +46,18 @@ export class Caller {
     onTestFinished(() => raw.close());
     if (version === "HTTP/2") {
       raw.greet();
-      // The largest windows, so that only the node's own limits hold its responses back.
+      // Use the largest flow-control windows, so that only the node's own limits throttle its
+      // responses.
       raw.send(frame(FRAME.SETTINGS, 0, 0, Buffer.from("00047fffffff", "hex")));
       raw.send(frame(FRAME.WINDOW_UPDATE, 0, 0, Buffer.from("7f000000", "hex")));
     }
     return new Caller(raw, version);
   }
 
-  /** The newest bytes from the node. Its HPACK encoder does not use Huffman codes, so headers are readable. */
+  /**
+   * The bytes most recently received from the node. Its HPACK encoder does not use Huffman codes,
+   * so headers are readable.
+   */
   get text(): string {
     return this.raw.received.toString("latin1");
   }

@@ -21,7 +21,7 @@ export function joinTypes(entries, ownFile) {
   const offered = Object.values(entries).flatMap((path) => [
     ...declarations.exportsOf(path).values(),
   ]);
-  // Exported types get first pick of names, so compiler errors show the names that users know.
+  // Exported types are named first, so compiler errors show the names that users know.
   const names = namesFor([...offered.map(({ target }) => idOf(target)), ...places.keys()]);
   const files = new Map([...Object.keys(entries), shared].map((name) => [name, new Output(name)]));
   /** @param {Output} file @param {Target} target */

@@ -23,7 +23,7 @@ describe("the package d-engine", () => {
     }
   });
 
-  it("has the same entry points in the single package, also in typesVersions", () => {
+  it("has the same entry points in the all-in-one package, including in typesVersions", () => {
     const subpaths = Object.keys(main!.exports!).filter((path) => path !== "./internal");
     expect(Object.keys(all!.exports!)).toEqual([...subpaths, "./package.json"]);
     const deeper = subpaths.slice(1).map((path) => path.replace("./", ""));

@@ -1,5 +1,6 @@
 /**
- * Records what a release promises, from a clean build of its commit. See docs/releasing.md.
+ * Records a release's compatibility baseline from a clean build of its commit. See
+ * docs/releasing.md.
  *
  *   node tools/checks/compatibility/record-main.mjs VERSION
  */

@@ -25,7 +25,7 @@ async function expectOneConfiguration(hosts: readonly string[], given: Environme
   expect(members).toEqual(
     hosts.map((host, at) => ({ id: at + 1, address: `${host}:9081`, joins: 0 })),
   );
-  // These hosts are exactly the initial members: any further host joins instead.
+  // These hosts are exactly the initial members; any additional host joins the cluster instead.
   const further = hosts[0]!.replace("1", String(hosts.length + 1));
   expect(memberOn(further, environment)).toMatchObject({ joins: hosts.length });
   await settingsOf({ args: ["start"], environment });

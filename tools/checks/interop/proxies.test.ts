@@ -69,7 +69,7 @@ for (const program of ["nginx", "haproxy"] satisfies ProxyProgram[]) {
     });
 
     it.runIf(program === "nginx")(
-      "refuses a write over 1 MiB without failing its neighbors",
+      "rejects a write over 1 MiB without failing the writes before and after it",
       async () => {
         await using client = await connectThrough(proxy);
         const before = client.put("before", "v");
@@ -84,15 +84,18 @@ for (const program of ["nginx", "haproxy"] satisfies ProxyProgram[]) {
       },
     );
 
-    it.runIf(program === "nginx")("loses no call to the GOAWAY after 1000 requests", async () => {
-      await using client = await connectThrough(proxy, { session: false });
-      const first = await client.put("unary", "");
-      const callers = Array.from({ length: 50 }, async () => {
-        for (let at = 0; at < 22; at += 1) await client.put("unary", "v");
-      });
-      await Promise.all(callers);
-      expect((await client.put("unary", "")).revision).toBe(first.revision + 1_101);
-    });
+    it.runIf(program === "nginx")(
+      "loses no calls when nginx sends GOAWAY after 1000 requests",
+      async () => {
+        await using client = await connectThrough(proxy, { session: false });
+        const first = await client.put("unary", "");
+        const callers = Array.from({ length: 50 }, async () => {
+          for (let at = 0; at < 22; at += 1) await client.put("unary", "v");
+        });
+        await Promise.all(callers);
+        expect((await client.put("unary", "")).revision).toBe(first.revision + 1_101);
+      },
+    );
 
     it("keeps writes, a watch and a lease going when the leader is killed", async () => {
       await using client = await connectThrough(proxy);
@@ -134,7 +137,7 @@ for (const program of ["nginx", "haproxy"] satisfies ProxyProgram[]) {
       expect(await client.getString("leased")).toBe("v");
     });
 
-    it("names the cause when the proxy reaches no node", async () => {
+    it("reports the cause when the proxy cannot reach any node", async () => {
       const closedPort = `127.0.0.1:${await freePort()}`;
       await using alone = await ReverseProxy.start(program, join(folder, "alone"), [closedPort]);
       await using client = connectLazily([alone.address], { ...patient, timeoutMs: 500 });

@@ -17,7 +17,9 @@ import { userTools } from "./user-tools.js";
 const root = join(import.meta.dirname, "..", "..", "..");
 const timeoutMs = 900_000; // installing from a git URL builds everything
 
-/** No rc files, and interactive, because interactive zsh does not treat `#` as a comment. */
+/**
+ * Skip rc files, and run interactively, because interactive zsh does not treat `#` as a comment.
+ */
 const shells = { bash: ["--norc", "--noprofile", "-i"], zsh: ["-f", "-i"] } as const;
 type ShellName = keyof typeof shells;
 

@@ -86,7 +86,7 @@ describe("the package archives", () => {
 
 describe("an installation", () => {
   it(
-    "pulls in no server code for the client alone",
+    "pulls in no server code when only the client is installed",
     async () => {
       const alone = new UserProject({ folder: join(folder, "client"), packages, registry });
       await alone.install("@d-engine/client");

@@ -88,10 +88,13 @@ function allFences(markdown: string): Fence[] {
   }));
 }
 
-/** Blocks that share a folder, a node and background processes. Scenes are independent. */
+/**
+ * A scene is a group of blocks that share a folder, a node and background processes. Scenes are
+ * independent of each other.
+ */
 export type Scene = readonly Block[];
 
-/** Groups the `run` and `save` blocks into scenes. */
+/** Groups the `run` and `save` blocks into scenes (groups that share state). */
 export function scenesOf(blocks: readonly Block[]): Scene[] {
   const scenes: Block[][] = [];
   for (const block of blocks.filter(({ mark }) => mark === "run" || mark === "save")) {

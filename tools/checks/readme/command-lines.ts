@@ -7,8 +7,9 @@ const prefixes =
   /^(?:(?:npx|exec|do|then|else|time|sudo|!|if|while)\s+|[A-Za-z_]\w*=(?:"[^"]*"|'[^']*'|\S*)\s+|[({]\s*)+/;
 
 /**
- * Finds unknown commands, unknown options and invalid values in a script's d-engine commands, and
- * npm scripts missing from `npmScripts`, if given. Runs nothing. Variables count as `1`.
+ * Finds unknown commands, unknown options and invalid values in a script's d-engine commands. If
+ * `npmScripts` is given, also finds npm scripts that are not in it. Runs nothing. Shell variables
+ * are replaced with `1`.
  */
 export async function findBadCommands(
   script: string,

@@ -6,8 +6,8 @@ import { runCli } from "../../../packages/d-engine/dist/cli/run-cli.js";
 const streams = processIo();
 
 /**
- * Runs the CLI commands that `forward-main.mjs` sends over a Unix socket. A lane's scripts run one
- * at a time, so it is safe to change this process's directory and environment.
+ * Runs the CLI commands that `forward-main.mjs` sends over a Unix socket. Each server gets one
+ * script at a time, so it is safe to change this process's directory and environment.
  *
  * @param {string} socketPath
  */

@@ -3,7 +3,7 @@
  * Sends each example's output or error to the parent.
  *
  * This process must exit on its own when the parent disconnects. An example that leaves a handle
- * open would hang for a reader too.
+ * open would also hang for a reader who runs it.
  */
 import { pathToFileURL } from "node:url";
 import { StandaloneEngine } from "d-engine";

@@ -15,15 +15,15 @@ const shownAddress = "127.0.0.1:9081";
 const extensions: Readonly<Record<string, string>> = { ts: "ts", js: "mjs" };
 
 /**
- * Type-checks and compiles all programs of the pages together, then runs `lanes` scenes at a time.
- * Addresses in the examples are replaced with free ones.
+ * Type-checks and compiles all programs of the pages together, then runs `lanes` scenes (groups of
+ * blocks) at a time. Addresses in the examples are replaced with free ones.
  */
 export class Rehearsal {
   /** Temporary folder, removed by `end`. */
   readonly folder: string;
   readonly #outcomes = new Map<Block, PromiseWithResolver>();
   readonly #scenes: readonly Scene[];
-  /** For each block, maps the addresses shown to the free ones that its scene uses. */
+  /** For each block, maps the addresses shown in the docs to the free ones that it runs with. */
   readonly #addresses = new Map<Block, ReadonlyMap<string, string>>();
   readonly #blocks: readonly Block[];
   readonly #files: ReadonlyMap<string, string>;

@@ -4,10 +4,15 @@ import { delimiter, join } from "node:path";
 import type { Readable, Writable } from "node:stream";
 import { exampleTimeoutMs, type Outcome } from "./example-host.js";
 
-/** Long-running or spawning commands, which need their own process. The lane runs all others. */
+/**
+ * Commands that need their own process because they run for a long time or spawn children. All
+ * others are forwarded to the command server.
+ */
 const processes = "start|watch|lock|elect";
 
-/** Installs shims for `d-engine`, `node` and `npx`, the last without npm's one-second startup. */
+/**
+ * Installs shims for `d-engine`, `node` and `npx`. The `npx` shim skips npm's one-second startup.
+ */
 export function installCommands(folder: string, cli: string): void {
   mkdirSync(folder, { recursive: true });
   const forward = join(import.meta.dirname, "forward-main.mjs");
@@ -33,7 +38,9 @@ export interface ShellOptions {
   readonly environment: Readonly<Record<string, string>>;
 }
 
-/** One shell for all scripts of a scene, so that variables and jobs persist as for a reader. */
+/**
+ * One shell for a group of scripts, so that variables and jobs persist as in a reader's terminal.
+ */
 export class Shell {
   readonly #options: ShellOptions;
   #child: ChildProcessByStdio<Writable, Readable, null> | undefined;

@@ -9,7 +9,10 @@ const byName = /\brule:[\s*/#]+([a-z]+(?:-[a-z]+)+)/g;
 const byNumber =
   /\b(?:[Rr]ules? [A-Z]\d+|[Ss]cenarios? \d+|R\d{1,2})\b|\b(?:RULES|WIRE|FAULTS|HOUSE|MEMBERS|PROCESSES|STYLE)\.md/g;
 
-/** Finds citations that a reader cannot look up: unknown rule names, numbers and outside documents. */
+/**
+ * Finds citations that a reader cannot look up: unknown rule names, rules cited by number, and
+ * external documents.
+ */
 export function findBadCitations(
   path: string,
   text: string,

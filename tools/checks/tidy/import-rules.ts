@@ -26,7 +26,7 @@ export const ARROWS: Readonly<Record<string, readonly string[]>> = {
   coordination: ["core", "client"],
   // Adapters receive a client and never start an engine.
   adapters: ["core", "client", "coordination"],
-  // A member without sockets, files or clocks, so that the simulator can run it.
+  // A cluster member that uses no sockets, files or clocks, so that the simulator can run it.
   node: ["core", "codec", "kv", "proto", "rpc", "client"],
   // The etcd API on top of a node. It opens no sockets.
   etcd: ["core", "codec", "kv", "proto", "rpc", "client", "node"],

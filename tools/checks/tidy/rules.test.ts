@@ -190,7 +190,7 @@ describe("findForbiddenDependencies", () => {
 });
 
 describe("findCycles", () => {
-  it("reports a cycle once, also through re-exports", () => {
+  it("reports a cycle once, even through re-exports", () => {
     const found = findCycles([
       sourceFile("a.ts", 'import { type B, b } from "./x/b.js";'),
       sourceFile("x/b.ts", 'export { c } from "../c.js";'),

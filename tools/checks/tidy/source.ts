@@ -37,7 +37,7 @@ export function lineAt(text: string, offset: number): number {
   return line;
 }
 
-/** Reports every match of `pattern` (flag `g`) in one view of a file. */
+/** Reports every match of `pattern` (flag `g`) in either a file's code or its comments. */
 export function matches(
   file: SourceFile,
   view: "code" | "comments",

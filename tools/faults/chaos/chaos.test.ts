@@ -49,7 +49,8 @@ describe("three nodes that are killed, paused, partitioned and restarted under l
 
   it("fail the check when one read in ten is falsified", async () => {
     const report = await run("sabotage", {
-      // Allow for dozens of reads even on a slow machine, as not every false read is detectable.
+      // Allow time for dozens of reads even on a slow machine, as not every falsified read is
+      // detectable.
       minutes: 0.15,
       sabotage: true,
       faults: ["pause leader", "kill leader"],

@@ -110,7 +110,10 @@ class ChaosRun {
   #membership: MembershipRun | undefined;
   #coordination: CoordinationRun | undefined;
   #etcd: EtcdRun | undefined;
-  /** The run's length when overtime began. Targets use it, so that a slow machine can catch up. */
+  /**
+   * The run's length when overtime began. Coverage targets are based on it, so that a slow machine
+   * can catch up.
+   */
   #dueSeconds: number | undefined;
   #rounds = 0;
 

@@ -1,4 +1,7 @@
-/** Requests at the size limits, and costly ones that descriptors miss, such as encoded commands. */
+/**
+ * Requests at the size limits, and costly requests that cannot be derived from the protobuf
+ * descriptors, such as encoded commands.
+ */
 import { fromJson, toBinary } from "@bufbuild/protobuf";
 import { TxnRequestSchema } from "@d-engine/proto/etcd";
 import { field, filled, varint } from "./shapes.mjs";

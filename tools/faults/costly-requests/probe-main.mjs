@@ -1,6 +1,6 @@
 /**
  * Preloaded into the node under test. Replies to each parent message with the longest event-loop
- * iteration since the previous one, in main-thread CPU time, and the peak growth of resident
+ * iteration since the previous message, in main-thread CPU time, and the peak growth of resident
  * memory.
  */
 import { readFileSync, writeFileSync } from "node:fs";

@@ -1,13 +1,13 @@
 import type { Journal, State, StoreView, Write } from "./journal.js";
 
 /**
- * Checks the store after a restart against the store before the killed process ran and the results
- * of the writes in between. Returns one line per broken guarantee.
+ * Checks the store after a restart against its state before the killed process ran (`base`) and the
+ * results of the writes made in between. Returns one line per broken guarantee.
  *
  * Values are unique, so a key's state identifies the write that set it. A state is allowed if some
  * order of the writes that respects real time ends with it:
  *
- * - the base, if no change of the key was acknowledged;
+ * - the value in `base`, if no change to the key was acknowledged;
  * - the value of an acknowledged write, if no acknowledged change started after it returned;
  * - the value of a write of unknown outcome.
  *
@@ -42,7 +42,7 @@ function checkKey(base: State, writes: readonly Write[], found: State): string |
   if (possible) return undefined;
   const last = changes.reduce((latest, { called }) => Math.max(latest, called), 0);
   const makers = changes.filter(({ sets }) => sets === found);
-  // A key may be deleted several times. Any delete without a certain successor will do.
+  // A key may be deleted several times. Accept any delete that no later change definitely followed.
   if (makers.some(({ returned }) => returned > last)) return undefined;
   if (found === base && changes.length === 0) return undefined;
   const newest = changes.find(({ called }) => called === last);

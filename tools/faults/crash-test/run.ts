@@ -108,13 +108,14 @@ class Run {
   }
 
   /**
-   * Kills the node at a random time after the first acknowledgment, so that every round has one.
+   * Kills the node at a random time after the first acknowledgment, so that every round has an
+   * acknowledged write.
    */
   async #loadAndKill(node: NodeProcess, client: EngineClient, life: number): Promise<void> {
     const stop = new AbortController();
     const abandon = new AbortController();
     const first = new AbortController();
-    setMaxListeners(0, abandon.signal); // every call listens
+    setMaxListeners(0, abandon.signal); // every call adds an abort listener
     const load = runWorkload({
       client,
       journal: this.#journal,

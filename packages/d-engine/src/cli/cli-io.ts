@@ -4,7 +4,7 @@ import type { LogStream } from "./log-sink.js";
 export interface CliIo {
   /** Writes command output to stdout. */
   out(text: string | Uint8Array): void;
-  /** Writes one line of human-readable error or note to stderr. */
+  /** Writes a one-line error or note to stderr. */
   err(line: string): void;
   /** The stream that `err` writes to, for logging that must not block on a slow reader. */
   readonly log: LogStream;

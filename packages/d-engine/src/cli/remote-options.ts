@@ -95,7 +95,7 @@ async function withConnection<Connection extends AsyncDisposable, Result>(
   const given = await connectOptions(options);
   const run = async (endpoints: readonly string[], lost?: AbortSignal): Promise<Result> => {
     await using connection = await open(endpoints, given);
-    // Closing ends the command's locks and watches.
+    // Closing the connection releases the command's locks and ends its watches.
     lost?.addEventListener("abort", () => void connection[Symbol.asyncDispose]());
     lost?.throwIfAborted();
     return await use(connection, lost);

@@ -106,7 +106,8 @@ function remedyLines(report: RepairReport, dataDir: string): readonly string[] {
 }
 
 /**
- * Explains how to rejoin. A voter that lost acknowledged entries could elect a leader without them.
+ * Explains how to rejoin. A voter that lost acknowledged entries could otherwise help elect a
+ * leader that lacks them.
  */
 function rejoin(report: RepairReport, directory: string, repair: string): readonly string[] {
   const { nodeId, members } = report;

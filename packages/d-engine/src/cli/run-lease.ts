@@ -71,7 +71,7 @@ export async function listLeases(options: RemoteOptions, io: CliIo): Promise<Exi
   return EXIT.ok;
 }
 
-/** Renews a lease and prints each renewal until stopped. The lease then runs out normally. */
+/** Renews a lease and prints each renewal until stopped. The lease then expires normally. */
 export async function keepLeaseAlive(
   id: number,
   options: RemoteOptions & { readonly once: boolean },

@@ -22,7 +22,7 @@ interface Done {
   readonly keptIn: string | undefined;
 }
 
-/** Only the directory's owner may repair it: the node could not read files that root creates. */
+/** Only the directory's owner may repair it: the node could not read files created by root. */
 async function requireOwner({ dataDir, apply, reset }: RepairCommandOptions): Promise<void> {
   if (!apply && !reset) return;
   const owner = await stat(dataDir).then(

@@ -25,7 +25,7 @@ async function runRandomFaults(seed: number, kind: World): Promise<void> {
 }
 
 /**
- * Kills the host of three processes, then injects `fault` into one guest after `afterSteps`.
+ * Starts three processes, kills the host, then injects `fault` into one guest after `afterSteps`.
  * Returns whether the takeover had already finished.
  */
 async function disturb(fault: Fault, afterSteps: number): Promise<boolean> {
@@ -47,8 +47,8 @@ async function disturb(fault: Fault, afterSteps: number): Promise<boolean> {
 }
 
 /**
- * Stops the host of three processes and, after `afterSteps`, freezes it long enough for a takeover.
- * Returns whether it had already finished stopping.
+ * Starts three processes and stops the host. After `afterSteps`, freezes the host long enough for a
+ * takeover. Returns whether it had already finished stopping.
  */
 async function endLate(fault: Fault, afterSteps: number): Promise<boolean> {
   const random = seededRandom(afterSteps);

@@ -45,7 +45,7 @@ export interface HostElectionConfig extends SharedConfig {
 const retryMs = 1_000;
 /** The retry delay while the directory is locked but its holder is unreachable. */
 const hiddenHostRetryMs = 100;
-/** Roughly how long a guest needs to become visible as the next host. */
+/** Roughly how long a guest needs to take over and be seen as the new host. */
 const takeoverStaggerMs = 25;
 /** Delays a CLI command's takeover so that engines go first. */
 const temporaryDelayMs = 300;
@@ -65,7 +65,7 @@ const permanent: ReadonlySet<string> = new Set([
  */
 export class HostElection implements SharedSurroundings {
   readonly host = new HostSource();
-  /** Resolves on close, to the error if it failed. */
+  /** Resolves on close, to the error that caused it, if any. */
   readonly closed: Promise<Error | undefined>;
   readonly exactlyOnce: boolean;
   readonly #config: HostElectionConfig;
@@ -217,7 +217,7 @@ export class HostElection implements SharedSurroundings {
       needsStore: this.#hasServed || isTemporary,
       ...(isTemporary && { onYield: stop }),
     };
-    // Retries by waiting calls would slow down the very startup they are waiting for.
+    // Hold back retries of pending calls, which would slow the startup they are waiting for.
     for (const guest of this.#guests) guest.expectRetry();
     try {
       const given = { ...config, dataDir: this.#joined.path, claim };
@@ -258,7 +258,7 @@ export class HostElection implements SharedSurroundings {
 
   /** Acts only as a guest, for a process with `mayHost: false`. */
   async #visitOnly(directory: GuestDirectory | undefined): Promise<void> {
-    // A record does not prove that the host is alive, since a killed host leaves one behind.
+    // A holder record does not prove that the host is alive: a killed host leaves one behind.
     const holder = directory && (await lockHolder(directory.lockDirectory, directory.system));
     if (directory !== undefined && holder !== undefined) await this.#visit(directory);
     if (this.#hasServed) return await this.#pause(retryMs);
@@ -269,7 +269,7 @@ export class HostElection implements SharedSurroundings {
   /** Acts as a guest until the host is gone. */
   async #visit(directory: GuestDirectory): Promise<void> {
     const { lockDirectory, system } = directory;
-    // The sockets of a fresh copy may still lead to the host of the original.
+    // In a freshly copied directory, the sockets may still reach the original directory's host.
     const isCopy = (await lockHolder(lockDirectory, system))?.isOfOriginal === true;
     const exit = isCopy ? undefined : await this.#follow(directory);
     if (exit === undefined || exit.kind === "absent") return await this.#awaitHiddenHost(directory);

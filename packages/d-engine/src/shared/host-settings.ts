@@ -1,7 +1,7 @@
 import type { EngineConfig } from "../embedded-engine.js";
 
 /**
- * Every start scans the unused part of two segments for damage (rule: one-write-per-batch), and
+ * Every startup scans the unused part of two segments for damage (rule: one-write-per-batch), and
  * callers wait for that during a takeover. The default of 64 MiB would add about 20 ms.
  */
 const sharedSegmentBytes = 16 * 1024 * 1024;

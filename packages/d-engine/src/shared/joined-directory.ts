@@ -4,8 +4,8 @@ import { DIRECTORY_CHECK_MS, type GuestDirectory } from "@d-engine/server/intern
 import type { ElectionDeps } from "./election-deps.js";
 
 /**
- * The state of a process in a shared directory, as host or guest: the pinned directory and store, and the
- * presence that lists its leases.
+ * A process's state in a shared directory, as host or guest: the directory and store that it is
+ * pinned to, and its presence record, which lists its leases.
  */
 export class JoinedDirectory {
   /** The absolute path, with symbolic links unresolved. */
@@ -27,14 +27,19 @@ export class JoinedDirectory {
     return this.#directory;
   }
 
-  /** Pins the directory if it exists by now. Throws `DATA_DIR_LOST` if the pinned one is gone. */
+  /**
+   * Opens and pins the directory if it exists by now. Throws `DATA_DIR_LOST` if the directory
+   * pinned earlier is gone.
+   */
   async find(): Promise<GuestDirectory | undefined> {
     this.#directory ??= await this.#deps.openDirectory(this.path);
     this.#directory?.assertUnchanged();
     return this.#directory;
   }
 
-  /** Like `find`, but the directory must exist, since an attempt to lock it creates it. */
+  /**
+   * Like `find`, but throws if the directory is missing: the lock attempt should have created it.
+   */
   async require(): Promise<GuestDirectory> {
     const directory = await this.find();
     if (directory !== undefined) return directory;

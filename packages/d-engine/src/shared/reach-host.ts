@@ -10,7 +10,8 @@ const unknownMs = 30_000;
 const askMs = 1_000;
 
 /**
- * Waits until the host responds, and returns its record, if any. `dataDir` is only for messages.
+ * Waits until the host responds, and returns its holder record, if any. `dataDir` is only for
+ * messages.
  *
  * @throws EngineError `DATA_DIR_LOCKED` if the host is frozen or too old to accept guests
  */
@@ -31,7 +32,7 @@ export async function reachHost(
       signal.throwIfAborted();
       const holder = await lockHolder(lockDirectory, system);
       if (hasAnswered) return holder;
-      // The first record may be that of a dead host, whose successor is about to replace it.
+      // The first holder record may belong to a dead host, whose successor is about to replace it.
       const waitedMs = system.clock.nowMs() - sinceMs;
       const silentMs = Math.min(waitedMs, holder?.silentMs ?? waitedMs - unknownMs + frozenMs);
       if (silentMs < frozenMs) continue;
@@ -46,7 +47,9 @@ export async function reachHost(
   }
 }
 
-/** Whether another machine has the directory open. A responding socket overrides the record. */
+/**
+ * Whether another machine has the directory open. A responding socket overrides the holder record.
+ */
 export async function isHostRemote({ lockDirectory, system }: GuestDirectory): Promise<boolean> {
   const holder = await lockHolder(lockDirectory, system);
   if (holder === undefined || holder.isHere || holder.silentMs >= frozenMs) return false;

@@ -99,9 +99,9 @@ export class SharedEngine implements AsyncDisposable {
   }
 
   /**
-   * Returns a client that works as long as the engine is open, whichever process hosts. When the
-   * host changes, calls wait, watches continue where they were, and leases, locks and sessions are
-   * kept. Closing a client does not close the engine.
+   * Returns a client that works as long as the engine is open, no matter which process is the host.
+   * When the host changes, calls wait, watches resume where they left off, and leases, locks and
+   * sessions are kept. Closing a client does not close the engine.
    */
   client(): EngineClient {
     return this.#election.client();
@@ -140,9 +140,9 @@ export class SharedEngine implements AsyncDisposable {
   }
 
   /**
-   * Resolves when the engine is closed in this process, to the error if it failed. For example,
-   * `DATA_DIR_LOST` is reported within two seconds of the directory being deleted or moved. Never
-   * rejects.
+   * Resolves when the engine is closed in this process, to the error that stopped it, if any. For
+   * example, `DATA_DIR_LOST` is reported within two seconds of the directory being deleted or
+   * moved. Never rejects.
    */
   get closed(): Promise<Error | undefined> {
     return this.#election.closed;

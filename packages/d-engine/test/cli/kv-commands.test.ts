@@ -178,7 +178,7 @@ describe("lease", () => {
     await run("lease", "revoke", "78");
   });
 
-  it("expires a key put with --ttl and reports the deletion to a watch", async () => {
+  it("expires a key written with --ttl and reports the deletion to a watch", async () => {
     const made = await revisionOf("put", "brief", "x", "--ttl", "100ms");
     const ended = await run("watch", "brief", "--rev", String(made), "--prev-kv", "--count", "2");
     expect(ended.out).toBe(`put\t${made}\tbrief\tx\ndelete\t${made + 1}\tbrief\t\tx\n`);

@@ -63,7 +63,7 @@ describe("writeNewFile", () => {
     expect(readdirSync(disk.path)).toEqual(["backup"]);
   });
 
-  it("removes a killed process's partial copy of the same file only", async () => {
+  it("removes partial copies left by a killed process, but only those of the same file", async () => {
     // Import the build output, since the sources would need a loader.
     const built = new URL("../../dist/cli/new-file.js", import.meta.url);
     const script = `

@@ -161,7 +161,7 @@ describe("d-engine repair", () => {
       await engine.admin.addMember({ id: 2, address: "127.0.0.1:1", status: "readOnly" });
     }
     flip(segment(), batchWith("v9") + 100);
-    // Only seven keys count: the eighth was not yet known to be committed at the damaged entry.
+    // Only seven keys remain: the commit of the eighth was not recorded before the damage.
     expect(await report()).toMatchObject({ remedy: "salvage", state: { keys: 7 } });
     const { code, err } = await repair("--apply", "--accept-data-loss");
     expect(code).toBe(1);

@@ -15,11 +15,11 @@ const { EmbeddedEngine, SharedEngine } = await load("d-engine");
 /** @type {typeof import("@d-engine/coordination")} */
 const { acquireLock, tryLock } = await load("@d-engine/coordination");
 
-/** Small segments keep starts quick. */
+/** Small segments keep startup fast. */
 const settings = { segmentBytes: 4 * 1024 * 1024 };
 /** Long enough for a call to outlast a takeover, even on a busy machine. */
 const patience = { timeoutMs: 50_000 };
-/** Far longer than a test, so expiry cannot be why a lock changes hands. */
+/** Far longer than a test, so a lock never changes hands by expiring. */
 const lockTtlMs = 3_600_000;
 
 /** @type {import("d-engine").EmbeddedEngine | import("d-engine").SharedEngine} */

@@ -125,7 +125,7 @@ describe.each(RELEASES)("a data directory used by $version and this checkout", (
       },
     );
 
-    it("serves a guest that may not host, and reports the host to it", async () => {
+    it("serves a guest with mayHost: false, and reports the host to it", async () => {
       await (await share(first)).close();
       const host = await share(first);
       const guest = await share(second, { mayHost: false });

@@ -49,7 +49,7 @@ class Fixture {
   engines: readonly packages.EmbeddedEngine[] = [];
   ownKeys: readonly (readonly string[])[] = [];
   contents: readonly StoreContent[] = [];
-  /** Each directory's start count at the time it was packed. */
+  /** Each directory's startup count at the time it was packed. */
   packedStarts: readonly (number | undefined)[] = [];
   readonly #folder: string;
 
@@ -58,7 +58,7 @@ class Fixture {
     this.expected = JSON.parse(readFileSync(join(folder, "expected.json"), "utf8")) as Expectation;
   }
 
-  /** Each directory's start count, or `undefined` if it keeps none. */
+  /** Each directory's startup count, or `undefined` if it does not record one. */
   get starts(): (number | undefined)[] {
     return this.configs.map(({ dataDir }) => {
       // Since 0.3.0, a node that never had peers keeps its count in `.starts`.
@@ -130,7 +130,7 @@ function testContent(fixture: Fixture): void {
 function testRecords(fixture: Fixture): void {
   const { addresses, etcd, featureLevel, opening } = fixture.expected;
 
-  it("continues the start count of each directory that has one", () => {
+  it("resumes the startup count of each directory that has one", () => {
     for (const [at, count] of fixture.packedStarts.entries()) {
       if (count !== undefined) expect(fixture.starts[at]).toBe(count + 1);
     }

@@ -18,5 +18,5 @@ it.each(VERSIONS)("%s has every kind of fixture that it supports", (version) => 
   expect(fixturesOf(version)).toEqual(expect.arrayContaining(kinds));
 });
 
-// `npm test` has time for one release; later-releases.test.ts covers the others.
+// To keep `npm test` fast, check one release; later-releases.test.ts covers the others.
 describeFixtures(VERSIONS[0]!);

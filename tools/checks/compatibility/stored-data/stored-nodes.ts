@@ -57,7 +57,7 @@ export interface Login {
   readonly credentials:
     | { readonly user: string; readonly password: string }
     | { readonly token: string };
-  /** A key that the user may write. `mayNotWrite` is a key that the user may not. */
+  /** A key that the user may write. `mayNotWrite` is a key that the user may not write. */
   readonly writes: string;
   readonly mayNotWrite: string;
 }

@@ -31,8 +31,9 @@ interface Responses {
 type Request = readonly [path: string, body?: object | ((earlier: Responses) => object)];
 
 /**
- * Every route of the gateway, in an order in which each request finds what it needs. Membership changes
- * are sent without a member: their JSON error still differs from the plain 404 of a missing route.
+ * Every route of the gateway, ordered so that earlier requests create the state that later ones
+ * need. Membership changes are sent without a member: their JSON error still differs from the plain
+ * 404 of a missing route.
  */
 const requests: readonly Request[] = [
   ["lease/grant", { ID: 1, TTL: 600 }],

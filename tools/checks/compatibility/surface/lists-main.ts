@@ -2,7 +2,7 @@ import { VERSIONS } from "../releases.mjs";
 import { loadProduct } from "./product.js";
 import { askedBefore, readNodes, readSingleNode, readTables } from "./read-lists.js";
 
-/** Lists that are read together: without a node, from two nodes, or from one with the etcd API. */
+/** Groups of lists, by what they need: no node, two nodes, or one node with the etcd API. */
 export type ListGroup = "tables" | "nodes" | "single-node";
 
 /** Prints a group of lists of a checkout as JSON, for the tests. */

@@ -26,8 +26,8 @@ export async function collectAsked(product: Product): Promise<Asked> {
 }
 
 /**
- * Returns the inputs recorded by earlier releases. Today's limits may be wider, so testing them
- * would prove nothing about the old ones.
+ * Returns the inputs recorded by earlier releases. The current limits may be wider, so testing them
+ * would prove nothing about the old limits.
  */
 export function askedBefore(released: string, versions: readonly string[]): Asked {
   const keysOf = (name: ListName): string[] => [
@@ -90,7 +90,8 @@ export async function readSingleNode(product: Product): Promise<SurfaceLists> {
 async function askNodes(product: Product, nodes: RunningNodes): Promise<SurfaceLists> {
   const { leader, follower, endpoints, folder } = nodes;
   const pages = await readPages(leader.admin, follower.admin);
-  // Ends by enabling authentication, after which most of the calls above would be refused.
+  // This enables authentication as its last step, after which most of the calls above would be
+  // rejected.
   const outputs = await readOutputs(product, endpoints, folder);
   const login = await readLogin(leader.admin, "a good password");
   const texts = [leader, follower].map(async ({ admin }) =>

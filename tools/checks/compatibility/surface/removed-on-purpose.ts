@@ -10,8 +10,8 @@ export interface Removal {
 }
 
 /**
- * Each entry breaks a compatibility promise and needs a reason that users would accept. It stays as
- * long as an earlier release is checked. An entry that matches nothing is an error.
+ * Each entry breaks a compatibility promise and needs a reason that users would accept. Keep an
+ * entry for as long as an earlier release is checked. An entry that matches nothing is an error.
  */
 export const REMOVED_ON_PURPOSE: readonly Removal[] = [
   {

@@ -6,8 +6,8 @@ type Given = ReturnType<Product["readFlags"]>;
 type Value = string | number | boolean;
 
 /**
- * Lists every way to specify each setting: TOML line, environment variable and flag, the last with
- * boundary values. An entry ending in `, default` asks for the default.
+ * Lists every way to specify each setting: TOML line, environment variable and flag. Flags are
+ * listed with boundary values. An entry ending in `, default` checks the default value.
  */
 export function collectSettings(product: Product): string[] {
   const own = product.SETTINGS.flatMap((setting) => {
@@ -38,8 +38,8 @@ function collectUpstreamKeys(product: Product): string[] {
 }
 
 /**
- * Parses each entry as `d-engine start` would, and reports its meaning and whether it is valid
- * alone. Some settings require others.
+ * Parses each entry as `d-engine start` would, and reports its meaning and whether it is valid on
+ * its own (some settings require others).
  */
 export function readSettings(product: Product, given: readonly string[]): SurfaceList {
   return Object.fromEntries(

@@ -25,8 +25,8 @@ export function frozenFolder(version: string, distribution: Distribution): strin
 }
 
 /**
- * Compiles the frozen programs of all releases against today's build of a distribution, and loads
- * every value that they export. The root package is checked with both `import` and `require`.
+ * Compiles the frozen programs of all releases against the current build of a distribution, and
+ * loads every value that they export. The root package is checked with both `import` and `require`.
  */
 export async function checkDistribution(distribution: Distribution): Promise<Finding[]> {
   const versions = VERSIONS.filter((version) => existsSync(frozenFolder(version, distribution)));
@@ -64,7 +64,7 @@ function writeProject(
   if (distribution === "packages") writeFileSync(join(project, "package.json"), "{}");
   const config = {
     extends: join(import.meta.dirname, "programs.tsconfig.json"),
-    // Lets the same import statements stand for `require` in a .cts file.
+    // Lets the same import statements compile to `require` in a .cts file.
     compilerOptions: { verbatimModuleSyntax: distribution === "packages" },
     include: ["**/*"],
   };

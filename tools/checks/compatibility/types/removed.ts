@@ -9,7 +9,7 @@ export interface Removal {
   readonly name: string;
   /** The version that changed it. Programs of this and later releases get no exemption. */
   readonly changedIn: string;
-  /** Why that was worth breaking programs. The changelog tells users what to do. */
+  /** Why the change justified breaking programs. The changelog tells users what to do. */
   readonly reason: string;
 }
 

@@ -13,7 +13,7 @@ export interface ChaosClientOptions {
   readonly random: Prng;
   readonly nowNs: () => number;
   readonly record: (operation: RecordedOperation) => void;
-  /** Call timeouts are drawn relative to this value. */
+  /** Random call timeouts are scaled from this value. */
   readonly electionTimeoutMs: number;
   readonly keyEpochsMax: number;
   readonly sabotage: boolean;

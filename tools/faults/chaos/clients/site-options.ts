@@ -7,7 +7,10 @@ export interface SiteOptions {
   /** The name and endpoint of the node that serves its eventual reads. */
   readonly local: { readonly node: string; readonly endpoint: string };
   readonly clients: number;
-  /** The root of an older, built checkout. If set, as many clients again run from that build. */
+  /**
+   * The root of an older, built checkout. If set, an equal number of extra clients run from that
+   * build.
+   */
   readonly olderRoot?: string;
   readonly seed: number;
   /** The monotonic start time of the run, in nanoseconds, as a decimal string. */

@@ -1,8 +1,8 @@
 import type { LeasedKey } from "./sighting.js";
 
 /**
- * Finds keys that expired early. A TTL starts no earlier than the last renewal was sent, so the key
- * must exist for at least `ttlMs` after that.
+ * Finds keys that expired early. A TTL starts no earlier than when the last renewal was sent, so
+ * the key must exist for at least `ttlMs` after that.
  */
 export function checkLeases(keys: readonly LeasedKey[]): string[] {
   return keys.flatMap(({ who, key, ttlMs, renewedNs, goneNs }) => {

@@ -25,7 +25,7 @@ export interface CoordinationOptions {
   readonly hosts?: readonly Host[];
 }
 
-/** Activity counts of a run's lock holders, lessees and watchers. */
+/** Activity counts of a run's lock holders, lease holders and watchers. */
 export interface CoordinationCounts {
   readonly watches: number;
   readonly events: number;
@@ -38,7 +38,7 @@ export interface CoordinationCounts {
 const locks = ["door", "window"];
 const stopTimeoutMs = 30_000;
 const leastPerMinute = { held: 20, leased: 4, events: 500 } as const;
-/** Longer than a holder's lease, so that a stall always costs it its locks. */
+/** Longer than a holder's lease, so that a stalled holder always loses its locks. */
 const stallMsMin = 3_000;
 const stallMsMax = 9_000;
 const stallEveryMsMax = 15_000;
@@ -173,6 +173,6 @@ export class CoordinationRun {
   }
 }
 
-/** The longest TTL that any holder or lessee uses. */
+/** The longest TTL that any lock holder or lease holder uses. */
 const longestLeaseMs = 15_000;
 const leftOverPollMs = 250;

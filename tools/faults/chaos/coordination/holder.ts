@@ -15,7 +15,7 @@ export interface HolderOptions {
   readonly locks: readonly string[];
 }
 
-/** Shorter than most process stalls, so that locks get lost. */
+/** Shorter than most process stalls, so that stalled holders lose their locks. */
 const ttlMs = 2_000;
 const waitMs = 10_000;
 const callTimeoutMs = 5_000;

@@ -1,6 +1,6 @@
 /**
- * An observation by a holder, lessee or watcher, printed as one JSON line. Times are monotonic
- * nanoseconds since the run began.
+ * An observation by a lock holder, lease holder or watcher, printed as one JSON line. Times are
+ * monotonic nanoseconds since the run began.
  */
 export type Sighting =
   | WatchBegan

@@ -1,6 +1,6 @@
 /**
- * Runs lock holders, lessees and watchers until stdin closes, and prints their observations as JSON
- * lines.
+ * Runs lock holders, lease holders and watchers until stdin closes, and prints their observations
+ * as JSON lines.
  */
 import { connect, type EngineClient } from "@d-engine/client";
 import { isEngineError } from "@d-engine/core";

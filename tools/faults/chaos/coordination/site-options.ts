@@ -1,4 +1,4 @@
-/** Options of a process that runs lock holders, lessees and watchers. */
+/** Options of a process that runs lock holders, lease holders and watchers. */
 export interface CoordinationSiteOptions {
   /** The prefix of its clients' names. */
   readonly name: string;

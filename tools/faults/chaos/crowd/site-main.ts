@@ -104,7 +104,10 @@ async function watch(client: RemoteClient): Promise<void> {
   await Promise.all(reading);
 }
 
-/** Sends many large reads, then signals the parent, which freezes it before it reads a response. */
+/**
+ * Sends many large reads, then signals the parent, which freezes this process before it reads a
+ * response.
+ */
 async function stall(client: RemoteClient): Promise<void> {
   await client.get("none");
   for (let n = 0; n < 500; n++) client.range(all, { limit: 5_000 }).catch(() => undefined);

@@ -6,8 +6,9 @@ import { type DiskScenario, demand } from "./scenario.js";
 const shortSegments = ["--segment-bytes", "65536", "--value-bytes-max", "16384"];
 
 /**
- * One system call fails once on the leader. The node must not trust later successes, so it exits
- * and the others continue. Every acknowledged write must survive, also on the restarted node.
+ * One system call fails once on the leader. The node must not trust later successful calls, so it
+ * exits and the others continue. Every acknowledged write must survive, including on the restarted
+ * node.
  */
 async function failsOnce(nodes: 1 | 3, calls: string): Promise<string> {
   await using bed = await DiskBed.start({ nodes, args: shortSegments });

@@ -7,7 +7,7 @@ import { type DiskScenario, demand } from "./scenario.js";
 
 const startTimeoutMs = 30_000;
 
-/** Expects a start to fail with one matching line, and an exit code that says whether to retry. */
+/** Expects startup to fail with one matching line, and an exit code that says whether to retry. */
 function refused(dataDir: string, code: 1 | 6, line: RegExp): void {
   const script = join(rootOfCheckout(), "packages", "d-engine", "bin", "d-engine.js");
   const args = [script, "start", "--data-dir", dataDir, "--listen", "127.0.0.1:0"];

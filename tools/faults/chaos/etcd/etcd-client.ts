@@ -10,7 +10,7 @@ export interface EtcdClientOptions {
   readonly random: Prng;
   readonly nowNs: () => number;
   readonly record: (operation: RecordedOperation) => void;
-  /** Call timeouts are drawn relative to this value. */
+  /** Random call timeouts are scaled from this value. */
   readonly electionTimeoutMs: number;
 }
 

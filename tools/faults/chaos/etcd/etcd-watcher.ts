@@ -4,7 +4,7 @@ import type { MemberCalls } from "./member-calls.js";
 
 /**
  * Watches all keys the way etcd's Go client does: after a disconnect it transparently resumes on
- * any member, following the last revision received.
+ * any member, starting after the last revision received.
  */
 export class EtcdWatcher {
   readonly #name: string;

@@ -29,7 +29,7 @@ const run = (how: "kill" | "stop", times: number): Promise<FailoverReport> =>
     progress: () => undefined,
   });
 
-// A short version of `npm run failover`, which removes 200 leaders and enforces the time limits.
+// A short version of `npm run failover`, which forces 200 failovers and enforces the time limits.
 describe.concurrent("losing the leader under load", () => {
   it("costs a few election timeouts and no acknowledged write after kill -9", async () => {
     const report = await run("kill", 3);

@@ -126,7 +126,7 @@ class FailoverRun {
     }
   }
 
-  /** Waits until all three nodes serve, then for a random delay. */
+  /** Waits until all three nodes are serving, then waits for a random delay. */
   async #waitUntilStable(cluster: ChaosCluster): Promise<void> {
     for (const node of cluster.nodes) {
       await cluster.start(node);

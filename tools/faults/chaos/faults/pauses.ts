@@ -2,7 +2,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import type { Host } from "../network/host.js";
 import { awaitLeader, drawTimeouts, type Fault, type FaultContext } from "./fault.js";
 
-/** Freezes the leader for a while, without its knowledge. */
+/** Freezes the leader for a while, without warning. */
 export const pauseLeader: Fault = async (context) => {
   const leader = await awaitLeader(context);
   return leader !== undefined && (await stopFor(context, leader, drawTimeouts(context, 0.5, 10)));

@@ -34,7 +34,10 @@ const votersMin = 3;
 const settleWithinMs = 60_000;
 const callTimeoutMs = 2_000;
 const pollMs = 100;
-/** The fraction of removals that run without faults, so that the removed node must learn of it. */
+/**
+ * The fraction of removals that run without faults, in which case the node must learn of its
+ * removal.
+ */
 const calmShare = 0.5;
 const killShare = 0.4;
 /** How long a removed node may take to exit, in election timeouts. */

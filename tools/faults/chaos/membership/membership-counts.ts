@@ -5,7 +5,7 @@ export interface MembershipCounts {
    */
   joined: number;
   joinedAgain: number;
-  /** All removals. The next two count those of several nodes and those of the leader. */
+  /** All removals. The next two fields count multi-node removals and leader removals. */
   removals: number;
   removalsOfSeveral: number;
   removalsOfLeader: number;
@@ -17,7 +17,8 @@ export interface MembershipCounts {
   /** Processes killed during a change. */
   killedMeanwhile: number;
   /**
-   * Removed nodes that exited with NODE_REMOVED. `cutOff` counts those that never learned of it.
+   * Removed nodes that exited with NODE_REMOVED. `cutOff` counts those that never learned of their
+   * removal.
    */
   stoppedByThemselves: number;
   cutOff: number;

@@ -5,13 +5,13 @@ import { MemberDriver, type MemberDriverOptions } from "./member-driver.js";
 import { changesOf, type MembershipCounts } from "./membership-counts.js";
 import type { SnapshotCounts } from "./snapshot-tally.js";
 
-/** Records a shortfall if the run has less of something than it needs. */
+/** Records a shortfall if the run's count of something is below the required minimum. */
 export type Demand = (what: string, have: number, need: number) => void;
 
 /**
- * Whether a node is down long enough to need a snapshot is random, so only one install per 2.5
- * minutes is required. The short CI run thus needs none; the simulator and membership tests cover
- * installs there.
+ * A node is only sometimes down long enough to need a snapshot, so only one snapshot install per
+ * 2.5 minutes is required. The short CI run therefore requires none; in CI, the simulator and
+ * membership tests cover installs.
  */
 const leastPerMinute = { changes: 3, made: 5, purges: 5, installed: 0.4 } as const;
 const askTimeoutMs = 10_000;

@@ -1,6 +1,6 @@
 /**
- * Logs so short that nodes snapshot and purge every few seconds, and a node that was briefly down
- * needs a snapshot. Transfers are throttled so that faults can hit them.
+ * Keeps logs so short that nodes snapshot and purge every few seconds, and a node that was briefly
+ * down needs a snapshot. Transfers are throttled so that faults can hit them.
  */
 export const smallLogArgs: readonly string[] = Object.entries({
   "snapshot-entries": 2_000,

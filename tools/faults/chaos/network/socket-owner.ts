@@ -5,7 +5,7 @@ import { readdirSync, readFileSync, readlinkSync } from "node:fs";
  * from /proc/net/tcp with the processes' open files. Linux only.
  *
  * A restarted node gets many connections at once. They share one scan of a few milliseconds,
- * because a scan for each would outlast the callers' timeouts.
+ * because a scan per connection would outlast the callers' timeouts.
  */
 export class SocketOwners {
   #wanted: { readonly port: number; readonly found: (pid: number | undefined) => void }[] = [];

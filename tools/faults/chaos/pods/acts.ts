@@ -5,11 +5,11 @@ export interface ActOptions {
   readonly pods: PodSet;
   /** The pod template of the current version. */
   readonly today: PodTemplate;
-  /** Measures write outages during the act. */
+  /** Measures write outages during the operation. */
   readonly gaps: ServiceGaps;
 }
 
-/** The operations that can be applied to three pods under load. */
+/** The operations ("acts") that can be applied to three pods under load. */
 export const POD_ACTS = {
   /** Kills the leader and restarts it in the same pod. The baseline for the other acts. */
   failover: ({ pods }) => repeat(2, () => restartLeader(pods)),
@@ -18,7 +18,8 @@ export const POD_ACTS = {
   /** Replaces each pod in turn, with an empty volume. */
   empty: ({ pods }) => inTurn((pod) => replace(pods, pod, () => pods.emptyVolume(pod))),
   /**
-   * Replaces all pods at once, keeping their volumes. The outage is measured from when they listen.
+   * Replaces all pods at once, keeping their volumes. The outage is measured from when all are
+   * listening.
    */
   together: ({ pods, gaps }) => replaceAll(pods, gaps),
   /** Upgrades from the first release's per-pod settings to this version's single configuration. */

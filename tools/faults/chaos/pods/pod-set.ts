@@ -120,7 +120,8 @@ export class PodSet implements NodeLocations {
   }
 
   /**
-   * Resolves once the pod passes its readiness probe, when Kubernetes would move to the next pod.
+   * Resolves once the pod passes its readiness probe, at which point Kubernetes would move on to
+   * the next pod.
    */
   async ready(pod: number): Promise<void> {
     const { host, process } = this.#pod(pod);

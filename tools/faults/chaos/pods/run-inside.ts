@@ -13,7 +13,7 @@ import { ServiceGaps } from "./service-gaps.js";
 import { firstManifest, oneConfiguration } from "./templates.js";
 
 export interface InsideOptions {
-  /** The acts to perform, in order. */
+  /** The pod operations ("acts") to perform, in order. */
   readonly acts: readonly PodAct[];
   /** The checkout whose nodes are tested. */
   readonly root: string;
@@ -42,11 +42,14 @@ const clients = 2;
 const thinkMs = 10;
 const thinkMsMax = 200;
 const servedWithinMs = 30_000;
-/** Two failovers can differ by this factor, because an election waits one to two timeouts. */
+/**
+ * Two failovers can differ by this factor, because an election takes one to two election timeouts
+ * to start.
+ */
 const failoversMax = 2;
-/** The checked clients draw their call timeouts relative to this value. */
+/** The clients whose history is checked scale their random call timeouts from this value. */
 const electionTimeoutMs = 1_000;
-/** For acts that lose volumes: the minimum allowed with the default election timeout. */
+/** For acts that wipe volumes. This is the minimum allowed with the default election timeout. */
 const replaceAfterMs = 2_000;
 
 /** Three pods under load, in an isolated network. */

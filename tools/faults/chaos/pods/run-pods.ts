@@ -18,8 +18,8 @@ export interface PodsOptions extends Omit<InsideOptions, "resolvConf"> {
 const script = fileURLToPath(new URL("./inside-main.js", import.meta.url));
 
 /**
- * Performs the acts on three pods under load. Rejects if `whyNoPods` returns a reason. Removes the
- * folder after a passing run, unless `keep` is set.
+ * Performs the given operations on three pods under load. Rejects if `whyNoPods` returns a reason.
+ * Removes the folder after a passing run, unless `keep` is set.
  */
 export async function runPods({
   progress,

@@ -36,7 +36,7 @@ describe.concurrent("an impostor node", () => {
       ends: [],
     },
   ])(
-    "$name is refused with a remedy and never counts toward quorum",
+    "$name is rejected with a suggested fix and never counts toward quorum",
     async ({ args, says, ends }) => {
       await using test = await TestCluster.start();
       const { leader } = test;

@@ -64,7 +64,7 @@ describe.concurrent("leadership under broken links", () => {
   it("keeps a stable leader when two nodes can reach only the third", async () => {
     await using test = await TestCluster.start();
     const [middle, end] = test.followers;
-    // The leader and `end` lose each other, while `middle` reaches both.
+    // The link between the leader and `end` is cut, while `middle` reaches both.
     await test.cutBetween([test.leader], [end!]);
     await pause(5 * test.electionTimeoutMs);
     await test.expectNoElection(6);

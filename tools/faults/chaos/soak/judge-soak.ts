@@ -28,7 +28,10 @@ interface NodeQuantity extends About {
 }
 
 const mebibyte = 1024 * 1024;
-/** A shorter second half shows no trend, because purges come only every two minutes. */
+/**
+ * The minimum length of the second half. Less shows no trend, because purges come only every two
+ * minutes.
+ */
 const judgedMinutesMin = 10;
 
 const nodeQuantities: readonly NodeQuantity[] = [

@@ -1,6 +1,6 @@
 /**
  * Preloaded into a node (`--import`) to print its resource usage periodically as a stdout event.
- * The module URL sets the interval (`?everyMs=10000`) and every how many samples to run a full GC
+ * The module URL sets the interval (`?everyMs=10000`) and the number of samples between full GCs
  * (`&collectEvery=6`).
  */
 import { readdirSync, readFileSync } from "node:fs";
@@ -32,7 +32,8 @@ function report(): void {
     arrayBufferBytes: arrayBuffers,
     descriptors: descriptors(),
     cpuMs: Math.round((user + system) / 1000),
-    // The histogram records whole waits, so an on-time timer shows up as the resolution.
+    // The histogram records the whole interval, so an on-time timer shows a delay equal to the
+    // resolution.
     loopDelayP99Ms: delays.percentile(99) / nsPerMs,
     loopDelayMaxMs: delays.max / nsPerMs,
     liveBytes: count % collectEvery === 0 ? liveBytes() : undefined,

@@ -48,7 +48,7 @@ const nodeCount = 3;
 const mortal: Host = 1;
 /** Slow enough that an hour's history can be kept and checked. */
 const thinkMsMax = 600;
-/** The checked clients reuse their keys after ten minutes. */
+/** The clients whose history is checked reuse their keys after ten minutes. */
 const keyEpochsMax = 30;
 const siteStopTimeoutMs = 120_000;
 const settledMs = 3_000;

@@ -21,8 +21,9 @@ const pointsMin = 6;
 const deviations = 2.576;
 
 /**
- * Estimates the trend with Theil-Sen: the median slope over all pairs, which tolerates almost a
- * third of outliers. The interval uses Sen's rank method. Returns `undefined` for too few points.
+ * Estimates the trend with Theil-Sen: the median slope over all pairs, which holds up even if
+ * almost a third of the points are outliers. The interval uses Sen's rank method. Returns
+ * `undefined` for too few points.
  */
 export function growthOf(points: readonly Point[]): Growth | undefined {
   const some = thinned(points, pointsMax);

@@ -46,7 +46,7 @@ export interface VersionsReport extends CoverageCounts {
 }
 
 const nodeCount = 3;
-/** Twice that of other runs, because the older clients double the client count. */
+/** Twice the value used in other runs, because the older clients double the client count. */
 const thinkMsMax = 80;
 const timeoutMs = 120_000;
 const callTimeoutMs = 5_000;

@@ -8,9 +8,9 @@ export interface CoverageCounts {
   readonly olderBySession: number;
   /** Successful operations of older clients as unary calls. */
   readonly olderByCalls: number;
-  /** Reads of older clients that a current member served locally. */
+  /** Reads by older-version clients that a current-version member served locally. */
   readonly olderAtPresent: number;
-  /** Reads of current clients that an older member served locally. */
+  /** Reads by current-version clients that an older-version member served locally. */
   readonly presentAtOlder: number;
 }
 

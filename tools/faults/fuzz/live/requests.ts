@@ -19,7 +19,10 @@ export interface Request {
   readonly body: Uint8Array;
 }
 
-/** The layer that an input corrupts. All layers below it stay valid, so that it reaches its parser. */
+/**
+ * The layer that an input corrupts. All layers below it stay valid, so that the corruption reaches
+ * that layer's parser.
+ */
 export type Layer = "message" | "body" | "headers" | "hpack" | "frames" | "bytes";
 
 type Tokens = FuzzedNode["tokens"];

@@ -15,7 +15,7 @@ function schemaOf(bytes: Uint8Array): DescMessage {
   return schema;
 }
 
-/** Decodes every upstream and own message with the generated code, as the services do. */
+/** Decodes every message, ours and upstream's, with the generated code, as the services do. */
 const messagesTarget: FuzzTarget = {
   name: "protobuf/messages",
   samples: (random) =>

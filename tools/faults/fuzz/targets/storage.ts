@@ -121,7 +121,7 @@ function fileTarget(name: string, part: RegExp, which: "first" | "last"): FuzzTa
       files.files.set(await fileOf(part, which), bytes);
       await readAll(files);
     },
-    // These errors have a code and a remedy. Any other would reach users as a stack trace.
+    // These errors have a code and a suggested fix. Any other would reach users as a stack trace.
     isRefusal: (error) =>
       isEngineError(error, "DATA_CORRUPTION") || isEngineError(error, "VERSION_MISMATCH"),
   };

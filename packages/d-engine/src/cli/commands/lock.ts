@@ -62,7 +62,9 @@ export function addElectCommand(program: Command, io: CliIo, finish: Finish): vo
     );
 }
 
-/** Drops the default of `--kill-after`: unless the user sets it, the delay depends on the cause. */
+/**
+ * Drops the default of `--kill-after`: unless set, the delay depends on why the command is stopped.
+ */
 function given(command: Command, options: HeldCommandOptions): HeldCommandOptions {
   const { killAfter: _, ...rest } = options;
   return command.getOptionValueSource("killAfter") === "default" ? rest : options;

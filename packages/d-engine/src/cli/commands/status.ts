@@ -81,7 +81,7 @@ async function status(options: RemoteOptions, io: CliIo): Promise<ExitCode> {
   return view?.leaderId === undefined ? EXIT.failed : EXIT.ok;
 }
 
-/** Picks the view with the newest configuration, preferring one that knows a leader. */
+/** Picks the cluster view with the newest configuration, preferring one that has a leader. */
 function bestView(probes: readonly ProbeResult[]): ClusterView | undefined {
   const views = probes.flatMap((probe) => (probe.kind === "answered" ? [probe.view] : []));
   const rank = (view: ClusterView): number => (view.leaderId === undefined ? 0 : 1);

@@ -10,7 +10,7 @@ function arrange(isJson = false) {
 const problem = "cannot reach it: connection refused";
 
 describe("FollowReport", () => {
-  it("reports waiting for the node once, and readiness to switch over once", () => {
+  it("reports only once that it is waiting for the node, and only once that it is ready to switch over", () => {
     const { report, result } = arrange();
     report.update({ revision: undefined, isInStep: false, problem });
     report.update({ revision: undefined, isInStep: false, problem: `${problem}, again` });

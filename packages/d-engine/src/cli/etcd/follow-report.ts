@@ -28,7 +28,7 @@ export class FollowReport {
     const isStarted = problem === undefined || revision !== undefined;
     const text = isStarted ? problem : `waiting for the node at ${this.#to}`;
     const isNews = text !== this.#problem;
-    // Only changes are reported, so the node was in sync until now.
+    // `update` is called only on changes, so the node was in sync until now.
     if (this.#wasInStep) this.#quietSinceMs = performance.now();
     this.#wasInStep = isInStep;
     this.#problem = text;

@@ -6,7 +6,7 @@ import type { ForwardedSignal, SignalTarget, StopSignal } from "./passed-signals
 import { type CommandEnd, ProcessGroup } from "./process-group.js";
 
 export interface HeldCommandLimits {
-  /** Delay between a stop request and SIGKILL. The default depends on the cause. */
+  /** Delay between a stop request and SIGKILL. The default depends on the reason for stopping. */
   readonly killAfterMs: number | undefined;
   /** Runs the command in the terminal's foreground and does not wait for its descendants. */
   readonly foreground: boolean;
@@ -83,7 +83,7 @@ export class HeldCommand implements SignalTarget {
   forward(signal: ForwardedSignal): void {
     if (this.#isOver) return;
     if (signal === "SIGTSTP") {
-      // A separate group ignores Ctrl-Z and would keep running while the lock is not renewed.
+      // A separate process group misses Ctrl-Z and would otherwise run on with no lock renewals.
       if (this.#group.isOwn) this.#group.send("SIGSTOP");
       process.kill(process.pid, "SIGSTOP");
       return;
@@ -103,7 +103,7 @@ export class HeldCommand implements SignalTarget {
 
   #whyLost(): string {
     try {
-      // After a suspension, `assertHeld` detects the loss before the signal aborts.
+      // After a suspension, `assertHeld` detects a lost lock before the abort signal fires.
       this.#held.assertHeld();
     } catch (error) {
       return error instanceof Error ? error.message : String(error);

@@ -15,9 +15,10 @@ export interface GroupOptions {
 }
 
 /**
- * A command and its descendants, run in their own process group so that each gets a signal once and
- * not again from the terminal. Processes that start a new session, such as daemons, leave the
- * group. In foreground mode and on Windows, only the command itself is tracked.
+ * A command and its descendants. They run in their own process group, so that each receives a
+ * signal only once (from us, not also from the terminal). Processes that start a new session, such
+ * as daemons, leave the group. In foreground mode and on Windows, only the command itself is
+ * tracked.
  */
 export class ProcessGroup {
   readonly #child: ChildProcess;

@@ -1,8 +1,9 @@
 type Environment = Readonly<Record<string, string | undefined>>;
 
 /**
- * Returns the access token. In 0.1.0, `lock` and `elect` passed the fencing token in the same
- * variable, and they still do if it is unset, so a value equal to the fencing token is ignored.
+ * Returns the access token. Version 0.1.0 of `lock` and `elect` passed the fencing token in
+ * `D_ENGINE_TOKEN`, and they still do if that variable is unset. A value equal to the fencing token
+ * is therefore ignored.
  */
 export function accessToken(environment: Environment): string | undefined {
   const { D_ENGINE_TOKEN: token, D_ENGINE_FENCING_TOKEN: fencing } = environment;

@@ -122,7 +122,8 @@ export class ClusterPoller implements AsyncDisposable {
   }
 
   /**
-   * Runs `ask` in the background, once per key at a time. A bug crashes the process, as in `poll`.
+   * Runs `ask` in the background unless a request for `what` is already in flight. An unexpected
+   * error crashes the process, as in `poll`.
    */
   #runInBackground(what: string, { signal }: AskOptions, ask: () => Promise<unknown>): void {
     if (this.#inBackground.has(what)) return;
@@ -144,7 +145,7 @@ export class ClusterPoller implements AsyncDisposable {
       const answer = own.find(({ address }) => address === member.address) ?? own[0];
       return this.#polledNode(member.id, member, answer ?? at(member.address), member.address);
     });
-    // A configured endpoint may lead to a removed node or to another cluster.
+    // A configured endpoint may point to a removed node or to another cluster.
     const others = answers.filter(({ address, report }) => {
       if (members.some((member) => member.address === address)) return false;
       if (report === undefined) return members.length === 0;

@@ -20,7 +20,7 @@ export class LiveScreen {
     process.once("exit", this.#leave);
   }
 
-  /** Replaces the lines that do not fit with a count. */
+  /** Draws the lines. Those that do not fit on the screen are replaced with a count. */
   draw(lines: readonly string[], { rows }: TerminalSize): void {
     const fits = lines.length <= rows;
     const shown = fits ? lines : [...lines.slice(0, rows - 1), `… ${lines.length - rows + 1} more`];

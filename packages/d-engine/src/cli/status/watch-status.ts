@@ -12,7 +12,7 @@ import { LiveScreen } from "./live-screen.js";
 import { statusTable } from "./status-table.js";
 
 /**
- * Lower bound of the poll timeout. Slower nodes show as unreachable, which keeps the table fresh.
+ * The minimum poll timeout. Nodes that time out show as unreachable, which keeps the table fresh.
  */
 const pollTimeoutMsMin = 1_000;
 

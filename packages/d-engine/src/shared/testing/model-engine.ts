@@ -70,8 +70,8 @@ export interface Counter {
 }
 
 /**
- * A counter that starts up in the order of `EmbeddedEngine` (lock, log, socket) and shuts down in
- * reverse.
+ * A counter that starts up in the same order as `EmbeddedEngine` (lock, log, socket) and shuts down
+ * in reverse.
  */
 export class ModelEngine implements Counter {
   readonly closed: Promise<Error | undefined>;

@@ -20,7 +20,7 @@ interface Alarm extends Step {
 export interface ProcessState {
   readonly pid: number;
   state: "runs" | "frozen" | "dead";
-  /** If true, the process drops new connections unseen, as libuv does on EMFILE. */
+  /** If true, the process silently drops new connections, as libuv does on EMFILE. */
   readonly isOutOfDescriptors: boolean;
 }
 

@@ -93,7 +93,8 @@ export class CallWriter {
   }
 
   /**
-   * Returns the members of an options object whose type is not exported, so not checked elsewhere.
+   * Returns the members of an options object whose type is not exported and thus not checked
+   * elsewhere.
    */
   #unnamedMembers(type: ts.Type): readonly ts.Symbol[] | undefined {
     const symbol = type.aliasSymbol ?? (type.getSymbol() as ts.Symbol | undefined);

@@ -19,7 +19,8 @@ export interface EntryPoint {
 
 /** Lists the entry points of a built checkout, except the unstable `./internal`. */
 export function readEntries(checkout: string, distribution: Distribution): EntryPoint[] {
-  // A name is described in the first entry that has it, and "d-engine" exports some classes as types only.
+  // A name is frozen under the first entry point that exports it, and "d-engine" exports some
+  // classes as types only.
   if (distribution === "one-package") return entriesOf(checkout, /^d-engine\//).reverse();
   const packages = join(checkout, "packages");
   return readdirSync(packages).flatMap((name) => entriesOf(join(packages, name), /^@d-engine\//));

@@ -1,7 +1,7 @@
 /**
- * Types whose values only the library creates, even if a function takes them back. They may gain
- * members, so user implementations are not kept compiling. Users may implement or construct every
- * other input type.
+ * Types whose values only the library creates, even if a function accepts them as arguments. They
+ * may gain members, so user implementations are not guaranteed to keep compiling. Users may
+ * implement or construct every other input type.
  */
 export const HANDED_OUT: ReadonlySet<string> = new Set([
   // Interfaces that users call.

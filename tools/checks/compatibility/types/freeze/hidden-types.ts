@@ -29,9 +29,11 @@ export class HiddenTypes {
 
   /** Returns a type's name in frozen programs, declaring the type on first use. */
   nameOf(symbol: ts.Symbol, direction: Direction): string {
-    // No copy is assignable to a class with private members, and only the library creates those.
+    // A structural copy is not assignable to a class with private members, and only the library
+    // creates instances of such classes.
     if (direction === "in" && this.#isSealed(symbol)) return "any";
-    // The root package hides types that the workspace packages export, and numbers clashing names.
+    // The root package hides some types that the workspace packages export, and adds a numeric
+    // suffix to clashing names.
     const plain = symbol.name.replace(/_\d+$/, "");
     if (VENDORED.has(plain) || (direction === "in" && handedOut.has(plain))) return "any";
     // Enums are nominal, so no copy is compatible with the original.

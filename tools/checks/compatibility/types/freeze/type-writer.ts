@@ -12,7 +12,7 @@ const { NodeBuilderFlags } = compiler;
 
 /**
  * Prints types as they are in the release. An exported type is printed by name, so that it resolves
- * to today's definition. It is checked only once, where it is exported.
+ * to the current definition. It is checked only once, where it is exported.
  */
 export class TypeWriter {
   readonly hidden: HiddenTypes;
