@@ -265,7 +265,7 @@ describe("an abandoned write", () => {
     expect(storedAt("k")).toBe("mine");
   });
 
-  it("has the outcome rejected if no attempt could have had an effect", async () => {
+  it('has the outcome "rejected" if no attempt could have had an effect', async () => {
     await expect(done(session.put("", "v"))).rejects.toMatchObject({
       code: "INVALID_REQUEST",
       outcome: "rejected",

@@ -64,7 +64,7 @@ describe("a server that implements only the common contract", () => {
     expect(server.calls).not.toContain("HandleClientWrite");
   });
 
-  it("gets a read of the same consistency before a linearizable scan", async () => {
+  it("receives a read at the same consistency level before a linearizable scan", async () => {
     await client.put("a/1", "v");
     server.calls.length = 0;
     await client.scanPrefix("a/");
@@ -158,7 +158,7 @@ describe("watches on a server that implements only the common contract", () => {
   });
 });
 
-/** Returns a write with a session mark, which only servers that read the mark can deduplicate. */
+/** Returns a session write, which a server can deduplicate only if it reads `SessionMark`. */
 function writeOfSession(): Uint8Array {
   const slab = new Slab();
   const mark = { id: 5, sequence: 1, acknowledged: 0 };

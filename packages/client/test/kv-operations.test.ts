@@ -147,7 +147,7 @@ describe("range", () => {
     { order: "ascending", second: { key: bytes("k2\0"), rangeEnd: bytes("l") } },
     { order: "descending", second: { key: bytes("k"), rangeEnd: bytes("k2") } },
   ] as const)(
-    "pages continue after the last key at the first page's revision: $order",
+    "pages continue after the last key, using the first page's revision: $order",
     async ({ order, second }) => {
       network.results = [rangeOf(["k1", "k2"], { more: true }), rangeOf(["k3"])];
       const seen: number[] = [];

@@ -4,7 +4,7 @@ import { sharedState } from "../../server/test/map-node.js";
 import { startTestServer } from "../../server/test/test-server.js";
 import { connectAdmin } from "../src/index.js";
 
-it("lists the leader's view of the members even if a follower is asked first", async () => {
+it("reports the leader's member list even if a follower is asked first", async () => {
   await using leading = await startTestServer();
   await using behind = await startTestServer();
   const leader = leading.server.address;

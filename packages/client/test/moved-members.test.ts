@@ -109,7 +109,7 @@ describe("a client whose members change address", () => {
   });
 });
 
-it("watches with short timeouts do not shorten the attempts of a watch without one", async () => {
+it("watches with short timeouts do not shorten the attempt timeout of a watch that has none", async () => {
   const patient = client.watch("k");
   const failures: Promise<unknown>[] = [];
   for (let at = 0; at < 12; at++) {

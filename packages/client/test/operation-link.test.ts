@@ -83,7 +83,7 @@ describe("calls made in one event-loop iteration", () => {
 });
 
 describe("an abandoned call", () => {
-  it("fails with deadline if it was sent and with unreachable if it was queued", async () => {
+  it('fails as "deadline" if it was sent and as "unreachable" if it was still queued', async () => {
     begin({ sessionOperationsMax: 1 });
     running.storage.automatic = false;
     call("sent", put("a"), { timeoutMs: 50 });
@@ -254,7 +254,7 @@ describe("silence", () => {
     expect(answers).toEqual([]);
   });
 
-  it("before the hello fails the call as unreachable", async () => {
+  it("fails the call as unreachable if it occurs before the node's hello", async () => {
     wire.mute = true;
     call("a", put("a"));
     await running.clock.advance(510);
@@ -287,7 +287,7 @@ describe("an idle operation stream", () => {
 });
 
 describe("a node that", () => {
-  it("is shutting down completes in-flight calls, and queued calls fail as unreachable", async () => {
+  it("is shutting down completes in-flight calls, while queued calls fail as unreachable", async () => {
     begin({ sessionOperationsMax: 1 });
     running.storage.automatic = false;
     call("sent", put("a"));
@@ -295,7 +295,7 @@ describe("a node that", () => {
     call("queued", put("b"));
     wire.newest.drain();
     await settle();
-    // Wait long enough for pings, which the stream must still carry.
+    // Wait long enough to trigger pings, which the stream must still carry.
     await running.clock.advance(4_000);
     expect(answers).toEqual(["queued unreachable"]);
     running.storage.automatic = true;
@@ -337,7 +337,7 @@ describe("a node that", () => {
   });
 });
 
-it("close cancels open streams and fails their calls", async () => {
+it("close() cancels open streams and fails their calls", async () => {
   running.storage.automatic = false;
   call("a", put("a"));
   await settle();

@@ -20,7 +20,7 @@ export function endedBy(status: CallStatus, details = ""): CallEnd {
 
 /**
  * An in-memory connection for operation streams, in virtual time. Each message takes one clock
- * tick, and the test controls its fate.
+ * tick, and the test controls whether it is delivered.
  */
 export class OperationStreamWire {
   /** Every stream that was opened, oldest first. */

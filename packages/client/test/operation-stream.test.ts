@@ -148,7 +148,7 @@ describe("an operation stream", () => {
     expect((await client.scanPrefix("k")).entries).toHaveLength(300);
   });
 
-  it("receives large results in parts, up to answerBytesMax", async () => {
+  it("receives large results in chunks, up to answerBytesMax", async () => {
     await using server = await startKvServer();
     await using client = await connect([server.address], { answerBytesMax: 8_000_000 });
     const value = new Uint8Array(500_000).fill(7);

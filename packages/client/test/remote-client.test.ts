@@ -45,7 +45,7 @@ describe("key-value operations", () => {
     expect(await client.compareAndSwap("new", undefined, "")).toBe(true);
   });
 
-  it("return getMulti values in key order, including duplicates and missing keys", async () => {
+  it("return getMulti values in request order, including duplicates and missing keys", async () => {
     await client.put("a", "1");
     await client.put("b", "2");
     const values = await client.getMulti(["b", "x", "a", "b"]);
@@ -131,7 +131,7 @@ describe("leadership", () => {
     expect(cluster.nodes[0]?.seen).toHaveLength(1);
   });
 
-  it("finds the new leader after the old one stops while idle", async () => {
+  it("finds the new leader if the old one stops while the client is idle", async () => {
     await client.put("k", "v");
     await cluster.stop(0);
     cluster.shared.leaderId = nodeId(2);

@@ -89,7 +89,7 @@ describe("rotation by size", () => {
     expect(outcomes.slice(2)).toEqual(["large refused", "c answered"]);
   });
 
-  it("drops cancels that would exceed the limit", async () => {
+  it("drops cancellations that would exceed the size limit", async () => {
     const bytesMax = 100_000;
     begin({ ...PROXY_LIMITS, bytesMax });
     await stalledAfterFirstWrite();
@@ -134,7 +134,7 @@ describe("a successor that fails", () => {
     expect(wire.streams[0]?.state).toBe("over");
   });
 
-  it("fails the calls that do not fit only after in-flight writes complete", async () => {
+  it("waits for in-flight writes before failing the calls that do not fit", async () => {
     const resume = await stalledAfterFirstWrite();
     wire.refusal = endedBy("UNAVAILABLE", "Received HTTP status code 502");
     put("b", 600_000);

@@ -116,7 +116,7 @@ describe("RemoteClient.watchMembership", () => {
     expect(clock.pending).toBe(0);
   });
 
-  it("gives a hanging node half the timeout, leaving time for another", async () => {
+  it("gives an unresponsive node half the timeout, leaving time to try another", async () => {
     const watch = client.watchMembership({ timeoutMs: 1_000 });
     network.onOpen = ({ address, stream }) => {
       if (address !== endpoints[0]) stream.received(snapshot(1), 8);

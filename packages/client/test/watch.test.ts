@@ -86,7 +86,7 @@ describe("RemoteClient.watch", () => {
     expect([one.revision, range.revision]).toEqual([7, 2]);
   });
 
-  it("delivers batches to the right watch, and applies progress only after them", async () => {
+  it("delivers batches to the right watch, and applies a progress update only after earlier batches", async () => {
     serveFrom(0);
     const [first, second] = [client.watch("k"), client.watch("l")];
     await clock.turn();
@@ -132,7 +132,7 @@ describe("RemoteClient.watch", () => {
     expect(watch.revision).toBe(40);
   });
 
-  it("fails instead of skipping events if a node starts too late", async () => {
+  it("fails instead of skipping events if a node starts at too high a revision", async () => {
     const watch = client.watch("k", { fromRevision: 5 });
     await clock.turn();
     say({ kind: "created", id: 1, revision: 9 });

@@ -60,8 +60,8 @@ export interface OpenCall {
  */
 export interface CallChannel {
   /**
-   * The number of bytes received from the node, including flow-control frames. It shows that a node
-   * is alive during a large transfer, which the number of bytes sent cannot. Optional.
+   * The number of bytes received from the node, including flow-control frames. Unlike the number of
+   * bytes sent, it shows that a node is alive during a large transfer. Optional.
    */
   readonly bytesReceived?: number | undefined;
   /**

@@ -26,7 +26,7 @@ export class EngineFailure {
     return () => this.#listeners.delete(listener);
   }
 
-  /** Takes the value that `closed` resolves to. A normal close is ignored. */
+  /** Call with the value that `closed` resolves to. A normal close is ignored. */
   report(cause: Error | undefined): void {
     if (cause === undefined || this.#reason !== undefined) return;
     this.#reason = isEngineError(cause, "DATA_DIR_LOST")

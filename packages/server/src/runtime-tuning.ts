@@ -2,7 +2,7 @@ import { constants, type PerformanceEntry, PerformanceObserver } from "node:perf
 import { getHeapStatistics, setFlagsFromString } from "node:v8";
 import { memoryLimits } from "./settings/memory-limits.js";
 
-/** Heap growth allowed between full collections, in percent. V8's own choice is 10 to 300. */
+/** Heap growth allowed between full collections, in percent. By default V8 picks 10 to 300. */
 const growthPercent = 200;
 /** Maximum fraction of machine or container memory that uncollected garbage may occupy. */
 const garbageShare = 1 / 8;
@@ -58,9 +58,10 @@ export function tuneRuntime(runtime: Runtime = nodeRuntime): void {
 }
 
 /**
- * Makes full collections less frequent while the heap is small. V8 spaces them by the rate at which
- * objects are promoted, but also counts buffers toward the next one. A follower holds many buffers
- * and few objects, so it would otherwise mark its whole heap after every 8 MB of writes.
+ * Makes full collections less frequent while the heap is small. V8 schedules them by the rate at
+ * which objects are promoted, but also counts buffer allocations toward the next one. A follower
+ * holds many buffers and few objects, so it would otherwise mark its whole heap after every 8 MB of
+ * writes.
  */
 function paceCollector(runtime: Runtime): void {
   const garbageBytesMax = runtime.machineBytes() * garbageShare;

@@ -59,7 +59,7 @@ export interface StartSurroundings extends StartHooks {
   /** @internal */
   readonly claim?: DirectoryClaim | undefined;
   /**
-   * The number of threads in the process that each hold all data. @internal
+   * The number of threads in the process that each hold a full copy of the data.
    * @internal
    */
   readonly storeCopies?: number | undefined;
@@ -77,7 +77,7 @@ export interface StartNodeSetup<Result> extends StartSurroundings {
   readonly isAuthEnabled?: (() => boolean) | undefined;
   /**
    * Returns the instance id to join a cluster with. It must survive a crash during the join.
-   * @defaultValue a new random id at each start
+   * @defaultValue a new random id at each startup
    */
   readonly joinInstanceId?: (() => Promise<string>) | undefined;
   /** The data directory's absolute path. Lets an initial member that lost its data rejoin. */
@@ -231,7 +231,10 @@ async function openStorage<Result>(
   return await setup.storage.open(openOptions);
 }
 
-/** Rejoins an empty initial member. On success, closes the storage and replaces its directory. */
+/**
+ * Rejoins an initial member whose log is empty. On success, closes the storage and replaces its
+ * directory.
+ */
 async function rejoinIfEmpty<Result>(
   { settings, directory, fileSystem, signal }: StartNodeSetup<Result>,
   storage: OpenedStorage,

@@ -18,13 +18,15 @@ import { nodeClock } from "@d-engine/storage";
 import { GRPC_LIMITS } from "../src/wire/limits.js";
 import { startLibraryServer } from "./library-server.js";
 
-/** Our own protobuf fields start at this number. Lower numbers belong to upstream's API. */
+/**
+ * Our own protobuf fields start at this number. Lower numbers belong to the Rust d-engine's API.
+ */
 const ownFieldsFrom = 100;
 
-/** A server that speaks only upstream's API, as a third-party server would. */
+/** A server that speaks only the Rust d-engine's API, as a third-party server would. */
 export interface ContractServer extends AsyncDisposable {
   readonly address: string;
-  /** The methods called, in order of response. Streams are recorded when they start. */
+  /** The methods called, in the order of their responses. Streams are recorded when they start. */
   readonly calls: string[];
   /** Closes all connections immediately. */
   stop(): void;

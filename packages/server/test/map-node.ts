@@ -36,7 +36,7 @@ import type { WatchHub } from "../../node/src/watch/watch-hub.js";
 
 /**
  * A fake node whose cluster shares one map. Simulates any role or fault that a gRPC service or
- * client can encounter, without elections. Changes to its fields apply from the next call.
+ * client can encounter, without elections. Changes to its fields take effect on the next call.
  */
 export class MapNode implements LocalNode {
   /** Authentication is always disabled. */

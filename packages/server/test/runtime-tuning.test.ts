@@ -30,7 +30,7 @@ function tuned(heapMib: number, givenFlags: readonly string[] = []) {
   };
 }
 
-it("lets the heap triple only while its garbage fits in an eighth of memory", () => {
+it("lets the heap triple only while its garbage fits in an eighth of the machine's memory", () => {
   expect(tuned(65).growths()).toEqual([]);
   const { growths, collectTo } = tuned(30);
   expect(growths()).toEqual([paced]);

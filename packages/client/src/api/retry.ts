@@ -18,7 +18,10 @@ export type RetryDecision =
   | { readonly kind: "giveUp" }
   | { readonly kind: "retry"; readonly delayMs: number };
 
-/** The backoff doubles from the first value to the maximum, with jitter in its upper half. */
+/**
+ * The backoff doubles from this initial value up to the maximum. Jitter picks a delay between 50%
+ * and 100% of it.
+ */
 export const RETRY_PAUSE_FIRST_MS = 20;
 export const RETRY_PAUSE_MAX_MS = 500;
 

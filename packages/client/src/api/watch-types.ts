@@ -48,7 +48,7 @@ export interface WatchBatch {
 export interface WatchOptions extends Pick<CallOptions, "signal"> {
   /**
    * The first revision to report, which may be in the future. A Rust d-engine server keeps no
-   * history, so the watch fails there with `UNIMPLEMENTED`.
+   * history, so setting this makes the watch fail with `UNIMPLEMENTED`.
    * @defaultValue the next revision
    */
   readonly fromRevision?: number;
@@ -85,12 +85,12 @@ export const WATCH_CHECKS: FieldChecks<WatchOptions> = {
  *
  * If the watch cannot continue, `revision` says how far it got, and `next` rejects with:
  * - `COMPACTED`: the revisions that the watch needs have been compacted. Read the keys again and
- *   watch from that revision. A Rust d-engine server keeps no history, so it causes this error
- *   whenever something was written during a disconnect.
+ *   watch from the revision of that read. A Rust d-engine server keeps no history, so it causes
+ *   this error whenever something was written during a disconnect.
  * - `RATE_LIMITED`: no node had capacity for the watch within the client's `timeoutMs`, or within a
  *   minute if the watch was already running.
- * - `CLUSTER_UNAVAILABLE`: no node served the watch within its own `timeoutMs`. By default the
- *   watch waits indefinitely, and `refusal` says why.
+ * - `CLUSTER_UNAVAILABLE`: no node served the watch within the watch's own `timeoutMs`. By default
+ *   the watch waits indefinitely, and `refusal` says why.
  * - The reason of `signal`, or any other error returned by a node.
  */
 export interface Watch extends AsyncIterableIterator<WatchBatch, undefined> {

@@ -128,7 +128,9 @@ export class Connection {
     this.#channel.renew();
   }
 
-  /** Makes one attempt, plus one more with a new token if unauthenticated. Never rejects. */
+  /**
+   * Makes one attempt, and retries once with a new token if it is unauthenticated. Never rejects.
+   */
   call(request: TransportRequest, options: TransportCallOptions): Promise<TransportAnswer> {
     this.#reconnectIfStale();
     const { credentials } = this.#options;

@@ -42,7 +42,7 @@ const authenticatePath = pathOf(auth.AuthService.method.authenticate);
 
 /**
  * A client's credentials, shared by all its connections. The client authenticates only when a node
- * requires it, so clusters without auth pay nothing.
+ * requires it, so there is no overhead on clusters without auth.
  */
 export class Credentials {
   readonly #given: CredentialOptions;

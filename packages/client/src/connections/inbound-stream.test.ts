@@ -50,7 +50,7 @@ describe("InboundStream", () => {
     expect(await waiting).toEqual(received(3));
   });
 
-  it("pauses the source once at the message limit and resumes at half of it", async () => {
+  it("pauses the source once when the message limit is reached and resumes at half the limit", async () => {
     for (let at = 0; at < 1_030; at += 1) stream.received(at, 1);
     expect(source).toEqual(["pause"]);
     for (let at = 0; at < 517; at += 1) await stream.next();

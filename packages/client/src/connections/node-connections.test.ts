@@ -96,7 +96,7 @@ describe("NodeConnections", () => {
     expect(calls).toEqual([]);
   });
 
-  it("retries the operation stream after a minute on a node that did not support it", async () => {
+  it("waits a minute before retrying the operation stream on a node that did not support it", async () => {
     const connections = connectionsOf({ token: "abc" });
     await read(connections);
     await read(connections);

@@ -124,7 +124,7 @@ export class NodeConnections implements ClientTransport {
     return this.#connections.size < endpointsMax;
   }
 
-  /** Evicts an idle connection, preferably a dead one left by a member that moved. */
+  /** Evicts an idle connection, preferably a dead one to a member's former address. */
   #evictIdle(): boolean {
     const idle = [...this.#connections].filter(([, connection]) => connection.isIdle);
     const [address, connection] = idle.find(([, { isUp }]) => !isUp) ?? idle[0] ?? [];

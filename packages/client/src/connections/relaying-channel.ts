@@ -64,7 +64,7 @@ class RelayingChannel implements NodeChannel {
     return false;
   }
 
-  /** Probes the relay first, so that a call to an unreachable member fails without effect. */
+  /** Probes the relay first, so that a call to an unreachable member fails without being sent. */
   #canRelay(channel: NodeChannel, timeoutMs: number): Promise<boolean> {
     const call = { path: HEALTH_PATH, timeoutMs, headers: { [FOR_MEMBER_HEADER]: this.#address } };
     return new Promise((resolve) => {

@@ -24,10 +24,10 @@ export const NO_LIMITS: RequestLimits = Object.freeze({
 });
 
 /**
- * Whether a response may have passed a proxy. A node sends none of these headers, and a proxy must
- * add `date` to a response that lacks it (RFC 9110, section 6.6.1). HAProxy does not, but it does
- * not limit the size of a request either. The gRPC library sends `date`, so nodes that use it count
- * as proxied, which is safe.
+ * Whether a response may have passed through a proxy. A node sends none of these headers, and a
+ * proxy must add `date` to a response that lacks it (RFC 9110, section 6.6.1). HAProxy does not,
+ * but it does not limit the size of a request either. The gRPC library sends `date`, so nodes that
+ * use it count as proxied, which is safe.
  */
 export function isProxied(headers: ReceivedHeaders): boolean {
   return ["date", "server", "via"].some((name) => headers.get(name).length > 0);

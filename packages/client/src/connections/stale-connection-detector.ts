@@ -1,6 +1,9 @@
 /** Longer than any election takes. */
 const staleAfterMs = 10_000;
-/** Retries are more frequent than this, so a longer gap means that the node served in between. */
+/**
+ * Retries come more often than this, so a longer gap between failures means that the node served
+ * requests in between.
+ */
 const gapMaxMs = 5_000;
 
 /**

@@ -128,7 +128,8 @@ function endOf(error: CallEnd): CallEnd {
 
 /**
  * Reports the end of a call after all buffered data. The `status` event can fire before that data
- * is read, and `close` would wait for our side, which ends only after the peer's.
+ * is read, and `close` would wait for our side of the stream, which ends only after the peer's
+ * side.
  */
 function reportEnd(call: ClientDuplexStream<Uint8Array, Buffer>, listener: CallListener): void {
   let over: StatusObject | undefined;

@@ -70,9 +70,9 @@ function proxyRefusalOf(end: CallEnd, requestBytes?: number): EngineErrorCode | 
 }
 
 /**
- * Detects an oversized request. A node that is out of capacity sends an error code. Without one,
- * the status means either an oversized message or a connection reset for excessive load, which
- * leaves the outcome unknown.
+ * Detects an oversized request. A node that is out of capacity adds a d-engine error code. Without
+ * that code, the status means either an oversized message or a connection reset for excessive load,
+ * which leaves the outcome unknown.
  */
 function tooLargeOf({ code, details }: CallEnd, requestBytes?: number): string | undefined {
   // The Rust gRPC library uses OUT_OF_RANGE.

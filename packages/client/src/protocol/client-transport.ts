@@ -57,7 +57,7 @@ export interface WriteAnswer {
 /** The result type for each method. The caller owns the bytes. @internal */
 export interface TransportResults {
   readonly write: WriteAnswer;
-  /** The values in key order, with `undefined` for missing keys. */
+  /** The values in the order of the requested keys, with `undefined` for missing keys. */
   readonly read: readonly (Uint8Array | undefined)[];
   readonly scan: ScanResult;
   /** Byte arrays in this result are views into the response. */

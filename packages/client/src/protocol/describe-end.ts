@@ -11,7 +11,7 @@ const PROXY_CAUSES: ReadonlyMap<number, string> = new Map([
   [504, "a proxy timed out waiting for the node"],
 ]);
 
-/** Extracts the HTTP status of a non-gRPC response, as worded by us and the gRPC library. */
+/** Extracts the HTTP status of a non-gRPC response from our error text or the gRPC library's. */
 export function httpStatusOf({ details }: CallEnd): number | undefined {
   const found = /^Received HTTP status code (\d{3})$/.exec(details);
   return found === null ? undefined : Number(found[1]);

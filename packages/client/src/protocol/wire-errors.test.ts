@@ -30,7 +30,7 @@ describe("WIRE_ERRORS", () => {
     },
   );
 
-  it("round-trips every error number, except those of stopping nodes", () => {
+  it("round-trips every error number, except those sent by a node that is shutting down", () => {
     for (const [code, { number }] of Object.entries(WIRE_ERRORS)) {
       if (number === undefined || code === "DATA_DIR_LOCKED") continue;
       const isStopping = code === "CLOSED" || code === "DATA_DIR_LOST";

@@ -43,8 +43,8 @@ import { session, error as wire } from "@d-engine/proto";
  *
  * A code without a number is always sent as a gRPC status, with its `sessionNumberOf` number in the
  * `x-d-engine-code` trailer. (Our own numbers start at 10000 and never appear in common-contract
- * messages.) The same applies to a write error with an unknown outcome whose number would imply
- * that it had no effect.
+ * messages.) A write error with an unknown outcome is sent the same way if its number would imply
+ * that the write had no effect. @internal
  * @internal
  */
 export const WIRE_ERRORS = {

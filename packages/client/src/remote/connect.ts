@@ -29,8 +29,8 @@ export async function connect(
   const ports = clusterPorts(resolved);
   const transport = new NodeConnections(resolved, ports);
   const client = await connectOver({ transport, ...ports }, endpoints, options);
-  // Report a wrong password now, not on the first call. Ignore nodes that are unreachable or lack
-  // auth.
+  // Report a wrong password now, not on the first call. Ignore nodes that are unreachable or do not
+  // support auth.
   const failure = await transport.authenticate(resolved.readyTimeoutMs);
   if (failure?.kind !== "refused" || failure.code === "UNIMPLEMENTED") return client;
   await client.close();

@@ -107,7 +107,8 @@ export class RemoteClient extends EncodingClient implements EngineClient {
   }
 
   /**
-   * Makes failing calls wait for `retryNow`. Call it while starting the node that they need.
+   * Makes failing calls wait for `retryNow`. Call this while starting the node that they need.
+   * @internal
    * @internal
    */
   expectRetry(): void {

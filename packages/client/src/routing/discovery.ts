@@ -64,8 +64,8 @@ export async function discoverCluster(
 }
 
 /**
- * Polls one endpoint, and rejects with its last failure at the deadline. A timeout does not hide
- * the previous failure, because the final request may have had only a millisecond.
+ * Polls one endpoint, and rejects with its last failure at the deadline. A timeout does not replace
+ * the previous failure, because the final request may have had only a millisecond to complete.
  */
 async function askUntilReady(
   endpoint: string,
@@ -126,7 +126,7 @@ async function viewOf(
   return { reason: answer.failure.message, isTimeout: answer.failure.kind === "deadline" };
 }
 
-/** Returns the view's leader if it is a member with an address. */
+/** Returns the leader named in `view`, if it is a member with an address. */
 export function leaderOf(view: ClusterView): KnownNode | undefined {
   const leader = view.members.find((member) => member.id === view.leaderId);
   return leader === undefined || leader.address === "" ? undefined : leader;

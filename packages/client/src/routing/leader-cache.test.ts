@@ -14,7 +14,7 @@ describe("LeaderCache", () => {
     expect(new LeaderCache(["a:1", "b:1"], 0.99).pick("any")).toBe("b:1");
   });
 
-  it("routes leader calls to the leader and sticks to one node for the rest", () => {
+  it("routes leader calls to the leader and all other calls to one fixed node", () => {
     const cache = new LeaderCache(["a:1"], 0);
     cache.learn([a, b, c], b);
     expect(cache.pick("leader")).toBe("b:1");
@@ -51,7 +51,7 @@ describe("LeaderCache", () => {
     expect([...asked].sort()).toEqual(["a:1", "b:1", "c:1", "x:1"]);
   });
 
-  it("keeps its node for eventual reads when another one fails", () => {
+  it("keeps using the same node for eventual reads when a different node fails", () => {
     const cache = new LeaderCache(["a:1"], 0);
     cache.learn([a, b, c], b);
     cache.failed("b:1");
@@ -96,7 +96,7 @@ describe("LeaderCache", () => {
       expect(cache.addresses).toEqual(["newer:1", "seed:1"]);
     });
 
-    it("keeps its node for eventual reads when the member order changes", () => {
+    it("keeps using the same node for eventual reads when the member order changes", () => {
       const cache = new LeaderCache(["a:1"], 0);
       cache.learn([a, b, c], c);
       cache.failed("a:1");

@@ -94,7 +94,7 @@ describe("LeaderSearch", () => {
     expect(clock.timers).toBe(0);
   });
 
-  it("rejects with the abort reason and makes another call the scout", async () => {
+  it("rejects with the abort reason and lets another call take over probing for the leader", async () => {
     const { clock, ended, wait } = arrange();
     const abort = new AbortController();
     wait("first", 500, abort.signal);

@@ -10,7 +10,7 @@ const pauseMaxMs = 8_000;
 
 /**
  * Refreshes the member addresses while the client is active. Failed calls reveal only a new leader,
- * so if all members moved one by one, the client would be left without a valid address.
+ * so without this, the client would be left with no valid address if all members moved one by one.
  */
 export class MemberRefresh {
   readonly #setup: MemberRefreshSetup;

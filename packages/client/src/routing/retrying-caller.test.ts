@@ -4,7 +4,7 @@ import type { ClientTransport } from "../protocol/client-transport.js";
 import { LeaderCache } from "./leader-cache.js";
 import { RetryingCaller } from "./retrying-caller.js";
 
-it("stops retrying calls without a timeout a few seconds after the client closes", async () => {
+it("stops retrying calls that have no timeout a few seconds after the client closes", async () => {
   const clock = new VirtualClock();
   const failure = { kind: "unreachable", message: "connection refused" } as const;
   const transport = {

@@ -74,7 +74,7 @@ export class RetryingCaller {
 
   /**
    * Runs the operation and resolves to `finish(result)`. The common case, success on the first
-   * attempt, costs only one promise besides the transport's.
+   * attempt, allocates only one promise in addition to the transport's.
    */
   runWith<Method extends TransportMethod, T>(
     operation: Operation<Method>,
@@ -216,8 +216,8 @@ export class RetryingCaller {
     remainingMs: number,
     signal: AbortSignal | undefined,
   ): Promise<TransportAnswer<Method>> {
-    // A read keeps half its time for retrying on another node, unless the response is already
-    // arriving. A write cannot be resent, so it gets all the time.
+    // A read reserves half of its timeout for retrying on another node, unless the response is
+    // already arriving. A write cannot be resent, so it gets the full timeout.
     const spare = operation.kind === "read" && this.#options.cache.addresses.length > 1;
     const timeoutMs = Math.max(1, spare ? remainingMs / 2 : remainingMs);
     const { transport } = this.#options;

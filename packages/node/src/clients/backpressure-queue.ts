@@ -13,8 +13,8 @@ export interface BackpressureQueueSetup {
   readonly clock: Clock;
   readonly keepAlive: ProcessRef;
   /**
-   * Count of calls that the node rejected up front for lack of capacity. An increase reveals a new
-   * rejection.
+   * Number of calls that the node rejected up front for lack of capacity. Callers detect a new
+   * rejection by an increase.
    */
   readonly rejectedCount: () => number;
   /** Count of calls that the node accepted but then could not append to its log. */
@@ -60,9 +60,9 @@ interface WaitingCall extends Call {
 
 /**
  * FIFO queue of calls that the in-process node rejected with `RATE_LIMITED`. Calls are retried as
- * others finish, until their deadlines. All share one timer, and each round stops at the first
- * rejection. New calls join a non-empty queue, so that they cannot overtake older ones. A full
- * store is reported immediately, because waiting does not help until something is deleted.
+ * others finish, until their deadlines. They all share one timer, and each retry round stops at the
+ * first rejection. New calls join a non-empty queue, so that they cannot overtake older ones. A
+ * full store is reported immediately, because waiting does not help until something is deleted.
  */
 export class BackpressureQueue {
   readonly #setup: BackpressureQueueSetup;

@@ -104,7 +104,9 @@ export class EmbeddedClient extends EncodingClient {
     });
   }
 
-  /** Reads without waiting. Returns `undefined` for a lease read without a valid lease. */
+  /**
+   * Reads without waiting. Returns `undefined` for a lease read if there is no valid leader lease.
+   */
   getAtOnce(key: Bytes, level: "eventual" | "lease"): Promise<Uint8Array | undefined> | undefined {
     try {
       this.#checkOpen();

@@ -67,7 +67,7 @@ describe("ForwardingClient", () => {
       expect(await done(client.scanPrefix("a/", { consistency }))).toMatchObject({ revision: 2 });
     }
     expect(await done(client.delete("a/1"))).toBe(true);
-    // The follower does not validate commands that only the leader can timestamp.
+    // The follower does not validate commands that need a timestamp from the leader.
     expect(await done(client.put("a/3", "3", { ttlMs: 60_000 }))).toEqual({ revision: 4 });
     const lease = await done(client.grantLease(60_000, { keepAlive: false }));
     expect(await done(client.put("a/4", "4", { lease }))).toEqual({ revision: 5 });
@@ -88,7 +88,7 @@ describe("ForwardingClient", () => {
   it.each([
     { name: "Uint8Array", make: (text: string) => new Uint8Array(Buffer.from(text)) },
     { name: "Buffer", make: (text: string) => Buffer.from(text) },
-  ])("forwards the contents that a $name had at the time of the call", async ({ make }) => {
+  ])("forwards a $name with the contents it had at the time of the call", async ({ make }) => {
     const { cluster, leader, client } = await start();
     const [key, expected, value, swapped] = ["k", "1", "1", "2"].map(make);
     const written = client.put(key!, value!);

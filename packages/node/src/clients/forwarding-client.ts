@@ -67,7 +67,8 @@ export class ForwardingClient extends EncodingClient {
     const { node } = this.#setup;
     if (this.#leadsAlone) return this.#local.write(command, finish, options);
     try {
-      // Reject invalid commands before the hop. Only the leader can validate timestamped ones.
+      // Reject invalid commands before forwarding. Only the leader can validate those that need a
+      // timestamp.
       if (!node.driver.leads && !node.store.demandsOf(command).stamp) node.store.validate(command);
     } catch (error) {
       return Promise.reject(error);

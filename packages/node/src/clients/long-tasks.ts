@@ -6,7 +6,7 @@ export type LongTask = () => boolean;
 
 /**
  * Runs one slice of one task per event-loop iteration. Tasks run one after another, so that only
- * one holds partial results. The queue is bounded because each user has at most one task in it.
+ * one holds partial results. The queue is bounded because each caller has at most one task in it.
  */
 export class LongTasks {
   readonly #clock: Clock;

@@ -12,7 +12,7 @@ import { AppliedConfiguration } from "./membership/applied-configuration.js";
 import { VirtualClock } from "./testing/virtual-clock.js";
 
 describe("ApplyPipeline", () => {
-  it("checks the clock early in a slice, because a few entries can be slow", async () => {
+  it("checks the clock early in a time slice, because even a few entries can be slow", async () => {
     const clock = new VirtualClock();
     const machine = slowMachine(clock, 4);
     const slices: number[] = [];
@@ -27,7 +27,7 @@ describe("ApplyPipeline", () => {
 });
 
 describe("ApplyPipeline.drop", () => {
-  it("discards queued entries and resumes after the state that replaced them", async () => {
+  it("discards queued entries and resumes after the snapshot that superseded them", async () => {
     const clock = new VirtualClock();
     const machine = slowMachine(clock, 1);
     const pipeline = pipelineOver(machine, clock, 1, () => undefined);

@@ -9,7 +9,9 @@ import {
 import { Fifo } from "./fifo.js";
 import type { AppliedConfiguration } from "./membership/applied-configuration.js";
 
-/** Why a run of applies ended: the queue is empty, more remain, or a multi-part entry finished. */
+/**
+ * Why an apply loop ended: the queue is empty, more entries remain, or a multi-part entry finished.
+ */
 type StretchEnd = "all" | "more" | "long entry";
 
 export interface ApplyPipelineSetup<Result> {
@@ -32,12 +34,12 @@ export interface ApplyPipelineSetup<Result> {
 }
 
 /**
- * Applies committed entries to the state machine in log order, normally right away. A long run is
- * split into slices so that the event loop can send heartbeats in between. A long entry is split
- * too, if the state machine applies it in parts. The slice ends when such an entry finishes, so
- * that waiting reads run before the next entry starts.
+ * Applies committed entries to the state machine in log order, normally right away. A long run of
+ * entries is split into time slices so that the event loop can send heartbeats in between. A long
+ * entry is split too, if the state machine applies it incrementally. The slice ends when such an
+ * entry finishes, so that waiting reads run before the next entry starts.
  *
- * The queue is bounded because the core's cache, which has a limit, holds the same entries.
+ * The queue is bounded because its entries are also held in the core's size-limited cache.
  */
 export class ApplyPipeline<Result> {
   readonly #setup: ApplyPipelineSetup<Result>;
@@ -57,7 +59,7 @@ export class ApplyPipeline<Result> {
     return this.#setup.stateMachine.lastApplied;
   }
 
-  /** Number of times that applying paused to yield to the event loop. */
+  /** Number of times that the pipeline yielded to the event loop. */
   get slices(): number {
     return this.#slices;
   }
@@ -182,8 +184,8 @@ export function applyPart<Result>(
 }
 
 /**
- * Entries applied between clock checks. The maximum is well under a millisecond of plain writes. A
- * slice starts with the minimum, since one entry can expire a thousand keys.
+ * Number of entries applied between clock checks. For simple writes, the maximum takes well under a
+ * millisecond. A slice starts with the minimum, since one entry can expire a thousand keys.
  */
 const stretchEntriesMin = 2;
 const stretchEntriesMax = 64;

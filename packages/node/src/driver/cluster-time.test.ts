@@ -78,7 +78,7 @@ describe("ClusterTime", () => {
     expect(time.nowMs()).toBe(7_050);
   });
 
-  it("loses no time on a leader between stamping and logging an entry", async () => {
+  it("loses no time on a leader between timestamping an entry and appending it", async () => {
     const { time, clock } = timeAt(1);
     for (let written = 0; written < 100; written += 1) {
       const stampMs = time.nowMs();
@@ -98,7 +98,7 @@ describe("ClusterTime", () => {
     }
   });
 
-  it("ignores a timestamp below the highest one from a leader that was behind", async () => {
+  it("ignores a timestamp below the highest one seen, sent by a leader whose time lagged", async () => {
     const { time, clock } = timeAt(100);
     await clock.advance(10);
     time.received(stamped(99, 100), false);
@@ -107,7 +107,7 @@ describe("ClusterTime", () => {
   });
 
   it.each(["entries", "a snapshot"])(
-    "discards a timestamp overwritten by %s from another leader",
+    "discards a timestamp that is overwritten by %s from another leader",
     async (by) => {
       const clock = new VirtualClock();
       const source = { ...sourceAt(0), lastStampMs: 10 };

@@ -13,16 +13,16 @@ const originMs = 1;
 
 /**
  * Cluster time is the highest timestamp in the log plus the monotonic time since this node received
- * it. The leader stamps commands with it, never below a timestamp in its log, so deadlines survive
- * leader changes, restarts and pauses. Wall clocks are never used, and time stops while the whole
- * cluster is down (rule: cluster-time).
+ * it. The leader uses it to timestamp commands, never going below a timestamp in its log, so
+ * deadlines survive leader changes, restarts and pauses. Wall clocks are never used, and time stops
+ * while the whole cluster is down (rule: cluster-time).
  *
- * A leader does not resync to its own timestamps, because it would lose the time between stamping
- * and writing thousands of times a second. A follower resyncs to every higher timestamp, so its
- * clock drift accumulates only between two timestamps.
+ * A leader does not resync to its own timestamps, because it would lose the interval between
+ * timestamping and writing an entry, thousands of times a second. A follower resyncs to every
+ * higher timestamp, so its clock drift accumulates only between two timestamps.
  *
  * A timestamp can be overwritten by a new leader whose time is behind because it was down. A node
- * that kept counting from the overwritten timestamp would, once elected, expire leases that this
+ * that kept counting from the overwritten timestamp would, once elected, expire leases that the new
  * leader has just renewed. So a node also resyncs to the first timestamp of a different term, and
  * to that of an installed snapshot. Invariant: cluster time is never below the highest timestamp.
  */
@@ -69,7 +69,7 @@ export class ClusterTime {
     if (stampMs > 0 && stampMs !== this.#newestStampMs) this.#resync(stampMs);
   }
 
-  /** Tracks appended entries. `own` is true if this node is the leader that stamped them. */
+  /** Tracks appended entries. `own` is true if this node is the leader that timestamped them. */
   received(entries: readonly Entry[], own: boolean): void {
     if (this.#source === undefined) return;
     const { stampMs, term } = highestStamp(this.#source, entries);

@@ -58,7 +58,7 @@ export interface CoreLoopSetup<Result> {
   readonly events: CoreLoopEvents<Result>;
 }
 
-/** Callbacks of the loop. They run in the order of the core's effects and are never nested. */
+/** Callbacks invoked by the loop, in the order of the core's effects and never reentrantly. */
 export interface CoreLoopEvents<Result> {
   reply(reply: Reply): void;
   /** One entry was applied; `result` is `undefined` for an entry without a command. */
@@ -79,9 +79,9 @@ export interface CoreLoopEvents<Result> {
 }
 
 /**
- * Connects the Raft core to the log, transport and state machine. Feeds it one input at a time,
- * stamped with the time of processing (rule: monotonic-time), and performs each effect as soon as
- * that is safe. A message that depends on a disk write is held until its batch is durable.
+ * Connects the Raft core to the log, transport and state machine. Feeds the core one input at a
+ * time, tagged with the time of processing (rule: monotonic-time), and performs each effect as soon
+ * as that is safe. A message that depends on a disk write is held until its batch is durable.
  */
 export class CoreLoop<Result> {
   /** Processes an input now, or after the current one. Ignored after `stop` or a failure. */
@@ -180,7 +180,10 @@ export class CoreLoop<Result> {
     return this.#pipeline.isWithinEntry;
   }
 
-  /** Whether another thread serves reads under an expiring lease. Only ticks detect a sleep. */
+  /**
+   * Whether another thread serves reads under an expiring lease. Only ticks can detect a system
+   * suspend.
+   */
   get leaseIsWatched(): boolean {
     const { lease, node } = this.#setup;
     return lease?.isFollowed === true && Number.isFinite(node.leaseUntilMs);
@@ -289,7 +292,8 @@ export class CoreLoop<Result> {
     log.read(from, to, bytesMax).then(
       (entries) => this.post({ kind: "logRead", peer, from, entries }),
       (error: unknown) => {
-        // Only a concurrent purge is expected. In either case the peer cannot get these entries.
+        // Only a concurrent purge is expected to cause this. Whatever the cause, the peer cannot
+        // get these entries.
         counters.logReadFailures += 1;
         const expected = isEngineError(error, "INVALID_REQUEST");
         const line = `failed to read entries from index ${from} for node ${peer}`;

@@ -167,7 +167,7 @@ describe("Driver membership", () => {
   });
 });
 
-it("does not consider itself the only member based on a configuration from before it joined", async () => {
+it("ignores a single-member configuration that predates its own join", async () => {
   expect((await startKvNode()).node.isOnlyMember).toBe(true);
   expect((await startKvNode({ joinedAt: 3 })).node.isOnlyMember).toBe(false);
 });
@@ -279,7 +279,7 @@ describe("a removed node", () => {
     expect(node.driver.state).toBe("failed");
   });
 
-  it("contacts the members at a limited rate while it hears no leader", async () => {
+  it("contacts the members at a limited rate while it does not hear from a leader", async () => {
     const { clock, transport } = await startFollower();
     await clock.advance(4 * electionTimeoutMs);
     transport.append([NOOP], 1);
@@ -337,7 +337,7 @@ describe("a removed node", () => {
   });
 });
 
-it("is not ready as a replacement for a voter until it can vote", async () => {
+it("is not ready until it can vote, if it replaces a voter", async () => {
   const transport = new FromLeader();
   const setup = { transport, voters: voters.slice(0, 3), joinedAt: 3 };
   const { clock, node } = await startKvNode(setup);

@@ -39,7 +39,7 @@ describe("Driver.read", () => {
     ]);
   });
 
-  it("shows a linearizable read every write acknowledged before it", async () => {
+  it("makes every previously acknowledged write visible to a linearizable read", async () => {
     const { clock, node } = await startLeader();
     const seen: unknown[] = [];
     const done = (async () => {
@@ -99,7 +99,7 @@ describe("Driver.read", () => {
     expect(node.driver.metrics()).toMatchObject({ readsLease: 1, leaseFallbacks: 0 });
   });
 
-  it("serves no lease read after the machine slept, even before the next tick", async () => {
+  it("serves no lease read after a system suspend, even before the next tick", async () => {
     const { clock, node } = await startLeader();
     await clock.advance(1_000);
     clock.setWall(3_600_000);
@@ -219,7 +219,7 @@ describe("Driver.read", () => {
     expect(node.driver.metrics().pendingReads).toBe(0);
   });
 
-  it("reads several keys from one consistent view", async () => {
+  it("reads several keys from one consistent snapshot view", async () => {
     const { clock, node } = await startLeader();
     const write = follow(node.write(put("a", "1")));
     await clock.advance(1);

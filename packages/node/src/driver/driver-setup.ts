@@ -24,7 +24,7 @@ export interface DriverSetup<Result> {
   /** Owned by the driver once `start` is called, even if `start` fails. */
   readonly storage: OpenedStorage;
   readonly stateMachine: StateMachine<Result>;
-  /** Set if the state machine's commands are stamped with cluster time. */
+  /** Set if the state machine's commands carry cluster-time timestamps. */
   readonly stamps?: StampSource | undefined;
   readonly transport: Transport;
   /** Recorded addresses of members that moved after being added. @defaultValue none */
@@ -50,8 +50,8 @@ export interface DriverSetup<Result> {
    */
   readonly commandBytesMax?: number | undefined;
   /**
-   * Disables history compaction, log purging and snapshots, for a node that lacks the settings of
-   * the store's owner. Leases still expire.
+   * Disables history compaction, log purging and snapshots, for a node that is started without the
+   * settings of the program that owns the store. Leases still expire.
    * @defaultValue false
    */
   readonly skipsMaintenance?: boolean | undefined;

@@ -73,7 +73,7 @@ async function startDeleting() {
 }
 
 describe("Driver in the middle of a large command", () => {
-  it("delays reads and watch events, and reports the status from before the command", async () => {
+  it("delays reads and watch events, and reports the status as it was before the command", async () => {
     const { clock, node, store, events, deleted, before } = await startDeleting();
     const reads = (["linearizable", "lease", "eventual"] as const).map((consistency) =>
       follow(node.read([utf8("k/1")], { consistency })),
@@ -94,7 +94,7 @@ describe("Driver in the middle of a large command", () => {
     expect(new Set(events.map(({ revision }) => revision))).toEqual(new Set([before.revision + 1]));
   });
 
-  it("snapshots the state from before the command", async () => {
+  it("snapshots the state as it was before the command", async () => {
     const { clock, node, before } = await startDeleting();
     const label = await resolved(clock, node.driver.saveSnapshot());
     expect(label.lastIncluded.index).toBe(before.lastApplied);

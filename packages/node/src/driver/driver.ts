@@ -53,7 +53,7 @@ export class Driver<Result> {
   readonly leader: LeaderTracker;
   /** The leader state that `waitReady` waits for. */
   readonly readyLeader: ReadyLeader;
-  /** The cluster time used to stamp commands. */
+  /** The cluster time used to timestamp commands. */
   readonly time: ClusterTime;
   readonly ticks: TickFeed;
   readonly latencies: Latencies;
@@ -191,8 +191,8 @@ export class Driver<Result> {
   }
 
   /**
-   * Transfers leadership to another voter (Raft thesis §3.10) and resolves once the target leads.
-   * Proposals made during the transfer are rejected with `LEADER_CHANGED`.
+   * Transfers leadership to another voter (Raft thesis §3.10) and resolves once the target is the
+   * leader. Proposals made during the transfer are rejected with `LEADER_CHANGED`.
    *
    * @throws EngineError `NOT_LEADER`; `INVALID_REQUEST` if the target is not another voter;
    *   `CLUSTER_UNAVAILABLE` if it does not take over within an election timeout
@@ -225,7 +225,7 @@ export class Driver<Result> {
   /**
    * Calls `serve` once the state is as fresh as `consistency` requires, and resolves with its
    * result. `serve` must be synchronous. For work that would block the event loop, it returns a
-   * `LongRead` over a view, which continues in later event-loop iterations.
+   * `LongRead` over a snapshot view, which continues in later event-loop iterations.
    */
   read<T>(serve: Serve<T>, options?: DriverReadOptions): Promise<T> {
     return this.#requests.read(serve, options, false);
@@ -250,7 +250,9 @@ export class Driver<Result> {
     return places.shown(membership.applied.current);
   }
 
-  /** Whether this is the only member. Runs on every embedded call, so it skips addresses. */
+  /**
+   * Whether this is the only member. Called on every embedded call, so it avoids address lookups.
+   */
   get isOnlyMember(): boolean {
     const { logId, members } = this.#parts.membership.applied.current;
     const { nodeId, joinedAt } = this.identity;
@@ -264,7 +266,10 @@ export class Driver<Result> {
     return places.recorded(node.configuration).members;
   }
 
-  /** Whether this node is leader and has applied its noop, so it may stamp and expire leases. */
+  /**
+   * Whether this node is the leader and has applied its no-op entry, so that it may timestamp
+   * commands and expire leases.
+   */
   get leads(): boolean {
     return this.leader.current?.leaderId === this.identity.nodeId;
   }

@@ -17,7 +17,7 @@ export interface DriverOptions {
   /**
    * Batch size at which commands are proposed immediately if the log is idle, without waiting for
    * the event-loop iteration to end. A busy leader holds smaller batches until earlier commands
-   * commit, and then for up to one more commit time.
+   * commit, and then for up to one more commit latency.
    */
   readonly eagerEntries: number;
   /** Maximum number of pending reads. More fail with `RATE_LIMITED`. */
@@ -49,7 +49,10 @@ export interface DriverOptions {
   readonly snapshotTransfersMax: number;
   /** Total snapshot bandwidth to all peers, in bytes per second. 0 means unlimited. */
   readonly snapshotBytesPerSecond: number;
-  /** Drift between the wall and monotonic clocks within one tick that voids leader leases. */
+  /**
+   * If the wall and monotonic clocks diverge by this much within one tick, leader leases are
+   * invalidated.
+   */
   readonly clockJumpMs: number;
   /**
    * How long the leader keeps overwritten and deleted values for historical reads and watches,
@@ -63,8 +66,8 @@ export interface DriverOptions {
 }
 
 /**
- * Reads default to linearizable, because the safe level is free on a single node and costs one
- * shared round in a cluster. Callers can opt into a weaker level.
+ * Reads default to linearizable, because that level is free on a single node and costs one shared
+ * heartbeat round in a cluster. Callers can opt into a weaker level.
  */
 export const DRIVER_DEFAULTS: DriverOptions = Object.freeze({
   requestTimeoutMs: 5_000,

@@ -57,7 +57,10 @@ export interface RequestsSetup<Result> extends AdmissionControlSetup {
   readonly applying: () => boolean;
   readonly leaderHint: () => LeaderHint | undefined;
   readonly clocks: ClockWatch;
-  /** Called when a call is left waiting for an event-loop iteration or a tick, outside the core. */
+  /**
+   * Called when a call starts waiting for an event-loop iteration or a tick rather than for the
+   * core.
+   */
   readonly joined: () => void;
 }
 
@@ -83,7 +86,9 @@ export class Requests<Result> {
   readonly #changes = new MembershipChanges();
   #lastRequestId = 0;
   #flushScheduled = false;
-  /** The last round had many reads, so it pays to batch a whole iteration's reads for the next. */
+  /**
+   * True if the last round had many reads, so the next one should batch a whole iteration's reads.
+   */
   #hasManyReaders = false;
   readonly #flushTurn = (): void => {
     this.#flushScheduled = false;
@@ -231,7 +236,10 @@ export class Requests<Result> {
     this.#askForReads();
   }
 
-  /** Called after each core step, which may have committed what the queued writes wait for. */
+  /**
+   * Called after each core step, which may have committed the entries that queued writes are
+   * waiting for.
+   */
   stepped(): void {
     if (this.#linger.isOn && !this.#mayLinger()) this.#scheduleFlush();
   }
@@ -378,8 +386,8 @@ export class Requests<Result> {
     if (this.#flushScheduled) return;
     this.#flushScheduled = true;
     const { clock, writing } = this.#setup;
-    // With an idle log, flush as soon as the callers that were just resolved have called again.
-    // Waiting a full event-loop iteration would add to a single caller's latency.
+    // With an idle log, flush as soon as the callers whose promises just resolved have made their
+    // next calls. Waiting a full event-loop iteration would add to a single caller's latency.
     const isBusy = writing() || (this.#hasManyReaders && this.#reads.wantsIndex);
     if (clock.soon === undefined || isBusy) clock.defer(this.#flushTurn);
     else clock.soon(this.#flushTurn);

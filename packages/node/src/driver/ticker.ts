@@ -5,7 +5,7 @@ export interface TickerSetup {
   readonly clocks: ClockWatch;
   readonly heartbeatIntervalMs: number;
   readonly electionTimeoutMs: number;
-  /** Called on each tick with the time by which a busy event loop delayed it. */
+  /** Called on each tick with how late it is because of a busy event loop. */
   readonly onTick: (lateMs: number) => void;
   /** Called just before the tick that detects the jump. */
   readonly onClockJump: (byMs: number) => void;

@@ -1,6 +1,6 @@
 import type { Clock } from "@d-engine/core";
 
-/** Time that may pass before the budget starts tracking the end of the current iteration. */
+/** Time that may pass before a callback is scheduled to detect the end of the iteration. */
 const unnoticedMs = 2;
 /** Maximum reads per iteration. This also limits reads when the clock is frozen. */
 const readsMax = 10_000;

@@ -117,7 +117,7 @@ describe("claimMemberSlot", () => {
     expect(await newcomer({}).place).toBeUndefined();
   });
 
-  it("does a dry run, then replaces the lost directory using a new instance ID", async () => {
+  it("does a dry run, then replaces the lost data directory using a new instance ID", async () => {
     const { place, asked } = newcomer({ 3: replaced });
     expect((await place)?.identity).toMatchObject({ instanceId: drawn, joinedAt: 9 });
     expect(asked.map(({ onlyAsks, instanceId }) => [onlyAsks, instanceId])).toEqual([
@@ -127,7 +127,7 @@ describe("claimMemberSlot", () => {
     expect(asked[1]).toMatchObject({ replacesInstanceId: lost, hasLostDirectory: true });
   });
 
-  it("does not replace a lost directory when mayReplace is false", async () => {
+  it("does not replace a lost data directory when mayReplace is false", async () => {
     const { place, asked } = newcomer({ 3: replaced }, { mayReplace: false });
     expect(await place).toBeUndefined();
     expect(asked).toEqual([]);

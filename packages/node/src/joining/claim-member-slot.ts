@@ -25,9 +25,9 @@ import type { Connect } from "./join-caller.js";
 import { type Attempt, attemptToJoin, type Joined, type Joining } from "./join-cluster.js";
 
 /**
- * The instance ID that an empty node joins with, saved once the leader is willing to admit it.
- * After a crash mid-join, the node keeps this identity and knows that its member slot may already
- * have been freed.
+ * The instance ID with which a node joins when its data directory is empty, saved once the leader
+ * is willing to admit it. After a crash mid-join, the node keeps this identity and knows that its
+ * member slot may already have been freed.
  */
 export interface PendingInstance {
   /** Returns the saved ID, or `undefined` if none has been generated. */
@@ -59,9 +59,12 @@ export interface MemberSlotSetup {
 
 const pauseFirstMs = 100;
 const pauseMaxMs = 2_000;
-/** Grace period for refusals. A silent voter being replaced is briefly not a member at all. */
+/**
+ * Grace period for refusals. While an unresponsive voter is being replaced, it is briefly not a
+ * member.
+ */
 const refusedForMs = 5_000;
-/** Within this time, a live leader has changed the membership or asked for a retry. */
+/** Long enough for a live leader to change the membership or ask for a retry. */
 const attemptMs = 12_000;
 
 /**
@@ -154,7 +157,7 @@ async function attemptToClaim(
     joinAs: "promotable",
     instanceId: pending ?? instanceId,
     replaces,
-    // A member may already have recorded this same empty directory, which is not a lost one.
+    // A member may already have recorded this same empty directory, in which case none was lost.
     hasLostDirectory: replaces !== instanceId,
     onlyAsks: pending === undefined,
     cluster: { id: clusterId },

@@ -10,9 +10,9 @@ import type { ProposeMaintenance, TimedStore } from "./timed-store.js";
 const expiriesInFlightMax = 16;
 
 /**
- * Proposes the expiry of due leases during one leadership term. Each command names the deadline it
- * saw, so a lease renewed in the meantime survives. This makes lost, duplicated and stale-leader
- * commands harmless (rule: cluster-time).
+ * Proposes the expiry of due leases during one leadership term. Each command includes the deadline
+ * that the leader saw, so a lease renewed in the meantime survives. This makes commands harmless
+ * even if they are lost, duplicated or sent by a stale leader (rule: cluster-time).
  */
 export class Expiry {
   readonly #store: TimedStore;

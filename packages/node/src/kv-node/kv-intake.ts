@@ -44,7 +44,7 @@ export class KvIntake {
   }
 
   /**
-   * Returns the proposal, or `undefined` if the command is a plain write that can be proposed
+   * Returns the proposal, or `undefined` if the command is a basic write that can be proposed
    * unchanged, as most can. With authentication enabled, it adds the caller's identity. It never
    * modifies `command`, which may be forwarded to another node later.
    *
@@ -104,7 +104,8 @@ export class KvIntake {
   /**
    * Throws unless this node is the leader and has applied its no-op entry. Before that, it knows
    * neither the highest timestamp nor the latest renewals. The check cannot be left to the core,
-   * which runs later: the node may be the leader by then, and would propose an unstamped command.
+   * which runs later: the node may be the leader by then, and would propose a command without a
+   * timestamp.
    */
   #checkLeads(): void {
     const driver = this.#driver;
@@ -134,8 +135,8 @@ const insertTag = 0x0a;
 const compareAndSwapTag = 0x1a;
 
 /**
- * Whether the command is exactly one of the three basic operations, with no marker, timestamp or
- * store-specific command: a single tag whose length covers the remaining bytes.
+ * Whether the command is exactly a put, delete or compare-and-swap, with no session mark, timestamp
+ * or store-specific command: a single tag whose length covers the remaining bytes.
  */
 function isBasicWrite(command: Uint8Array): boolean {
   const tag = command[0];

@@ -68,7 +68,8 @@ describe("A key with a TTL", () => {
       await clock.advanceUntil(() => cluster.leads() !== undefined);
     }
     expect(leaders).toBeGreaterThan(3);
-    // Cluster time advances during elections. A new leader loses only the last timestamp's latency.
+    // Cluster time advances during elections. A new leader loses only the time that the last
+    // timestamp took to reach it.
     await clock.advanceUntil(() => cluster.leader().store.get(utf8("k")) === undefined);
     const livedMs = clock.nowMs() - calledMs;
     expect(livedMs).toBeGreaterThanOrEqual(20_000);
@@ -139,7 +140,7 @@ describe("A key with a TTL", () => {
     expect(store.get(utf8("k"))).toBeUndefined();
   });
 
-  it("loses its TTL when overwritten by a plain put, even just before expiry", async () => {
+  it("loses its TTL when overwritten by a put without options, even just before expiry", async () => {
     const { clock, node, store } = await startLeader();
     await resolved(clock, node.write(putFor("k", "1", 2_000)));
     await clock.advance(1_900);

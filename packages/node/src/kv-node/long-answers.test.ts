@@ -16,7 +16,7 @@ async function startWith(keys: number) {
 }
 
 describe("KvNode.scan", () => {
-  it("reads a consistent view of many keys across several event-loop iterations", async () => {
+  it("reads many keys from one snapshot view across several event-loop iterations", async () => {
     const { clock, node } = await startWith(14_000);
     const take = (key: Uint8Array, value: Uint8Array) => {
       clock.stall(0.01);

@@ -20,8 +20,8 @@ export interface ScanParts<Entry> {
 }
 
 /**
- * Reads all keys under a prefix. A few keys are read immediately, and many in slices from a frozen
- * view of the current state.
+ * Reads all keys under a prefix. A small result is read immediately, and a large one incrementally
+ * from a snapshot view of the current state.
  *
  * @throws EngineError `INVALID_REQUEST` as soon as the result would exceed `bytesMax`
  */

@@ -230,7 +230,7 @@ describe("MaintenanceProposer: compaction", () => {
     expect(bench.store.oldestRevision).toBe(40);
   });
 
-  it("tracks ages as a follower, and does not compact while members run an older version", async () => {
+  it("tracks revision ages as a follower, and does not compact while members run an older version", async () => {
     const bench = new Bench({ historyRetentionMs: 1_000 });
     bench.term = undefined;
     bench.store.revision = 10;

@@ -5,7 +5,10 @@ import { Expiry } from "./expiry.js";
 import type { HistoryAge } from "./history-age.js";
 import type { MaintenanceCommand, ProposeMaintenance, TimedStore } from "./timed-store.js";
 
-/** Interval of time entries, which limits how much cluster time a leader change can lose. */
+/**
+ * Interval between log entries that record the cluster time, which limits how much of it a leader
+ * change can lose.
+ */
 const timeEntryEveryMs = 500;
 /** Delay after a failed proposal, since the cause, such as a full disk, tends to persist. */
 const retryDelayMs = 100;

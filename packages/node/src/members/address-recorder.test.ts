@@ -81,7 +81,7 @@ describe("AddressRecorder", () => {
     expect(proposed).toEqual(["1@b:1/", "2@a:2/west"]);
   });
 
-  it("waits for leadership, a recorded instance and a successful connection to the address", async () => {
+  it("waits for leadership, a recorded instance ID and a successful connection to the address", async () => {
     announced.set(2, { address: "b:2", zone: "" });
     announced.set(3, { address: "b:3", zone: "" });
     unreached.add("b:2");

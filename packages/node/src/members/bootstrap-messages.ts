@@ -32,7 +32,7 @@ export function notAdded(id: NodeId): string {
   );
 }
 
-/** Explains why the first leader does not accept commands yet. */
+/** Explains why the first leader does not accept writes yet. */
 export function notAllRecorded(unrecorded: readonly Member[]): string {
   const listed = unrecorded.map(({ id, address }) => `node ${id} (${address})`).join(", ");
   return `the cluster is bootstrapping, and its leader has not heard from ${listed} yet: start the missing members, or ${advice}`;

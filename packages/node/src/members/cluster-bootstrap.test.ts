@@ -105,7 +105,7 @@ class Members {
 }
 
 describe("ClusterBootstrap", () => {
-  it("lets empty members participate only after all have confirmed that they are new", async () => {
+  it("lets members with empty logs participate only after all have confirmed that they are new", async () => {
     const members = new Members();
     const [one, two] = [members.start(1).founding, members.start(2).founding];
     await members.clock.advance(5_000);
@@ -133,7 +133,7 @@ describe("ClusterBootstrap", () => {
     expect(all.map(({ refusal }) => refusal)).toEqual([undefined, undefined, undefined]);
   });
 
-  it("learns that its directory was removed from a member that has moved", async () => {
+  it("learns of its own removal from a member that has changed address", async () => {
     const members = new Members();
     const { founding, applied } = members.start(3, { isEmpty: false });
     members.running.clear();
@@ -177,7 +177,7 @@ describe("ClusterBootstrap", () => {
     expect(members.expelled).toHaveLength(takesPart ? 0 : 1);
   });
 
-  it("stops a member whose ID is recorded for another directory", () => {
+  it("stops a member whose ID is recorded for another data directory", () => {
     const members = new Members();
     for (const id of [1, 2]) {
       const { founding, applied } = members.start(id, { isEmpty: false });
@@ -221,7 +221,7 @@ describe("ClusterBootstrap", () => {
     expect(members.expelled).toEqual([expect.stringMatching(/^1 NODE_REMOVED: .* log entry 11/)]);
   });
 
-  it("stops a member that can replace its lost directory on the next start", async () => {
+  it("stops a member that can replace its lost data directory on the next startup", async () => {
     const members = new Members();
     const third = members.start(3, { isEmpty: false });
     third.applied.instances.set(1, instance(1));
@@ -293,7 +293,7 @@ describe("ClusterBootstrap", () => {
     expect(votes.abstains).toBe(4);
   });
 
-  it("recognizes a directory from a logged but unapplied entry", async () => {
+  it("recognizes a data directory from an entry that is appended but not yet applied", async () => {
     const members = new Members();
     const third = members.start(3, { isEmpty: false }).founding;
     const command = encodeSystemCommand({
@@ -338,7 +338,7 @@ describe("ClusterBootstrap", () => {
     expect(first.refusal?.message).toContain("node 3 (node-3:1): it has another cluster_secret");
   });
 
-  it("accepts commands once all initial members are recorded, and names the missing ones", async () => {
+  it("accepts writes once all initial members are recorded, and names the missing ones", async () => {
     const members = new Members();
     const { founding, applied } = members.start(1, { isEmpty: false });
     for (const id of [1, 2]) applied.instances.set(id, instance(id));

@@ -39,15 +39,16 @@ const warnAfterMs = 3_000;
 const checkEveryMs = 5;
 
 /**
- * Prevents empty members from bootstrapping a second cluster next to the one that has the data.
+ * Prevents empty members (those with no log or snapshot) from bootstrapping a second cluster next
+ * to the one that has the data.
  *
- * - An existing cluster wins. An empty node never participates if others know its ID as belonging
- *   to another directory.
+ * - An existing cluster wins. An empty node never participates if others have recorded a different
+ *   data directory for its ID.
  * - Bootstrap happens once and needs all initial members. An empty node participates when each has
  *   confirmed that it is new too. A majority is not enough, because the missing member may have the
  *   data.
- * - A leader accepts no client command until all members are recorded. So any node with data knows
- *   every member's directory, and can detect a member that returns with a different one.
+ * - A leader accepts no client writes until all members are recorded. So any node with data knows
+ *   every member's data directory, and can detect a member that returns with a different one.
  *
  * A node whose log has an entry skips the bootstrap handshake.
  */
@@ -67,7 +68,7 @@ export class ClusterBootstrap implements BootstrapGate {
   readonly #missing = new Map<NodeId, string>();
   /** Whether any initial member turned out to belong to another cluster. */
   #sawForeignCluster = false;
-  /** Callers that this node is currently querying in return. */
+  /** Peers that contacted this node and that it is now querying in return. */
   readonly #askedBack = new Set<NodeId>();
   readonly #isInitialMember: boolean;
   #mayParticipate: boolean;
@@ -142,7 +143,9 @@ export class ClusterBootstrap implements BootstrapGate {
     return this.#isStranger(from) ? maskedGreeting(greeting) : greeting;
   }
 
-  /** Whether instance IDs act as credentials and the caller has no current or former one. */
+  /**
+   * Whether instance IDs act as credentials and the caller's is neither a current nor a former one.
+   */
   #isStranger({ nodeId, instanceId }: Introduction): boolean {
     const { guard, applied } = this.#setup;
     if (guard?.isActive !== true) return false;
@@ -151,9 +154,9 @@ export class ClusterBootstrap implements BootstrapGate {
   }
 
   /**
-   * Stops an initial member if the log assigns its ID to another directory. The record of a lost
-   * directory may still have been in flight during the handshakes, and the other members would
-   * refuse this node on their next connection.
+   * Stops an initial member if the log assigns its ID to another data directory. The entry that
+   * records a lost directory may still have been in flight during the handshakes, and the other
+   * members would refuse this node on their next connection.
    */
   tick(): void {
     const { applied, identity } = this.#setup;
@@ -164,9 +167,9 @@ export class ClusterBootstrap implements BootstrapGate {
   }
 
   /**
-   * Handles an inbound handshake. A caller that has seen an election may know another directory
-   * under this node's ID, which only its response would reveal, so query it
-   * (rule: cluster-bootstrap).
+   * Handles an inbound handshake. A caller that has seen an election may have another data
+   * directory on record for this node's ID. Only a response from that caller would reveal this, so
+   * query it (rule: cluster-bootstrap).
    */
   #noteCaller(from: Introduction): void {
     if (from.term === 0) return this.#notePeer(from);
@@ -245,9 +248,9 @@ export class ClusterBootstrap implements BootstrapGate {
 
   /**
    * Queries each member once, at both its known and its configured address. Resolves to a reason if
-   * one reports that this node needs a new data directory, because the current one is outdated, or
-   * was removed and its member slot is free. Otherwise, or if no member responds, resolves to
-   * `undefined`.
+   * a member reports that this node needs a new data directory, either because the current one is
+   * outdated or because it was removed and its member slot is free. Otherwise, or if no member
+   * responds, resolves to `undefined`.
    */
   async objection(members: readonly Member[]): Promise<string | undefined> {
     const { greet, secret, identity, addresses = [] } = this.#setup;
@@ -339,7 +342,10 @@ export class ClusterBootstrap implements BootstrapGate {
     if (this.#missing.size === 0) this.#participate("all initial members are new");
   }
 
-  /** Starts participating, but abstains from past terms, in which a lost directory may have voted. */
+  /**
+   * Starts participating, but does not vote in past terms, in which this node may have voted before
+   * it lost its data directory.
+   */
   #participate(why: string): void {
     if (this.#highestTermSeen > 0) this.#node?.abstain(this.#highestTermSeen);
     this.#mayParticipate = true;

@@ -45,7 +45,7 @@ function configurationOf(ids: readonly number[]): MembershipConfiguration {
 }
 
 describe("FeatureLevels", () => {
-  it("records a level ahead of the entry that needs it, once all members support it", () => {
+  it("logs a feature level before the first entry that needs it, once all members support it", () => {
     const { state, refusal } = leaderOfThree({ 2: 2, 3: 2 });
     expect(refusal()).toBeUndefined();
     expect(state.proposed).toEqual([{ kind: "raiseLevel", level: 2 }]);

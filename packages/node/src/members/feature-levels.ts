@@ -23,9 +23,9 @@ export interface FeatureLevelsSetup {
 
 /**
  * Gates new entry types on the leader (rule: feature-levels). Members announce their level in each
- * handshake. A level that all support is logged before the first entry that needs it and holds from
- * then on, so a member that is down or a newly started leader blocks nothing. An older build stops
- * at that entry with an explanation.
+ * handshake. A level that all members support is logged before the first entry that needs it and
+ * stays in effect from then on, so neither a member that is down nor a newly started leader blocks
+ * anything. An older build stops at that entry with an explanation.
  */
 export class FeatureLevels implements FeatureGate {
   readonly #setup: FeatureLevelsSetup;

@@ -18,7 +18,10 @@ export interface PeerIdentity extends Partial<Place> {
   readonly nodeId: NodeId;
   /** 32 hexadecimal digits, generated randomly for each new data directory. */
   readonly instanceId: string;
-  /** The level that this build supports. An entry type is used only once all members support it. */
+  /**
+   * The feature level that this build supports. An entry type is used only once all members support
+   * it.
+   */
   readonly featureLevel: number;
   /** The incarnation of the node's data directory. Older versions do not send it. */
   readonly start?: DirectoryStart | undefined;
@@ -105,15 +108,18 @@ export interface InstanceDirectory {
   instanceOf(id: NodeId): string | undefined;
   /** Returns the index of the entry that removed this directory, if any. */
   removalOf?(id: NodeId, instanceId: string): LogIndex | undefined;
-  /** Whether a member used this directory before it was re-added. @defaultValue false */
+  /**
+   * Whether a member used this data directory before the member was re-added. @defaultValue false
+   */
   isFormer?(id: NodeId, instanceId: string): boolean;
   /** Returns the instance ID that a node had when it was last removed. @defaultValue none */
   formerInstanceOf?(id: NodeId): string | undefined;
 }
 
 /**
- * Adds this node's applied index if its applied state records this instance. A replacement
- * directory finds its predecessor recorded instead, so it can never make this claim.
+ * Adds this node's applied index to the headers if its applied state records this instance. A
+ * replacement data directory finds its predecessor recorded instead, so it can never make this
+ * claim.
  */
 export function recordedHeaders(
   own: CallHeaders,
@@ -125,9 +131,9 @@ export function recordedHeaders(
 }
 
 /**
- * Adds the instance that the callee had when it was last removed. If that instance still runs, it
- * would take the calls as proof of membership, and nothing else would notify it, because its
- * responses are ignored.
+ * Adds the instance ID that the callee had when it was last removed. If that instance is still
+ * running, it would otherwise take our calls as proof of membership, and nothing else would notify
+ * it, because its responses are ignored.
  */
 export function formerHeaders(
   own: CallHeaders,
@@ -139,7 +145,10 @@ export function formerHeaders(
   return by === undefined ? own : { ...own, [formerKey]: `${by}-${former}` };
 }
 
-/** Returns the index of the entry that removed this directory, if the caller's headers name it. */
+/**
+ * Returns the index of the entry that removed this data directory, if the caller's headers report
+ * one.
+ */
 export function readOwnRemoval(
   headers: ReceivedHeaders,
   { instanceId }: Pick<PeerIdentity, "instanceId">,
@@ -149,13 +158,13 @@ export function readOwnRemoval(
   return former === instanceId && Number.isSafeInteger(index) ? (index as LogIndex) : undefined;
 }
 
-/** The instance directory of a node that has applied nothing. */
+/** The `InstanceDirectory` of a node that has applied nothing. */
 export const NO_INSTANCES: InstanceDirectory = {
   lastApplied: 0 as LogIndex,
   instanceOf: () => undefined,
 };
 
-/** The refusal sent to a removed data directory that still connects. */
+/** The refusal sent to a node that still connects with a removed data directory. */
 export function removedReason({ nodeId: id }: Pick<PeerIdentity, "nodeId">, by: LogIndex): string {
   return (
     `node ${id} was removed from the cluster by log entry ${by}: stop it and delete its ` +
@@ -163,7 +172,9 @@ export function removedReason({ nodeId: id }: Pick<PeerIdentity, "nodeId">, by: 
   );
 }
 
-/** The refusal for a former directory that is still running after its node was re-added. */
+/**
+ * The refusal for a process that still runs on a former data directory after its node was re-added.
+ */
 export function formerReason({ nodeId: id }: Pick<PeerIdentity, "nodeId">): string {
   return (
     `node ${id} was removed from the cluster and re-added with a new data directory, but ` +
@@ -243,8 +254,8 @@ export function refusePeer(
 }
 
 /**
- * A lagging node may still know a re-added member by its old instance. Trust the member, which may
- * now be the leader, if it has applied more of the same log.
+ * A lagging node may still know a re-added member by its old instance ID. Trust the member, which
+ * may now be the leader, if it has applied more of the same log.
  */
 function knowsBetter({ recordedAt }: Named, { lastApplied }: InstanceDirectory): boolean {
   return recordedAt !== undefined && recordedAt > lastApplied;

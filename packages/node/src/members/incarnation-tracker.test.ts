@@ -52,7 +52,7 @@ describe("IncarnationTracker", () => {
     },
   );
 
-  it("trusts an inconclusive lineage only until a copy has been seen", () => {
+  it("trusts an inconclusive incarnation history only until a copy of the directory has been seen", () => {
     const copied = shows(1, "0".repeat(16));
     const member = restarted(copied, 1, "a");
     starts.met(member);
@@ -70,7 +70,7 @@ describe("IncarnationTracker", () => {
     expect(remembered.get(two)).toEqual({ instanceId: directory, count: 2, nonce: "b" });
   });
 
-  it("refuses a restored directory, even if its count equals the last one seen", () => {
+  it("refuses a restored directory, even if its startup count equals the last one seen", () => {
     starts.met(shows(5, "e"));
     expect(judged(shows(3, "x"))).toBe("outdated");
     expect(judged(shows(5, "x"))).toBe("outdated");

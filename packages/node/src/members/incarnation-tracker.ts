@@ -13,9 +13,9 @@ type Shown = Pick<PeerIdentity, "nodeId" | "instanceId" | "start">;
 
 /**
  * Tracks the newest incarnation seen of each member's data directory. Each startup increments a
- * count and draws a nonce, so a copied or restored directory presents an incarnation that does not
- * descend from the newest. Such a directory lacks what the member has acknowledged since, and could
- * vote twice.
+ * count and generates a nonce, so a copied or restored directory presents an incarnation that does
+ * not descend from the newest. Such a directory lacks the entries that the member has acknowledged
+ * since the copy, and could vote twice.
  */
 export class IncarnationTracker {
   readonly #records: StartRecords | undefined;
@@ -56,8 +56,8 @@ export class IncarnationTracker {
       return { kind: "outdated", reason };
     }
     const isOther = known?.instanceId === instanceId && known.nonce !== start.nonce;
-    // Trust a lineage that is too short to decide, unless a copy is known to exist, because a
-    // supervisor may restart the copy any number of times.
+    // If the incarnation history is too short to decide, trust it unless a copy is known to exist,
+    // because a supervisor may restart that copy any number of times.
     if (isOther && !(descendsFrom(start, known) ?? known.hasFork !== true)) {
       // A lower count may just be a delayed message from an earlier process.
       if (start.count >= known.count) this.#records.remember(id, { ...known, hasFork: true });

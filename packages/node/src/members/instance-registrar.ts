@@ -31,9 +31,9 @@ export interface InstanceRegistrarSetup {
 type SeenPeer = Pick<PeerIdentity, "nodeId" | "instanceId">;
 
 /**
- * On the leader, records each member's data directory, including its own. From then on no other
- * directory can send messages, vote or be counted under that ID (rule: node-identity). The first
- * connection in either direction triggers the record.
+ * On the leader, records each member's data directory, including its own. From then on no node with
+ * another directory can send messages, vote or be counted under that ID (rule: node-identity). The
+ * first connection in either direction triggers the recording.
  */
 export class InstanceRegistrar {
   readonly #setup: InstanceRegistrarSetup;
@@ -58,8 +58,8 @@ export class InstanceRegistrar {
   }
 
   /**
-   * Handles newly logged entries. An instance seen before its ID was added is a former directory,
-   * and recording it would lock the new one out.
+   * Handles newly appended entries. An instance seen before its node ID was added belongs to a
+   * former data directory, and recording it would lock the new one out.
    */
   logged(entries: readonly Entry[]): void {
     if (this.#seen.size === 0) return;

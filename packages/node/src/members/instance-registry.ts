@@ -67,9 +67,9 @@ export class InstanceRegistry {
   }
 
   /**
-   * Records a first contact. The first record for an ID wins, as two leaders may propose the same
-   * contact. A command that was in flight when its node was removed is ignored, even if the ID has
-   * been re-added, because it would lock out the replacement directory.
+   * Records a member's instance ID on first contact. The first record for a node ID wins, as two
+   * leaders may propose the same one. A command that was in flight when its node was removed is
+   * ignored, even if the ID has been re-added, because it would lock out the replacement directory.
    */
   register(id: NodeId, instanceId: string): void {
     if (this.#instances.has(id) || this.#members?.has(id) === false) return;

@@ -3,8 +3,8 @@ import { decodeSystemCommand, isSystemCommand } from "../driver/membership/syste
 
 /**
  * Tracks what the log, committed or not, says during bootstrap: whether a client has written
- * anything, and each member's directory. After a restart none of this may be applied yet, and no
- * leader may be elected until handshakes have reported it.
+ * anything, and each member's data directory. After a restart none of these entries may have been
+ * applied yet, and no leader can be elected until handshakes have reported this information.
  */
 export class LoggedMembers {
   readonly #instances = new Map<NodeId, { readonly instanceId: string; readonly at: LogIndex }>();

@@ -40,7 +40,7 @@ const removal = config(11, { kind: "removeNode", nodeId: two });
 const addition = config(12, { kind: "addNode", nodeId: two, address: "b:1", status: "promotable" });
 
 describe("MemberDirectories", () => {
-  it("recognizes the former directory as soon as the re-addition is logged", () => {
+  it("recognizes the former directory as soon as the entry that re-adds the member is appended", () => {
     directories.logged([removal]);
     expect(directories.isFormer(two, former)).toBe(false);
     directories.logged([addition]);

@@ -8,12 +8,15 @@ export interface GuardedNode {
   members(): readonly { readonly id: NodeId }[];
   /** Whether no other node can change the log, so this node's records cannot be stale. */
   isOnlyMember(): boolean;
-  /** Returns this node if it is a ready leader, or a leader heard within an election timeout. */
+  /**
+   * Returns this node if it is a ready leader, or else a leader that it has heard from within an
+   * election timeout.
+   */
   liveLeader(): NodeId | undefined;
 }
 
 export interface MemberGuardSetup {
-  /** Whether authentication is enabled, as of the applied log. */
+  /** Whether authentication is enabled in the applied state. */
   readonly isAuthEnabled: () => boolean;
   readonly directory: InstanceDirectory;
   readonly logger: Logger;

@@ -52,7 +52,7 @@ beforeEach(() => {
 });
 
 describe("MemberSearch", () => {
-  it("finds members at their configured addresses and behind a shared name", async () => {
+  it("finds members at their configured addresses and behind a shared DNS name", async () => {
     answering.set("b:1", member(two, { address: "public:1" }));
     answering.set("any:1", member(three, { address: "c:2" }));
     search.begin();

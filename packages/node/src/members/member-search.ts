@@ -41,12 +41,15 @@ export interface MemberSearchSetup {
   readonly random: Random;
 }
 
-/** Election timeouts to search at startup. After that, leader silence triggers further searches. */
+/**
+ * How many election timeouts to search for at startup. After that, leader silence triggers further
+ * searches.
+ */
 const firstSearchTimeouts = 5;
 
 /**
  * Finds members that have moved by trying the addresses in the settings, which are otherwise
- * ignored after the first start. All members may have moved at once. As on every connection, a
+ * ignored after the first startup. All members may have moved at once. As on every connection, a
  * responder is identified by its cluster, node ID and data directory, never by its address.
  */
 export class MemberSearch {
@@ -75,7 +78,8 @@ export class MemberSearch {
 
   /**
    * Immediately contacts the configured addresses that differ from the known ones. Retries for a
-   * while, because members that move together start together, and some take longer.
+   * while, because members that move together also restart together, and some take longer to come
+   * up.
    */
   async greetNew(members: readonly Member[]): Promise<void> {
     const { clock, electionTimeoutMs, addresses } = this.#setup;
@@ -110,7 +114,7 @@ export class MemberSearch {
     const greeting = typeof heard === "string" ? undefined : this.#verified(heard);
     if (greeting === undefined) return undefined;
     const member = greeting.from;
-    // An address without an ID may be a shared name that resolves to any member.
+    // An address without an ID may be a shared DNS name that resolves to any member.
     onFound(member.nodeId, member.nodeId === id ? address : (member.address ?? address));
     return greeting;
   }

@@ -11,7 +11,7 @@ const attemptsMax = 10;
 
 /**
  * The candidate addresses of one peer. Addresses are hints: the newest is tried first, and older
- * ones are retried if the peer does not respond, so a wrong hint never makes it unreachable.
+ * ones are retried if the peer does not respond, so a wrong hint never makes the peer unreachable.
  */
 export class PeerAddresses {
   /** Newest first. */

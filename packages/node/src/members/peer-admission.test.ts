@@ -42,7 +42,7 @@ function node(id: NodeId, options: Partial<PeerAdmissionOptions> = {}): PeerAdmi
   });
 }
 
-/** A fake proof that compares a plain word. */
+/** A fake proof that compares a plaintext password. */
 const knows = (word: string): PeerProof => ({
   sign: (headers, { nodeId: id }) => ({ ...headers, proof: `${word} ${id}` }),
   refuse: (headers, { nodeId: id }) =>
@@ -81,14 +81,14 @@ describe("PeerAdmission", () => {
     }
   });
 
-  it("sends a refused stranger no headers that it could replay", () => {
+  it("does not send an unknown, refused caller any headers that it could replay", () => {
     const admission = node(one, { secret: knows("sesame") });
     const seen = admission.admitCaller(said(node(two)));
     if (!("reason" in seen)) throw new Error("the peer was admitted");
     expect(admission.refusal(seen).headers).toEqual({});
   });
 
-  it("forgets unrecorded callers beyond a limit, but no member", () => {
+  it("forgets unrecorded callers beyond a limit, but never a member", () => {
     const admission = node(one);
     recorded.set(two, node(two).identity.instanceId);
     admission.admitCaller(said(node(two)));
@@ -141,7 +141,7 @@ describe("PeerAdmission", () => {
     expect(contacts).toEqual([]);
   });
 
-  it("notifies a member's former directory of its removal when calling that member", () => {
+  it("sends a removal notice to a member's former instance when calling that member", () => {
     const told: LogIndex[] = [];
     const former = node(two, { onRemoved: (by) => told.push(by) });
     const directory = {

@@ -48,7 +48,7 @@ export interface PeerAdmissionOptions {
   readonly onContact: (peer: PeerIdentity) => void;
   /** The known incarnations of the members' data directories. */
   readonly starts?: IncarnationTracker | undefined;
-  /** Reconnects to a member. The process that responds at its address is the one that counts. */
+  /** Reconnects to a member. The process that responds at its address is taken to be the member. */
   readonly reconnect?: ((peer: NodeId) => void) | undefined;
   /** Called with the address that a member announces when it calls this node. */
   readonly relocate?: ((peer: NodeId, address: string) => void) | undefined;
@@ -127,7 +127,7 @@ export class PeerAdmission {
   /**
    * Checks the peer that responded to a call to `expected`. A removed peer is accepted, so that it
    * can learn of its removal from the log while a leader still calls it. It is refused once the
-   * node is re-added, because its responses would pass for those of the new directory.
+   * node is re-added, because its responses would be mistaken for those of the new instance.
    */
   admitAnswerer(headers: ReceivedHeaders, expected: NodeId, address: string): Admission {
     const seen = this.#verify(headers, expected, address);
@@ -136,8 +136,8 @@ export class PeerAdmission {
 
   /**
    * Builds the error for a refused caller. Only a removed or outdated member gets our identity,
-   * which it needs to verify the refusal. A stranger could replay those headers, proof included, to
-   * pose as this node.
+   * which it needs to verify the refusal. Any other caller could replay those headers, proof
+   * included, to pose as this node.
    */
   refusal({ reason, removed, outdated }: Refused): StatusError {
     if (removed === undefined && outdated === undefined) {
@@ -184,7 +184,10 @@ export class PeerAdmission {
     return this.#verifyIncarnation(peer, isCaller);
   }
 
-  /** A removed directory passes here, so that it is refused with its removal index instead. */
+  /**
+   * A removed directory passes this check, so that it is refused later with its removal index
+   * instead.
+   */
   #refuseUnrecorded(peer: PeerIdentity): string | undefined {
     const removedBy = this.#options.directory.removalOf?.(peer.nodeId, peer.instanceId);
     return removedBy === undefined ? this.guard?.refuse(peer) : undefined;
@@ -202,7 +205,10 @@ export class PeerAdmission {
     return refused;
   }
 
-  /** Only callers are relocated, since a peer that responded has already been reached. */
+  /**
+   * Updates the peer's address only for inbound calls, since a peer that responded has already been
+   * reached.
+   */
   #admitInbound(peer: PeerIdentity): Admission {
     if (peer.address !== undefined) this.#options.relocate?.(peer.nodeId, peer.address);
     return this.#admit(peer);

@@ -8,7 +8,10 @@ import { QuotaSync } from "./quota-sync.js";
 const own = 1_000_000;
 const sizeOf = (bytes: number): MemorySize => ({ heapBytes: bytes, totalBytes: bytes });
 
-/** Creates node 1 of three with a 1 MB quota and one small key. Peers announce `announced`. */
+/**
+ * Creates node 1 of three with a 1 MB quota and one small key. Peers report the capacities in
+ * `announced`.
+ */
 function memberOfThree(announced: Record<number, MemorySize | undefined>) {
   const lines: string[] = [];
   const say = (line: string): void => {

@@ -6,7 +6,10 @@ export interface QuotaSyncSetup {
   readonly store: KvStateMachine;
   /** The members in effect. */
   readonly configuration: () => MembershipConfiguration;
-  /** Returns a member's last announced capacity, or `undefined` if unseen or an older version. */
+  /**
+   * Returns a member's last announced capacity, or `undefined` if it has not been seen or runs an
+   * older version.
+   */
   readonly announced: (id: NodeId) => MemorySize | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -16,7 +19,8 @@ const checkEveryMs = 500;
 
 /**
  * Keeps the store's quota at what the member with the least memory can hold, since every member
- * must apply what the leader admits. Warns near the quota on every member, as any may lead next.
+ * must apply what the leader admits. Every member warns when it nears the quota, as any of them may
+ * become the next leader.
  */
 export class QuotaSync {
   readonly #setup: QuotaSyncSetup;

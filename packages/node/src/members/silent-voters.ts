@@ -33,7 +33,7 @@ const votersMin = 3;
  *
  * The wire protocol cannot remove and promote in one change. The silent voter is removed first: it
  * contributes nothing to a majority, so fault tolerance between the two changes is the same as
- * before. The other order would need one more responsive voter in between.
+ * before. Promoting first would need one more responsive voter in between.
  */
 export class SilentVoters {
   readonly #setup: SilentVotersSetup;
@@ -55,7 +55,7 @@ export class SilentVoters {
     const status = this.#setup.status();
     const voters = status.configuration.members.filter((member) => member.status === "active");
     if (!status.leaderReady) this.#expectedBack = undefined;
-    // With an even number of voters, wait for automatic promotion to make it odd.
+    // With an even number of voters, wait for automatic promotion to make the number odd.
     if (!status.leaderReady || status.changeOutstanding || voters.length % 2 === 0) return;
     const silent = this.#longestSilent(voters, status);
     const [successor] = this.#setup.readyLearners();

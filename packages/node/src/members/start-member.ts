@@ -86,7 +86,7 @@ export async function startMember<Result, Way extends PeerWay>(
   const { storage, logger = silentLogger } = setup;
   const { clusterId, nodeId, instanceId, bootstrap } = storage.identity;
   const stateMachine = new SystemStateMachine(setup.stateMachine, bootstrap);
-  // Peers can make contact before the registrar exists.
+  // Peers may connect before the registrar exists.
   let registrar: InstanceRegistrar | undefined;
   const starts = new IncarnationTracker(storage.starts);
   const directories = new MemberDirectories(stateMachine);

@@ -39,7 +39,7 @@ function leading(afterMs = 1_000) {
 }
 
 describe("Succession", () => {
-  it("allows replacement after enough silence if a majority of the others responds", async () => {
+  it("allows replacement after a long enough silence if a majority of the other voters responds", async () => {
     const { clock, code } = leading();
     await clock.advance(5_000);
     expect(code({ 2: 999, 3: 10 })).toBe("CLUSTER_UNAVAILABLE");
@@ -59,7 +59,7 @@ describe("Succession", () => {
     expect(code(silent)).toBe("CLUSTER_UNAVAILABLE");
   });
 
-  it("restarts the count after its own process stalls", async () => {
+  it("resets the measured silence after its own process stalls", async () => {
     const { clock, code } = leading();
     await clock.advance(5_000);
     clock.stall(60_000);

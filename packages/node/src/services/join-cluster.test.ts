@@ -106,7 +106,7 @@ describe("joinCluster", () => {
     expect(records.known.get(2 as NodeId)).toBe(fresh);
   });
 
-  it("does not remove a running member for a node with a copy of its data directory", async () => {
+  it("does not remove a running member when a node joins with a copy of its data directory", async () => {
     const shared = sharedState(["a:1", "b:1"]);
     const records = new Records();
     records.known.set(2 as NodeId, old);
@@ -119,7 +119,7 @@ describe("joinCluster", () => {
     expect(shared.members.map(({ status }) => status)).toEqual(["active", "active"]);
   });
 
-  it("does not remove a member without the cluster secret when authentication is enabled", async () => {
+  it("requires the cluster secret to remove a member when authentication is enabled", async () => {
     const shared = sharedState(["a:1", "b:1"]);
     const records = new Records();
     records.known.set(2 as NodeId, old);

@@ -23,7 +23,10 @@ export interface InstanceRecords {
   instanceOf(id: NodeId): string | undefined;
   /** Returns the index of the entry that removed this instance from the cluster, if any. */
   removalOf(id: NodeId, instanceId: string): LogIndex | undefined;
-  /** Returns any error that blocks replacing a lost directory. If omitted, it is always blocked. */
+  /**
+   * Returns any error that blocks replacing a lost directory. If omitted, replacement is always
+   * blocked.
+   */
   objectionTo?(id: NodeId, status: LocalNodeStatus): EngineError | undefined;
   record(id: NodeId, instanceId: string): Promise<void>;
   /** Reports a member's current address, which may have changed. */

@@ -60,7 +60,7 @@ export interface SharedStreams {
   readonly onBug: BugListener;
   readonly countedWatches: (serve: ServeStream) => ServeStream;
   readonly countedStreams: (serve: ServeStream) => ServeStream;
-  /** Counts long-waiting unary calls against the stream limit. */
+  /** Counts long-running unary calls against the stream limit. */
   readonly countedWaits: (serve: ServeUnary) => ServeUnary;
 }
 

@@ -40,7 +40,10 @@ export function updateClusterConf(node: LocalNode, admin: AdminNode): ServeUnary
   };
 }
 
-/** Upstream callers send their own term. A stale term means that they know an outdated leader. */
+/**
+ * Rust d-engine callers send their own term. A stale term means that their leader information is
+ * outdated.
+ */
 function checkTerm(term: number, node: LocalNode): void {
   const { term: present } = node.status();
   if (term === 0 || term >= present) return;
@@ -80,7 +83,7 @@ function changeOf(wire: common.MembershipChange | undefined): MembershipChange {
     case "batchRemove":
       return { kind: "batchRemove", nodeIds: change.value.nodeIds.map(idOf) };
     default:
-      // An empty change would leave a joint configuration, which only the leader may propose.
+      // An empty change means "exit the joint configuration", which only the leader may propose.
       throw new EngineError("INVALID_REQUEST", "the request contains no membership change");
   }
 }

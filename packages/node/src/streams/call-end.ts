@@ -51,7 +51,7 @@ export function leaderTrailers(leader: LeaderHint | undefined): CallHeaders {
 }
 
 function trailersOf({ code, leader, retryAfterMs }: EngineError, ownCodes: boolean): CallHeaders {
-  // Upstream's services report an unknown outcome by status alone (rule: error-codes).
+  // The Rust d-engine's services report an unknown outcome by status alone (rule: error-codes).
   const isHidden = code === "OUTCOME_UNKNOWN" && !ownCodes;
   return {
     ...leaderTrailers(leader),

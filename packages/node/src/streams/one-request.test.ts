@@ -49,7 +49,7 @@ describe("afterRequest", () => {
 });
 
 describe("sendBounded", () => {
-  it("fails a reader with 64 unread messages, but never one that keeps up", () => {
+  it("fails a reader that has 64 unread messages, but never one that keeps up", () => {
     const send = sendBounded(call);
     for (let at = 0; at < 1_000; at += 1) {
       send(request);

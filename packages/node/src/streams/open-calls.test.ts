@@ -25,7 +25,7 @@ describe("OpenCalls", () => {
     expect(begin().told).toEqual(["greeted"]);
   });
 
-  it("ends readers, drains operation streams and rejects new calls on shutdown", () => {
+  it("ends server streams, drains operation streams and rejects new calls on shutdown", () => {
     let draining = false;
     const operations = begin({
       drain: () => {
@@ -41,7 +41,7 @@ describe("OpenCalls", () => {
     expect(begin().told).toEqual([goodbye]);
   });
 
-  it("counts long-waiting unary calls and aborts them on shutdown", async () => {
+  it("counts long-running unary calls and aborts them on shutdown", async () => {
     const reasons: unknown[] = [];
     const waiting = calls.countedWaits(
       (_, { signal }) =>

@@ -2,9 +2,9 @@ import { CLUSTER_HEADER, FOR_CLUSTER_HEADER } from "@d-engine/client/internal";
 import { type ServedRequest, type ServedService, StatusError } from "./served-call.js";
 
 /**
- * Wraps a service to reject calls that name a different cluster before they have any effect. An
- * address may lead to a node of another cluster, whose data a write must not change. Calls that
- * name no cluster pass.
+ * Wraps a service so that calls addressed to a different cluster are rejected before they have any
+ * effect. An address may lead to a node of another cluster, whose data a write must not change.
+ * Calls that specify no cluster are allowed.
  */
 export function ofCluster(clusterId: string, served: ServedService): ServedService {
   const { unary = {}, streams = {} } = served;

@@ -19,7 +19,7 @@ export interface ServedRequest {
 export interface UnaryRequest extends ServedRequest {
   /** Aborts when the caller cancels or disconnects, or when its deadline passes. */
   readonly signal: AbortSignal;
-  /** A cheap alternative to `signal`, whose creation takes as long as a read. */
+  /** A cheap alternative to `signal`, which takes as long to create as a read takes to serve. */
   readonly cancellation?: CancelSignal;
   /** Time left until the caller's deadline, or `undefined` if there is none. */
   readonly timeoutMs: number | undefined;
@@ -61,8 +61,8 @@ export interface ServedCall extends ServedRequest {
    */
   hurry?(): void;
   /**
-   * Promises not to retain a message after `received` returns, so that the transport can reuse its
-   * buffer. V8 runs a full GC for every few megabytes of new buffers.
+   * Declares that the handler will not retain a message after `received` returns, so that the
+   * transport can reuse its buffer. V8 runs a full GC for every few megabytes of new buffers.
    */
   lend?(): void;
   /** Pauses or resumes receiving, which applies backpressure to the caller. */
@@ -79,7 +79,10 @@ export interface ServedCall extends ServedRequest {
 export interface ServedStream {
   received(message: Uint8Array): void;
   inputEnded(): void;
-  /** Called exactly once when the call ends, whichever side ended it. No other method follows. */
+  /**
+   * Called exactly once when the call ends, whichever side ended it. No other method is called
+   * afterward.
+   */
   closed(): void;
   /** Finishes accepted work before shutdown. Without this method, the call is ended immediately. */
   drain?(): void;

@@ -10,10 +10,10 @@ const firstStepsMax = 200;
 export type StreamWork = (stepsMax: number) => number;
 
 /**
- * Runs the work that one change causes on many streams in slices, yielding to the event loop
- * between them. The first slice is small and runs in a microtask, and each later one doubles in
- * size. So a few watches are notified immediately, while many do not delay the response to the
- * write.
+ * Runs the work that one change causes on many streams, in slices that yield to the event loop. The
+ * first slice is small and runs in a microtask, and each later one doubles in size. So a small
+ * number of watches is notified immediately, while a large number does not delay the response to
+ * the write.
  */
 export class StreamTurns {
   readonly #clock: Pick<Clock, "defer">;

@@ -31,7 +31,7 @@ describe("Unread responses", () => {
     expect(answers.bytes).toBe(70);
   });
 
-  it("spares calls that made progress recently, and reports no capacity meanwhile", () => {
+  it("does not end calls that made progress recently, and reports no capacity meanwhile", () => {
     open("one", 60);
     open("other", 60);
     clock.stall(999);

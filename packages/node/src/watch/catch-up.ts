@@ -135,7 +135,7 @@ export class CatchUp {
     const { phase } = watch;
     if (phase.kind !== "reading") return;
     const { revision } = batch.of;
-    // Skip watches that are behind this pass, which would get a gap, or past this revision.
+    // Skip watches that are behind this pass (they would see a gap) or already past this revision.
     if (phase.next < this.#start || revision < phase.next) return;
     this.#cost += 1;
     if (watch.isHalfFull) {

@@ -48,7 +48,10 @@ export class HubWatch implements LocalWatch {
   readonly #buffer: WatchBuffer;
   readonly #form: EventForm;
   #takenEvents = 0;
-  /** Pending progress message: `asked` is always sent, `news` only if the revision advanced. */
+  /**
+   * The pending progress message. `asked` is always sent; `news` is sent only if the revision
+   * advanced.
+   */
   #progressDue: "asked" | "news" | undefined;
   #waiting: Waiting | undefined;
   #iterated = false;
@@ -187,7 +190,7 @@ export class HubWatch implements LocalWatch {
   get #position(): number {
     const { phase } = this;
     if (phase.kind === "ended") return this.revision;
-    // A watch that starts in the future is already complete up to its start.
+    // A watch that starts at a future revision has missed nothing before that revision.
     return phase.kind === "live" ? Math.max(this.#owner.revision, phase.next - 1) : phase.next - 1;
   }
 
@@ -209,7 +212,9 @@ export class HubWatch implements LocalWatch {
   }
 }
 
-/** Events of a large revision processed per event-loop iteration, which takes 1 to 2 ms. */
+/**
+ * Number of a large revision's events to process per event-loop iteration, which takes 1 to 2 ms.
+ */
 const settledEvents = 4_000;
 
 interface Waiting {

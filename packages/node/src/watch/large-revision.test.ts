@@ -32,7 +32,7 @@ describe("A revision with many events", () => {
     expect(new Set(lists).size).toBe(1);
   });
 
-  it("shares the list with a watch that catches up while others still have it unread", async () => {
+  it("shares the event list with a watch that catches up while others have not read it yet", async () => {
     const { clock, log, hub } = startHub();
     log.put("k");
     const first = hub.watch(prefixed("k"));
@@ -106,7 +106,7 @@ describe("Unread events across all watches", () => {
     expect(hub.metrics().watchUnreadBytes).toBe(0);
   });
 
-  it("ends the watch furthest behind at the limit, but never because of the latest revision", () => {
+  it("ends the watch furthest behind when the limit is reached, but never because of the latest revision", () => {
     const { log, hub } = startHub({}, 4_000);
     const far = hub.watch(oneKey("a"));
     const near = hub.watch(oneKey("b"));

@@ -3,7 +3,7 @@ import { LEADER_SILENT_MS } from "../driver/condition/health.js";
 
 /**
  * Decides when watchers should move to another node. A node that is partitioned, or was removed
- * without knowing it, would otherwise stop delivering events silently.
+ * without knowing it, would otherwise silently stop delivering events.
  */
 export class LeaderSilence {
   #silentMs = 0;

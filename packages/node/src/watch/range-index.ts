@@ -3,8 +3,8 @@
  * which each node stores the greatest range end in its subtree.
  *
  * Adding and removing take O(log n) for n distinct ranges. Finding the m ranges that contain a key
- * takes O((m + 1) log n) at worst, because a subtree that ends after the key wastes at most one
- * path.
+ * takes O((m + 1) log n) at worst, because searching a subtree that ends after the key wastes at
+ * most one root-to-leaf path.
  */
 export class RangeIndex<T> {
   #root: Node<T> | undefined;

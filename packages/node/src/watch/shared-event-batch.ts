@@ -86,7 +86,7 @@ export class RangeEvents {
     this.#to = to;
   }
 
-  /** Returns the group shared by all watches with this form. */
+  /** Returns the group shared by all watches with these `EventForm` flags. */
   in(form: EventForm): EventGroup {
     this.#first ??= this.#group(form);
     if (this.#first.form === form) return this.#first;
@@ -105,8 +105,8 @@ export class RangeEvents {
 }
 
 /**
- * The events of a revision that match one key range and form. For a large revision, they are
- * filtered in slices as watches read them.
+ * The events of a revision that match one key range and one set of `EventForm` flags. For a large
+ * revision, they are filtered incrementally as watches read them.
  */
 export class EventGroup {
   readonly of: SharedEventBatch;

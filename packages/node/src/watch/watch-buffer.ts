@@ -116,7 +116,7 @@ export class WatchBuffer {
     return true;
   }
 
-  /** Takes the oldest filtered revisions that fit in `bytesMax`, but at least one. */
+  /** Takes as many of the oldest filtered revisions as fit in `bytesMax`, but at least one. */
   take(bytesMax: number): WatchBatch | undefined {
     const first = this.#oldest;
     const events = first?.group.made;

@@ -292,7 +292,7 @@ describe("A watch that starts in the past", () => {
     expect(seen + takeAll(watch).flat().length).toBe(30);
   });
 
-  it("does not go live while a burst of events would overflow its buffer", async () => {
+  it("keeps catching up instead of going live while a burst of events would overflow its buffer", async () => {
     const { clock, log, hub } = startHub({ watchEventsMax: 10 });
     for (let at = 1; at <= 5; at += 1) log.put("k");
     const watch = hub.watch(oneKey("k", { startRevision: 1 }));
@@ -387,7 +387,7 @@ function takeAllUntilEnd(watch: Parameters<typeof takeAll>[0]): string[] {
 }
 
 describe("A watch that needs a leader", () => {
-  it("is ended, and cannot be reopened, while the node has long been without a leader", () => {
+  it("is ended, and cannot be reopened, once the node has had no leader for a long time", () => {
     const { log, hub } = startHub();
     const local = hub.watch(oneKey("k"));
     const remote = hub.watch(oneKey("k", { needsLeader: true }));

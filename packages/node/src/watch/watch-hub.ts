@@ -254,7 +254,8 @@ export class WatchHub implements WatchOwner {
   }
 
   /**
-   * Ends the watches furthest behind. The latest revision never ends a watch, whatever its size.
+   * Ends the watches furthest behind. No watch is ended because of the latest revision, whatever
+   * its size.
    */
   #evictSlowest(): void {
     const behind = [...this.#watches]
@@ -276,8 +277,9 @@ export class WatchHub implements WatchOwner {
   }
 
   /**
-   * Sends progress to idle watches, which would otherwise resume on another node from a compacted
-   * revision. Watches in the newer half of the history can wait for the next compaction.
+   * Sends progress to idle watches, which would otherwise try to resume on another node from a
+   * compacted revision. Watches positioned in the newer half of the history can wait until the next
+   * compaction.
    */
   #onCompacted(): void {
     const middle = (this.#setup.source.oldestEventRevision + this.#revision) / 2;

@@ -154,7 +154,7 @@ describe("A watch during compaction or a snapshot install", () => {
 });
 
 describe("Opening a watch in edge cases", () => {
-  it("delivers the events of exactly the compaction revision (etcd issue 19179)", async () => {
+  it("delivers the events at exactly the compaction revision (etcd issue 19179)", async () => {
     const { clock, log, hub } = startHub();
     log.put("k", "1");
     log.put("k", "2");
@@ -178,7 +178,7 @@ describe("Opening a watch in edge cases", () => {
     expect(takeAll(watch)).toEqual([["4 k=4", "5 k=5"]]);
   });
 
-  it("delivers only events from its start revision on when resumed on a lagging node", async () => {
+  it("delivers no events from before its start revision when resumed on a lagging node", async () => {
     const ahead = startHub();
     const behind = startHub();
     const write = (at: number): void => ahead.log.put("k", String(at));

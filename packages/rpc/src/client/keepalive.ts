@@ -35,7 +35,7 @@ export class Keepalive {
     const asked = this.#pingedMs;
     if (asked !== undefined && connection.heardMs >= asked) this.#pingedMs = undefined;
     else if (asked !== undefined && nowMs - asked >= keepaliveTimeoutMs) connection.destroy();
-    // Use half the interval, because a check may fall just before it elapses.
+    // Use half the interval, because a check may occur just before the full interval elapses.
     const isSilent = nowMs - connection.heardMs >= keepaliveMs / 2;
     if (this.#pingedMs !== undefined || connection.streams.size === 0 || !isSilent) return;
     this.#pingedMs = nowMs;

@@ -2,7 +2,9 @@
 export interface MissingConnection {
   /** True if an attempt has failed, false if one is still pending. */
   readonly hasFailed: boolean;
-  /** True if the peer accepted a TCP connection: the pending one, if no attempt has failed. */
+  /**
+   * True if the peer accepted a TCP connection. Refers to the pending attempt if none has failed.
+   */
   readonly wasTaken: boolean;
   /** The gRPC status message of the call that could not connect. */
   readonly details: string;

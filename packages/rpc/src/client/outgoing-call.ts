@@ -28,7 +28,10 @@ interface BufferedMessage {
 
 /** The longest timeout that both peers support. */
 const timeoutMsMax = Math.floor(timerMsMax / 1_000) * 1_000;
-/** Maximum sent bytes kept for a retry until the server responds. Larger calls are not retried. */
+/**
+ * Maximum number of sent bytes to keep for a retry until the server responds. Larger calls are not
+ * retried.
+ */
 const keptBytesMax = 4 * 1024 * 1024;
 
 /** One outgoing gRPC call, including any time spent waiting for a connection. */

@@ -16,7 +16,8 @@ const hints: readonly (readonly [RegExp, string])[] = [
 ];
 
 /**
- * Extracts the reason from the details of a call that failed to connect. Returns an empty string without one.
+ * Extracts the reason from the details of a call that failed to connect. Returns an empty string if
+ * there is none. @internal
  * @internal
  */
 export function connectFailure(details: string): string {

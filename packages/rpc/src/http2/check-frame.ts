@@ -2,7 +2,10 @@ import { ConnectionFault, protocolFault, sizeFault } from "./connection-fault.js
 import { FLAG, FRAME, H2_CODE, WINDOW_BYTES_MAX } from "./frame-types.js";
 import { withoutPadding } from "./padding.js";
 
-/** Maximum entries per SETTINGS frame. Each may touch all streams, and only six are defined. */
+/**
+ * Maximum entries per SETTINGS frame. Each entry may affect every stream, and only six settings are
+ * defined.
+ */
 const settingsMax = 32;
 
 /**

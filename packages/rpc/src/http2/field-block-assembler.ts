@@ -9,7 +9,7 @@ export interface FieldBlock {
   readonly isLast: boolean;
 }
 
-/** Allowance for a block that is larger than its decoded headers. Most blocks are smaller. */
+/** Headroom for a block that is larger than its decoded headers. Most blocks are smaller. */
 const overheadBytes = 4_096;
 const framesMax = 64;
 

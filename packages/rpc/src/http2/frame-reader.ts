@@ -23,7 +23,7 @@ export class FrameReader {
 
   /**
    * Parses the frames in `chunk`. If `mustWait` returns true between frames, returns the unread
-   * rest, which the caller must push next.
+   * remainder, which the caller must push next.
    *
    * @throws ConnectionFault if a frame exceeds the maximum frame size
    */

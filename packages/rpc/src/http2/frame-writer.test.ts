@@ -24,7 +24,7 @@ it("flushes the frames of one event-loop iteration together, without copying lar
   expect(written).toHaveLength(3);
 });
 
-it("does not write after the socket has ended, which would drop pending data", async () => {
+it("does not write after the socket has ended, since that would drop pending data", async () => {
   const socket = new PassThrough();
   const errors: unknown[] = [];
   socket.on("error", (error) => errors.push(error));

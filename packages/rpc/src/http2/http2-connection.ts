@@ -134,8 +134,8 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
   }
 
   /**
-   * Sends WINDOW_UPDATE early if at least `bytesMin` bytes are owed, so that a peer sending a large
-   * message sees progress. Returns whether it did.
+   * Sends WINDOW_UPDATE early if at least `bytesMin` bytes of credit are owed, so that a peer
+   * sending a large message sees progress. Returns whether it sent one.
    */
   flushWindowUpdate(bytesMin: number): boolean {
     return this.#window.flush(bytesMin);

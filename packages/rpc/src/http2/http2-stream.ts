@@ -35,7 +35,10 @@ export interface StreamOwner {
   sendHeaders(stream: Http2Stream, fields: HeaderFields, isLast: boolean): void;
   /** Schedules the stream's queued data, subject to flow control. */
   wantsToSend(stream: Http2Stream): void;
-  /** Reserves window for one frame of `bytes`. Returns false if it cannot be sent right now. */
+  /**
+   * Reserves send-window credit for one frame of `bytes`. Returns false if it cannot be sent right
+   * now.
+   */
   takesAtOnce(stream: Http2Stream, bytes: number): boolean;
   /** Reports that `bytes` of the stream's received data have been consumed. */
   hasRead(stream: Http2Stream, bytes: number): void;

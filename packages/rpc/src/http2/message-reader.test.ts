@@ -87,7 +87,7 @@ it("rejects an oversized message that arrives in a single chunk", () => {
   expect(told).toEqual(["tooLarge"]);
 });
 
-it("reuses its buffer for lent messages without corrupting those queued after a compressed one", async () => {
+it("reuses its buffer after lend() without corrupting messages queued behind a compressed one", async () => {
   const { told, over, listener } = listen();
   const memories = new Set<ArrayBufferLike>();
   const message = (bytes: Buffer): void => {
@@ -107,7 +107,7 @@ it("reuses its buffer for lent messages without corrupting those queued after a 
   expect(told).toEqual([as, bs, "c", as, bs, "end"]);
 });
 
-it("decompresses one message at a time and returns no credit while paused", async () => {
+it("decompresses one message at a time and returns no flow-control credit while paused", async () => {
   const { told, over, listener } = listen();
   let credit = 0;
   const source = {

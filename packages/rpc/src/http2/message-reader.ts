@@ -51,7 +51,10 @@ export class MessageReader {
   #isCompressed = false;
   /** Bytes for which flow-control credit has not been returned yet. */
   #uncredited = 0;
-  /** Backlog messages since the last yield. Not reset by pauses, which may end in a microtask. */
+  /**
+   * Backlogged messages delivered since the last yield. Not reset by pauses, which may end in a
+   * microtask.
+   */
   #sliceCount = 0;
   #isUnary = false;
   #isPaused = false;
@@ -114,7 +117,10 @@ export class MessageReader {
     this.#deliver(false);
   }
 
-  /** Ends the body. Unlike `push`, this reports the end even while paused, once no message is left. */
+  /**
+   * Ends the body. Unlike `push`, this reports the end even while paused, once all messages have
+   * been delivered.
+   */
   close(): void {
     this.#hasEnded = true;
     this.#isClosed = true;

@@ -38,7 +38,7 @@ const checkIntervalMs = 1_000;
 const pingWindowMs = 60_000;
 /** A connection counts as making progress each time it writes this many bytes. */
 const movingBytes = 64 * 1024;
-/** A stalled stream gets this multiple of the timeout while other streams make progress. */
+/** Timeout multiplier for a stalled stream while other streams are making progress. */
 const stalledStreamFactor = 10;
 /** Fewer unacknowledged bytes than this do not indicate a large message. */
 const windowUpdateBytesMin = 1_024;
@@ -58,7 +58,10 @@ export class ConnectionMonitor {
     this.#checkIntervalMs = Math.min(checkIntervalMs, bounds.slowReaderMs, bounds.slowRequestMs);
   }
 
-  /** Checks all connections. Returns true if a deadline or WINDOW_UPDATE needs a sweep soon. */
+  /**
+   * Checks all connections. Returns true if a deadline or WINDOW_UPDATE requires another sweep
+   * soon.
+   */
   sweep(connections: Iterable<ServerConnection>): boolean {
     const nowMs = performance.now();
     let isUrgent = false;

@@ -12,7 +12,7 @@ const idsMax = 256;
 
 /** Shares the event loop among connections, so that a burst of requests cannot starve timers. */
 export interface RequestScheduler {
-  /** Whether new input must queue after other connections. */
+  /** Whether new input must queue behind that of other connections. */
   readonly isBusy: boolean;
   /** Whether this event-loop iteration's time slice is used up. */
   isSpent(): boolean;
@@ -52,7 +52,7 @@ const repeated: ReadonlySet<string> = new Set([
 const empty = Buffer.alloc(0);
 /** Smaller reads do not indicate a large message. */
 const largeReadBytes = 1_024;
-/** Maximum priority frames per read from a peer, since any client can claim to be a peer. */
+/** Maximum frames per read that get peer priority, since any client can claim to be a peer. */
 const priorityFramesMax = 256;
 
 /** The server side of an HTTP/2 connection. */
@@ -61,8 +61,9 @@ export class ServerConnection extends Http2Connection<RequestHeaders> {
   readonly #preface = new Preface();
   /**
    * Detects the rapid reset attack (CVE-2023-44487), with the budget that HTTP/2 servers commonly
-   * allow. Each normal stream earns one reset, so a connection is closed only if most of its
-   * streams are wasted. Go's etcd client, for example, resets a stream for every watch that it ends.
+   * allow. Each stream that is not rapidly reset adds one reset to the budget, so a connection is
+   * closed only if most of its streams are wasted. Go's etcd client, for example, resets a stream
+   * for every watch that it ends.
    */
   readonly #resets = new TokenBucket({ perSecond: 33, capacity: 1_000 }, 0);
   readonly #abandoned = new AbandonedStreams();
@@ -213,8 +214,8 @@ export class ServerConnection extends Http2Connection<RequestHeaders> {
 
   protected broken(stream: Http2Stream, code: number): void {
     stream.break({ code, isUntouched: false });
-    // A reset is rapid if it arrives in the same read as its request, so the client cannot have
-    // waited.
+    // A reset is rapid if it arrives in the same socket read as its request, which means that the
+    // client did not wait for a response.
     if (stream.id > this.#newestOfEarlierReads) this.#countRapidReset();
     else this.#resets.add(1);
   }

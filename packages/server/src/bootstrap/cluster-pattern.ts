@@ -10,8 +10,8 @@ export function isClusterPattern(cluster: unknown): boolean {
 
 /**
  * Expands a pattern such as `node-{1..3}:9081`, using the number in each address as the member id.
- * `{0..2}` yields ids 1 to 3, because StatefulSet pods count from 0 and ids from 1. The result
- * depends only on the text, since every member derives the cluster id from it.
+ * `{0..2}` yields ids 1 to 3, because StatefulSet pods count from 0 and ids from 1. The result must
+ * depend only on the pattern text, since every member derives the cluster id from it.
  *
  * @throws Error if the pattern is invalid
  */
@@ -27,8 +27,8 @@ export function addressInPattern(pattern: string, id: number): string {
 }
 
 /**
- * Finds members beyond the pattern's range whose number appears in a machine's names. With
- * `node-{1..3}.db2:9081`, the host `node-4` yields member 4 at `node-4.db2:9081`.
+ * Finds members beyond the pattern's range whose number appears in one of a machine's host names or
+ * addresses. With `node-{1..3}.db2:9081`, the host `node-4` yields member 4 at `node-4.db2:9081`.
  */
 export function membersBeyondPattern(
   pattern: string,

@@ -89,7 +89,7 @@ describe("ownNodeId", () => {
     });
   });
 
-  it("prefers the id stored in the data directory to the host name", () => {
+  it("prefers the id stored in the data directory over the one implied by the host name", () => {
     vi.spyOn(thisHost, "name").mockReturnValue("renamed");
     const dataDir = mkdtempSync(join(tmpdir(), "own-member-"));
     onTestFinished(() => rmSync(dataDir, { recursive: true }));

@@ -19,7 +19,7 @@ it("does not warn when only member addresses differ", () => {
   expect(settingsThatDisagree({ nodeId: 1, initialCluster }, stored)).toEqual([]);
 });
 
-it("warns that different members or a different node id are ignored", () => {
+it("warns that a changed member list or node id is ignored", () => {
   const initialCluster = { 2: "old:2", 3: "old:3", 10: "old:10" };
   const [members, id] = settingsThatDisagree({ nodeId: 2, initialCluster }, stored);
   expect(members).toContain(

@@ -25,7 +25,8 @@ export function settingsThatDisagree(given: GivenIdentity, stored: NodeIdentity)
       );
     }
   }
-  // If both are set, `join` was derived from a pattern that this node extends, so do not warn.
+  // If both are set, `join` was derived from a pattern whose range this node is beyond, so do not
+  // warn.
   if (given.join !== undefined && given.initialCluster === undefined) {
     lines.push(
       "join is only used to discover members: this data directory already belongs to node " +

@@ -18,8 +18,8 @@ export interface ReturnSetup extends Pick<JoinOptions, "connect" | "secret"> {
 
 /**
  * Rejoins a member whose data directory is outdated. The cluster readmits it under the same id, and
- * a new directory replaces the old one, which is set aside. The other members hold every entry it
- * had acknowledged. `objection` is the reason a peer gave for rejecting it.
+ * a new directory replaces the old one, which is moved aside. The other members hold every entry
+ * that it had acknowledged. `objection` is the reason a peer gave for rejecting it.
  *
  * @throws EngineError `NODE_REPLACED` if the node was removed or replaced by another directory, or
  *   `CLUSTER_UNAVAILABLE` if the cluster could not decide in time

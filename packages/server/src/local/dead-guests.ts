@@ -24,14 +24,14 @@ export interface DeadGuestsSetup {
 const retryMs = 1_000;
 /**
  * Delays between follow-up checks. A dying process drops its connection to the host before its own
- * socket stops accepting, and its pid exists until its parent reaps it.
+ * socket stops accepting connections, and its pid exists until its parent reaps it.
  */
 const recheckDelaysMs = [10, 50, 250, 1_000, 5_000];
 
 /**
- * Revokes the leases of dead guest processes, so that their locks and leaderships are released
- * immediately. Runs in the process that holds the directory lock. Without proof of death, a lease
- * is left to expire.
+ * Revokes the leases of dead guest processes, so that the locks and leader roles they hold are
+ * released immediately. Runs in the process that holds the directory lock. Unless the process is
+ * provably dead, its lease is left to expire.
  */
 export class DeadGuests {
   readonly #setup: DeadGuestsSetup;
@@ -106,7 +106,8 @@ export class DeadGuests {
       const list = await readLeaseList(guest + leasesEnding, this.#system);
       const isDead = state === "dead" || (await this.#hasExited(guest, list, own));
       if (isDead === false) continue;
-      // In a copied directory every socket looks dead, though its owner may still use the original.
+      // In a copied directory every socket looks dead, though its owner may still be using the
+      // original directory.
       const isOurs = list.origin === own.origin || this.#seenAlive.has(name);
       if (isDead && (isOurs || this.#setup.isAlone?.())) await this.#revoke(list.leases);
       await this.#system.files.rm(guest + leasesEnding, { force: true });
@@ -114,7 +115,9 @@ export class DeadGuests {
     }
   }
 
-  /** Checks the pid after an inconclusive probe. `undefined` if death cannot be proven. */
+  /**
+   * Checks the pid after an inconclusive probe. Returns `undefined` if that is inconclusive too.
+   */
   async #hasExited(guest: string, list: LeaseList, own: ListHeader): Promise<boolean | undefined> {
     if (list.pid === undefined) return undefined;
     if (list.pidNamespace === own.pidNamespace) return !processExists(list.pid, this.#system);

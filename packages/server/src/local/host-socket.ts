@@ -38,7 +38,7 @@ export class HostSocket {
     await this.#system.files.chmod(this.#socket.pathOf(HOST_SOCKET_NAME), 0o600);
   }
 
-  /** Unlinks the socket. Requires the lock: without it, the name may be the next host's. */
+  /** Unlinks the socket. Requires the lock: without it, the path may belong to the next host. */
   async removeName(): Promise<void> {
     // If this fails, the next lock holder removes the stale socket.
     await this.#socket.removeName().catch(() => undefined);

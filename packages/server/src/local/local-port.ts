@@ -58,7 +58,8 @@ export class LocalPort {
 
   /**
    * Stops accepting calls and drains those in flight. Idempotent; never rejects. If this process
-   * still holds the directory lock, also removes the socket, which cannot be another host's yet.
+   * still holds the directory lock, also removes the socket, since no other host can own that path
+   * yet.
    */
   close(isLocked: boolean): Promise<void> {
     this.#closed ??= this.#close(isLocked);

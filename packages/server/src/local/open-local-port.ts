@@ -38,7 +38,8 @@ export async function openLocalPort(
     ports,
     lockDirectory,
     system,
-    // Lease lists from version 0.2.0 have no origin, so we must observe their writers while alive.
+    // Lease lists from version 0.2.0 do not record their origin, so we must see their owners while
+    // they are alive.
     onConnection: () => monitor?.guestConnected() && guests.look(),
     onGone: () => guests.look(),
     onBug: (error, method) =>

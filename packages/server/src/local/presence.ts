@@ -59,7 +59,10 @@ export class Presence {
     return dead.filter((isGone) => !isGone).length;
   }
 
-  /** Ties a lease to this process. Synchronous, so the lease is on file before anything uses it. */
+  /**
+   * Ties a lease to this process. Synchronous, so that the lease is in the file before anything
+   * uses it.
+   */
   hold(lease: number): void {
     this.#leases.add(lease);
     const lines = this.#lines;
@@ -90,7 +93,9 @@ export class Presence {
     }
   }
 
-  /** `fs.cp` cannot copy sockets, so leave a plain file that leads the host to the leases. */
+  /**
+   * `fs.cp` cannot copy sockets, so leave a regular file through which the host finds the leases.
+   */
   #exit(): void {
     const { pinned } = this.#system;
     const socket = this.#guest + guestEnding;

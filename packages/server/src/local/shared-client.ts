@@ -98,7 +98,7 @@ export class SharedClient extends EncodingClient {
   }
 
   /**
-   * Bypasses this client's session: the sending session tags and retries the command. @internal
+   * Bypasses this client's session: the sending session tags and retries the command.
    * @internal
    */
   override carry(command: Uint8Array, options?: CallOptions): Promise<KvWriteOutcome> {
@@ -145,7 +145,10 @@ export class SharedClient extends EncodingClient {
     return this.#either((client) => client.getLeaderId(options));
   }
 
-  /** Uses the socket even in the host, so a watch resumes at the next host without a gap. */
+  /**
+   * Uses the socket even in the host process, so that a watch resumes on the next host without a
+   * gap.
+   */
   watch(selection: KeySelection, options?: WatchOptions): Watch {
     this.#checkOpen();
     const { hosted } = this.#engine;
@@ -173,7 +176,8 @@ export class SharedClient extends EncodingClient {
 
   override async grantLease(ttlMs: number, options: GrantOptions = {}): Promise<Lease> {
     const lease = await super.grantLease(ttlMs, options);
-    // A caller-chosen id could belong to another client by the time this process is found dead.
+    // A caller-chosen lease id could belong to another client by the time this process's death is
+    // detected.
     const isOwn = options.id === undefined || options.id === 0;
     if (isOwn && options.keepAlive !== false) this.#engine.hold(lease.id, lease.lost);
     return lease;

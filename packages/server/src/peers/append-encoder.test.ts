@@ -20,7 +20,7 @@ it("encodes a request once when two followers get the same one", () => {
 });
 
 it.each([{ term: 3 }, { after: 6 }, { count: 1 }, { leaderCommit: 5 }, { round: 4 }])(
-  "re-encodes after the change %o without touching the earlier bytes",
+  "re-encodes after the change %o without modifying the earlier bytes",
   (change) => {
     const encoder = new AppendEncoder();
     const first = encoder.encode(request());

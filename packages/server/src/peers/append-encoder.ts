@@ -16,7 +16,10 @@ export class AppendEncoder {
   }
 }
 
-/** A leader only appends in its term, so same index and length mean same entries (Raft §5.3). */
+/**
+ * A leader only appends during its term, so the same index and length imply the same entries (Raft
+ * §5.3).
+ */
 function isSame(one: AppendEntries, other: AppendEntries): boolean {
   return (
     one.term === other.term &&

@@ -8,7 +8,7 @@ interface Registered {
 
 /**
  * The append streams that peers have opened to this node, which also carry the responses. Each peer
- * has one: a new stream means that the peer has abandoned its previous connection.
+ * has at most one: a new stream means that the peer has abandoned its previous connection.
  */
 export class InboundStreams {
   readonly #queueBytesMax: number;

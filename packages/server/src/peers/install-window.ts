@@ -7,8 +7,9 @@ interface Head extends ChunkMetadata {
 }
 
 /**
- * Batches the chunks of one InstallSnapshot call into messages for the node. A call from one of our
- * leaders fits in one message. A whole snapshot sent in one call is split, to bound memory use.
+ * Batches the chunks of one InstallSnapshot call into messages for the node. A call from a leader
+ * running this implementation fits in one message. A whole snapshot sent in one call is split, to
+ * bound memory use.
  */
 export class InstallWindow {
   readonly #from: NodeId;

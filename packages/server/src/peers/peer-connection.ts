@@ -88,7 +88,7 @@ export class PeerConnection {
     return this.#options.nowMs() - sinceMs >= stallFraction * this.#options.silenceMs;
   }
 
-  /** Connects ahead of need, unless already connected or backing off. */
+  /** Connects eagerly, unless already connected or backing off. */
   prepare(): void {
     if (this.#closed) return;
     if (this.#stream !== undefined) {
@@ -194,10 +194,11 @@ export class PeerConnection {
   }
 
   /**
-   * The current silence timeout. A handshake can outlast the normal one (TLS, high latency, an
-   * overloaded machine), so with a fixed timeout no attempt might ever succeed. Every second
-   * attempt therefore gets twice the time, and every fourth four times. The rest stay short,
-   * because a new attempt recovers faster from a healed partition than a waiting one.
+   * The current silence timeout. A handshake can outlast the normal timeout (TLS, high latency, an
+   * overloaded machine), so with a fixed timeout every attempt might fail. Every second attempt
+   * therefore gets twice the time, and every fourth attempt gets four times as long. The rest stay
+   * short, because after a partition heals, a new attempt connects sooner than one that is already
+   * waiting.
    */
   get #silenceTimeoutMs(): number {
     const { silenceMs } = this.#options;

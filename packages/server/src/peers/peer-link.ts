@@ -169,7 +169,7 @@ export class PeerLink {
     }
   }
 
-  /** Connects ahead of need, unless already connected or backing off. */
+  /** Connects eagerly, unless already connected or backing off. */
   prepare(): void {
     this.#connection.prepare();
   }

@@ -29,7 +29,10 @@ import { STREAM_SNAPSHOT_DEFAULTS, streamSnapshot } from "./stream-snapshot-call
 /** Describes how a unary RPC's request reaches the node and how its response is sent back. */
 interface UnaryRule {
   readonly decode: (bytes: Uint8Array) => Addressed<Message>;
-  /** Accepts calls from a removed member, since a removed leader still hands over. */
+  /**
+   * Whether to accept calls from a removed member, since a removed leader still transfers
+   * leadership.
+   */
   readonly fromRemoved?: boolean;
   /** The response to wait for. If `undefined`, the call returns an empty response immediately. */
   readonly answer?: AnswerRule;
@@ -42,8 +45,8 @@ interface AnswerRule {
 }
 
 /**
- * The gRPC services that only members may call: upstream's, plus our own PeerService.
- * StreamSnapshot is served only if `source` is given.
+ * The gRPC services that only members may call: those of the Rust d-engine, plus our own
+ * PeerService. StreamSnapshot is served only if `source` is given.
  */
 export function peerServices(
   transport: PeerTransport,

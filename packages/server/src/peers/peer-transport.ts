@@ -206,8 +206,8 @@ export class PeerTransport implements Transport {
   }
 
   /**
-   * Connects to all members ahead of need. Followers only talk to each other once the leader fails,
-   * and the election should not have to wait for a handshake.
+   * Connects to all members eagerly. Followers only talk to each other once the leader fails, and
+   * the election should not have to wait for a handshake.
    */
   #prepareConnections(): void {
     const nowMs = this.#options.nowMs();

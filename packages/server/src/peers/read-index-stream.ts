@@ -19,9 +19,9 @@ export interface ReadIndexStreamOptions {
 }
 
 /**
- * Streams a follower's ReadIndex requests, one for each linearizable read that finds none in
- * flight. A stream takes half the CPU time of one call per request. Falls back to unary calls for
- * older peers. The core retries any requests that are lost with the stream.
+ * Streams a follower's ReadIndex requests. A linearizable read sends one unless another is already
+ * in flight. A stream takes half the CPU time of one call per request. Falls back to unary calls
+ * for older peers. The core retries any requests that are lost with the stream.
  */
 export class ReadIndexStream {
   readonly #options: ReadIndexStreamOptions;

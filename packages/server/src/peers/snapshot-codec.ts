@@ -67,7 +67,9 @@ export function encodeChunk(
   return toBinary(storage.SnapshotChunkSchema, frame);
 }
 
-/** Does not throw an `EngineError`, because a pull is not retried after one. */
+/**
+ * Does not throw an `EngineError`, because that would stop the snapshot pull from being retried.
+ */
 function readChunk(bytes: Uint8Array): storage.SnapshotChunk {
   try {
     return decodeRequest(storage.SnapshotChunkSchema, bytes);
@@ -124,7 +126,7 @@ export function chunkSize({ label, chunkBytes }: ChunkMetadata, sequence: number
   return Math.max(0, Math.min(chunkBytes, label.bytes - sequence * chunkBytes));
 }
 
-/** Returns a tag that distinguishes one peer's InstallSnapshot calls. */
+/** Returns a tag that tells apart the InstallSnapshot calls from one peer. */
 export function snapshotTag({ term, index }: LogId): string {
   return `${term}:${index}`;
 }

@@ -16,7 +16,7 @@ import { type Dial, dialer } from "../wire/dial.js";
 import { type PullProgress, PullRefused, pullOnce } from "./snapshot-pull.js";
 
 export interface PullSnapshotOptions {
-  /** `host:port` of the leader or of members that know it, tried in rotation on failure. */
+  /** `host:port` of the leader or of members that know the leader, tried in rotation on failure. */
   readonly endpoints: readonly [string, ...string[]];
   /** @defaultValue plaintext gRPC */
   readonly dial?: Dial;
@@ -42,9 +42,9 @@ const reportEveryMs = 1_000;
 
 /**
  * Downloads the leader's latest snapshot into an empty node's store before the node starts.
- * Otherwise the leader would have to send the whole log, or a snapshot while the node holds up the
- * cluster. Interrupted downloads resume. Resolves to the stored snapshot's label, or `undefined` if
- * the cluster has no snapshots.
+ * Otherwise the leader would have to send the whole log, or send a snapshot while the cluster waits
+ * for this node. Interrupted downloads resume. Resolves to the stored snapshot's label, or
+ * `undefined` if the cluster has no snapshots.
  *
  * @throws EngineError `CLUSTER_UNAVAILABLE` after repeated attempts without progress,
  *   `INVALID_REQUEST` if the leader rejects this node, `DISK_FULL`, `STORAGE_IO_ERROR`

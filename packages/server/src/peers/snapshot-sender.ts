@@ -99,8 +99,8 @@ export class SnapshotSender {
       default:
         throw new RangeError(`unknown snapshot ack status ${status}`);
     }
-    // Start only if there is work: a pump that ends synchronously would leave `#pumping` set
-    // forever.
+    // Start only if there is work; otherwise the pump would end synchronously and leave `#pumping`
+    // set forever.
     if (this.#canSend) this.#pumping ??= this.#pump();
     return "goesOn";
   }
@@ -142,7 +142,8 @@ export class SnapshotSender {
   }
 
   async #sendNext(): Promise<void> {
-    // Claim the number before any await, because the receiver may seek in the meantime.
+    // Claim the sequence number before any await, because the receiver may request another position
+    // in the meantime.
     const sequence = this.#next++;
     const { chunkBytes } = this.#options;
     const { label } = this.#file;
@@ -150,7 +151,7 @@ export class SnapshotSender {
     if (data.length !== chunkSize({ label, chunkBytes }, sequence)) {
       throw new EngineError("DATA_CORRUPTION", `the snapshot is shorter than ${label.bytes} bytes`);
     }
-    // Wait only for the token debt of earlier chunks, not for this chunk's own tokens.
+    // Wait only for the token-bucket debt of earlier chunks, not for this chunk's own tokens.
     const delayMs = this.#bucket.take(0, nodeClock.nowMs());
     this.#bucket.take(data.length, nodeClock.nowMs());
     if (delayMs > 0) await sleep(nodeClock, delayMs, { ref: false });

@@ -85,7 +85,7 @@ describe("corruption with valid checksums", () => {
       expect(await examine(dataDir)).toMatchObject({ remedy: "goBack" });
     }));
 
-  it("reports nothing left when the snapshots are gone and the log is empty", () =>
+  it("reports that nothing is recoverable when the snapshots are gone and the log is empty", () =>
     withDirectory(new Map(), async (dataDir) => {
       await (await openStorage(dataDir)).close();
       rmSync(join(dataDir, "snapshots"), { recursive: true });
@@ -195,7 +195,7 @@ describe("a cluster member's directory", () => {
       await use(dataDir);
     });
 
-  it("reports a removed member, salvages its data and starts after a reset", () =>
+  it("reports a removed member, salvages its data and lets it start after a reset", () =>
     withMember([put, removal], 2, async (dataDir) => {
       expect(await tryStart(dataDir)).toMatchObject({ code: "NODE_REMOVED" });
       expect(await examine(dataDir)).toMatchObject({
@@ -231,7 +231,7 @@ describe("a cluster member's directory", () => {
 });
 
 describe("an undamaged directory", () => {
-  it("tolerates a malformed .starts file, which the next start replaces", () =>
+  it("tolerates a malformed .starts file, which the next startup replaces", () =>
     withDirectory(samples.plain, async (dataDir) => {
       editJson(join(dataDir, ".starts"), { own: {} });
       expect(await examine(dataDir)).toMatchObject({ remedy: "none" });

@@ -38,7 +38,7 @@ export class DataRepair implements AsyncDisposable {
   }
 
   /**
-   * Locks a data directory, reads all of it and simulates a start in memory.
+   * Locks a data directory, reads all of it and simulates a startup in memory.
    *
    * @throws EngineError `DATA_DIR_LOCKED` if a node is using it, `INVALID_REQUEST` if it has no
    *   data, `VERSION_MISMATCH` if a newer version wrote it, `STORAGE_PERMISSION_DENIED` if this
@@ -94,7 +94,7 @@ export class DataRepair implements AsyncDisposable {
   }
 
   /**
-   * Sets all files aside, so that a node can join or start a cluster in this directory.
+   * Moves all files aside, so that a node can join or start a cluster in this directory.
    *
    * @throws EngineError `INVALID_REQUEST` if nothing is damaged, or if the node may be the only
    *   member and `acceptDataLoss` is false
@@ -142,7 +142,10 @@ export class DataRepair implements AsyncDisposable {
     return this.report.obstacles?.some(({ code }) => code === "NODE_REMOVED") === true;
   }
 
-  /** Throws on an obstacle: the repair could fail halfway, and the node would still not start. */
+  /**
+   * Throws if `report.obstacles` lists a problem other than removal: the repair could fail halfway,
+   * and the node would still not start.
+   */
   #refuseObstacles(): void {
     const { dataDir, obstacles } = this.report;
     const obstacle = obstacles?.find(({ code }) => code !== "NODE_REMOVED");

@@ -14,8 +14,8 @@ export interface NewestState {
 }
 
 /**
- * Runs trial starts until one succeeds. Each entry or snapshot that fails a trial is added to the
- * findings of `repair`, and the next trial skips it. Returns `undefined` if no state is left.
+ * Runs dry-run startups until one succeeds. Each entry or snapshot that fails a dry run is added to
+ * the findings of `repair`, and the next run skips it. Returns `undefined` if no state is left.
  *
  * @throws EngineError `VERSION_MISMATCH` for data written by a newer version
  */

@@ -19,7 +19,7 @@ import { ignoringMachine } from "./custom-state.js";
 
 /** The in-memory state that a node would have after applying the log up to a given entry. */
 export interface LoadedState extends OfflineState {
-  /** Whether the membership is known, which takes the identity file or a snapshot. */
+  /** Whether the membership is known, which requires the identity file or a snapshot. */
   readonly knowsMembers: boolean;
   /** The members as of the last entry known to be committed. */
   readonly committedConfiguration: MembershipConfiguration;
@@ -28,7 +28,8 @@ export interface LoadedState extends OfflineState {
 }
 
 /**
- * Builds the state with a trial start, up to the commit index or, with `withTail`, the last entry.
+ * Builds the state with a dry-run startup, up to the commit index or, with `withTail`, the last
+ * entry.
  *
  * @throws StoredDamage if an entry or snapshot is unusable
  * @throws EngineError `VERSION_MISMATCH` for data written by a newer version

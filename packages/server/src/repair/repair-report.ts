@@ -3,11 +3,12 @@ import type { EngineErrorCode, LogId, LogIndex, Member, NodeId } from "@d-engine
 /**
  * The recommended repair, chosen to lose the least data.
  *
- * - `none`: nothing is damaged, though `obstacles` may still prevent a start.
+ * - `none`: nothing is damaged, though `obstacles` may still prevent startup.
  * - `mend`: the damaged data is not needed, so nothing is lost.
  * - `goBack`: a single-node cluster rolls back to its latest readable state.
- * - `rejoin`: the node must join its cluster again as a new member. With a truncated log it could
- *   elect a leader that lacks entries it had acknowledged. Also used for a removed node.
+ * - `rejoin`: the node must join its cluster again as a new member. Otherwise, with its truncated
+ *   log, it could help elect a leader that lacks entries that it had acknowledged. Also used for a
+ *   removed node.
  * - `salvage`: the membership is unknown, but the remaining data can be saved as a backup.
  * - `nothingLeft`: no state is readable.
  */
@@ -23,7 +24,7 @@ export interface RepairReport {
   readonly nodeId: NodeId | undefined;
   /** The members, according to the readable membership changes. */
   readonly members: readonly Member[];
-  /** The damage found. The first item is the one that a failed start reports. */
+  /** The damage found. The first item is the one that a failed startup reports. */
   readonly damages: readonly DamagedPlace[];
   /** The snapshots in the directory, oldest first. */
   readonly snapshots: readonly {
@@ -39,7 +40,7 @@ export interface RepairReport {
   /** The entries missing from `state`, or `undefined` if none are lost. */
   readonly lost: LostEntries | undefined;
   readonly remedy: Remedy;
-  /** Problems other than damage that would prevent a start. Omitted if there are none. */
+  /** Problems other than damage that would prevent startup. Omitted if there are none. */
   readonly obstacles?: readonly StartObstacle[];
   /**
    * Present if intact data contradicts other intact data, as when two processes wrote to the

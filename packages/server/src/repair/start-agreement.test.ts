@@ -28,7 +28,7 @@ beforeAll(async () => {
 const below = (random: Random, bound: number): number => Math.floor(random.next() * bound);
 const pick = <T>(random: Random, items: readonly T[]): T => items[below(random, items.length)]!;
 
-/** Small changes are the likeliest to pass for valid data. */
+/** Small changes are the most likely to be mistaken for valid data. */
 function changeByte(random: Random, bytes: Uint8Array, at: number): void {
   const old = bytes[at]!;
   bytes[at] = pick(random, [old + 1, old - 1, 0, 0xff, below(random, 256)]);
@@ -93,7 +93,9 @@ function interleaved(writers: readonly [Image, Image], random: Random): Image {
   return image;
 }
 
-/** Checks a repair's verdict against a real start. Returns the remedy and the keys that survive. */
+/**
+ * Checks a repair's verdict against a real startup. Returns the remedy and the keys that survive.
+ */
 async function compare(dataDir: string, where: string) {
   const report = await examine(dataDir).catch((error: Error) => error);
   const started = await tryStart(dataDir);
@@ -118,7 +120,7 @@ async function compare(dataDir: string, where: string) {
   return { remedy, keys };
 }
 
-describe("repair verdict versus a real start", () => {
+describe("repair verdict versus a real startup", () => {
   it("agrees on corrupted data with valid checksums", async () => {
     const kinds = Object.entries(mutations);
     const remedies = new Set<string>();

@@ -15,15 +15,15 @@ type Usage = keyof typeof usageOids;
 const usageOids = { serverAuth: "1.3.6.1.5.5.7.3.1", clientAuth: "1.3.6.1.5.5.7.3.2" } as const;
 
 /**
- * Checks a certificate as a member with the same settings would. Client authentication matters only if members
- * require it, and the chain only if a CA is configured.
+ * Checks a certificate as a member with the same settings would. Client authentication matters only
+ * if members require it, and the chain only if a CA is configured.
  */
 export async function certificateProblems(
   { tlsCert, tlsCa, tlsClientAuth }: SecuritySettings,
   material: TlsMaterial,
 ): Promise<readonly CertificateProblem[]> {
   const errors = await verifyByHandshake(material);
-  // OpenSSL reports only its last error, so an unknown issuer can hide a wrong usage.
+  // OpenSSL reports only its last error, so an unknown issuer can mask an incorrect key usage.
   const extendedUsages: readonly string[] | undefined = new X509Certificate(material.cert).keyUsage;
   const lacks = (usage: Usage): boolean =>
     errors[usage] === "INVALID_PURPOSE" || extendedUsages?.includes(usageOids[usage]) === false;

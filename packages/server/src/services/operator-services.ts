@@ -16,7 +16,7 @@ import { downloadSnapshot } from "./download-snapshot.js";
 import { saveSnapshot } from "./save-snapshot.js";
 import { status } from "./status.js";
 
-/** Admin RPCs that upstream's API lacks, such as backups and leadership transfer. */
+/** Admin RPCs that the Rust d-engine's API lacks, such as backups and leadership transfer. */
 export function adminService(node: LocalNode, admin: AdminNode | undefined): ServedService {
   const service = { service: adminProto.AdminService, ownCodes: true };
   if (admin === undefined) {

@@ -28,14 +28,14 @@ const MIB = 2 ** 20;
 
 export function memoryLimits(facts = memoryFacts()): MemoryLimits {
   const { heapLimitBytes, machineBytes } = facts;
-  // The floor only matters if the flags have changed since the process started.
+  // The lower bound only matters if the flags have changed since the process started.
   const oldBytes = Math.max(heapLimitBytes / 16, oldGenerationBytes(facts));
   return { oldBytes, youngBytes: heapLimitBytes - oldBytes, machineBytes };
 }
 
 /**
  * Returns limits that give a worker the same heap size as this thread. A worker started without the
- * process's flags reads its heap size from these limits. @internal
+ * process's flags reads its heap size from these limits.
  * @internal
  */
 export function sameHeapLimits(): ResourceLimits {

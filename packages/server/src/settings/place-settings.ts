@@ -14,9 +14,10 @@ export interface PlaceSettings {
    */
   readonly zone: string;
   /**
-   * How long a member must be unreachable, in milliseconds, before an empty directory with its id
-   * may replace it or a waiting learner may take over its vote. 0 disables automatic replacement.
-   * Otherwise it must be at least 1000 and at least twice `electionTimeoutMs`.
+   * How long a member must be unreachable, in milliseconds, before a node with the same id and an
+   * empty data directory may replace it, or a waiting learner may take over its vote. 0 disables
+   * automatic replacement. Otherwise it must be at least 1000 and at least twice
+   * `electionTimeoutMs`.
    */
   readonly replaceAfterMs: number;
 }
@@ -43,7 +44,7 @@ export function zoneProblem(value: unknown): string | undefined {
   return isZone(value) ? undefined : `zone must be ${ZONE_DEMAND}, got ${shownSetting(value)}`;
 }
 
-/** Ensures that a restart or an election is too short for a member to be considered lost. */
+/** Ensures that a member is not considered lost in the time that a restart or an election takes. */
 export function placeConflicts(
   { replaceAfterMs = 0 }: Partial<PlaceSettings>,
   { electionTimeoutMs }: Pick<RaftOptions, "electionTimeoutMs">,

@@ -29,7 +29,9 @@ export function settingConflicts(
   ];
 }
 
-/** A command too large for a log segment would crash the node instead of being rejected. */
+/**
+ * A command too large for a log segment would otherwise crash the node instead of being rejected.
+ */
 export function segmentConflicts(
   { keyBytesMax, valueBytesMax }: KvLimits,
   { segmentBytes }: StorageSettings,
@@ -48,7 +50,7 @@ export function segmentConflicts(
   ];
 }
 
-/** A full log must be able to shrink, which takes a snapshot and frees only whole segments. */
+/** A full log must be able to shrink, which requires a snapshot and frees only whole segments. */
 export function logConflicts(
   { logBytesMax, logTailBytes, snapshotLogBytes }: DriverOptions,
   { segmentBytes }: StorageSettings,

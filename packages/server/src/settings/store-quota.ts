@@ -24,7 +24,10 @@ const heapReserveBytes = 64 * MIB;
 const machineReserveBytes = 208 * MIB;
 /** Minimum additional reserve for the young generation. */
 const youngReserveBytesMin = 48 * MIB;
-/** The store's share. The rest is headroom for garbage, data pinned by a snapshot, and startup. */
+/**
+ * The store's share of memory. The rest is headroom for garbage, data pinned by a snapshot, and
+ * startup.
+ */
 const heapShare = 0.75;
 const machineShare = 0.7;
 /** The store's minimum shares, for a process with less memory than the reserves. */
@@ -48,7 +51,10 @@ export function quotaFor({ oldBytes, youngBytes, machineBytes }: MemoryLimits): 
   return { heapBytes: Math.floor(heapBytes), totalBytes: Math.floor(totalBytes) };
 }
 
-/** Returns this node's store quota. `copies` is the number of threads that each hold all data. */
+/**
+ * Returns this node's store quota. `copies` is the number of threads that each hold a full copy of
+ * the data.
+ */
 export function ownQuota({ storeBytesMax }: RoomSettings, copies = 1): MemorySize {
   if (storeBytesMax !== 0) return { heapBytes: storeBytesMax, totalBytes: storeBytesMax };
   // Each thread has its own heap, but they all share the machine's memory.
@@ -65,8 +71,8 @@ export function isHeapExhausted(usedBytes: number, oldBytes: number): boolean {
 }
 
 /**
- * Returns a heap check to run during startup. Data written under a larger heap may not fit, and V8
- * would abort without a useful message, so `warn` is called once with a warning before that.
+ * Returns a heap check to run during startup. Data written under a larger heap limit may not fit,
+ * and V8 would abort without a useful message, so `warn` is called once before that happens.
  */
 export function watchHeap(warn: (line: string) => void): () => void {
   const { oldBytes: limit } = memoryLimits();

@@ -29,8 +29,8 @@ export interface ImportDirectoryOptions extends Omit<RestoreDirectoryOptions, "f
 
 /**
  * Atomically creates the data directory for one member of a new cluster from another store's state.
- * Revisions continue from the source. Unlike a restore, an import does not skip ahead, because no
- * other cluster is expected to issue the same revisions.
+ * Revisions continue from the source. Unlike a restore, an import does not bump the revision,
+ * because no other cluster is expected to issue the same revisions.
  *
  * @throws EngineError with the same codes as `restoreDirectory`
  */
@@ -59,7 +59,7 @@ async function* snapshotOf(
   let bytes = 0;
   const reader = new KvSnapshotReader();
   for (const record of foreignStateRecords(state)) {
-    // Validate each record now, so that bad data fails the import and not the node's start.
+    // Validate each record now, so that bad data fails the import instead of the node's startup.
     reader.read(record);
     batch.push(record);
     bytes += record.key.length + record.value.length;

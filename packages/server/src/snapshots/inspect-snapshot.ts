@@ -48,7 +48,7 @@ export interface StoreSummary {
   readonly bytes: number;
   /** The number of events in the retained history. */
   readonly events: number;
-  /** The number of leases, including those of single keys with a TTL. */
+  /** The number of leases, including the implicit leases of keys with a TTL. */
   readonly leases: number;
   /** The number of client sessions. Each is also counted as a lease. */
   readonly sessions: number;

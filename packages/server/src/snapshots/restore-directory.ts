@@ -26,7 +26,7 @@ import { restoreBackup } from "./restore-backup.js";
 export interface RestoreDirectoryOptions {
   /** The path of the backup file. */
   readonly file: string;
-  /** The directory to create. It may already exist, even as a mount, if it holds no data. */
+  /** The directory to create. It may already exist, even as a mount point, if it holds no data. */
   readonly dataDir: string;
   /**
    * The id of the member that will use the directory. `"auto"` selects the member whose address

@@ -3,7 +3,7 @@ import type { CopyMessage } from "./thread-messages.js";
 
 /** Target size of one message. A larger revision is still sent whole. */
 const copiedBytesMax = 256 * 1024;
-/** Maximum unacknowledged bytes. Beyond this, only the applied revision is sent. */
+/** Maximum unacknowledged bytes. Beyond this, only the applied revision number is sent. */
 const unackedBytesMax = 8 * 1024 * 1024;
 /** The overhead of one change, on top of its key and value. */
 const changeBytes = 64;
@@ -22,9 +22,9 @@ interface Following {
 type Position = Filling | Following;
 
 /**
- * Replicates a store to another thread: first the contents of a view, then each revision from the
- * history. Nothing is buffered for a thread that is not reading. It resumes later, or starts over
- * if the history has been compacted past its position.
+ * Replicates a store to another thread: first the contents of a snapshot view, then each revision
+ * from the history. Nothing is buffered for a thread that is not reading. The feed resumes later,
+ * or starts over if the history has been compacted past its position.
  */
 export class CopyFeed {
   readonly #store: KvStateMachine;
@@ -51,7 +51,10 @@ export class CopyFeed {
     this.#unackedBytes -= bytes;
   }
 
-  /** Returns the copy update. Send it first, so that no response gets ahead of the copy. */
+  /**
+   * Returns the next update for the copy. Send it first, so that no response is newer than the
+   * copy.
+   */
   take(): CopyMessage | undefined {
     const applied = this.#store.revision;
     if (!this.hasMore && applied === this.#reportedRevision) return undefined;
@@ -74,7 +77,8 @@ export class CopyFeed {
       position = { kind: "filling", view: store.view(), after: undefined };
     }
     if (position.kind === "filling") position = filled(changes, position);
-    // If the history was compacted while the view was being sent, the next message starts over.
+    // If the history was compacted while the snapshot view was being sent, the next message starts
+    // over.
     if (position.kind === "following" && position.revision + 1 >= store.oldestEventRevision) {
       position = followed(changes, position, store);
     }

@@ -42,7 +42,7 @@ function pair(options = {}) {
 }
 
 describe("LocalCopy", () => {
-  it("serves reads only when current, and only at levels it supports", () => {
+  it("serves reads only when up to date, and only at the consistency levels it supports", () => {
     const { copy, put, send } = pair();
     expect(copy.read("k", "eventual")).toBe(ELSEWHERE);
     put("k", "1");
@@ -80,7 +80,7 @@ describe("LocalCopy", () => {
     expect(copy.read("k", "eventual")).toBe(ELSEWHERE);
   });
 
-  it("syncs over several messages and serves no reads until it is current", () => {
+  it("syncs over several messages and serves no reads until it is up to date", () => {
     const { store, copy, feed, put, send, ...more } = pair();
     const value = "v".repeat(50_000);
     for (let at = 0; at < 20; at += 1) put(`k${at}`, value);
@@ -185,7 +185,7 @@ describe("lease reads from a local copy", () => {
     expect(values[0]).toBe(7n);
   });
 
-  it("stops at the exact lease expiry, and is disabled for a single voter", () => {
+  it("stops serving at the exact lease expiry, and is disabled for a single voter", () => {
     const memory = newLeaseMemory();
     const publisher = new LeasePublisher(memory);
     const reader = new LeaseReader(memory);

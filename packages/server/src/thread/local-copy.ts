@@ -13,8 +13,9 @@ const safeKeyBytes = 255;
 /**
  * A thread-local copy of the engine's applied keys at one revision, for eventual and lease reads.
  *
- * Invariant: while the copy is current, it includes every write that this thread has observed.
- * Callers therefore read their own writes and never go back in time, whichever thread serves them.
+ * Invariant: while the copy is up to date, it includes every write that this thread has observed.
+ * Callers therefore read their own writes and their reads are monotonic, whichever thread serves
+ * them.
  *
  * Sharing one map between the threads would require the store's records to be in shared memory.
  */
@@ -22,7 +23,7 @@ export class LocalCopy {
   readonly #options: LocalReads;
   readonly #lease: LeaseReader;
   readonly #values = new Map<string, Uint8Array>();
-  /** The copy's revision, or `undefined` while it is not current. */
+  /** The copy's revision, or `undefined` while it is not up to date. */
   #revision: number | undefined;
 
   constructor(options: LocalReads) {

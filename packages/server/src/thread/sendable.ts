@@ -50,7 +50,7 @@ export function receivedError({ message, engine, stack, cause }: SentError): Err
   const options = cause === undefined ? {} : { cause: receivedError(cause) };
   if (engine !== undefined) return new EngineError(engine.code, message, { ...engine, ...options });
   const error = new Error(message, options);
-  // For a bug, the useful stack trace is the one from the other thread.
+  // If the error is a bug, the useful stack trace is the one from the other thread.
   if (stack !== undefined) error.stack = stack;
   return error;
 }

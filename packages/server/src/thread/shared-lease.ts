@@ -31,11 +31,11 @@ export class LeasePublisher {
 
   /**
    * Call this before any client can observe a write newer than `revision`. From then on, pass
-   * `-Infinity` until the applied revision includes that write.
+   * `-Infinity` as `untilMs` until the applied revision includes that write.
    *
    * A single voter's unlimited lease is not published: if this thread died, another process could
-   * take the directory before the reader noticed. Any finite lease expires before a new node on the
-   * same directory votes or leads (rule: lease-timeouts).
+   * take over the data directory before the reader noticed. Any finite lease expires before a new
+   * node on the same directory votes or becomes leader (rule: lease-timeouts).
    */
   publish(untilMs: number, revision: number): void {
     if (!Number.isFinite(untilMs)) {
@@ -60,10 +60,10 @@ export class LeaseReader {
   }
 
   /**
-   * Whether a value just read at `revision` is valid as a lease read (rule: monotonic-time). Reads
-   * the lease, the clock and the revision, in that order: the lease was then valid at the first
-   * read, and the revision from the third covers every write visible by then. A machine suspend is
-   * detected at the node's next tick, 10 ms later.
+   * Whether a value just read at `revision` is valid as a lease read (rule: monotonic-time). Loads
+   * the lease expiry, the clock and the applied revision, in that order. If the check passes, the
+   * lease was valid when its expiry was loaded, and the applied revision covers every write visible
+   * by then. A system suspend is detected at the node's next tick, 10 ms later.
    */
   holds(revision: number): boolean {
     const untilUs = Number(Atomics.load(this.#words, 0));

@@ -154,7 +154,7 @@ export class ThreadClient extends EncodingClient {
   }
 }
 
-/** Whether the call is neither aborted nor out of time. The engine rejects invalid timeouts. */
+/** Whether the call has neither been aborted nor timed out. The engine rejects invalid timeouts. */
 function hasTimeLeft({ signal, timeoutMs = 1 }: ReadOptions = {}): boolean {
   return signal?.aborted !== true && timeoutMs > 0;
 }

@@ -23,7 +23,10 @@ import type {
 const callsMax = 100_000;
 const callBytesMax = 64 * 1024 * 1024;
 const retryAfterMs = 100;
-/** Acknowledge copy data after this many bytes, well below the engine's unacked limit. */
+/**
+ * Acknowledge updates to the local copy after this many bytes, well below the engine's limit on
+ * unacknowledged bytes.
+ */
 const ackEveryBytes = 512 * 1024;
 
 export interface ThreadCallOptions extends ThreadRequestOptions {
@@ -147,7 +150,7 @@ export class ThreadLink {
     };
   }
 
-  /** Asks the engine to close. `end` is called once it has. */
+  /** Asks the engine to close. `end` is called once it has closed. */
   close(): void {
     if (this.#ended === undefined) this.#outbox.add({ kind: "close" });
   }

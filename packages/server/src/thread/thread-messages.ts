@@ -74,7 +74,10 @@ export type CallerMessage =
 /** The node's view of the leader and the membership. */
 export interface ThreadStatus {
   readonly leader: LeaderInfo | undefined;
-  /** Whether the node is a learner awaiting a promotion that the cluster needs, and so not ready. */
+  /**
+   * Whether the node is not ready because it is a learner awaiting a promotion that the cluster
+   * needs.
+   */
   readonly awaitsVote?: boolean;
   readonly membership: MembershipSnapshot;
 }
@@ -115,7 +118,7 @@ export type EngineMessage =
   | CopyMessage
   | { readonly kind: "answer"; readonly id: number; readonly result: unknown }
   | { readonly kind: "failure"; readonly id: number; readonly error: SentError }
-  /** Reports the revision that a watch without pending events has reached. */
+  /** Reports the revision reached by a watch that has no pending events. */
   | { readonly kind: "progress"; readonly watch: number; readonly revision: number }
   | { readonly kind: "status"; readonly status: ThreadStatus };
 

@@ -196,7 +196,7 @@ export class ThreadServer {
 
   async #next(id: number): Promise<ThreadResults["next"]> {
     const served = this.#watches.get(id);
-    // the watch has already ended
+    // The watch has already ended.
     if (served === undefined) return { batch: undefined, revision: 0 };
     const { value: batch } = await served.watch.next();
     served.told = served.watch.revision;

@@ -34,7 +34,8 @@ export interface GateMetrics {
  * Limits a port's connections, in total and per address, so that one client cannot crowd out
  * others. Excess connections are closed immediately and silently. HTTP/2 can only give a reason
  * after the handshake, but then the client would treat the connection as usable, and writes that
- * had no effect would end with an unknown outcome. Clients recognize a rejection by its speed.
+ * had no effect would end with an unknown outcome. Clients recognize a rejection by how quickly the
+ * connection closes.
  */
 export class ConnectionGate {
   readonly #setup: GateSetup;

@@ -58,8 +58,8 @@ function limitsFor(purpose: DialPurpose): Omit<Http2CallsOptions, "authority" | 
       return {
         ...attempts,
         answerBytesMax: PEER_ANSWER_BYTES_MAX,
-        // Ping idle connections, since no missing response would reveal their failure. A ping can
-        // queue behind other data, so the connection's owner applies the real timeout.
+        // Ping idle connections, which have no pending responses that would reveal a failure. A
+        // ping can queue behind other data, so the connection's owner applies the real timeout.
         keepaliveMs: purpose.silenceMs,
         keepaliveTimeoutMs: pingTimeoutMs,
       };

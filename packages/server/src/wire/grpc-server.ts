@@ -119,7 +119,10 @@ export interface GrpcServerOptions extends ServingOptions {
   readonly advertise?: string;
 }
 
-/** A node's gRPC server: upstream's services, our own and `grpc.health.v1`, all on one port. */
+/**
+ * A node's gRPC server: the Rust d-engine's services, our own and `grpc.health.v1`, all on one
+ * port.
+ */
 export interface GrpcServer extends AsyncDisposable {
   /** The bound `host:port`. */
   readonly address: string;
@@ -251,7 +254,10 @@ function snapshotSource(options: ServingOptions): SnapshotSource | undefined {
   };
 }
 
-/** Returns a check for client-streaming methods. Unknown methods fail fast, so do not count. */
+/**
+ * Returns a predicate that matches client-streaming methods. Unknown methods fail fast, so they do
+ * not match.
+ */
 function openEnded(services: readonly ServedService[]): (path: string) => boolean {
   const methods = services
     .flatMap(({ service }) => service.methods)

@@ -13,7 +13,7 @@ export interface HttpSetup {
   readonly requestBytesMax: number;
 }
 
-/** The per-connection state that its calls share. */
+/** The state shared by the calls on one connection. */
 export interface CallConnection {
   /** Unique among open connections. */
   readonly name: string;

@@ -71,8 +71,8 @@ const connectTimeoutMs = 500;
 
 /**
  * Relays calls for clients that can reach this node but not the member they want, such as through a
- * tunnel or from outside the members' network. It only calls members and only with what the client
- * sent, so it grants no extra access. A relayed call is never relayed again.
+ * tunnel or from outside the members' network. It calls only members, and forwards only what the
+ * client sent, so it grants no extra access. A relayed call is never relayed again.
  */
 export class MemberRelay implements CallPassing {
   readonly #setup: MemberRelaySetup;

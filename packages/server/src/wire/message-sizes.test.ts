@@ -54,7 +54,7 @@ function appendOf(entries: readonly Entry[]): AppendEntries {
 }
 
 describe("message size limits under any valid settings", () => {
-  it("fits the largest write in a request, and in the queue after a full window", () => {
+  it("fits the largest write in a request, and in a send queue that already holds a full window", () => {
     fc.assert(
       fc.property(settings, (given) => {
         const { commandBytesMax, peerQueueBytesMax } = messageSizes(given);

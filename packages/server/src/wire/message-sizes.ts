@@ -17,9 +17,9 @@ export const PEER_ANSWER_BYTES_MAX = 16 * 1024 * 1024;
 /** Maximum snapshot bytes buffered per peer before they are written. */
 export const INSTALL_BYTES_MAX = 16 * 1024 * 1024;
 
-/** Minimum limit of a peer's send queue: twice the default in-flight window. */
+/** Lower bound for a peer's send queue limit: twice the default in-flight window. */
 const peerQueueBytesMin = 32 * 1024 * 1024;
-/** The smallest size that appends and snapshot chunks can be configured to. */
+/** The smallest configurable size for appends and snapshot chunks. */
 const partBytesMin = 1024;
 
 /** The settings from which message sizes are derived. */

@@ -26,7 +26,7 @@ export interface LegacyPorts extends Pick<NodePorts, "settings" | "clients" | "o
   readonly onStillReaders?: (calls: number, stillMs: number) => void;
 }
 
-/** Fills in what `given` lacks, and keeps counting in its `metrics` object. */
+/** Fills in the fields that `given` lacks. Counters are still written to its `metrics` object. */
 export function completePorts(
   given: NodePorts | LegacyPorts | undefined,
   settings: PortSettings,

@@ -13,7 +13,7 @@ export interface PortEvents {
   acceptFailure(error: Error): void;
 }
 
-/** Each kind of line is rate-limited separately, so that a flood does not hide a bug. */
+/** Each kind of log line is rate-limited separately, so that a flood does not hide a bug. */
 export function portEvents(metrics: PortMetrics, logger: Logger, nowMs: () => number): PortEvents {
   const warner = () => throttledLog(nowMs, (line) => logger.warn(line));
   const [warnOfFlood, warnOfTls, warnOfAccept] = [warner(), warner(), warner()];

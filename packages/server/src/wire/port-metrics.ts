@@ -12,7 +12,7 @@ export interface PortMetrics {
   slowReaders: number;
   /** Responses dropped because their connection had too much unread data. */
   unreadAnswers: number;
-  /** Stalled calls aborted because too much was unread across all connections. */
+  /** Stalled calls aborted because there was too much unread data across all connections. */
   stillReaders?: number;
   /** Returns the bytes of responses that clients have not read yet. */
   unreadBytes?: () => number;

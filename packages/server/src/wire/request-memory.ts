@@ -8,8 +8,8 @@ export interface HeldRequest {
 
 /**
  * Limits the memory of requests being received or served, across all of a node's connections. At
- * the limit, the connection using the most memory loses its newest calls, so that its older calls
- * can finish and other connections are unaffected.
+ * the limit, the newest calls of the connection that uses the most memory are evicted, so that its
+ * older calls can finish and other connections are unaffected.
  */
 export class RequestMemory {
   readonly #bytesMax: number;

@@ -3,7 +3,10 @@ import { Duplex } from "node:stream";
 import { connect, createServer, type TLSSocket } from "node:tls";
 import type { TlsMaterial } from "../security/tls-files.js";
 
-/** Runs a handshake in memory with the certificate on both ends. Returns OpenSSL's error code for each role. */
+/**
+ * Runs an in-memory TLS handshake with the certificate on both ends. Returns OpenSSL's error code
+ * for each role (client and server).
+ */
 export async function verifyByHandshake({
   cert,
   key,

@@ -30,7 +30,7 @@ export interface Targets {
 }
 
 const utf8 = new TextEncoder();
-/** A key that is attached to `LEASE` and leads the election `k`. */
+/** A key that is attached to `LEASE` and is the leader key of the election `k`. */
 export const KEY: Uint8Array = utf8.encode("k/hidden-key");
 export const VALUE: Uint8Array = utf8.encode("hidden-value");
 export const LEASE = 77n;

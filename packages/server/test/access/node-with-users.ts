@@ -18,7 +18,7 @@ export interface FullNode extends AsyncDisposable {
   readonly address: string;
   readonly adminAddress: string;
   readonly warnings: readonly string[];
-  /** Stops the node, and keeps its directory. */
+  /** Stops the node but keeps its data directory. */
   stop(): Promise<void>;
   /** Restarts the node after `stop`. */
   restart(changes?: NodeOptions): Promise<FullNode>;
@@ -72,7 +72,7 @@ export function leaderOf(nodes: readonly FullNode[]): Promise<FullNode> {
   );
 }
 
-/** Adds the users of `addUsers` on a leader, and enables authentication. */
+/** Runs `addUsers` on a leader and enables authentication. */
 export async function enableAuth({ node }: FullNode): Promise<void> {
   await addUsers(node.auth);
   await node.auth.change(authChange("enable"));

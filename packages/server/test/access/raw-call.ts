@@ -20,7 +20,7 @@ export interface RawCallOptions {
   readonly onAccepted?: () => void;
 }
 
-/** Calls `package.Service/Method` of any kind with at most one request. */
+/** Calls any kind of method (`package.Service/Method`) with at most one request. */
 export function rawCall(
   address: string,
   method: string,

@@ -110,7 +110,7 @@ async function startWithData(): Promise<FullNode> {
   return node;
 }
 
-/** Every call also claims to come from a member, which must not help. */
+/** Every call also claims to come from a member, which must not grant it any access. */
 function callGrpc(
   node: FullNode,
   at: number,
@@ -292,7 +292,7 @@ describe.each(callers)(
     const consoleCalls = Object.entries(consoleRows).map(([path, row]) => ({ ...row, path }));
 
     it.each(consoleCalls.filter((row) => isPublic(row) || !allows(row.right, level)))(
-      "discloses and changes nothing through the console's /api/$path",
+      "neither discloses nor changes anything through the console's /api/$path",
       (row) =>
         withoutEffect(async () => {
           const headers = authorization(token(node));

@@ -155,7 +155,7 @@ describe("a single node with users and no cluster secret", () => {
     expect(await warningsOf(leader)).toEqual({ lines: 1, metric: "0" });
   });
 
-  it("takes over from a leader that removes itself, and then rejects it", async () => {
+  it("takes over from a leader that removes itself, and then rejects that node", async () => {
     const nodes = await startCluster(2);
     const leader = await leaderOf(nodes);
     const { identity, membership } = leader.node;
@@ -204,7 +204,7 @@ describe("a cluster with users and no cluster secret", () => {
     expect(await warningsOf(leader)).toEqual({ lines: 1, metric: "0" });
   });
 
-  it("lets a member catch up from a leader that joined while it was down", async () => {
+  it("lets a member catch up from a leader that joined while the member was down", async () => {
     const nodes = await startCluster(3);
     const leader = await leaderOf(nodes);
     const absent = nodes.find((node) => node !== leader)!;

@@ -68,7 +68,7 @@ it("warns and starts without a snapshot when no member can send one", async () =
   expect(warned.at(-1)).toMatch(/^starting without a snapshot; the leader will send one later: /);
 });
 
-it("fails the start after a disk error", async () => {
+it("fails startup after a disk error", async () => {
   const storage = await opened();
   storage.snapshots!.receive = async () => {
     throw new EngineError("STORAGE_IO_ERROR", "EIO");

@@ -156,7 +156,7 @@ describe("PeerTransport", () => {
   it("accepts a leader that was removed and re-added while this node was down", async () => {
     const [one, two] = await pair();
     const { nodeId: id, instanceId } = one.transport.identity;
-    // Node 2 has applied the log only to before the replacement, and node 1 to after it.
+    // Node 2's applied index is before the replacement, and node 1's is after it.
     Object.assign(two, { lastApplied: 20 });
     two.instances.set(id, "9".repeat(32));
     Object.assign(one, { lastApplied: 30 });
@@ -210,7 +210,7 @@ describe("PeerTransport", () => {
     await one.until(() => one.reportedRemovals.length > 0);
   });
 
-  it("accepts TimeoutNow from a removed leader that is handing over", async () => {
+  it("accepts TimeoutNow from a removed leader that is transferring leadership", async () => {
     const [one, two] = await pair();
     two.removals.set("1".repeat(32), 7 as LogIndex);
     one.transport.send({ to: nodeId(2), message: { kind: "timeoutNow", term: 6 as Term } });

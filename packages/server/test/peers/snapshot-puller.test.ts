@@ -84,7 +84,7 @@ describe("pullSnapshot", () => {
     expect(store.partial).toBeUndefined();
   });
 
-  it("follows a follower's leader hint", async () => {
+  it("follows the leader hint from a follower", async () => {
     const leader = await Leader.listen(file);
     const follower = await Leader.listen(file, { id: 2 });
     follower.term = undefined;

@@ -79,7 +79,10 @@ export class End {
     this.#stop = server.stop;
   }
 
-  /** Resolves once `enough` is true. Checks after every event or, with `poll`, every iteration. */
+  /**
+   * Resolves once `enough` is true. Checks after every event or, with `poll`, every event-loop
+   * iteration.
+   */
   async until(enough: () => boolean, { poll = false } = {}): Promise<void> {
     while (!enough()) {
       await new Promise<void>((resolve) => {

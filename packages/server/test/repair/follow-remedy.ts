@@ -16,7 +16,7 @@ export async function salvagedKeys(dataDir: string): Promise<number> {
   return view.scanPrefix(new Uint8Array(0)).entries.length;
 }
 
-/** Repairs in place if the report allows, or else resets. Returns what the next start finds. */
+/** Repairs in place if the report allows, or else resets. Returns what the next startup finds. */
 export async function repairAndStart(dataDir: string) {
   const repair = await DataRepair.open(dataDir);
   const { report } = repair;

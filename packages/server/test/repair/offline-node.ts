@@ -22,7 +22,9 @@ export function openStorage(dataDir: string, identity: NodeIdentity = testIdenti
   return openFileStorage(dataDir, { ...tuning, createIdentity: () => identity });
 }
 
-/** Starts a member on real files but without a network, since damaged data may name any address. */
+/**
+ * Starts a member on real files but without a network, since damaged data may contain any address.
+ */
 export async function startOffline<Result>(
   dataDir: string,
   stateMachine: StateMachine<Result>,

@@ -49,7 +49,10 @@ export interface BatchPlace {
   readonly offset: number;
 }
 
-/** Field offsets within a batch, per `log-format.ts`. Run fields refer to the first run. */
+/**
+ * Field offsets within a batch, per `log-format.ts`. Per-run fields refer to the batch's first run
+ * of entries.
+ */
 export const FIELD = {
   kind: 6,
   sequence: 16,

@@ -80,7 +80,7 @@ describe.skipIf(!hasOpenssl)("a certificate that members would reject", () => {
     { name: "server", settings: { tlsClientAuth: "none" } as const },
     { name: "foreign", settings: { tlsClientAuth: "none", tlsCa: "" } as const },
   ])(
-    "accepts the $name certificate if the settings do not require more",
+    "accepts the $name certificate if the settings do not require what it lacks",
     async ({ name, settings }) => {
       const { lines, renew } = await startWith("both", settings);
       expect(await renew(name)).toBe(true);

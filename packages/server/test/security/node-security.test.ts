@@ -120,7 +120,7 @@ describe.skipIf(!hasOpenssl)("a node's TLS certificates", () => {
     }
   });
 
-  it("reloads only a matching certificate and key, and keeps existing connections open", async () => {
+  it("reloads only when the certificate and key match, and keeps existing connections open", async () => {
     const used = {
       certFile: join(directory, "used.pem"),
       keyFile: join(directory, "used-key.pem"),

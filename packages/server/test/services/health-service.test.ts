@@ -34,7 +34,7 @@ describe("Health.Check", () => {
     expect((await test.raw.unary(CHECK, request(service))).body).toEqual(notServing);
   });
 
-  it("covers every upstream service and all of our own", async () => {
+  it("covers every Rust d-engine service and all of our own", async () => {
     const files = Object.values(proto).flatMap((file) => Object.values(file as object));
     const names = files.filter(({ kind }) => kind === "service").map(({ typeName }) => typeName);
     expect(names.length).toBeGreaterThan(10);

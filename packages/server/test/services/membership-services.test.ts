@@ -113,7 +113,7 @@ describe("JoinCluster", () => {
   it.each([
     { name: "a different instance", fields: { instanceId: "b".repeat(32) } },
     { name: "a different address", fields: { address: "10.0.0.9:9081" } },
-  ])("rejects $name under a known id and suggests a fix", async ({ fields }) => {
+  ])("rejects a known node id with $name and suggests a fix", async ({ fields }) => {
     await join();
     expect(await join(fields)).toMatchObject({
       status: "INVALID_ARGUMENT",

@@ -5,8 +5,8 @@ import { publishMembers } from "../map-node.js";
 import type { RawAnswer } from "../raw-client.js";
 import { startTestServer, type TestServer } from "../test-server.js";
 
-// The bytes in this file are spelled out from upstream's protocol definition, to match what an
-// independently generated client would send.
+// The bytes in this file are written out from the Rust d-engine's protocol definition, to match
+// what an independently generated client would send.
 const WRITE = "/d_engine.client.RaftClientService/HandleClientWrite";
 const READ = "/d_engine.client.RaftClientService/HandleClientRead";
 const SCAN = "/d_engine.client.RaftClientService/HandleClientScan";
@@ -97,7 +97,7 @@ describe("HandleClientWrite", () => {
     expect(await errorOf(await test.raw.unary(WRITE, putKV))).toBe(0);
   });
 
-  it("returns the leader in the metadata and the trailer from a follower", async () => {
+  it("reports the leader in both the metadata and the trailer when called on a follower", async () => {
     test.shared.members = [
       ...test.shared.members,
       { id: nodeId(9), address: "10.0.0.9:9081", status: "active" },

@@ -72,7 +72,7 @@ describe("a session", () => {
     expect(test.node.seen[2]?.options.consistency).toBe("eventual");
   });
 
-  it("passes a message's operations to the node in order within one event-loop iteration", async () => {
+  it("passes a message's operations to the node in order, within one event-loop iteration", async () => {
     const { stream } = await open();
     const turns: number[] = [];
     let turn = 0;
@@ -279,7 +279,7 @@ describe("session limits", () => {
     { name: "an operation without an id", bytes: message(put(0, "k", "v")) },
     { name: "a duplicate operation id", bytes: message(put(1, "k", "v"), put(1, "k", "v")) },
     { name: "too many operations", bytes: message(...many(101)) },
-  ])("ends the stream without effect on a message with $name", async ({ bytes }) => {
+  ])("ends the stream, with no side effects, on a message with $name", async ({ bytes }) => {
     const { stream } = await open();
     stream.send(bytes);
     expect(await stream.next()).toMatch(/^(INVALID_ARGUMENT|RESOURCE_EXHAUSTED): /);
@@ -305,7 +305,7 @@ describe("session limits", () => {
     await expect.poll(async () => typeof (await connectTo().next())).toBe("object");
   });
 
-  it("sends a long scan in parts and lets short operations overtake it", async () => {
+  it("sends a long scan result in chunks and lets short operations overtake it", async () => {
     const value = new Uint8Array(100_000).fill(1);
     for (let at = 0; at < 60; at += 1) test.shared.data.set(`${10 + at}`, value);
     const { stream } = await open();
@@ -327,7 +327,7 @@ describe("session limits", () => {
     expect(putAt).toBeLessThan(results.length - 1);
   });
 
-  it("stops reading from a client that does not read its results, and loses none", async () => {
+  it("stops reading from a client that does not read its results, without losing any", async () => {
     test.shared.data.set("big", new Uint8Array(200_000).fill(1));
     const { stream } = await open();
     stream.pause();

@@ -83,7 +83,7 @@ describe("a watch stream", () => {
     for (const id of ids) expect((await responseOf(split))[0]).toBe(id);
   });
 
-  it("sends a revision with many events whole and in order", async () => {
+  it("sends a revision with many events in full and in order", async () => {
     const readers = Array.from({ length: 3 }, () => open());
     for (const stream of readers) {
       for (const id of [1n, 2n]) createWatch(stream, { id, key: bytes("k"), rangeEnd: bytes("l") });

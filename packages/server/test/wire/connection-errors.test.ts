@@ -89,7 +89,7 @@ describe("an exception while serving a connection", () => {
   });
 });
 
-it("stops reading the requests of a stream whose responses are not read", async () => {
+it("stops reading a stream's requests while its responses go unread", async () => {
   let served = 0;
   const echo = (call: ServedCall) => () => {
     served += 1;

@@ -25,7 +25,7 @@ afterEach(async () => {
 });
 
 describe("startGrpcServer", () => {
-  it("names a busy port and suggests a fix", async () => {
+  it("reports which port is in use and suggests a fix", async () => {
     const blocker = createServer();
     const port = await freePort();
     blocker.listen(port, "127.0.0.1");

@@ -3,7 +3,7 @@ import { EngineError } from "@d-engine/core";
 import { nearest } from "./nearest.js";
 import { shownArgument } from "./shown-argument.js";
 
-/** Caps the remembered warnings, so generated option names cannot exhaust memory. */
+/** Caps how many warnings are remembered, so generated option names cannot exhaust memory. */
 const warnedMax = 100;
 const warned = new Set<string>();
 
@@ -13,7 +13,7 @@ export type ArgumentCheck = (value: unknown, call: string, name: string) => void
 /** Requires a check for every field of `Options`, so new fields cannot be forgotten. @internal */
 export type FieldChecks<Options> = { readonly [Field in keyof Required<Options>]: ArgumentCheck };
 
-/** Throws `INVALID_REQUEST` with the expected and the actual value. */
+/** Throws `INVALID_REQUEST`, stating what was expected and what was passed. */
 export function refuseArgument(call: string, name: string, demand: string, got: string): never {
   throw new EngineError("INVALID_REQUEST", `${call}: ${name} must be ${demand}, got ${got}`);
 }

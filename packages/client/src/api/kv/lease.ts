@@ -52,9 +52,12 @@ const checkTimeToLive = declareOptions<TimeToLiveOptions>("leaseTimeToLive", {
 });
 const checkRevoke = declareOptions<CallOptions>("revoke", CALL_CHECKS);
 
-/** The holder treats an unrenewed lease as expired this fraction of the TTL early. */
+/** Safety margin, as a fraction of the TTL, by which the holder expires a lease early. */
 const safetyFraction = 0.1;
-/** `lost` aborts this fraction of the TTL before the deadline, so that work can stop in time. */
+/**
+ * How long before the deadline `lost` aborts, as a fraction of the TTL, so that work can stop in
+ * time.
+ */
 const warningFraction = 0.02;
 /** A lease is renewed after this fraction of its TTL. */
 const renewFraction = 1 / 3;

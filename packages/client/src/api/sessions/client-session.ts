@@ -123,15 +123,15 @@ export class ClientSession extends EncodingClient implements EngineClient {
       try {
         const over = this.#writesAborted.signal;
         const attempt = (ms: number, count: number): Promise<KvWriteOutcome> => {
-          // Most writes finish in one short attempt, so skip the cost of a combined signal for the
-          // first.
+          // Most writes finish in one short attempt, so the first attempt skips the cost of a
+          // combined signal.
           const ended = count === 0 ? signal : AbortSignal.any(signal ? [signal, over] : [over]);
           return this.#attempt(command, sequence, ms, ended);
         };
         return finish(await repeat(attempt, { clock: this.clock, deadlineMs, signal, over }));
       } finally {
-        // The write is complete or abandoned. Once a later write acknowledges it, late copies are
-        // rejected.
+        // The write is complete or abandoned. Once a later write acknowledges it, delayed
+        // duplicates are rejected.
         this.#window.giveBack(sequence);
       }
     } finally {

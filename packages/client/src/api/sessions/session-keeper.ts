@@ -16,8 +16,8 @@ const retryFraction = 1 / 20;
 
 /**
  * Renews a session's lease until the cluster reports that it has ended. Unlike a lock, a session
- * never expires by the local clock: as long as the cluster has it, it can still report the outcome
- * of a write.
+ * never expires by the local clock: as long as the session exists in the cluster, the outcome of
+ * its writes can still be retrieved.
  */
 export class SessionKeeper {
   readonly #setup: SessionKeeperSetup;

@@ -107,8 +107,8 @@ export class UnaryCalls {
 const anyKey = Uint8Array.of(0);
 
 /**
- * Whether a write uses features beyond the common contract. That includes a session mark, without
- * which a resent write would be applied twice.
+ * Whether a write uses features beyond the common contract. That includes the session id and
+ * sequence number, without which a resent write would be applied twice.
  */
 function isOwnWrite(command: Uint8Array): boolean {
   // Common-contract operations have one-byte tags.

@@ -1,7 +1,7 @@
 import type { Clock, Timer } from "@d-engine/core";
 
 /**
- * One timer for many deadlines, which fires at the earliest. Obsolete deadlines are not removed,
+ * A single timer that fires at the earliest of many deadlines. Obsolete deadlines are not removed,
  * because a spurious wakeup is cheaper.
  */
 export class Alarm {

@@ -1,6 +1,6 @@
 /**
- * This many bytes without a complete message mean that a large one is arriving. The threshold is
- * above idle ping traffic but low enough for links of a few KB/s.
+ * Receiving this many bytes without a complete message means that a large one is arriving. The
+ * threshold is above idle ping traffic but low enough for links of a few KB/s.
  */
 const arrivingBytesMin = 4 * 1024;
 

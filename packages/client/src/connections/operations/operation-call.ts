@@ -101,7 +101,10 @@ export class OperationCall {
     return this.#answerBytes > 0;
   }
 
-  /** Extends the deadline to `untilMs` for an arriving response. False if no time is left. */
+  /**
+   * Extends the deadline to `untilMs` while a response is arriving. Returns false if no time is
+   * left.
+   */
   extendDeadline(untilMs: number): boolean {
     const { timeoutMs, arrivalTimeoutMs = timeoutMs } = this.#options;
     this.#latestMs ??= this.deadlineMs + arrivalTimeoutMs - timeoutMs;
@@ -223,7 +226,7 @@ function failureOfResult(result: SessionFailure): TransportFailure {
   const code = engineCodeOfSessionNumber(number);
   if (code === "OUTCOME_UNKNOWN") return { kind: "deadline", message };
   if (code === undefined) {
-    // An unknown error number from a newer version leaves the write's outcome unknown.
+    // An unrecognized error number from a newer version leaves the write's outcome unknown.
     return { kind: "refused", code: "OUTCOME_UNKNOWN", message: `error ${number}: ${message}` };
   }
   const leader = leaderHintOf(leaderId, leaderAddress);

@@ -96,7 +96,7 @@ export class OperationLink {
     return stream;
   }
 
-  /** Sets the backoff before the next stream. A stream that had worked is replaced immediately. */
+  /** Sets the backoff before the next stream. If the last stream worked, there is no delay. */
   #backOff(end: OperationStreamEnd): void {
     const { clock, random } = this.#setup;
     const nowMs = clock.nowMs();

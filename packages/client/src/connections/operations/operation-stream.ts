@@ -217,7 +217,10 @@ export class OperationStream {
     return operations;
   }
 
-  /** Sends an oversized call as a unary request, so a proxy's rejection affects no other call. */
+  /**
+   * Sends an oversized call as a unary request, so that if a proxy rejects it, no other call is
+   * affected.
+   */
   #sendAlone(call: OperationCall): void {
     call.fallBackToUnary(this.#setup.clock.nowMs());
     if (!call.isWrite) return;
@@ -235,8 +238,9 @@ export class OperationStream {
   }
 
   /**
-   * Closes the operation stream if its request is full and no successor could be opened. Waits for
-   * in-flight writes first, since a new stream could overtake them. Each result triggers a retry.
+   * Closes the operation stream if its HTTP/2 request is full and no successor could be opened.
+   * Waits for in-flight writes first, since a new stream could overtake them. Each result triggers
+   * a retry.
    */
   #missSuccessor({ message }: OperationStreamEnd): void {
     if (!this.#needsSuccessor || this.#writes.hasWritesInFlight) return;
@@ -306,7 +310,7 @@ export class OperationStream {
     this.#schedule();
   }
 
-  /** Handles a hello timeout. The hello may just be queued after another call's large message. */
+  /** Handles a hello timeout. The hello may just be stuck behind another call's large message. */
   #missHello(): void {
     const { clock, options } = this.#setup;
     this.#hellosMissed += 1;

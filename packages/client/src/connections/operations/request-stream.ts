@@ -17,7 +17,7 @@ export interface RequestStreamSetup {
   readonly onEnd: (stream: RequestStream, end: CallEnd) => void;
 }
 
-/** Bytes of each request reserved for pings and cancels. */
+/** Bytes reserved in each request for pings and cancellations. */
 const controlBytes = 16 * 1024;
 
 /** One HTTP/2 request of an operation stream, with its in-flight calls and its limits. */
@@ -29,8 +29,8 @@ export class RequestStream {
   readonly #call: OpenCall;
   readonly #ageMsMax: number;
   /**
-   * Unlimited on a direct connection. Writes cannot overlap a stream rotation, so a limit would
-   * needlessly cap large values at 1 MiB in flight.
+   * Unlimited on a direct connection. Writes cannot be in flight on two streams during a rotation,
+   * so a limit would needlessly cap large values at 1 MiB in flight.
    */
   #bytesMax = Number.POSITIVE_INFINITY;
   #sentBytes = 0;
@@ -72,7 +72,7 @@ export class RequestStream {
     return false;
   }
 
-  /** True once the stream is old or nearly full, so that its successor is ready in time. */
+  /** True once the stream is old or nearly full, early enough to open a successor in time. */
   isDue(nowMs: number): boolean {
     return nowMs - this.openedMs >= this.#ageMsMax || this.freeBytes < this.capacity / 4;
   }

@@ -69,7 +69,10 @@ export class StreamRotation {
     this.endIfDrained(replaced);
   }
 
-  /** Half-closes a replaced stream after its last result. Until then it must carry cancels and pings. */
+  /**
+   * Half-closes a replaced stream after its last result. Until then it must carry cancellations and
+   * pings.
+   */
   endIfDrained(stream: RequestStream): void {
     if (stream !== this.#current && stream.unanswered.size === 0) stream.end();
   }

@@ -1,9 +1,9 @@
 import type { CallQueue } from "./call-queue.js";
 
 /**
- * Keeps the writes of an operation stream in order. A node orders writes only within one request,
- * and a proxy may reorder requests. So all in-flight writes share one request, and writes for
- * another request are held until those complete. Reads are never held.
+ * Keeps the writes of an operation stream in order. A node orders writes only within one HTTP/2
+ * request, and a proxy may reorder requests. So all in-flight writes share one request, and writes
+ * for another request are held until those complete. Reads are never held.
  */
 export class WriteOrder {
   readonly #queue: CallQueue;

@@ -33,7 +33,7 @@ export class AdminCaller {
   constructor(options: ResolvedConnectOptions, ports: ConnectionPorts) {
     this.#options = options;
     this.#ports = ports;
-    // Start with the first endpoint, not a random one: operators list the node they mean first.
+    // Start with the first endpoint, not a random one: operators put the intended node first.
     this.cache = new LeaderCache(options.endpoints, 0);
   }
 

@@ -19,7 +19,7 @@ export interface ReplacingAdmin
 
 /** A member silent this long is considered down. Live ones respond several times a second. */
 const silentMs = 2_000;
-/** An idle leader ticks four times a second, so allow for its figures being this stale. */
+/** An idle leader ticks four times a second, so its peer status can be this stale. */
 const stalenessMs = 500;
 /** Poll interval while another membership change is in progress. */
 const pollIntervalMs = 100;
@@ -66,7 +66,7 @@ export async function replaceMember(
   }
 }
 
-/** Adds the member once other changes finish. The leader may first promote a waiting learner. */
+/** Re-adds the member once other changes finish. The leader may first promote a waiting learner. */
 async function addAgain(
   admin: ReplacingAdmin,
   member: NewMember,

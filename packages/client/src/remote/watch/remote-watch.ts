@@ -46,7 +46,7 @@ export class RemoteWatch implements Watch {
   #parked = false;
   #hasBegun = false;
   #refusals: Refusals | undefined;
-  /** Since when no node has served the watch, and the last error. */
+  /** When the watch became unserved, and the last error. */
   #unserved: { readonly sinceMs: number; readonly error: EngineError | undefined } | undefined;
   #isAwaited = false;
   /** Set once the watch has ended. `error` is undefined for a normal end. */
@@ -97,8 +97,9 @@ export class RemoteWatch implements Watch {
   }
 
   /**
-   * Returns when the watch started waiting for a node and its deadline, or `undefined` if it is not
-   * waiting. A pending `ready` call shortens the deadline to `readyTimeoutMs`.
+   * Returns the time at which the watch started waiting for a node, along with its deadline, or
+   * `undefined` if it is not waiting. A pending `ready` call shortens the deadline to
+   * `readyTimeoutMs`.
    */
   waitPeriod(
     readyTimeoutMs: number,
@@ -192,7 +193,7 @@ export class RemoteWatch implements Watch {
     this.fail(this.#options.signal?.reason);
   };
 
-  /** Handles the node's confirmation. Fails if the node starts too late and would skip events. */
+  /** Handles the node's confirmation. Fails if the node's start revision would skip events. */
   #begin(revision: number): void {
     if (this.#received !== undefined && revision > this.#received) {
       const gap = `the watch should resume after revision ${this.#received}, but the node started it after ${revision}`;

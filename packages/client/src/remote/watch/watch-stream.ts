@@ -27,7 +27,7 @@ export interface WatchStreamSetup {
   readonly onTick?: (() => void) | undefined;
 }
 
-/** A silent node gets a progress request after half this time, and is abandoned after all of it. */
+/** Silence after which a node is abandoned. A progress request is sent at the halfway point. */
 const silenceTimeoutMs = 10_000;
 /** Delay before recreating a watch that the node canceled for buffer overflow. */
 const overflowPauseMs = 100;
@@ -273,8 +273,8 @@ export class WatchStream {
 
   /**
    * Half the remaining time, so that an unresponsive node leaves time to try another. Uses the
-   * latest deadline, or a series of watches with short timeouts would leave no node enough time to
-   * respond.
+   * latest deadline; otherwise a series of watches with short timeouts would leave no node enough
+   * time to respond.
    */
   get #attemptTimeoutMs(): number {
     const { clock, timeoutMs } = this.#setup;

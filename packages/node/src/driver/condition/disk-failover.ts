@@ -35,7 +35,9 @@ export class DiskFailover {
   readonly #setup: DiskFailoverSetup;
   #inProgress = false;
   #notBeforeMs = Number.NEGATIVE_INFINITY;
-  /** A recent last log index. A peer that has matched beyond it has a working disk. */
+  /**
+   * A recent value of the last log index. A peer whose match index exceeds it has a working disk.
+   */
   #mark = { index: 0, sinceMs: Number.NEGATIVE_INFINITY };
 
   constructor(setup: DiskFailoverSetup) {

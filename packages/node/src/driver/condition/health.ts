@@ -7,7 +7,7 @@ export interface HealthFacts {
   /** Why the node cannot participate in its cluster yet, or `undefined` if it can. */
   readonly waitsFor?: string | undefined;
   readonly role: RoleKind;
-  /** Whether the node is a learner that is needed as a voter once it has caught up. */
+  /** Whether the node is a learner that will be needed as a voter once it has caught up. */
   readonly awaitsVote: boolean;
   readonly leaderId: number | undefined;
   readonly leaderReady: boolean;

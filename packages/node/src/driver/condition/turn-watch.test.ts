@@ -26,7 +26,7 @@ describe("TurnWatch", () => {
     expect([watch.longestMs, watch.longTurns]).toEqual([400, 3]);
   });
 
-  it("does not count a suspended or CPU-starved process as a long iteration", () => {
+  it("does not mistake a suspended or CPU-starved process for a long iteration", () => {
     const { watch, warnings, tick } = newWatch();
     tick(60_000, 2);
     tick(300, 20);

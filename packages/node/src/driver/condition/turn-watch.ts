@@ -15,7 +15,7 @@ export const LONG_TURN_MS = 50;
 /** Minimum interval between warnings. Each warning counts those that were suppressed. */
 const warnIntervalMs = 10_000;
 
-/** Times event-loop iterations by how late ticks are, and logs the causes of long ones. */
+/** Measures event-loop iterations by how late ticks fire, and logs the causes of long ones. */
 export class TurnWatch {
   /** The longest iteration since startup. */
   longestMs = 0;

@@ -9,13 +9,13 @@ export interface LeaderSilenceSetup {
   readonly onLeaderSilence?: (() => void) | undefined;
 }
 
-/** Election timeouts of silence before acting. Even an unlucky election takes less. */
+/** How many election timeouts of silence to allow. Even an unlucky election takes less. */
 const silentTimeouts = 5;
 
 /**
  * Makes a node contact the members when it has not heard from a leader for a long time. A leader
- * notifies a removed node for only one election timeout. A learner that was down during that time
- * would otherwise wait forever, because learners never initiate calls.
+ * keeps notifying a removed node of its removal for only one election timeout. A learner that was
+ * down during that time would otherwise wait forever, because learners never initiate calls.
  */
 export class LeaderSilence {
   readonly #setup: LeaderSilenceSetup;
@@ -28,7 +28,10 @@ export class LeaderSilence {
     this.#heardMs = this.#sinceMs;
   }
 
-  /** Time since a leader was last heard, or 0 on a leader. Learners never time out a leader. */
+  /**
+   * Time since this node last heard from a leader, or 0 on a leader. Learners have no election
+   * timeout.
+   */
   get leaderMs(): number {
     return this.#setup.clock.nowMs() - this.#heardMs;
   }

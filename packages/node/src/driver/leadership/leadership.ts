@@ -13,7 +13,10 @@ export interface LeadershipSetup {
   readonly observer?: DriverObserver | undefined;
 }
 
-/** Reports leader changes to the tracker and the logger. A leader counts once it can serve. */
+/**
+ * Reports leader changes to the tracker and the logger. A leader is reported only once it can
+ * serve.
+ */
 export class Leadership {
   readonly #node: RaftNode;
   readonly #tracker: LeaderTracker;
@@ -21,7 +24,7 @@ export class Leadership {
   readonly #log: RoleLog;
   /** The most recent leader, kept even while there is none. */
   #lastLeader: LeaderInfo | undefined;
-  /** True while this node leads but has not applied its noop. Rechecked after each step. */
+  /** True while this node is the leader but has not applied its noop. Rechecked after each step. */
   #becomingReady = false;
 
   constructor(tracker: LeaderTracker, setup: LeadershipSetup) {

@@ -2,7 +2,7 @@ import type { Logger, NodeId, RoleChange, RoleChangeCode } from "@d-engine/core"
 
 /**
  * Logs each role change with its reason. A node without a leader may keep campaigning for days, so
- * a repeated change is logged only the first, second, fourth time, and so on.
+ * a repeated change is logged only on its 1st, 2nd, 4th, 8th occurrence, and so on.
  */
 export class RoleLog {
   readonly #node: NodeId;

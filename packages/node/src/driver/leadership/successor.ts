@@ -17,8 +17,8 @@ export async function handOver(
 
 /**
  * Picks the voter that could take over soonest: the one with the longest log among those that are
- * replicating, recently heard from and pass `accepts`. Returns `undefined` if this node is not the
- * leader or no voter qualifies.
+ * replicating, have responded recently and pass `accepts`. Returns `undefined` if this node is not
+ * the leader or no voter qualifies.
  */
 export function successorOf(
   status: RaftStatus,

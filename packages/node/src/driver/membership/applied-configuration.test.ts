@@ -30,7 +30,7 @@ const entry = (index: number, change?: MembershipChange): Entry => ({
 const ids = ({ current }: AppliedConfiguration) => current.members.map(({ id }) => id);
 
 describe("AppliedConfiguration.follow", () => {
-  it("applies membership changes and records the entry that made the current configuration", () => {
+  it("applies membership changes and records the entry that produced the current configuration", () => {
     const applied = new AppliedConfiguration(one);
     expect(applied.follow(entry(1))).toBe(false);
     expect(applied.follow(entry(2, add(2)))).toBe(true);

@@ -2,7 +2,8 @@ import { changeConfiguration, type Entry, type MembershipConfiguration } from "@
 
 /**
  * The configuration as of the last applied entry. The core may be ahead, because it adopts a change
- * on append. This one is committed, so it is the one stored in snapshots and published.
+ * on append. The applied configuration is always committed, so it is what gets published and stored
+ * in snapshots.
  */
 export class AppliedConfiguration {
   #current: MembershipConfiguration;

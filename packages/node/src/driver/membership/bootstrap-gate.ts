@@ -24,10 +24,10 @@ export interface BootstrapGate {
   end(): void;
   /** Called with entries added to the log, committed or not. */
   logged(entries: readonly Entry[]): void;
-  /** Whether a leader may accept client commands now. */
+  /** Whether a leader may accept client writes now. */
   readonly takesCommands: boolean;
   /**
-   * Resolves once a leader may accept client commands.
+   * Resolves once a leader may accept client writes.
    *
    * @throws EngineError `CLUSTER_UNAVAILABLE` after `timeoutMs`, stating what is missing
    */

@@ -32,7 +32,7 @@ it("returns the same configuration object if no member has moved", () => {
   expect(new MemberAddresses(undefined).shown(configuration)).toBe(configuration);
 });
 
-it("shows clients a new address once it has been reached, even if it is not recorded", () => {
+it("reports a new address to clients once it is confirmed reachable, even if it is not recorded", () => {
   const said = { 1: { address: "newer:1", zone: "" }, 2: { address: "unreached:2", zone: "" } };
   const places = new MemberAddresses(recordsOf({ 1: { address: "new:1", zone: "" } }), {
     announced: (id) => (said as Record<number, { address: string; zone: string }>)[id],

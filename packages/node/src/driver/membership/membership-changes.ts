@@ -99,7 +99,10 @@ export class MembershipChanges {
     });
   }
 
-  /** Removes expired and aborted changes. The core replies synchronously, so all are proposed. */
+  /**
+   * Removes expired and aborted changes. The core replies synchronously, so all of them have been
+   * proposed.
+   */
   expire(nowMs: number): void {
     if (this.#proposed.length === 0) return;
     expireWaiters(

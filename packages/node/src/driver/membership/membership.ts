@@ -16,7 +16,7 @@ export interface MembershipSetup {
   readonly configuration: MembershipConfiguration;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** How long a removed leader may try to transfer leadership. An election would take as long. */
+  /** How long a removed leader may try to transfer leadership. An election would be no slower. */
   readonly electionTimeoutMs: number;
 }
 
@@ -44,7 +44,7 @@ export class Membership {
     this.#removal ??= { error, byMs: clock.nowMs() + electionTimeoutMs };
   }
 
-  /** Handles a peer's report that entry `by`, which this node missed, removed this node. */
+  /** Handles a peer's report that this node was removed by entry `by`, which it never received. */
   told(by: LogIndex): void {
     const { identity, clock } = this.#setup;
     const error = reportedRemoval(identity, this.applied.current, by);

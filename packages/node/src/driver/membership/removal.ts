@@ -8,8 +8,8 @@ import {
 
 /**
  * Returns an error if a committed configuration has removed this node. A configuration from before
- * this directory joined refers to a predecessor and is ignored. An outgoing voter remains a member
- * until the joint configuration ends (rule: membership-changes).
+ * this data directory joined refers to an earlier node with the same ID and is ignored. An outgoing
+ * voter remains a member until the joint configuration ends (rule: membership-changes).
  */
 export function removalOf(
   { nodeId, joinedAt }: NodeIdentity,
@@ -22,7 +22,7 @@ export function removalOf(
 
 /**
  * Returns an error for a peer's report that entry `by` removed this node. The report is ignored if
- * the node joined later, or has applied that entry and is still a member. These reports mean that
+ * the node joined later, or has applied that entry and is still a member. Thanks to these reports,
  * members need not keep connections to removed nodes that might come back.
  */
 export function reportedRemoval(

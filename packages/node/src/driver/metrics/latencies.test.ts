@@ -27,7 +27,7 @@ describe("Latencies", () => {
     expect(latencies.readings().commit.count).toBe(3);
   });
 
-  it("measures commit-to-apply time on any role, across slices", () => {
+  it("measures commit-to-apply time in any role, across time slices", () => {
     const latencies = new Latencies();
     latencies.committed(10, 10, 0);
     latencies.committed(12, 2, 5);
@@ -39,7 +39,7 @@ describe("Latencies", () => {
 });
 
 describe("LatencyHistogram", () => {
-  it("counts a duration in the first bucket that fits, and an overflow in none", () => {
+  it("counts a duration in the first bucket that fits, and in no bucket if it exceeds them all", () => {
     const histogram = new LatencyHistogram();
     histogram.observe(0.1);
     histogram.observe(0.11, 2);

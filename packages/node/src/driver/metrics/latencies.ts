@@ -15,7 +15,7 @@ export interface LatencyReadings {
   readonly apply: HistogramReading;
 }
 
-/** Times a batch of callers by the one that waited longest. */
+/** Measures the latency of a batch as that of its longest-waiting caller. */
 export interface WaitTimer {
   nowMs(): number;
   ended(tookMs: number, count: number): void;

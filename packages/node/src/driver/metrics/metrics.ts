@@ -51,7 +51,7 @@ export class Counters {
   logPurgeFailures = 0;
   /** Purges at `logBytesMax` that dropped the tail kept for slow followers. */
   logTailsDropped = 0;
-  /** Purges at `logBytesMax` that dropped the entries after a snapshot being sent. */
+  /** Purges at `logBytesMax` that dropped the entries retained for a snapshot transfer. */
   transferHoldsDropped = 0;
   /** Commands rejected because the log reached `logBytesMax`. */
   logFull = 0;
@@ -76,9 +76,9 @@ export class Counters {
 
 /** The counters together with the current gauge values. */
 export type DriverMetrics = Readonly<Counters> & {
-  /** Number of times that applying paused to yield to the event loop. */
+  /** Number of times that the apply loop yielded to the event loop. */
   readonly applySlices: number;
-  /** Number of times that serving reads paused to yield to the event loop. */
+  /** Number of times that the read scheduler yielded to the event loop. */
   readonly readSlices?: number;
   /** Number of times that a busy leader proposed a batch because its linger time expired. */
   readonly gatheringsExpired?: number;

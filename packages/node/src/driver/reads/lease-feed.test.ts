@@ -18,7 +18,7 @@ async function startWithFeed() {
 
 /** A thread that serves lease reads must never return older data than another client has seen. */
 describe("LeaseFeed", () => {
-  it("suspends the lease from a commit until the entry is applied", async () => {
+  it("suspends the lease between committing an entry and applying it", async () => {
     const { clock, leader, told } = await startWithFeed();
     const { store } = leader;
     const seen: number[] = [];

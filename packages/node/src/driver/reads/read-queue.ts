@@ -9,7 +9,9 @@ interface ReadBatch {
   earliestMs: number;
   /** When the first read of the batch arrived. */
   sinceMs: number;
-  /** The read index, which must be applied first. `undefined` until the core returns it. */
+  /**
+   * The read index, which must be applied before serving. `undefined` until the core returns it.
+   */
   index: LogIndex | undefined;
 }
 

@@ -18,7 +18,7 @@ export interface ReadSchedulerSetup {
   readonly clock: Clock;
   readonly budget: TurnBudget;
   readonly timer: WaitTimer;
-  /** Whether a command is partly applied. Reads are held until `run` is called afterward. */
+  /** Whether a command is partly applied. If so, reads wait for a later call to `run`. */
   readonly isHeld: () => boolean;
 }
 
@@ -28,8 +28,8 @@ export interface ReadSchedulerSetup {
  * queue is. A delayed read sees a newer state, never an older one.
  *
  * Long reads run in steps, oldest first, alternating with the next queued read so that neither kind
- * starves. Oldest first means that some long reads finish in time under overload, whereas equal
- * shares would make all of them time out.
+ * starves. Running the oldest first lets some long reads finish in time under overload, whereas
+ * round-robin would make all of them time out.
  */
 export class ReadScheduler {
   readonly #setup: ReadSchedulerSetup;

@@ -1,8 +1,8 @@
 import type { Clock } from "@d-engine/core";
 
-/** Reads between yields, which take a few milliseconds when served from memory. */
+/** Number of reads between yields. Serving that many from memory takes a few milliseconds. */
 const answersMax = 10_000;
-/** Schedule the yield at this count. One callback is negligible for so many reads. */
+/** Schedule the yield at this count. The cost of one callback is negligible over so many reads. */
 const askAt = answersMax / 2;
 
 /**

@@ -55,8 +55,8 @@ const sliceMs = 10;
 
 /**
  * Serves a node's reads. A read that needs only local state is served immediately, unless it may be
- * deferred and the current event-loop iteration has spent its budget. It is then queued, like
- * linearizable reads whose index is applied. Every read settles exactly once.
+ * deferred and the current event-loop iteration has spent its budget. In that case it is queued,
+ * like linearizable reads whose read index has been applied. Every read settles exactly once.
  */
 export class Reads {
   /** Counts pending reads. */
@@ -163,8 +163,8 @@ export class Reads {
   /**
    * Serves a read from local state. Returns `undefined` for a lease read without a valid lease.
    *
-   * Reads the value first and checks the lease afterward. A pause between the two can then fail the
-   * check, but never make the value stale (rule: monotonic-time).
+   * Reads the value first and checks the lease afterward. A process pause between the two can then
+   * make the check fail, but can never cause a stale read (rule: monotonic-time).
    */
   #answer<T>(
     level: LocalLevel,
@@ -203,7 +203,10 @@ export class Reads {
     }, call);
   }
 
-  /** A machine that slept may have been deposed, and its monotonic clock does not show it. */
+  /**
+   * A node may have been deposed during a system suspend, which its monotonic clock does not
+   * reveal.
+   */
   #leaseHolds(): boolean {
     const { node, clock, clocks } = this.#setup;
     const nowMs = clock.nowMs();

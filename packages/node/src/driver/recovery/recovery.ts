@@ -49,8 +49,8 @@ export type Recovered = Pick<
 };
 
 /**
- * Loads the newest snapshot unless the state machine already includes it, replays the log to the
- * newest commit index that it records, and reads the remaining entries into memory. The replay
+ * Loads the newest snapshot unless the state machine already includes it, replays the log up to the
+ * newest commit index recorded in the log, and reads the remaining entries into memory. The replay
  * keeps the first eventual read from being older than what the node served before
  * (rule: one-write-per-batch). Returns the configuration as of the last applied entry.
  *
@@ -91,7 +91,7 @@ export async function recoverState<Result>(setup: RecoverySetup<Result>): Promis
   return { ...log, commitIndex, appliedIndex, configuration, replayed };
 }
 
-/** Yield this often during replay, so that startup status requests are served. */
+/** Interval between yields during replay, so that status requests are served during startup. */
 const turnMsMax = 10;
 const entriesPerClockCheck = 16;
 

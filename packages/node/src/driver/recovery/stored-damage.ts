@@ -12,7 +12,7 @@ import {
 export class StoredDamage extends EngineError {
   /** The entry that cannot be applied; `undefined` if the snapshot cannot be loaded. */
   readonly index: LogIndex | undefined;
-  /** The problem, without its location and the advice. */
+  /** A description of the problem, without the location or the advice. */
   readonly what: string;
 
   constructor(subject: string, found: Pick<StoredDamage, "index" | "what">, cause: Error) {

@@ -2,7 +2,7 @@ import type { Clock } from "@d-engine/core";
 import { expect, it } from "vitest";
 import { FairShare } from "./fair-share.js";
 
-/** Simulates a node whose event-loop iterations take `turnMs` and serve `asked` requests. */
+/** Simulates a node whose event-loop iterations each take `turnMs` and serve `asked` requests. */
 function nodeWithTurns(turnMs: number, asked: number, urgency = 0) {
   let nowMs = 0;
   let activity = 0;
@@ -39,7 +39,7 @@ function nodeWithTurns(turnMs: number, asked: number, urgency = 0) {
   return piece;
 }
 
-it("FairShare leaves a busy node three times as much time as it uses", async () => {
+it("FairShare gives a busy node's other work three times as much time as it uses itself", async () => {
   const piece = nodeWithTurns(0.01, 1);
   for (let n = 0; n < 100; n++) expect(await piece(2)).toBeCloseTo(6);
 });
@@ -54,7 +54,7 @@ it("FairShare counts a long iteration and disk waits toward its pause", async ()
   expect(await nodeWithTurns(1, 1)(2, 5)).toBe(6);
 });
 
-it("FairShare stops pausing after forty pieces without a request", async () => {
+it("FairShare stops pausing after forty pieces of work with no request in between", async () => {
   const piece = nodeWithTurns(0.01, 0);
   for (let n = 1; n < 40; n++) expect(await piece(2)).toBeCloseTo(6);
   expect(await piece(2)).toBeCloseTo(0.01);
@@ -70,7 +70,7 @@ it("FairShare makes progress when the clock is frozen, as in a simulation", asyn
   expect(await nodeWithTurns(0, 1)(0)).toBe(0);
 });
 
-it("FairShare caps the pause after one slow piece", async () => {
+it("FairShare caps the pause after one slow piece of work", async () => {
   expect(await nodeWithTurns(0.01, 1)(5_000)).toBeCloseTo(100);
 });
 

@@ -2,12 +2,12 @@ import { type Clock, sleep } from "@d-engine/core";
 
 /**
  * Lets background work use an idle event loop freely, but only a small share of a busy one. A
- * snapshot of a million keys is a second of work. Simply alternating its pieces with requests would
- * take most of a busy node's time until it finished.
+ * snapshot of a million keys is a second of work. Simply alternating pieces of that work with
+ * requests would take most of a busy node's time until the snapshot finished.
  *
- * A briefly idle event loop is not really free: callers are waiting for the disk, and a piece that
- * starts then delays their results. So the share is measured in time, and applies until the node
- * has had no requests for a while.
+ * A briefly idle event loop is not really free: callers are waiting for the disk, and a piece of
+ * work started at that moment delays their results. So the share is measured in time, and applies
+ * until the node has had no requests for a while.
  */
 export class FairShare {
   readonly #clock: Clock;
@@ -17,12 +17,12 @@ export class FairShare {
   #markMs: number;
   /** Time still owed to other work before the next piece. */
   #owedMs = 0;
-  /** Consecutive pieces without a request. */
+  /** Number of consecutive pieces of work with no request in between. */
   #quietPieces = 0;
 
   /**
    * `activity` changes whenever the node serves a request. `urgency` is the factor by which the
-   * work is overdue. It divides the share left to other work, down to an equal split.
+   * work is overdue. The share left to other work is divided by it, down to an equal split.
    */
   constructor(clock: Clock, activity: () => number, urgency: () => number) {
     this.#clock = clock;
@@ -45,7 +45,10 @@ export class FairShare {
     this.#markMs = nowMs;
   }
 
-  /** Resolves once other work has had its share since `end`, or right after a yield if idle. */
+  /**
+   * Resolves once other work has had its share of time since `end`, or after one yield if the node
+   * is idle.
+   */
   async turn(): Promise<void> {
     const beganMs = this.#clock.nowMs();
     await new Promise<void>((resolve) => this.#clock.defer(resolve));

@@ -115,8 +115,8 @@ export class OutgoingSnapshot {
     if (this.#preparing || this.#file === undefined) return;
     const { nextChunk } = message;
     if (!Number.isInteger(nextChunk) || nextChunk < 0 || nextChunk > this.#totalChunks) return;
-    // Ignore a duplicate response, which would double every later window. If the peer really needs
-    // the same chunks again, the probe after the timeout will find out.
+    // Ignore a duplicate response; acting on it would send every later window twice. If the peer
+    // really needs the same chunks again, the probe after the timeout will find out.
     if (this.#sentFrom !== undefined && nextChunk <= this.#sentFrom) return;
     this.#timeouts = 0;
     this.#noteProgress(nextChunk);
@@ -227,7 +227,9 @@ export class OutgoingSnapshot {
     });
   }
 
-  /** Tracks progress. A peer that restarts after receiving every chunk found the file corrupt. */
+  /**
+   * Tracks progress. If a peer starts over after receiving every chunk, it found the file corrupt.
+   */
   #noteProgress(nextChunk: number): void {
     if (nextChunk === 0 && this.#highestRequested === this.#totalChunks) {
       this.#restarts += 1;

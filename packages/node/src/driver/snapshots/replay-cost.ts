@@ -42,7 +42,8 @@ export class ReplayCost implements Applied {
 
   /**
    * Returns the replay cost as a multiple of the snapshot threshold. A snapshot is due at 1. Only
-   * the net time saved counts, because a restart must load the snapshot's `addedRecords`.
+   * the net time saved counts, because a restart would also have to load the `addedRecords` that a
+   * new snapshot adds.
    */
   excess({ snapshotLogBytes, snapshotEntries }: ReplayBounds, addedRecords: number): number {
     return Math.max(

@@ -105,7 +105,7 @@ describe("receiving a snapshot", () => {
     expect(node.driver.state).toBe("running");
   });
 
-  it("keeps received chunks across a close and resumes from them", async () => {
+  it("keeps received chunks when the node closes, and resumes from them", async () => {
     const cluster = await SnapshotCluster.start();
     const lagging = followerOf(cluster);
     await cluster.leaveBehind(lagging);
@@ -173,7 +173,7 @@ describe("sending a snapshot", () => {
     expect(leader.storage.base.index).toBeGreaterThan(first);
   });
 
-  it("restarts when the log can no longer be retained", async () => {
+  it("starts over when the log entries it needs can no longer be retained", async () => {
     const bound = { snapshotBytesPerSecond: 20_000, logBytesMax: 30_000, logTailBytes: 2_000 };
     const cluster = await SnapshotCluster.start(bound);
     const lagging = followerOf(cluster);

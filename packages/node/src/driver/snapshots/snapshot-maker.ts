@@ -71,7 +71,7 @@ export class SnapshotMaker {
   #since: ReplayCost;
   /** Number of records in the newest snapshot, or in the state at startup. */
   #coveredRecords: number;
-  /** Shared by the callers waiting for a snapshot that has not been frozen yet. */
+  /** Shared by the callers waiting for a snapshot whose state has not been captured yet. */
   #callers: Deferred<SnapshotLabel> | undefined;
   #running: Promise<void> | undefined;
   /** Incremented when an installed snapshot makes the one in progress obsolete. */
@@ -122,7 +122,9 @@ export class SnapshotMaker {
     return promise;
   }
 
-  /** Abandons the snapshot in progress after one from another node has replaced the state. */
+  /**
+   * Abandons the snapshot in progress after a snapshot from another node has replaced the state.
+   */
   installed(): void {
     this.#epoch += 1;
     this.#since = new ReplayCost();

@@ -26,8 +26,9 @@ export interface SnapshotReceiverSetup extends IncomingSnapshotSetup {
 
 /**
  * Receives snapshots from the leader, one at a time. If two compete, the later term wins, then the
- * higher index. A fully received snapshot is always finished first, since committed state is always
- * safe to install. A transfer of identical bytes resumes, even from another sender.
+ * higher index. A fully received snapshot is always installed first, since committed state is
+ * always safe to install. A transfer of identical bytes resumes where it left off, even from
+ * another sender.
  */
 export class SnapshotReceiver {
   readonly #setup: SnapshotReceiverSetup;

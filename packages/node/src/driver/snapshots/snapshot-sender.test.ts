@@ -163,7 +163,7 @@ describe("SnapshotSender", () => {
     const { clock, sender, answer, counters, taken } = senderWith({ snapshotWindowChunks: 8 });
     sender.send(two);
     await clock.turn();
-    // The peer receives everything and restarts, three times.
+    // Three times, the peer receives the whole file and starts over.
     for (let times = 0; times < 3; times += 1) {
       answer(two, 0);
       await clock.turn();

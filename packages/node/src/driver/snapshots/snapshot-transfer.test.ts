@@ -157,7 +157,7 @@ describe("a snapshot sent to a follower that is far behind", () => {
     });
   });
 
-  it("restarts when the file does not match its checksum", async () => {
+  it("starts over when the file does not match its checksum", async () => {
     const cluster = await SnapshotCluster.start();
     const lagging = followerOf(cluster);
     await cluster.leaveBehind(lagging);

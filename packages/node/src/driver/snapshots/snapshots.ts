@@ -86,7 +86,7 @@ export class Snapshots {
     if (store === undefined || !isSource(stateMachine)) return;
     const { options, clock, electionTimeoutMs: answerTimeoutMs } = setup;
     const perSecond = options.snapshotBytesPerSecond || Number.POSITIVE_INFINITY;
-    // A quarter of a second keeps bursts small.
+    // Allow a quarter of a second's worth of bytes, which keeps bursts small.
     const bucket = new TokenBucket(
       { perSecond, capacity: perSecond / 4, initial: 0 },
       clock.nowMs(),

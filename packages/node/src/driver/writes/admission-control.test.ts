@@ -41,7 +41,7 @@ describe("AdmissionControl", () => {
   });
 
   it.each(["queue", "bytes"] as const)(
-    "admits maintenance writes past a full queue (%s)",
+    "admits maintenance writes even when the queue is full (%s)",
     async (bound) => {
       expect(await atLimit(bound)).toEqual({
         normal: "RATE_LIMITED rejected",

@@ -14,21 +14,24 @@ export interface BatchLingerSetup {
   readonly onExpired: () => void;
 }
 
-/** The next proposal waits for this fraction of the callers that were pending before the commit. */
+/**
+ * The next proposal waits until this fraction of the callers that were pending before the commit
+ * have written again.
+ */
 const awaitedShare = 7 / 8;
 /**
- * The leader lingers only while it has credit. Credit holds if callers return in time in one of
- * four waits. Without credit, the leader tries lingering once every 32 proposals.
+ * The leader lingers only while it has credit. Credit stays level if callers write again in time
+ * during one wait in four. Without credit, the leader tries lingering once every 32 proposals.
  */
 const credits = { max: 16, callersCame: 3, expired: -1, notWaited: 1 / 32, needed: 1 } as const;
 /** Linger for up to two ticks, since the first can fall anywhere within a normal commit. */
 const ticksMax = 2;
 
 /**
- * Decides how long a busy leader delays writes to batch them. They first wait for the preceding
- * entries to commit (`isWorthBatching`). The callers of those entries often write again
- * immediately and would just miss the next proposal, so it waits for them too. That wait is limited
- * to one commit time, which is what they would lose otherwise.
+ * Decides how long a busy leader delays writes in order to batch them. Writes first wait for the
+ * preceding entries to commit (`isWorthBatching`). The callers of those entries often write again
+ * immediately and would just miss the next proposal, so the proposal waits for them too. That wait
+ * is limited to one commit latency, which is the delay those callers would otherwise incur.
  *
  * If calls arrive at a fixed rate rather than after each response, every such wait expires and the
  * leader stops lingering.

@@ -123,7 +123,7 @@ describe("batched writes after the earlier writes commit", () => {
     expect(node.driver.metrics().gatheringsExpired).toBe(0);
   });
 
-  it("lingers for at most one commit time", async () => {
+  it("lingers for at most one commit latency", async () => {
     const cluster = await busyCluster(1);
     const { clock, node, logged } = cluster;
     await commitEight(cluster);
@@ -134,7 +134,7 @@ describe("batched writes after the earlier writes commit", () => {
     expect(node.driver.metrics().gatheringsExpired).toBe(1);
   });
 
-  it("rarely lingers after sixteen expired waits, until callers return in time again", async () => {
+  it("rarely lingers after sixteen waits have expired, until callers write again in time", async () => {
     const cluster = await busyCluster(1);
     const comeInTime = async (): Promise<void> => {
       await commitEight(cluster);

@@ -1,7 +1,7 @@
 import type { RaftNode } from "@d-engine/core";
 import type { Latencies } from "../metrics/latencies.js";
 
-/** Fewer calls in flight than this means few callers, each of whom would notice the delay. */
+/** With fewer calls in flight than this, there are few callers and each would notice the delay. */
 const busyCalls = 8;
 /** A commit that takes longer than this many local disk writes is dominated by the network. */
 const nearSyncs = 2;
@@ -9,8 +9,8 @@ const nearSyncs = 2;
 /**
  * Whether a small proposal should wait for the preceding entries to commit, batching the writes
  * that arrive meanwhile. Each proposal costs every member a message, a response and a durable
- * write, as much as a few dozen puts. Followers also cannot start a write until their previous one
- * has finished.
+ * write, which is as expensive as a few dozen puts. Followers also cannot start a disk write until
+ * their previous one has finished.
  *
  * This applies only at low latency, since waiting would otherwise add a round trip. A single node
  * relies on the log's group commit instead.

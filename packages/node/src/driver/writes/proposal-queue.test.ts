@@ -80,7 +80,8 @@ describe("ProposalQueue.applied", () => {
   });
 
   it("rejects writes replaced by entries from an older term", async () => {
-    // This node led term 3 without entries 5 and 6 of term 2, which the leader of term 4 had.
+    // This node was leader in term 3 without entries 5 and 6 of term 2, which the leader of term 4
+    // had.
     const { queue, standings } = accepted(
       { term: 3, first: 5, count: 1 },
       { term: 3, first: 6, count: 2 },

@@ -33,7 +33,7 @@ interface Accepted<Result> {
   readonly sinceMs: number;
 }
 
-/** Counts of writes that ended without a result since startup, by the error reported. */
+/** Number of writes since startup that ended without a result, grouped by error. */
 export type ProposalOutcomes = Pick<
   DriverMetrics,
   "proposalsExpired" | "proposalsOverwritten" | "proposalsUnknown"
@@ -142,8 +142,9 @@ export class ProposalQueue<Result> {
   applied(entry: Entry, result: Result | undefined): void {
     let batch = this.#accepted.peek();
     // Another leader's entry replaced ours or an earlier one, so by log matching (Raft §5.3) ours
-    // can never commit. At our own index it may even be from an older term: an entry that we lacked
-    // as leader and that a later leader committed along with its own (figure 8).
+    // can never commit. If it is at our own index, the replacing entry may even be from an older
+    // term: one that we lacked as leader and that a later leader committed along with its own
+    // (figure 8).
     while (batch !== undefined && isOverwritten(batch, entry)) {
       this.#accepted.shift();
       const before = this.gauge.count;

@@ -51,7 +51,7 @@ function read(id: number, keyCount: number): SessionOperation {
 }
 
 describe("A single message on an operation stream", () => {
-  it("accepts a full window of operations plus a cancel for each, but no more", () => {
+  it("accepts a full window of operations plus a cancellation for each, but no more", () => {
     send(8_192, (target) => ({ kind: "cancel", target }));
     expect(call.told).toEqual([]);
     send(8_193, (target) => ({ kind: "cancel", target }));

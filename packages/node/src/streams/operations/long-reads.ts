@@ -1,7 +1,7 @@
 import type { Clock } from "@d-engine/core";
 import { Fifo } from "../../driver/fifo.js";
 
-/** About 1 MB of key views, little enough to be collected in the young generation. */
+/** About 1 MB of key views, small enough to be garbage-collected in the young generation. */
 const decodedKeysMax = 8_192;
 
 /**

@@ -34,9 +34,14 @@ export interface OperationStreamSetup {
 
 /** Maximum number of keys and operations processed per event-loop iteration. */
 const turnCostMax = 16_384;
-/** Time limit per iteration, which costly operations such as transactions reach first. */
+/**
+ * Time limit per iteration. Costly operations, such as transactions, hit it before the count limit.
+ */
 const turnMsMax = 10;
-/** Work between two clock reads. A clock read per operation would slow down plain puts. */
+/**
+ * Amount of work between two clock reads. Reading the clock for every operation would slow down
+ * simple puts.
+ */
 const clockEveryCost = 64;
 
 type Operation = DecodedSessionOperation | SessionLongRead;
@@ -46,9 +51,9 @@ type Operation = DecodedSessionOperation | SessionLongRead;
  * message start in order and, time permitting, in one event-loop iteration, so that their writes
  * form one proposal. Results are sent as they become ready.
  *
- * A client that exceeds the announced window of pending operations or bytes loses the stream. If it
- * stops reading results, the node stops reading its requests and defers its reads. A malformed or
- * invalid message has no effect and ends the stream.
+ * If a client exceeds the announced window of pending operations or bytes, the stream is ended. If
+ * it stops reading results, the node stops reading its requests and defers its reads. A malformed
+ * or invalid message has no effect and ends the stream.
  */
 class OperationStream implements ServedStream {
   readonly #setup: OperationStreamSetup;
@@ -156,7 +161,7 @@ class OperationStream implements ServedStream {
   #decode(bytes: Uint8Array): DecodedSessionRequest<Operation> {
     const { sessionOperationsMax } = this.#setup.limits;
     try {
-      // Allow a full window of operations plus a cancel for each.
+      // Allow a full window of operations plus a cancellation for each.
       return decodeSessionRequestWithin(bytes, this.#slab, 2 * sessionOperationsMax);
     } catch (error) {
       const isOverWindow = error instanceof LimitError && error.what === "operations";

@@ -25,8 +25,8 @@ export interface OutboxSetup {
 /**
  * Queues the outgoing results of one stream. A group commit completes thousands of writes together,
  * so the results of one event-loop iteration are batched into messages of up to `responseBytesMax`.
- * The last outstanding result is sent without waiting for the iteration to end. Short results
- * overtake the parts of long ones.
+ * The last outstanding result is sent without waiting for the iteration to end. Short results may
+ * overtake the remaining parts of long ones.
  *
  * The operation window bounds the number of results. Check `unreadBytes` before adding a read
  * result.

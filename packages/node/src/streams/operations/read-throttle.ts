@@ -27,7 +27,9 @@ export interface ReadThrottleSetup {
   /** Unread result bytes at which further reads are deferred. */
   readonly bytesMax: number;
   readonly unreadBytes: () => number;
-  /** Whether the node-wide limit allows more results for callers that have unread ones. */
+  /**
+   * Whether the node-wide limit allows more results for callers that already have unread results.
+   */
   readonly hasRoom: () => boolean;
   /** Runs the read, then calls either `admits` or `ended`. Must not throw. */
   readonly serve: (read: PendingRead) => void;

@@ -12,8 +12,9 @@ import { type Outgoing, PumpedWatch, WatchPump } from "./watch-pump.js";
 import type { WatchSetup } from "./watch-stream.js";
 
 /**
- * Serves upstream's `Watch` in any role: live events, one per message, and progress notifications
- * while idle. A watch that loses events ends with a CANCELED event, followed by status OK.
+ * Serves the Rust d-engine's `Watch` RPC in any role: live events, one per message, and progress
+ * notifications while idle. A watch that loses events ends with a CANCELED event, followed by
+ * status OK.
  */
 export function contractWatch(setup: WatchSetup): ServeStream {
   const { node, limits, quota, turns, answers } = setup;
@@ -96,8 +97,8 @@ function encodedEvent({ revision, key, record, previous }: KvEvent): Uint8Array 
 }
 
 /**
- * Upstream's protocol has one code for lost events, whether the reader was slow or the history was
- * compacted. Either way, the client must read and watch again.
+ * The Rust d-engine's protocol has one code for lost events, whether the reader was slow or the
+ * history was compacted. Either way, the client must read and watch again.
  */
 function canceled(revision: number): Uint8Array {
   const response = create(client.WatchResponseSchema, {

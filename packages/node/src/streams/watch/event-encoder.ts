@@ -9,7 +9,9 @@ export interface EncodedEvents extends SharedAnswer {
   readonly pieces: readonly Uint8Array[];
 }
 
-/** Limits on what is encoded per event-loop iteration, which takes a few milliseconds. */
+/**
+ * Limits on how much is encoded per event-loop iteration. Reaching them takes a few milliseconds.
+ */
 const pieceEventsMax = 2_000;
 const pieceBytesMax = 1024 * 1024;
 
@@ -76,7 +78,10 @@ class LongEncoding implements EncodedEvents {
   holders = 0;
   isDone = false;
   readonly #revision: number;
-  /** Cleared when done, because this object is cached under the list and must not keep it alive. */
+  /**
+   * Cleared when done, because this object is cached with the list as its key and must not keep the
+   * list alive.
+   */
   #events: readonly KvEvent[];
   #next = 0;
 

@@ -115,7 +115,7 @@ export class WatchPump {
     if (wasFull !== this.#isFull) this.#setup.behind(this.#isFull);
   }
 
-  /** Defers the run, so that watches that are notified one after another share a write. */
+  /** Defers the run, so that watches that are notified one after another share a socket write. */
   #schedule(): void {
     if (this.#scheduled || this.#stopped) return;
     this.#scheduled = true;
@@ -193,7 +193,7 @@ export class WatchPump {
       if (pumped.outgoing === undefined) return;
       this.#sendOf(pumped, pumped.outgoing);
     } catch (error) {
-      // Contain a bug to this stream. An uncaught exception here would crash the process.
+      // Confine any bug to this stream. An uncaught exception here would crash the process.
       pumped.ended(error);
       return;
     }

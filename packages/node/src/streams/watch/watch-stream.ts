@@ -32,8 +32,9 @@ export function kvWatch(setup: WatchSetup): ServeStream {
 }
 
 /**
- * One watch stream. While the client is not reading, its requests are paused, which bounds the
- * responses to them. After a half-close, the stream stays open until its last watch ends.
+ * One watch stream. While the client is not reading, the node stops reading its requests, which
+ * bounds the number of pending responses. After a half-close, the stream stays open until its last
+ * watch ends.
  */
 class ManyWatches implements ServedStream {
   readonly encoder: EventEncoder;

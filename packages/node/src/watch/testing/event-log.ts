@@ -35,7 +35,9 @@ export class EventLog implements WatchSource {
     this.onCompacted?.();
   }
 
-  /** Installs a fake snapshot that is ahead by `commands`, with history from `oldest` on. */
+  /**
+   * Installs a fake snapshot that also includes `commands`, with history from revision `oldest` on.
+   */
   install(commands: readonly (readonly Change[])[], oldest = this.oldestEventRevision): void {
     for (const changes of commands) this.#append(changes);
     this.oldestEventRevision = oldest;

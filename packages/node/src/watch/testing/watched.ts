@@ -47,7 +47,10 @@ export function eventText({ revision, key, record, previous }: KvEvent): string 
   return `${revision} ${key}${now}${before ?? ""}`;
 }
 
-/** Drains the watch. Returns each batch as a list of events, and each progress as its revision. */
+/**
+ * Drains the watch. Returns each batch as a list of events, and each progress message as its
+ * revision.
+ */
 export function takeAll(watch: LocalWatch, bytesMax?: number): (string[] | number)[] {
   const taken: (string[] | number)[] = [];
   for (let next = watch.take(bytesMax); next !== undefined; next = watch.take(bytesMax)) {

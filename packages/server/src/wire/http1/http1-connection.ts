@@ -26,7 +26,9 @@ export interface Http1ConnectionSetup extends Http1Timeouts {
 
 /** Bytes fed to the parser at a time. This limits how many pipelined requests it reads ahead. */
 const parseBytes = 8 * 1024;
-/** Responses are written in pieces of this size, to tell a slow reader from a stalled one. */
+/**
+ * Responses are written in pieces of this size, to distinguish a slow reader from a stalled one.
+ */
 const writeBytes = 256 * 1024;
 /** How long a peer has to close its side after our last byte. */
 const lingerMs = 1_000;
@@ -226,7 +228,8 @@ export class Http1Connection extends Duplex {
     if (this.destroyed || this.writableEnded) return;
     // The time that a request spent waiting for earlier ones does not count against its sender.
     if (this.#receivingSinceMs !== undefined) this.#receivingSinceMs = this.#activeMs;
-    // Responses can finish without an event-loop iteration, so a pipeline would otherwise never yield.
+    // Responses can complete without an event-loop iteration, so pipelined requests would otherwise
+    // never yield.
     const { turns } = this.#setup;
     if (this.#requests.length === 0) this.#parse(this.#unparsed !== undefined && turns.isBusy);
     else if (turns.isBusy) turns.wait(() => this.#servePipelined());

@@ -20,7 +20,10 @@ export interface ExchangeListener {
   inputEnded(): void;
   /** The request is malformed; the call must end with `error`. */
   garbled(error: StatusError): void;
-  /** The node needs the memory of this request. The call may fail with `refusal` only if it has had no effect. */
+  /**
+   * The node needs to reclaim this request's memory. The call may fail with `refusal` only if it
+   * has had no effect.
+   */
   evicted(refusal: EngineError): void;
   /** The client canceled or disconnected before the call ended. */
   broken(): void;

@@ -127,7 +127,7 @@ export class Http2Port {
       this.#onEmpty = resolve;
     });
     for (const connection of [...this.#connections.values()]) {
-      // Do not wait for connections that have not got far enough to make a call.
+      // Do not wait for connections that are not yet far enough into the handshake to make a call.
       if (connection.settingsAcked || connection.hasServed) connection.drain();
       else connection.destroy();
     }
