@@ -40,7 +40,7 @@ describe("encodeEntry", () => {
     expect(() => encodeEntry(entry)).toThrow(CodecError);
   });
 
-  it("encodes leaving a joint configuration as an empty change", () => {
+  it("encodes the exit from a joint configuration as an empty change", () => {
     const leave = configEntry({ kind: "leaveJoint" });
     expect(hexOf(encodeEntry(leave))).toBe("0801" + "1001" + "1a02" + "1a00");
   });

@@ -9,12 +9,15 @@ import { CodecError } from "./codec-error.js";
 /** Maximum number of request fields outside lists, including unknown and duplicate fields. */
 export const REQUEST_FIELDS_MAX = 1_024;
 
-/** Further fields allowed per list item. The largest item, an etcd range in a transaction, has 15. */
+/**
+ * Additional fields allowed per list item. The largest item, an etcd range in a transaction, has
+ * 15.
+ */
 export const ITEM_FIELDS_MAX = 20;
 
 /** Thrown as soon as a decoder counts more items than a request may contain. */
 export class LimitError extends CodecError {
-  /** The plural noun for the message: "fields", "operations". */
+  /** Plural noun used in the error message, such as "fields" or "operations". */
   readonly what: string;
   readonly max: number;
 

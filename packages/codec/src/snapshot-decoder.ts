@@ -22,7 +22,7 @@ export interface SnapshotDecoderOptions {
  * first and only once, and anything from a newer version is rejected with `VERSION_MISMATCH`. Other
  * invalid input throws a `CodecError` with the file offset. After an error, every call rethrows it.
  *
- * Between pieces the decoder buffers only one incomplete frame. The buffer never exceeds
+ * Between calls to `push`, the decoder buffers only one incomplete frame. The buffer never exceeds
  * `recordBytesMax` or twice the bytes received for that frame.
  *
  * @example

@@ -20,7 +20,7 @@ export interface Marks {
   readonly identity?: Identity;
 }
 
-/** A decoded command. `none`, which callers reject, means a missing or too new operation. */
+/** A decoded command. `none` means the operation is missing or unknown; callers reject it. */
 export type DecodedWriteCommand = WriteCommand | NoCommand;
 
 export interface DeleteCommand {

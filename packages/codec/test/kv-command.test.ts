@@ -144,13 +144,13 @@ describe("a command from a newer version", () => {
     { name: "an auth change kind", hex: "5202 080e", field: "AuthChange has kind 14" },
     { name: "an access right", hex: "5204 0801 3003", field: "AuthChange has right 3" },
     { name: "a compare result", hex: "0a04 0a02 1004", field: "Compare has result 4" },
-  ])("is rejected for $name that this version does not know", ({ hex, field }) => {
+  ])("is rejected if it has $name that this version does not know", ({ hex, field }) => {
     const decode = () => decodeKvCommand(bytesOf(hex));
     expect(decode).toThrow(expect.objectContaining({ code: "VERSION_MISMATCH" }));
     expect(decode).toThrow(new RegExp(field));
   });
 
-  it("differs from queries and results, whose unknown fields are skipped", () => {
+  it("is rejected, unlike queries and results, whose unknown fields are skipped", () => {
     expect(decodeKvQuery(bytesOf("520101 0a05 0a016b 4001"))).toMatchObject({ kind: "range", key });
     expect(decodeCommandResult(bytesOf("1805 520101"))).toEqual({ kind: "deleted", deleted: 5 });
   });

@@ -22,7 +22,7 @@ export interface SessionAnswer {
   readonly asksForUsers: boolean;
   /** The user that the request's token belongs to; `null` if anonymous. */
   readonly user: string | null;
-  /** Why keys are hidden from all users on this connection; `null` if they are not. */
+  /** The reason why keys are hidden from all users on this connection; `null` if visible. */
   readonly closed: string | null;
 }
 

@@ -12,7 +12,7 @@ interface ChartSpec {
   readonly unit: (value: number) => string;
   /** Minimum extent of the y axis, so that noise does not look like a spike. */
   readonly least: number;
-  /** Axis tick increments, for units whose round numbers are not 10, 20 and 50. */
+  /** Axis tick increments, for units that do not step in multiples of 10, 20 and 50. */
   readonly steps?: number[];
   readonly lines: readonly Line[];
 }

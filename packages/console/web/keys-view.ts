@@ -116,7 +116,7 @@ class KeysView {
     this.#entries = [...byKey.values()];
     this.#draw(skipped);
     this.#panel.changed(changes);
-    // Only the node knows which keys belong on this page. Changes meanwhile share one reload.
+    // Only the node knows which keys belong on this page. Further changes share this reload.
     if (isNew && this.#reloadTimer === 0) {
       this.#reloadTimer = setTimeout(() => {
         this.#reloadTimer = 0;

@@ -180,7 +180,7 @@ class Run {
   }
 
   /**
-   * Checks, at each new acquisition, how many holders believe by their own clock that they hold.
+   * On each acquisition, checks how many processes consider themselves holders by their own clocks.
    */
   #checkHolders(): void {
     const now = [...this.#holders].filter(({ isHeld }) => isHeld);

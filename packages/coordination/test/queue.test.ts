@@ -22,7 +22,7 @@ beforeEach(() => {
   };
 });
 
-/** Has every waiter hold briefly, and returns the tokens in acquisition order. */
+/** Lets every waiter acquire and release in turn, and returns the tokens in acquisition order. */
 async function takeTurns(limit: number): Promise<readonly number[]> {
   const tokens: number[] = [];
   const ends = Array.from({ length: waiters }, (_, at) => {
@@ -41,14 +41,14 @@ async function takeTurns(limit: number): Promise<readonly number[]> {
 }
 
 describe("a queue with many waiters", () => {
-  it("costs each lock waiter at most two reads of two keys", async () => {
+  it("needs at most two reads, of two keys each, per lock waiter", async () => {
     const tokens = await takeTurns(1);
     expect(tokens).toEqual([...tokens].sort((one, other) => one - other));
     expect(new Set(tokens).size).toBe(waiters);
     expect(keysRead).toBeLessThanOrEqual(4 * waiters);
   });
 
-  it("costs semaphore waiters no reads", async () => {
+  it("needs no reads for semaphore waiters", async () => {
     const tokens = await takeTurns(3);
     expect(new Set(tokens).size).toBe(waiters);
     expect(keysRead).toBe(0);

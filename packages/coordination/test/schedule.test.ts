@@ -61,7 +61,7 @@ describe("schedule", () => {
     expect(tokens).toEqual([...new Set(tokens)].sort((a, b) => a - b));
   });
 
-  it("continues at the next time after a process dies mid-run, when missed is skip", async () => {
+  it('continues with the next occurrence after a process dies mid-run, with missed: "skip"', async () => {
     for (const client of clients) start(client, {}, 20_000);
     await until(2, 5_000);
     const runner = clients.find(({ id }) => id === begun.at(-1)!.client)!;
@@ -72,7 +72,7 @@ describe("schedule", () => {
     expect(ended).toEqual([1, 3, 4]);
   });
 
-  it("restarts an unfinished run until it finishes, when missed is run", async () => {
+  it('restarts an unfinished run until it finishes, with missed: "run"', async () => {
     for (const client of clients) start(client, { missed: "run" }, 20_000);
     await until(2, 5_000);
     const runner = clients.find(({ id }) => id === begun.at(-1)!.client)!;
@@ -138,7 +138,7 @@ describe("schedule", () => {
     expect([begun.length, txns.length]).toEqual([3, 1 + 2 * 3]);
   });
 
-  it("runs only the latest missed time, or skips them all", async () => {
+  it("runs only the latest missed occurrence, or skips them all", async () => {
     for (const missed of ["run", "skip"] as const) {
       fresh();
       const before = start(clients[0]!, { missed });
@@ -163,7 +163,7 @@ describe("schedule", () => {
     expect(errors.map(String)).toEqual(["Error: no", "Error: no", "Error: no"]);
   });
 
-  it("runs each time once while one machine's clock is temporarily a day fast", async () => {
+  it("runs each occurrence once while one machine's clock is temporarily a day fast", async () => {
     for (const client of clients) start(client);
     await until(2, 30_000);
     clients[0]!.clock.aheadMs = day;
@@ -177,7 +177,7 @@ describe("schedule", () => {
   });
 
   it.each(["run", "skip"])(
-    "continues after the only process had a fast clock, when missed is %s",
+    "continues after the only process had a fast clock, with missed: %s",
     async (missed) => {
       clients[0]!.clock.aheadMs = day;
       const first = start(clients[0]!, { missed });
@@ -201,7 +201,7 @@ describe("schedule", () => {
     expect(begun.map(({ slot }) => slot)).toEqual([1, 2, 3, 4, 5, 6]);
   });
 
-  it("does not run times from before a new expression was introduced", async () => {
+  it("does not run occurrences from before a new expression was introduced", async () => {
     const slots: number[] = [];
     const work = ({ at }: ScheduledRun) => void slots.push((at.getTime() - startMs) / minute);
     const options = { missed: "run", ttlMs: 2_000 } as const;
@@ -215,7 +215,7 @@ describe("schedule", () => {
     expect(slots).toEqual([12, 13]);
   });
 
-  it("runs a time that was missed after a new expression was introduced", async () => {
+  it("runs an occurrence that was missed after a new expression was introduced", async () => {
     const before = schedule(clients[0]!, "job", "0 0 1 1 *", () => undefined);
     await until(1, 0);
     void before.close();
@@ -248,7 +248,7 @@ describe("schedule", () => {
     ).toEqual(["still running", "took longer", "did not stop", "skipped"]);
   });
 
-  it("reports a skipped time once across the cluster", async () => {
+  it("reports a skipped occurrence once across the cluster", async () => {
     const missed: [number, Date][] = [];
     const before = start(clients[0]!);
     await until(0, 30_000);
@@ -261,7 +261,7 @@ describe("schedule", () => {
     expect(missed.map(([, at]) => (at.getTime() - startMs) / minute)).toEqual([3]);
   });
 
-  it("emits a named warning at most once a minute when there is no onError", async () => {
+  it("emits a warning with the schedule's name at most once a minute when there is no onError", async () => {
     const warnings: string[] = [];
     const onWarning = ({ message }: Error): void => void warnings.push(message);
     process.on("warning", onWarning);
@@ -331,7 +331,7 @@ describe("schedule", () => {
     );
   });
 
-  it("runs every time in order with a unique token despite faults, when missed is run", async () => {
+  it('runs every occurrence in order with a unique token despite faults, with missed: "run"', async () => {
     const fault = fc.record({
       client: fc.nat({ max: 2 }),
       kind: fc.constantFrom("cut", "stop", "lose"),

@@ -56,7 +56,7 @@ describe("after the machine wakes from sleep", () => {
     expect([opened.value?.expired.aborted, bed.machine.leaseCount]).toEqual([false, 2]);
   });
 
-  it("does not trust a lease grant that it slept through", async () => {
+  it("does not trust a lease grant that was in flight during the sleep", async () => {
     const granted = follow<Lease>(sleeper.grantLease(9_000));
     await bed.clock.advance(1.5);
     sleeper.clock.sleep();

@@ -84,8 +84,8 @@ export type InputEvent =
    */
   | { readonly kind: "clockJump" }
   /**
-   * This node may have lost a data directory that voted in terms up to `term`, so it must not vote
-   * in them. It still accepts entries from that term's leader.
+   * This node may have lost a data directory with which it voted in terms up to `term`, so it must
+   * not vote in those terms. It still accepts entries from the leader of `term`.
    */
   | { readonly kind: "abstain"; readonly term: Term };
 

@@ -53,7 +53,9 @@ export const ENGINE_ERRORS = {
   QUORUM_AT_RISK: { outcome: "rejected", retry: "after the voters are back" },
   /** This node was removed from the cluster by a committed change and has stopped. */
   NODE_REMOVED: { outcome: "rejected", retry: "elsewhere" },
-  /** The cluster knows a different data directory under this node's id. The node has stopped. */
+  /**
+   * The cluster has a different data directory on record for this node id. The node has stopped.
+   */
   NODE_REPLACED: { outcome: "rejected", retry: "elsewhere" },
   /** The revision has been compacted. The message gives the oldest available revision. */
   COMPACTED: { outcome: "rejected", retry: "never" },

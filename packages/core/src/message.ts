@@ -109,7 +109,7 @@ export interface TimeoutNow {
 }
 
 /**
- * Uniquely identifies a read-index request across restarts, using a per-start nonce and a counter.
+ * Uniquely identifies a read-index request across restarts, using a startup nonce and a counter.
  */
 export interface ReadIndexId {
   readonly nonce: number;

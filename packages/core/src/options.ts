@@ -154,7 +154,9 @@ export function raftConflicts(options: RaftOptions): SettingConflict[] {
   return conflicts;
 }
 
-/** A lease must be shorter than this, or it could outlast the promise of a fast-clocked voter. */
+/**
+ * A lease must be shorter than this, or it could outlast the promise of a voter with a fast clock.
+ */
 function leaseLimitOf(options: RaftOptions): number {
   return options.electionTimeoutMs * (1 - options.clockDriftMax);
 }

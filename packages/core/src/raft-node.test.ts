@@ -16,7 +16,7 @@ describe("RaftNode", () => {
     expect(run()).toEqual(run());
   });
 
-  it("uses the latest time it has seen for an out-of-order input", () => {
+  it("uses the latest time seen so far when an input arrives out of order", () => {
     const node = new DrivenNode({ voters: [1, 2, 3], term: 1 });
     node.tick(999);
     node.nowMs = 10; // delivered out of order

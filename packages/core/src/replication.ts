@@ -14,8 +14,9 @@ import type { RaftState } from "./state.js";
 const readBackBytesMax = 256 * 1024;
 
 /**
- * Maximum bytes sent to one peer per step, about the largest proposal. Each response triggers as
- * much again, so the window fills in a few round trips instead of being encoded all at once.
+ * Maximum bytes sent to one peer per step, about the size of the largest proposal. Each response
+ * allows this much more to be sent, so the window fills in a few round trips instead of being
+ * encoded all at once.
  */
 const stepBytesMax = 4 * 1024 * 1024;
 
@@ -169,7 +170,7 @@ function sendAppend(
   prev: LogId,
   entries: readonly Entry[],
 ): void {
-  // The peer commits only as far as this request verifies its log.
+  // The peer commits only up to the last entry that this request confirms.
   const carried = Math.min(node.commitIndex, prev.index + entries.length) as LogIndex;
   if (carried > progress.sentCommit) progress.sentCommit = carried;
   node.post(peer, {

@@ -1,14 +1,15 @@
 import type { DirectoryStart } from "./ports/storage-engine.js";
 
-/** How many hexadecimal digits of each earlier start's nonce are kept. */
+/** How many hexadecimal digits of each earlier incarnation's nonce are kept. */
 const digits = 6;
 /**
- * How many earlier starts are kept. The lineage is sent in every handshake, so it must stay small.
+ * How many earlier incarnations are kept. The lineage is sent in every handshake, so it must stay
+ * small.
  */
 const startsMax = 64;
 const wellFormed = new RegExp(`^(?:[0-9a-f]{${digits}}){1,${startsMax}}$`);
 
-/** Returns the start that follows `last` in the same directory, or else the first start. */
+/** Returns the incarnation that follows `last` in the same directory, or else the first one. */
 export function startAfter(last: DirectoryStart | undefined, nonce: string): DirectoryStart {
   if (last === undefined) return { count: 1, nonce };
   const lineage = last.nonce.slice(0, digits) + (last.lineage ?? "");

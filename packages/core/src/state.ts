@@ -50,7 +50,7 @@ export interface RaftNodeSetup {
   readonly zoneOf?: ((id: NodeId) => string | undefined) | undefined;
   /** Returns a member's recorded address if it has moved since it was added. By default none has. */
   readonly movedTo?: ((id: NodeId) => string | undefined) | undefined;
-  /** A safe integer chosen randomly at each start and included in every read-index id. */
+  /** A safe integer chosen randomly at each startup and included in every read-index id. */
   readonly nonce: number;
 }
 
@@ -141,8 +141,9 @@ export class RaftState {
     this.followed = this.configurations.current;
     this.voters = voterSetsOf(this.followed);
     // A starting node acts as if it had just heard from a leader, since an earlier promise may
-    // still bind it (rule: lease-timeouts). A lone voter has made none, unless the entry that left
-    // it alone may be uncommitted: it may have promised a leader that will replace that entry.
+    // still bind it (rule: lease-timeouts). A sole voter has made no such promise, unless the entry
+    // that made it the sole voter may be uncommitted: it may then have made one to a leader that
+    // will replace that entry.
     const lone = !this.configurationPending && isLoneVoter(this.voters, this.id);
     this.leaderHeardMs = lone ? Number.NEGATIVE_INFINITY : setup.nowMs;
     this.heardLeader = undefined;
@@ -344,8 +345,8 @@ export class RaftState {
    * Evicts applied entries from memory, but only durable ones, since others could not be read back.
    * Entries that a peer is known to lack stay cached up to `logCacheBytes`. Of the rest, only the
    * newest are kept, for new members and for followers after this node becomes leader. The cache is
-   * not simply kept full because a long-lived entry adds garbage collection worth up to a fifth of
-   * its put, on every node.
+   * not simply kept full, because garbage collection of a long-lived entry adds up to a fifth to
+   * the cost of its put, on every node.
    */
   evictApplied(): void {
     const evictable = Math.min(this.appliedIndex, this.durability.index) as LogIndex;

@@ -1,6 +1,6 @@
 /**
- * What a function of the caller's threw, without its text: that may repeat the secret which could not be
- * read, as the errors of `JSON.parse` do.
+ * Names an error thrown by a caller's function, without its message. The message could quote the
+ * secret that failed to parse, as `JSON.parse` errors do.
  */
 export function nameOfThrown(error: unknown): string {
   if (!(error instanceof Error)) return `a ${typeof error}`;
@@ -8,7 +8,10 @@ export function nameOfThrown(error: unknown): string {
   return typeof code === "string" && /^[A-Z][A-Z0-9_]{0,63}$/.test(code) ? code : error.name;
 }
 
-/** What kind of thing was given. A promise that nobody waits for must not end the process when it rejects. */
+/**
+ * Describes the type of a value. If it is a promise, its rejection is handled so that it cannot
+ * crash the process.
+ */
 export function kindOfGiven(value: unknown): string {
   if (!(value instanceof Promise)) return value === null ? "null" : `a ${typeof value}`;
   value.catch(() => undefined);

@@ -9,8 +9,8 @@ import type { Session } from "../src/import/write-session.js";
 import type { Bed } from "./bed.js";
 
 /**
- * The fate of a session write. A late write is applied after later ones, or when the session
- * settles.
+ * What happens to a session write. A late write is applied after subsequent writes, or when the
+ * session settles.
  */
 export type Fate = "answered" | "late" | "request lost" | "answer lost";
 

@@ -67,7 +67,7 @@ describe("a large transaction", () => {
     ).toEqual([toBinary(TxnRequestSchema, outer)]);
   });
 
-  it("shows each range only the puts before it", async () => {
+  it("lets each range see only the puts before it", async () => {
     const told = await (await Bed.start()).ask(KV.method.txn, nested);
     if (!("answer" in told)) throw new Error(told.text);
     const counts = told.answer.responses
@@ -140,7 +140,7 @@ describe("a JSON body", () => {
     expect(refusalOf(route, body)).toThrow(message);
   });
 
-  it("ignores the names of Object.prototype, as fields and as enum values", async () => {
+  it("ignores Object.prototype's property names, as fields and as enum values", async () => {
     const body = '{"key":"YQ==","__proto__":{"key":1},"constructor":1,"sort_order":"valueOf"}';
     expect(await (await Bed.start()).post("/v3/kv/range", body)).toContain('"header"');
   });

@@ -170,7 +170,7 @@ const txns = fc
 
 /**
  * Whether a nested transaction deletes a key that an earlier one may have put. We reject that as a
- * duplicate key, but etcd misses it.
+ * duplicate key, but etcd does not detect it.
  */
 function isOverlooked({ success = [], failure = [] }: Txn): boolean {
   return [success, failure].some((operations) => {

@@ -237,7 +237,7 @@ describe("KvStateMachine.apply with a put", () => {
   it.each([
     { name: "without a lease", command: put("k", "2") },
     { name: "with a different lease", command: stamped(write(putCommand("k", "2", { lease: 2 }))) },
-  ])("detaches the key from its old lease when put $name", ({ command }) => {
+  ])("detaches the key from its old lease when it is put $name", ({ command }) => {
     const grant = (id: number) =>
       stamped(write({ kind: "leaseGrant", id, ttlMs: 9, session: false }));
     const bound = stamped(write(putCommand("k", "1", { lease: 1 })));
@@ -274,7 +274,7 @@ describe("KvStateMachine history", () => {
     expect(future.refusal?.message).toMatch(/revision 4 does not exist yet, the newest one is 3/);
   });
 
-  it("requests compaction above a history limit and keeps three quarters of it", () => {
+  it("requests compaction above a history limit and keeps three quarters of the limit", () => {
     const machine = new KvStateMachine({ historyEventsMax: 8 });
     for (let i = 0; i < 8; i++) applyNext(machine, put("a", `${i}`));
     expect(machine.compactionDue()).toBeUndefined();

@@ -332,14 +332,17 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
   }
 
   /**
-   * If the history exceeds `historyEventsMax` or `historyBytesMax`, returns the revision to compact
-   * at to free a quarter of the limit.
+   * If the history exceeds `historyEventsMax` or `historyBytesMax`, returns the compaction revision
+   * that would free a quarter of the limit.
    */
   compactionDue(): number | undefined {
     return compactionDue(this.#store.history, this.limits);
   }
 
-  /** Returns an immutable view in microseconds. See `OrderedIndex` for the cost to later writes. */
+  /**
+   * Returns an immutable view, which takes microseconds. See `OrderedIndex` for the cost to later
+   * writes.
+   */
   view(): KvView<IndexedState> {
     return this.#inProgress?.view ?? new KvView(this.#store.snapshot(), this.lastApplied);
   }
@@ -392,7 +395,10 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
     return outcome;
   }
 
-  /** If `bytes` is a plain put needing no more checks, reads it into `#plainPut` and returns it. */
+  /**
+   * If `bytes` is a put without options that needs no more checks, reads it into `#plainPut` and
+   * returns it.
+   */
   #allowedPut(bytes: Uint8Array, auth: AuthState): Uint8Array | undefined {
     if (auth.enabled) return this.#namedPut.allowed(bytes, auth);
     return this.#plainPut.read(bytes) ? bytes : undefined;

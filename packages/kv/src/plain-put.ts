@@ -16,7 +16,7 @@ export class PlainPut {
   valueTo = 0;
   #position = 0;
 
-  /** Whether `bytes` is a plain put. If so, sets the key and value offsets. */
+  /** Whether `bytes` is a put without options. If so, sets the key and value offsets. */
   read(bytes: Uint8Array): boolean {
     const end = bytes.length;
     if (bytes[0] !== insertTag) return false;

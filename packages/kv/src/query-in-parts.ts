@@ -96,8 +96,8 @@ function runFirstStep<Result>(parts: InParts<Result>): Result | InParts<Result> 
 }
 
 /**
- * Whether `selectRange` would block for too long. The threshold is higher for the newest keys,
- * which it finds without a full scan.
+ * Whether `selectRange` would block for too long. The threshold is higher for queries on the newest
+ * keys, which need no full scan.
  */
 function needsLongScan(
   count: number,

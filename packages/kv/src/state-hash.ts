@@ -8,7 +8,7 @@ import type { StoreState } from "./store-state.js";
 export type StateHash = string & { readonly brand: "StateHash" };
 
 /**
- * Hashes the whole state: the revision, the history and its bounds, every key and record, the
+ * Hashes the whole state: the revision, the history and its bounds, every key and record, the state
  * machine's time, leases, sessions, users and roles. Nodes at the same applied index return the
  * same hash, however much compacted history they still hold in memory. It reads every byte, at a
  * few nanoseconds each, so it is meant for tests, the simulator and consistency checks.

@@ -14,7 +14,7 @@ const put = (key: string, more = {}): KvCommand => ({
 const grant: KvCommand = { kind: "leaseGrant", id: 7, ttlMs: 5_000, session: false, keysMax: 1 };
 
 // Sessions store these messages in the replicated state (rule: stable-outcomes). Do not update them.
-it("words apply-time refusals exactly as released versions do", () => {
+it("uses exactly the same apply-time refusal messages as released versions", () => {
   const machine = guardedMachine();
   const steps: [user: string, command: KvCommand][] = [
     ["root", put("z", { lease: 7 })],

@@ -4,7 +4,10 @@ import type { Coverage } from "./cluster/coverage.js";
 /** With fewer seeds, a rare branch may be missed by luck. */
 const coverageSeedsMin = 200;
 
-/** Each is hit about four times in 200 seeds, so requiring it would fail one run in fifty. */
+/**
+ * Each of these branches is hit about four times in 200 seeds, so requiring it would fail one run
+ * in fifty.
+ */
 const rarest: ReadonlySet<string> = new Set([
   "snapshot resumed",
   "majority of the directories lost",

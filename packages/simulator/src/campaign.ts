@@ -54,7 +54,10 @@ export async function runCampaign(options: CampaignOptions): Promise<void> {
   for (let seed = next(); seed !== undefined; seed = next()) onOutcome(await runSeed(seed, focus));
 }
 
-/** Seeds create much short-lived garbage and unread errors. For stack traces, run a seed alone. */
+/**
+ * Seeds create a lot of short-lived garbage and errors that are never inspected. For stack traces,
+ * run a seed alone.
+ */
 const workerFlags = ["--max-semi-space-size=64", "--stack-trace-limit=0"];
 
 /**

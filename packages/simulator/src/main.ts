@@ -94,12 +94,12 @@ async function main(): Promise<number> {
   return await runRange({ ...manner, first: from!, shouldRun, total: last - from! + 1 });
 }
 
-/** Runs started in different seconds share no seeds. */
+/** Runs that start at least a second apart share no seeds. */
 function freshSeed(): number {
   return Math.floor(Date.now() / 1000) * 10_000;
 }
 
-/** Derives the first seed from a source hash, so that each change gets its own fixed seeds. */
+/** Derives the first seed from a source hash, so that each code change gets its own fixed seeds. */
 function seedOfChange(hash: string): number {
   const digits = /^[0-9a-f]{10}/.exec(hash)?.[0];
   if (digits === undefined) {

@@ -27,7 +27,7 @@ describe("runPlan", () => {
     expect(result.violation, result.tail.join("\n")).toBeUndefined();
   });
 
-  it("catches up a node whose snapshot is queued after an unreachable peer's", async () => {
+  it("catches up a node whose snapshot is queued behind an unreachable peer's", async () => {
     const result = await runPlan(drawPlan(100_083), { tailLines: 40 });
     expect(result.violation, result.tail.join("\n")).toBeUndefined();
   });
@@ -37,7 +37,7 @@ describe("runPlan", () => {
     expect(result.violation, result.tail.join("\n")).toBeUndefined();
   });
 
-  it("elects no leader with votes from nodes that have not seen their admission", async () => {
+  it("elects no leader with votes from nodes that have not seen the entry that admitted them", async () => {
     const result = await runPlan(drawPlan(500_012), { tailLines: 40 });
     expect(result.violation, result.tail.join("\n")).toBeUndefined();
   });

@@ -121,7 +121,8 @@ export class Run {
       witness.report("L2", "a call did not finish within its timeout");
     }
     const hearMs = quietMs + silentMs;
-    // A mute node cannot acknowledge entries, so they stop and its watchers starve (seed 236).
+    // A mute node cannot acknowledge entries, so it stops receiving them and its watchers starve
+    // (seed 236).
     const isMute = brokenOf(this.#plan).some(({ how }) => how === "mute");
     const hear = (): string | undefined =>
       isMute ? undefined : this.#coordination.findUndelivered(this.#broken);
@@ -178,7 +179,7 @@ export class Run {
     } as const;
     let answered = false;
     while (!answered && world.nowMs < untilMs) {
-      // A leader that is transferring leadership refuses, so look it up each time.
+      // A leader that is transferring leadership refuses writes, so look up the leader each time.
       const asked = { leader: cluster.leader?.id, timeoutMs: untilMs - world.nowMs };
       const caller = new EmbeddedCaller(cluster, random.split("last write"), asked);
       let ended = false;
@@ -357,7 +358,7 @@ export class Run {
 const answersNeeded = { answeredMin: 20, writesMin: 5, stepsMaxPerKey: 100_000 };
 /** A margin for random think times and refused calls. */
 const answeredMargin = 2;
-/** Writing a chunk, including the disk work queued before it. */
+/** Syncs needed to write a chunk, including the disk work queued before it. */
 const syncsPerChunk = 4;
 const latenciesPerWindow = 6; // A round trip, plus jitter.
 /** Syncs to prepare, switch to and write a segment. One entry may fill a whole segment. */

@@ -63,7 +63,7 @@ export class FileStorage implements StorageEngine {
       const onNotice = options.onNotice ?? (() => undefined);
       const snapshots = await openSnapshotStore(this.#snapshotContext, onNotice);
       const log = await openFileLog(this.#context, options, newestOf(snapshots));
-      // Count the start last, so that a failed open is not counted.
+      // Record the incarnation last, so that a failed open is not counted.
       const starts = await this.#countStart(identity, onNotice, log);
       opened = new OpenedFileStorage({ identity, log, snapshots, starts, lock });
       lock.watch?.({

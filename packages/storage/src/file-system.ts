@@ -31,8 +31,8 @@ export interface FileSystem {
    */
   lock(directory: string): Promise<LockOutcome>;
   /**
-   * Binds all paths under a data directory to the current directory, even if it is later deleted or
-   * renamed. The returned function unpins it, unless a lock taken since keeps it pinned.
+   * Binds all paths under a data directory to the directory that is there now, even if it is later
+   * deleted or renamed. The returned function unpins it, unless a lock taken since keeps it pinned.
    */
   pin?(directory: string): Promise<() => void>;
 }

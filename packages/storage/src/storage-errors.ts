@@ -53,7 +53,10 @@ export const overwriteDiskFullAdvice =
   "some space and restart the node; see 'File systems' in docs/deployment.md for how to " +
   "avoid this";
 
-/** Builds an error naming a file failure's likely cause. `withoutSpace` is full-disk advice. */
+/**
+ * Builds an error that names the likely cause of a file failure. `withoutSpace` is the advice for a
+ * full disk.
+ */
 export function storageError(
   doing: string,
   path: string,

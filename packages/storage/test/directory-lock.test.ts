@@ -136,14 +136,14 @@ describe.skipIf(process.platform === "win32")("lockDirectory", () => {
     },
   );
 
-  describe("with a temporary holder", () => {
+  describe("with a short-lived holder, such as a CLI command", () => {
     async function takeTemporarily(): Promise<string> {
       const outcome = await lockDirectory(directory, { onYield: () => void locks[0]!.release() });
       if (outcome.kind === "locked") locks.push(outcome.lock);
       return outcome.kind;
     }
 
-    it("yields to an engine, but not to another temporary holder", async () => {
+    it("yields to an engine, but not to another short-lived holder", async () => {
       expect([await takeTemporarily(), await takeTemporarily()]).toEqual(["locked", "held"]);
       expect(await take()).toBe("locked");
     });

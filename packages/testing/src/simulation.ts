@@ -117,5 +117,8 @@ function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
 
-/** Limit for the first election, in election timeouts. This many split votes never happen. */
+/**
+ * Time limit for the first election, in election timeouts. This many split votes in a row never
+ * happen.
+ */
 const leaderElectionTimeouts = 60;

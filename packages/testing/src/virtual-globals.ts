@@ -60,8 +60,8 @@ let installed = false;
 
 /**
  * Runs `simulation` with virtual timers, `Date`, `performance.now` and `Math.random`, then restores
- * the originals. Other code in the process keeps the real ones, or a keep-alive timer or the test
- * runner could change the outcome of a seed.
+ * the originals. Other code in the process keeps the real ones; otherwise a keep-alive timer or the
+ * test runner could change the outcome of a seed.
  *
  * Rejects with `INVALID_REQUEST` if another simulation has already replaced the globals.
  */

@@ -4,7 +4,7 @@ import { type BedClient, follow, StoreBed } from "../../../coordination/test/bed
 import { runCoordinator } from "./index.js";
 
 let bed: StoreBed;
-/** For each process, the scheduled times it has run, in order. */
+/** The scheduled times at which each process ran the task, in order. */
 let runs: string[][];
 
 beforeEach(() => {
@@ -61,7 +61,7 @@ it("runs tasks with different names independently", async () => {
   expect(runs).toEqual([secondsFrom(1, 2), secondsFrom(1, 2)]);
 });
 
-it("remembers a run longer than node-cron requests, to tolerate clock skew", async () => {
+it("remembers a run for longer than node-cron asks, to tolerate clock skew", async () => {
   const [first, late] = [bed.client(), bed.client()].map((client) => runCoordinator(client));
   const asked = follow(first!.shouldRun("cleanup:3", 30_000));
   await bed.clock.advance(60_000);

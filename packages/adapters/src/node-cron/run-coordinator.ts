@@ -31,7 +31,8 @@ const checkRunCoordinator = declareCall("runCoordinator", {
 /**
  * Makes each run of a `distributed` task execute in only one process: the first to claim it. If the
  * cluster is unavailable, for example while another process takes over the engine, the claim is
- * retried for up to 30 seconds. After that, node-cron skips the run in this process and reports it.
+ * retried for up to 30 seconds. After that, node-cron skips the run in this process and reports the
+ * failure.
  *
  * A run is never started twice, even if its process dies partway through.
  *

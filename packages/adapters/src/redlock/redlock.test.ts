@@ -145,7 +145,7 @@ describe("Redlock", () => {
     expect(used.error).toBeInstanceOf(ExecutionError);
   });
 
-  it("aborts the signal soon after the machine wakes from a sleep that outlasted the lock", async () => {
+  it("aborts the signal soon after waking if the lock expired while the machine slept", async () => {
     let signal: AbortSignal | undefined;
     const used = follow(
       redlock.using(["x"], 5_000, async (given) => {

@@ -3,8 +3,8 @@ import { type FieldChecks, isNumber } from "@d-engine/client/internal";
 /** Redlock's settings, with the same defaults. */
 export interface Settings {
   /**
-   * Fraction of the duration by which the holder treats a lock as expiring early, to allow for
-   * clock drift.
+   * Safety margin for clock drift: the holder treats a lock as expiring early by this fraction of
+   * its duration.
    * @defaultValue 0.01
    */
   readonly driftFactor: number;
@@ -25,7 +25,7 @@ export interface Settings {
    */
   readonly retryJitter: number;
   /**
-   * How many milliseconds before a lock expires `using` extends it.
+   * `using` extends a lock this many milliseconds before it expires.
    * @defaultValue 500
    */
   readonly automaticExtensionThreshold: number;

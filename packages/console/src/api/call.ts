@@ -8,7 +8,7 @@ import type { Fields } from "../http/read-json.js";
 export interface CallContext extends Actor {
   readonly started: StartedKvNode;
   readonly level: ConsoleLevel;
-  /** Why keys are hidden from all users on this connection, if they are. */
+  /** The reason why keys are hidden from all users on this connection, if they are hidden. */
   readonly closed: string | undefined;
 }
 

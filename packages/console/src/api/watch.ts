@@ -11,7 +11,8 @@ import { entryOfRecord } from "./entries.js";
 import { base64, bytesOf, integerOf } from "./fields.js";
 
 /**
- * People cannot read faster than this. If more changes arrive per flush, only the newest are shown.
+ * The page is updated no faster than people can read. If too many changes arrive between flushes,
+ * only the newest are shown.
  */
 const flushEveryMs = 250;
 const changesShown = 50;
@@ -48,7 +49,10 @@ class WatchedKeys {
     this.#read();
   }
 
-  /** Drains the watch one slice per event-loop iteration, so that it does not overflow and end. */
+  /**
+   * Drains the watch one slice per event-loop iteration, so its buffer does not overflow and end
+   * it.
+   */
   #read(): void {
     if (this.#readScheduled) return;
     try {

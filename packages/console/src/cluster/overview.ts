@@ -67,7 +67,7 @@ function quotaWarnings(room: MemoryQuota | undefined): readonly string[] {
   return room === undefined || room.reading.level === "ample" ? [] : [String(room)];
 }
 
-/** Builds the member list from each member's own report, except that the leader reports lag. */
+/** Builds the member list from each member's own report. Lag comes from the leader's report. */
 export function membersOf(
   status: LocalNodeStatus,
   heardOf: (id: number) => PollResult | undefined,

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { percentileBetween } from "./percentile.js";
 
-/** Builds a histogram from the counts for up to 1, 2 and 4 ms, and above. */
+/** Builds a histogram from the counts of the 1, 2 and 4 ms buckets and the overflow bucket. */
 function histogram(...counts: readonly [number, number, number, number]) {
   const [one, two, four, beyond] = counts;
   const buckets = [

@@ -60,7 +60,7 @@ export async function followParties(setup: PartiesSetup): Promise<"open" | "gone
   }
 }
 
-/** Tries to open the barrier. The follower then sees it open, or sees that a waiter left. */
+/** Tries to open the barrier. The watch then reports that it opened or that a waiter left. */
 function open(
   { client, openKey: door, signal, parties }: PartiesSetup,
   waiting: readonly KeyRecord[],

@@ -93,7 +93,9 @@ export class LeaderObservation implements AsyncIterableIterator<Leader | undefin
     this.#wake?.();
   }
 
-  /** Candidates join at the back with a new key, so the leader is first until its key is gone. */
+  /**
+   * Candidates join at the back with a new key, so the leader stays first until its key is deleted.
+   */
   #stillFirst(): KeyRecord | undefined {
     return this.#first && this.#follower.records.get(keyString(this.#first.key));
   }

@@ -13,8 +13,8 @@ const checkObserve = declareCall("observe", {
 /**
  * Yields the current leader of the election `name`, and then each new leader or value. Yields
  * `undefined` while there is no leader. If several changes happen before you request the next
- * result, you get only the latest. It survives lost connections and never yields an older state
- * after a newer one. Uses one watch.
+ * result, you get only the latest. The iterator survives lost connections and never yields an older
+ * state after a newer one. Uses one watch.
  *
  * @example
  * for await (const leader of observe(client, "reports", { signal })) {

@@ -29,8 +29,8 @@ export interface AcquireOptions extends CallOptions {
   /**
    * How long after the holder dies the next process takes over, in milliseconds (1,000 to
    * 86,400,000). A holder that is frozen or disconnected for 90% of this time loses its hold.
-   * Everything that a client holds with the same `ttlMs` is renewed by a single request every third
-   * of this time.
+   * Everything that a client holds with the same `ttlMs` is renewed by a single request, sent three
+   * times per TTL.
    * @defaultValue 10000
    */
   readonly ttlMs?: number;

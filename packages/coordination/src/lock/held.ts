@@ -5,8 +5,8 @@ import type { HeldTxn } from "./held-txn.js";
  * Something that this process holds, such as a lock. The hold ends when the process releases it, is
  * frozen for too long, or cannot reach the cluster to renew it.
  *
- * The holder considers it lost after 90% of the TTL on its own clock, and the cluster hands it to
- * another process only after the full TTL. So as long as this process runs normally, `signal`
+ * The holder considers the hold lost after 90% of the TTL on its own clock, and the cluster hands
+ * it to another process only after the full TTL. So as long as this process runs normally, `signal`
  * aborts in time. A frozen process finds out as soon as it resumes: `signal` aborts, `assertHeld`
  * throws, and writes through this object fail without being sent.
  *

@@ -13,7 +13,7 @@ export interface HoldSetup {
   readonly keys: QueueKeys;
   /** An entry that has reached the front of the queue. */
   readonly place: QueueEntry;
-  /** Also aborts the holder's signal. */
+  /** The caller's signal, which also aborts the holder's signal. */
   readonly signal: AbortSignal | undefined;
 }
 

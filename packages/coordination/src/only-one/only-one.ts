@@ -12,8 +12,9 @@ const withinMsDefault = 30_000;
 /** Options for `onlyOne`. */
 export interface OnlyOneOptions {
   /**
-   * Calls within this many milliseconds count as one. Choose more than twice the clock skew between
-   * machines, and less than the interval between runs, or runs will be skipped.
+   * Calls within this many milliseconds count as one. Choose a value that is more than twice the
+   * clock skew between machines. It must also be less than the interval between runs, or runs will
+   * be skipped.
    * @defaultValue 30000
    */
   readonly withinMs?: number;
@@ -61,7 +62,8 @@ export function onlyOne<Given extends readonly unknown[], Result>(
     warnIfTooFrequent(clock.nowMs());
     let isFirst: boolean;
     try {
-      // A slower call could arrive after the first claim has expired and run the work again.
+      // Without this timeout, a slow claim could arrive after the first one has expired and rerun
+      // the work.
       isFirst = await claim(client, key, { ttlMs: withinMs, timeoutMs: withinMs / 2 });
     } catch (error) {
       reports.failed("claiming the run", error);

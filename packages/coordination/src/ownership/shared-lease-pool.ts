@@ -20,7 +20,10 @@ export class SharedLeasePool {
     this.#ttlMs = ttlMs;
   }
 
-  /** Adds a use to a live lease and returns it, granting one if needed. Rejects if that fails. */
+  /**
+   * Returns a live lease with its use count incremented, granting one if needed. Rejects if the
+   * grant fails.
+   */
   async enter(signal: AbortSignal): Promise<SharedLease> {
     for (;;) {
       const ownership = await this.#held(signal);

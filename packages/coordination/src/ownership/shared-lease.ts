@@ -2,7 +2,7 @@ import type { Lease } from "@d-engine/client";
 import type { Clock, EngineError, Timer } from "@d-engine/core";
 
 /**
- * Limits on uses and withdrawal markers per lease, well below the store's limit on keys per lease.
+ * Per-lease limits on users and withdrawal markers, well below the store's limit on keys per lease.
  */
 const usesMax = 400;
 const marksMax = 400;
@@ -10,7 +10,7 @@ const marksMax = 400;
 export interface SharedLeaseSetup {
   readonly lease: Lease;
   readonly clock: Clock;
-  /** Called when the lease stops accepting new uses. */
+  /** Called when the lease stops accepting new users. */
   readonly onRetired: (ownership: SharedLease) => void;
 }
 
@@ -41,7 +41,7 @@ export class SharedLease {
     return !this.#isRetired && this.lease.isHeld && this.#uses < usesMax && this.#marks < marksMax;
   }
 
-  /** Adds a use. Call `leave` to remove it. */
+  /** Increments the use count. Call `leave` to decrement it. */
   enter(): void {
     this.#uses += 1;
     this.#idleTimer?.cancel();
@@ -65,7 +65,7 @@ export class SharedLease {
     this.#marks += 1;
   }
 
-  /** Stops accepting new uses. The lease is revoked when the last use ends. */
+  /** Stops accepting new users. The lease is revoked when the last one leaves. */
   retire(): void {
     if (this.#isRetired) return;
     this.#isRetired = true;

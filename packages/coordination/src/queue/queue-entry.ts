@@ -16,7 +16,7 @@ export interface QueueEntrySetup {
   readonly ownership: SharedLease;
   /** The value stored in the entry's key. */
   readonly value: Bytes;
-  /** Whether to wait, or to fail unless the entry holds immediately. */
+  /** Whether to wait, or to fail unless the entry can become a holder immediately. */
   readonly mode: "wait" | "try";
 }
 
@@ -130,7 +130,8 @@ export class QueueEntry {
         this.#inDoubt -= 1;
         return this.#joined(result);
       } catch (error) {
-        // After an abort, the request in flight may still be applied, so it stays in doubt.
+        // After an abort, the request in flight may still be applied, so it stays counted as in
+        // doubt.
         if (signal.aborted) throw error;
         if (isEngineError(error) && error.outcome === "rejected") {
           this.#inDoubt -= 1;

@@ -15,7 +15,7 @@ const placesMax = 1_000_000;
 export class QueueKeys {
   /** The name used in messages, such as `lock "invoices"`. */
   readonly what: string;
-  /** Number of concurrent holders: the first `limit` entries hold. */
+  /** Number of concurrent holders: the first `limit` entries are the holders. */
   readonly limit: number;
   /** Prefix of all the queue's entries. */
   readonly queue: string;
@@ -61,7 +61,7 @@ export interface QueuePlaceKey {
   /** `lock`, `semaphore` or `election`. */
   readonly kind: string;
   readonly name: string;
-  /** Number of concurrent holders: the first `limit` entries by create revision hold. */
+  /** Number of concurrent holders: the first `limit` entries by create revision are the holders. */
   readonly limit: number;
 }
 

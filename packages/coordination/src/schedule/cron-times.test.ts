@@ -6,7 +6,7 @@ import { cronTimes } from "./cron-times.js";
 const at = (text: string): number => Date.parse(text);
 
 describe("cronTimes", () => {
-  it("treats an exact match as the latest time, never the next", () => {
+  it("counts an exact match as the latest occurrence, not the next one", () => {
     const times = cronTimes("*/5 * * * *", "UTC");
     const due = at("2026-03-01T10:05:00Z");
     expect(times.latest(due)).toBe(due);

@@ -18,7 +18,8 @@ const done = (slotMs: number, fromMs = slotMs) => {
 };
 const day = 24;
 /**
- * A record with runs up to 4:00, plus a run for tomorrow at 5:00 by a clock that was a day fast.
+ * A record with runs up to 4:00, plus tomorrow's 5:00 run, made by a process whose clock was a day
+ * fast.
  */
 const ahead = {
   ...done(at(day + 5)),

@@ -11,9 +11,9 @@ export interface Situation {
   /** How long this process has seen the record unchanged. */
   readonly quietMs: number;
   readonly times: CronTimes;
-  /** Whether the record has another expression or time zone, and ours is not recorded yet. */
+  /** Whether the record has a different expression or time zone, and ours is not recorded yet. */
   readonly isNewPlan: boolean;
-  /** This process ignores times up to and including this one. */
+  /** This process ignores scheduled times up to and including this one. */
   readonly afterMs: number;
   readonly missed: "run" | "skip";
   readonly graceMs: number;
@@ -31,7 +31,7 @@ export function decide(situation: Situation): Decision {
   const { record, isRunning, nowMs, times, missed, graceMs, isNewPlan } = situation;
   const dueMs = times.latest(nowMs);
   const nextMs = nextOpen(record?.runs ?? [], times, nowMs);
-  // Times before the schedule first started do not count as missed.
+  // Occurrences before the schedule first started do not count as missed.
   if (record === undefined) return { kind: "begin", slotMs: dueMs ?? nowMs };
   if (isRunning) return { kind: "wait", untilMs: undefined };
   if (isNewPlan) return { kind: "begin", slotMs: dueMs ?? nowMs };
@@ -53,7 +53,7 @@ export function decide(situation: Situation): Decision {
   return { kind: "wait", untilMs: nextMs };
 }
 
-/** Returns the next time that a fast clock has not already run. */
+/** Returns the next occurrence that a process with a fast clock has not already run. */
 export function nextOpen(
   runs: readonly Span[],
   times: CronTimes,
@@ -80,9 +80,9 @@ function isOpen(
 }
 
 /**
- * Returns how long the record must stay unchanged before running. If all recorded runs are in the
- * future, either their clocks were fast or ours is slow. If ours is slow, another process will run
- * the next time soon, so wait for it.
+ * Returns how long the record must stay unchanged before this process starts a run. If all recorded
+ * runs are in the future, either the clocks that recorded them were fast or ours is slow. If ours
+ * is slow, another process will soon run the next occurrence, so wait for it.
  */
 function quietWantedMs(
   { runs, leftOut }: ScheduleRecord,

@@ -25,7 +25,7 @@ export interface RunKeysSetup {
 }
 
 /**
- * The two keys of a schedule. `record` stores which times have run and whether the last run
+ * The two keys of a schedule. `record` stores which occurrences have run and whether the last run
  * finished. `run` is attached to the lease of the running process. A claim is a compare-and-swap on
  * `record`, as read while nothing was running, so only one of two claims wins. Finishing requires
  * the claimant's own `run` key to still exist, so a lost run cannot be marked as finished.
@@ -43,7 +43,7 @@ export class RunKeys {
     this.run = `${setup.prefix}run`;
   }
 
-  /** Records a skipped time. Resolves to whether this process's write won. */
+  /** Records a skipped occurrence. Resolves to whether this process's write won. */
   async note(modRevision: number, state: ScheduleState): Promise<boolean> {
     const { ports, ended } = this.#setup;
     const { succeeded, revision } = await ports.client

@@ -37,7 +37,7 @@ export class RunReports {
     return error;
   }
 
-  /** Reports a skipped time. */
+  /** Reports a skipped occurrence. */
   missed(slotMs: number): void {
     const at = new Date(slotMs);
     const { onMissed } = this.#setup;

@@ -12,8 +12,8 @@ export interface Span {
 const spansMax = 8;
 
 /**
- * Adds a time to those that have run. The latest time alone would not be enough: a fast clock may
- * have run future times, and the times in between still need to run.
+ * Records that an occurrence has run. Keeping only the latest would not be enough: a process with a
+ * fast clock may have run future occurrences, and those in between still need to run.
  */
 export function withRun(
   runs: readonly Span[],

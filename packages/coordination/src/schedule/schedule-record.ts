@@ -11,9 +11,12 @@ export interface ScheduleState {
   readonly slotMs: number;
   /** Whether that run has finished. */
   readonly isDone: boolean;
-  /** The times that have been started, in order. */
+  /** The occurrences that have been started, in order. */
   readonly runs: readonly Span[];
-  /** Times up to `slotMs` are skipped. `atMs` is when that was recorded, on the writer's clock. */
+  /**
+   * Occurrences up to `slotMs` are skipped. `atMs` is when that was recorded, on the writer's
+   * clock.
+   */
   readonly leftOut?: { readonly slotMs: number; readonly atMs: number } | undefined;
   /** The time zone and cron expression. */
   readonly plan?: string | undefined;
@@ -25,7 +28,7 @@ export interface ScheduleRecord extends ScheduleState {
   readonly modRevision: number;
 }
 
-/** Encodes the two words that versions before 0.2 use, followed by the other fields as JSON. */
+/** Encodes the two space-separated fields that versions before 0.2 use, then the rest as JSON. */
 export function encodeRecord({ slotMs, isDone, ...rest }: ScheduleState): string {
   const { runs, leftOut, plan, outcome } = rest;
   const more = {

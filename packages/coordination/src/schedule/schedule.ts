@@ -22,9 +22,9 @@ import { type Schedule, Scheduler } from "./scheduler.js";
 /** Options for `schedule`. */
 export interface ScheduleOptions {
   /**
-   * What to do when no process could run a scheduled time, or the process died mid-run. `run` runs
-   * it once as soon as possible; if several times were missed, only the latest one runs. `skip`
-   * skips it.
+   * What to do when no process was available at a scheduled time, or the process died mid-run.
+   * `run` makes up the run once, as soon as possible; if several were missed, only the latest one
+   * runs. `skip` skips it.
    * @defaultValue "skip"
    */
   readonly missed?: "run" | "skip";
@@ -58,8 +58,8 @@ export interface ScheduleOptions {
    */
   readonly onError?: (error: unknown) => void;
   /**
-   * Called when a scheduled time is skipped because no process could run it. Only the process that
-   * notices calls it.
+   * Called when a run is skipped because no process was available at its scheduled time. Only the
+   * process that notices the miss calls it.
    * @defaultValue calls `onError` with `WAIT_TIMEOUT`, or emits a process warning if there is no
    *   `onError`
    */
@@ -86,7 +86,7 @@ const checkSchedule = declareCall("schedule", {
 
 /**
  * Runs `work` on a cron schedule, once per scheduled time across the whole cluster. Call it in
- * every process that can do the work; the first process to claim each time runs it. Runs never
+ * every process that can do the work; each run goes to the first process that claims it. Runs never
  * overlap: a run that comes due waits for the current one. A new schedule starts at its next
  * scheduled time.
  *

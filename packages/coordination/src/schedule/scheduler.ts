@@ -54,9 +54,9 @@ export class Scheduler implements Schedule {
   #wake: (() => void) | undefined;
   /** The latest record and when this process first saw it. */
   #seen: { readonly record: ScheduleRecord; readonly sinceMs: number } | undefined;
-  /** Whether this process has written its plan to the record. */
+  /** Whether this process has written its expression and time zone to the record. */
   #isPlanned = false;
-  /** The latest time that this process skipped. */
+  /** The latest occurrence that this process skipped. */
   #skippedMs = Number.NEGATIVE_INFINITY;
   readonly #onAbort = (): void => void this.close();
 
@@ -161,7 +161,7 @@ export class Scheduler implements Schedule {
     return {
       quietMs: ports.clock.nowMs() - (this.#seen?.sinceMs ?? 0),
       isNewPlan: isOther && !this.#isPlanned,
-      // Ignore a skipped time in the future, which means that our own clock was ahead.
+      // Ignore a skipped occurrence in the future, which means that our own clock was ahead.
       afterMs: this.#skippedMs <= nowMs ? this.#skippedMs : Number.NEGATIVE_INFINITY,
     };
   }
@@ -184,7 +184,7 @@ export class Scheduler implements Schedule {
     signal.removeEventListener("abort", onEnd);
   }
 
-  /** Records a skipped time. If `isMissed`, the time should have run, so it is also reported. */
+  /** Records a skipped occurrence. If `isMissed`, it should have run, so it is also reported. */
   async #skip(
     record: ScheduleRecord | undefined,
     slotMs: number,

@@ -248,7 +248,7 @@ export class BedClient extends AbstractKvClient {
   ): Promise<void> {
     const { clock } = this.#bed;
     const pass = (ms: number) => new Promise<void>((done) => void clock.setTimer(ms, done));
-    // A request in flight is dropped only by a cut, not by its sender stopping.
+    // A request in flight is dropped only if the client is cut off, not if it is frozen.
     if (thereMs === undefined || this.isCut) return;
     await pass(thereMs);
     if (this.isCut) return;

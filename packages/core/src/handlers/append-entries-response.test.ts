@@ -10,7 +10,7 @@ import {
 } from "../../test/support/messages.js";
 
 describe("onAppendEntriesResponse", () => {
-  it("does not count a rejection from an earlier term as a response to a current round", () => {
+  it("does not count a rejection from an earlier term as a response to the current round", () => {
     // The term 1 leader sends round 1, which is delayed. It steps down and wins term 2 with the
     // same peer's vote. The old request then arrives and is rejected with term 2, echoing round 1.
     // That must not confirm round 1 of term 2.
@@ -99,7 +99,7 @@ describe("onAppendEntriesResponse", () => {
     const unwritten = appendAnswer({ term: 1, result: matched([1, 1]) });
     expect(leader.receive(2, unwritten).send).toEqual([]);
     expect(leader.status.peers[0]).toMatchObject({ state: "probe", nextIndex: 2 });
-    // Newly durable entries count, whichever request the response belongs to.
+    // Newly durable entries advance the match index, whichever request the response belongs to.
     const written = appendAnswer({ term: 1, result: matched([1, 2]) });
     expect(leader.receive(2, written).send).toHaveLength(2);
   });

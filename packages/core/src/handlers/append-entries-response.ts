@@ -75,8 +75,9 @@ function noteResult(
     }
     if (index > progress.matchIndex) progress.matchedRound = leader.rounds.current;
     progress.acknowledge(index, round);
-    // The peer has reached our log, with or without the snapshot. The response only confirms the
-    // heartbeat's position, and the snapshot may cover later entries that must not be resent.
+    // The peer's log now reaches our log base, with or without the snapshot. The response only
+    // confirms the heartbeat's position, and the snapshot may cover later entries that must not be
+    // resent.
     if (progress.state === "snapshot" && index >= node.log.base.index) {
       probeLogEnd(node, leader, peer, progress);
     }
@@ -99,8 +100,8 @@ function noteResult(
 
 /**
  * Whether a response to a later request shows that the peer has lost entries it acknowledged,
- * meaning its disk was rolled back. The peer must no longer count, because those entries may have
- * been committed on its acknowledgment.
+ * meaning its disk was rolled back. The peer must no longer count toward a quorum, because those
+ * entries may have been committed on its acknowledgment.
  */
 function hasLostEntries(
   { matchIndex, matchedRound }: Progress,

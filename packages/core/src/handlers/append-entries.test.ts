@@ -64,7 +64,7 @@ describe("onAppendEntries", () => {
     expect(() => other.receive(2, replacing)).toThrow(/truncating at 2, committed to 2/);
   });
 
-  it("commits only as far as the request verifies its log (§5.3)", () => {
+  it("commits only up to the last entry that the request confirms (§5.3)", () => {
     const follower = followerOf({ log: [1, 1, 1], term: 2 });
     const message = appendEntries({ term: 2, from: 2, prev: [1, 1], commit: 3 });
     expect(follower.receive(2, message).apply).toEqual(entries(1, [1]));
@@ -161,7 +161,7 @@ describe("onAppendEntries", () => {
     expect(() => follower.receive(2, message)).toThrow("truncating at 3, committed to 3");
   });
 
-  it("advertises no higher election timeout than it has persisted", () => {
+  it("never advertises a higher election timeout than it has persisted", () => {
     const follower = followerOf({ term: 2, promiseMs: 300, options: { electionTimeoutMs: 1000 } });
     const beat = appendEntries({ term: 2, from: 2 });
     expect(follower.receive(2, beat).send).toMatchObject([

@@ -79,7 +79,7 @@ describe("onInstallSnapshot", () => {
     expect(effects.send).toEqual([{ to: id(2), message: wantsChunk(3, [1, 9], 0) }]);
   });
 
-  it("reports an already committed snapshot as installed and keeps its log", () => {
+  it("reports a snapshot of already committed entries as installed and keeps its log", () => {
     const follower = new DrivenNode({ term: 3, log: [1, 1, 2, 3], commit: 2 });
     const effects = follower.receive(2, installSnapshot({ term: 3, from: 2, label: [1, 2] }));
     expect(effects).toMatchObject({ snapshots: [], resetLog: undefined });
@@ -225,7 +225,7 @@ describe("onSnapshotReceived", () => {
     expect(follower.status).toMatchObject({ durableIndex: 3, last: logId([3, 4]) });
   });
 
-  it("refuses an already committed snapshot and notifies the leader", () => {
+  it("refuses a snapshot of already committed entries and notifies the leader", () => {
     const follower = arrangeFollower({ log: [1, 1, 1], commit: 3, applied: 1 });
     const effects = receiveSnapshot(follower, [1, 2]);
     expect(effects.replies).toMatchObject([{ refusal: { code: "INVALID_REQUEST" } }]);
@@ -279,7 +279,7 @@ describe("onSnapshotReceived", () => {
     expect(() => receiveSnapshot(arrangeFollower(), [4, 9])).toThrow("received in term 3");
   });
 
-  it("keeps reads that are waiting for the leader", () => {
+  it("keeps pending reads that were forwarded to the leader", () => {
     const follower = arrangeFollower();
     const asked = follower.read().send[0]?.message;
     if (asked?.kind !== "readIndex") throw new Error("no read index was requested");
@@ -321,7 +321,7 @@ describe("a log that starts after a snapshot", () => {
   it.each([
     { name: "ends below the base", prev: [3, 5] as Position, added: entries(6, [3, 3]), match: 7 },
     { name: "is a heartbeat below the base", prev: [3, 5] as Position, added: [], match: 5 },
-  ])("acknowledges no more than a request that $name", ({ prev, added, match }) => {
+  ])("acknowledges nothing beyond the end of a request that $name", ({ prev, added, match }) => {
     const effects = afterSnapshot().receive(2, appendEntries({ ...rest, prev, entries: added }));
     expect(effects).toMatchObject({ append: [] });
     expect(effects.send).toMatchObject([
@@ -341,7 +341,7 @@ describe("a log that starts after a snapshot", () => {
     expect(() => afterSnapshot().receive(2, within)).toThrow("truncating at 9");
   });
 
-  it("refuses votes to logs behind the snapshot's last entry (§5.4.1)", () => {
+  it("denies its vote to candidates whose logs are behind the snapshot's last entry (§5.4.1)", () => {
     for (const [last, granted] of [
       [[3, 8], false],
       [[2, 99], false],

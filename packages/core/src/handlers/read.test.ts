@@ -96,7 +96,7 @@ describe("onRead on the leader", () => {
     expect(acknowledge(leader, 4, 2).replies).toEqual([]);
   });
 
-  it("replies immediately on a single voter", () => {
+  it("replies immediately if it is the only voter", () => {
     const leader = arrangeLeader({ voters: [1] });
     expect(leader.read().replies).toEqual([{ kind: "readIndex", requestId: 1, index: 1 }]);
   });

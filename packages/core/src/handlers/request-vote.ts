@@ -71,10 +71,10 @@ export function onPreVote(node: RaftState, from: NodeId, request: PreVote): void
 
 /**
  * Breaks ties between simultaneous pre-candidates. Otherwise both would win the pre-vote, vote for
- * themselves and wait out another election timeout, which would split a few percent of elections.
- * The node with the longer log, then the higher id, goes first. The other, and any follower that
- * granted the pre-vote, waits one heartbeat interval for its vote request. This affects only
- * timing, never who may lead.
+ * themselves and wait out another election timeout; a few percent of elections would end in such a
+ * split vote. The node with the longer log, then the higher id, goes first. The other, and any
+ * follower that granted the pre-vote, waits one heartbeat interval for the first node's vote
+ * request. This affects only timing, never who may lead.
  */
 function yieldToRival(node: RaftState, rival: NodeId, request: PreVote): void {
   const untilMs = node.nowMs + node.options.heartbeatIntervalMs;
@@ -99,8 +99,8 @@ function retrySoon(node: RaftState, role: CandidateRole): void {
 
 /**
  * Leader stickiness: whether this node heard from a leader within the minimum election timeout. A
- * leader counts itself while check-quorum holds. A request from the known leader is exempt, since
- * it shows that node has stepped down.
+ * leader counts as hearing from itself while check-quorum holds. A request from the known leader is
+ * exempt, since it shows that the leader has stepped down.
  */
 function hasRecentLeader(node: RaftState, candidate: NodeId): boolean {
   const { role } = node;

@@ -64,7 +64,7 @@ describe("onTick", () => {
     expect(node.status).toMatchObject({ role: "learner", term: 0 });
   });
 
-  it("waits out its timeout if it is the only voter through an uncommitted change", () => {
+  it("waits out its timeout if an uncommitted change made it the only voter", () => {
     const removal = changeEntry([1, 1], change.remove(2));
     const setup = setupOf({ voters: [1, 2], log: [1] });
     const uncommitted = new RaftNode({ ...setup, tail: [removal] });
@@ -82,7 +82,7 @@ describe("onTick", () => {
     expect(node.tick().hardState).toMatchObject({ term: 1, votedFor: 1 });
   });
 
-  it("names the peers it still heard from when it loses its quorum", () => {
+  it("names the peers that were still responding when it lost its quorum", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3, 4, 5] });
     leader.nowMs += 600;
     leader.receive(4, appendAnswer({ term: 1, result: matched([1, 1]) }));
@@ -157,7 +157,7 @@ describe("onTick", () => {
     expect(node.tick(1).hardState).toBeUndefined();
   });
 
-  it("keeps the longer promised timeout in other hard state writes until then", () => {
+  it("keeps the longer promised timeout in other hard state writes until it has elapsed", () => {
     const node = new DrivenNode({ voters: [1, 2, 3], promiseMs: 3000 });
     expect(node.receive(2, appendEntries({ term: 4, from: 2 })).hardState).toEqual({
       term: 4,

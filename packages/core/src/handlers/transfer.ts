@@ -96,7 +96,7 @@ export function expireTransfer(node: RaftState): void {
   becomeFollower(node, node.term, undefined, { code: "removed", reason });
 }
 
-/** Settles a pending transfer on hearing from a new leader: the target or a faster node. */
+/** Settles a pending transfer on hearing from a new leader, whether or not that is the target. */
 export function settleTransfer(node: RaftState, leaderId: NodeId): void {
   const transfer = node.transferAwaited;
   if (transfer === undefined) return;

@@ -44,7 +44,10 @@ export class ConfigurationLog {
     return all.length < before;
   }
 
-  /** Drops all but the latest configuration up to `index`. Being committed, none can roll back. */
+  /**
+   * Drops all but the latest configuration up to `index`. They are committed, so none can be rolled
+   * back.
+   */
   compact(index: LogIndex): void {
     const all = this.#configurations;
     while (all.length > 1 && all[1]!.logId.index <= index) all.shift();

@@ -69,7 +69,7 @@ describe("a removed leader", () => {
     return leader;
   }
 
-  it("commits its removal without its own vote, then transfers to the most up-to-date voter", () => {
+  it("commits its removal without counting itself, then transfers to the most up-to-date voter", () => {
     const leader = removing();
     leader.propose("a");
     answer(leader, 2, 2);

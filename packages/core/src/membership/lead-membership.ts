@@ -39,8 +39,8 @@ export function advanceMembership(node: RaftState, leader: LeaderRole): void {
 }
 
 /**
- * Promotes as many ready learners as leave an odd number of voters. All of them have responded
- * recently, so the quorum is not at risk.
+ * Promotes as many ready learners as possible while keeping the number of voters odd. All of them
+ * have responded recently, so the quorum is not at risk.
  */
 export function promoteLearners(node: RaftState, leader: LeaderRole): void {
   if (!node.options.autoPromote || node.changeOutstanding || !mayChange(node, leader)) return;

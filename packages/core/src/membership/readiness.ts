@@ -29,7 +29,7 @@ export function lagOf(node: RaftState, leader: LeaderRole, id: NodeId): string |
 }
 
 /**
- * Returns why `next` would leave this leader without a responsive majority in each half, or
+ * Returns why `next` would leave this leader without a responsive majority in one of its halves, or
  * `undefined` if it is safe.
  */
 export function riskOf(

@@ -9,7 +9,9 @@ export interface Logger {
   info(message: string, fields?: LogFields): void;
   warn(message: string, fields?: LogFields): void;
   error(message: string, fields?: LogFields): void;
-  /** A metric: lines dropped because the output was not read, if the logger can drop lines. */
+  /**
+   * Number of lines dropped because the output was not being read, if the logger can drop lines.
+   */
   readonly linesDropped?: number;
 }
 

@@ -43,7 +43,7 @@ export interface OpenedStorage {
   readonly log: LogStore;
   /** Without a snapshot store, the log is never purged and peers cannot catch up from snapshots. */
   readonly snapshots?: SnapshotStore | undefined;
-  /** The startup records. Without them, copied or rolled-back storage goes undetected. */
+  /** The incarnation records. Without them, copied or rolled-back storage goes undetected. */
   readonly starts?: StartRecords | undefined;
   /** Releases the lock on the storage. Idempotent; closes the log first if it is still open. */
   close(): Promise<void>;
@@ -55,37 +55,37 @@ export interface StorageEngine {
 }
 
 /**
- * Identifies one start of a data directory. A copied or rolled-back directory reuses a count that
- * peers have already seen, but with a different nonce.
+ * Identifies one incarnation of a data directory; each startup begins a new one. A copied or
+ * rolled-back directory reuses a count that peers have already seen, but with a different nonce.
  */
 export interface DirectoryStart {
-  /** The number of starts so far, including this one. */
+  /** The number of startups so far, including this one. */
   readonly count: number;
-  /** 16 hexadecimal digits, chosen randomly at each start. */
+  /** 16 hexadecimal digits, chosen randomly at each startup. */
   readonly nonce: string;
   /**
-   * Prefixes of the nonces of earlier starts, newest first. They reveal a directory that was rolled
-   * back and then restarted until its count was ahead again.
+   * Prefixes of the nonces of earlier incarnations, newest first. They reveal a directory that was
+   * rolled back and then restarted until its count was ahead again.
    */
   readonly lineage?: string;
 }
 
-/** The latest known start of a member, with the instance id of its directory. */
+/** The latest known incarnation of a member, with the instance id of its directory. */
 export interface KnownStart extends DirectoryStart {
-  /** Whether a copy of the directory has been seen that does not descend from this start. */
+  /** Whether a copy of the directory has been seen that does not descend from this incarnation. */
   readonly hasFork?: boolean;
   /** The directory's instance id, 32 hexadecimal digits. */
   readonly instanceId: string;
 }
 
-/** A data directory's record of its own starts and those of other members. */
+/** A data directory's record of its own incarnations and those of other members. */
 export interface StartRecords {
-  /** This node's current start, which is durable before the storage finishes opening. */
+  /** This node's current incarnation, which is durable before the storage finishes opening. */
   readonly own: DirectoryStart;
   of(id: NodeId): KnownStart | undefined;
   /**
-   * Records a member's start. It becomes durable shortly afterward; if a crash loses it, the next
-   * handshake restores it.
+   * Records a member's incarnation. The record becomes durable shortly afterward; if a crash loses
+   * it, the next handshake restores it.
    */
   remember(id: NodeId, start: KnownStart): void;
 }

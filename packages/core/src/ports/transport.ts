@@ -30,8 +30,8 @@ export interface TransportListener {
   /** A member has applied entry `by`, which removed this node from the cluster. */
   removed?(by: LogIndex): void;
   /**
-   * A member has seen a newer start of this node's storage, or found that it lost acknowledged
-   * entries. The storage was copied or rolled back and must not be trusted.
+   * A member has seen a newer incarnation of this node's storage, or found that it lost
+   * acknowledged entries. The storage was copied or rolled back and must not be trusted.
    */
   outdated?(by: NodeId): void;
 }

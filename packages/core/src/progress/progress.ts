@@ -17,8 +17,8 @@ export class Progress {
   /** The peer's log is durable and matches ours up to this index. It never decreases. */
   matchIndex = 0 as LogIndex;
   /**
-   * The current round when `matchIndex` last rose. A response to a later round must come from a log
-   * at least that long.
+   * The round that was current when `matchIndex` last rose. A response to a later round must come
+   * from a log at least that long.
    */
   matchedRound = 0;
   /** The next entry to send. Invariant: nextIndex > matchIndex. */
@@ -29,8 +29,8 @@ export class Progress {
    */
   probeSent = false;
   /**
-   * The current round when a rejection ended `replicate`. Responses up to this round may be for
-   * requests sent before then, so they end the probe only if they raise the match.
+   * The round that was current when a rejection ended `replicate`. Responses up to this round may
+   * be for requests sent before then, so they end the probe only if they raise the match index.
    */
   refusedRound = 0;
   /** Whether entries are being read from disk for this peer. Only one read runs at a time. */

@@ -51,7 +51,7 @@ describe("majorityVote", () => {
       fc.property(
         fc.array(fc.constantFrom(true, false, undefined), { minLength: 1, maxLength: 9 }),
         (votes) => {
-          // The reference implementation tries the missing votes both ways.
+          // The reference implementation tries both outcomes for the missing votes.
           const ends = new Set<boolean>();
           for (const filling of [true, false]) {
             const yes = votes.filter((vote) => vote ?? filling).length;

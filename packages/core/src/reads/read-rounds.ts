@@ -14,8 +14,8 @@ const narrowRoundFraction = 0.1;
  * acknowledged that round: a majority is enough, and each extra peer costs both sides a message and
  * a wake-up. On high-latency links, where rounds are rare anyway, every round goes to all peers.
  *
- * This affects only which peers are asked, never what counts as confirmed. A narrow round does not
- * count as a heartbeat.
+ * This affects only which peers are asked, never what counts as confirmed. Such a narrow round does
+ * not count as a heartbeat.
  */
 export function beginFollowingRound(node: RaftState, leader: LeaderRole, confirmed: number): void {
   const { rounds, progress } = leader;
@@ -31,7 +31,10 @@ export function beginFollowingRound(node: RaftState, leader: LeaderRole, confirm
   }
 }
 
-/** Whether reads await a narrow round, whose voters may stall. If so, the next tick asks all. */
+/**
+ * Whether reads are waiting for a majority-only round, whose voters may stall. If so, the next tick
+ * sends a round to all peers.
+ */
 export function awaitsNarrowRound({ narrowRound, rounds, reads }: LeaderRole): boolean {
   return narrowRound === rounds.current && reads.newestRound !== 0;
 }

@@ -2,7 +2,7 @@ import type { LogIndex, NodeId, Reply, RequestId } from "@d-engine/core";
 
 interface OpenRequest {
   readonly owner: NodeId;
-  /** The run of the owner's process. A crash discards that run's requests. */
+  /** The incarnation of the owner's process. A crash discards that incarnation's requests. */
   readonly run: number;
   /** The cluster's commit index when the request began, which a read must observe. */
   readonly floor: LogIndex;

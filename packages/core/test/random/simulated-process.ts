@@ -61,7 +61,7 @@ export class SimulatedProcess {
   }
 
   /**
-   * Reports applied entries even if a snapshot install has passed them, as a queued notification
+   * Reports applied entries even if an installed snapshot supersedes them, as a queued notification
    * would.
    */
   apply(upTo: LogIndex): void {

@@ -137,7 +137,10 @@ function keyOf(element: LeafElement): Uint8Array {
   return writer.finish().slice(0, element.keyBytes);
 }
 
-/** Builds the branch pages above a level. Each has at least two children, so levels shrink. */
+/**
+ * Builds the branch pages above a level. Each has at least two children, so every level is smaller
+ * than the one below.
+ */
 function planBranches(
   level: readonly BranchElement[],
   space: PageSpace,

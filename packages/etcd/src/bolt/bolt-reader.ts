@@ -119,7 +119,8 @@ function* leafEntries(page: Buffer): Generator<BoltEntry> {
 }
 
 /**
- * Returns the page from this element onward, because an element's offsets are relative to itself.
+ * Returns the rest of the page from this element on, because its offsets are relative to its own
+ * start.
  */
 function elementAt(page: Buffer, index: number): Buffer {
   const element = page.subarray(PAGE_HEAD_BYTES + ELEMENT_BYTES * index);

@@ -105,7 +105,10 @@ function checkLeases(
   }
 }
 
-/** Returns the compaction revision. Compaction may leave no key with the latest revision. */
+/**
+ * Returns the compaction revision. After a compaction, there may be no key left with the latest
+ * revision.
+ */
 function compactedAt(reader: BoltReader): number {
   const marks = [...reader.entries("meta")].filter(({ key }) =>
     /^(?:scheduled|finished)CompactRev$/.test(key.toString("latin1")),

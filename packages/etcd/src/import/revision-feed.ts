@@ -13,7 +13,10 @@ export interface Revision {
   readonly changes: readonly Change[];
 }
 
-/** Reading from etcd pauses at this many bytes of buffered changes, which etcd may compact. */
+/**
+ * Reading from etcd pauses once this many bytes of changes are buffered. etcd may compact unread
+ * changes meanwhile.
+ */
 const waitingBytesMax = 256 * 1024 * 1024;
 const pauseMs = 500;
 

@@ -7,7 +7,10 @@ export function isDelete({ type }: Change): boolean {
   return type === Event_EventType.DELETE;
 }
 
-/** Builds a transaction that replays a revision, but only if the revision of `mark` is applied. */
+/**
+ * Builds a transaction that replays a revision, but only if the revision containing `mark` has been
+ * applied.
+ */
 export function txnOf(
   { changes }: Revision,
   mark: Change | undefined,
@@ -28,7 +31,7 @@ function isDone(mark: Change): Compare {
 /**
  * Picks one change from each revision that the next transaction can test to confirm that the
  * revision was applied. Deleting a key created within this batch proves nothing, so the list stops
- * at a revision with no other change, and later revisions must wait.
+ * at a revision that has only such deletes, and later revisions must wait.
  */
 export function marksOf(revisions: readonly Revision[]): readonly Change[] {
   const made = new Set<string>();

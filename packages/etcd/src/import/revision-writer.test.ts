@@ -76,7 +76,7 @@ describe("RevisionWriter", () => {
     );
   });
 
-  it("replays a revision that deletes more keys than a transaction allows operations", async () => {
+  it("replays a revision whose deletes exceed a transaction's operation limit", async () => {
     const target = await Bed.start();
     const names = Array.from({ length: 10_400 }, (_, n) => Buffer.from(`${10_000 + n}`));
     const revisionOf = (number: number, type: Event_EventType, changed: readonly Buffer[]) => {

@@ -92,8 +92,8 @@ export class RevisionWriter {
 }
 
 /**
- * Picks the revisions to send concurrently. An oversized revision goes alone, because it depends on
- * the keys that earlier ones leave.
+ * Picks the revisions to send concurrently. An oversized revision is sent alone, because its
+ * operations depend on which keys exist after the earlier ones.
  */
 function nextBatch(revisions: readonly Revision[]): readonly Revision[] {
   const long = revisions.findIndex(isLong);

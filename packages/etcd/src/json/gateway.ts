@@ -23,7 +23,7 @@ export interface GatewaySetup {
   readonly pages: Readonly<Record<string, Page>>;
   readonly inTurns: InTurns;
   readonly onBug: BugListener;
-  /** Rejects with etcd's error if the method needs a user and the caller is not one. */
+  /** Rejects with etcd's error if the method requires authentication and the caller has none. */
   checkCaller(
     method: DescMethod,
     call: Pick<UnaryRequest, "caller" | "signal" | "timeoutMs">,
@@ -66,7 +66,10 @@ async function serve(setup: GatewaySetup, call: HttpCall): Promise<void> {
 const base64Growth = 4 / 3;
 const notPost = new StatusError("UNIMPLEMENTED", "Method Not Allowed");
 
-/** etcd authorizes each watch, not the whole stream. This limit fits a watch on long keys. */
+/**
+ * etcd authorizes each watch, not the whole stream. The limit is large enough for a watch on long
+ * keys.
+ */
 const uncheckedStreamBytesMax = 16 * UNCHECKED_BYTES_MAX;
 
 async function answerPage(call: HttpCall, page: Page): Promise<void> {

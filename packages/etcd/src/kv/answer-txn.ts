@@ -81,7 +81,7 @@ function rangesIn(request: TxnRequest, { succeeded, results }: TxnResult): Range
   });
 }
 
-/** Estimates a response's cost in key-value pairs, counting no further than one time slice. */
+/** Estimates a response's cost in key-value pairs, and stops counting at one time slice's worth. */
 function workOf(
   store: ReadSource,
   request: TxnRequest,

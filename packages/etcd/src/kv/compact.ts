@@ -14,7 +14,7 @@ export function serveCompact(etcd: EtcdNode): ServeUnary {
     const command = encodeKvWrite(etcd.commands, { kind: "compact", revision });
     const applied = etcd.write(command, call, (outcome) => etcd.done(outcome.revision));
     const body = await applied.catch((error: unknown) => {
-      // A future revision is the only way that this request can be invalid.
+      // This request can only be invalid because its revision is in the future.
       throw isEngineError(error, "INVALID_REQUEST") ? refusal("futureRevision") : error;
     });
     return { body };

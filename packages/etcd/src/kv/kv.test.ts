@@ -38,7 +38,7 @@ describe("the etcd KV service", () => {
     expect(deleted).toMatchObject({ answer: { deleted: "1", prevKvs, header: { revision: "4" } } });
   });
 
-  it("shows each range in a transaction the effects of the operations before it", async () => {
+  it("lets each range in a transaction see the effects of the operations before it", async () => {
     await bed.ask(put, { key: a, value: a });
     const all = { request: { case: "requestRange", value: { key: a, rangeEnd: toLast } } } as const;
     const success = [
@@ -113,7 +113,7 @@ describe("the etcd KV service", () => {
     expect(again).toEqual(seen.slice(6, 11));
   });
 
-  it("sorts only the first keys if a limit has a sort target but no sort order", async () => {
+  it("sorts only the first keys if a request has a limit and a sort target but no sort order", async () => {
     for (const key of ["a", "b", "c"]) await bed.ask(put, { key: bytes(key) });
     await bed.ask(put, { key: a });
     const first = { key: a, rangeEnd: toLast, limit: 1n };

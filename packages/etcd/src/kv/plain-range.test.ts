@@ -35,7 +35,7 @@ function inFull(bytes: Uint8Array) {
   return { query: readingOf(request).query, serializable: request.serializable };
 }
 
-it("decodes a plain range like the generated code", () => {
+it("decodes a range without sorting or filters like the generated code", () => {
   fc.assert(
     fc.property(fc.record(plainFields).map(encoded), (bytes) => {
       expect(plainRangeOf(bytes)).toEqual(inFull(bytes));

@@ -70,7 +70,7 @@ export class TxnComposer {
     return { kind: "txn", revision: this.#revision, succeeded, answers };
   }
 
-  /** The revision as the next operation sees it. */
+  /** The revision that the next operation sees. */
   get #revision(): number {
     const { revision, events } = this.#state;
     return events !== undefined && this.#done === 0 ? revision - 1 : revision;
@@ -140,7 +140,7 @@ export class TxnComposer {
     return isOfPast ? reading.past(request) : yield* recordsInParts(now, query, this.#bytesLeft);
   }
 
-  /** The records as the next operation sees them. Consecutive ranges share the same view. */
+  /** The records that the next operation sees. Consecutive ranges share the same view. */
   get #records(): RecordReader {
     const { records: present, events } = this.#state;
     if (events === undefined || this.#done === events.length) return present;

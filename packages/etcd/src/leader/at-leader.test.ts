@@ -18,7 +18,7 @@ describe("a follower", () => {
     follower = beds.find((bed) => bed !== leader)!;
   });
 
-  it("forwards a write to the leader and then serves it in local reads", async () => {
+  it("forwards a write to the leader and then shows it in local reads", async () => {
     const { nodeId } = follower.running.node.identity;
     const written = await follower.ask(KV.method.put, { key });
     if (!("answer" in written)) throw new Error(written.text);
@@ -54,7 +54,7 @@ describe("a follower", () => {
     expect(cluster.leader()).not.toBe(leader.running);
   });
 
-  it("makes a new keep-alive stream wait for a leader until it times out", async () => {
+  it("makes a new keep-alive stream wait for a leader until the stream times out", async () => {
     await follower.ask(KV.method.put, { key });
     for (const { node } of cluster.nodes) {
       if (node !== follower.running.node) void node.driver.close();

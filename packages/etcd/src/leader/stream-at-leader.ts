@@ -8,8 +8,8 @@ import { leaderChange } from "./leader-change.js";
  * Serves a stream on the leader. The stream ends when leadership changes, and the client opens a
  * new one.
  *
- * A new stream waits for an election, because a JSON client such as Patroni opens one per renewal
- * and does not retry. Clients that set `hasleader` fail immediately instead.
+ * A new stream waits for an election, because a JSON client such as Patroni opens one stream per
+ * renewal and does not retry. Clients that set `hasleader` fail immediately instead.
  */
 export function streamAtLeader(etcd: EtcdNode, serve: ServeStream): ServeStream {
   return (call) => {

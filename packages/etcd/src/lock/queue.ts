@@ -45,7 +45,7 @@ interface First {
   readonly revision: number;
 }
 
-/** TTL in seconds of the lease granted to a caller that gives none, as in etcd. */
+/** TTL in seconds of the lease granted to a caller that supplies no lease, as in etcd. */
 const leaseTtl = 60n;
 
 /**
@@ -127,8 +127,8 @@ export class Queue {
   }
 
   /**
-   * Runs the work that follows `enter`. If it fails or the caller has disconnected, removes the
-   * entry, because no client would know that it holds it.
+   * Runs the work that follows `enter`. If the work fails or the caller has disconnected, removes
+   * the entry, which would otherwise be held without any client knowing.
    */
   async holding<T>(place: QueueEntry, work: () => Promise<T>): Promise<T> {
     try {

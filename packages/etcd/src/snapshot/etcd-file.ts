@@ -92,7 +92,10 @@ function* leaseElements({ state }: KvView): Generator<LeafElement> {
   }
 }
 
-/** These entries make etcd start with no history at this revision, not at the newest key's. */
+/**
+ * These entries make etcd start at this revision with no history, rather than at the newest key's
+ * revision.
+ */
 function metaElements(revision: number): readonly LeafElement[] {
   return [
     leafElement(Buffer.from("consistent_index"), longBytes(1n)),

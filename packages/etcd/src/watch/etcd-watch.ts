@@ -7,7 +7,7 @@ import { encodeEvents, encodeInFragments } from "./watch-answers.js";
 import type { WatchPace } from "./watch-pace.js";
 import type { EtcdWatchSpec } from "./watch-request.js";
 
-/** The stream services that a watch uses. */
+/** The services that a stream provides to its watches. */
 export interface WatchHost {
   readonly events: RecentEvents;
   readonly pace: WatchPace;

@@ -51,7 +51,7 @@ describe("an etcd watch during a snapshot install", () => {
     expect(installed).toHaveBeenCalled();
   }
 
-  it("continues without a gap, including a watch on a future revision", async () => {
+  it("continues without a gap, even if it starts at a future revision", async () => {
     watch({ startRevision: 2n });
     watch({ startRevision: 60n, watchId: 7n });
     await cluster.clock.advance(50);

@@ -6,7 +6,7 @@ const eventsMax = 256;
 /** Larger events take longer to copy into each response than to encode. */
 const eventBytesMax = 4_096;
 
-/** Caches encoded events for all watches. Those with the same options get the same objects. */
+/** Caches encoded events for all watches. Watches with the same options share the same objects. */
 export class RecentEvents {
   readonly #encoded = new Map<KvEvent, Uint8Array>();
 

@@ -32,7 +32,7 @@ describe("the etcd Watch service", () => {
     await put(a);
   });
 
-  it("stamps each response with the last fully delivered revision", async () => {
+  it("labels each response with the last fully delivered revision", async () => {
     await put(b);
     create({ key: a, rangeEnd: toLast, startRevision: 3n });
     // A client that loses the connection now resumes after this revision.

@@ -189,7 +189,7 @@ function deleteToken(auth: AuthState, user: AuthUser, id: string): Changed {
   if (tokens.length === user.tokens.length) {
     return refuse(`user "${user.name}" has no token "${id}"`);
   }
-  // The epoch stays, because this token's writes look the same as the user's other writes.
+  // The epoch is unchanged, because this token's writes look the same as the user's other writes.
   return withUser(auth, { ...user, tokens });
 }
 

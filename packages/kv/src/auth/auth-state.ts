@@ -8,7 +8,10 @@ export const ROOT_ROLE = "root";
 
 export interface AuthUser {
   readonly name: string;
-  /** The auth revision of the user's creation or last new password. Earlier logins are invalid. */
+  /**
+   * The auth revision at which the user was created or the password was last set. Earlier logins
+   * are invalid.
+   */
   readonly epoch: number;
   /** The password hash; empty if the user only has tokens. */
   readonly password: Uint8Array;

@@ -216,7 +216,7 @@ describe("a store with authentication enabled", () => {
 });
 
 describe("user and role changes", () => {
-  it("requires a root user who can sign in, to enable authentication and afterward", () => {
+  it("requires a root user who can sign in, both to enable authentication and while it is on", () => {
     const machine = new KvStateMachine();
     expect(codeOf(applyNext(machine, change("enable")))).toBe("INVALID_REQUEST");
     applyNext(machine, change("addUser", { user: "admin", secret: bytes("") }));
@@ -314,7 +314,7 @@ describe("user and role changes", () => {
 describe("users and roles under etcd's rules", () => {
   const etcd = true;
 
-  it("allows arbitrary names, which require members with etcd support", () => {
+  it("allows arbitrary names, provided that all members support the etcd API", () => {
     const machine = new KvStateMachine();
     const user = "system:node/a b";
     expect(codeOf(applyNext(machine, change("addUser", { user })))).toBe("INVALID_REQUEST");

@@ -1,6 +1,9 @@
 import { type KeyRange, lowestByte } from "../prefix-range.js";
 
-/** An immutable set of key ranges. Those that touch are merged, so one range decides each check. */
+/**
+ * An immutable set of key ranges. Adjacent and overlapping ranges are merged, so each check needs
+ * only one.
+ */
 export class KeyRanges {
   readonly #ranges: readonly KeyRange[];
 

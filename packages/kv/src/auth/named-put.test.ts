@@ -12,7 +12,7 @@ const step = fc.record({
   before: fc.constantFrom("nothing", "nothing", "nothing", "revoke", "grant", "password"),
 });
 
-describe("a plain put with a user identity", () => {
+describe("a put with a user identity and no options", () => {
   it("gives the same result as the general path for any user and permission changes", () => {
     const counts = { done: 0, refused: 0 };
     fc.assert(

@@ -5,7 +5,7 @@ import type { Access } from "./access.js";
 import type { AuthState } from "./auth-state.js";
 
 /**
- * Fast path that recognizes and authorizes a plain put with a user identity, with minimal
+ * Fast path that recognizes and authorizes a put with a user identity and no options, with minimal
  * allocation. With authentication on, nearly all commands have this form. Other commands and denied
  * puts take the general path, which gives the same result.
  *
@@ -22,7 +22,10 @@ export class NamedPut {
     this.#plainPut = plainPut;
   }
 
-  /** If `bytes` is an allowed plain put, reads it with the `PlainPut` and returns a view of it. */
+  /**
+   * If `bytes` is a permitted put without options, reads it with the `PlainPut` and returns a view
+   * of it.
+   */
   allowed(bytes: Uint8Array, auth: AuthState): Uint8Array | undefined {
     const end = endOfFirst(bytes);
     const isNamed =

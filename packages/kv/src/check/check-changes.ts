@@ -53,7 +53,10 @@ function changeOf(operation: Extract<TxnOperation, { kind: "put" | "deleteRange"
   return { bytes: operation.key, rank: 0, isPut, end, owner: 0 };
 }
 
-/** Changes with one owner belong to a nested transaction, whose branches are checked separately. */
+/**
+ * Changes with the same owner belong to a nested transaction, whose branches are checked
+ * separately.
+ */
 function checkBranch(branch: Branch, all: readonly Change[]): void {
   for (let at = 1; at < branch.length; at++) {
     const first = branch[at - 1]!;

@@ -106,8 +106,8 @@ function keysCreated(command: WriteCommand | TxnOperation): string[] {
 }
 
 /**
- * Whether a command may grow the store. Replacing a value with one that is no longer does not
- * count: the old value moves to the history, which has its own limits.
+ * Whether a command may grow the store. Replacing a value with one of equal or smaller size does
+ * not count: the old value moves to the history, which has its own limits.
  */
 function mayGrow(command: WriteCommand | TxnOperation, store: KvStore): boolean {
   switch (command.kind) {

@@ -22,8 +22,9 @@ export function decodeLogged(bytes: Uint8Array, index: LogIndex): WriteCommand {
 
 /**
  * Decodes a command before it is proposed. Throws `INVALID_REQUEST` if the bytes are not a valid
- * command, and stops early at a size that no node admits. This node's own limit is checked later,
- * because a follower must still redirect a transaction that the leader's settings allow.
+ * command, and stops early once the command is too large for any node to accept. This node's own
+ * limit is checked later, because a follower must still redirect a transaction that the leader's
+ * settings allow.
  */
 export function decodeProposed(bytes: Uint8Array, limits: KvLimits): WriteCommand {
   try {

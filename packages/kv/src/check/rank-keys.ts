@@ -37,7 +37,10 @@ export function rankKeys(all: readonly RankedKey[]): void {
   }
 }
 
-/** The keys match before `from`. The window doubles, so little is read past the first mismatch. */
+/**
+ * The keys match before `from`. The window doubles each time, so few bytes are read past the first
+ * mismatch.
+ */
 function commonPrefixEnd(keys: readonly RankedKey[], from: number): number {
   const first = keys[0]!.bytes;
   for (let start = from, window = 1; ; start += window, window *= 2) {

@@ -43,7 +43,7 @@ describe("a put that keeps its key's lease", () => {
     expect(scanned(machine)).toEqual([]);
   });
 
-  it("keeps a key without a lease permanent", () => {
+  it("leaves a key that has no lease without an expiry", () => {
     const machine = machineWith(put("k", "1"), write(keeping("k", "2")));
     expect([scanned(machine), machine.leaseCount]).toEqual([["k=2"], 0]);
   });

@@ -2,8 +2,8 @@ import type { KvLimits } from "../limits.js";
 import type { History } from "./history.js";
 
 /**
- * Returns the revision to compact at to free a quarter of the history limit, or `undefined` if the
- * history is within its limits.
+ * Returns the compaction revision that would free a quarter of the history limit, or `undefined` if
+ * the history is within its limits.
  */
 export function compactionDue(
   history: History,

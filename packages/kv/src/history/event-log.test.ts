@@ -2,7 +2,7 @@ import { expect, it } from "vitest";
 import { chunkEvents } from "./event-chunk.js";
 import { EventLog } from "./event-log.js";
 
-it("reports the same size from a revision whether or not earlier events were dropped", () => {
+it("reports the same size for the events since a revision, whether or not earlier ones were dropped", () => {
   const log = new EventLog();
   const last = 2 * chunkEvents + 10;
   for (let revision = 1; revision <= last; revision++)

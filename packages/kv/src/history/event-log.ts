@@ -16,7 +16,10 @@ export class EventLog {
   #last: EventChunk | undefined;
   #events = 0;
   #bytes = 0;
-  /** Caches the size `sizeFrom` last excluded, as it gets the same revision every few writes. */
+  /**
+   * Caches the size that `sizeFrom` last excluded, since it is called with the same revision every
+   * few writes.
+   */
   #excluded: (EventsSize & { readonly revision: number }) | undefined;
   /** Key indexes of revisions with many events, used by `find`. */
   readonly #indexes = new Map<number, RevisionIndex>();
@@ -203,7 +206,7 @@ function sizeBefore(chunks: readonly EventChunk[], revision: number): EventsSize
 /** Called with each put key and its revision. Return `false` to stop. */
 export type PutVisitor = (key: string, revision: number) => boolean;
 
-/** Events of a revision to search linearly before building an index. */
+/** Maximum number of a revision's events to search linearly before building an index. */
 const searchedMax = 16;
 
 /** Maximum number of cached indexes. An index takes four bytes per event. */

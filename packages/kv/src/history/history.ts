@@ -126,8 +126,8 @@ export class History implements HistoryEvents {
   }
 
   /**
-   * Returns the revision to compact at so that at most `kept` remains, or `undefined` if the
-   * history already fits. The latest revision is always kept whole.
+   * Returns the compaction revision that leaves at most `kept`, or `undefined` if the history
+   * already fits. The latest revision is always kept whole.
    */
   boundaryFor(kept: HistorySize): number | undefined {
     const newest = this.#log.lastRevision;
@@ -234,7 +234,10 @@ class PageCounts {
   }
 }
 
-/** Limit on concurrent paging clients. Beyond it, the oldest is evicted and recounted on demand. */
+/**
+ * Limit on concurrent paging clients. Beyond it, the oldest count is evicted and recomputed on
+ * demand.
+ */
 const countsMax = 256;
 
 function nameOf(revision: number, { from, to }: KeyRange): string {

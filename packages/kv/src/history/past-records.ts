@@ -13,7 +13,8 @@ import type { History, Tombstone } from "./history.js";
 
 /**
  * The records at a past, uncompacted revision: current records walked back through their events,
- * plus keys deleted since. The cost grows with the keys read and the writes to them since.
+ * plus keys deleted since. The cost grows with the number of keys read and of later writes to those
+ * keys.
  */
 export class PastRecords implements RecordReader {
   readonly #present: RecordReader;

@@ -6,7 +6,7 @@ import { applyTime } from "./time.js";
 const second = 1_000;
 
 describe("applyLeaseGrant", () => {
-  it("starts the lease at the machine's time without advancing the revision", () => {
+  it("starts the lease at the state machine's time without advancing the revision", () => {
     const store = new LeaseStoreTwin().at(500);
     expect(store.grant(second, { id: 7 })).toEqual({
       succeeded: true,
@@ -47,7 +47,7 @@ describe("applyLeaseGrant", () => {
 });
 
 describe("applyLeaseKeepAlive", () => {
-  it("renews the full TTL from the machine's time", () => {
+  it("renews the full TTL from the state machine's time", () => {
     const store = new LeaseStoreTwin();
     store.grant(second, { id: 7, session: true });
     const before = store.leases.get(7);
@@ -188,7 +188,7 @@ describe("applyExpire", () => {
         store.put("k", 7);
       },
     },
-  ])("does not expire a key by its old TTL after $name", ({ over }) => {
+  ])("does not expire a key at its old deadline after $name", ({ over }) => {
     const store = new LeaseStoreTwin();
     const id = store.putWithTtl("k", second);
     over(store);

@@ -6,9 +6,10 @@ import { type LeaseStore, refused } from "./lease-store.js";
 import type { LeaseTable } from "./lease-table.js";
 
 /**
- * Grants a lease starting at the machine's time, just advanced by the command's timestamp. Does not
- * advance the revision. A store-chosen ID is the entry's log index, or the next free ID. For an
- * aliased lease it counts down from the highest ID, which etcd clients rarely pick.
+ * Grants a lease starting at the state machine's time, which the command's timestamp has just
+ * advanced. Does not advance the revision. A store-chosen ID is the entry's log index, or the next
+ * free ID. For an aliased lease, the store counts down from the highest ID, since etcd clients
+ * rarely pick those.
  */
 export function applyLeaseGrant(
   store: LeaseStore,

@@ -154,7 +154,7 @@ describe("LeaseTable", () => {
   });
 });
 
-/** A lease that counts reads of its deadline, which every comparison makes. */
+/** A lease that counts reads of its deadline. Every comparison reads it. */
 function countingLease(id: number, look: () => void): Lease {
   const deadlineMs = (id * 7_919) % 1_000;
   return {

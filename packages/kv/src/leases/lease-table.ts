@@ -16,7 +16,7 @@ import { LeaseKeys } from "./lease-keys.js";
 
 /** The table's state other than the leases and derived data. */
 export interface LeaseClock {
-  /** The machine's time: the latest applied timestamp. */
+  /** The state machine's time: the latest applied timestamp. */
   readonly nowMs: number;
   /** Number of implicit (`own`) leases ever created. */
   readonly ownLeases: number;

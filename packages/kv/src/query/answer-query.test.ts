@@ -93,7 +93,7 @@ describe("query cost", () => {
     }
   });
 
-  it("costs only one page when paging through keys that were deleted since", () => {
+  it("does only one page's worth of work per page when the keys have since been deleted", () => {
     for (const keys of [1_000, 50_000]) {
       const store = storeOf(keys);
       const { revision } = ask(store, { limit: 10 });

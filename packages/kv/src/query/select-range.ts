@@ -19,7 +19,7 @@ export interface SelectionSource {
   readonly history: History | undefined;
 }
 
-/** Runs a plain, filtered or sorted range query on the given records. */
+/** Runs a range query, optionally filtered or sorted, on the given records. */
 export function readRecords(
   source: SelectionSource,
   query: SelectiveRangeQuery,

@@ -63,7 +63,7 @@ export class RowLeaf {
     if (place === 0) this.first = this.#keys[0] ?? "";
   }
 
-  /** Moves the rows from `place` on to a new leaf. */
+  /** Moves the rows at index `place` and above to a new leaf. */
   splitAt(place: number): RowLeaf {
     const rest = new RowLeaf(this.epoch, this.#keys[place]!);
     rest.#rows.set(this.#rows.subarray(place, this.size));

@@ -85,7 +85,7 @@ describe("a store that is out of memory quota", () => {
 });
 
 describe("MemoryQuota", () => {
-  it("is scarce from 80%, full at 100%, and accepts writes again below 95%", () => {
+  it("reports scarce at 80% and full at 100%, and accepts writes again below 95%", () => {
     const { machine, room } = machineOf(400, 2 ** 40);
     const used = machine.room!.used.totalBytes;
     const levelAt = (share: number) => {

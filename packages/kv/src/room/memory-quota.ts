@@ -127,7 +127,7 @@ const fullUntil = 0.95;
 const scarceFrom = 0.8;
 const scarceUntil = 0.75;
 
-/** Changes this small are negligible next to the memory that a node keeps free. */
+/** Changes this small are negligible compared with the memory that a node keeps free. */
 const nearChanges = 64;
 const nearBytes = 256 * 1024;
 

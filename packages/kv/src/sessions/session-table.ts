@@ -62,8 +62,8 @@ export class SessionTable {
 
   /**
    * Decides how to handle a command before it runs, and applies its mark's acknowledgment. With
-   * authentication on, the session must belong to `owner`. The caller must call `record` after
-   * `execute`, and only then.
+   * authentication on, the session must belong to `owner`. The caller must call `record` if, and
+   * only if, it then executes the command.
    *
    * `RATE_LIMITED` only comes from here, never from a command, and is not final: it cannot be
    * stored, so a retry of the same write may still execute.

@@ -86,9 +86,7 @@ function follows(
   );
 }
 
-/**
- * Compares by identity of the value: a record that was not taken from the store has its own copy.
- */
+/** Compares values by identity: a record that was not taken from the store has its own copy. */
 function isSameRecord(a: KvRecord | undefined, b: KvRecord | undefined): boolean {
   if (a === undefined || b === undefined) return a === b;
   return a.modRevision === b.modRevision && a.memory === b.memory && a.from === b.from;

@@ -16,7 +16,7 @@ import {
   writeStoredRecord,
 } from "./store-codec.js";
 
-/** 2 MiB of bits. In a longer span, revisions this far apart share a bit. */
+/** 2 MiB of bits. If the history is longer, revisions this far apart share a bit. */
 const bitsMax = 2 ** 24;
 
 /**
@@ -30,7 +30,10 @@ export class KvSnapshot implements StateSnapshot {
   #view: KvView | undefined;
   #step: "state" | "records" | "events" | "leases" | "end" | "done" = "state";
   #lastKey = "";
-  /** Revisions that wrote a current record. Most events belong to others and need no lookup. */
+  /**
+   * Revisions that wrote a current record. Most events belong to other revisions and need no
+   * lookup.
+   */
   readonly #present: RevisionMarks;
   /** Position of the next event. */
   #revision = 0;
@@ -154,7 +157,10 @@ class RecordBatch {
     this.add(keyBytes, writer.finish());
   }
 
-  /** Adds an event without values stored elsewhere. `kept` means the key still has its value. */
+  /**
+   * Adds an event, omitting values that are stored elsewhere. `kept` means the key still has the
+   * event's value.
+   */
   addEvent(event: KvEvent, place: number, kept: boolean, oldestEventRevision: number): void {
     const { key, record, previous, revision } = event;
     const isSaid = previous !== undefined && previous.modRevision >= oldestEventRevision;

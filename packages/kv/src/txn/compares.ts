@@ -82,8 +82,8 @@ export interface CompareSource {
 }
 
 /**
- * Whether a compare holds for any existing key, whose revisions and version lie between 1 and the
- * store's revision.
+ * Whether a compare holds for every possible existing key, given that its revisions and version lie
+ * between 1 and the store's revision.
  */
 function alwaysHolds({ target, result, number }: Compare, revision: number): boolean {
   if (target === "value" || target === "lease") return false;

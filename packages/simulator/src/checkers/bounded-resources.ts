@@ -51,9 +51,9 @@ function filesMax({ metrics, segmentBytes, snapshotsKept }: IdleNode): number {
 const otherFiles = 7;
 
 /**
- * Checks that timers do not leak. A node may have a message or two in flight to and from each peer,
- * plus its tick, log seal and disk operations. A caller has one timer per connection: one to each
- * node, and one to the load balancer.
+ * Checks that timers do not leak. A node may have timers for a message or two in flight to and from
+ * each peer, plus its tick, log seal and disk operations. A caller has one timer per connection:
+ * one to each node, and one to the load balancer.
  */
 export function findTimerLeak(pending: number, nodes: number, callers: number): string | undefined {
   const max = nodes * (timersPerNode + 2 * nodes) + callers * (nodes + 1);

@@ -10,7 +10,7 @@ export interface Furthest {
   readonly ordered: number;
   /** The key's value at that point, formatted for display. */
   readonly state: string;
-  /** The completed operations that had to come next but could not. */
+  /** The completed operations that had to come next but were not valid in that state. */
   readonly stuck: readonly AnsweredOperation[];
 }
 
@@ -24,8 +24,8 @@ export type SearchResult =
  * memoization. `stepsMax` limits the configurations visited.
  *
  * Three optimizations handle many writes with unknown outcomes. Valid read-only operations are
- * ordered immediately. An unknown write is deferred until a result requires it. A relaxed search
- * (see `SupplyMode`) runs first, and the exact one only if that is inconclusive.
+ * ordered immediately. A write with an unknown outcome is deferred until a result requires it. A
+ * relaxed search (see `SupplyMode`) runs first, and the exact one only if that is inconclusive.
  */
 export function searchKeyHistory(history: KeyHistory, stepsMax: number): SearchResult {
   const relaxed = new KeySearch(history, "relaxed");

@@ -2,7 +2,7 @@ import type { NodeMirror } from "./node-mirror.js";
 import type { Checker } from "./witness.js";
 
 /**
- * Monotonic state: a node's term, vote and commit index never go back. Across a restart this covers
+ * Monotonic state: a node's term, vote and commit index never regress. Across a restart this covers
  * only the terms and votes that it sent, as the commit index may be relearned.
  */
 export function monotonicState(): Checker {

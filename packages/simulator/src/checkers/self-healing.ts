@@ -41,7 +41,7 @@ export async function lostMembersReturn(
   );
 }
 
-/** A rolled-back node needs no replacing if no peer saw its later starts. */
+/** A rolled-back node need not be replaced if no peer saw its later incarnations. */
 function hasRecovered(
   { driver, isDamaged, hasTwin }: SimulatedNode,
   cluster: Cluster<ClusterPlan>,

@@ -5,7 +5,7 @@ import type { SetHash } from "./set-hash.js";
 /**
  * How the search counts writes with unknown outcomes. `exact` uses each at most once. `relaxed` may
  * reuse a write that no later result needs, which saves tracking it. A relaxed failure is final,
- * but a relaxed success must be checked for overdrafts.
+ * but a relaxed success must be checked for overdrafts (more uses than calls).
  */
 export type SupplyMode = "exact" | "relaxed";
 

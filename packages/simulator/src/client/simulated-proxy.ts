@@ -9,7 +9,10 @@ import type {
 } from "@d-engine/rpc";
 import type { Prng } from "../prng.js";
 
-/** Makes a client replace its operation stream every few calls. It reserves 16 KiB of this. */
+/**
+ * Makes a client replace its operation stream every few calls. The client reserves 16 KiB of the
+ * byte limit.
+ */
 export const SIMULATED_PROXY_LIMITS = Object.freeze({ bytesMax: 16 * 1024 + 512, ageMsMax: 1_500 });
 
 const delayMsMax = 20;

@@ -138,7 +138,10 @@ export class Cluster<P extends ClusterPlan = Plan> {
     return this.nodes[id - 1]!;
   }
 
-  /** Starts a clone of a node on a new machine. It calls its peers, but they cannot call it. */
+  /**
+   * Starts a clone of a node on a new machine. The clone can connect to its peers, but they cannot
+   * connect to it.
+   */
   addTwin(node: SimulatedNode, volume: DiskContents): void {
     const id = twinsFrom + this.twins.length;
     const twin = this.#makeNode(id, this.#members, this.#mirrors, node.id);

@@ -35,7 +35,10 @@ export interface SimulatedNodeSetup {
   readonly witness: Witness;
   readonly raftOptions: RaftOptions;
   readonly driverOptions: DriverOptions;
-  /** Silence before a lost directory may be replaced. @defaultValue 0 (manual only) */
+  /**
+   * How long a member must be silent before its lost directory may be replaced. @defaultValue 0
+   * (manual only)
+   */
   readonly replaceAfterMs?: number | undefined;
   readonly stalls: StallProfile;
   /** The simulated cost of work. @defaultValue 1 µs per step */
@@ -45,7 +48,7 @@ export interface SimulatedNodeSetup {
   /** The node's initial address. @defaultValue derived from its machine id */
   readonly address?: string;
   /**
-   * Returns the member addresses to configure at each start. If set, the node also announces its
+   * Returns the member addresses to configure at each startup. If set, the node also announces its
    * own address.
    * @defaultValue no configured addresses
    */

@@ -7,7 +7,7 @@ import type { NodeStart } from "./start-simulated.js";
 
 export interface RejoinSetup {
   readonly connect: ReturnType<typeof connecting>;
-  /** The peer addresses configured for this start. */
+  /** The peer addresses configured for this startup. */
   readonly addresses: readonly GivenAddress[] | undefined;
   readonly clock: ProcessClock & Clock;
   readonly logger: Logger;

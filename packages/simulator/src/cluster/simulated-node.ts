@@ -53,7 +53,10 @@ export class SimulatedNode {
   #preparing = false;
   /** The node exited so that it can rejoin on its next start. */
   wantsStart = false;
-  /** The node has exited to rejoin before, so it tries to rejoin even if replacement is off. */
+  /**
+   * The node has previously exited in order to rejoin, so it tries to rejoin even if replacement is
+   * off.
+   */
   wasToldToJoin = false;
   readonly pending: PendingDirectory;
 

@@ -14,7 +14,7 @@ import type { SimulatedNode } from "./simulated-node.js";
 /** The number of applied entries between state comparisons. */
 const stateHashEvery = 64;
 
-/** The parameters of a single start of a node. */
+/** The parameters of a single node startup. */
 export interface NodeStart {
   readonly node: SimulatedNode;
   readonly process: Process;

@@ -10,7 +10,7 @@ import { Program } from "./program.js";
 import { runWatcher } from "./watcher.js";
 import { runWriter } from "./writer.js";
 
-/** The most that an expiry may be late while there is a leader. */
+/** The maximum delay of an expiry while there is a leader. */
 const lateMsMax = 1_000;
 /** A margin for clocks that run slower than world time. */
 const clockRateMargin = 1.1;

@@ -7,7 +7,7 @@ import type { Prng } from "../prng.js";
 import { WorldClock } from "../world/world-clock.js";
 import type { Observations } from "./observations.js";
 
-/** The prefix of all keys that programs write. Plain clients use other keys. */
+/** The prefix of all keys that programs write. The basic key-value clients use other keys. */
 export const PROGRAM_PREFIX = "p/";
 const keysMax = 6;
 

@@ -79,8 +79,9 @@ export class NodeDisk {
   }
 
   /**
-   * Flips a bit in durable log data followed by valid data, so startup must detect it. `head`
-   * targets the newest segment's first batch. Returns where, or `undefined` if nothing is sealed.
+   * Flips a bit in durable log data that is followed by valid data, so startup must detect it.
+   * `head` targets the newest segment's first batch. Returns the location, or `undefined` if
+   * nothing is sealed.
    */
   flipSealedBit(
     part: "any" | "head" = "any",

@@ -220,7 +220,10 @@ export class Network {
     }
   }
 
-  /** Handles dialing an address where the member is not. A different node there must be refused. */
+  /**
+   * Handles dialing an address that the member does not occupy. Any other node at that address must
+   * be refused.
+   */
   #missed({ process, links, admission }: ProcessPeers, to: number, link?: AddressLink): void {
     const peer = to as NodeId;
     const other = link && this.#listening.get(link.address);
@@ -336,7 +339,10 @@ export class Network {
     });
   }
 
-  /** Closes the connection. The caller learns why after the delay, such as that it was removed. */
+  /**
+   * Closes the connection. After the network delay, the caller learns the reason, such as its own
+   * removal.
+   */
   #refuse({ process, way }: Endpoint, from: number, sender: Sender, why: Refused): void {
     this.counters.refused += 1;
     const to = process.nodeId;

@@ -9,7 +9,7 @@ import { runStrangerClient } from "../workload/stranger-client.js";
 import { WorldClock } from "../world/world-clock.js";
 
 describe("a rolled-back data directory", () => {
-  it.each([0, 3])("loses no write by voting after %i starts that no peer saw", async (unseen) => {
+  it.each([0, 3])("loses no write by voting after %i restarts that no peer saw", async (unseen) => {
     const script = await Script.startCalm();
     const leader = await script.leader();
     const [member, behind] = script.others(leader) as [typeof leader, typeof leader];
@@ -46,7 +46,7 @@ describe("a rolled-back data directory", () => {
     await script.end();
   });
 
-  it("is accepted if no peer has seen the member since the copy", async () => {
+  it("is accepted if no peer has seen the member since the copy was made", async () => {
     const script = await Script.startCalm({ replaceAfterMs: 2_000 });
     const leader = await script.leader();
     const write = script.put(leader, "x", "kept");
@@ -59,7 +59,7 @@ describe("a rolled-back data directory", () => {
     expect(member.joinedAt).toBe(0);
   });
 
-  it("is detected by the leader, even without a restart since the copy", async () => {
+  it("is detected by the leader, even if the member has not restarted since the copy was made", async () => {
     const script = await Script.startCalm();
     const leader = await script.leader();
     const [member] = script.others(leader) as [typeof leader];
@@ -94,7 +94,7 @@ describe("a clone of a running member", () => {
     await script.end();
   });
 
-  it("cannot get the original replaced", async () => {
+  it("cannot cause the original to be replaced", async () => {
     const script = await Script.startCalm();
     const { cluster } = script;
     const { world, network, random, witness } = cluster;

@@ -116,7 +116,7 @@ describe("membership changes under faults", () => {
     await script.end();
   });
 
-  it("makes a removed leader transfer and stop, and ignores a removed, isolated node", async () => {
+  it("makes a removed leader transfer leadership and stop, and ignores a removed, isolated node", async () => {
     const script = await Script.startCalm({ voters: 5 });
     const leader = await script.leader();
     const [away, ...rest] = script.others(leader);
@@ -137,7 +137,7 @@ describe("membership changes under faults", () => {
     await script.end();
   });
 
-  it("shrinks to one voter and grows again, and never treats one of two as a quorum", async () => {
+  it("shrinks to one voter and grows again, and never treats one of two voters as a quorum", async () => {
     const script = await Script.startCalm();
     const leader = await script.leader();
     const [second, third] = script.others(leader);

@@ -48,7 +48,7 @@ describe("members that change address", () => {
     await script.end();
   });
 
-  it("are found by a follower's clients while a down member prevents recording the move", async () => {
+  it("are found by a follower's clients while the move cannot be recorded because a member is down", async () => {
     const script = await Script.startCalm();
     const [away] = script.cluster.nodes as [SimulatedNode];
     const rest = script.others(away);

@@ -106,7 +106,7 @@ describe("automatic membership changes", () => {
     await script.end();
   });
 
-  it("never leave a set of voters whose majority is silent", async () => {
+  it("never result in a set of voters whose majority is unresponsive", async () => {
     const script = await Script.startCalm({ replaceAfterMs });
     const leader = await leaderOf(script);
     const [silent, running] = script.others(leader) as [SimulatedNode, SimulatedNode];

@@ -143,7 +143,7 @@ describe("replication under faults", () => {
     await script.end();
   });
 
-  it("does not treat a slow write as making its replacement entries durable", async () => {
+  it("does not mark replacement entries durable when a slow write of the old ones completes", async () => {
     const script = await Script.startCalm({ voters: 5 });
     const old = await script.leader();
     // Let the leader finish recording the members' identities.

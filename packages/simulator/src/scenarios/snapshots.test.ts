@@ -162,7 +162,7 @@ describe("snapshots under faults", () => {
     await script.end();
   });
 
-  it("does not resurrect entries that a snapshot replaced after a restart", async () => {
+  it("does not, after a restart, resurrect entries that a snapshot replaced", async () => {
     const script = await Script.startCalm(snapshotPlan);
     const leader = await script.leader();
     const others = script.others(leader);

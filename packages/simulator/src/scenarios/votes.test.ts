@@ -78,7 +78,7 @@ describe("votes under faults", () => {
     await script.end();
   });
 
-  it("elects a leader between a long log in an old term and a short log in a high term", async () => {
+  it("elects a leader when one node has a long log in an old term and another a short log in a high term", async () => {
     const script = await Script.startCalm({ voters: 5 });
     const leader = await script.leader();
     const [companion, ...rest] = script.others(leader);

@@ -97,7 +97,7 @@ describe("watches under faults", () => {
     const script = await Script.startCalm();
     const leader = await script.leader();
     await script.fill(leader, 10);
-    // Isolate the node for less time than a watch tolerates having no leader.
+    // Isolate the node, but too briefly for the watch to fail for lack of a leader.
     const lagging = script.others(leader)[0]!;
     script.deafen(lagging);
     await script.fill(leader, 10);

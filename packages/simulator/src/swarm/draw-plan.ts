@@ -131,7 +131,8 @@ function drawCoordination(random: Prng, msPerEntry: number): CoordinationProfile
   return {
     programs,
     watches: random.between(1, 3),
-    // Each kept lease costs an entry per third of its TTL, and each second costs at least one.
+    // Each lease that is kept alive costs three entries per TTL, and each second costs at least one
+    // entry.
     thinkMs: Math.max(random.logUniform(20, 200), 6 * programs * msPerEntry),
     ttlMs: [Math.max(200, 20 * msPerEntry), Math.max(1_500, 60 * msPerEntry)],
     compactChance: random.pick([0, 0.02, 0.1]),
@@ -164,7 +165,10 @@ function drawFaults(random: Prng, faultyMs: number, scope: FaultScope): Fault[] 
   return faults.sort((a, b) => a.atMs - b.atMs);
 }
 
-/** Isolates two successive leaders and heals the first last, so the logs diverge across terms. */
+/**
+ * Isolates two successive leaders and reconnects them in reverse order, so the logs diverge across
+ * terms.
+ */
 function drawDivergence(random: Prng, faultyMs: number, scope: FaultScope): Fault[] {
   const { electionTimeoutMs } = scope;
   const leader = { kind: "partition", shape: "isolate", target: 0, side: [] } as const;

@@ -57,7 +57,10 @@ export class FaultInjector {
     }
   }
 
-  /** Ends all faults, then permanently breaks and returns as many of `wanted` as quorum allows. */
+  /**
+   * Ends all faults, then permanently breaks as many of `wanted` as the quorum allows, and returns
+   * them.
+   */
   heal(wanted: readonly BrokenNode[]): readonly BrokenNode[] {
     const { network, nodes, world, stalls } = this.#cluster;
     const broken = this.#tolerable(wanted);

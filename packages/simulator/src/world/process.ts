@@ -8,7 +8,7 @@ import type { Turn, World } from "./world.js";
  */
 export class Process implements Turn {
   readonly nodeId: number;
-  /** The node's start count, from 1. */
+  /** How many times the node has been started, counting from 1. */
   readonly incarnation: number;
   readonly #world: World;
   readonly #entered: (process: Process) => void;

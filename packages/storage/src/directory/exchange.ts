@@ -10,8 +10,8 @@ import { removeTree } from "./remove-tree.js";
  * Replaces files in a data directory atomically, even if the process crashes. An exchange adds
  * these entries to the directory:
  *
- * - `prepared/`: a complete data directory with the replacement files. It is ignored until the next
- *   file exists.
+ * - `prepared/`: a complete data directory with the replacement files. It is ignored until
+ *   `exchange.json` exists.
  * - `exchange.json`: the commit point, which lists every move. Once it exists, any process that
  *   opens the directory finishes the exchange first.
  * - `damaged-TIME/`: the files that were set aside. The engine never deletes them.

@@ -32,8 +32,8 @@ export function refuseWrongKind(
 }
 
 /**
- * Runs `operation`, and turns its failure into `DATA_CORRUPTION` if `path` is of the wrong kind. The
- * path is checked only then, so a normal start does no extra I/O.
+ * Runs `operation`, and turns its failure into `DATA_CORRUPTION` if `path` is of the wrong kind.
+ * The path is checked only then, so a normal startup does no extra I/O.
  */
 export async function expectingKind<T>(
   fileSystem: FileSystem,

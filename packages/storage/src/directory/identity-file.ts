@@ -78,7 +78,8 @@ function parseIdentity(path: string, bytes: Uint8Array, crc32: Crc32): NodeIdent
   const field = invalidField(fields);
   if (field !== undefined) throw dataCorruption(path, 0, `its field '${field}' is not valid`);
   const { nodeId, clusterId, instanceId, bootstrap } = fields;
-  // Directories from before nodes could be added lack this field, and hold initial members.
+  // Directories created before nodes could be added lack this field. They all belong to initial
+  // members.
   const joinedAt = fields.joinedAt ?? (0 as LogIndex);
   return { nodeId, clusterId, instanceId, bootstrap: withOutgoing(bootstrap), joinedAt };
 }

@@ -12,8 +12,8 @@ async function started(storage: SimulatedStorage) {
   return { opened, starts: opened.starts };
 }
 
-describe("the start file", () => {
-  it("durably counts each start, with a new nonce, before the storage opens", async () => {
+describe("the incarnation file", () => {
+  it("durably records each incarnation, with a new nonce, before the storage opens", async () => {
     const storage = new SimulatedStorage(1);
     const first = await started(storage);
     storage.disk.powerLoss();
@@ -23,7 +23,7 @@ describe("the start file", () => {
     expect(second.starts.own.nonce).toMatch(/^[0-9a-f]{16}$/);
   });
 
-  it("remembers the latest start of each other member", async () => {
+  it("remembers the latest incarnation of every other member", async () => {
     const storage = new SimulatedStorage(1);
     const { opened, starts } = await started(storage);
     expect(starts.of(two)).toBeUndefined();
@@ -33,7 +33,7 @@ describe("the start file", () => {
     expect((await started(storage)).starts.of(two)).toEqual(met);
   });
 
-  it("remembers that a member has a fork until it sees a later start", async () => {
+  it("remembers that a member has a fork until it sees a later incarnation", async () => {
     const storage = new SimulatedStorage(1);
     const first = await started(storage);
     for (const start of [met, { ...met, hasFork: true }, met]) first.starts.remember(two, start);
@@ -44,7 +44,7 @@ describe("the start file", () => {
     expect(starts.of(two)?.hasFork).toBeUndefined();
   });
 
-  it("reports the previous start and the known members when the disk is full", async () => {
+  it("reports the previous incarnation and the known members when the disk is full", async () => {
     const storage = new SimulatedStorage(1);
     const first = await started(storage);
     first.starts.remember(two, met);

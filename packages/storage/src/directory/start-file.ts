@@ -14,17 +14,17 @@ import { formatCheckedJson, parseCheckedJson } from "./checked-json.js";
 import { refuseWrongKind } from "./file-kinds.js";
 
 /**
- * `.starts.json` counts the starts of a data directory and records the latest start of each other
- * member. It is checked JSON and is replaced atomically. Older versions ignore it and so miss some
- * starts, which is harmless because counts only need to increase.
+ * `.starts.json` counts the incarnations (startups) of a data directory and records the latest
+ * incarnation of every other member. It is checked JSON and is replaced atomically. Older versions
+ * ignore it and so miss some startups, which is harmless because counts only need to increase.
  */
 export const STARTS_NAME = ".starts.json";
 
 /**
  * Used instead of `.starts.json` by a node that began alone and has never seen another member.
  * Watchers such as nodemon restart a program when a `.json` file changes, so writing one at every
- * start would cause a restart loop. Versions before 0.3.0 miss these starts, but no other member
- * has seen them either.
+ * startup would cause a restart loop. Versions before 0.3.0 miss these incarnations, but no other
+ * member has seen them either.
  */
 export const LONE_STARTS_NAME = ".starts";
 
@@ -43,7 +43,7 @@ interface Content {
   readonly members: Readonly<Record<string, KnownStart>>;
 }
 
-/** The start file of an open data directory. */
+/** The incarnation file of an open data directory. */
 export class StartFile implements StartRecords {
   readonly own: DirectoryStart;
   readonly #context: StartFileContext;
@@ -59,9 +59,9 @@ export class StartFile implements StartRecords {
   }
 
   /**
-   * Durably counts a new start. A full disk must not keep a node from starting, so in that case the
-   * node reports its previous start, from which the others can still detect a rollback. Returns
-   * `undefined` if the disk is full and there was no previous start.
+   * Durably records a new incarnation. A full disk must not keep a node from starting, so in that
+   * case the node reports its previous incarnation, from which the others can still detect a
+   * rollback. Returns `undefined` if the disk is full and there was no previous incarnation.
    */
   static async open(context: StartFileContext): Promise<StartFile | undefined> {
     const found = await readNewest(context);

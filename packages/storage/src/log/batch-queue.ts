@@ -64,7 +64,7 @@ export class BatchQueue {
 
   /**
    * Records a newer commit index for the next batch or seal. Ignored while a write awaits encoding,
-   * because it may replace entries that the index covers, and carries its own index.
+   * because that write may replace entries that the index covers, and carries its own index.
    */
   committed(index: LogIndex): void {
     if (this.#next < this.#pending.length || index > this.#pending.last) return;

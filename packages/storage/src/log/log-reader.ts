@@ -51,7 +51,8 @@ export class LogReader {
       await this.exclusively(() => this.#indexSegment(unread));
       return this.read(from, to, bytesMax);
     }
-    // Capture both parts synchronously, so that later writes and purges cannot affect them.
+    // Capture the durable and pending parts synchronously, so that later writes and purges cannot
+    // affect them.
     const slices = from < durableTo ? this.#map.slices(from, durableTo, bytesMax) : [];
     const restFrom = Math.max(from, durableTo) as LogIndex;
     const pending = restFrom < to ? this.#pending.entries(restFrom, to, bytesMax) : [];
@@ -194,7 +195,8 @@ export class LogReader {
       const start = at + ENTRY_LENGTH_BYTES;
       const end = start + getUint32(batch, at);
       let entry = plainEntry(batch, start, end, this.#slab);
-      // Plain entries take a fast path, as startup reads most runs before V8 has warmed up.
+      // Ordinary command entries take a fast path, as startup reads most runs before V8 has warmed
+      // up.
       if (entry?.index !== index || entry.term !== term) {
         const stored = { path: segment.path, offset: place.batchOffset, bytes: batch };
         entry = new RunDecoder(stored, place.runOffset).decode(index, start, end, this.#slab);

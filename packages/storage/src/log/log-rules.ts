@@ -8,7 +8,9 @@ import type { LogMap } from "./log-map.js";
  * what some process wrote. Each function describes the first violation, or returns `undefined`.
  */
 
-/** Whether a batch only appends entries of the last term, as most do. That breaks no rule. */
+/**
+ * Whether a batch only appends entries of the last term, as most do. Such a batch breaks no rule.
+ */
 export function onlyAppends(changes: readonly LogChange[], log: LogMap | undefined): boolean {
   const change = changes[0];
   if (log === undefined || changes.length !== 1 || change?.kind !== "run") return false;

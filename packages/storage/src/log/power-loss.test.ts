@@ -120,7 +120,8 @@ class CrashingNode {
   }
 
   #purge(session: LogSession, twin: MemoryLogContent): void {
-    // Only durable, committed entries may be purged, so use those that were durable at this start.
+    // Only durable, committed entries may be purged, so use those that were durable at this
+    // startup.
     const durable = Math.min(this.#matching(this.content), this.#matching(twin));
     const index = Math.min(this.#purgedTo + 10, durable) as LogIndex;
     const entry = twin.entries[index - 1];

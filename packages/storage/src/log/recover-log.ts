@@ -148,8 +148,9 @@ export class LogRecovery {
   }
 
   /**
-   * Tells a torn tail from damage. A bad batch was once durable if a valid batch follows it, or if
-   * two more segments exist, because the second is created only after the first is in use.
+   * Distinguishes a torn tail from damage. A bad batch was once durable if a valid batch follows
+   * it, or if two more segments exist, because the second is created only after the first is in
+   * use.
    */
   async #refuseIfDamaged(i: number, offset: number, reader: SegmentReader): Promise<void> {
     const file = this.#files[i]!;
@@ -213,7 +214,9 @@ export class LogRecovery {
     return new SegmentReader(file.path, file.file, () => file.bytes, buffer);
   }
 
-  /** Returns a progress callback for file `i`. It reports at most once a buffer, and at the end. */
+  /**
+   * Returns a progress callback for file `i`. It reports at most once per buffer, and at the end.
+   */
   #progress(i: number): (offset: number) => void {
     const total = sum(this.#files);
     const before = sum(this.#files.slice(0, i));

@@ -93,7 +93,7 @@ describe("recovery of a torn tail", () => {
     expect(header).toMatchObject({ kind: "seal" });
   });
 
-  it("never resurrects part of a discarded batch, wherever the next start crashes", async () => {
+  it("never resurrects part of a discarded batch, wherever the next startup crashes", async () => {
     const storage = new SimulatedStorage(3);
     const session = await storage.open();
     await session.persist({ entries: commandEntries(1, 3) });

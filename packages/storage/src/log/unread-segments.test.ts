@@ -42,7 +42,7 @@ describe("segments kept only for followers", () => {
     expect((await session.readAll()).map(entryText)).toEqual(expected);
   });
 
-  it("purges a damaged one along with all earlier segments", async () => {
+  it("purges a damaged segment along with all earlier ones", async () => {
     const storage = await coveredLog(80);
     storage.disk.flip(second, 1024);
     const session = await storage.open();
@@ -61,7 +61,7 @@ describe("segments kept only for followers", () => {
     expect(rest.at(-1)?.index).toBe(100);
   });
 
-  it("reads one at startup if the term decreases across it", async () => {
+  it("reads such a segment at startup if the term decreases across it", async () => {
     const storage = await coveredLog(80, () => 2);
     const third = "/data/log/0000000000000003.log";
     const bytes = storage.disk.contentOf(third);

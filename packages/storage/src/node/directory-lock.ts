@@ -24,7 +24,7 @@ export interface LockOptions {
   readonly system?: LocalSystem;
   /** Tries to take the directory's kernel lock. If omitted, only the socket protocol is used. */
   readonly takeKernelLock?: (() => Promise<KernelLock | "held">) | undefined;
-  /** Makes this a temporary holder, like a CLI command. Called when an engine wants the lock. */
+  /** Marks the holder as short-lived, like a CLI command. Called when an engine wants the lock. */
   readonly onYield?: (() => void) | undefined;
 }
 
@@ -62,7 +62,7 @@ export async function lockDirectory(
     if (held !== undefined) return held;
     const kernelLock = await options.takeKernelLock?.();
     if (kernelLock !== "held") return await contend(attempt, kernelLock);
-    // The kernel lock's holder has lost its socket, or is about to publish one or to unlock.
+    // The kernel lock's holder has lost its socket, or is about to either publish one or unlock.
     await sleep(system.clock, delayMs);
   }
   return heldBy(undefined);

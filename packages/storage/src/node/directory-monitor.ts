@@ -115,7 +115,7 @@ export class DirectoryMonitor implements DirectoryLock {
       this.#check();
       if (this.#failure !== undefined) return;
       this.#schedule();
-      // A guest that is waiting for a slow start has not connected yet.
+      // A guest that is waiting out a slow startup has not connected yet.
       if (this.#hasLegacyGuest || this.#store === undefined) this.guestConnected();
       this.#repairing ??= this.#repair().finally(() => {
         this.#repairing = undefined;

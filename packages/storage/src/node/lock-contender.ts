@@ -43,7 +43,10 @@ export async function findRemoteHolder(contest: Contest): Promise<Held | undefin
   return await heldIfBeating(contest, lastMs, heartbeatTimeoutMs);
 }
 
-/** Refuses the lock unless the contender `name` has withdrawn or is proven dead. Removes a dead one's socket. */
+/**
+ * Refuses the lock unless the contender `name` has withdrawn or is proven dead. Removes the socket
+ * of a dead contender.
+ */
 export async function judgeContender(contest: Contest, name: string): Promise<Held | undefined> {
   const { directory, id, machine, evicts, system } = contest;
   const path = `${directory}/${name}`;

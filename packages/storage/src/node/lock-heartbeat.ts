@@ -94,7 +94,8 @@ export class LockHeartbeat {
       await files.rename(unfinished, this.#path);
     } catch (error) {
       if (!isNoSpace(error)) throw error;
-      // Overwrite the old record in place, or it would name a dead or seemingly frozen holder.
+      // Overwrite the old record in place, or it would still name a holder that is dead or looks
+      // frozen.
       const { size } = await files.lstat(this.#path);
       await files.writeFile(this.#path, text.padEnd(size), { flag: "r+" });
     }
@@ -103,8 +104,9 @@ export class LockHeartbeat {
 
 /**
  * Waits for a heartbeat until the holder has been silent for `timeoutMs`. Returns the name of the
- * holder's machine, or `undefined` if no heartbeat came. `lastMs` is the last other sign of life.
- * It and `nowMs` are file system times, which may differ from our clock.
+ * holder's machine, or `undefined` if no heartbeat came. `lastMs` is the time of the last sign of
+ * life other than a heartbeat. Both `lastMs` and `nowMs` are file system times, which may differ
+ * from our clock.
  */
 export async function awaitHeartbeat(
   lockDirectory: string,

@@ -110,7 +110,10 @@ export async function lockFreed(
 const reconnectMs = 50;
 const receivedCharsMax = 16_384;
 
-/** Returns `undefined` if closed without a response, as when either side is out of descriptors. */
+/**
+ * Returns `undefined` if the socket closes without a response, as when either side is out of
+ * descriptors.
+ */
 function awaitClose(socket: Socket, signal: AbortSignal): Promise<HolderExit | undefined> {
   socket.unref();
   socket.setEncoding("utf8");

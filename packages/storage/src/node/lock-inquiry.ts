@@ -15,7 +15,9 @@ export type OwnerStatus =
 export interface Inquiry {
   /** Whether to wait until the owner has either taken the lock or withdrawn. */
   readonly awaitsDecision: boolean;
-  /** Whether to ask a temporary holder to yield, and wait until it has. */
+  /**
+   * Whether to ask a short-lived holder, such as a CLI command, to yield, and wait until it has.
+   */
   readonly evicts: boolean;
 }
 
@@ -32,8 +34,9 @@ const silent: OwnerStatus = { kind: "alive", pid: undefined, saidHeld: false };
 /**
  * Asks the owner of a lock socket for its state. An owner that does not respond counts as alive.
  *
- * A closed connection proves nothing: libuv accepts and closes connections while its process is out of
- * descriptors. So we connect again. By then, an owner that withdrew is absent, and a dead one refuses.
+ * A closed connection proves nothing: libuv accepts and closes connections while its process is out
+ * of descriptors. So we connect again. By then, the socket of an owner that withdrew is gone, and
+ * that of a dead owner refuses the connection.
  */
 export async function askOwner(
   path: string,

@@ -10,7 +10,8 @@ import { NamedSocket, type SocketOptions } from "./named-socket.js";
  *     held          when it has the lock
  *     lost "TEXT"   before it closes, if the store is gone and its guests must stop too
  *
- * A temporary holder understands one request, `yield`. Versions before 0.3.0 know only the pid and `held`.
+ * A short-lived holder, such as a CLI command, understands one request, `yield`. Versions before
+ * 0.3.0 know only the pid and `held`.
  */
 
 const lockSocketName = /^[0-9a-f]{16}$/;
@@ -26,7 +27,7 @@ export async function listContenders(
 }
 
 export interface LockSocketOptions extends SocketOptions {
-  /** Makes this a temporary holder. Called when an engine is waiting for the lock. */
+  /** Marks the holder as short-lived. Called when an engine is waiting for the lock. */
   readonly onYield?: (() => void) | undefined;
 }
 

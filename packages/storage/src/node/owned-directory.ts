@@ -18,7 +18,7 @@ export interface DirectoryClaim {
   readonly directory?: DirectoryRef | undefined;
   /** Whether the directory must already hold a store. */
   readonly needsStore?: boolean | undefined;
-  /** Makes this a temporary holder, like a CLI command. Called when an engine wants the lock. */
+  /** Marks the holder as short-lived, like a CLI command. Called when an engine wants the lock. */
   readonly onYield?: (() => void) | undefined;
 }
 

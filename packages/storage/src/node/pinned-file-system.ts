@@ -12,7 +12,7 @@ import { type NodeFileHandle, nodeFileSystem, openNodeFile } from "./node-file-s
 import type { PinnedDirectory } from "./pinned-directory.js";
 import { replaceFileSync } from "./replace-file.js";
 
-/** Lists our names instead of `*`, in case the directory also holds the user's files. */
+/** Lists our own file names instead of `*`, in case the directory also holds the user's files. */
 const content = `# Written by d-engine. The log and the snapshots hold every key and value.
 /.gitignore*
 /.pending-join*
@@ -114,7 +114,10 @@ export class PinnedFileSystem implements Omit<FileSystem, "lock"> {
     return file;
   }
 
-  /** Breaks a hard link, or in-place log writes to a `cp -al` copy would change the original. */
+  /**
+   * Breaks a hard link. Otherwise, in-place log writes to a `cp -al` copy would change the
+   * original.
+   */
   async #unshare(path: string): Promise<void> {
     const copy = `${path}.tmp`;
     const directory = this.#directory;

@@ -50,7 +50,8 @@ export async function findingsOf(
     good: snapshots.good,
     damaged: snapshots.damaged.map(({ lastIncluded }) => lastIncluded),
   });
-  // A restored directory has all its data in a snapshot, and an empty log until its first start.
+  // A restored directory has all its data in a snapshot, and an empty log until it is first
+  // started.
   const mayLackSnapshot =
     found?.last.index === 0 && damages.some(({ path }) => path === contexts.snapshots.directory);
   const isInDoubt = hasConflict || root.isHalfReplaced || mayLackSnapshot;

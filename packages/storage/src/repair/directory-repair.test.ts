@@ -194,7 +194,7 @@ describe("an interrupted repair", () => {
     reset: (repair: DirectoryRepair) => repair.reset(),
   };
 
-  it("keeps the new files if moving them fails, so that the next start can finish", async () => {
+  it("keeps the new files if moving them fails, so that the next startup can finish the repair", async () => {
     const storage = new SimulatedStorage(1);
     await damagedBelowSnapshot(storage);
     const repair = await DirectoryRepair.open(storage.options());

@@ -260,7 +260,7 @@ export class DirectoryRepair {
     const others = [...this.#root.damages, ...snapshots.wrongKinds, ...log.wrongKinds]
       .map(({ path }) => path.slice(this.directory.length + 1))
       .filter((path) => path !== IDENTITY_NAME && !isExchangeName(path));
-    // Once the exchange is recorded, the next start needs these files to finish it.
+    // Once the exchange is recorded, the next startup needs these files to finish it.
     this.#ownsPrepared = false;
     await exchangeFiles(this.#options, { away: [...new Set([...data, ...others])], take, keptIn });
     return keptIn;
@@ -270,7 +270,9 @@ export class DirectoryRepair {
 /** The minimum value of `segmentBytes`. */
 const segmentBytesMin = 4096;
 
-/** `keptIn` names the files set aside by an interrupted reset that has just been finished. */
+/**
+ * `keptIn` is the directory of files set aside by an interrupted reset that has just been finished.
+ */
 function noData(directory: string, keptIn?: string): EngineError {
   const message =
     keptIn === undefined

@@ -26,7 +26,7 @@ export interface LogSurvey {
   readonly wrongKinds: readonly FileDamage[];
   /** Whether no valid batch follows the last damage. */
   readonly isEndLost: boolean;
-  /** Whether the log ends in an unacknowledged torn batch, which the next start discards. */
+  /** Whether the log ends in an unacknowledged torn batch, which the next startup discards. */
   readonly isTorn: boolean;
   /** The highest commit index in any valid batch. */
   readonly commitIndex: LogIndex;

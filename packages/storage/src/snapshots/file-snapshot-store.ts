@@ -95,7 +95,8 @@ export class FileSnapshotStore implements SnapshotStore {
 
   /**
    * Checks a complete snapshot against its checksum and its name. Rejects with `DATA_CORRUPTION`.
-   * The name matters because the log may be reset to it before the content is loaded.
+   * The name matters because the log may be reset to the position in it before the content is
+   * loaded.
    */
   async verify(lastIncluded: LogId): Promise<void> {
     const snapshot = await this.open(lastIncluded);

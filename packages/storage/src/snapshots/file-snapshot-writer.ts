@@ -175,7 +175,7 @@ export class FileSnapshotWriter implements SnapshotWriter {
     try {
       return await naming("writing", this.#target.path, task);
     } catch (error) {
-      // Report the original failure. Any leftovers are removed at the next start.
+      // Report the original failure. Any leftovers are removed at the next startup.
       if (!this.#hasEnded) await this.#discard().catch(() => undefined);
       throw error;
     }

@@ -46,7 +46,7 @@ describe("a crash at every operation", () => {
     expect(operations).toBeGreaterThan(10);
   });
 
-  it("keeps the retention count, or one more, while replacing the oldest snapshot", async () => {
+  it("keeps the configured number of snapshots, or one more, while replacing the oldest", async () => {
     await crashEverywhere({
       prepare: async (session) => {
         await session.persist({ entries: commandEntries(1, 31) });

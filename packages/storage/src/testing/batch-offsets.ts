@@ -5,7 +5,7 @@ import { getSegmentRecord } from "../format/records.js";
 
 /**
  * Returns the offsets of the valid batches in a segment, in order. With `ordinal`, returns only
- * that generation's batches, which is none if the file is a renamed spare that has not been used
+ * that generation's batches; there are none if the file is a renamed spare that has not been used
  * yet.
  */
 export function batchOffsets(content: Uint8Array, ordinal?: number): number[] {

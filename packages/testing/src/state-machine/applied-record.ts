@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from "node:util";
 /** The state and result that one node produced by applying one entry. */
 export interface AppliedState {
   readonly nodeId: number;
-  /** How many times the node has started. From the second start on, it replays its log. */
+  /** How many times the node has started. On every restart, it replays its log. */
   readonly start: number;
   readonly index: number;
   readonly fingerprint: string;
