@@ -17,7 +17,7 @@ it.each<{ name: string; says: readonly (string | RegExp)[] }>([
       'archive: "work of the second"',
       "the first wakes; held: false",
       /archive: refused "late work of the first" with token \d+/,
-      "the first is told: LOCK_LOST",
+      "the first holder gets LOCK_LOST",
     ],
   },
   {
@@ -37,7 +37,7 @@ it.each<{ name: string; says: readonly (string | RegExp)[] }>([
       "another comes: api-1 at http://10.0.0.7:8080, api-2 at http://10.0.0.8:8080",
       "a second later: api-1 at http://10.0.0.7:8080\n",
       "it has moved: api-1 at http://10.0.0.9:8080",
-      "and says goodbye: nobody",
+      "and deregisters: no instances",
     ],
   },
   {

@@ -18,7 +18,7 @@ try {
   const watching = (async () => {
     const text = new TextDecoder();
     for await (const leader of observe(engine.client(), "reports", { signal: done.signal })) {
-      console.log(leader === undefined ? "nobody leads" : `${text.decode(leader.value)} leads`);
+      console.log(leader === undefined ? "no leader" : `${text.decode(leader.value)} leads`);
     }
   })().catch((error) => {
     if (!done.signal.aborted) throw error;

@@ -40,7 +40,7 @@ try {
       archive.write("late work of the first", lock.token);
     },
     { ttlMs: 1_000 },
-  ).catch((error) => console.log(`the first is told: ${error.code}`));
+  ).catch((error) => console.log(`the first holder gets ${error.code}`));
 
   await withLock(other, "archive", async (lock) => {
     console.log("the second has the lock");

@@ -17,7 +17,7 @@ try {
   const show = async (/** @type {string} */ what) => {
     await changes.next();
     const urls = services.entries().map(([id, { url }]) => `${id} at ${url}`);
-    console.log(`${what}: ${urls.length === 0 ? "nobody" : urls.join(", ")}`);
+    console.log(`${what}: ${urls.length === 0 ? "no instances" : urls.join(", ")}`);
   };
 
   const first = await register(engine.client(), "api", "api-1", { url: "http://10.0.0.7:8080" });
@@ -33,7 +33,7 @@ try {
   await first.update({ url: "http://10.0.0.9:8080" });
   await show("it has moved");
   await first.close();
-  await show("and says goodbye");
+  await show("and deregisters");
   await changes.return?.();
   await services.close();
 } finally {

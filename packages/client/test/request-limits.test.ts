@@ -16,9 +16,9 @@ it("a node is not mistaken for a proxy, which would slow down large writes", asy
   await using server = await startGrpcServer({ node, listen, drainTimeoutMs: 0 });
   const channel = nodeChannel(server.address, options);
   onTestFinished(() => channel.close());
-  const headers = await new Promise<ReceivedHeaders>((greeted, ended) => {
+  const headers = await new Promise<ReceivedHeaders>((resolve, ended) => {
     const path = pathOf(session.SessionService.method.session);
-    channel.open({ path, greeted }, { received: () => undefined, ended });
+    channel.open({ path, greeted: resolve }, { received: () => undefined, ended });
   });
   expect(isProxied(headers)).toBe(false);
 });

@@ -253,7 +253,7 @@ describe("withLock", () => {
   });
 
   it.each([
-    { options: { timeoutMs: 0 }, what: "timeoutMs must lie above 0" },
+    { options: { timeoutMs: 0 }, what: "timeoutMs must be greater than 0" },
     { options: { ttlMs: 999 }, what: "ttlMs must be an integer from 1000 to 86400000" },
     { options: { ttlMs: 1_000.5 }, what: "ttlMs must be an integer" },
   ])("rejects an invalid option: $what", async ({ options, what }) => {

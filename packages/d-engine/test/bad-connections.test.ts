@@ -102,7 +102,7 @@ describe("resets", () => {
   ])("closes, logs and counts a connection that $name rapid resets", async ({ second }) => {
     const node = await start();
     const socket = await node.raw();
-    socket.greet();
+    socket.sendPreface();
     const ids = Array.from({ length: 3_000 }, (_, at) => 2 * at + 1);
     socket.send(
       ...ids.flatMap((id) => [frame(FRAME.HEADERS, 4, id, callHeaders(CHECK)), second(id)]),

@@ -142,7 +142,7 @@ describe("two of three members that lost their directories", () => {
     const starts = [1, 2].map((id) => trio.start(id, end.signal));
     const ended = Promise.allSettled(starts);
     const waits = (id: number) =>
-      trio.lines.some((line) => line.startsWith(`${id}: this node is empty, and waits`));
+      trio.lines.some((line) => line.startsWith(`${id}: this node has no data and is waiting`));
     await expect.poll(() => waits(1) && waits(2), { timeout: readyTimeoutMs }).toBe(true);
     const third = trio.of(3).client();
     expect(await third.getString("key-7", { consistency: "eventual" })).toBe("7");

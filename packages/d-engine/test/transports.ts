@@ -45,7 +45,7 @@ export class Caller {
     const raw = await RawSocket.open(address);
     onTestFinished(() => raw.close());
     if (version === "HTTP/2") {
-      raw.greet();
+      raw.sendPreface();
       // Use the largest flow-control windows, so that only the node's own limits throttle its
       // responses.
       raw.send(frame(FRAME.SETTINGS, 0, 0, Buffer.from("00047fffffff", "hex")));

@@ -111,7 +111,7 @@ export class RawSocket {
   }
 
   /** Sends the client's half of the HTTP/2 handshake, including the SETTINGS ack. */
-  greet(): void {
+  sendPreface(): void {
     this.send(PREFACE, frame(FRAME.SETTINGS, 0, 0), frame(FRAME.SETTINGS, 1, 0));
   }
 

@@ -1,7 +1,7 @@
 import { WorldClock } from "@d-engine/simulator";
 
 /**
- * A virtual clock for the code under test. Time stands still while code runs or promises settle,
+ * A virtual clock for the code under test. Time does not advance while code runs or promises settle,
  * and then jumps to the next scheduled event.
  */
 export class SimulatedClock extends WorldClock {

@@ -213,7 +213,7 @@ const made: readonly Mutation[] = [
     tests: [`${node}/clients/forwarding-client.test.ts`],
   },
   {
-    name: "forwarded-call-begins-its-time-anew",
+    name: "forwarded-call-restarts-its-deadline",
     breaks: "a forwarded call keeps its original deadline",
     file: `${node}/clients/forwarding-client.ts`,
     find: "timeoutMs: remainingMs",

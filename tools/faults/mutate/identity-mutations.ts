@@ -174,7 +174,7 @@ const directories: readonly Mutation[] = [
 /** Bugs in finding members whose address changed. */
 const addresses: readonly Mutation[] = [
   {
-    name: "whoever-answers-is-the-member",
+    name: "any-responder-is-the-member",
     breaks: "members are identified by id, not by address",
     file: `${node}/members/peer-admission.ts`,
     find: "if (expected !== undefined && expected !== peer.nodeId) {",

@@ -151,7 +151,7 @@ export function resolveConnectOptions(
     const value = resolved[name];
     if (Number.isSafeInteger(value) && Number(value) >= 1) return;
     if (value === Number.POSITIVE_INFINITY) return;
-    problems.push(`${name} must be an integer, 1 or more, or Infinity, got ${value}`);
+    problems.push(`${name} must be a positive integer, or Infinity, got ${value}`);
   };
   checkMs("timeoutMs");
   checkMs("readyTimeoutMs");

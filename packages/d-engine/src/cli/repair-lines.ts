@@ -5,7 +5,7 @@ export function reportLines(report: RepairReport): readonly string[] {
   const { damages, snapshots, readable, state, lost, commitIndex, hasFinished } = report;
   const { obstacles = [] } = report;
   const lines = [`data       ${report.dataDir}, ${ownerOf(report)}`];
-  if (hasFinished) lines.push("note       a repair that had been interrupted is finished now");
+  if (hasFinished) lines.push("note       an interrupted repair has now been completed");
   for (const { file, offset, what } of shortened(damages)) {
     const place = offset === undefined ? file : `${file} at byte ${offset}`;
     lines.push(`damaged    ${place}: ${what}`.replaceAll(`${report.dataDir}/`, ""));
@@ -51,8 +51,8 @@ export function recoveryOptions(report: RepairReport, dataDir: string): readonly
   if (blocked !== true) return remedyLines(report, dataDir);
   return [
     "",
-    "What is listed as blocked is not damage, but the node cannot start with it. Correct it, for example",
-    "by giving the user of the node write access, and run d-engine repair again.",
+    "The blocked items are not damaged, but they keep the node from starting. Fix them, for example",
+    "by giving the node's user write access, and run d-engine repair again.",
   ];
 }
 
@@ -60,7 +60,7 @@ function remedyLines(report: RepairReport, dataDir: string): readonly string[] {
   const directory = shellWord(dataDir);
   const repair = `  d-engine repair --data-dir ${directory}`;
   const salvage = [
-    "To make a new cluster of what is left:",
+    "To create a new cluster from the remaining data:",
     `${repair} --salvage backup`,
     "  d-engine snapshot restore backup --data-dir new-data",
   ];
@@ -70,14 +70,14 @@ function remedyLines(report: RepairReport, dataDir: string): readonly string[] {
     case "mend":
       return [
         "",
-        "Nothing is lost: what is damaged is not needed. To go on without it:",
+        "Nothing is lost: the damaged files are not needed. To continue without them:",
         `${repair} --apply`,
       ];
     case "goBack":
       return [
         "",
-        "No other member has what is lost. A backup may be newer: d-engine snapshot inspect FILE.",
-        "To go back to what is left, without keys that end with a lease, as a new cluster of one:",
+        "No other member has the lost entries. A backup may be newer: d-engine snapshot inspect FILE.",
+        "To restart from the remaining data as a new single-node cluster, without leased keys:",
         `${repair} --apply --accept-data-loss`,
       ];
     case "rejoin":
@@ -98,8 +98,8 @@ function remedyLines(report: RepairReport, dataDir: string): readonly string[] {
     case "nothingLeft":
       return [
         "",
-        "No state can be read. Restore a backup into another directory; or set everything aside, and",
-        "begin with nothing or join other members, if there are any:",
+        "No state can be read. Restore a backup into another directory. Or set all files aside, and",
+        "then start empty or join the other members, if there are any:",
         `${repair} --reset --accept-data-loss`,
       ];
   }
@@ -130,7 +130,7 @@ function rejoin(report: RepairReport, directory: string, repair: string): readon
       ]
     : [
         "As far as the log can be read, the other members have no quorum without this one, and may lack",
-        "what it has lost. It can join them again only if more voters were added later:",
+        "the entries that it has lost. It can rejoin them only if more voters were added later:",
       ];
   return [
     ...advice,

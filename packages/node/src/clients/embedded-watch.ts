@@ -245,7 +245,7 @@ interface Waiting {
 
 function checkFrom(revision: number | undefined): void {
   if (revision === undefined || (Number.isSafeInteger(revision) && revision >= 1)) return;
-  const message = `fromRevision must be an integer, 1 or more, got ${revision}`;
+  const message = `fromRevision must be a positive integer, got ${revision}`;
   throw new EngineError("INVALID_REQUEST", message);
 }
 

@@ -157,7 +157,7 @@ describe("claimMemberSlot", () => {
     outside.refuse = () => "wait a little";
     await clock.advance(60_000);
     expect(warned).toEqual([
-      expect.stringMatching(/^this node is empty, and waits .*wait a little/),
+      expect.stringMatching(/^this node has no data and is waiting .*wait a little/),
     ]);
     // Each attempt tries two endpoints.
     expect(asked.length).toBeGreaterThan(40);

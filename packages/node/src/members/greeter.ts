@@ -14,18 +14,18 @@ export function greeter(open: (address: string) => CallChannel | Promise<CallCha
   return async (address, request, headers) => {
     const channel = await open(address);
     return await new Promise((resolve) => {
-      let greeted = noHeaders;
+      let responseHeaders = noHeaders;
       const call = {
         path: greetPath,
         headers,
         timeoutMs: greetTimeoutMs,
         greeted: (received: ReceivedHeaders) => {
-          greeted = received;
+          responseHeaders = received;
         },
       };
       channel.ask(call, request, (answer) => {
         channel.close();
-        if (answer instanceof Uint8Array) resolve({ body: answer, headers: greeted });
+        if (answer instanceof Uint8Array) resolve({ body: answer, headers: responseHeaders });
         else resolve(whyNot(answer));
       });
     });

@@ -16,13 +16,13 @@ const member = (id: NodeId, more: Partial<Introduction> = {}): Introduction => {
 let clock: VirtualClock;
 /** The node that responds at each address. */
 let answering: Map<string, Introduction>;
-let greeted: string[];
+let contacted: string[];
 let found: string[];
 let search: MemberSearch;
 beforeEach(() => {
   clock = new VirtualClock();
   answering = new Map();
-  greeted = [];
+  contacted = [];
   found = [];
   search = new MemberSearch({
     identity: {
@@ -37,7 +37,7 @@ beforeEach(() => {
     directory: { lastApplied: 9 as LogIndex, instanceOf: instance },
     starts: new IncarnationTracker(undefined),
     greet: async (address) => {
-      greeted.push(address);
+      contacted.push(address);
       const from = answering.get(address);
       if (from === undefined) return "no answer";
       const known = { standing: "known", reason: "", knownAs: undefined, mustJoin: false } as const;
@@ -58,13 +58,13 @@ describe("MemberSearch", () => {
     search.begin();
     search.begin();
     await clock.advance(249);
-    expect(greeted).toEqual([]);
+    expect(contacted).toEqual([]);
     await clock.advance(1);
-    expect(greeted).toEqual(["b:1", "c:1", "any:1"]);
+    expect(contacted).toEqual(["b:1", "c:1", "any:1"]);
     expect(found).toEqual(["2@b:1", "3@c:2"]);
     search.begin();
     await clock.advance(250);
-    expect(greeted).toHaveLength(6);
+    expect(contacted).toHaveLength(6);
   });
 
   it.each([
@@ -75,7 +75,7 @@ describe("MemberSearch", () => {
     answering.set("b:1", from);
     search.begin();
     await clock.advance(1_000);
-    expect(greeted).toContain("b:1");
+    expect(contacted).toContain("b:1");
     expect(found).toEqual([]);
   });
 
@@ -83,12 +83,12 @@ describe("MemberSearch", () => {
     answering.set("any:1", member(three));
     void search.greetNew([{ id: two, address: "B:1", status: "active" }]);
     await clock.advance(1_000);
-    expect(greeted).toEqual(["c:1", "any:1", "c:1", "c:1", "c:1", "c:1"]);
+    expect(contacted).toEqual(["c:1", "any:1", "c:1", "c:1", "c:1", "c:1"]);
     answering.set("c:1", member(three));
     await clock.advance(250);
     expect(found.at(-1)).toBe("3@c:1");
     await clock.advance(10_000);
-    expect(greeted).toHaveLength(7);
+    expect(contacted).toHaveLength(7);
   });
 
   it("finds members that have swapped addresses at startup", async () => {
@@ -105,10 +105,10 @@ describe("MemberSearch", () => {
     const known = [{ id: two, address: "b:1", status: "active" as const }];
     void search.greetNew(known);
     await clock.advance(60_000);
-    expect(greeted).toHaveLength(2 * 21);
+    expect(contacted).toHaveLength(2 * 21);
     void search.greetNew(known);
     search.close();
     await clock.advance(60_000);
-    expect(greeted).toHaveLength(2 * 22);
+    expect(contacted).toHaveLength(2 * 22);
   });
 });

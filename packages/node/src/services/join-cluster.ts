@@ -250,7 +250,7 @@ function toBeAdded({ id, address, status }: Joiner): EngineError {
 function refuseRemoved(id: NodeId, removedAt: LogIndex | undefined): void {
   if (removedAt === undefined) return;
   throw refused(
-    `this directory of node ${id} was removed from the cluster by log entry ${removedAt}; ` +
+    `node ${id} with this data directory was removed from the cluster by log entry ${removedAt}; ` +
       "start the node again on an empty directory",
   );
 }

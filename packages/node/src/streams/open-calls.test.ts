@@ -22,7 +22,7 @@ describe("OpenCalls", () => {
     const [first] = [begin(), begin()];
     expect(begin().told).toEqual([expect.stringMatching(/^ended: 2 sessions .*sessionsMax/)]);
     first?.over();
-    expect(begin().told).toEqual(["greeted"]);
+    expect(begin().told).toEqual(["headers"]);
   });
 
   it("ends server streams, drains operation streams and rejects new calls on shutdown", () => {
@@ -35,9 +35,9 @@ describe("OpenCalls", () => {
     const reader = begin();
     calls.close();
     expect(draining).toBe(true);
-    expect(operations.told).toEqual(["greeted"]);
+    expect(operations.told).toEqual(["headers"]);
     const goodbye = expect.stringMatching(/^ended: this node is shutting down/);
-    expect(reader.told).toEqual(["greeted", goodbye]);
+    expect(reader.told).toEqual(["headers", goodbye]);
     expect(begin().told).toEqual([goodbye]);
   });
 

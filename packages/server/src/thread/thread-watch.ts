@@ -38,7 +38,7 @@ export class ThreadWatch implements Watch {
     spanOf(selection); // throws if the selection is invalid
     const { fromRevision = 1 } = rest;
     if (!Number.isSafeInteger(fromRevision) || fromRevision < 1) {
-      const message = `fromRevision must be an integer, 1 or more, got ${fromRevision}`;
+      const message = `fromRevision must be a positive integer, got ${fromRevision}`;
       throw new EngineError("INVALID_REQUEST", message);
     }
     this.#setup = setup;

@@ -48,7 +48,7 @@ export class ResponseBudget {
     // A client with nothing unread always gets its response, however slow other clients are.
     if (unread > 0 && !answers.hasRoom) {
       metrics.unreadAnswers += 1;
-      throw refused(unread, `${answers.bytes} on all connections together`);
+      throw refused(unread, `${answers.bytes} in total across all connections`);
     }
     const reader = answers.open(() => call.cutOff());
     reader.unread(answerBytes);

@@ -158,7 +158,7 @@ function verdictOf({ name }: MethodRow, { status, details, messages }: Outcome):
 /** etcd's API has its own codes, and its locks and elections report errors by text alone. */
 const unauthenticated = /UNAUTHENTICATED|user name is empty|invalid auth token/;
 const denied = /PERMISSION_DENIED|permission denied/;
-const notAMember = /is not a recorded member|is no member yet/;
+const notAMember = /is not a recorded member|is not a member yet/;
 const anyRefusal = new RegExp(`${unauthenticated.source}|${denied.source}`);
 
 function refusalFor({ right }: MethodRow, level: Level): RegExp {

@@ -297,7 +297,7 @@ export const ENTRY_FAULTS: readonly StoredFault[] = [true, false].flatMap((isCom
     {
       name: "malformed system command",
       payload: command(0xa2, 0x06, 0x7f),
-      what: /system command is malformed/,
+      what: /malformed system command/,
     },
     {
       name: "impossible membership change",
@@ -334,13 +334,13 @@ export const SNAPSHOT_FAULTS: readonly StoredFault[] = (
     },
     {
       name: "a snapshot without a voter",
-      what: /none of its members is a voter/,
+      what: /its configuration has no voters/,
       remedy: "mend",
       cause: withMembers({ members: [{ id: nodeId(1), address: "a:1", status: "readOnly" }] }),
     },
     {
       name: "a snapshot whose membership is from a later entry",
-      what: /members are those of entry 90/,
+      what: /configuration is from entry 90/,
       remedy: "mend",
       cause: withMembers({ logId: { index: 90, term: 2 } as LogId }),
     },

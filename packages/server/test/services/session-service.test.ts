@@ -294,7 +294,7 @@ describe("session limits", () => {
     const { stream } = await open();
     stream.send(message(put(1, "k", "v")));
     stream.send(message(put(1, "k", "w")));
-    expect(await stream.next()).toMatch(/^INVALID_ARGUMENT: .*operation 1 is unanswered/);
+    expect(await stream.next()).toMatch(/^INVALID_ARGUMENT: .*operation id 1 is already in use/);
   });
 
   it("rejects sessions beyond the limit until one ends", async () => {

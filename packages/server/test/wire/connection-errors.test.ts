@@ -79,7 +79,7 @@ describe("an exception while serving a connection", () => {
     const { test, socket, ports, logged } = await start(serve);
     if (typeof bytes === "string") socket.send(Buffer.from(bytes));
     else {
-      socket.greet();
+      socket.sendPreface();
       socket.send(...bytes);
     }
     await socket.closed;
@@ -96,7 +96,7 @@ it("stops reading a stream's requests while its responses go unread", async () =
     call.send(putKV);
   };
   const { socket } = await start((call) => ({ ...quiet, received: echo(call) }));
-  socket.greet();
+  socket.sendPreface();
   const requests = Array.from({ length: 10 }, () => data(Buffer.alloc(15_000)));
   socket.send(open(), ...requests, frame(FRAME.PING, 0, 0, Buffer.alloc(8)));
   await socket.next(frame(FRAME.PING, 1, 0, Buffer.alloc(8)));

@@ -51,7 +51,7 @@ describe("connections", () => {
     const { raw } = await serve({ connectionsMax: 2 });
     expect((await raw.unary(WRITE, putKV)).status).toBe("OK");
     const second = await rawSocket();
-    second.greet();
+    second.sendPreface();
     await expect.poll(() => ports.clients.metrics().open).toBe(2);
     const third = await rawSocket();
     await third.closed;
@@ -85,7 +85,7 @@ describe("connections", () => {
     impolite.send(Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", "latin1"));
     impolite.send(frame(FRAME.SETTINGS, 0, 0));
     const polite = await rawSocket();
-    polite.greet();
+    polite.sendPreface();
     await Promise.all([silent.closed, half.closed, impolite.closed]);
     expect(ports.metrics.handshakes).toBe(3);
     expect(polite.socket.destroyed).toBe(false);
@@ -102,7 +102,7 @@ describe("connections", () => {
   it("closes unresponsive connections after keepaliveTimeoutMs", async () => {
     await serve({ keepaliveIntervalMs: 50, keepaliveTimeoutMs: 100 });
     const dead = await rawSocket();
-    dead.greet();
+    dead.sendPreface();
     await dead.closed;
     await expect.poll(() => ports.clients.metrics().open).toBe(0);
   });
@@ -132,7 +132,7 @@ describe("calls on one connection", () => {
       Array.from({ length: 4 }, () => "DEADLINE_EXCEEDED"),
     );
     const rude = await rawSocket();
-    rude.greet();
+    rude.sendPreface();
     for (const stream of [1, 3, 5, 7, 9]) {
       rude.send(frame(FRAME.HEADERS, 4, stream, callHeaders(READ)));
     }
@@ -155,7 +155,7 @@ describe("calls on one connection", () => {
   it("resets a call whose request is still incomplete after slowRequestMs", async () => {
     const { raw } = await serve({ slowRequestMs: 150 });
     const slow = await rawSocket();
-    slow.greet();
+    slow.sendPreface();
     slow.send(frame(FRAME.HEADERS, 4, 1, callHeaders(WRITE)));
     slow.send(frame(FRAME.DATA, 0, 1, grpcFrame(putKV.subarray(0, 4), 0, putKV.length)));
     // ENHANCE_YOUR_CALM signals that the call had no effect.
@@ -177,7 +177,7 @@ describe("slow readers", () => {
     const { shared, raw } = await serve({ slowReaderMs: 200 });
     shared.data.set("k", largeValue);
     const slow = await rawSocket();
-    slow.greet();
+    slow.sendPreface();
     slow.send(frame(FRAME.HEADERS, 4, 1, callHeaders(READ)));
     slow.send(frame(FRAME.DATA, 1, 1, grpcFrame(readK)));
     // The 64 KiB window is never extended. CANCEL signals that the call's outcome is unknown.
@@ -192,7 +192,7 @@ describe("slow readers", () => {
     shared.data.set("k", largeValue);
     const slow = await rawSocket();
     const most = Buffer.from([0x7f, 0xff, 0xff, 0xff]);
-    slow.greet();
+    slow.sendPreface();
     slow.send(frame(FRAME.SETTINGS, 0, 0, Buffer.concat([Buffer.from([0, 4]), most])));
     slow.send(frame(FRAME.WINDOW_UPDATE, 0, 0, Buffer.from([0x7f, 0, 0, 0])));
     await expect.poll(() => slow.received.length).toBeGreaterThan(0);
@@ -211,7 +211,7 @@ describe("slow readers", () => {
     const { shared, raw } = await serve({ unsentBytesMax: 3 * 1024 * 1024 });
     shared.data.set("k", largeValue);
     const slow = await rawSocket();
-    slow.greet();
+    slow.sendPreface();
     for (const stream of [1, 3, 5, 7]) {
       slow.send(frame(FRAME.HEADERS, 4, stream, callHeaders(READ)));
       slow.send(frame(FRAME.DATA, 1, stream, grpcFrame(readK)));
@@ -227,7 +227,7 @@ describe("unread responses across all connections", () => {
     shared.data.set("k", Buffer.alloc(1024 * 1024, 1));
     for (let at = 0; at < 5; at += 1) {
       const slow = await rawSocket();
-      slow.greet();
+      slow.sendPreface();
       slow.send(frame(FRAME.HEADERS, 4, 1, callHeaders(READ)));
       slow.send(frame(FRAME.DATA, 1, 1, grpcFrame(readK)));
     }
@@ -245,7 +245,7 @@ describe("pings", () => {
   it("closes an otherwise idle connection that exceeds idlePingsMax", async () => {
     const { raw } = await serve({ idlePingsMax: 20, slowReaderMs: 50 });
     const flood = await rawSocket();
-    flood.greet();
+    flood.sendPreface();
     const ping = frame(FRAME.PING, 0, 0, Buffer.alloc(8));
     const pong = frame(FRAME.PING, 1, 0, Buffer.alloc(8));
     let pings = 0;

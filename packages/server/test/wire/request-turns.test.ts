@@ -50,7 +50,7 @@ async function slowPort() {
     const at = connections.length;
     const socket = await RawSocket.open(`127.0.0.1:${(server.address() as AddressInfo).port}`);
     onTestFinished(() => socket.close());
-    socket.greet();
+    socket.sendPreface();
     await expect.poll(() => connections[at]?.settingsAcked).toBe(true);
     let sent = 0;
     const request = () => {

@@ -143,7 +143,7 @@ describe("bytes that are not valid HTTP/2", () => {
 describe("streams that are opened and immediately reset", () => {
   it("closes a connection that floods resets", async () => {
     const socket = await RawSocket.open(address);
-    socket.greet();
+    socket.sendPreface();
     for (let stream = 1; stream < 20_000 && !socket.socket.destroyed; stream += 2) {
       const cancel = frame(FRAME.RST_STREAM, 0, stream, Buffer.from([0, 0, 0, 8]));
       socket.send(frame(FRAME.HEADERS, 4, stream, callHeaders(READ)), cancel);

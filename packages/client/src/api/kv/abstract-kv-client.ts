@@ -180,7 +180,7 @@ export abstract class AbstractKvClient implements EngineClient, KvPort, WritePor
   async compact(revision: number, options?: CallOptions): Promise<void> {
     checkCompact(options);
     if (!Number.isSafeInteger(revision) || revision < 1) {
-      const what = `revision must be an integer, 1 or more, got ${revision}`;
+      const what = `revision must be a positive integer, got ${revision}`;
       throw new EngineError("INVALID_REQUEST", what);
     }
     await this.execute({ kind: "compact", revision }, options);
@@ -190,7 +190,7 @@ export abstract class AbstractKvClient implements EngineClient, KvPort, WritePor
     checkGrantLease(options);
     const { id = 0, keepAlive = true, ...bounds } = options ?? {};
     if (!Number.isSafeInteger(ttlMs) || ttlMs < 1) {
-      const what = `ttlMs must be an integer, 1 or more, got ${ttlMs}`;
+      const what = `ttlMs must be a positive integer, got ${ttlMs}`;
       throw new EngineError("INVALID_REQUEST", what);
     }
     if (this.#leases.size >= leasesMax) {

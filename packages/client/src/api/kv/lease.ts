@@ -261,7 +261,7 @@ export async function timeToLive(
   checkTimeToLive(given);
   const { keys = false, ...options } = given ?? {};
   if (!Number.isSafeInteger(id) || id < 1) {
-    const what = `lease id must be an integer, 1 or more, got ${id}`;
+    const what = `lease id must be a positive integer, got ${id}`;
     throw new EngineError("INVALID_REQUEST", what);
   }
   const result = await port.query({ kind: "leaseTimeToLive", id, keys }, options);

@@ -132,7 +132,7 @@ function notNegative(given: unknown, name: string): number {
 function atLeastOne(given: number | undefined, name: string): number {
   if (given === undefined) return 0;
   if (Number.isSafeInteger(given) && given >= 1) return given;
-  throw new EngineError("INVALID_REQUEST", `${name} must be an integer, 1 or more, got ${given}`);
+  throw new EngineError("INVALID_REQUEST", `${name} must be a positive integer, got ${given}`);
 }
 
 /**

@@ -7,7 +7,7 @@ import type { Lease } from "./lease.js";
  */
 export function checkTtl(ttlMs: number | undefined): number | undefined {
   if (ttlMs === undefined || (Number.isSafeInteger(ttlMs) && ttlMs >= 1)) return ttlMs;
-  throw new EngineError("INVALID_REQUEST", `ttlMs must be an integer, 1 or more, got ${ttlMs}`);
+  throw new EngineError("INVALID_REQUEST", `ttlMs must be a positive integer, got ${ttlMs}`);
 }
 
 /**

@@ -129,6 +129,6 @@ function checkFrom(revision: number | undefined): void {
   if (revision === undefined || (Number.isSafeInteger(revision) && revision >= 1)) return;
   throw new EngineError(
     "INVALID_REQUEST",
-    `fromRevision must be an integer, 1 or more, got ${revision}`,
+    `fromRevision must be a positive integer, got ${revision}`,
   );
 }

@@ -14,7 +14,7 @@ export class RecordedCall extends CarriedCall {
   readonly taken: (() => void)[] = [];
 
   greet(): void {
-    this.told.push("greeted");
+    this.told.push("headers");
   }
 
   setPaused(): void {
