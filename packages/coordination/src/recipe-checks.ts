@@ -1,6 +1,6 @@
 import { checkOf, isText } from "@d-engine/client/internal";
 
-/** Checks the client argument of a recipe. */
+/** Validates the `client` argument of a coordination recipe. */
 export const isClient = checkOf("a client from engine.client() or connect()", (value) => {
   return typeof value === "object" && value !== null && "txn" in value;
 });
@@ -14,5 +14,5 @@ export const isCheck = checkOf("a function, or a schema with parse", (value) => 
   return typeof value === "function" || (typeof value === "object" && value !== null);
 });
 
-/** Checks for the first two arguments of most recipes. */
+/** Validators for `client` and `name`, the first two arguments of most coordination recipes. */
 export const recipeChecks = { client: isClient, name: isText } as const;

@@ -1,15 +1,15 @@
 import { EngineError } from "@d-engine/core";
 
-/** Prefix of all recipe keys, which keeps them apart from application keys. */
+/** Prefix of all coordination keys, which keeps them apart from application keys. */
 export const recipesRoot = "_coordination/";
 
-/** Leaves enough of the maximum key length for the suffix that a recipe appends. */
+/** Leaves room within the maximum key length for the suffix that is appended to the name. */
 const nameCharsMax = 400;
 
 /**
- * Returns the key prefix of one named recipe, `_coordination/KIND/NAME/`. No prefix is a prefix of
- * another, because every character of the name except letters, digits and `-_.!~*'()` is escaped,
- * including slashes.
+ * Returns the key prefix of a named lock, election or other recipe: `_coordination/KIND/NAME/`.
+ * These prefixes never nest, because every character of the name except letters, digits and
+ * `-_.!~*'()` is escaped, including slashes.
  *
  * @throws EngineError `INVALID_REQUEST` if the name is empty, too long, or not valid Unicode
  */

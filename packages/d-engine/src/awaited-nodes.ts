@@ -5,8 +5,8 @@ type Node = Pick<Driver<unknown>, "isIdle" | "settled" | "closed">;
 const nodes = new Map<Node, Pick<ProcessRef, "during">>();
 
 /**
- * Keeps the process alive until the pending calls of `node` settle; its timers and files do not.
- * The check runs only on `beforeExit`, so it adds no cost per call.
+ * Keeps the process alive until the pending calls on `node` settle, because the node's timers and
+ * files do not keep it alive. The check runs only on `beforeExit`, so it adds no cost per call.
  */
 export function keepWhileAwaited(node: Node, keepAlive: Pick<ProcessRef, "during">): void {
   if (nodes.size === 0) process.on("beforeExit", keepAwaited);

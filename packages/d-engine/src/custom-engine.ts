@@ -91,8 +91,8 @@ export class CustomEngine<Result> extends EngineHandle<Result> {
   }
 
   /**
-   * Waits until the state machine is as fresh as `consistency` requires, calls `serve` once,
-   * synchronously, and resolves to its result.
+   * Waits until the state machine is as up to date as `consistency` requires, then calls `serve`
+   * synchronously, exactly once, and resolves to its result.
    *
    * @example
    * const total = await engine.read(() => counter.total, { consistency: "linearizable" });

@@ -253,7 +253,8 @@ export class EmbeddedEngine extends EngineHandle<WriteOutcome> {
    */
   override async close(): Promise<void> {
     await this.#admin?.close();
-    // Close the local socket before releasing the directory. The next host serves its callers.
+    // Close the local socket before releasing the directory. Its clients reconnect to the next host
+    // process.
     await this.#localPort?.close(this.state === "running");
     await super.close();
     await this.#closePorts();
@@ -295,7 +296,7 @@ function keptAlive<T extends object>(target: T, keepAlive: ProcessRef): T {
       if (call === undefined) {
         call = (...args) => {
           const result: unknown = Reflect.apply(value, target, args);
-          // A stream is its own iterator.
+          // A stream returns itself as its iterator, so return the proxy instead.
           return result === target ? proxy : during(result, keepAlive);
         };
         kept.set(value, call);

@@ -49,7 +49,7 @@ export abstract class EngineHandle<Result> implements AsyncDisposable {
 
   /**
    * Resolves when there is a leader. On a node that replaces a lost member, it also waits until the
-   * node can vote; do not restart any other node before then.
+   * node can vote; do not restart any other node until it resolves.
    *
    * @throws EngineError `CLUSTER_UNAVAILABLE` after `timeoutMs`, `CLOSED` if the engine stops
    * @example
@@ -65,7 +65,7 @@ export abstract class EngineHandle<Result> implements AsyncDisposable {
 
   /**
    * Waits for a sole voter to elect itself, which takes one or two disk writes. Does not throw if
-   * the disk rejects them (local reads still work) or if the engine stops (`closed` reports why).
+   * those writes fail (local reads still work) or if the engine stops (`closed` reports why).
    */
   protected async elected(electionTimeoutMs: number): Promise<void> {
     await this.waitReady({ timeoutMs: electionTimeoutMs }).catch((error: unknown) => {

@@ -65,7 +65,10 @@ export interface ResolvedPort {
   readonly nodeId: number;
   readonly listen: string | undefined;
   readonly address: string;
-  /** Where others reach the node; `undefined` if it is not listening on a dialable address. */
+  /**
+   * The address at which others reach the node, or `undefined` if it is not listening on a dialable
+   * address.
+   */
   readonly reachedAt: string | undefined;
   /** The address advertised to clients; `undefined` means the listen address. */
   readonly advertise: string | undefined;
@@ -106,9 +109,10 @@ function isDialable(listen: string): boolean {
 }
 
 /**
- * With a pattern there are no per-machine settings, and a host name may resolve to 127.0.1.1
- * locally or not yet at all, so listen on all interfaces. The node advertises its address in the
- * pattern, which is extrapolated for nodes added later.
+ * Resolves addresses when `initialCluster` is a pattern. There are then no per-machine settings,
+ * and the node's host name may resolve to 127.0.1.1 locally or may not resolve yet, so the node
+ * listens on all interfaces. It advertises its address from the pattern, which is extrapolated for
+ * nodes added later.
  */
 function portInPattern(config: Surroundings, nodeId: number, pattern: string): ResolvedPort {
   const own = addressInPattern(pattern, nodeId);
@@ -160,7 +164,7 @@ export async function openAdminPort(
 /** The default console level, which reveals no more than the unauthenticated `/metrics`. */
 export const CONSOLE_DEFAULT: ConsoleLevel = "status";
 
-/** Opens a started node's port for clients and peers. */
+/** Starts listening for clients and peers on behalf of a running node. */
 export async function openPort(
   { node, attempts, peers, security, instances, founding, ports }: StartedKvNode,
   listen: string,

@@ -14,17 +14,17 @@ export interface WaitReadyOptions {
    * @defaultValue 30000
    */
   readonly timeoutMs?: number;
-  /** Aborting rejects with `signal.reason`. */
+  /** Cancels the wait, which then rejects with `signal.reason`. */
   readonly signal?: AbortSignal;
 }
 
 const checkWaitReady = declareOptions<WaitReadyOptions>("waitReady", CALL_CHECKS);
 
-/** Explains in a timeout error why the node is not ready. */
+/** Callbacks that explain, for a timeout error, why the node is not ready. */
 export interface NotReadyReasons {
   /** Describes what prevents the node from participating in its cluster, if anything. */
   readonly waitsFor?: (() => string | undefined) | undefined;
-  /** Whether a leader exists but this node has yet to become a voter that the cluster needs. */
+  /** Whether a leader exists but this node, whose vote the cluster needs, is not a voter yet. */
   readonly awaitsVote: () => boolean;
 }
 

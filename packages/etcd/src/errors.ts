@@ -105,7 +105,7 @@ export function toEtcdError(error: unknown): unknown {
 
 /**
  * Like `toEtcdError`, for calls that etcd serves through an internal client, which keeps an error's
- * text but loses its status. `UNAVAILABLE` is preserved so that clients try another member.
+ * text but loses its status code. `UNAVAILABLE` is preserved so that clients try another member.
  */
 export function toEtcdTextError(error: unknown): unknown {
   const told = toEtcdError(error);

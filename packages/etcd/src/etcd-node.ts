@@ -92,8 +92,9 @@ export class EtcdNode {
   }
 
   /**
-   * Resolves once the store is at revision 1 or later, as etcd's always is. Returns `undefined` if
-   * there is nothing to wait for. The first call to any member initializes the store.
+   * Resolves once the store is at revision 1 or later, since etcd's revisions start at 1. Returns
+   * `undefined` if there is nothing to wait for. The first call to any member initializes the
+   * store.
    */
   begun({ caller, headers = ownCall.headers }: Requester): Promise<unknown> | undefined {
     if (!this.#mustBeginFor(caller)) return undefined;
@@ -126,8 +127,8 @@ export class EtcdNode {
 
   /**
    * Applies a command and resolves with the result of `finish`. `finish` runs in the event-loop
-   * iteration that applies the command, so the store shows the state right after it and the latest
-   * events hold the previous values. The node takes ownership of `command`.
+   * iteration that applies the command, so it sees the state right after the command, and the
+   * latest events hold the previous values. The node takes ownership of `command`.
    */
   write<T>(
     command: Uint8Array,
@@ -184,7 +185,7 @@ const ownCall: UnaryRequest = {
   timeoutMs: undefined,
 };
 
-/** The same limit as etcd's. */
+/** Maximum request size, the same as in etcd. */
 const requestBytesMax = 1.5 * 1024 * 1024;
 
 /** Builds the response to an applied write. A failure here must not look like a rejection. */
@@ -199,7 +200,7 @@ export async function finishResponse(answering: PendingResponse): Promise<Uint8A
   }
 }
 
-/** The error for a write that was applied when the caller may no longer read its results. */
+/** The error for a write that was applied after the caller lost permission to read its results. */
 export function readRevokedError(): EngineError {
   const message = "read permission for the keys was revoked during the write";
   return new EngineError("OUTCOME_UNKNOWN", message);

@@ -9,13 +9,14 @@ interface Method<Request extends DescMessage, Response extends DescMessage> {
   readonly output: Response;
 }
 
-/** The original call. Internal calls use its permissions and are canceled with it. */
+/** The client's original call. Internal calls use its permissions and are canceled with it. */
 export type OnBehalf = Pick<ServedRequest, "caller" | "authority" | "headers"> &
   Pick<UnaryRequest, "signal">;
 
 /**
- * Calls one of this node's own services on behalf of a service built on it, and rejects with the
- * same errors. Each call gets the node's request timeout, regardless of the caller's deadline.
+ * Calls one of this node's own services from a higher-level service such as Lock, and rejects with
+ * the called service's errors. Each call gets the node's request timeout, regardless of the
+ * caller's deadline.
  */
 export type InternalCall = <Request extends DescMessage, Response extends DescMessage>(
   method: Method<Request, Response>,

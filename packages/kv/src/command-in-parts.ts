@@ -25,7 +25,7 @@ import type { WriteOutcome } from "./write-outcome.js";
 export class CommandInParts {
   /** The state before the command. */
   readonly view: KvView<IndexedState>;
-  /** Statistics of the previous state that the view does not track. */
+  /** Statistics for the state before the command, which the view does not track. */
   readonly bytes: number;
   readonly leases: number;
   readonly #parts: InParts<WriteOutcome>;

@@ -21,8 +21,9 @@ import { type InParts, runToCompletion } from "./parts.js";
 import type { WriteOutcome, WriteRefusal } from "./write-outcome.js";
 
 /**
- * Executes a committed command. Its timestamp advances the machine's clock first. A retry within a
- * session returns the original outcome without executing again (rule: exactly-once-sessions).
+ * Executes a committed command. Its timestamp advances the state machine's clock first. A retry
+ * within a session returns the original outcome without executing again
+ * (rule: exactly-once-sessions).
  */
 export function execute(store: KvStore, command: WriteCommand, index: LogIndex): WriteOutcome {
   if (mayBeLarge(command)) return runToCompletion(executeInParts(store, command));
@@ -96,8 +97,9 @@ function recorded(store: KvStore, { mark }: WriteCommand, outcome: WriteOutcome)
 
 /**
  * Returns the writer's permissions in the current state, or `undefined` if unrestricted. They were
- * checked at proposal but may have been revoked since. etcd rejects and retries every command
- * admitted at an older auth revision; rechecking rejects only those that are no longer allowed.
+ * checked when the command was proposed, but may have been revoked since. etcd rejects and retries
+ * every command admitted at an older auth revision, whereas this recheck rejects only commands that
+ * are no longer allowed.
  */
 function accessFor(store: KvStore, command: WriteCommand): Access | WriteRefusal | undefined {
   const { auth } = store;

@@ -18,7 +18,7 @@ export interface KvScan {
 }
 
 /**
- * Read access to a key-value state, independent of the state machine, so that other state machines
+ * Read access to a key-value state. It is independent of the state machine, so other state machines
  * can offer it too. All calls are synchronous and see the state between commands, never during one.
  * Values are views into the state: copy them before passing them to code that may modify them.
  */
@@ -29,9 +29,9 @@ export interface KvReader {
   /** Returns the values of `keys` in order, all from one revision. */
   getMulti(keys: readonly Uint8Array[]): (Uint8Array | undefined)[];
   /**
-   * Returns the keys with `prefix` (empty for all keys) in byte order: at most `limit` (default:
-   * all), starting after the key `after` (default: at the first). To page through a consistent
-   * state, scan a view.
+   * Returns the keys with `prefix` (empty for all keys) in byte order. Returns at most `limit` keys
+   * (default: all), starting after the key `after` (default: from the beginning). To paginate over
+   * a consistent state, scan a snapshot view.
    */
   scanPrefix(prefix: Uint8Array, limit?: number, after?: Uint8Array): KvScan;
 }

@@ -47,9 +47,9 @@ import type { WriteOutcome, WriteRefusal } from "./write-outcome.js";
  * the same state and outcomes on every node. It uses no clock, randomness or locale. Its limits
  * affect only `validate`, so differently configured nodes still apply commands identically.
  *
- * The revision increases by exactly one for each command that changes a key. A put always does; a
- * failed compare-and-swap, a delete of a missing key, a lease grant and a skipped entry do not.
- * Each revision's changes are kept until they are compacted.
+ * The revision increases by exactly one for each command that changes a key. A put always counts as
+ * a change; a failed compare-and-swap, a delete of a missing key, a lease grant and a skipped entry
+ * do not. Each revision's changes are kept until they are compacted.
  *
  * Cluster time comes only from command timestamps, and the store never expires a lease or compacts
  * on its own: the leader polls `expiredAt` and `compactionDue` and proposes the commands.
@@ -137,7 +137,10 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
     return this.#store.history.oldestRevision;
   }
 
-  /** The oldest revision with events to visit: `oldestRevision` + 1 if restored without history. */
+  /**
+   * The oldest revision whose events are available. After restoring a snapshot without history,
+   * this is `oldestRevision` + 1.
+   */
   get oldestEventRevision(): number {
     return this.#store.history.wholeSince;
   }
@@ -203,8 +206,8 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
   /**
    * Executes a committed command. If the state does not allow it (a missing lease, for example),
    * the outcome has a `refusal`. Two errors stop the node and leave the state unchanged:
-   * `InvariantViolation` for an out-of-order index, which is a bug, and `DATA_CORRUPTION` for bytes
-   * that the disk or network must have altered since validation.
+   * `InvariantViolation` for an out-of-order index, which is a bug, and `DATA_CORRUPTION` for an
+   * invalid command, which the disk or network must have corrupted after it was validated.
    */
   apply(index: LogIndex, bytes: Uint8Array): WriteOutcome {
     this.#checkNextIndex(index);
@@ -340,7 +343,7 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
   }
 
   /**
-   * Returns an immutable view, which takes microseconds. See `OrderedIndex` for the cost to later
+   * Returns an immutable snapshot view in microseconds. See `OrderedIndex` for the cost to later
    * writes.
    */
   view(): KvView<IndexedState> {
@@ -373,7 +376,8 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
   }
 
   /**
-   * The records that reads see. While a command is partly applied, these are the records before it.
+   * The records that reads see. While a command is partly applied, these are the records from
+   * before that command.
    */
   get #records(): RecordSource {
     return this.#inProgress === undefined
@@ -410,5 +414,8 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
   }
 }
 
-/** More events than a typical command adds, so memory is freed as fast as it is allocated. */
+/**
+ * Events to sweep per command. This is more than a typical command adds, so memory is freed as fast
+ * as it is allocated.
+ */
 const sweepSteps = 64;

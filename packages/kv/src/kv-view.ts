@@ -5,7 +5,10 @@ import type { RecordVisitor } from "./records/ordered-index.js";
 import { type StateHash, stateHash } from "./state-hash.js";
 import type { StoreState } from "./store-state.js";
 
-/** An immutable view of the store. It needs no closing, but pins overwritten data in memory. */
+/**
+ * An immutable snapshot view of the store. It does not need to be closed, but keeps overwritten
+ * data in memory.
+ */
 export class KvView<State extends StoreState = StoreState> implements KvReader {
   readonly revision: number;
   /** Index of the last log entry reflected in the view. */
@@ -41,8 +44,8 @@ export class KvView<State extends StoreState = StoreState> implements KvReader {
   }
 
   /**
-   * Visits records in key order, starting after `after`, until `visit` returns `false`. Keys are
-   * one-byte strings. Used to write snapshots incrementally.
+   * Visits records in key order, starting after the key `after`, until `visit` returns `false`.
+   * Keys have one character per byte. Used to write snapshots incrementally.
    */
   walk(visit: RecordVisitor, after?: string): void {
     this.#state.records.walk(prefixRange("", after), visit);

@@ -28,8 +28,8 @@ export interface KvBounds {
   readonly valueBytesMax: number;
   /**
    * Maximum number of keys, 1 to 16,000,000. At the limit, new keys are rejected with
-   * `RATE_LIMITED`. In the worst case all keys share one `Map`, which holds 2^24 entries; the
-   * margin covers commands that are validated but not yet applied.
+   * `RATE_LIMITED`. In the worst case all keys share one `Map`, which holds at most 2^24 entries;
+   * the difference leaves room for commands that are validated but not yet applied.
    * @defaultValue 16000000
    */
   readonly keysMax: number;
@@ -106,7 +106,8 @@ export function resolveKvLimits({ room, ...given }: Partial<KvLimits> = {}): KvL
   return Object.freeze({
     ...limits,
     room,
-    // The history keeps deleted values. If it could fill the quota, deletes would free nothing.
+    // The history keeps deleted values. If it were allowed to fill the quota, deleting keys would
+    // free no memory.
     get historyBytesMax(): number {
       const share = Math.floor(room.reading.max.totalBytes * historyShare);
       return Math.min(limits.historyBytesMax, Math.max(bytesMin, share));

@@ -2,9 +2,9 @@ import { keyToString } from "@d-engine/codec";
 
 /**
  * Allocation-free fast path that locates the key and value of a canonically encoded put without a
- * TTL. Nearly all commands are such puts, and each is read twice: at validation and at apply.
- * Anything unusual or malformed goes through `decodeWriteCommand`, which agrees on every input that
- * both accept.
+ * TTL. Nearly all commands have this form, and each is read twice: once when validated and once
+ * when applied. Anything unusual or malformed goes through `decodeWriteCommand`. The two decoders
+ * give the same result for every input that both accept.
  *
  * Layout, with varint lengths: 0x0a, length of the rest; 0x0a, key length, key; unless the value is
  * empty, 0x12, value length, value; nothing else.
@@ -62,5 +62,8 @@ const insertTag = 0x0a;
 const keyTag = 0x0a;
 const valueTag = 0x12;
 
-/** A small integer, because storing `NaN` or infinity would permanently deoptimize the fields. */
+/**
+ * A length that exceeds any buffer. It is a small integer because storing `NaN` or `Infinity` would
+ * permanently deoptimize the fields in V8.
+ */
 const beyondAnyEnd = 2 ** 30;

@@ -2,8 +2,8 @@ import { type KeySpan, keyToString } from "@d-engine/codec";
 import { KV_LIMIT_BOUNDS } from "./limits.js";
 
 /**
- * A range of keys as one-byte strings, with one character (U+0000 to U+00FF) per byte. String
- * comparison then matches byte order.
+ * A range of keys, given as strings with one character (U+0000 to U+00FF) per byte, so that string
+ * comparison matches byte order.
  */
 export interface KeyRange {
   /** Inclusive lower bound. */
@@ -33,8 +33,9 @@ export function spanRange({ key, rangeEnd }: KeySpan): KeyRange {
 }
 
 /**
- * Truncates a read's bound to one byte more than the longest key that any node admits. It selects
- * the same keys, but avoids converting megabytes to a string for every check and lookup.
+ * Truncates a range bound to one byte more than the longest key that any node accepts. The
+ * truncated bound selects the same keys, but avoids converting megabytes to a string for every
+ * check and lookup.
  */
 export function shortBound(bound: Uint8Array): Uint8Array {
   return bound.length <= boundBytesMax ? bound : bound.subarray(0, boundBytesMax);
@@ -53,7 +54,8 @@ export const aboveEveryByte = "\u0100";
 export const lowestByte = "\u0000";
 
 /**
- * Compares one-byte strings in byte order. Never use `localeCompare`, which depends on the machine.
+ * Compares key strings (one character per byte) in byte order. Never use `localeCompare`, whose
+ * result depends on the machine.
  */
 export function compareKeys(a: string, b: string): number {
   return a < b ? -1 : a > b ? 1 : 0;

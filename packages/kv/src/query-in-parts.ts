@@ -124,7 +124,10 @@ export function* leaseListInParts({ leases }: LeaseView): InParts<KvQueryResult>
 
 type RangeAnswer = RangeResult & { readonly kind: "range" };
 
-/** Reads the rest of a range after its `first` step. The result equals a single-step query's. */
+/**
+ * Reads the rest of a range after its `first` step. The result is the same as if the range were
+ * read in one step.
+ */
 function* readRemaining(
   query: SelectiveRangeQuery,
   first: RangeAnswer,

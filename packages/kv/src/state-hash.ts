@@ -4,7 +4,10 @@ import { prefixRange } from "./prefix-range.js";
 import { type KvRecord, recordValue } from "./records/record.js";
 import type { StoreState } from "./store-state.js";
 
-/** 16 hexadecimal digits. Detects accidental differences; it is not cryptographic. */
+/**
+ * A hash of the state, as 16 hexadecimal digits. It detects accidental differences and is not
+ * cryptographic.
+ */
 export type StateHash = string & { readonly brand: "StateHash" };
 
 /**
@@ -79,7 +82,7 @@ class TwoLaneHash {
 
   bytes(value: Uint8Array): void {
     this.number(value.length);
-    // Inlines `#word` with local variables, which is several times faster.
+    // This is `#word` inlined with local variables, which is several times faster.
     let left = this.#left;
     let right = this.#right;
     for (let i = 0; i < value.length; i++) {

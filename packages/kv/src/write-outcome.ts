@@ -19,7 +19,8 @@ export interface WriteOutcome {
  * Why a command was rejected. The caller receives it as an `EngineError`.
  *
  * Sessions store the message of an apply-time refusal in the replicated state, where it is hashed
- * and counts toward their size limits. Rewording one makes members of different versions diverge.
+ * and counts toward their size limits. Rewording such a message makes members that run different
+ * versions diverge.
  */
 export interface WriteRefusal {
   readonly code: EngineErrorCode;

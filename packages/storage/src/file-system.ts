@@ -31,8 +31,9 @@ export interface FileSystem {
    */
   lock(directory: string): Promise<LockOutcome>;
   /**
-   * Binds all paths under a data directory to the directory that is there now, even if it is later
-   * deleted or renamed. The returned function unpins it, unless a lock taken since keeps it pinned.
+   * Binds all paths under a data directory to the directory that is currently at that location,
+   * even if it is later deleted or renamed. The returned function unpins it, unless a lock taken in
+   * the meantime keeps it pinned.
    */
   pin?(directory: string): Promise<() => void>;
 }
@@ -68,7 +69,10 @@ export interface FileStatus {
 
 export type LockOutcome =
   | { readonly kind: "locked"; readonly lock: DirectoryLock }
-  /** The lock is held. `holder` describes the owner, if known; `isSelf` means this process. */
+  /**
+   * The lock is already held. `holder` describes the owner, if known; `isSelf` is true if the owner
+   * is this process.
+   */
   | { readonly kind: "held"; readonly holder: string | undefined; readonly isSelf?: boolean };
 
 export interface DirectoryLock {

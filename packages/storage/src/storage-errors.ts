@@ -30,7 +30,8 @@ const unreliable = "the node stops because the disk cannot be trusted";
 const diskFullAdvice = "the disk is full: free some space";
 
 /**
- * Advice by error code. Only errors that come from the device or its file system blame the disk.
+ * Advice by error code. It blames the disk only for errors that come from the device or its file
+ * system.
  */
 const adviceByErrno: ReadonlyMap<string, string> = new Map([
   ...["EIO", "ENXIO", "ENODEV", "EBADMSG", "EUCLEAN", "EREMOTEIO"].map(

@@ -19,8 +19,8 @@ export interface FileStorageOptions extends FileStorageTuning {
   /** Returns bytes that never repeat across restarts. Production needs cryptographic randomness. */
   readonly randomBytes: (count: number) => Uint8Array;
   /**
-   * Bytes of a snapshot to write between syncs. Smaller values lose less of a transfer in a crash
-   * but sync more often.
+   * Bytes of a snapshot to write between syncs. With smaller values, a crash loses less of a
+   * transfer, but syncs are more frequent.
    * @defaultValue 1048576
    */
   readonly snapshotSyncBytes?: number;
@@ -40,7 +40,7 @@ export interface FileStorageTuning {
    */
   readonly batchBytesMax?: number;
   /**
-   * Idle time in milliseconds after which the newest batch is sealed.
+   * Idle time in milliseconds after which the newest batch is sealed (marked as complete).
    * @defaultValue 20
    */
   readonly sealAfterMs?: number;

@@ -16,7 +16,7 @@ export interface PartiesSetup {
   readonly signal: AbortSignal;
 }
 
-/** Well above the party limit, because a waiter that rejoins briefly has two keys. */
+/** Well above the party limit, because a waiter briefly has two keys while it rejoins. */
 const entriesMax = 10_000;
 const bytesMax = 16 * 1024 * 1024;
 
@@ -78,7 +78,7 @@ function open(
 function partiesMismatch({ what, parties }: PartiesSetup, other: string): EngineError {
   return new EngineError(
     "INVALID_REQUEST",
-    `${what} expects ${other} parties elsewhere and ${parties} here; use the same number everywhere`,
+    `another caller expects ${other} parties at ${what}, but this one expects ${parties}; use the same number everywhere`,
   );
 }
 

@@ -86,7 +86,7 @@ export class Counter implements AsyncDisposable {
    */
   async add(by = 1): Promise<number> {
     if (!Number.isSafeInteger(by)) {
-      throw new EngineError("INVALID_REQUEST", `${this.#what} takes integers, got ${by}`);
+      throw new EngineError("INVALID_REQUEST", `${this.#what} accepts only integers, got ${by}`);
     }
     if (this.#closed !== undefined) throw new EngineError("CLOSED", `${this.#what} is closed`);
     if (this.#pending.length >= pendingMax) {

@@ -41,7 +41,7 @@ export async function elect(
   return await campaign(client, name, options);
 }
 
-/** Like `elect`, without argument checks. Used by other recipes. */
+/** Like `elect`, without argument checks. Used by other coordination recipes. */
 export async function campaign(
   client: CoordinationClient,
   name: string,

@@ -68,7 +68,7 @@ export class LeaderObservation implements AsyncIterableIterator<Leader | undefin
     }
     const end = this.#end;
     if (end !== undefined) {
-      // Throw the error only once; later calls report the end of the iteration.
+      // Throw the error only once; later `next` calls report the end of the iteration.
       this.#end = { error: undefined };
       if (end.error !== undefined) throw end.error;
       return over;

@@ -7,13 +7,13 @@ import { recipeChecks } from "../recipe-checks.js";
 import { campaign, ELECT_CHECKS, type ElectOptions } from "./elect.js";
 import type { HeldLeadership, Leadership } from "./leadership.js";
 
-/** Describes a leadership that was lost without resigning. */
+/** Describes how a leader lost leadership without resigning. */
 export interface LeadershipLoss {
   readonly name: string;
   readonly token: number;
   /** The reason with which the work's signal was aborted. */
   readonly reason: unknown;
-  /** The error that the work then rejected with, or `undefined` if it did not reject. */
+  /** The error that the work rejected with after the abort, or `undefined` if there was none. */
   readonly failure: unknown;
 }
 
@@ -90,7 +90,10 @@ async function lead<T>(
   return { kind: "lost", failure };
 }
 
-/** After a stall the signal may be late. `assertHeld` aborts it if the lease has expired. */
+/**
+ * After a process stall, the signal may not have aborted yet. `assertHeld` aborts it if the lease
+ * has expired.
+ */
 function isLost(leadership: HeldLeadership): boolean {
   if (leadership.isResigned) return false;
   try {

@@ -179,7 +179,7 @@ export class PrefixFollower {
 
   async #pause(): Promise<void> {
     const { signal } = this.#closing;
-    // Closing cuts the delay short, and the loop then exits.
+    // `close` interrupts the delay, and the loop then exits.
     await sleep(this.#setup.ports.clock, this.#backoff.nextMs(), { signal, ref: false }).catch(
       () => undefined,
     );
@@ -195,7 +195,7 @@ export class PrefixFollower {
 /** The state is reported as stale after this long without a reachable node. */
 const unservedMs = 5_000;
 
-/** Distinct from a node's `RATE_LIMITED`, because retrying does not help. */
+/** Distinct from a node's `RATE_LIMITED` error, because a retry cannot fix this one. */
 class LimitExceededError extends Error {}
 
 /** Maps each byte to one character, so that the strings sort like the keys. */

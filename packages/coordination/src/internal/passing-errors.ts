@@ -1,6 +1,6 @@
 import { type EngineErrorCode, isEngineError } from "@d-engine/core";
 
-/** Transient errors, which a later attempt may not hit. */
+/** Codes of transient errors, after which a retry may succeed. */
 const transientCodes: ReadonlySet<EngineErrorCode> = new Set<EngineErrorCode>([
   "NOT_LEADER",
   "LEADER_CHANGED",

@@ -1,6 +1,6 @@
 import { Backoff, type Clock } from "@d-engine/core";
 
-/** The backoff that all recipes use between retries. */
+/** Returns the retry backoff that all coordination recipes use. */
 export function retryBackoff(clock: Clock): Backoff {
   const jitter = (): number => spread(clock.nowMs() + backoff.failures);
   const backoff: Backoff = new Backoff({ firstMs: 50, maxMs: 5_000 }, jitter);

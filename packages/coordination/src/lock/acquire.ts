@@ -28,9 +28,9 @@ export interface AcquireOptions extends CallOptions {
   readonly timeoutMs?: number;
   /**
    * How long after the holder dies the next process takes over, in milliseconds (1,000 to
-   * 86,400,000). A holder that is frozen or disconnected for 90% of this time loses its hold.
-   * Everything that a client holds with the same `ttlMs` is renewed by a single request, sent three
-   * times per TTL.
+   * 86,400,000). A holder that is frozen or disconnected for 90% of this time loses its hold. All
+   * of a client's holds with the same `ttlMs` are renewed by a single request, sent three times per
+   * TTL.
    * @defaultValue 10000
    */
   readonly ttlMs?: number;
@@ -81,7 +81,8 @@ async function takeOrLeave(clock: Clock, place: QueueEntry, signal: AbortSignal)
   try {
     return await place.take(signal);
   } catch (error) {
-    // Wait briefly, since the process may exit next. Leaving usually takes one round trip.
+    // Wait briefly for the entry's removal, since the process may be about to exit. It usually
+    // takes one round trip.
     await settlesWithin(clock, place.leave(), leaveMsMax);
     throw error;
   }

@@ -1,7 +1,7 @@
 import type { CallOptions, Txn, TxnCondition, TxnResult, TxnStep } from "@d-engine/client";
 import type { TxnParts } from "@d-engine/client/internal";
 
-/** Commits transactions on behalf of a holder. */
+/** Commits transactions on behalf of a lock holder. */
 export interface TxnGuard {
   /** Returns an empty client transaction. */
   begin(): Txn;

@@ -20,22 +20,26 @@ export interface Held {
   readonly token: number;
   /** Aborts when the hold ends, with `LOCK_LOST` or with the reason of the caller's signal. */
   readonly signal: AbortSignal;
-  /** Whether this is guaranteed to be held right now. */
+  /** Whether the hold is guaranteed to be valid right now. */
   readonly isHeld: boolean;
   /**
-   * Throws `LOCK_LOST` unless this is guaranteed to be held right now. Works even before `signal`
-   * has had a chance to abort.
+   * Throws `LOCK_LOST` unless the hold is guaranteed to be valid right now. Works even before
+   * `signal` has had a chance to abort.
    */
   assertHeld(): void;
-  /** Sets a key if this is still held when the write applies, or rejects with `LOCK_LOST`. */
+  /**
+   * Sets a key if the hold is still valid when the write is applied. Otherwise rejects with
+   * `LOCK_LOST`.
+   */
   put(key: Bytes, value: Bytes, options?: PutOptions): Promise<PutResult>;
   /**
-   * Deletes a key if this is still held, and resolves to whether the key existed. Rejects with
-   * `LOCK_LOST` otherwise.
+   * Deletes a key and resolves to whether it existed. Rejects with `LOCK_LOST` if the hold has
+   * ended.
    */
   delete(key: Bytes, options?: CallOptions): Promise<boolean>;
   /**
-   * Starts a transaction that takes effect only if this is still held when it is applied.
+   * Starts a transaction that takes effect only if the hold is still valid when the transaction is
+   * applied.
    *
    * @example
    * await lock.txn().then({ kind: "put", key: "balance", value: "70" }).commit();

@@ -54,7 +54,7 @@ export class Hold implements Lock, TxnGuard {
     return this.#ended === undefined && this.#setup.place.ownership.lease.isHeld;
   }
 
-  /** Whether the holder has released it. */
+  /** Whether the holder has released this hold. */
   get isReleased(): boolean {
     return this.#released !== undefined;
   }

@@ -4,7 +4,7 @@ import { type Bytes, EngineError } from "@d-engine/client";
 export interface Codec {
   /** Encodes a value. Throws if the value cannot be represented. */
   encode(value: unknown): Bytes;
-  /** Decodes bytes, or throws if they are malformed. The result goes to the `check` option. */
+  /** Decodes bytes, or throws if they are malformed. The result is passed to `check`. */
   decode(bytes: Uint8Array): unknown;
 }
 

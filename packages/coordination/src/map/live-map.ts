@@ -23,7 +23,7 @@ import {
  */
 export type MapState = "loading" | "live" | "stale" | "closed" | "failed";
 
-/** Per-map limit on change streams and, separately, on pending waits. */
+/** Maximum number of change streams per map. Pending waits have the same limit. */
 const listenersMax = 10_000;
 
 interface Shown<T> extends Held<T> {
@@ -335,7 +335,7 @@ export class LiveMap<T> implements AsyncDisposable {
     }
   }
 
-  /** Waits, for the rest of the caller's timeout, until a completed write is visible in the map. */
+  /** Waits until a completed write is visible in the map, or the caller's timeout expires. */
   async #awaitVisible(
     isShown: () => boolean,
     options: CallOptions,

@@ -11,14 +11,14 @@ export type MapChange<T> =
     }
   | { readonly kind: "delete"; readonly key: string; readonly previous: T };
 
-/** The changes since the previous iteration. */
+/** The changes since the consumer's previous read. */
 export interface MapChanges<T> {
   /** The map's revision when these changes were collected. */
   readonly revision: number;
   readonly changes: readonly MapChange<T>[];
 }
 
-/** Wraps a value, so that each write has its own identity. */
+/** Wraps a value so that two writes of equal values can be told apart by identity. */
 export interface Held<T> {
   readonly value: T;
 }

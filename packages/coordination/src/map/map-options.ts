@@ -19,7 +19,9 @@ export interface MapOptions<T> {
    * @defaultValue JSON
    */
   readonly codec?: Codec;
-  /** A function that returns each value or throws if it is invalid, or a schema with `parse`. */
+  /**
+   * A function that returns a valid value and throws on an invalid one, or a schema with `parse`.
+   */
   readonly check?: Check<T>;
   /**
    * Called for each stored value that cannot be decoded or fails the check, and for each key that
@@ -27,13 +29,13 @@ export interface MapOptions<T> {
    */
   readonly onInvalid?: (entry: InvalidEntry) => void;
   /**
-   * Maximum number of keys under the prefix. Above it, the map fails with `RATE_LIMITED` rather
-   * than show a misleading subset.
+   * Maximum number of keys under the prefix. If there are more, the map fails with `RATE_LIMITED`
+   * rather than show a misleading subset.
    * @defaultValue 10000
    */
   readonly entriesMax?: number;
   /**
-   * Maximum total size of all keys and values, in bytes. Above it, the map fails with
+   * Maximum total size of all keys and values, in bytes. If it is exceeded, the map fails with
    * `RATE_LIMITED`.
    * @defaultValue 67108864 (64 MiB)
    */

@@ -18,7 +18,7 @@ export interface OnceOptions<T> extends AcquireOptions {
    * @defaultValue JSON
    */
   readonly codec?: Codec;
-  /** A function that returns the stored result or throws if invalid, or a schema with `parse`. */
+  /** A function that validates and returns the stored result, or a schema with `parse`. */
   readonly check?: Check<T>;
 }
 
@@ -94,7 +94,10 @@ export async function once<T>(
   }
 }
 
-/** Abort reason for when another process stores the result while this one is waiting or working. */
+/**
+ * The abort reason used if another process stores the result while this process is waiting or
+ * working.
+ */
 class ResultArrived {
   readonly record: KeyRecord;
 

@@ -12,9 +12,9 @@ const withinMsDefault = 30_000;
 /** Options for `onlyOne`. */
 export interface OnlyOneOptions {
   /**
-   * Calls within this many milliseconds count as one. Choose a value that is more than twice the
-   * clock skew between machines. It must also be less than the interval between runs, or runs will
-   * be skipped.
+   * Calls made within this many milliseconds of the first count as duplicates. The value must be
+   * more than twice the clock skew between machines, and less than the interval between runs, or
+   * runs will be skipped.
    * @defaultValue 30000
    */
   readonly withinMs?: number;
@@ -62,8 +62,8 @@ export function onlyOne<Given extends readonly unknown[], Result>(
     warnIfTooFrequent(clock.nowMs());
     let isFirst: boolean;
     try {
-      // Without this timeout, a slow claim could arrive after the first one has expired and rerun
-      // the work.
+      // Without this timeout, a slow claim could succeed after the winning claim has expired, and
+      // the work would run twice.
       isFirst = await claim(client, key, { ttlMs: withinMs, timeoutMs: withinMs / 2 });
     } catch (error) {
       reports.failed("claiming the run", error);
@@ -73,7 +73,7 @@ export function onlyOne<Given extends readonly unknown[], Result>(
   };
 }
 
-/** Warns once if calls arrive faster than the default `withinMs`. */
+/** Warns once if the interval between calls is shorter than the default `withinMs`. */
 function frequentCallWarning(what: string): (nowMs: number) => void {
   let beforeMs = Number.NEGATIVE_INFINITY;
   let hasWarned = false;

@@ -9,7 +9,7 @@ export const TTL_MS_DEFAULT = 10_000;
 const ttlMsMin = 1_000;
 const ttlMsMax = 24 * 3_600_000;
 
-/** One client's leases for one TTL. Usually there is a single lease that all its locks share. */
+/** A client's leases with a given TTL. Usually all of the client's locks share one lease. */
 export class SharedLeasePool {
   readonly #client: CoordinationClient;
   readonly #ttlMs: number;
@@ -31,7 +31,7 @@ export class SharedLeasePool {
         ownership.enter();
         return ownership;
       }
-      // The lease is full, or expired while the process slept. Retire it to get a new one.
+      // The lease is full, or expired while the process was suspended. Retire it to get a new one.
       ownership.retire();
     }
   }

@@ -2,7 +2,8 @@ import type { Lease } from "@d-engine/client";
 import type { Clock, EngineError, Timer } from "@d-engine/core";
 
 /**
- * Per-lease limits on users and withdrawal markers, well below the store's limit on keys per lease.
+ * Maximum number of locks and of withdrawal markers per lease. Both are well below the store's
+ * limit on keys per lease.
  */
 const usesMax = 400;
 const marksMax = 400;
@@ -10,7 +11,7 @@ const marksMax = 400;
 export interface SharedLeaseSetup {
   readonly lease: Lease;
   readonly clock: Clock;
-  /** Called when the lease stops accepting new users. */
+  /** Called when the lease stops accepting new locks. */
   readonly onRetired: (ownership: SharedLease) => void;
 }
 
@@ -36,7 +37,7 @@ export class SharedLease {
     this.#awaitUse();
   }
 
-  /** Whether the lease can take another lock. */
+  /** Whether the lease has capacity for another lock. */
   get hasRoom(): boolean {
     return !this.#isRetired && this.lease.isHeld && this.#uses < usesMax && this.#marks < marksMax;
   }
@@ -65,7 +66,7 @@ export class SharedLease {
     this.#marks += 1;
   }
 
-  /** Stops accepting new users. The lease is revoked when the last one leaves. */
+  /** Stops accepting new locks. The lease is revoked when the last lock stops using it. */
   retire(): void {
     if (this.#isRetired) return;
     this.#isRetired = true;

@@ -13,7 +13,7 @@ export interface Waiting {
   readonly place: string;
   /** Create revision of the entry's key. */
   readonly token: number;
-  /** Number of entries ahead when this one was created, or `undefined` if unknown. */
+  /** Number of entries that were ahead of this entry when it joined, if known. */
   readonly ahead: number | undefined;
   readonly signal: AbortSignal;
 }
@@ -78,7 +78,10 @@ async function countAhead({ client, keys, place, signal }: Waiting): Promise<Ahe
   return isThere ? { count: ahead.length, revision } : undefined;
 }
 
-/** Counts down the entries ahead. The count never grows, because new entries join at the back. */
+/**
+ * Waits until enough of the entries ahead are deleted. Their number never grows, because new
+ * entries join at the back.
+ */
 async function awaitEnoughDeletions(waiting: Waiting, ahead: Ahead): Promise<"held" | "lost"> {
   const { client, keys, place, token, signal } = waiting;
   if (ahead.count < keys.limit) return "held";

@@ -12,7 +12,10 @@ import { readQueue } from "./read-queue.js";
 export interface QueueEntrySetup {
   readonly client: CoordinationClient;
   readonly keys: QueueKeys;
-  /** The caller has already called `enter`; the entry calls `leave` when it leaves the queue. */
+  /**
+   * The caller has already called `enter` on this lease; the entry calls `leave` when it leaves the
+   * queue.
+   */
   readonly ownership: SharedLease;
   /** The value stored in the entry's key. */
   readonly value: Bytes;
@@ -30,10 +33,10 @@ export type Turn = "held" | "refused" | "lost";
 /**
  * One entry in a queue. Its key is never reused, so every request for it is safe to retry.
  *
- * A join with an unknown outcome may still be applied, even after the key was deleted, and would
- * then block the queue with no owner. So a caller that leaves in that state also writes a
- * withdrawal marker, which makes late joins fail. An exactly-once session would do the same, but
- * would add a round trip to each client's first lock.
+ * A join request with an unknown outcome may still be applied, even after the key was deleted, and
+ * would then leave an orphaned entry that blocks the queue. So a caller that leaves with a join
+ * unresolved also writes a withdrawal marker, which makes late joins fail. An exactly-once session
+ * would do the same, but would add a round trip to each client's first lock.
  */
 export class QueueEntry {
   readonly key: string;
@@ -130,8 +133,8 @@ export class QueueEntry {
         this.#inDoubt -= 1;
         return this.#joined(result);
       } catch (error) {
-        // After an abort, the request in flight may still be applied, so it stays counted as in
-        // doubt.
+        // After an abort, the request in flight may still be applied, so keep counting it in
+        // `#inDoubt`.
         if (signal.aborted) throw error;
         if (isEngineError(error) && error.outcome === "rejected") {
           this.#inDoubt -= 1;
@@ -203,8 +206,8 @@ export class QueueEntry {
   }
 
   /**
-   * Retries until the entry is known to be deleted or the lease is lost. It cannot stop sooner,
-   * because other users of the lease keep it alive and may be waiting for this very entry.
+   * Retries the delete until it is confirmed or the lease is lost. Giving up earlier is unsafe,
+   * because other locks keep the shared lease alive and may be waiting behind this entry.
    */
   async #remove(isUncertain: boolean): Promise<void> {
     const { lease } = this.ownership;
@@ -216,7 +219,7 @@ export class QueueEntry {
         try {
           return await this.#removal(isUncertain, bounds);
         } catch (error) {
-          // If the entry cannot be deleted, end the lease for all of its users.
+          // If the entry cannot be deleted, end the lease for all locks that share it.
           if (!over.signal.aborted && !isPassing(error)) this.ownership.end(asEngineError(error));
         }
         await sleep(this.#clock, REPEAT_PAUSE_MS, { signal: over.signal }).catch(() => undefined);

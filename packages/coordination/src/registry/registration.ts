@@ -41,7 +41,7 @@ export class Registration<T> implements AsyncDisposable {
   readonly #done: Promise<void>;
   #state: RegistrationState = "registering";
   #value: Bytes;
-  /** Versions of the latest value and of the last value written. */
+  /** Version numbers of the latest value and of the value last written to the store. */
   #version = 1;
   #announced = 0;
   #renew = new AbortController();
@@ -145,7 +145,10 @@ export class Registration<T> implements AsyncDisposable {
     }
   }
 
-  /** Resolves to a revision where the key has the latest value, or `undefined` if replaced. */
+  /**
+   * Resolves to a revision at which the key has the latest value, or to `undefined` if another
+   * instance has replaced this one.
+   */
   async #announce(ownership: SharedLease, signal: AbortSignal): Promise<number | undefined> {
     const { ports, key } = this.#setup;
     const { client } = ports;

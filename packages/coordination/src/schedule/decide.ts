@@ -8,10 +8,13 @@ export interface Situation {
   /** Whether a run is in progress. */
   readonly isRunning: boolean;
   readonly nowMs: number;
-  /** How long this process has seen the record unchanged. */
+  /** How long the record has been unchanged, as observed by this process. */
   readonly quietMs: number;
   readonly times: CronTimes;
-  /** Whether the record has a different expression or time zone, and ours is not recorded yet. */
+  /**
+   * Whether the record has a different cron expression or time zone, and this process has not
+   * written its own yet.
+   */
   readonly isNewPlan: boolean;
   /** This process ignores scheduled times up to and including this one. */
   readonly afterMs: number;
@@ -53,7 +56,7 @@ export function decide(situation: Situation): Decision {
   return { kind: "wait", untilMs: nextMs };
 }
 
-/** Returns the next occurrence that a process with a fast clock has not already run. */
+/** Returns the next occurrence, skipping any that a process with a fast clock has already run. */
 export function nextOpen(
   runs: readonly Span[],
   times: CronTimes,
@@ -66,14 +69,14 @@ export function nextOpen(
   return next;
 }
 
-/** Whether the due time has been neither run nor skipped yet. */
+/** Whether the due occurrence is still pending: neither run nor skipped. */
 function isOpen(
   { runs, leftOut }: ScheduleRecord,
   dueMs: number,
   { nowMs, afterMs }: Situation,
 ): boolean {
   if (dueMs <= afterMs || wasRun(runs, dueMs)) return false;
-  // Ignore a skip with a future timestamp, because the clock that recorded it was wrong.
+  // Ignore a skip record with a future timestamp, because the writer's clock was wrong.
   if (leftOut && dueMs <= leftOut.slotMs && isPast(leftOut, nowMs)) return false;
   const [first] = runs;
   return first === undefined || dueMs > first.toMs || first.fromMs > nowMs;

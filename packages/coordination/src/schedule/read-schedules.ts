@@ -10,7 +10,10 @@ export const schedulesRoot = `${recipesRoot}schedule/`;
 /** The status of a schedule, for display. */
 export interface ScheduleStanding {
   readonly name: string;
-  /** `undefined` until a process of this version has joined the schedule. */
+  /**
+   * `undefined` until a process that records its cron expression has joined the schedule. Older
+   * versions do not record it.
+   */
   readonly cron: string | undefined;
   readonly timezone: string | undefined;
   /** `stopped` means the process exited mid-run. `never` means nothing has run yet. */

@@ -26,9 +26,10 @@ export interface RunKeysSetup {
 
 /**
  * The two keys of a schedule. `record` stores which occurrences have run and whether the last run
- * finished. `run` is attached to the lease of the running process. A claim is a compare-and-swap on
- * `record`, as read while nothing was running, so only one of two claims wins. Finishing requires
- * the claimant's own `run` key to still exist, so a lost run cannot be marked as finished.
+ * finished. `run` is attached to the lease of the running process. A process claims a run with a
+ * compare-and-swap against the version of `record` that it read while nothing was running, so only
+ * one of two competing claims wins. Finishing requires the claimant's own `run` key to still exist,
+ * so a lost run cannot be marked as finished.
  */
 export class RunKeys {
   readonly record: string;
@@ -96,9 +97,10 @@ export class RunKeys {
   }
 
   /**
-   * Marks the run as finished, unless it was lost. Resolves when the outcome is known, or a second
-   * or two after the schedule closes. Rejects with the cluster's error. Retries continue in the
-   * background while the lease lives, because another lock in this process may keep it alive.
+   * Marks the run as finished, unless the claim was lost. Resolves when the outcome is known, or a
+   * second or two after the schedule closes. Rejects with the cluster's error. Retries continue in
+   * the background until the lease ends, because another lock in this process may keep the lease
+   * alive.
    */
   async finish(claim: Claim, state: ScheduleState): Promise<void> {
     const { ownership } = claim;
@@ -145,7 +147,7 @@ export class RunKeys {
     }
   }
 
-  /** `over` resolves shortly after the schedule closes. */
+  /** Returns a deadline whose `over` promise resolves shortly after the schedule closes. */
   #closeDeadline(): { readonly over: Promise<false>; readonly cancel: () => void } {
     const { ports, ended } = this.#setup;
     let timer: Timer | undefined;
@@ -165,7 +167,9 @@ export class RunKeys {
   }
 }
 
-/** Returns the run's fencing token if `id` won it, in this attempt or an earlier one. */
+/**
+ * Returns the run's fencing token if claimant `id` won the run, in this attempt or an earlier one.
+ */
 function tokenOf({ succeeded, results, revision }: TxnResult, id: string): number | undefined {
   if (succeeded) return revision;
   const [found] = results;

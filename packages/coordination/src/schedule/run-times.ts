@@ -1,8 +1,6 @@
 import type { CronTimes } from "./cron-times.js";
 
-/**
- * A range of consecutive scheduled times that have run, inclusive, in milliseconds since the epoch.
- */
+/** An inclusive range of consecutive scheduled times that have run, in Unix milliseconds. */
 export interface Span {
   readonly fromMs: number;
   readonly toMs: number;
@@ -12,8 +10,8 @@ export interface Span {
 const spansMax = 8;
 
 /**
- * Records that an occurrence has run. Keeping only the latest would not be enough: a process with a
- * fast clock may have run future occurrences, and those in between still need to run.
+ * Records that an occurrence has run. Keeping only the latest occurrence would not be enough: a
+ * process with a fast clock may have run future ones, and those in between still need to run.
  */
 export function withRun(
   runs: readonly Span[],
@@ -36,7 +34,10 @@ export function wasRun(runs: readonly Span[], slotMs: number): boolean {
   return runs.some(({ fromMs, toMs }) => fromMs <= slotMs && slotMs <= toMs);
 }
 
-/** Drops one span: closes the oldest gap if it is in the past, or else removes the last span. */
+/**
+ * Reduces the number of spans by one: merges the two oldest if the gap between them is in the past,
+ * or else removes the last span.
+ */
 function shortened(spans: readonly Span[], nowMs: number): readonly Span[] {
   const [first, second, ...rest] = spans;
   if (first === undefined || second === undefined) return spans;

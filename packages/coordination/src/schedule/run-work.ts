@@ -14,7 +14,10 @@ export interface RunWorkSetup {
   readonly signal: AbortSignal;
 }
 
-/** Grace period for aborted work. After it, the next run may start even if this one continues. */
+/**
+ * Grace period for aborted work. Once it ends, the next run may start even if the work is still
+ * running.
+ */
 const endMsMax = 10_000;
 
 /** Executes one run and resolves to its outcome. Never rejects. */

@@ -7,9 +7,9 @@ export type RunOutcome = "done" | "failed" | "timed out";
 
 /** The stored state of a schedule. */
 export interface ScheduleState {
-  /** The scheduled time that was last started or skipped, in milliseconds since the epoch. */
+  /** The latest scheduled time that was started or skipped, in Unix milliseconds. */
   readonly slotMs: number;
-  /** Whether that run has finished. */
+  /** Whether the run at `slotMs` has finished. */
   readonly isDone: boolean;
   /** The occurrences that have been started, in order. */
   readonly runs: readonly Span[];
@@ -28,7 +28,10 @@ export interface ScheduleRecord extends ScheduleState {
   readonly modRevision: number;
 }
 
-/** Encodes the two space-separated fields that versions before 0.2 use, then the rest as JSON. */
+/**
+ * Encodes a record as the two space-separated fields that versions before 0.2 use, followed by the
+ * other fields as JSON.
+ */
 export function encodeRecord({ slotMs, isDone, ...rest }: ScheduleState): string {
   const { runs, leftOut, plan, outcome } = rest;
   const more = {

@@ -23,13 +23,13 @@ import { type Schedule, Scheduler } from "./scheduler.js";
 export interface ScheduleOptions {
   /**
    * What to do when no process was available at a scheduled time, or the process died mid-run.
-   * `run` makes up the run once, as soon as possible; if several were missed, only the latest one
-   * runs. `skip` skips it.
+   * `run` catches up with a single run as soon as possible; if several were missed, only the latest
+   * one runs. `skip` drops the missed run.
    * @defaultValue "skip"
    */
   readonly missed?: "run" | "skip";
   /**
-   * How many milliseconds late a run may start before it counts as missed.
+   * How late a run may start, in milliseconds, before it counts as missed.
    * @defaultValue 60000
    */
   readonly graceMs?: number;
@@ -90,9 +90,9 @@ const checkSchedule = declareCall("schedule", {
  * overlap: a run that comes due waits for the current one. A new schedule starts at its next
  * scheduled time.
  *
- * With `missed: "skip"`, each run starts at most once. With `missed: "run"`, it is restarted until
- * some process finishes it, even by rejecting. Each process uses its own clock, so a process with a
- * fast clock runs early, and that run is not repeated at the correct time. If you change the
+ * With `missed: "skip"`, each run starts at most once. With `missed: "run"`, a run is restarted
+ * until `work` resolves or rejects in some process. Each process uses its own clock, so a process
+ * with a fast clock runs early, and that run is not repeated at the correct time. If you change the
  * expression or time zone, the new times apply from the first call that uses them.
  *
  * `run.signal` aborts before another process can start the next run (see `Held` for the

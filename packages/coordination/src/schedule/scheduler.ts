@@ -184,7 +184,7 @@ export class Scheduler implements Schedule {
     signal.removeEventListener("abort", onEnd);
   }
 
-  /** Records a skipped occurrence. If `isMissed`, it should have run, so it is also reported. */
+  /** Records a skipped occurrence. If `isMissed` is set, also reports it as a missed run. */
   async #skip(
     record: ScheduleRecord | undefined,
     slotMs: number,

@@ -72,7 +72,7 @@ export function secretOf(bytes: Uint8Array, source: string): string {
   try {
     return userSecret(bytes);
   } catch (cause) {
-    // This message never quotes any part of the secret.
+    // This error message is safe to print: it never quotes any part of the secret.
     const { message } = cause as Error;
     throw new EngineError("INVALID_REQUEST", `cannot read ${source}: ${message}`, { cause });
   }

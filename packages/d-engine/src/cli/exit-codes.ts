@@ -11,7 +11,9 @@ export const EXIT = Object.freeze({
   unknown: 4,
   /** The lock or leadership was lost, and the command running under it was stopped. */
   lost: 5,
-  /** `start` only: a restart will fail the same way until the problem on stderr is fixed. */
+  /**
+   * `start` only: a restart will fail the same way until the problem reported on stderr is fixed.
+   */
   final: 6,
 });
 

@@ -36,7 +36,7 @@ export async function writeNewFile<Checked>(
 /**
  * Writes `pieces` to a temporary file next to `place` and deletes it after `use` settles.
  *
- * @throws EngineError the errors of `writeNewFile`, and any error from `use`
+ * @throws EngineError the same errors as `writeNewFile`, and any error from `use`
  */
 export async function withTemporaryFile<Result>(
   place: string,
@@ -59,7 +59,7 @@ async function writePieces(path: string, pieces: AsyncIterable<Uint8Array>): Pro
   let target: FileHandle | undefined;
   try {
     for await (const piece of pieces) {
-      // Open on the first chunk, so that a rejected request leaves no file.
+      // Open the file only when the first chunk arrives, so that a rejected request leaves no file.
       target ??= await open(path, newFile, ownerOnly);
       await target.writeFile(piece);
     }

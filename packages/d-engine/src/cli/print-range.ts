@@ -12,8 +12,8 @@ export interface PrintRangeOptions extends ReadCommandOptions, KeyOptions, Range
 }
 
 /**
- * Prints a range as of one revision, page by page or as a single JSON object. An empty range is not
- * an error.
+ * Prints a key range as of one revision, either one page at a time or as a single JSON object. An
+ * empty range is not an error.
  */
 export async function printRange(
   client: Pick<KvOperations, "range" | "pages">,

@@ -3,7 +3,7 @@ import { userText } from "@d-engine/client/internal";
 import { EngineError } from "@d-engine/core";
 import type { CliIo } from "./cli-io.js";
 
-/** Far above any node's limit; it only stops a stray pipe from exhausting memory. */
+/** Far above any node's request size limit. It only stops a stray pipe from exhausting memory. */
 const inputBytesMax = 64 * 1024 * 1024;
 
 /** @throws EngineError `INVALID_REQUEST` if the input exceeds `inputBytesMax` */

@@ -106,8 +106,8 @@ function remedyLines(report: RepairReport, dataDir: string): readonly string[] {
 }
 
 /**
- * Explains how to rejoin. A voter that lost acknowledged entries could otherwise help elect a
- * leader that lacks them.
+ * Explains how to rejoin the cluster as a new member. Otherwise, a voter that lost acknowledged
+ * entries could help elect a leader that lacks them.
  */
 function rejoin(report: RepairReport, directory: string, repair: string): readonly string[] {
   const { nodeId, members } = report;
@@ -144,7 +144,7 @@ function isRemoved({ obstacles }: RepairReport): boolean {
   return obstacles?.some(({ code }) => code === "NODE_REMOVED") === true;
 }
 
-/** Removing and re-adding this node requires a majority of the voters. */
+/** Whether the other voters form a majority, which is needed to remove and re-add this node. */
 function hasQuorumWithout({ nodeId, members }: RepairReport): boolean {
   const voters = members.filter(({ status }) => status === "active");
   return voters.filter(({ id }) => id !== nodeId).length > voters.length / 2;

@@ -12,7 +12,7 @@ export interface ReportOptions {
 const finalCodes: ReadonlySet<EngineErrorCode> = new Set([
   "INVALID_REQUEST",
   "DATA_CORRUPTION",
-  // A restart would silently create an empty store.
+  // Restarting after this error would silently create an empty store.
   "DATA_DIR_LOST",
   "VERSION_MISMATCH",
   "STORAGE_PERMISSION_DENIED",

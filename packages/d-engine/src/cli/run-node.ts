@@ -54,7 +54,7 @@ export async function runNode(options: RunNodeOptions, io: CliIo): Promise<ExitC
   return EXIT.ok;
 }
 
-/** Resolves after a requested shutdown; rejects with the error that otherwise stopped the node. */
+/** Resolves after a requested shutdown. If an error stops the node, rejects with that error. */
 async function serve(
   config: LoadedConfig,
   logger: Logger,
@@ -67,7 +67,7 @@ async function serve(
     logger,
     onProgress: report.progress,
   });
-  // Tune only after recovery: V8's defaults grow the heap faster while data is loading.
+  // Tune V8 only after recovery, because its defaults grow the heap faster while data is loading.
   tuneRuntime();
   const { address, dataDir, engine } = server;
   const { nodeId, bootstrap } = engine.identity;
@@ -101,7 +101,10 @@ async function waitForLeader(server: StandaloneEngine, signal: AbortSignal): Pro
   }
 }
 
-/** How long a stopped node waits for a stalled reader to consume its remaining output. */
+/**
+ * How long the process waits, after the node stops, for a stalled reader to consume its remaining
+ * output.
+ */
 const flushTimeoutMs = 5_000;
 
 /** The abort reason for a stop signal that arrives during startup. */

@@ -80,7 +80,8 @@ async function printEvents(
     left -= events.length;
     if (left <= 0) return;
     progress.markPrinted();
-    // Apply backpressure. The node cancels a lagging watch or serves it from its history.
+    // Apply backpressure. If the watch falls behind, the node cancels it or catches it up from
+    // history.
     await io.flushed();
   }
 }
@@ -147,7 +148,7 @@ class Progress {
   }
 }
 
-/** Adds a hint to the error about which `--rev` resumes the watch. */
+/** Appends a hint to the error, giving the `--rev` value that resumes the watch. */
 function withResumeHint(error: EngineError, { revision }: Watch): EngineError {
   const { code, message, oldestRevision } = error;
   const next = oldestRevision ?? (revision > 0 ? revision + 1 : undefined);

@@ -23,10 +23,13 @@ export interface StartReport {
 
 /** The endpoint that other commands use by default. */
 const defaultAddress = "127.0.0.1:9081";
-/** Minimum interval between progress lines. A shorter startup prints none. */
+/** Minimum interval between progress lines. A startup that takes less time prints none. */
 const progressEveryMs = 1_000;
 
-/** `tls` holds the flags that other commands need to trust the node, each after a space. */
+/**
+ * Reports events as plain text. `tls` holds the flags that other commands need to trust the node,
+ * each preceded by a space.
+ */
 export function humanReport(io: CliIo, tls = ""): StartReport {
   const say = (line: string): void => io.out(`${line}\n`);
   return {

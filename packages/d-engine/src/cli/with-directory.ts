@@ -19,7 +19,8 @@ export async function withDirectory<Result>(
   dataDir: string,
   use: (endpoint: string, lost: AbortSignal) => Promise<Result>,
 ): Promise<Result> {
-  // Keeps the endpoint valid for a client that outlives the `HostElection`.
+  // Open a separate directory handle, so that the endpoint stays valid if the client outlives the
+  // `HostElection`.
   const directory = await openStoreDirectory(dataDir);
   const lost = new AbortController();
   let election: HostElection | undefined;
@@ -35,7 +36,10 @@ export async function withDirectory<Result>(
   }
 }
 
-/** Pins a directory that holds a store, without opening the store. The caller closes it. */
+/**
+ * Opens a handle to a directory that holds a store, without opening the store. The caller must
+ * close the handle.
+ */
 export async function openStoreDirectory(dataDir: string): Promise<GuestDirectory> {
   const identity = join(dataDir, IDENTITY_NAME);
   const found = await stat(identity).catch((error: unknown) => {

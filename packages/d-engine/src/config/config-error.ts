@@ -42,7 +42,10 @@ function problemText({ key, value, source, problem, fix }: ConfigProblem): strin
   return oneLine(`${what} (${source}) ${problem}: ${fix}`);
 }
 
-/** Replaces control characters, which file and variable names may contain, to keep one line. */
+/**
+ * Replaces control characters, which file and variable names may contain, so that the text stays on
+ * one line.
+ */
 export function oneLine(text: string): string {
   return text.replace(/[\p{Control}\p{Bidi_Control}]/gu, "?");
 }

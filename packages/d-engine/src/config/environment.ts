@@ -5,13 +5,13 @@ import type { Given } from "./given.js";
 export type Environment = Readonly<Record<string, string | undefined>>;
 
 const OWN_PREFIX = "D_ENGINE__";
-/** The prefix that d-engine for Rust uses. */
+/** The environment variable prefix that the Rust implementation of d-engine uses. */
 const UPSTREAM_PREFIX = "RAFT__";
 
 /**
  * Extracts settings from the environment: `D_ENGINE__RAFT__ELECTION__ELECTION_TIMEOUT_MS` maps to
- * `raft.election.election_timeout_ms`. After the `RAFT__` prefix of d-engine for Rust, the leading
- * `raft` section is optional. Empty variables are ignored.
+ * `raft.election.election_timeout_ms`. The Rust implementation's `RAFT__` prefix also works, and
+ * with it the leading `raft` section is optional. Empty variables are ignored.
  */
 export function readEnvironment(environment: Environment): Given[] {
   return Object.entries(environment).flatMap(([name, raw]) => {

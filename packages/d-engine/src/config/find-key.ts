@@ -7,7 +7,7 @@ import { UPSTREAM_KEYS, UPSTREAM_REFUSED, type UpstreamKey } from "./upstream-ke
 export type KeyMeaning =
   | { readonly kind: "setting"; readonly setting: ConfigSetting; readonly upstream?: UpstreamKey }
   | { readonly kind: "section" }
-  /** A key of d-engine for Rust that has no equivalent here. */
+  /** A key from the Rust implementation that has no equivalent here. */
   | { readonly kind: "refused"; readonly instead: string }
   | { readonly kind: "unknown" };
 
@@ -34,7 +34,7 @@ export function findKey(path: string): KeyMeaning {
   return { kind: sections.has(path) ? "section" : "unknown" };
 }
 
-/** Returns the path of the setting that an unknown key most likely meant. */
+/** Returns the path of the setting that the user most likely meant by an unknown key. */
 export function suggestPath(path: string): string | undefined {
   const key = snakeCase(path.slice(path.lastIndexOf(".") + 1));
   const misplaced = SETTINGS.find(

@@ -11,7 +11,7 @@ export interface Given {
   /** Whether the source can express only strings. */
   readonly text: boolean;
   readonly origin: ConfigOrigin;
-  /** A human-readable location of the value. */
+  /** A human-readable description of where the value was set. */
   readonly source: string;
   readonly meaning: KeyMeaning;
 }

@@ -34,7 +34,7 @@ export type ConfigOverrides = { readonly [K in keyof ConfigValues]?: ConfigValue
 /** The loaded settings, ready for `EmbeddedEngine.start` or `StandaloneEngine.start`. */
 export interface LoadedConfig
   extends Omit<EngineConfig, "nodeId" | "logger" | "onProgress" | "signal"> {
-  /** This node's ID. A setting of `auto` is already resolved to a number. */
+  /** This node's ID. If the setting was `auto`, it has already been resolved to a number. */
   readonly nodeId?: number | undefined;
 }
 

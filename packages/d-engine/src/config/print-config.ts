@@ -9,7 +9,7 @@ export interface EffectiveSetting {
   readonly setting: ConfigSetting;
   /** `undefined` if the setting has no value. Secrets are masked. */
   readonly value: unknown;
-  /** A human-readable location of the value. */
+  /** A human-readable description of where the value was set. */
   readonly source: string;
 }
 

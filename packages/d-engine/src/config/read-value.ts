@@ -22,7 +22,7 @@ const textKinds: ReadonlySet<string> = new Set(["path", "text", "zone"]);
 
 /**
  * Parses and validates a raw value. `text` is true for sources that have only strings (environment
- * and flags). `words` maps alternative value names, such as those of d-engine for Rust.
+ * and flags). `words` maps alternative value names, such as the Rust implementation's, to ours.
  */
 export function readValue(
   rule: ConfigRule,

@@ -28,13 +28,13 @@ export interface SourcedValue {
 /** The valid, explicitly set values, each from its highest-priority source. */
 export type SourcedValues = ReadonlyMap<ConfigName, SourcedValue>;
 
-/** Problems beyond this number are only counted. */
+/** Maximum number of problems to list. Any others are only counted. */
 const problemsMax = 100;
 
 /**
  * Merges the sources, with later ones winning. Validates every value, even overridden ones, and
  * then the constraints between settings. Unknown keys are errors rather than warnings, so that a
- * misspelled timeout is not first discovered during an outage.
+ * misspelled timeout setting does not go unnoticed until an outage.
  *
  * @throws ConfigError listing all problems
  */
@@ -104,7 +104,7 @@ function misnamed(given: Given): ConfigProblem {
   }
 }
 
-/** Suggests a similar setting, in the naming style of the same source. */
+/** Suggests a similarly named setting, spelled as it would be in the same source. */
 function suggestionFor({ path, origin }: Given): string | undefined {
   const near = suggestPath(path);
   const setting = SETTINGS.find((one) => one.path === near);
@@ -144,7 +144,7 @@ function conflictProblems(values: SourcedValues, bad: ReadonlySet<string>): Conf
     .map((conflict) => conflictProblem(conflict, values));
 }
 
-/** Describes a conflict using file keys, with the source of each setting involved. */
+/** Describes a conflict between settings, giving each one's TOML key and source. */
 function conflictProblem(conflict: SettingConflict, values: SourcedValues): ConfigProblem {
   const involved = conflict.settings.map((name) => settingNamed(name)!);
   const inFile = (text: string): string =>
@@ -167,13 +167,13 @@ function sourceOf({ name }: ConfigSetting, values: SourcedValues): string {
   return placed.origin === "file" ? placed.source : placed.key;
 }
 
-/** Blames the command line only if every value involved came from it. */
+/** Attributes a problem to the command line only if every value involved came from there. */
 function originOf(origins: readonly (ConfigOrigin | undefined)[]): ConfigOrigin {
   const [first = "default"] = origins;
   return origins.every((origin) => origin === "commandLine") ? "commandLine" : first;
 }
 
-/** Runs the engine's own validation, so that a configuration that passes also starts. */
+/** Runs the engine's own validation, so that the engine accepts any configuration that passes. */
 function remainingProblems(values: SourcedValues): ConfigProblem[] {
   const given = Object.fromEntries([...values].map(([name, { value }]) => [name, value]));
   const settings = Object.entries(given).filter(([name]) => Object.hasOwn(ENGINE_DEFAULTS, name));

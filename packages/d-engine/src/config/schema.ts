@@ -39,7 +39,7 @@ export interface ConfigSetting {
   readonly description: string;
   readonly flag: string;
   readonly variable: string;
-  /** Equivalent keys in d-engine for Rust. */
+  /** Equivalent keys in the Rust implementation of d-engine. */
   readonly upstream: readonly string[];
   readonly rule: ConfigRule;
   readonly usual: unknown;

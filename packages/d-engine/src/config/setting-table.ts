@@ -207,7 +207,7 @@ export const SECTIONS = {
   },
 } as const satisfies Readonly<Record<string, { readonly [K in ConfigName]?: string }>>;
 
-/** TOML keys that differ from the setting's name, mostly to match d-engine for Rust. */
+/** TOML keys that differ from the setting's name, mostly to match the Rust implementation. */
 export const OWN_KEYS: { readonly [K in ConfigName]?: string } = {
   listen: "listen_address",
   advertise: "advertise_address",

@@ -6,9 +6,9 @@ import { findKey, type KeyMeaning } from "./find-key.js";
 import type { Given } from "./given.js";
 import { type KeyLines, keyLines, keyText } from "./toml-lines.js";
 
-/** Several hundred times the size of a file that contains every setting. */
+/** Maximum file size, several hundred times that of a file containing every setting. */
 const fileBytesMax = 1024 * 1024;
-/** Deeper than any setting's path. */
+/** Maximum table nesting depth, which exceeds that of any setting. */
 const depthMax = 6;
 
 /**

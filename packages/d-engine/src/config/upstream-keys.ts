@@ -1,9 +1,9 @@
 import type { ConfigName } from "./setting-table.js";
 
-/** A key of d-engine for Rust that is equivalent to one of our settings. */
+/** A key from the Rust implementation that is equivalent to one of our settings. */
 export interface UpstreamKey {
   readonly name: ConfigName;
-  /** Maps the Rust names of values to ours, where they differ. */
+  /** Maps the Rust implementation's value names to ours, where they differ. */
   readonly values?: Readonly<Record<string, string>>;
   /** Appended to the error message for an invalid value. */
   readonly note?: string;
@@ -11,7 +11,9 @@ export interface UpstreamKey {
 
 const unbounded = "0 (unlimited) is not supported";
 
-/** Accepted keys of d-engine for Rust, in addition to those that have the same name here. */
+/**
+ * Keys from the Rust implementation that are accepted as aliases for differently named settings.
+ */
 export const UPSTREAM_KEYS: Readonly<Record<string, UpstreamKey>> = {
   "cluster.db_root_dir": { name: "dataDir" },
   "raft.election.election_timeout_min": { name: "electionTimeoutMs" },
@@ -39,8 +41,8 @@ const automatic = "this engine tunes it automatically";
 const pull = "followers fetch snapshots in chunks and resume after any interruption";
 
 /**
- * Keys and sections of d-engine for Rust that have no equivalent, with advice for each. They are
- * rejected rather than ignored, because users would expect them to have an effect.
+ * Keys and sections from the Rust implementation that have no equivalent here, with advice for
+ * each. They are rejected rather than ignored, because users would expect them to have an effect.
  */
 export const UPSTREAM_REFUSED: Readonly<Record<string, string>> = {
   "cluster.log_dir": "log lines go to stderr; set server.log_level and redirect them",

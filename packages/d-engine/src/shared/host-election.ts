@@ -35,8 +35,8 @@ import { SilentHost } from "./silent-host.js";
 
 export interface HostElectionConfig extends SharedConfig {
   /**
-   * Set by CLI commands, which lack the store owner's settings. A temporary host yields to any
-   * engine and never compacts, purges or takes snapshots.
+   * Set by CLI commands, which do not know the settings that the store normally runs with. A
+   * temporary host yields to any engine and never compacts, purges or takes snapshots.
    */
   readonly isTemporary?: boolean;
 }
@@ -45,9 +45,9 @@ export interface HostElectionConfig extends SharedConfig {
 const retryMs = 1_000;
 /** The retry delay while the directory is locked but its holder is unreachable. */
 const hiddenHostRetryMs = 100;
-/** Roughly how long a guest needs to take over and be seen as the new host. */
+/** Roughly how long a guest process needs to take over and be seen as the new host. */
 const takeoverStaggerMs = 25;
-/** Delays a CLI command's takeover so that engines go first. */
+/** Delays a CLI command's takeover so that regular engines get to take over first. */
 const temporaryDelayMs = 300;
 /** Errors that a retry cannot fix. */
 const permanent: ReadonlySet<string> = new Set([
@@ -59,9 +59,10 @@ const permanent: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Decides whether this process hosts the engine of a shared directory or is a guest of another
- * process. Only the directory lock decides (rule: single-host), and the kernel reports a host's
- * exit (rule: proof-of-death). Once it has served a store, it never switches to another.
+ * Decides whether this process hosts the engine for a shared directory or connects to another
+ * process as a guest. The directory lock alone determines the host (rule: single-host), and the
+ * kernel reports a host's exit (rule: proof-of-death). After serving one store, an instance never
+ * switches to a different store.
  */
 export class HostElection implements SharedSurroundings {
   readonly host = new HostSource();
@@ -85,7 +86,7 @@ export class HostElection implements SharedSurroundings {
   #engine: EmbeddedEngine | ThreadedEngine | undefined;
   #hosted: AbstractKvClient | undefined;
   #silent: SilentHost | undefined;
-  /** When the directory was first seen locked by an unreachable holder. */
+  /** When this process first found the directory locked by an unreachable process. */
   #hiddenSinceMs: number | undefined;
   /** The connections of open clients. */
   readonly #guests = new Set<RemoteClient>();
@@ -134,7 +135,7 @@ export class HostElection implements SharedSurroundings {
     return this.#hosted;
   }
 
-  /** The engine in this process, while it hosts. */
+  /** The engine, if this process is currently the host. */
   get engine(): EmbeddedEngine | ThreadedEngine | undefined {
     return this.#engine;
   }
@@ -217,7 +218,8 @@ export class HostElection implements SharedSurroundings {
       needsStore: this.#hasServed || isTemporary,
       ...(isTemporary && { onYield: stop }),
     };
-    // Hold back retries of pending calls, which would slow the startup they are waiting for.
+    // Hold back retries of pending calls, because they would slow down the engine startup that the
+    // calls are waiting for.
     for (const guest of this.#guests) guest.expectRetry();
     try {
       const given = { ...config, dataDir: this.#joined.path, claim };
@@ -256,9 +258,10 @@ export class HostElection implements SharedSurroundings {
     }
   }
 
-  /** Acts only as a guest, for a process with `mayHost: false`. */
+  /** Connects as a guest and never hosts, for a process with `mayHost: false`. */
   async #visitOnly(directory: GuestDirectory | undefined): Promise<void> {
-    // A holder record does not prove that the host is alive: a killed host leaves one behind.
+    // The lock's holder record does not prove that the host is alive: a killed host leaves its
+    // record behind.
     const holder = directory && (await lockHolder(directory.lockDirectory, directory.system));
     if (directory !== undefined && holder !== undefined) await this.#visit(directory);
     if (this.#hasServed) return await this.#pause(retryMs);
@@ -266,7 +269,7 @@ export class HostElection implements SharedSurroundings {
     throw new EngineError("CLUSTER_UNAVAILABLE", message);
   }
 
-  /** Acts as a guest until the host is gone. */
+  /** Stays connected to the host as a guest until the host is gone. */
   async #visit(directory: GuestDirectory): Promise<void> {
     const { lockDirectory, system } = directory;
     // In a freshly copied directory, the sockets may still reach the original directory's host.
@@ -276,7 +279,8 @@ export class HostElection implements SharedSurroundings {
     this.#hiddenSinceMs = undefined;
     if (exit.kind === "lost" && this.#hasServed)
       throw new EngineError("DATA_DIR_LOST", exit.message);
-    // The lock admits only one successor, but staggering the attempts is cheaper.
+    // The lock ensures that only one process takes over, but staggering the attempts avoids wasted
+    // work.
     const { isTemporary } = this.#config;
     await this.#pause(
       isTemporary ? temporaryDelayMs : (await this.#joined.rank()) * takeoverStaggerMs,
@@ -306,7 +310,7 @@ export class HostElection implements SharedSurroundings {
     } catch (error) {
       if (errnoOf(error) !== "EACCES") throw error;
       const denied = await otherUserError(directory, dataDir, error);
-      // Not permanent: the next host may run as this user again.
+      // This error is not permanent: the next host may run as the same user as this process.
       throw this.#hasServed ? new Error(denied.message, { cause: denied }) : denied;
     } finally {
       this.#closing.signal.removeEventListener("abort", end);
@@ -316,8 +320,8 @@ export class HostElection implements SharedSurroundings {
   }
 
   /**
-   * Handles a held lock with no responding socket: the holder has just exited, or is frozen and has
-   * lost its socket.
+   * Handles a directory that is locked although no socket responds. The lock holder has either just
+   * exited, or is frozen and its socket is gone.
    */
   async #awaitHiddenHost(directory: GuestDirectory): Promise<void> {
     const nowMs = this.#deps.clock.nowMs();
@@ -359,7 +363,7 @@ export class HostElection implements SharedSurroundings {
   }
 
   async #leave(): Promise<void> {
-    // Open watches would look for another host forever.
+    // Close the clients, or their watches would keep looking for another host forever.
     const closed = [...this.#guests].map((guest) => guest.close());
     for (const guest of this.#guests) guest.retryNow();
     await Promise.all(closed);

@@ -4,8 +4,8 @@ import { DIRECTORY_CHECK_MS, type GuestDirectory } from "@d-engine/server/intern
 import type { ElectionDeps } from "./election-deps.js";
 
 /**
- * A process's state in a shared directory, as host or guest: the directory and store that it is
- * pinned to, and its presence record, which lists its leases.
+ * A host or guest process's state in a shared directory: the directory and store that the process
+ * is pinned to, and the presence record that lists its leases.
  */
 export class JoinedDirectory {
   /** The absolute path, with symbolic links unresolved. */
@@ -28,8 +28,8 @@ export class JoinedDirectory {
   }
 
   /**
-   * Opens and pins the directory if it exists by now. Throws `DATA_DIR_LOST` if the directory
-   * pinned earlier is gone.
+   * Opens and pins the directory if it exists. Throws `DATA_DIR_LOST` if a previously pinned
+   * directory is gone.
    */
   async find(): Promise<GuestDirectory | undefined> {
     this.#directory ??= await this.#deps.openDirectory(this.path);
@@ -64,7 +64,7 @@ export class JoinedDirectory {
     lost.addEventListener("abort", () => presence.letGo(lease), { once: true });
   }
 
-  /** Pins the store that is being served, and checks it every second from now on. */
+  /** Remembers which store is being served, and checks every second that it still exists. */
   watchStore(directory: GuestDirectory): void {
     directory.pinStore();
     directory.assertUnchanged();
@@ -87,12 +87,14 @@ export class JoinedDirectory {
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#timer?.cancel();
-    // The next host removes what cannot be removed now.
+    // If the presence record cannot be removed now, the next host removes it.
     await this.#presence?.close().catch(() => undefined);
     this.#directory?.close();
   }
 
-  /** Guests check too, because the host that would notify them may be frozen or absent. */
+  /**
+   * Guest processes also check, because the host that would notify them may be frozen or absent.
+   */
   #schedule(): void {
     this.#timer = this.#deps.clock.setTimer(DIRECTORY_CHECK_MS, () => {
       if (this.#isClosed || this.isLost()) return;

@@ -3,7 +3,7 @@ import { askLockHolder, type LockHolder, lockHolder } from "@d-engine/server";
 import type { GuestDirectory } from "@d-engine/server/internal";
 import { unresponsiveHostMessage } from "./silent-host.js";
 
-/** A host without a heartbeat for this long is stopped or blocked. */
+/** A host with no heartbeat for this long is considered suspended or blocked. */
 export const frozenMs = 10_000;
 /** How long to wait for a host that writes no holder record, such as version 0.1.0. */
 const unknownMs = 30_000;
@@ -32,7 +32,8 @@ export async function reachHost(
       signal.throwIfAborted();
       const holder = await lockHolder(lockDirectory, system);
       if (hasAnswered) return holder;
-      // The first holder record may belong to a dead host, whose successor is about to replace it.
+      // The first holder record that we read may belong to a dead host, whose successor is about to
+      // overwrite it.
       const waitedMs = system.clock.nowMs() - sinceMs;
       const silentMs = Math.min(waitedMs, holder?.silentMs ?? waitedMs - unknownMs + frozenMs);
       if (silentMs < frozenMs) continue;
@@ -48,7 +49,8 @@ export async function reachHost(
 }
 
 /**
- * Whether another machine has the directory open. A responding socket overrides the holder record.
+ * Whether another machine has the directory open. If the local socket responds, the host is local,
+ * whatever the holder record says.
  */
 export async function isHostRemote({ lockDirectory, system }: GuestDirectory): Promise<boolean> {
   const holder = await lockHolder(lockDirectory, system);

@@ -24,8 +24,8 @@ export interface SharedConfig extends EngineConfig {
    */
   readonly inThread?: boolean;
   /**
-   * Whether guests write through an exactly-once session, so that no write has an unknown outcome
-   * when the host dies.
+   * Whether processes other than the host write through an exactly-once session, so that no write
+   * has an unknown outcome when the host dies.
    * @defaultValue true
    */
   readonly exactlyOnce?: boolean;
@@ -33,7 +33,7 @@ export interface SharedConfig extends EngineConfig {
 
 /**
  * An engine that several processes on one machine use through the same directory. One process hosts
- * it, and the others reach it through a socket in the directory. When the host ends or dies,
+ * it, and the others reach it through a socket in the directory. When the host exits or crashes,
  * another process takes over.
  *
  * @example
@@ -59,8 +59,8 @@ export class SharedEngine implements AsyncDisposable {
    *
    * @param config the data directory, or an object with the directory and the settings
    * @param settings the settings, if `config` is a path
-   * @throws EngineError the errors of `EmbeddedEngine.start` if this process has to host and
-   *   cannot; `DATA_DIR_LOCKED` if the host is unresponsive or on another machine;
+   * @throws EngineError the same errors as `EmbeddedEngine.start` if this process must host the
+   *   engine and cannot; `DATA_DIR_LOCKED` if the host is unresponsive or on another machine;
    *   `STORAGE_PERMISSION_DENIED` if the host runs as another user
    */
   static async start(

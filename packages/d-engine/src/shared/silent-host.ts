@@ -17,9 +17,9 @@ const silentMs = 4_000;
 const askMs = 1_000;
 
 /**
- * Detects and reports a host that is suspended or blocked while guests wait for it. Such a host
- * keeps the lock (rule: live-host-keeps-lock), so an operator must step in. Idle until a call is
- * slow.
+ * Detects and reports a host process that is suspended or blocked while other processes wait for
+ * it. The host keeps the lock in that state (rule: live-host-keeps-lock), so an operator must step
+ * in. No checks run until a call is slow.
  */
 export class SilentHost {
   readonly #setup: SilentHostSetup;
@@ -74,7 +74,7 @@ export class SilentHost {
   }
 }
 
-/** Builds the message about an unresponsive host, with the remedy. */
+/** Builds the message that reports an unresponsive host and says how to fix it. */
 export function unresponsiveHostMessage(holder: LockHolder, dataDir: string): string {
   const who = `process ${holder.pid} (${holder.program})`;
   return `${who} has ${dataDir} open but is not responding: resume it (kill -CONT) or kill it`;

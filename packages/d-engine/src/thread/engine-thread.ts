@@ -53,7 +53,7 @@ export class EngineThread {
   }
 }
 
-/** Resolves to the compiled worker file, even when running from source. */
+/** Returns the path of the compiled worker file, even when running from source. */
 function workerFile(): string {
   try {
     return createRequire(import.meta.url).resolve("#engine-worker");

@@ -20,8 +20,8 @@ import type { StartedWorker } from "./worker-messages.js";
 export interface ThreadedConfig extends Omit<EngineConfig, "onProgress"> {
   /**
    * Whether your thread keeps a copy of all keys and values, so that `get` can skip the round trip
-   * to the engine. This applies to `eventual` reads, and to `lease` reads while this node leads a
-   * multi-node cluster.
+   * to the engine. This applies to `eventual` reads, and to `lease` reads while this node is the
+   * leader of a multi-node cluster.
    * @defaultValue true
    */
   readonly localReads?: boolean;
@@ -67,8 +67,8 @@ export class ThreadedEngine implements AsyncDisposable {
   /**
    * Starts an engine in a new worker thread. The settings are copied to the thread.
    *
-   * @throws EngineError the errors of `EmbeddedEngine.start`, and `INVALID_REQUEST` if the settings
-   *   cannot be cloned
+   * @throws EngineError the same errors as `EmbeddedEngine.start`, and `INVALID_REQUEST` if the
+   *   settings cannot be cloned
    */
   static async start(
     config: string | ThreadedConfig,

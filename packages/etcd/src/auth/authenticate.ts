@@ -9,8 +9,8 @@ import type { EtcdNode } from "../etcd-node.js";
 export function serveAuthenticate(etcd: EtcdNode): ServeUnary {
   return async (bytes, { caller, signal, timeoutMs }) => {
     const { name: user, password } = decodeRequest(AuthenticateRequestSchema, bytes);
-    // Do a linearizable read first so that this node is up to date: a client that learns that
-    // authentication is off continues without a token.
+    // Do a linearizable read first so that this node is up to date, because a client that is told
+    // that authentication is off will continue without a token.
     await etcd.read(false, { caller, timeoutMs }, () => undefined);
     const { users } = etcd.setup;
     const token = await users.logIn({ user, password }, { signal, timeoutMs }).catch((error) => {

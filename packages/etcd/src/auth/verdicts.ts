@@ -3,7 +3,7 @@ import { type AuthRole, type AuthState, ROOT_ROLE, spanRange } from "@d-engine/k
 import type { UsersChange } from "@d-engine/node";
 import type { RefusalName } from "../errors.js";
 
-/** The user that etcd requires for authentication. The root role has the same name. */
+/** The user that must exist before etcd enables authentication. The root role has the same name. */
 const rootUser = ROOT_ROLE;
 
 /** How etcd would treat a change: `go` to apply it, `done` for a no-op, or an error name. */

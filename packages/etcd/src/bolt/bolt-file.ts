@@ -16,7 +16,7 @@ export interface Bucket {
   readonly name: string;
   /**
    * The bucket's elements in key order. They are iterated twice and must be identical both times.
-   * An element is only used until the next one is requested.
+   * Each element needs to stay valid only until the next one is requested.
    */
   elements(): Iterable<LeafElement>;
 }
@@ -36,7 +36,8 @@ interface PlannedBucket {
 
 /**
  * Streams a bbolt file without holding it in memory. The first page refers to the last, so a
- * planning pass sizes all entries first. After that, only the page being written is in memory.
+ * planning pass first computes the size of every entry. After that, only the page being written is
+ * in memory.
  */
 export class BoltFile {
   readonly #buckets: readonly PlannedBucket[];
@@ -99,7 +100,7 @@ class PageSpace {
   }
 }
 
-/** Elements to size between two yields. */
+/** Number of elements to measure between yields. */
 const partElements = 512;
 
 function* planLeaves(bucket: Bucket, space: PageSpace): Generator<undefined, Leaf[], undefined> {
@@ -138,8 +139,8 @@ function keyOf(element: LeafElement): Uint8Array {
 }
 
 /**
- * Builds the branch pages above a level. Each has at least two children, so every level is smaller
- * than the one below.
+ * Builds the branch pages above one level of the tree. Each has at least two children, so every
+ * level is smaller than the one below.
  */
 function planBranches(
   level: readonly BranchElement[],

@@ -65,7 +65,8 @@ export class BoltReader {
     }
     const page = this.#page(id);
     if (page.readUInt16LE(8) === PAGE_KIND.leaf) return yield* leafEntries(page);
-    if (page.readUInt16LE(8) !== PAGE_KIND.branch) throw corrupt(`has no entries in page ${id}`);
+    if (page.readUInt16LE(8) !== PAGE_KIND.branch)
+      throw corrupt(`has a page (${id}) that is neither a leaf nor a branch`);
     const count = page.readUInt16LE(10);
     for (let index = 0; index < count; index++) {
       const element = elementAt(page, index);
@@ -119,8 +120,8 @@ function* leafEntries(page: Buffer): Generator<BoltEntry> {
 }
 
 /**
- * Returns the rest of the page from this element on, because its offsets are relative to its own
- * start.
+ * Returns the page from this element onward, because an element's offsets are relative to the
+ * element itself.
  */
 function elementAt(page: Buffer, index: number): Buffer {
   const element = page.subarray(PAGE_HEAD_BYTES + ELEMENT_BYTES * index);

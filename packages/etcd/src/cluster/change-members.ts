@@ -70,8 +70,8 @@ export function serveMemberPromote(etcd: EtcdNode): ServeUnary {
 }
 
 /**
- * Accepts only a member's current address. Addresses cannot be changed here: when a member restarts
- * with a new address, the cluster records it automatically.
+ * Succeeds only if the request gives the member's current address. This call cannot change
+ * addresses: when a member restarts with a new address, the cluster records it automatically.
  */
 export function serveMemberUpdate(etcd: EtcdNode): ServeUnary {
   return (bytes, { caller, authority }) => {
@@ -91,7 +91,10 @@ export function serveMemberUpdate(etcd: EtcdNode): ServeUnary {
 const movesItself =
   "start the member with its new address: the cluster finds it there, and records that by itself";
 
-/** Must run before any information about the members is revealed. */
+/**
+ * Checks that the caller may change the membership. Must run before any information about the
+ * members is revealed.
+ */
 function checkMayChange({ node }: EtcdNode, { caller }: Pick<UnaryRequest, "caller">): void {
   node.auth.checkRoot(caller, "change the members");
 }

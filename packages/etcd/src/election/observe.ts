@@ -51,7 +51,7 @@ class Observation implements ServedStream {
     this.#over.abort();
   }
 
-  /** Until the call ends, rereads the leader whenever its key is deleted or events were missed. */
+  /** Rereads the leader whenever its key is deleted or events were missed, until the call ends. */
   async #observe(queue: Queue): Promise<void> {
     const { leaseNames } = this.#setup.etcd.node.store;
     for (;;) {

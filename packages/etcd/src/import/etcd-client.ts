@@ -155,7 +155,10 @@ export class EtcdClient {
     for (const channel of this.#channels.values()) channel.close();
   }
 
-  /** Advances to the next endpoint only once, even if many concurrent calls fail. */
+  /**
+   * Switches to the next endpoint. Concurrent calls that fail on the same endpoint cause only one
+   * switch.
+   */
   #failOver(at: number): void {
     if (this.#at === at) this.#at += 1;
   }

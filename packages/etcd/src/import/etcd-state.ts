@@ -87,7 +87,7 @@ function readLeases(reader: BoltReader): ReadonlyMap<bigint, ForeignLease> {
 }
 
 const highestId = 2 ** 52 - 1;
-/** Ten years, the same limit as for newly granted leases. */
+/** Maximum TTL: ten years, the same as for newly granted leases. */
 const ttlMsMax = 10 * 365 * 24 * 3_600_000;
 
 function checkLeases(
@@ -106,8 +106,8 @@ function checkLeases(
 }
 
 /**
- * Returns the compaction revision. After a compaction, there may be no key left with the latest
- * revision.
+ * Returns the compaction revision. After a compaction, it may be higher than the revision of every
+ * remaining key.
  */
 function compactedAt(reader: BoltReader): number {
   const marks = [...reader.entries("meta")].filter(({ key }) =>

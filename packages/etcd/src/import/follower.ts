@@ -25,7 +25,7 @@ export interface Copy {
   /** ID of the cluster that was initialized from the copy. */
   readonly clusterId: string;
   readonly revision: number;
-  /** All revisions since the copy. */
+  /** A feed of all etcd revisions since the copy was made. */
   readonly feed: RevisionFeed;
 }
 
@@ -66,7 +66,7 @@ export class Follower {
 
   /**
    * Follows etcd until `signal` aborts, then catches up to etcd's revision at that moment. Resolves
-   * with `undefined` if either side was never reached and is still down.
+   * with `undefined` if etcd or the target node was never reached and is still down.
    *
    * @throws EngineError `COMPACTED` if etcd has compacted revisions that the target needs,
    *   `INVALID_REQUEST` if the target is not a copy of etcd, `VERSION_CONFLICT` if another client
@@ -166,7 +166,7 @@ export class Follower {
     throw new EngineError("VERSION_CONFLICT", `${message}: ${why}; ${way}`);
   }
 
-  /** Makes one attempt. If either side is unreachable, waits and returns `undefined`. */
+  /** Makes one attempt. If etcd or the target is unreachable, waits and returns `undefined`. */
   async #attempt<Result>(ask: () => Promise<Result>): Promise<Result | undefined> {
     try {
       return await ask();

@@ -44,14 +44,15 @@ export class LeaseMirror {
         await this.#renew([...leases.map(({ ID }) => ID), ...this.#due()]);
         isBegun = true;
       } catch (error) {
-        // The follower reports connection problems. We retry before any lease expires.
+        // The follower reports connection problems, and the renewal is retried before any lease
+        // expires.
         if (!isEngineError(error)) throw error;
       }
       await bell.wait(renewCheckMs);
     }
   }
 
-  /** Grants on the target all leases that the keys in these revisions are attached to. */
+  /** Ensures that the target has every lease that the keys in these revisions are attached to. */
   async prepare(revisions: readonly Revision[]): Promise<void> {
     const needed = new Set<bigint>();
     for (const { changes } of revisions) {
@@ -68,7 +69,10 @@ export class LeaseMirror {
     if (this.#clock.nowMs() >= this.#tidyMs) await this.compare();
   }
 
-  /** Grants leases that only etcd has. Revokes those only the target has, unless they have keys. */
+  /**
+   * Grants the leases that exist only in etcd, and revokes those that exist only on the target
+   * unless they still have keys.
+   */
   async compare(): Promise<void> {
     const { leases } = await this.#source.ask(Lease.method.leaseLeases, {});
     const there = new Set(leases.map(({ ID }) => ID));

@@ -8,8 +8,8 @@ export function isDelete({ type }: Change): boolean {
 }
 
 /**
- * Builds a transaction that replays a revision, but only if the revision containing `mark` has been
- * applied.
+ * Builds a transaction that replays a revision, but only if the earlier revision containing the
+ * change `mark` has been applied.
  */
 export function txnOf(
   { changes }: Revision,
@@ -29,9 +29,9 @@ function isDone(mark: Change): Compare {
 }
 
 /**
- * Picks one change from each revision that the next transaction can test to confirm that the
- * revision was applied. Deleting a key created within this batch proves nothing, so the list stops
- * at a revision that has only such deletes, and later revisions must wait.
+ * Picks a marker change from each revision, which the next transaction can test to confirm that the
+ * revision was applied. The deletion of a key created within this batch cannot serve as a marker,
+ * so the list stops at a revision that has only such deletes, and later revisions must wait.
  */
 export function marksOf(revisions: readonly Revision[]): readonly Change[] {
   const made = new Set<string>();

@@ -29,8 +29,8 @@ export class RevisionWriter {
   }
 
   /**
-   * Writes a prefix of `revisions`, which must follow `revision` without gaps. Resolves with the
-   * number written.
+   * Writes the first few of `revisions`, which must continue from `revision` without gaps. Resolves
+   * with the number written.
    *
    * @throws EngineError `CLUSTER_UNAVAILABLE` if the target is unreachable (retry the call);
    *   `INVALID_REQUEST` if the target rejects a write; `VERSION_CONFLICT` if another client has
@@ -39,7 +39,7 @@ export class RevisionWriter {
   async write(revisions: readonly Revision[]): Promise<number> {
     const first = nextBatch(revisions);
     const marks = marksOf(first);
-    // The last revision needs no mark, because no transaction follows it.
+    // The last revision needs no marker change, because no later transaction has to test it.
     const sent = first.slice(0, marks.length + 1);
     if (sent.length === 0) return 0;
     const missing = sent.findIndex(({ number }, at) => number !== this.#revision + at + 1);

@@ -4,16 +4,16 @@ import { type KeyValue, KV } from "@d-engine/proto/etcd";
 import { type EtcdClient, everyKey } from "./etcd-client.js";
 import { keyAfter } from "./long-revision.js";
 
-/** Target page size in bytes. */
+/** Desired page size in bytes. */
 const pageBytes = 4 * 1024 * 1024;
 const pageKeysMax = 5_000;
 
 /**
- * Checks that both sides have the same keys, values and metadata at `revision`, so that the import
- * can resume from there.
+ * Checks that etcd and the target have the same keys, values and metadata at `revision`, so that
+ * the import can resume from there.
  *
- * @throws EngineError `COMPACTED` if etcd has compacted the revision, `INVALID_REQUEST` if the two
- *   sides differ
+ * @throws EngineError `COMPACTED` if etcd has compacted the revision, `INVALID_REQUEST` if etcd and
+ *   the target differ
  */
 export async function checkSameKeys(
   source: EtcdClient,
@@ -35,7 +35,7 @@ export async function checkSameKeys(
     const last = theirs.kvs.at(-1);
     if (!theirs.more || last === undefined) return;
     const bytes = theirs.kvs.reduce((sum, pair) => sum + pair.key.length + pair.value.length, 1);
-    // At most double the page size, because the next keys may have larger values.
+    // Grow the page limit by at most a factor of two, because the next keys may have larger values.
     limit = Math.min(pageKeysMax, 2 * limit, Math.ceil((limit * pageBytes) / bytes));
     key = keyAfter(last.key);
   }

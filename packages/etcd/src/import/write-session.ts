@@ -25,12 +25,12 @@ export class WriteSession {
     return await session.execute(txn);
   }
 
-  /** Resolves once every write that got no response has either been applied or can no longer be. */
+  /** Resolves once every unanswered write has either been applied or can never be applied. */
   async settle(): Promise<void> {
     try {
       await (await this.#current()).settle();
     } catch (error) {
-      // An expired session is settled too: the store rejects its writes.
+      // An expired session also counts as settled, because the store rejects its writes.
       if (!isEngineError(error, "SESSION_EXPIRED")) throw unavailable(error);
       this.#session = undefined;
     }

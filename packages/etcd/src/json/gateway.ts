@@ -23,7 +23,10 @@ export interface GatewaySetup {
   readonly pages: Readonly<Record<string, Page>>;
   readonly inTurns: InTurns;
   readonly onBug: BugListener;
-  /** Rejects with etcd's error if the method requires authentication and the caller has none. */
+  /**
+   * Rejects with etcd's error if the method requires authentication and the caller is not
+   * authenticated.
+   */
   checkCaller(
     method: DescMethod,
     call: Pick<UnaryRequest, "caller" | "signal" | "timeoutMs">,
@@ -67,8 +70,8 @@ const base64Growth = 4 / 3;
 const notPost = new StatusError("UNIMPLEMENTED", "Method Not Allowed");
 
 /**
- * etcd authorizes each watch, not the whole stream. The limit is large enough for a watch on long
- * keys.
+ * Size limit for an unauthenticated stream request, since etcd authorizes each watch rather than
+ * the whole stream. It is large enough for a watch on long keys.
  */
 const uncheckedStreamBytesMax = 16 * UNCHECKED_BYTES_MAX;
 
@@ -95,7 +98,10 @@ async function answerOnce(
   call.answer(200, "application/json", await setup.inTurns(jsonInParts(method.output, body)));
 }
 
-/** Converts a body to protobuf. Above `uncheckedBytesMax`, the caller must be authenticated. */
+/**
+ * Converts a request body to protobuf. A body larger than `uncheckedBytesMax` requires an
+ * authenticated caller.
+ */
 async function requestsOf(
   setup: GatewaySetup,
   { body, caller, signal }: HttpCall,

@@ -12,14 +12,20 @@ type Field = DescMessage["fields"][number];
 /** Maximum messages per body. Matches the default limit of watches per connection. */
 export const JSON_MESSAGES_MAX = 10_000;
 
-/** The largest transaction has three objects per operation and compare, with 23 values. */
+/**
+ * Maximum number of JSON objects per body. The largest transaction needs three objects, with 23
+ * values in total, for each operation and its compare.
+ */
 const objectsMax = 4 * KV_LIMIT_BOUNDS.txnOperationsMax[1];
 const valuesMax = 30 * KV_LIMIT_BOUNDS.txnOperationsMax[1];
 
 /** Maximum number of values parsed in one step. Only lists of messages may have more. */
 const pieceValuesMax = REQUEST_FIELDS_MAX;
 
-/** Values to convert between yields, a few milliseconds of work. 256 bytes count as one value. */
+/**
+ * Number of values to convert between yields (a few milliseconds of work). Every 256 bytes of input
+ * count as one value.
+ */
 const partValues = 2_000;
 const partBytes = 256 * partValues;
 
@@ -153,7 +159,10 @@ function* convert(schema: DescMessage, text: string): InParts<Uint8Array> {
   return toBinary(schema, fromJson(schema, json, { ignoreUnknownFields: true }));
 }
 
-/** Only `bytes` may be long: parsing a 64-bit integer from a million digits takes seconds. */
+/**
+ * Limits string lengths in all but `bytes` fields, because parsing a million digits as a 64-bit
+ * integer takes seconds.
+ */
 function checkStrings(schema: DescMessage, json: Json): void {
   if (typeof json !== "object" || json === null) return;
   for (const [name, value] of Object.entries(json)) {

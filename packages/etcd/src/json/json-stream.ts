@@ -7,7 +7,7 @@ import { type InTurns, JSON_WHOLE_BYTES_MAX, jsonInParts } from "./json-parts.js
 
 const contentType = "application/json";
 
-/** Messages handed to the service in one event-loop iteration. */
+/** Maximum number of messages passed to the service per event-loop iteration. */
 export const FED_MESSAGES_MAX = 16;
 
 export interface JsonStreamSetup {
@@ -131,7 +131,10 @@ export class JsonStream extends CarriedCall {
     }
   }
 
-  /** A line may be missing, so the response must neither continue nor end as if it were complete. */
+  /**
+   * Aborts the response. A line may be missing, so the response must neither continue nor appear
+   * complete.
+   */
   #break(error: unknown): void {
     this.#isBroken = true;
     this.#setup.onBug(error, this.path);

@@ -50,7 +50,7 @@ export async function answerInParts(
   return etcd.answer(await etcd.inTurns(composer.compose(request, result)));
 }
 
-/** Reads the ranges that ask for past revisions, which are immutable. */
+/** Reads the ranges that ask for past revisions, whose contents cannot change. */
 async function readPast(
   { node, answerBytesMax }: EtcdNode,
   ranges: readonly RangeRequest[],
@@ -81,7 +81,10 @@ function rangesIn(request: TxnRequest, { succeeded, results }: TxnResult): Range
   });
 }
 
-/** Estimates a response's cost in key-value pairs, and stops counting at one time slice's worth. */
+/**
+ * Estimates a response's cost in key-value pairs. Stops counting once the cost fills one time
+ * slice.
+ */
 function workOf(
   store: ReadSource,
   request: TxnRequest,
@@ -107,7 +110,10 @@ function workOf(
   return work;
 }
 
-/** Estimates the pairs a range examines. Sorting or filtering visits all, whatever the limit. */
+/**
+ * Estimates how many pairs a range request examines. With sorting or filtering, it examines the
+ * whole range regardless of the limit.
+ */
 function pairsOf(store: ReadSource, request: RangeRequest): number {
   const { query } = readingOf(request);
   if (query.rangeEnd === undefined) return 1;

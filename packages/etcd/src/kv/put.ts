@@ -8,8 +8,8 @@ import { leaseNamed } from "../lease/lease-ids.js";
 import { checkReader } from "./spans.js";
 
 /**
- * Serves Put. Most requests have only a key and a value. Their bytes are identical to the log
- * encoding, so they are not decoded at all.
+ * Serves Put. Most requests have only a key and a value. Those are already in the log's encoding,
+ * so they are not decoded at all.
  */
 export function servePut(etcd: EtcdNode): ServeUnary {
   const plain = new PlainPut();

@@ -40,7 +40,10 @@ export function sortTargetOf({ sortTarget }: Pick<RangeRequest, "sortTarget">): 
   return sortTargets[sortTarget] ?? "key";
 }
 
-/** Returns the sorting and filtering, or `undefined` for plain key order. A 0 bound is unset. */
+/**
+ * Returns the sort and filter options, or `undefined` for unfiltered key order. A revision bound of
+ * 0 means no bound.
+ */
 function selectionOf(request: RangeRequest): RangeSelection | undefined {
   const { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = request;
   const bounds = { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision };

@@ -9,7 +9,10 @@ import { type PlainRange, plainRangeOf } from "./plain-range.js";
 import { checkRange } from "./range-query.js";
 import { type RangeFound, type RangeReading, readingOf } from "./read-range.js";
 
-/** Serves Range. A large read spans event-loop iterations, on a consistent view of the state. */
+/**
+ * Serves Range. A large read is spread over several event-loop iterations and uses a consistent
+ * snapshot view.
+ */
 export function serveRange(etcd: EtcdNode): ServeUnary {
   const { node, answerBytesMax } = etcd;
   return async (bytes, call) => {
@@ -63,16 +66,22 @@ export function isCut({ more, entries }: RangeFound, { limit }: SelectiveRangeQu
   return more && (limit === 0 || entries.length < limit);
 }
 
-/** Needed because a query always returns its first pair, however large. */
+/**
+ * Whether the first pair alone is too large. A query always returns its first pair, regardless of
+ * size.
+ */
 function exceeds(first: KvPair | undefined, bytesMax: number): boolean {
   return first !== undefined && first.key.length + first.value.length > bytesMax;
 }
 
-/** An oversized response is an error: etcd never truncates, so clients would not notice. */
+/**
+ * Builds the error for an oversized response. Truncating it would go unnoticed, because etcd never
+ * truncates and clients do not check.
+ */
 export function tooLarge(
   answerBytesMax: number,
   hint = "ask for it in pages, with a limit",
 ): StatusError {
-  const text = `etcdserver: the answer has more than ${answerBytesMax} bytes; ${hint}`;
+  const text = `etcdserver: the response has more than ${answerBytesMax} bytes; ${hint}`;
   return new StatusError("RESOURCE_EXHAUSTED", text);
 }

@@ -2,7 +2,7 @@ import type { KvPair, RangeResult, SelectiveRangeQuery } from "@d-engine/codec";
 import { type RangeRequest, RangeRequest_SortOrder } from "@d-engine/proto/etcd";
 import { rangeQueryOf, sortTargetOf } from "./range-query.js";
 
-/** The result of a range, however its keys were read. */
+/** The result of a range read, regardless of how the keys were read. */
 export type RangeFound = Pick<RangeResult, "entries" | "count" | "more">;
 
 export interface RangeReading {
@@ -12,8 +12,9 @@ export interface RangeReading {
 }
 
 /**
- * Plans the query for a request. Given a sort target but no order, etcd sorts ascending, but only
- * the keys it has read: with a limit, the first `limit + 1` in key order.
+ * Plans the query for a request. Given a sort target but no sort order, etcd sorts in ascending
+ * order, but it sorts only the keys it has read. With a limit, those are the first `limit + 1` keys
+ * in key order.
  */
 export function readingOf(request: RangeRequest): RangeReading {
   const query = rangeQueryOf(request);

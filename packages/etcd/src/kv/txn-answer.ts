@@ -17,7 +17,10 @@ import type { KvAnswer, Pairs, RangeAnswer, TxnAnswer } from "../wire/kv-answers
 import { isCut, tooLarge } from "./range.js";
 import { type RangeFound, readingOf } from "./read-range.js";
 
-/** Building the response to one operation takes about as long as encoding this many pairs. */
+/**
+ * The cost of building one operation's response, expressed as the number of key-value pairs that
+ * take equally long to encode.
+ */
 export const OPERATION_PAIRS = 4;
 
 /** The state after a transaction. */
@@ -43,7 +46,7 @@ export class TxnComposer {
   readonly #reading: TxnReading;
   /** Number of events produced by the operations so far. */
   #done = 0;
-  /** Work done since the last yield, in pairs. */
+  /** Work done since the last yield, measured in key-value pairs. */
   #work = 0;
   readonly #bytesMax: number;
   #bytesLeft: number;
@@ -100,7 +103,7 @@ export class TxnComposer {
     }
   }
 
-  /** Advances past `events` events. Returns their previous values if `isWanted`. */
+  /** Consumes the next `events` events. Returns their previous values if `isWanted`. */
   *#take(events: number, isWanted: boolean, tag: number): InParts<Pairs> {
     const from = this.#done;
     this.#done += events;
@@ -119,7 +122,7 @@ export class TxnComposer {
     const revision = this.#revision;
     const found = yield* this.#find(request, query);
     for (const { key, value } of found.entries) this.#bytesLeft -= key.length + value.length;
-    // Counting a range also examines the later events that are hidden from it.
+    // Counting a range also examines the events of later operations, which the range must not see.
     const unseen =
       query.rangeEnd === undefined ? 0 : (this.#state.events?.length ?? 0) - this.#done;
     this.#work += found.entries.length + unseen;

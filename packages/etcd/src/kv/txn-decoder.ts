@@ -12,19 +12,22 @@ import {
 import { refusal } from "../errors.js";
 import { ETCD_TXN_OPERATIONS_MAX } from "./txn-request.js";
 
-/** Bytes that the generated code decodes in one step: a few milliseconds at worst. */
+/**
+ * Number of bytes to decode per step, which takes the generated code a few milliseconds at worst.
+ */
 export const TXN_PART_BYTES = 4_096;
 
 /**
  * Decodes a `TxnRequest`, incrementally if it is large. Nested transactions can have 10,000
  * operations and as many compares; decoding those in one step would delay heartbeats.
  *
- * @throws StatusError if there are more operations than the store or etcd allows, before decoding
- *   any
+ * @throws StatusError if there are more operations than the store or etcd allows; this is checked
+ *   before any are decoded
  * @throws EngineError `INVALID_REQUEST`, like `decodeRequest`
  */
 export function* decodeTxn(bytes: Uint8Array, txnOperationsMax: number): InParts<TxnRequest> {
-  // A flat read-only transaction bypasses the log, so only etcd's limit applies to its three lists.
+  // A read-only transaction without nesting bypasses the log, so only etcd's limit applies to its
+  // compare, success and failure lists.
   const itemsMax = Math.max(2 * txnOperationsMax, 3 * ETCD_TXN_OPERATIONS_MAX);
   const lists = { itemsMax, refusal: tooManyOperations };
   if (bytes.length <= TXN_PART_BYTES) return decodeRequest(TxnRequestSchema, bytes, lists);

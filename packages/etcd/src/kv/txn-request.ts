@@ -9,7 +9,10 @@ import { checkPut, putCommandOf } from "./put.js";
 import { checkRange } from "./range-query.js";
 import { spanOf } from "./spans.js";
 
-/** Limit on the longest of a transaction's three lists. Nested transactions get the remainder. */
+/**
+ * Maximum length of a transaction's compare, success or failure list. Nested transactions are
+ * limited to what the longest list leaves over.
+ */
 export const ETCD_TXN_OPERATIONS_MAX = 128;
 
 /**
@@ -48,7 +51,10 @@ export function spansRead({ compares, success, failure }: TxnCommand): readonly 
   return [...compares, ...ranges];
 }
 
-/** Returns the key ranges whose previous values are requested. The log does not record this. */
+/**
+ * Returns the key ranges whose previous values are requested. The log entry does not record those
+ * requests.
+ */
 export function spansShown({ success, failure }: TxnRequest): readonly KeySpan[] {
   return [...success, ...failure].flatMap(({ request }) => {
     if (request.case === "requestTxn") return spansShown(request.value);
@@ -119,7 +125,10 @@ function* operationsOf(branch: readonly RequestOp[], isLarge: boolean): InParts<
   return operations;
 }
 
-/** For a range, the log records only the keys read; the responding node builds the results. */
+/**
+ * Converts one operation. For a range read, the log records only which keys are read; the
+ * responding node builds the results.
+ */
 function operationOf(request: RequestOp["request"]): TxnOperation {
   switch (request.case) {
     case "requestRange":

@@ -21,9 +21,10 @@ const untouched = String(sessionNumberOf("NOT_LEADER"));
 type ServeAsync = (...call: Parameters<ServeUnary>) => Promise<Answer>;
 
 /**
- * Serves a call on the leader, because etcd clients spread calls over all members and never retry
- * writes. Without a leader, the call waits until its deadline. It is retried only if it certainly
- * had no effect, and forwarded at most once so that it cannot loop.
+ * Serves a call on the leader, forwarding it if necessary, because etcd clients spread calls over
+ * all members and never retry writes. If there is no leader, the call waits until its deadline. It
+ * is retried only if it is known to have had no effect, and forwarded at most once so that it
+ * cannot loop.
  */
 export function atLeader(
   etcd: EtcdNode,

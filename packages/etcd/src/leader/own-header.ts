@@ -6,12 +6,14 @@ import type { EtcdNode } from "../etcd-node.js";
 import { beginNested, nestedSize } from "../wire/key-values.js";
 import { leaderChange } from "./leader-change.js";
 
-/** Whether a call's effect advances the revision (keys) or not (leases and compactions). */
+/**
+ * Whether a call advances the revision, as key writes do, or not, as with leases and compactions.
+ */
 export type Effect = "revision" | "hidden";
 
 /**
- * Puts this node's header on the leader's response. First waits until this node has applied the
- * write, so that later reads and watches here see it.
+ * Replaces the header of the leader's response with this node's. First waits until this node has
+ * applied the write, so that later reads and watches on this node see it.
  */
 export async function withOwnHeader(
   etcd: EtcdNode,

@@ -21,7 +21,7 @@ export function streamAtLeader(etcd: EtcdNode, serve: ServeStream): ServeStream 
   };
 }
 
-/** Keeps the call paused until this node is the leader or has connected to it. */
+/** Keeps the call paused until this node either is the leader or has connected to the leader. */
 class WaitingStream implements ServedStream {
   readonly #call: ServedCall;
   #stream: ServedStream | undefined;

@@ -9,8 +9,8 @@ import type { EtcdNode } from "../etcd-node.js";
 import { leaseNamed } from "./lease-ids.js";
 
 /**
- * TTL limits in seconds. As in etcd, a shorter TTL is raised to the minimum; a longer one is capped
- * at our maximum.
+ * TTL limits in seconds. A TTL below the minimum is raised to it, as in etcd. A TTL above our
+ * maximum is capped.
  */
 const ttlMin = 2n;
 const ttlMax = 10n * 365n * 24n * 3_600n;

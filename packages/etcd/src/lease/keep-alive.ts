@@ -35,7 +35,8 @@ class Renewals implements ServedStream {
 
   received(message: Uint8Array): void {
     const { ID: id } = decodeRequest(LeaseKeepAliveRequestSchema, message);
-    // Take the header first, so it never implies that the lease existed at a later revision.
+    // Build the header before renewing, so that it never implies that the lease existed at a later
+    // revision.
     const header = this.#etcd.headerMessage();
     const renewal = this.#renew(id);
     // Errors are handled below, in request order.

@@ -45,7 +45,7 @@ interface First {
   readonly revision: number;
 }
 
-/** TTL in seconds of the lease granted to a caller that supplies no lease, as in etcd. */
+/** TTL in seconds of the lease that is granted when the caller supplies none, as in etcd. */
 const leaseTtl = 60n;
 
 /**
@@ -67,7 +67,10 @@ export class Queue {
     this.span = { key: this.#prefix, rangeEnd: Buffer.concat([name, Buffer.from("0")]) };
   }
 
-  /** Joins the queue, or reuses the lease's existing entry. @throws StatusError like a put */
+  /**
+   * Joins the queue, or reuses the lease's existing entry. @throws StatusError the same errors as a
+   * put
+   */
   async enter(givenLease: bigint, value: Uint8Array): Promise<QueueEntry> {
     const lease = givenLease === 0n ? await this.#newLease() : givenLease;
     const key = Buffer.concat([this.#prefix, Buffer.from(lease.toString(16))]);
@@ -136,8 +139,8 @@ export class Queue {
       this.#call.signal.throwIfAborted();
       return result;
     } catch (error) {
-      // If removal fails too, as on a stopping node, the entry expires with its lease unless the
-      // caller resumes elsewhere. Report the original error.
+      // If the removal fails too, as on a stopping node, the entry expires with its lease unless
+      // the caller retries on another member. Report the original error.
       await this.leave(place).catch(() => undefined);
       throw error;
     }
@@ -153,8 +156,8 @@ export class Queue {
   }
 
   /**
-   * Calls `isLast` for each event on the span after `revision` until it returns true. Also resolves
-   * if events were missed, so the caller must always recheck.
+   * Calls `isLast` for each event in the key range after `revision`, until it returns true. Also
+   * resolves if events were missed, so the caller must always recheck the state.
    */
   async follow(
     { key, rangeEnd }: Span,

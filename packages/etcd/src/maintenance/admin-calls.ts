@@ -13,7 +13,7 @@ import type { EtcdNode } from "../etcd-node.js";
 
 /**
  * Reports a NOSPACE alarm while this node rejects writes for lack of space. The node recovers
- * automatically once there is space, so deactivating is a no-op.
+ * automatically once there is space, so deactivating the alarm is a no-op.
  */
 export function serveAlarm(etcd: EtcdNode): ServeUnary {
   return async (bytes, { caller }) => {
@@ -31,7 +31,10 @@ export function serveAlarm(etcd: EtcdNode): ServeUnary {
   };
 }
 
-/** A no-op: files are replaced whole, and memory is freed automatically. */
+/**
+ * Defragment is a no-op, because files are always replaced in full and memory is freed
+ * automatically.
+ */
 export function serveDefragment(etcd: EtcdNode): ServeUnary {
   return (_request, { caller }) => {
     etcd.node.auth.checkRoot(caller, "defragment");

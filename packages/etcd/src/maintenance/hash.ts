@@ -25,7 +25,9 @@ export function serveHash(etcd: EtcdNode): ServeUnary {
   };
 }
 
-/** Hashes the keys at any readable revision, so that members can be compared during writes. */
+/**
+ * Hashes the keys at any readable revision, so that members can be compared while writes continue.
+ */
 export function serveHashKv(etcd: EtcdNode): ServeUnary {
   return async (bytes, call) => {
     etcd.node.auth.checkRoot(call.caller, "hash all keys");

@@ -11,8 +11,8 @@ import { STORAGE_VERSION } from "../version.js";
 /** The same chunk size as etcd's. */
 const blobBytes = 32 * 1024;
 /**
- * Limit on concurrent snapshots. Each pins a view of the state, so later writes must copy what they
- * change.
+ * Maximum number of concurrent snapshots. Each one pins a view of the state, which forces later
+ * writes to copy the data they change.
  */
 const snapshotsMax = 4;
 /** Time budget per event-loop iteration. */

@@ -4,7 +4,7 @@ import { StatusResponseSchema } from "@d-engine/proto/etcd";
 import type { EtcdNode } from "../etcd-node.js";
 import { ETCD_VERSION, STORAGE_VERSION } from "../version.js";
 
-/** Reports this node's status. Sizes are those of the keys, values and history in memory. */
+/** Reports this node's status. The sizes refer to the keys, values and history in memory. */
 export function serveStatus(etcd: EtcdNode): ServeUnary {
   return async (_request, { caller, headers }) => {
     etcd.node.auth.checkUser(caller);

@@ -51,7 +51,10 @@ function* keyElements(view: KvView, { keys, order }: WrittenKeys): Generator<Lea
   }
 }
 
-/** A key as etcd stores it: a `KeyValue` under its mod revision. One instance serves all keys. */
+/**
+ * A key as etcd stores it: a `KeyValue` under its mod revision. One instance is reused for all
+ * keys.
+ */
 class KeyElement implements LeafElement {
   readonly keyBytes = revisionKeyBytes;
   valueBytes = 0;
@@ -93,8 +96,8 @@ function* leaseElements({ state }: KvView): Generator<LeafElement> {
 }
 
 /**
- * These entries make etcd start at this revision with no history, rather than at the newest key's
- * revision.
+ * Builds the metadata entries that make etcd start at `revision` with no history, rather than at
+ * the newest key's revision.
  */
 function metaElements(revision: number): readonly LeafElement[] {
   return [

@@ -15,7 +15,7 @@ export interface WrittenKeys {
 }
 
 /**
- * Sorts a view's keys by their last write, which is the order etcd stores them in. Runs
+ * Sorts a snapshot view's keys by mod revision, which is the order in which etcd stores them. Runs
  * incrementally and uses about 24 bytes per key.
  */
 export function* orderOfWrites(view: KvView): Generator<undefined, WrittenKeys, undefined> {

@@ -97,7 +97,8 @@ export class EtcdWatch extends PumpedWatch implements ProgressSource {
     const isTold = this.#host.told(this, message);
     if (!isTold) return { kind: "many", messages: nothing() };
     const header = this.#host.header(message.revision);
-    // Send fragments back to back: clients drop a partial set if another message comes in between.
+    // Send fragments back to back, because clients discard the fragments received so far if another
+    // message comes in between.
     return this.#spec.isSplit
       ? {
           kind: "together",

@@ -1,12 +1,12 @@
 /** A watch that takes part in a progress request. */
 export interface ProgressSource {
-  /** The first revision that the watch covers. No earlier event is owed to the client. */
+  /** The first revision that the watch covers. The client expects no earlier events. */
   readonly startRevision: number;
   requestProgress(): void;
 }
 
 /**
- * Finds the revision up to which all watches on a stream have been sent their events. Concurrent
+ * Finds the revision up to which every watch on a stream has delivered its events. Concurrent
  * progress requests share one response.
  */
 export class ProgressRound<Watch extends ProgressSource> {
@@ -22,7 +22,7 @@ export class ProgressRound<Watch extends ProgressSource> {
 
   /**
    * Requests progress from every watch. As in etcd, there is no response if there are no watches or
-   * one starts at a future revision.
+   * if any watch starts at a future revision.
    */
   begin(watches: Iterable<Watch>, revision: number): void {
     if (this.#waiting.size > 0) return;
@@ -39,7 +39,7 @@ export class ProgressRound<Watch extends ProgressSource> {
     return this.#waiting.has(watch);
   }
 
-  /** Records that a watch has been sent all events up to `revision`. */
+  /** Records that a watch has delivered all events up to `revision`. */
   told(watch: Watch, revision: number): void {
     if (revision < this.#from || !this.#waiting.delete(watch)) return;
     this.#least = Math.min(this.#least, revision);

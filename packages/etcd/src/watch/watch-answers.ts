@@ -89,7 +89,7 @@ export function encodeInFragments(
   return answers;
 }
 
-/** A message size that etcd clients normally accept, less space for the header. */
+/** A message size that etcd clients normally accept, minus space for the header. */
 const fragmentBytesMax = 2 * 1024 * 1024 - 128;
 
 /** The pair for a deleted key: only the key and the revision of the delete. */

@@ -2,17 +2,21 @@ import type { Clock, Timer } from "@d-engine/core";
 import type { LocalWatch } from "@d-engine/node";
 
 const spanMs = 20;
-/** Responses per window before pacing starts. */
+/** Number of responses per time window after which pacing starts. */
 const answersMax = 100;
-/** The window grows with the number of busy watches up to this multiple, capping event delay. */
+/**
+ * The time window grows with the number of busy watches, but at most by this factor, which caps the
+ * event delay.
+ */
 const spansMax = 3;
 
 type Paced = Pick<LocalWatch, "onReadable">;
 
 /**
- * Batches the events of a busy stream. Each response belongs to one watch and costs the client far
- * more than an event in it. Once a stream has sent many responses in a time window, each watch gets
- * only one batch per window. An idle watch is always notified immediately.
+ * Batches the events of a busy stream. Each response belongs to one watch, and processing a
+ * response costs the client far more than processing one extra event. Once a stream has sent many
+ * responses in a time window, each watch gets only one batch per window. An idle watch is always
+ * notified immediately.
  */
 export class WatchPace {
   readonly #clock: Pick<Clock, "nowMs" | "setTimer">;

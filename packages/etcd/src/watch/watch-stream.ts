@@ -77,7 +77,10 @@ class EtcdWatches implements ServedStream, WatchHost {
     );
   }
 
-  /** Without the pause, requests would pile up while there is no leader to initialize the store. */
+  /**
+   * Pauses the stream until the store is initialized. Otherwise requests would pile up while there
+   * is no leader to initialize it.
+   */
   #pausedUntil(begun: Promise<unknown> | undefined): Promise<unknown> | undefined {
     if (begun === undefined) return undefined;
     this.#call.setPaused(true);
@@ -236,7 +239,10 @@ function isLogInMissing(error: unknown): boolean {
   return isEngineError(error, "UNAUTHENTICATED");
 }
 
-/** After this status, clients reconnect, log in again and resume all their watches. */
+/**
+ * Builds the error for an expired login. On this status, clients reconnect, log in again and resume
+ * all their watches.
+ */
 function loginEnded(): StatusError {
   return new StatusError("UNAVAILABLE", "etcdserver: the login has ended");
 }

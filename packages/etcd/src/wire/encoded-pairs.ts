@@ -12,7 +12,9 @@ export interface EncodedPairs {
   readonly bytes: number;
 }
 
-/** Incrementally encodes pairs as a repeated field. Their values must not change meanwhile. */
+/**
+ * Incrementally encodes pairs as a repeated field. Their values must not change until it finishes.
+ */
 export function* encodePairs(
   tag: number,
   pairs: Iterable<KvPair>,

@@ -14,7 +14,9 @@ export class Headers {
   /** The cluster ID in etcd's numeric form. */
   readonly clusterId: bigint;
   readonly #encodedIds: Uint8Array;
-  /** The last header encoded. Reads and watches request the same one repeatedly. */
+  /**
+   * The last header encoded, cached because reads and watches request the same header repeatedly.
+   */
   #newest: { revision: number; term: number; bytes: Uint8Array } | undefined;
 
   constructor({ clusterId, nodeId }: Pick<NodeIdentity, "clusterId" | "nodeId">) {

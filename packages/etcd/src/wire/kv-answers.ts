@@ -14,12 +14,12 @@ import {
 } from "./key-values.js";
 
 /**
- * A KV service response. It is encoded by hand to avoid a generated object per key, since a range
- * may have tens of thousands.
+ * A KV service response. It is encoded without the generated code, which would allocate an object
+ * for each of possibly tens of thousands of keys.
  */
 export type KvAnswer = RangeAnswer | PutAnswer | DeleteAnswer | TxnAnswer;
 
-/** Large lists are encoded in advance. */
+/** A list of key-value pairs. Large lists are encoded in advance. */
 export type Pairs = readonly EtcdPair[] | EncodedPairs;
 
 /** The header of a response nested in a transaction. The outermost response has a full header. */

@@ -146,7 +146,10 @@ function addRole(auth: AuthState, { role: name, etcd }: AuthCommand): Changed {
   return withRole(auth, { name, permissions: [] });
 }
 
-/** Also revokes the role from all users, so a new role with the same name must be granted again. */
+/**
+ * Deletes a role and revokes it from all users, so a new role with the same name must be granted
+ * again.
+ */
 function deleteRole(auth: AuthState, name: string): Changed {
   const users = [...auth.users].map(([userName, user]) => {
     const roles = user.roles.filter((role) => role !== name);
@@ -189,7 +192,8 @@ function deleteToken(auth: AuthState, user: AuthUser, id: string): Changed {
   if (tokens.length === user.tokens.length) {
     return refuse(`user "${user.name}" has no token "${id}"`);
   }
-  // The epoch is unchanged, because this token's writes look the same as the user's other writes.
+  // Leave the user's epoch unchanged, because writes made with this token are indistinguishable
+  // from the user's other writes.
   return withUser(auth, { ...user, tokens });
 }
 

@@ -78,7 +78,10 @@ export class AuthState implements AuthContents {
     return access;
   }
 
-  /** Returns an identity's permissions, or why it is unauthenticated. Auth must be enabled. */
+  /**
+   * Returns an identity's permissions, or the reason it is unauthenticated. Authentication must be
+   * enabled.
+   */
   accessFor(identity: Identity | undefined): Access | WriteRefusal {
     if (identity === undefined) return NOBODY;
     if (identity.local) return LOCAL_ACCESS;

@@ -14,8 +14,8 @@ export interface LeaseOwnership {
 }
 
 /**
- * Returns why `access` does not allow a command, or `undefined` if it does. Even a transaction's
- * untaken branch is checked; otherwise a compare could leak unreadable data.
+ * Returns why `access` does not allow a command, or `undefined` if it does. Both branches of a
+ * transaction are checked; otherwise a compare could leak data that the user may not read.
  */
 export function denialOf(
   store: LeaseOwnership,
@@ -43,7 +43,7 @@ export function denialOf(
       if (command.change === "setPassword" && command.user === access.name) return undefined;
       return deniedRoot(access, "change users and roles");
     case "leaseGrant":
-    // Changes no readable data.
+    // This command changes no data that a client can read.
     case "begin":
     // Clients cannot propose these (rule: validate-before-append).
     case "expire":
@@ -81,7 +81,10 @@ export function readDenialOf(access: Access, range: KeyRange): WriteRefusal | un
   return read(access, range);
 }
 
-/** `checked` holds the leases already checked, because each check visits all of a lease's keys. */
+/**
+ * Authorizes one operation. `checked` holds the leases already checked, because each check visits
+ * all of a lease's keys.
+ */
 function operation(
   store: LeaseOwnership,
   one: TxnOperation,
@@ -140,7 +143,10 @@ function write(access: Access, range: KeyRange): WriteRefusal | undefined {
   return access.mayWrite(range) ? undefined : deniedKeys(access, "write", range);
 }
 
-/** Using a lease requires write access to its keys: revoking deletes them, renewing keeps them. */
+/**
+ * Using a lease requires write access to its keys, because revoking it deletes them and renewing it
+ * keeps them alive.
+ */
 function lease(
   { leases, sessions }: LeaseOwnership,
   id: number,

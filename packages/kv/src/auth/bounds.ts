@@ -6,7 +6,7 @@ export const AUTH_BOUNDS = Object.freeze({
   permissionsOfRoleMax: 256,
   tokensOfUserMax: 32,
   nameCharsMax: 64,
-  /** Limit for names given through the etcd API. */
+  /** Maximum length of a user or role name given through the etcd API. */
   nameBytesMax: 128,
   secretBytesMax: 256,
 });

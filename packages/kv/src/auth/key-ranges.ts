@@ -1,8 +1,8 @@
 import { type KeyRange, lowestByte } from "../prefix-range.js";
 
 /**
- * An immutable set of key ranges. Adjacent and overlapping ranges are merged, so each check needs
- * only one.
+ * An immutable set of key ranges. Adjacent and overlapping ranges are merged, so each check looks
+ * at only one range.
  */
 export class KeyRanges {
   readonly #ranges: readonly KeyRange[];

@@ -6,8 +6,8 @@ import type { AuthState } from "./auth-state.js";
 
 /**
  * Fast path that recognizes and authorizes a put with a user identity and no options, with minimal
- * allocation. With authentication on, nearly all commands have this form. Other commands and denied
- * puts take the general path, which gives the same result.
+ * allocation. With authentication on, nearly all commands have this form. All other commands, and
+ * puts that are denied, take the general path, which gives the same result.
  *
  * Layout: a `PlainPut`, then field 103 with a one-byte length, and nothing else.
  */
@@ -23,8 +23,8 @@ export class NamedPut {
   }
 
   /**
-   * If `bytes` is a permitted put without options, reads it with the `PlainPut` and returns a view
-   * of it.
+   * If `bytes` is an authorized put without options, parses it with `PlainPut` and returns a view
+   * of the put's bytes.
    */
   allowed(bytes: Uint8Array, auth: AuthState): Uint8Array | undefined {
     const end = endOfFirst(bytes);
@@ -52,7 +52,10 @@ export class NamedPut {
   }
 }
 
-/** Returns `undefined` if unauthenticated or malformed; the general path reports the error. */
+/**
+ * Returns `undefined` if the identity is unauthenticated or malformed; the general path then
+ * reports the error.
+ */
 function accessOf(identity: Uint8Array, auth: AuthState): Access | undefined {
   try {
     const found = auth.accessFor(decodeIdentity(identity));

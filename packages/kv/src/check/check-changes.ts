@@ -8,7 +8,10 @@ interface Change extends RankedKey {
   readonly isPut: boolean;
   /** The end of a range delete; `undefined` for a single key. */
   readonly end: RankedKey | undefined;
-  /** The index of the first change of the enclosing operation in the branch being checked. */
+  /**
+   * Identifies the enclosing operation in the branch being checked, by the index of its first
+   * change.
+   */
   owner: number;
 }
 
@@ -54,8 +57,8 @@ function changeOf(operation: Extract<TxnOperation, { kind: "put" | "deleteRange"
 }
 
 /**
- * Changes with the same owner belong to a nested transaction, whose branches are checked
- * separately.
+ * Checks one branch. Changes with the same `owner` belong to one nested transaction, whose branches
+ * are checked separately.
  */
 function checkBranch(branch: Branch, all: readonly Change[]): void {
   for (let at = 1; at < branch.length; at++) {
@@ -66,7 +69,8 @@ function checkBranch(branch: Branch, all: readonly Change[]): void {
   const changes = all
     .slice(branch[0], branch.at(-1))
     .sort((a, b) => a.rank - b.rank || Number(a.isPut) - Number(b.isPut));
-  // Track the furthest end so far, its owner, and the furthest end among all other owners.
+  // Track the furthest range end so far, the operation it belongs to, and the furthest range end
+  // among all other operations.
   let reach = 0;
   let reachOwner = -1;
   let othersReach = 0;

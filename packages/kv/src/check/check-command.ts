@@ -18,7 +18,7 @@ export function checkCommand(command: WriteCommand, limits: KvLimits): void {
   if (command.mark !== undefined) checkSessionMark(command.mark);
   checkOperation(command, limits);
   if (command.stampMs === undefined && needsStamp(command)) {
-    refuse(`this ${command.kind} command needs the stamp of the leader's time`);
+    refuse(`this ${command.kind} command needs the leader's timestamp`);
   }
 }
 

@@ -78,7 +78,10 @@ export class CommandAdmission {
   }
 }
 
-/** Rejects leader-only commands, or a client could advance cluster time or pose as a user. */
+/**
+ * Rejects leader-only commands. Otherwise a client could advance cluster time or impersonate a
+ * user.
+ */
 function checkClientCommand({ kind, stampMs, identity }: WriteCommand): void {
   if (identity !== undefined) {
     refuse("only the leader may set the user of a command; send a token with the request");
@@ -89,7 +92,9 @@ function checkClientCommand({ kind, stampMs, identity }: WriteCommand): void {
   refuse(`a command of kind ${kind} can only be proposed by the leader`);
 }
 
-/** Returns the keys that a command may create, as one-byte strings, to check the key limit. */
+/**
+ * Returns the keys that a command may create, one character per byte, for checking the key limit.
+ */
 function keysCreated(command: WriteCommand | TxnOperation): string[] {
   switch (command.kind) {
     case "put":

@@ -23,8 +23,8 @@ export function decodeLogged(bytes: Uint8Array, index: LogIndex): WriteCommand {
 /**
  * Decodes a command before it is proposed. Throws `INVALID_REQUEST` if the bytes are not a valid
  * command, and stops early once the command is too large for any node to accept. This node's own
- * limit is checked later, because a follower must still redirect a transaction that the leader's
- * settings allow.
+ * size limit is checked later, because a follower must still redirect a transaction that exceeds
+ * its own limit but not the leader's.
  */
 export function decodeProposed(bytes: Uint8Array, limits: KvLimits): WriteCommand {
   try {
@@ -49,5 +49,5 @@ function undecodable(cause: unknown, index: LogIndex | undefined): unknown {
 function failure(problem: string, index: LogIndex | undefined, options = {}): EngineError {
   return index === undefined
     ? new EngineError("INVALID_REQUEST", `the write command ${problem}`, options)
-    : new EngineError("DATA_CORRUPTION", `the command of log entry ${index} ${problem}`, options);
+    : new EngineError("DATA_CORRUPTION", `the command in log entry ${index} ${problem}`, options);
 }

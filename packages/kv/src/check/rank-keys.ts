@@ -38,8 +38,8 @@ export function rankKeys(all: readonly RankedKey[]): void {
 }
 
 /**
- * The keys match before `from`. The window doubles each time, so few bytes are read past the first
- * mismatch.
+ * Returns where the keys' common prefix ends, given that they match before `from`. The compared
+ * window doubles each time, so few bytes are read past the first mismatch.
  */
 function commonPrefixEnd(keys: readonly RankedKey[], from: number): number {
   const first = keys[0]!.bytes;

@@ -41,7 +41,10 @@ export function* removeSpan(store: KvStore, span: KeySpan): InParts<number> {
   }
 }
 
-/** Collects one step's keys first, because the index must not change during a walk. */
+/**
+ * Collects the keys for one step up front, because the index must not change while it is being
+ * traversed.
+ */
 function firstKeys({ records }: KvStore, range: KeyRange): readonly string[] {
   const keys: string[] = [];
   records.walk(range, (key) => keys.push(key) < PART_KEYS);

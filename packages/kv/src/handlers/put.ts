@@ -31,8 +31,9 @@ export function applyPlainPut(store: KvStore, bytes: Uint8Array, plain: PlainPut
 }
 
 /**
- * Returns a refusal if a put keeps the lease or value of a missing key. Like etcd, it does not
- * create the key: a key that had just expired would come back without an expiry.
+ * Returns a refusal if a put asks to keep the lease or value of a key that does not exist. As in
+ * etcd, the key is not created, because a key that had just expired would then come back without an
+ * expiry.
  */
 export function keepRefusal(store: KvStore, put: PutCommand): WriteRefusal | undefined {
   if (put.keepLease !== true && put.keepValue !== true) return undefined;

@@ -16,7 +16,10 @@ import type { WriteOutcome } from "../write-outcome.js";
 import { removeSpan } from "./delete-range.js";
 import { setKey } from "./put.js";
 
-/** Executes one branch in order, in a single revision. Any refusal precedes the first change. */
+/**
+ * Executes one branch in order, in a single revision. All checks run before the first change, so a
+ * refused transaction changes nothing.
+ */
 export function* txnInParts(store: KvStore, txn: TxnCommand): InParts<WriteOutcome> {
   const plan = yield* planInParts(store, txn);
   const refusal = planRefusal(store, plan);
@@ -91,7 +94,7 @@ class TxnExecution {
 }
 
 /**
- * Total size limit for one transaction's range results; the rest is cut off with `more`. A
- * constant, because it determines the results that replicas store for sessions.
+ * Total size limit for one transaction's range results; anything beyond it is truncated and `more`
+ * is set. It is a constant because it determines the results that replicas store for sessions.
  */
 export const TXN_RESULT_BYTES_MAX = 1_048_576;

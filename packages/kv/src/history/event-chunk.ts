@@ -12,8 +12,8 @@ import { eventBytes, type KvEvent } from "./kv-event.js";
  * A key's new record is derived from its previous one (`nextRecord`), apart from the value and the
  * lease. Chunks are append-only.
  *
- * Memory is freed a chunk at a time, so a chunk is also full once its events retain a lot of
- * memory.
+ * Memory is freed one chunk at a time, so a chunk also counts as full once its events retain enough
+ * bytes.
  */
 export class EventChunk {
   /** The number of events and the bytes they retain. */
@@ -22,7 +22,7 @@ export class EventChunk {
   /** The number of events that deleted a key, and that created one. */
   deletes = 0;
   creates = 0;
-  /** Each row is one CPU cache line. */
+  /** Each row fits exactly in one CPU cache line. */
   readonly #numbers = new Float64Array(chunkEvents * numbersPerEvent);
   readonly #references = new Array<Reference>(chunkEvents * referencesPerEvent);
   /** Lease IDs of the new and previous values. Allocated lazily, since most chunks have none. */
@@ -173,9 +173,7 @@ export class EventChunk {
   }
 }
 
-/**
- * A value's buffer; `undefined` for the new value of a delete or the previous value of a create.
- */
+/** A value's buffer. `undefined` if there is no value: after a delete, or before a create. */
 type Memory = ArrayBufferLike | undefined;
 /** Per event: the key, the new value's buffer, and the previous value's buffer. */
 type Reference = string | Memory;
@@ -188,8 +186,14 @@ const referencesPerEvent = 3;
  */
 const numbersPerEvent = 8;
 
-/** Small enough to drop or search a chunk cheaply, large enough to keep the chunk list short. */
+/**
+ * Events per chunk: few enough to drop or search a chunk cheaply, and enough to keep the chunk list
+ * short.
+ */
 export const chunkEvents = 1024;
 
-/** Large compared with a chunk's arrays, small compared with the history limit. */
+/**
+ * Bytes retained per chunk: large compared with a chunk's arrays, and small compared with the
+ * history limit.
+ */
 export const chunkBytes = 1_048_576;

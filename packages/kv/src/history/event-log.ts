@@ -7,9 +7,9 @@ import { type RevisionEvents, StoredRevision } from "./revision-events.js";
 import { RevisionIndex } from "./revision-index.js";
 
 /**
- * Events in revision order, stored in chunks. Appending takes a few stores, old events are dropped
- * a chunk at a time, and a view copies only the chunk list. Only the last chunk changes, by
- * appending; views that share it never ask for later revisions.
+ * Events in revision order, stored in chunks. An append takes only a few array writes, old events
+ * are dropped a chunk at a time, and a snapshot view copies only the chunk list. Only the last
+ * chunk changes, and only by appending; views that share it never ask for later revisions.
  */
 export class EventLog {
   readonly #chunks: EventChunk[] = [];
@@ -17,8 +17,8 @@ export class EventLog {
   #events = 0;
   #bytes = 0;
   /**
-   * Caches the size that `sizeFrom` last excluded, since it is called with the same revision every
-   * few writes.
+   * Caches the size of the events that `sizeFrom` last excluded, since it is called with the same
+   * revision every few writes.
    */
   #excluded: (EventsSize & { readonly revision: number }) | undefined;
   /** Key indexes of revisions with many events, used by `find`. */
@@ -53,7 +53,7 @@ export class EventLog {
     this.#events -= first?.length ?? 0;
     this.#bytes -= first?.bytes ?? 0;
     this.#excluded = undefined;
-    // The indexes would keep the dropped chunk alive.
+    // Clear the cached indexes, which would otherwise keep the dropped chunk alive.
     this.#indexes.clear();
     if (this.#chunks.length === 0) this.#last = undefined;
   }
@@ -203,10 +203,10 @@ function sizeBefore(chunks: readonly EventChunk[], revision: number): EventsSize
   return { events, bytes };
 }
 
-/** Called with each put key and its revision. Return `false` to stop. */
+/** Called with the key and revision of each put. Return `false` to stop. */
 export type PutVisitor = (key: string, revision: number) => boolean;
 
-/** Maximum number of a revision's events to search linearly before building an index. */
+/** Revisions with up to this many events are searched linearly; larger ones get an index. */
 const searchedMax = 16;
 
 /** Maximum number of cached indexes. An index takes four bytes per event. */

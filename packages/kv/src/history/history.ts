@@ -12,8 +12,8 @@ export interface HistoryBounds {
   /** The oldest revision that can be read; older ones are compacted. */
   readonly oldestRevision: number;
   /**
-   * The oldest revision whose events are available. Equals `oldestRevision`, except after a
-   * snapshot without history, whose state is readable but whose events are unknown.
+   * The oldest revision whose events are available. Equals `oldestRevision`, except after restoring
+   * a snapshot without history: the state at that revision is readable, but its events are unknown.
    */
   readonly oldestEventRevision: number;
 }
@@ -37,9 +37,9 @@ export interface HistorySize {
  * The changes made by each revision, back to a compaction boundary that only logged commands can
  * move (rule: history-retention).
  *
- * A deleted key keeps a tombstone while any revision in which it existed is readable. Compaction
- * only moves the boundary; `sweep` frees memory in bounded steps. Sweep progress is not part of the
- * replicated state.
+ * A deleted key keeps a tombstone as long as any revision in which it existed can be read.
+ * Compaction only moves the boundary; `sweep` frees memory in bounded steps. Sweep progress is not
+ * part of the replicated state.
  */
 export class History implements HistoryEvents {
   readonly #log = new EventLog();
@@ -65,7 +65,10 @@ export class History implements HistoryEvents {
     return this.#oldestEventRevision;
   }
 
-  /** The oldest revision from which no event is missing. `begin` creates no events. */
+  /**
+   * The oldest revision from which the events are complete. The initial revision, created by
+   * `begin`, has no events.
+   */
   get wholeSince(): number {
     return this.#oldestRevision === 0 ? 1 : this.#oldestEventRevision;
   }
@@ -82,7 +85,7 @@ export class History implements HistoryEvents {
     if (record === undefined) this.#tombstones.set(key, revision);
   }
 
-  /** Marks revision 1 as having no events. Call before adding any. */
+  /** Marks revision 1 as having no events. Call this before adding any events. */
   begin(): void {
     this.#oldestEventRevision = 2;
   }
@@ -93,7 +96,7 @@ export class History implements HistoryEvents {
     this.#oldestEventRevision = Math.max(this.#oldestEventRevision, revision);
   }
 
-  /** Frees the memory of compacted events, in at most about `steps` steps. */
+  /** Frees the memory of compacted events, doing at most about `steps` units of work. */
   sweep(steps: number): void {
     for (let left = steps; left > 0; left--) {
       const chunk = this.#log.first;
@@ -126,8 +129,8 @@ export class History implements HistoryEvents {
   }
 
   /**
-   * Returns the compaction revision that leaves at most `kept`, or `undefined` if the history
-   * already fits. The latest revision is always kept whole.
+   * Returns the compaction revision that shrinks the history to at most `kept`, or `undefined` if
+   * it already fits. The latest revision is always kept in full.
    */
   boundaryFor(kept: HistorySize): number | undefined {
     const newest = this.#log.lastRevision;
@@ -156,7 +159,10 @@ export class History implements HistoryEvents {
     return this.#tombstones.get(key);
   }
 
-  /** Lazily yields a range's tombstones in either key order. No events may be added meanwhile. */
+  /**
+   * Lazily yields a range's tombstones in ascending or descending key order. No events may be added
+   * during the iteration.
+   */
   *tombstones({ from, to }: KeyRange, descending: boolean): Generator<Tombstone> {
     const tombstones = this.#tombstones;
     const all = descending
@@ -216,9 +222,9 @@ export class History implements HistoryEvents {
 }
 
 /**
- * Caches how many keys a range had at a past revision. A client paging through a past revision next
- * asks for the rest of its range, whose count follows from the previous page. Past revisions never
- * change, so entries never go stale.
+ * Caches how many keys a range had at a past revision. A client that paginates through a past
+ * revision next asks for the rest of its range, whose count can be derived from the previous page.
+ * Past revisions never change, so entries never go stale.
  */
 class PageCounts {
   readonly #counts = new Map<string, number>();
@@ -235,8 +241,8 @@ class PageCounts {
 }
 
 /**
- * Limit on concurrent paging clients. Beyond it, the oldest count is evicted and recomputed on
- * demand.
+ * Maximum number of cached counts, one per paginating client. Beyond it, the oldest count is
+ * evicted and recomputed on demand.
  */
 const countsMax = 256;
 

@@ -15,9 +15,9 @@ export interface KvEvent {
   /** The key's previous record; `undefined` if it did not exist. */
   readonly previous: KvRecord | undefined;
   /**
-   * For a put that created the key: the revision that last deleted it, or 0 if unknown. Reads of
-   * past revisions continue from there. It is a number because a reference would keep compacted
-   * events in memory.
+   * For a put that created the key: the revision that last deleted the key, or 0 if unknown. Reads
+   * of past revisions continue searching from that revision. It is stored as a number because a
+   * reference to the event would keep compacted events in memory.
    */
   readonly deletedRevision: number;
 }

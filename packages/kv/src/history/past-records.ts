@@ -12,9 +12,9 @@ import type { KvRecord } from "../records/record.js";
 import type { History, Tombstone } from "./history.js";
 
 /**
- * The records at a past, uncompacted revision: current records walked back through their events,
- * plus keys deleted since. The cost grows with the number of keys read and of later writes to those
- * keys.
+ * The records at a past, uncompacted revision. They are reconstructed by undoing later events on
+ * the current records and adding the keys deleted since. The cost grows with the number of keys
+ * read and the number of later writes to those keys.
  */
 export class PastRecords implements RecordReader {
   readonly #present: RecordReader;
@@ -34,7 +34,10 @@ export class PastRecords implements RecordReader {
     return deletedRevision === undefined ? undefined : this.#before(key, deletedRevision);
   }
 
-  /** Adjusts the current count by later events. Cached, because every page of a range needs it. */
+  /**
+   * Derives the past key count from the current count and later events. Cached, because every page
+   * of a range needs it.
+   */
   count(range: KeyRange): number {
     const { counts } = this.#history;
     const known = counts.find(this.#revision, range);

@@ -8,7 +8,7 @@ import type { KvEvent } from "./kv-event.js";
 export interface RevisionEvents extends Iterable<KvEvent> {
   readonly revision: number;
   readonly length: number;
-  /** Returns an event's key as a one-byte string. `at` must be less than `length`. */
+  /** Returns an event's key, one character per byte. `at` must be less than `length`. */
   key(at: number): string;
   event(at: number): KvEvent;
   /** Total size of the event's new and previous values. */
@@ -63,7 +63,7 @@ export class StoredRevision implements RevisionEvents {
   }
 }
 
-/** The events of a revision that come after its first chunk. */
+/** A revision's events that do not fit in its first chunk. */
 interface Rest {
   /** Number of the revision's events in the first chunk. */
   readonly begin: number;

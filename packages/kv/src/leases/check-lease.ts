@@ -36,7 +36,7 @@ export function checkTtl(ttlMs: number): void {
   refuse(`a time to live must be from 1 to ${LEASE_TTL_MS_MAX} ms (ten years), got ${ttlMs}`);
 }
 
-/** Validates the session mark that makes a write safe to retry. */
+/** Validates a write's session ID and sequence numbers, which make it safe to retry. */
 export function checkSessionMark({ id, sequence, acknowledged }: SessionMark): void {
   checkLeaseId(id);
   if (sequence < 1) refuse("session writes are counted from 1, but this one has sequence 0");
@@ -48,8 +48,8 @@ export function checkSessionMark({ id, sequence, acknowledged }: SessionMark): v
 }
 
 /**
- * Throws `RATE_LIMITED` if there are already `leasesMax` leases. The implicit leases of puts do not
- * count, since each key has at most one.
+ * Throws `RATE_LIMITED` if there are already `leasesMax` leases. The implicit leases of puts with a
+ * TTL do not count, since each key has at most one.
  */
 export function checkLeaseLimit(leases: LeaseTable, leasesMax: number): void {
   if (leases.grantedCount < leasesMax) return;

@@ -9,8 +9,8 @@ import { endLeases, type LeaseStore } from "./lease-store.js";
  * one revision. A lease renewed since the command was proposed, perhaps by an earlier leader,
  * survives. No lease expires early, whatever the leader's clock said (rule: cluster-time).
  *
- * Keys may have been attached since the proposal, so leases that exceed the per-command key limit
- * are left for the next command.
+ * More keys may have been attached since the command was proposed, so leases that would exceed the
+ * per-command key limit are left for the next command.
  */
 export function* expireInParts(store: LeaseStore, command: ExpireCommand): InParts<WriteOutcome> {
   const { leases } = store;

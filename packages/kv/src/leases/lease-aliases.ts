@@ -40,8 +40,8 @@ export class LeaseAliases {
   }
 
   /**
-   * Marks a lease as ended. Above the limit, the oldest alias is dropped and its events show the
-   * native ID instead.
+   * Marks a lease as ended. Beyond `ENDED_ALIASES_MAX`, the oldest alias is dropped, and that
+   * lease's events show the native ID instead.
    */
   end(ended: EndedLease): void {
     this.#ids.delete(ended.alias);

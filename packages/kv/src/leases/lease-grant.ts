@@ -7,9 +7,9 @@ import type { LeaseTable } from "./lease-table.js";
 
 /**
  * Grants a lease starting at the state machine's time, which the command's timestamp has just
- * advanced. Does not advance the revision. A store-chosen ID is the entry's log index, or the next
- * free ID. For an aliased lease, the store counts down from the highest ID, since etcd clients
- * rarely pick those.
+ * advanced. Does not advance the revision. If the store chooses the ID, it uses the entry's log
+ * index, or else the next free ID. For an aliased lease, it counts down from the highest ID, since
+ * etcd clients rarely pick IDs that high.
  */
 export function applyLeaseGrant(
   store: LeaseStore,

@@ -5,8 +5,8 @@ import { leaseNotFound } from "./lease-table.js";
 
 /**
  * Renews a lease for its full TTL, without advancing the revision. An overdue lease can be renewed
- * until a command expires it. Log order decides: an expiry that comes after the renewal names a
- * stale deadline and is ignored.
+ * until a command expires it. If the two race, log order decides: an expire command that comes
+ * after the renewal carries a stale deadline and is ignored.
  */
 export function applyLeaseKeepAlive(
   store: LeaseStore,

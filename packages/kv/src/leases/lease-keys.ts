@@ -27,7 +27,10 @@ export class LeaseKeys {
     return true;
   }
 
-  /** Returns the keys in byte order, because insertion order differs on a restored replica. */
+  /**
+   * Returns the keys in byte order, because their insertion order differs on a replica that was
+   * restored from a snapshot.
+   */
   sorted(id: number): string[] {
     const keys = this.#keys.get(id);
     if (keys === undefined) return [];

@@ -11,7 +11,10 @@ import { numberedKey, numbersOf } from "./numbered-key.js";
 
 /** The contents of one lease or session record in a snapshot. */
 export type LeasePart =
-  /** With `ended`, this is an ended lease preceding the state record, and `clock` is unused. */
+  /**
+   * If `ended` is set, the record is an ended lease, which precedes the state record, and `clock`
+   * is unused.
+   */
   | { readonly kind: "leaseState"; readonly clock: LeaseClock; readonly ended?: EndedLease }
   | { readonly kind: "lease"; readonly lease: Lease }
   | ({ readonly kind: "session"; readonly id: number } & StoredSession)

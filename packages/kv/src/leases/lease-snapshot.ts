@@ -16,7 +16,10 @@ export const LEASE_NAMESPACE = Object.freeze({
   leaseState: 0x30,
   /** A `LeaseRecord`, keyed by the prefix and the ID. */
   lease: 0x31,
-  /** A `SessionRecord`, keyed by prefix and ID. A `SessionOutcome` adds a sequence number. */
+  /**
+   * A `SessionRecord`, keyed by the prefix and the ID. The key of a `SessionOutcome` also has a
+   * sequence number.
+   */
   session: 0x32,
 });
 

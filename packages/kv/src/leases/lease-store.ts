@@ -33,7 +33,7 @@ export function* endLeases(store: LeaseStore, ids: Iterable<number>): InParts<vo
   }
   store.commit();
   for (const id of ended) {
-    // An implicit lease was already removed with its key.
+    // An implicit lease (from a put with a TTL) has already been removed along with its key.
     if (leases.get(id) !== undefined) leases.remove(id, store.revision);
     sessions.end(id);
   }

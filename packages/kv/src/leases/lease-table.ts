@@ -55,7 +55,10 @@ export class LeaseTable {
   #ownLeases: number;
   #ownCount = 0;
 
-  /** Creates an empty table. A restore passes in the keys of the leases that it is about to add. */
+  /**
+   * Creates an empty table. When restoring a snapshot, pass the keys of the leases that are about
+   * to be added.
+   */
   constructor(
     clock: LeaseClock = { nowMs: 0, ownLeases: 0 },
     keys = new LeaseKeys(),
@@ -109,7 +112,7 @@ export class LeaseTable {
     return (lease === undefined ? this.#aliases.endedAlias(id) : lease.alias) ?? visible;
   }
 
-  /** Whether etcd clients know every lease by its native ID. */
+  /** Whether no lease has an alias, so etcd clients see only native IDs. */
   get hasNoAliases(): boolean {
     return this.#aliases.isEmpty;
   }
@@ -230,8 +233,8 @@ export class LeaseTable {
 
   /**
    * Builds the command that expires the leases due at `nowMs`, in (deadline, ID) order. It lists as
-   * many as the limits allow, and at least one, however many keys it has. To get the rest without
-   * waiting, call again with the last listed lease as `after`.
+   * many leases as the limits allow, and always at least one, even if that lease has too many keys.
+   * To get the rest without waiting, call again with the last listed lease as `after`.
    */
   expiredAt(
     nowMs: number,

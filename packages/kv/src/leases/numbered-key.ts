@@ -19,7 +19,9 @@ export function numberedKey(namespace: number, ...numbers: readonly number[]): U
   return key;
 }
 
-/** Parses a `numberedKey`. Returns `undefined` for a wrong length or a number above 2^53 - 1. */
+/**
+ * Parses a `numberedKey`. Returns `undefined` if the length is wrong or a number exceeds 2^53 - 1.
+ */
 export function numbersOf(key: Uint8Array): readonly number[] | undefined {
   if (key.length % 8 !== 1) return undefined;
   const view = new DataView(key.buffer, key.byteOffset, key.length);

@@ -66,9 +66,9 @@ export function* selectInParts(
 }
 
 /**
- * Keeps the top pairs in a sort order, as many as fit in a result. A pair in the overall top is
- * also in the top of its own batch, so each batch is trimmed to a sorted run, and runs of similar
- * length are merged.
+ * Keeps the first pairs in a given sort order, as many as fit in a result. Any pair that ranks
+ * among the first overall also does so within its own batch, so each batch is trimmed to a sorted
+ * run, and runs of similar length are merged.
  */
 class BestPairs {
   readonly #limit: number;

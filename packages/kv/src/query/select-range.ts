@@ -15,7 +15,7 @@ import { entryBytes, pairOf, readRange } from "./read-range.js";
 export interface SelectionSource {
   readonly records: RecordReader;
   readonly revision: number;
-  /** The history, only if the records are the current ones. */
+  /** The history. Set only if the records are the current ones. */
   readonly history: History | undefined;
 }
 
@@ -32,7 +32,7 @@ export function readRecords(
 }
 
 /**
- * Runs a range query that filters or sorts. The newest few keys are found through the history, so
+ * Runs a range query that filters or sorts. A query for the newest few keys uses the history, so
  * that a lock waiter finds its predecessor quickly. Other queries scan the whole range.
  */
 export function selectRange(
@@ -82,7 +82,7 @@ function bestOf(
   return found.slice(0, wanted);
 }
 
-/** Minimum number of surplus records that justifies a sort. */
+/** Minimum number of surplus records to accumulate before sorting and trimming. */
 const surplusMin = 1_000;
 
 /**

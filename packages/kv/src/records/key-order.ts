@@ -3,16 +3,17 @@ import type { Row } from "./record-rows.js";
 import { branchFor, RowBranch } from "./row-branch.js";
 
 /**
- * Keeps the keys in byte order, as a list of branches of leaves. A view copies only the list; a
- * shared branch or leaf is copied on its first change.
+ * Keeps the keys in byte order, as a list of branches that each hold leaves. A snapshot view copies
+ * only the list; a shared branch or leaf is copied on its first change.
  *
- * Invariant: no branch is empty, and of any two neighbors one is at least a quarter full.
+ * Invariant: no branch is empty, and in every pair of adjacent branches at least one is a quarter
+ * full or more.
  */
 export class KeyOrder {
   readonly #branches: RowBranch[] = [];
   /** The live rows in key order. */
   readonly present = new OrderedRows(this.#branches);
-  /** The number of views taken so far. */
+  /** The number of snapshot views taken so far. */
   #epoch = 0;
 
   /** The number of leaves, which determines memory use. */

@@ -1,11 +1,17 @@
 import type { RecordVisitor } from "./ordered-index.js";
 import type { KvRecord } from "./record.js";
 
-/** Describes another state as a difference from the current one, in visiting order. */
+/**
+ * Describes another state, such as a past revision, as a difference from the current state, in
+ * visiting order.
+ */
 export interface MergedRecords {
   /** Visits the current records. */
   readonly present: (visit: RecordVisitor) => void;
-  /** Maps a current record to the one in the other state, or `undefined` if it is absent there. */
+  /**
+   * Maps a current record to the key's record in the other state, or to `undefined` if the key is
+   * absent there.
+   */
   readonly instead: (key: string, record: KvRecord) => KvRecord | undefined;
   /** Keys that are absent now but may exist in the other state. Never overlaps the current keys. */
   readonly gone: Iterator<Gone, void>;

@@ -60,7 +60,10 @@ export class OrderedIndex implements IndexedRecords {
     return this.#map.get(key);
   }
 
-  /** Returns the key's canonical string, so that callers do not retain a copy per write. */
+  /**
+   * Returns the stored instance of the key string, so that callers do not retain a separate copy
+   * per write.
+   */
   keyAt(row: Row): string {
     return this.#rows.key(row);
   }

@@ -2,14 +2,17 @@ import type { KvRecord } from "./record.js";
 
 /** One page of rows, with keys and record fields stored in parallel arrays. */
 export class RecordPage {
-  /** The number of views that existed when the page was created. Later views share the page. */
+  /**
+   * The number of snapshot views that existed when the page was created. Views taken later share
+   * the page.
+   */
   readonly epoch: number;
   readonly #keys: string[];
   readonly #memories: ArrayBufferLike[];
   readonly #numbers: Float64Array;
   /** The number of rows in use. */
   size = 0;
-  /** Head of the free list. Each free row stores the next one in its first number. */
+  /** Head of the free list. Each free row stores the next free row in its first numeric field. */
   #free = 0;
 
   /** Creates an empty page, or one that uses the given arrays. */
@@ -86,7 +89,10 @@ export class RecordPage {
   }
 }
 
-/** Log2 of the rows per page: small enough to copy cheaply, large enough for a short page list. */
+/**
+ * Log2 of the rows per page. Pages are small enough to copy cheaply, and large enough to keep the
+ * page list short.
+ */
 export const pageBits = 8;
 export const pageRows = 1 << pageBits;
 

@@ -12,18 +12,18 @@ export interface RowReader {
 
 /**
  * Stores all records in rows instead of objects. The garbage collector visits every object, and
- * with three objects for each of a million keys, a collection took half a second. A B+tree of slots
- * and records also used twice the memory.
+ * with three objects for each of a million keys, a collection took half a second. A B+tree of
+ * objects also used twice the memory.
  *
- * Rows are grouped in pages. A view copies only the page list; the first write to a shared page
- * copies that page, which takes microseconds.
+ * Rows are grouped in pages. A snapshot view copies only the page list; the first write to a shared
+ * page copies that page, which takes microseconds.
  */
 export class RecordRows implements RowReader {
   /** An empty page is freed, and recreated when needed. */
   readonly #pages: (RecordPage | undefined)[] = [];
   /** The pages with free rows. The last one is filled first. */
   readonly #open: number[] = [];
-  /** The number of views taken so far. */
+  /** The number of snapshot views taken so far. */
   #epoch = 0;
 
   key(row: Row): string {

@@ -3,8 +3,9 @@
  * keeps rows (`RecordRows`).
  *
  * The value stays in the command's buffer, and `recordValue` creates a view of it. A record
- * references the buffer rather than the command's array, which would take more memory than the
- * record itself. The buffer is an 8 KiB slab, or the command alone if it is larger.
+ * references the underlying buffer rather than the command's `Uint8Array`, which would take more
+ * memory than the record itself. The buffer is an 8 KiB slab, or a dedicated buffer for a larger
+ * command.
  */
 export interface KvRecord {
   readonly memory: ArrayBufferLike;

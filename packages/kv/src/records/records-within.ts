@@ -5,14 +5,17 @@ import type { RecordReader, RecordVisitor } from "./ordered-index.js";
 import type { KvRecord } from "./record.js";
 
 /**
- * The records as one operation of the latest command saw them: the current records with the later
- * operations undone. Results derived from them need not be stored for retries.
+ * The records as one operation of the latest command saw them: the current records with the
+ * command's later operations undone. Results derived from them do not need to be stored for
+ * retries.
  */
 export class RecordsWithin implements RecordReader {
   readonly #present: RecordReader;
   /** The previous records of the keys that later operations changed. */
   readonly #before = new Map<string, KvRecord | undefined>();
-  /** The sorted keys that existed then but not now. Computed lazily. */
+  /**
+   * Sorted keys that existed when the operation ran but have since been deleted. Computed lazily.
+   */
   #allGone: readonly string[] | undefined;
 
   /** `later` holds the latest revision's events that come after the operation. */
@@ -21,7 +24,10 @@ export class RecordsWithin implements RecordReader {
     for (const { key, previous } of later) this.#before.set(key, previous);
   }
 
-  /** Moves to a later operation that has also seen `events`. A revision changes a key only once. */
+  /**
+   * Advances to a later operation, which also sees `events`. A revision changes each key at most
+   * once.
+   */
   advance(events: Iterable<KvEvent>): void {
     for (const { key } of events) this.#before.delete(key);
     this.#allGone = this.#allGone?.filter((key) => this.#before.has(key));

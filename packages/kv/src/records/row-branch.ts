@@ -5,10 +5,14 @@ import { leafFor, RowLeaf } from "./row-leaf.js";
  * A group of adjacent leaves with the size of each, so that rows can be counted without visiting
  * them.
  *
- * Invariant: no leaf is empty, and of any two neighbors one is at least a quarter full.
+ * Invariant: no leaf is empty, and in every pair of adjacent leaves at least one is a quarter full
+ * or more.
  */
 export class RowBranch {
-  /** The number of views that existed when the branch was created. Later views share the branch. */
+  /**
+   * The number of snapshot views that existed when the branch was created. Views taken later share
+   * the branch.
+   */
   readonly epoch: number;
   /** Total number of rows in all leaves. */
   size = 0;
@@ -56,7 +60,8 @@ export class RowBranch {
       leaf.insert(place, row, key);
       this.#sizes[at]!++;
     } else if (place === leaf.size && at === this.#leaves.length - 1) {
-      // Start a new leaf instead of splitting, so sorted inserts (snapshots) fill their leaves.
+      // Start a new leaf instead of splitting, so that inserts in key order (as when restoring a
+      // snapshot) fill each leaf.
       const next = new RowLeaf(this.epoch, key);
       next.insert(0, row, key);
       this.#put(at + 1, next);
@@ -82,7 +87,10 @@ export class RowBranch {
     if (leaf.size === 0) this.#drop(at);
   }
 
-  /** Moves the upper half to a new branch, or only the last leaf if it is new (sorted inserts). */
+  /**
+   * Moves the upper half of the leaves to a new branch. Moves only the last leaf if it is new, as
+   * with inserts in key order.
+   */
   split(): RowBranch {
     const leaves = this.#leaves;
     const from = this.#sizes[leaves.length - 1] === 1 ? leaves.length - 1 : leaves.length >>> 1;
@@ -147,7 +155,10 @@ export class RowBranch {
   }
 }
 
-/** Small enough to copy cheaply, large enough that a few hundred branches hold ten million rows. */
+/**
+ * Leaves per branch: few enough to copy cheaply, and enough for a few hundred branches to hold ten
+ * million rows.
+ */
 const branchLeaves = 256;
 
 /** Returns the index of the last branch that starts at or before `key`, or 0 if there is none. */

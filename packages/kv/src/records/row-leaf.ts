@@ -2,12 +2,17 @@ import type { Row } from "./record-rows.js";
 
 /** A sorted run of rows. */
 export class RowLeaf {
-  /** The number of views that existed when the leaf was created. Later views share the leaf. */
+  /**
+   * The number of snapshot views that existed when the leaf was created. Views taken later share
+   * the leaf.
+   */
   readonly epoch: number;
-  /** The first key, cached because searches read it most. */
+  /** The first key, cached because searches read it most often. */
   first: string;
   readonly #rows = new Int32Array(leafRows);
-  /** The rows' keys. Looking each one up in its page would take twice as long. */
+  /**
+   * The rows' keys, cached here because looking each one up in its page would take twice as long.
+   */
   #keys: string[] = [];
 
   constructor(epoch: number, first: string) {
@@ -88,7 +93,10 @@ export class RowLeaf {
   }
 }
 
-/** Small enough that shifting half the rows is cheap, large enough to keep the leaf list short. */
+/**
+ * Rows per leaf: few enough that shifting half of them is cheap, and enough to keep the leaf list
+ * short.
+ */
 const leafRows = 256;
 
 /** Returns the index of the last leaf that starts at or before `key`, or 0 if there is none. */

@@ -26,7 +26,7 @@ export class RowMap {
   }
 }
 
-/** Must be a power of two. */
+/** Number of shards. Must be a power of two. */
 const partCount = 64;
 
 /**

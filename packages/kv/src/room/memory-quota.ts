@@ -25,8 +25,8 @@ export interface RoomReading {
  * members. It is enforced only on admission to the log, never at apply time, so members with
  * different quotas apply commands identically.
  *
- * A full store accepts deletes and any other command that does not grow it. It accepts everything
- * again once 5% is free, so that it does not flap with each key.
+ * A full store accepts deletes and any other command that does not grow it. It accepts all commands
+ * again only once 5% of the quota is free, so that its state does not flap with each key.
  */
 export class MemoryQuota {
   /** This node's own quota, which it reports to the other members. */
@@ -86,7 +86,10 @@ export class MemoryQuota {
     this.#updateLevel();
   }
 
-  /** Throws `DISK_FULL`, which clients do not retry: only an operator or deletes can resolve it. */
+  /**
+   * Throws `DISK_FULL`. Clients do not retry it, because only deleting keys or operator action can
+   * resolve it.
+   */
   refuse(): never {
     this.#refused++;
     throw new EngineError("DISK_FULL", `${this.toString()}; deletes and reads still work`);
@@ -127,7 +130,10 @@ const fullUntil = 0.95;
 const scarceFrom = 0.8;
 const scarceUntil = 0.75;
 
-/** Changes this small are negligible compared with the memory that a node keeps free. */
+/**
+ * A change this small is negligible compared with the memory that a node keeps free, so it triggers
+ * no new measurement.
+ */
 const nearChanges = 64;
 const nearBytes = 256 * 1024;
 

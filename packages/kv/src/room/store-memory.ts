@@ -1,8 +1,8 @@
 import type { KvStore } from "../kv-store.js";
 
 /**
- * Memory use by location, since a process has a limit for each. Strings, maps and arrays are on the
- * JavaScript heap; values and numeric rows are outside it.
+ * Memory use on and off the JavaScript heap, since a process has a limit for each. Strings, maps
+ * and arrays are on the heap; values and numeric rows are off it.
  */
 export interface MemorySize {
   readonly heapBytes: number;
@@ -14,9 +14,9 @@ export interface MemorySize {
  * Estimates a store's memory use from its state alone, so that members with the same state get the
  * same result on any runtime version.
  *
- * The constants were measured with a million items each, and rounded up to cover a map that has
- * just doubled and half-full leaves. They exclude overwritten values that share a buffer with live
- * ones; a restart frees those.
+ * The constants were measured with a million items each, and rounded up to allow for half-full
+ * leaves and for a map whose capacity has just doubled. They exclude overwritten values that share
+ * a buffer with live ones; a restart frees those.
  */
 export function memoryOf(store: KvStore): MemorySize {
   const { records, history, leases, sessions, auth } = store;

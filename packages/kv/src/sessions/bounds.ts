@@ -2,8 +2,8 @@
 export const SESSION_OUTCOMES_MAX = 1_024;
 
 /**
- * Size of unacknowledged results at which a session must acknowledge some before it writes again.
- * The last result may exceed it.
+ * Total size of unacknowledged results at which a session must acknowledge some before it writes
+ * again. The last result may take the total over this limit.
  */
 export const SESSION_BYTES_MAX = 4 * 2 ** 20;
 

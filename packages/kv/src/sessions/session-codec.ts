@@ -91,13 +91,13 @@ export function readOutcome(reader: Reader): StoredOutcome {
     else if (tag === messageTag) message = reader.byteField("SessionOutcome.refusal_message");
     else refuseUnknownField(reader, "SessionOutcome", tag, tag >>> 3 <= 6);
   }
-  // Validate the detail now, so that corruption does not surface later on just one node.
+  // Validate the `detail` field now, so that corruption does not surface later on just one node.
   if (detail.length > 0) decodeCommandResult(detail);
   const refusal =
     code.length === 0
       ? undefined
       : { code: errorCode(bytesToUtf8(code)), message: bytesToUtf8(message) };
-  // Copy the detail: a view would keep the whole file chunk alive.
+  // Copy `detail`, because a view would keep the whole file chunk alive.
   return { succeeded, revision, existed, detail: new Uint8Array(detail), refusal };
 }
 

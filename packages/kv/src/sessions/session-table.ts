@@ -5,7 +5,7 @@ import type { WriteOutcome, WriteRefusal } from "../write-outcome.js";
 import { SESSION_BYTES_MAX, SESSION_OUTCOMES_MAX, SESSIONS_BYTES_MAX } from "./bounds.js";
 import { outcomeBytes, recallOutcome, type StoredOutcome, storeOutcome } from "./stored-outcome.js";
 
-/** How to handle a command that has a session mark. */
+/** How to handle a command that was sent within an exactly-once session. */
 export type Admission =
   | { readonly kind: "execute" }
   /** The command was already executed, with this outcome. */
@@ -22,8 +22,8 @@ export interface SessionView {
 
 /**
  * Stores the outcomes of writes that clients may still retry, so that each is applied once
- * (rule: exactly-once-sessions). Every outcome above a session's acknowledged watermark is kept,
- * not just the highest sequence, because writes may be applied out of order.
+ * (rule: exactly-once-sessions). Every outcome above a session's acknowledged sequence number is
+ * kept, not just the highest one, because writes may be applied out of order.
  *
  * A session starts and ends with its lease. Both trees are copy-on-write with immutable values, so
  * a view takes microseconds.
@@ -37,7 +37,7 @@ export class SessionTable {
     return this.#sessions.size;
   }
 
-  /** Accounted size of all stored outcomes. */
+  /** Total size of all stored outcomes, as counted toward the limits. */
   get bytes(): number {
     return this.#bytes;
   }
@@ -52,7 +52,7 @@ export class SessionTable {
     invariant(isNew, () => `session ${id} was started twice`);
   }
 
-  /** Removes the session of an ending lease. Does nothing if the lease is not a session. */
+  /** Removes a lease's session when the lease ends. Does nothing if the lease is not a session. */
   end(id: number): void {
     const session = this.#sessions.get(id);
     if (session === undefined) return;
@@ -61,12 +61,12 @@ export class SessionTable {
   }
 
   /**
-   * Decides how to handle a command before it runs, and applies its mark's acknowledgment. With
-   * authentication on, the session must belong to `owner`. The caller must call `record` if, and
-   * only if, it then executes the command.
+   * Decides how to handle a command before it runs, and drops the results that `mark` acknowledges.
+   * With authentication on, the session must belong to `owner`. The caller must call `record` if,
+   * and only if, it then executes the command.
    *
-   * `RATE_LIMITED` only comes from here, never from a command, and is not final: it cannot be
-   * stored, so a retry of the same write may still execute.
+   * A `RATE_LIMITED` refusal comes only from this method, never from executing a command. It is not
+   * final: it cannot be stored, so a retry of the same write may still execute.
    */
   admit(mark: SessionMark, owner?: string): Admission {
     const known = this.#sessions.get(mark.id);
@@ -205,9 +205,9 @@ interface Session {
   readonly id: number;
   /** The user that opened the session; empty for an anonymous caller or the embedding program. */
   readonly owner: string;
-  /** The client has received the results up to this sequence, so they have been dropped. */
+  /** The client has received the results up to this sequence number, so they have been dropped. */
   readonly acknowledged: number;
-  /** The number of stored outcomes and their accounted size. */
+  /** The number of stored outcomes, and their size as counted toward the limits. */
   readonly outcomes: number;
   readonly bytes: number;
 }

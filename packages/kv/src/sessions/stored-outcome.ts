@@ -2,8 +2,8 @@ import { decodeCommandResult, encodeCommandResult } from "@d-engine/codec";
 import type { WriteOutcome, WriteRefusal } from "../write-outcome.js";
 
 /**
- * An immutable outcome stored for retries. The detail is encoded, so that it retains only its own
- * bytes and has a known size.
+ * An immutable outcome stored for retries. `detail` is kept encoded, so that it retains only its
+ * own bytes and has a known size.
  */
 export interface StoredOutcome {
   readonly succeeded: boolean;

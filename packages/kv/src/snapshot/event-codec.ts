@@ -14,7 +14,7 @@ export interface EventToStore {
   readonly record: KvRecord | undefined;
   /** Whether the key still holds the value that the event wrote. */
   readonly kept: boolean;
-  /** Set only if no earlier event in the snapshot provides it. */
+  /** The previous record. Set only if no earlier event in the snapshot provides it. */
   readonly previous: KvRecord | undefined;
 }
 

@@ -31,7 +31,7 @@ export interface ForeignLease extends LeaseOptions {
 /** The state, without history, of another store that numbers revisions the same way. */
 export interface ForeignState {
   readonly revision: number;
-  /** Keyed by one-byte strings. */
+  /** Keyed by strings with one character per byte. */
   readonly records: ReadonlyMap<string, ForeignRecord>;
   /** Must include every lease that a record refers to. */
   readonly leases: readonly ForeignLease[];
@@ -39,8 +39,8 @@ export interface ForeignState {
 }
 
 /**
- * Converts an imported state to snapshot records, so that a store can continue where the other left
- * off. Leases restart with their full TTL.
+ * Converts an imported state to snapshot records, so that this store can continue where the source
+ * store left off. Leases restart with their full TTL.
  */
 export function* foreignStateRecords(state: ForeignState): Generator<SnapshotRecord, void> {
   const { revision, records, leases, auth } = state;

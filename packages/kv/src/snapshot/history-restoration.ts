@@ -15,7 +15,10 @@ export class HistoryRestoration {
   readonly #index: OrderedIndex;
   /** Each key's record after its latest event so far. */
   readonly #latest = new Map<string, KvRecord | undefined>();
-  /** How many records in `#latest` differ from the store's, and how many are not deletes. */
+  /**
+   * How many records in `#latest` differ from the store's records, and how many of its entries are
+   * not deletes.
+   */
   #mismatches = 0;
   #present = 0;
 
@@ -43,9 +46,11 @@ export class HistoryRestoration {
   }
 
   /**
-   * Does not revisit the events, because the state is swapped in a single event-loop iteration.
+   * Does not iterate over the events again, because the state must be swapped in within one
+   * event-loop iteration.
    *
-   * @throws EngineError `DATA_CORRUPTION` if the events do not lead to the records
+   * @throws EngineError `DATA_CORRUPTION` if replaying the events does not produce the restored
+   *   records
    */
   finish(writtenInHistory: number): History {
     if (this.#mismatches > 0) corrupt("has a key whose last event does not match its value");

@@ -14,7 +14,10 @@ import { HistoryRestoration } from "./history-restoration.js";
 import type { StoredRecord } from "./store-codec.js";
 import { KvSnapshotReader } from "./store-reader.js";
 
-/** Builds a store from a snapshot beside the live one. Each record costs an insert and a copy. */
+/**
+ * Builds a new store from a snapshot while the live store stays in use. Each record costs an insert
+ * and a copy.
+ */
 export class KvRestoration implements StateRestoration {
   readonly #install: (store: KvStore, lastApplied: LogIndex) => void;
   readonly #reader = new KvSnapshotReader();
@@ -109,8 +112,9 @@ export class KvRestoration implements StateRestoration {
 }
 
 /**
- * Allocates memory for long-lived values. Small values share a chunk, which saves an array for each
- * of millions. A retained value then pins only its chunk, not the file buffer it was read from.
+ * Allocates memory for long-lived values. Small values share a chunk, which avoids allocating
+ * millions of separate arrays. A retained value then pins only its chunk, not the file buffer it
+ * was read from.
  */
 class ValueMemory {
   #chunk = new Uint8Array(chunkBytes);

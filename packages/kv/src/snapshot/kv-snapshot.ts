@@ -16,7 +16,10 @@ import {
   writeStoredRecord,
 } from "./store-codec.js";
 
-/** 2 MiB of bits. If the history is longer, revisions this far apart share a bit. */
+/**
+ * Maximum size of the revision bitmap (2 MiB). If the history is longer, revisions this far apart
+ * share a bit.
+ */
 const bitsMax = 2 ** 24;
 
 /**

@@ -4,8 +4,8 @@ import { encodeStoreEnd, encodeStoreState, withoutHistory } from "./store-codec.
 import { KvSnapshotReader } from "./store-reader.js";
 
 /**
- * How far a restore raises the backup's revision. The original cluster cannot have advanced this
- * far since the backup, so no revision or fencing token is ever reused.
+ * The amount by which a restore raises the backup's revision. The original cluster cannot have
+ * advanced this far since the backup, so no revision or fencing token is ever reused.
  */
 export const RESTORED_REVISION_GAP = 1_000_000_000;
 

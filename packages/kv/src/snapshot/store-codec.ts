@@ -83,8 +83,8 @@ export function encodeStoreState(state: StoredState): Uint8Array {
 }
 
 /**
- * Decodes a `StoreState`. Versions that kept no history wrote no oldest event revision; only their
- * current state is readable.
+ * Decodes a `StoreState`. Versions that kept no history did not write the oldest event revision, so
+ * only the current state of their snapshots is readable.
  *
  * @throws CodecError, EngineError `VERSION_MISMATCH`
  */

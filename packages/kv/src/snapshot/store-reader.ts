@@ -19,7 +19,7 @@ import {
 /** The contents of one record in a store snapshot. */
 export type StorePart =
   | ({ readonly kind: "state" } & StoredState)
-  /** `key` is a one-byte string. */
+  /** `key` has one character per byte. */
   | { readonly kind: "record"; readonly key: string; readonly record: StoredRecord }
   | { readonly kind: "event"; readonly event: StoredEvent }
   | { readonly kind: "leases"; readonly part: LeasePart }

@@ -93,9 +93,9 @@ function alwaysHolds({ target, result, number }: Compare, revision: number): boo
 }
 
 /**
- * Uses recent events to check that all keys in the range were created or written before a revision,
- * which callers have usually just read. Returns `undefined` for other compares, or if there have
- * been more than `eventsMax` events since.
+ * Uses recent events to check that all keys in the range were created or written before a given
+ * revision, usually one that the caller has just read. Returns `undefined` for other kinds of
+ * compare, or if there have been more than `eventsMax` events since that revision.
  */
 function isOlderThan(
   { records, revision, history }: CompareSource,

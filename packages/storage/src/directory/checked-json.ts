@@ -15,7 +15,7 @@ export function formatCheckedJson(fields: object, crc32: Crc32): Uint8Array {
   return bytes;
 }
 
-/** Verifies and parses checked JSON read from `path`. Throws `DATA_CORRUPTION`. */
+/** Verifies and parses the checksummed JSON read from `path`. Throws `DATA_CORRUPTION`. */
 export function parseCheckedJson(path: string, bytes: Uint8Array, crc32: Crc32): unknown {
   const text = new TextDecoder().decode(bytes);
   const head = /^\{"crc32":"([0-9a-f]{8})",\n/.exec(text);

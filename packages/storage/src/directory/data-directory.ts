@@ -46,7 +46,7 @@ export async function claimDirectory(
   );
 }
 
-/** Refuses to write next to unrelated files, because the path may be a mistake. */
+/** Rejects a directory that holds unrelated files, because the path may be a mistake. */
 async function refuseForeign(fileSystem: FileSystem, directory: string): Promise<void> {
   const names = await naming("reading", directory, () => fileSystem.readdir(directory));
   if (names.includes(IDENTITY_NAME)) return;

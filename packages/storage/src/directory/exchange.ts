@@ -7,7 +7,7 @@ import { checkDirectory, pathDamage, refuseWrongKind } from "./file-kinds.js";
 import { removeTree } from "./remove-tree.js";
 
 /**
- * Replaces files in a data directory atomically, even if the process crashes. An exchange adds
+ * An exchange replaces files in a data directory atomically, even if the process crashes. It adds
  * these entries to the directory:
  *
  * - `prepared/`: a complete data directory with the replacement files. It is ignored until
@@ -16,8 +16,8 @@ import { removeTree } from "./remove-tree.js";
  *   opens the directory finishes the exchange first.
  * - `damaged-TIME/`: the files that were set aside. The engine never deletes them.
  *
- * All old files are set aside durably before any new file moves in. So a path that is in both lists
- * has already been set aside if it exists in `damaged-TIME/`.
+ * All old files are set aside durably before any new file moves in. So a path that is in both
+ * `away` and `take` has already been set aside if it exists in `damaged-TIME/`.
  *
  * Ordering the renames so that every step leaves a valid directory would avoid `exchange.json`, but
  * would need a separate proof for each kind of repair.
@@ -41,7 +41,7 @@ export interface ExchangeContext {
 export const PREPARED_NAME = "prepared";
 export const EXCHANGE_NAME = "exchange.json";
 
-/** Whether an exchange may have created this name in a data directory. */
+/** Whether a file exchange may have created an entry with this name in a data directory. */
 export function isExchangeName(name: string): boolean {
   return (
     name === PREPARED_NAME ||
@@ -63,7 +63,7 @@ export async function exchangeFiles(context: ExchangeContext, exchange: Exchange
 
 /**
  * Finishes a committed exchange, if any, and returns it. Removes the prepared files of an
- * uncommitted one. Safe to interrupt.
+ * uncommitted exchange. Safe to interrupt.
  *
  * @throws FileDamage before anything is moved, if the exchange cannot be read or carried out
  */

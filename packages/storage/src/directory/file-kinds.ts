@@ -11,7 +11,10 @@ export function pathDamage(path: string, what: string): FileDamage {
   );
 }
 
-/** Returns the damage if `status` is not of the `expected` kind. A missing path is not damage. */
+/**
+ * Returns a damage error if `status` is not of the `expected` kind. A missing path does not count
+ * as damage.
+ */
 export function wrongKind(
   path: string,
   status: FileStatus | undefined,
@@ -32,8 +35,8 @@ export function refuseWrongKind(
 }
 
 /**
- * Runs `operation`, and turns its failure into `DATA_CORRUPTION` if `path` is of the wrong kind.
- * The path is checked only then, so a normal startup does no extra I/O.
+ * Runs `operation`, and turns its failure into `DATA_CORRUPTION` if `path` is the wrong kind of
+ * file. The path is checked only after a failure, so a normal startup does no extra I/O.
  */
 export async function expectingKind<T>(
   fileSystem: FileSystem,
@@ -57,8 +60,8 @@ export async function checkDirectory(fileSystem: FileSystem, directory: string):
 }
 
 /**
- * Finds those of `names`, all listed in `directory`, that are not of the `expected` kind. Call it
- * before opening them, as opening a named pipe blocks forever.
+ * Finds the entries in `names` that are not of the `expected` kind. All must be listed in
+ * `directory`. Call this before opening them, because opening a named pipe blocks forever.
  *
  * @throws EngineError `INVALID_REQUEST` for a broken symbolic link. Its target may be on a volume
  *   that is not mounted, so it does not count as damage.

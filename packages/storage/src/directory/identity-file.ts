@@ -8,9 +8,9 @@ import { formatCheckedJson, parseCheckedJson } from "./checked-json.js";
 import { refuseWrongKind } from "./file-kinds.js";
 
 /**
- * `identity.json` is checked JSON that records which node owns a directory and which format it
- * uses. Every future format must keep this file, so a valid checksum with a higher `format` means a
- * newer version wrote it.
+ * `identity.json` is a checksummed JSON file that records which node owns a directory and which
+ * format it uses. Every future format must keep this file, so a valid checksum with a higher
+ * `format` means a newer version wrote it.
  *
  * Writing it is the last step of creating a data directory, and a directory without it counts as
  * never created. It is written to `identity.json.tmp`, synced and renamed, and then the directory
@@ -71,14 +71,14 @@ function parseIdentity(path: string, bytes: Uint8Array, crc32: Crc32): NodeIdent
   if (Number.isInteger(fields.format) && fields.format > DIRECTORY_FORMAT) {
     throw new EngineError(
       "VERSION_MISMATCH",
-      `${path} has format ${fields.format}, this version reads up to ${DIRECTORY_FORMAT}: ` +
-        "use a newer version of d-engine; the data is unharmed",
+      `${path} has format ${fields.format}, but this version reads only up to ` +
+        `${DIRECTORY_FORMAT}: use a newer version of d-engine; the data is unharmed`,
     );
   }
   const field = invalidField(fields);
   if (field !== undefined) throw dataCorruption(path, 0, `its field '${field}' is not valid`);
   const { nodeId, clusterId, instanceId, bootstrap } = fields;
-  // Directories created before nodes could be added lack this field. They all belong to initial
+  // Directories created before clusters could add nodes lack this field. They all belong to initial
   // members.
   const joinedAt = fields.joinedAt ?? (0 as LogIndex);
   return { nodeId, clusterId, instanceId, bootstrap: withOutgoing(bootstrap), joinedAt };
@@ -105,7 +105,7 @@ function isBootstrap(bootstrap: NodeIdentity["bootstrap"] | undefined): boolean 
   if (!Array.isArray(members) || (outgoingVoters ?? leaving) !== undefined) return false;
   if (!members.every((member) => typeof member?.address === "string")) return false;
   try {
-    // Every snapshot encodes the members, so the same rules apply to their ids and statuses.
+    // Every snapshot encodes the members, so their IDs and statuses must be valid in that encoding.
     encodeConfigurationRecord(withOutgoing(bootstrap));
   } catch (error) {
     if (error instanceof CodecError) return false;

@@ -15,16 +15,17 @@ import { refuseWrongKind } from "./file-kinds.js";
 
 /**
  * `.starts.json` counts the incarnations (startups) of a data directory and records the latest
- * incarnation of every other member. It is checked JSON and is replaced atomically. Older versions
- * ignore it and so miss some startups, which is harmless because counts only need to increase.
+ * incarnation of every other member. It is checksummed JSON and is replaced atomically. Older
+ * versions ignore it and so miss some startups, which is harmless because counts only need to
+ * increase.
  */
 export const STARTS_NAME = ".starts.json";
 
 /**
- * Used instead of `.starts.json` by a node that began alone and has never seen another member.
- * Watchers such as nodemon restart a program when a `.json` file changes, so writing one at every
- * startup would cause a restart loop. Versions before 0.3.0 miss these incarnations, but no other
- * member has seen them either.
+ * Used instead of `.starts.json` by a node that was created as a single-node cluster and has never
+ * seen another member. Watchers such as nodemon restart a program when a `.json` file changes, so
+ * writing one at every startup would cause a restart loop. Versions before 0.3.0 miss these
+ * incarnations, but no other member has seen them either.
  */
 export const LONE_STARTS_NAME = ".starts";
 
@@ -60,7 +61,7 @@ export class StartFile implements StartRecords {
 
   /**
    * Durably records a new incarnation. A full disk must not keep a node from starting, so in that
-   * case the node reports its previous incarnation, from which the others can still detect a
+   * case the node reports its previous incarnation, which still lets other members detect a
    * rollback. Returns `undefined` if the disk is full and there was no previous incarnation.
    */
   static async open(context: StartFileContext): Promise<StartFile | undefined> {
@@ -116,7 +117,10 @@ async function readNewest(context: StartFileContext): Promise<Content | undefine
   return (await read(context, LONE_STARTS_NAME)) ?? shared;
 }
 
-/** A damaged file restarts the count, so the other members treat the directory as rolled back. */
+/**
+ * Reads the file. If it is damaged, the count restarts, so the other members treat the directory as
+ * rolled back.
+ */
 async function read(context: StartFileContext, name: string): Promise<Content | undefined> {
   const { directory, fileSystem, crc32, onNotice } = context;
   const path = `${directory}/${name}`;

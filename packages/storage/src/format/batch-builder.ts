@@ -54,7 +54,7 @@ export class BatchBuilder {
 
   /**
    * `bytesMax` limits a batch's size on disk, and `bytesLimit` limits a batch with a single record.
-   * Both must be whole sectors.
+   * Both must be multiples of the sector size.
    */
   constructor(bytesMax: number, bytesLimit: number) {
     invariant(

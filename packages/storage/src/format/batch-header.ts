@@ -26,8 +26,9 @@ export function batchBytes(header: BatchHeader): number {
 export type BatchStamp = Pick<BatchHeader, "kind" | "nonce" | "sequence" | "commitIndex">;
 
 /**
- * Turns `bytes[0, end)`, which is space for a header followed by a payload, into a batch by padding
- * it and writing the header. Returns the padded end, which `bytes` must be long enough to hold.
+ * Turns `bytes[0, end)`, which holds space for a header followed by a payload, into a batch by
+ * padding it and writing the header. Returns the end offset after padding; `bytes` must be at least
+ * that long.
  */
 export function sealBatch(bytes: Uint8Array, end: number, stamp: BatchStamp, crc32: Crc32): number {
   const paddedEnd = padToSector(end);
@@ -70,7 +71,7 @@ export function parseBatchHeader(
 }
 
 /**
- * Returns the first sector, stepping from `from`, that may start with a header, or else
+ * Returns the offset of the first sector at or after `from` that may start with a header, or else
  * `bytes.length`. This must be fast, because startup scans whole segments that are mostly zeros.
  */
 export function nextCandidate(bytes: Uint8Array, from: number): number {
@@ -80,7 +81,10 @@ export function nextCandidate(bytes: Uint8Array, from: number): number {
   return bytes.length;
 }
 
-/** Whether the bytes at `at` have a header's magic number and this nonce, valid or not. */
+/**
+ * Whether the bytes at `at` have a header's magic number and this nonce, even if the header is
+ * otherwise invalid.
+ */
 export function looksLikeBatch(bytes: Uint8Array, at: number, nonce: Nonce): boolean {
   return getUint32(bytes, at) === magic && nonceAt(bytes, at + 8) === nonce;
 }

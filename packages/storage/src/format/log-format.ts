@@ -48,9 +48,9 @@
  *   at sector boundaries. So no part of a torn batch is ever accepted, however often the node
  *   crashes afterward.
  *
- * Segments covered by a snapshot are kept for followers. Startup reads only the first sector of a
- * plain one; the rest is checked when a follower needs it. Damage there loses nothing, because the
- * snapshot has the data, and the log then starts after that segment.
+ * Segments covered by a snapshot are kept for followers. If such a segment is plain (see above),
+ * startup reads only its first sector; the rest is checked when a follower needs it. Damage there
+ * loses nothing, because the snapshot has the data, and the log then starts after that segment.
  *
  * The nonce distinguishes the generations of a recycled file. Each use gets a new one, recorded in
  * the previous segment, so a segment's later batches can be recognized even if its first sector is
@@ -63,7 +63,10 @@ export const SECTOR_BYTES = 512;
 
 export const BATCH_HEADER_BYTES = 64;
 
-/** Bytes per segment unavailable for data: the first sector and the one reserved for the roll. */
+/**
+ * Bytes per segment that are unavailable for data: the first sector, and the last one, which is
+ * reserved for the `roll` batch.
+ */
 export const SEGMENT_OVERHEAD_BYTES = 2 * SECTOR_BYTES;
 
 /** Rounds `bytes` up to whole sectors. */

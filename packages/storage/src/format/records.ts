@@ -19,7 +19,10 @@ export interface SegmentRecord {
   /** The last entry before this segment. */
   readonly position: LogId;
   readonly hardState: HardState | undefined;
-  /** Whether the previous segment is plain (see `Segment.isPlain`), so startup can skip it. */
+  /**
+   * Whether the previous segment holds only consecutive entries of one term (see
+   * `Segment.isPlain`), so that startup can skip it.
+   */
   readonly followsPlain: boolean;
 }
 

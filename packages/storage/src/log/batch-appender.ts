@@ -20,8 +20,9 @@ export interface WritePosition {
 }
 
 /**
- * Appends batches to segments. The caller must await each call before the next. When a promise
- * resolves, its batch is durable and in the map. Nothing may be written after a rejection.
+ * Appends batches to segments. The caller must await each call before making the next. When a
+ * promise resolves, its batch is durable and recorded in the `LogMap`. Nothing may be written after
+ * a rejection.
  */
 export class BatchAppender {
   readonly #context: LogContext;
@@ -65,7 +66,7 @@ export class BatchAppender {
     for (const change of builder.changes) this.#map.apply(change, { offset, bytes });
   }
 
-  /** Whether a seal is needed and fits in the segment. */
+  /** Whether a `seal` batch is needed and fits in the segment. */
   get canSeal(): boolean {
     return this.#newest !== "seal" && this.#newest !== "roll" && this.#hasRoomForSeal;
   }
@@ -83,7 +84,8 @@ export class BatchAppender {
   async roll(pool: SegmentPool): Promise<void> {
     const held = await pool.take();
     held.file.assertLinked?.();
-    // Write the roll only now, because it promises that the next segment's file durably exists.
+    // Write the `roll` batch only now, because it guarantees that the next segment's file exists
+    // durably.
     if (this.#newest !== "roll") {
       await this.#appendControl("roll", BATCH_HEADER_BYTES);
     }
@@ -91,7 +93,7 @@ export class BatchAppender {
     pool.prepare(held.ordinal + 1);
   }
 
-  /** Makes `held` the current segment by adding it to the map and writing its first batch. */
+  /** Makes `held` the current segment by adding it to the `LogMap` and writing its first batch. */
   async begin(held: HeldSegment, nonce: Nonce): Promise<void> {
     const position = this.#map.last;
     const followsPlain = this.#map.segments.at(-1)?.isPlain ?? false;
@@ -116,8 +118,9 @@ export class BatchAppender {
   }
 
   /**
-   * Uses the commit index of batches already on disk. After a crash, a pending batch's index would
-   * mark as committed the entries that the batch was about to replace.
+   * Appends a control batch with the commit index of the batches already on disk. With a pending
+   * batch's commit index, a crash could leave entries marked as committed that the pending batch
+   * was about to replace.
    */
   async #appendControl(kind: BatchKind, end: number): Promise<void> {
     const segment = this.#map.current;

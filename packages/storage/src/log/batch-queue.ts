@@ -36,7 +36,10 @@ export class BatchQueue {
   #inFlight: FilledBatch | undefined;
   /** The first pending write that is not fully encoded. */
   #next = 0;
-  /** What comes next in that write: its hard state, its reset, or the entry at this position. */
+  /**
+   * The next part of that write to encode: its hard state, its reset, or the entry at this
+   * position.
+   */
   #nextEntry = hardStateMissing;
   #commitIndex: LogIndex;
   #completes = 0;
@@ -63,8 +66,9 @@ export class BatchQueue {
   }
 
   /**
-   * Records a newer commit index for the next batch or seal. Ignored while a write awaits encoding,
-   * because that write may replace entries that the index covers, and carries its own index.
+   * Records a newer commit index for the next batch or seal. Ignored while a write is waiting to be
+   * encoded, because that write may replace entries that the index covers, and it carries its own
+   * commit index.
    */
   committed(index: LogIndex): void {
     if (this.#next < this.#pending.length || index > this.#pending.last) return;
@@ -152,8 +156,8 @@ export class BatchQueue {
       }
       this.#isEmpty = false;
     }
-    // Advance the commit index only with the last entry. If it reached the disk earlier, it could
-    // cover old entries that this write replaces.
+    // Advance the commit index only with the write's last entry. If the index reached the disk
+    // earlier, it could cover old entries that this write replaces.
     if (write.commitIndex > this.#commitIndex) this.#commitIndex = write.commitIndex;
     return true;
   }

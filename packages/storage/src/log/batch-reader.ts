@@ -18,7 +18,10 @@ export interface CheckedBatch {
 
 /** Values that a batch's header must have. */
 export interface ExpectedBatch {
-  /** `undefined` accepts any nonce, as the oldest segment has no predecessor to announce one. */
+  /**
+   * `undefined` accepts any nonce. A segment's nonce is recorded in its predecessor, and the oldest
+   * segment has none.
+   */
   readonly nonce: Nonce | undefined;
   /** `undefined` accepts any sequence number. */
   readonly sequence: number | undefined;
@@ -54,7 +57,7 @@ export async function readBatch(
 export function newerFormat(path: string, version: number): EngineError {
   return new EngineError(
     "VERSION_MISMATCH",
-    `${path} has format ${version}, this version reads up to ${FORMAT_VERSION}: ` +
+    `${path} has format ${version}, but this version reads only up to ${FORMAT_VERSION}: ` +
       "use a newer version of d-engine; the data is unharmed",
   );
 }

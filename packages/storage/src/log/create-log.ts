@@ -42,7 +42,8 @@ export async function createLog(context: LogContext): Promise<void> {
 }
 
 /**
- * An interrupted creation leaves at most one segment with one batch. Anything more is a used log.
+ * An interrupted creation leaves at most one segment with one batch. Anything more means that the
+ * log has been used.
  */
 async function refuseUsedLog(context: LogContext): Promise<void> {
   const { directory, fileSystem } = context;

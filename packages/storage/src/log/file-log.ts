@@ -59,7 +59,10 @@ export class FileLog implements LogStore {
     this.#reader = new LogReader(context, map, pending);
   }
 
-  /** Size of the log's segments plus the prepared next one. Spares count as free space. */
+  /**
+   * Total size of the log's segments, including the prepared next one. Spare segment files count as
+   * free space.
+   */
   get bytes(): number {
     const bytes = this.#pool.held?.bytes ?? 0;
     return this.#map.segments.reduce((sum, segment) => sum + segment.bytes, bytes);
@@ -100,8 +103,8 @@ export class FileLog implements LogStore {
   }
 
   /**
-   * Frees whole segments, oldest first and each durably before the next, so that a crash cannot
-   * leave a gap. The current segment is always kept.
+   * Frees whole segments, oldest first. Each removal is made durable before the next, so that a
+   * crash cannot leave a gap. The current segment is always kept.
    */
   async purge(upTo: LogId): Promise<void> {
     const removed = this.#map.purge(upTo.index);

@@ -2,7 +2,7 @@ import { dataCorruption, FileDamage } from "../storage-errors.js";
 
 /**
  * Intact data that contradicts other intact data, as when two processes wrote to one directory.
- * Either side may hold acknowledged writes, so no repair can promise to keep them all.
+ * Either version may hold acknowledged writes, so no repair can guarantee to keep them all.
  */
 export class LogConflict extends FileDamage {}
 

@@ -1,7 +1,7 @@
 /**
- * Counters for operators, since the log was opened. Every part of the log has them in its
- * `LogContext`, and the node reads them from the storage. To add one, increment it where needed and
- * list it in the server's metrics table.
+ * Operational counters since the log was opened. Every part of the log has them in its
+ * `LogContext`, and the node reads them from the storage. To add a counter, increment it where
+ * needed and list it in the server's metrics table.
  */
 export class LogCounters {
   /** Segments that were zero-filled because no purged one was available. */

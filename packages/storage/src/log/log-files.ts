@@ -32,7 +32,7 @@ export async function findLogFiles(
   }
   checkContiguous(directory, segments);
   const usable = await usableSpares(context, spares);
-  // The process that named these files may have been killed before syncing the directory, and we
+  // The process that renamed these files may have been killed before syncing the directory, and we
   // are about to write entries to them.
   await naming("syncing", directory, () => fileSystem.syncDirectory(directory));
   return { segments, spares: usable };
@@ -62,7 +62,10 @@ function checkContiguous(directory: string, segments: readonly number[]): void {
   }
 }
 
-/** Deletes spares of the wrong size or beyond the limit, left by a run with other settings. */
+/**
+ * Deletes spare segment files that have the wrong size or exceed `spareSegmentsMax`, left by a run
+ * with other settings.
+ */
 async function usableSpares(
   context: LogContext,
   spares: readonly number[],

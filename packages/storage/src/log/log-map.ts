@@ -14,7 +14,7 @@ export interface RunSlice {
 
 /**
  * Maps durable entries to their location on disk. It holds the retained segments in order, each
- * with its live runs. Invariant: the runs are contiguous from `base` to `last`.
+ * with its live runs of entries. Invariant: the runs are contiguous from `base` to `last`.
  */
 export class LogMap {
   readonly segments: Segment[] = [];
@@ -53,8 +53,9 @@ export class LogMap {
   }
 
   /**
-   * Adds a run to the current segment. The run replaces all entries from its first index on, even
-   * at or below the base, so that entries overwritten after a purged segment cannot reappear.
+   * Adds a run of entries to the current segment. The run replaces all entries from its first index
+   * on, even at or below the log's base index, so that entries overwritten after a purged segment
+   * cannot reappear.
    */
   #addRun(run: BatchRun, batch: BatchPlace): void {
     invariant(
@@ -82,7 +83,8 @@ export class LogMap {
   }
 
   /**
-   * Adds an unread plain segment that ends at `last`. Only its first and last positions are known.
+   * Adds a segment that ends at `last` without reading it (see `Segment.isPlain`). Only its first
+   * and last positions are known.
    */
   addUnread(segment: Segment, last: LogId): void {
     segment.unreadTo = last;
@@ -141,9 +143,10 @@ export class LogMap {
   }
 
   /**
-   * Returns the base after a purge up to `upTo`, or `undefined` if nothing can be removed. A
-   * segment is removed only if at least `tailBytes` of later segments remain. That tail does not
-   * protect segments that were emptied by a reset, are unreadable, or precede an unreadable one.
+   * Returns the position that the log would start after if purged up to `upTo`, or `undefined` if
+   * nothing can be removed. A segment is removed only if at least `tailBytes` of later segments
+   * remain. This condition does not apply to segments that were emptied by a reset, are unreadable,
+   * or precede an unreadable one.
    */
   purgePoint(upTo: LogIndex, tailBytes: number): LogId | undefined {
     let behind = this.segments.reduce((sum, segment) => sum + segment.end, 0);
@@ -161,8 +164,8 @@ export class LogMap {
 
   /**
    * Removes the oldest segments that hold nothing above `upTo`, except the current segment, and
-   * advances the base past them. The first batch of each remaining segment preserves the nonce,
-   * hard state and position (rule: log-replay).
+   * advances `base` past them. The first batch of each remaining segment preserves the nonce, hard
+   * state and position (rule: log-replay).
    */
   purge(upTo: LogIndex): readonly Segment[] {
     let count = 0;
@@ -178,7 +181,7 @@ export class LogMap {
     return i + 1 < this.segments.length && this.#firstAfter(i) <= upTo + 1;
   }
 
-  /** Returns the log's base after removing its oldest `count` segments. */
+  /** Returns the value of `base` after removing the oldest `count` segments. */
   #baseAfter(count: number): LogId {
     const index = (this.#firstAfter(count - 1) - 1) as LogIndex;
     return { index, term: this.terms.termAt(index) };

@@ -31,7 +31,10 @@ export class LogReader {
   #checked:
     | { readonly segment: Segment; readonly bytes: Uint8Array; readonly offset: number }
     | undefined;
-  /** Where the last read stopped in a run, so that the next need not scan from the run's start. */
+  /**
+   * Where the last read stopped in a run of entries, so that the next read does not have to scan
+   * from the run's start.
+   */
   readonly #mark = { segment: undefined as Segment | undefined, run: 0, index: 0, at: 0 };
   readonly #tasks = new SerialQueue();
 
@@ -108,8 +111,8 @@ export class LogReader {
   }
 
   /**
-   * Indexes and verifies a segment that startup left unread. Damaged data there is also in a
-   * snapshot, so the next purge simply drops the segment.
+   * Indexes and verifies a segment that startup left unread. If it is damaged, a snapshot also has
+   * its data, so the next purge simply drops the segment.
    */
   async #indexSegment(segment: Segment): Promise<void> {
     const { unreadTo, bytes, path, nonce } = segment;
@@ -132,8 +135,8 @@ export class LogReader {
   }
 
   /**
-   * Loads all needed batches from the first slice's segment in one read, as far as they fit.
-   * Returns `false` if they were already in memory.
+   * Loads as many of the needed batches from the first slice's segment as fit in the buffer, in one
+   * read. Returns `false` if they were already in memory.
    */
   async #preload(slices: readonly RunSlice[]): Promise<boolean> {
     const { segment, place } = slices[0]!;
@@ -195,8 +198,8 @@ export class LogReader {
       const start = at + ENTRY_LENGTH_BYTES;
       const end = start + getUint32(batch, at);
       let entry = plainEntry(batch, start, end, this.#slab);
-      // Ordinary command entries take a fast path, as startup reads most runs before V8 has warmed
-      // up.
+      // Ordinary command entries take a fast path, because startup reads most entries before V8 has
+      // warmed up.
       if (entry?.index !== index || entry.term !== term) {
         const stored = { path: segment.path, offset: place.batchOffset, bytes: batch };
         entry = new RunDecoder(stored, place.runOffset).decode(index, start, end, this.#slab);

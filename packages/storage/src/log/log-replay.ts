@@ -33,16 +33,19 @@ export interface NewestBatch {
 export type SegmentEnd =
   /** The segment is complete; the next one follows. */
   | { readonly kind: "roll" }
-  /** There is no valid batch at `offset`. `looksTorn` is true if there are traces of one. */
+  /**
+   * There is no valid batch at `offset`. `looksTorn` is true if there are traces of a partly
+   * written batch.
+   */
   | { readonly kind: "tail"; readonly offset: number; readonly looksTorn: boolean };
 
 /** An additional check of each data batch before it takes effect. Throws `FileDamage`. */
 export type BatchCheck = (batch: StoredBatch, changes: readonly LogChange[]) => void;
 
 /**
- * Rebuilds the log from its batches, in order (rule: log-replay). A run replaces all entries from
- * its first index on, even at or below the base, and a reset discards all entries. A batch that
- * breaks a rule in `log-rules.ts` is rejected before any of it takes effect.
+ * Rebuilds the log from its batches, in order (rule: log-replay). A run of entries replaces all
+ * entries from its first index on, even at or below the log's base index, and a reset discards all
+ * entries. A batch that breaks a rule in `log-rules.ts` is rejected before any of it takes effect.
  */
 export class LogReplay {
   readonly #context: LogContext;
@@ -69,7 +72,10 @@ export class LogReplay {
     return this.#hardState;
   }
 
-  /** Whether `hardState` is known to be the latest. If not, the lost bytes may hold a newer one. */
+  /**
+   * Whether `hardState` is known to be the latest. If not, a damaged region may have held a newer
+   * one.
+   */
   get knowsHardState(): boolean {
     return this.#knowsHardState;
   }
@@ -106,8 +112,9 @@ export class LogReplay {
   }
 
   /**
-   * Adds a plain segment using only its first batch and its successor's. Returns `false`, and does
-   * nothing, if its nonce is not the one that the previous segment announced.
+   * Adds a segment without reading its entries (see `Segment.isPlain`), using only its first batch
+   * and its successor's. Returns `false`, and does nothing, if its nonce is not the one recorded in
+   * the previous segment.
    */
   pass(file: HeldSegment, head: SegmentHead, next: SegmentHead): boolean {
     const expected = this.#map?.current.nextNonce ?? head.header.nonce;
@@ -185,14 +192,18 @@ export class LogReplay {
     const { nextNonce, position } = record;
     const segment = new Segment(file, { nonce: header.nonce, nextNonce, position });
     this.#map.segments.push(segment);
-    // This is the latest hard state, including any that was stored in segments since purged.
+    // This is the latest hard state, even if it was first written to a segment that has since been
+    // purged.
     this.#hardState = record.hardState;
     this.#knowsHardState = true;
     this.#advance(segment, batch);
     return segment;
   }
 
-  /** Detects a copied, renamed or truncated file that is not the segment its name claims. */
+  /**
+   * Detects a file that was copied, renamed or truncated and so is not the segment that its name
+   * indicates.
+   */
   #checkRecord(file: HeldSegment, { header, record }: SegmentHead): void {
     if (record.ordinal !== file.ordinal) {
       throw dataCorruption(file.path, 0, `it holds segment ${record.ordinal}`);
@@ -258,7 +269,7 @@ export class LogReplay {
     this.#map!.apply(change, place);
   }
 
-  /** After damage, establishes that the next entry follows `position`. */
+  /** After skipping damage, sets the log's position so that the next entry follows `position`. */
   #place(position: LogId): void {
     if (this.#isPlaced) return;
     this.#map?.apply({ kind: "reset", base: position }, { offset: 0, bytes: 0 });

@@ -4,8 +4,9 @@ import type { BatchHeader } from "../format/batch-header.js";
 import type { LogMap } from "./log-map.js";
 
 /**
- * Rules that every log written by a single Raft node obeys. A checksum only shows that a batch is
- * what some process wrote. Each function describes the first violation, or returns `undefined`.
+ * Rules that every log written by a single Raft node obeys. A checksum only proves that a batch is
+ * unchanged since it was written, not that it is valid. Each function describes the first
+ * violation, or returns `undefined`.
  */
 
 /**
@@ -97,7 +98,10 @@ function termBefore(
   return log === undefined || index < log.base.index ? undefined : log.terms.termAt(index);
 }
 
-/** A node that returned to an earlier term could vote twice in the later one. */
+/**
+ * Checks that the term never decreases. A node that returned to an earlier term could vote twice in
+ * the later one.
+ */
 export function hardStateConflict(
   before: HardState | undefined,
   after: HardState | undefined,

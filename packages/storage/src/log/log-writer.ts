@@ -49,8 +49,8 @@ export class LogWriter {
   }
 
   /**
-   * Queues a write. After a failure, which the listener already knows about, the write is dropped.
-   * Throws `CLOSED` after `close`, and rethrows errors from `BatchQueue.push`.
+   * Queues a write. After a failure the write is dropped, since the listener has already been
+   * notified. Throws `CLOSED` after `close`, and rethrows errors from `BatchQueue.push`.
    */
   write(write: LogWrite): void {
     invariant(this.#listener !== undefined, "write before start");

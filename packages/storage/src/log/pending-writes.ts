@@ -30,7 +30,7 @@ export class PendingWrites {
     return this.#last;
   }
 
-  /** The base set by the newest pending reset, which supersedes all durable entries. */
+  /** The position set by the newest pending reset, which supersedes all durable entries. */
   get resetTo(): LogId | undefined {
     return this.#reset?.base;
   }
@@ -73,7 +73,10 @@ export class PendingWrites {
     if (this.#reset.before < 0) this.#reset = undefined;
   }
 
-  /** Returns the lowest live index in a pending write, or else one past the end of the log. */
+  /**
+   * Returns the lowest index among the pending entries that have not been replaced, or else one
+   * past the end of the log.
+   */
   firstIndex(): LogIndex {
     if (this.#reset !== undefined) return (this.#reset.base.index + 1) as LogIndex;
     let first = this.#last + 1;

@@ -58,13 +58,16 @@ export interface Positions {
   readonly terms: { termAt(index: LogIndex): Term };
 }
 
-/** Whether `position` matches an entry in the log or the log's base. */
+/** Whether `position` matches an entry in the log, or the position just before its first entry. */
 export function isInLog(log: Positions, position: LogId): boolean {
   const { index, term } = position;
   return index >= log.base.index && index <= log.last.index && log.terms.termAt(index) === term;
 }
 
-/** A snapshot may replace entries that were never committed, but must agree with all others. */
+/**
+ * A snapshot may replace entries that were never committed, but must agree with all committed
+ * entries.
+ */
 export function snapshotConflict(
   directory: string,
   map: LogMap,
@@ -94,8 +97,8 @@ export function refuseGap(directory: string, base: LogId, covered: LogId | undef
 }
 
 /**
- * Raises the hard state to `term`. A leader's snapshot can reach the disk before the hard state
- * with its term does. With no vote on record for that term, the node cannot have voted in it.
+ * Raises the hard state's term to `term`. A leader's snapshot can reach the disk before the hard
+ * state for its term does. If no vote is on record for that term, the node cannot have voted in it.
  */
 export function withTerm(hardState: HardState | undefined, term: Term): HardState | undefined {
   if ((hardState?.term ?? 0) >= term) return hardState;

@@ -45,7 +45,8 @@ export async function recoverLog(
     const { unused, ...replayed } = await recovery.run();
     let held: HeldSegment | undefined;
     for (const file of unused) {
-      // A file of another size is from a run with different settings, and is recreated when needed.
+      // A file of a different size was left by a run with other settings, and is recreated when
+      // needed.
       if (file.bytes === context.segmentBytes) held = file;
       else await file.file.close();
     }
@@ -105,7 +106,7 @@ export class LogRecovery {
     return this.#replay;
   }
 
-  /** Makes `run` skip segments that only followers may still need. See `findUnneeded`. */
+  /** Makes `run` skip segments that are kept only for followers. See `findUnneeded`. */
   async leaveUnneeded(covered: LogIndex): Promise<void> {
     this.#unneeded = await findUnneeded(this.#context, this.#files, covered);
   }
@@ -134,7 +135,7 @@ export class LogRecovery {
       this.#progress(i)(file.bytes);
       return this.#finish(end.offset === 0 ? i : i + 1, end.looksTorn);
     }
-    // Every file ended with a roll, so the next file is missing.
+    // Every file ended with a `roll` batch, which implies a successor, so the next file is missing.
     const next = (this.#files.at(-1)?.ordinal ?? 0) + 1;
     const path = `${this.#context.directory}/${segmentName(next)}`;
     throw dataCorruption(path, 0, "the file is missing, though the log continues in it");
@@ -148,9 +149,9 @@ export class LogRecovery {
   }
 
   /**
-   * Distinguishes a torn tail from damage. A bad batch was once durable if a valid batch follows
-   * it, or if two more segments exist, because the second is created only after the first is in
-   * use.
+   * Distinguishes a torn tail from damage. A bad batch must once have been durable if a valid batch
+   * follows it, or if two later segments exist, because the second of those is created only after
+   * the first is in use.
    */
   async #refuseIfDamaged(i: number, offset: number, reader: SegmentReader): Promise<void> {
     const file = this.#files[i]!;
@@ -199,7 +200,10 @@ export class LogRecovery {
     throw dataCorruption(bad.path, badOffset, what);
   }
 
-  /** No predecessor announces the oldest segment's nonce, so its first batch must be readable. */
+  /**
+   * A segment's nonce is recorded in its predecessor. The oldest segment has none, so its first
+   * batch must be readable.
+   */
   #missingFirstBatch(file: HeldSegment): Error {
     return dataCorruption(file.path, 0, "the first batch of the oldest segment is not valid");
   }

@@ -11,8 +11,9 @@ export interface RunPlace {
 }
 
 /**
- * The runs of one segment in ascending order, each extending to the next. A run takes only 20
- * bytes, because a mostly idle log has one batch per sector, or two million per gigabyte.
+ * The runs of entries in one segment, in ascending order. Each run extends to the start of the
+ * next. A run is stored in only 20 bytes, because a mostly idle log has one batch per sector, or
+ * two million per gigabyte.
  */
 export class RunTable {
   #first = new Float64Array(initialRuns);

@@ -14,10 +14,11 @@ export interface SegmentHead {
 }
 
 /**
- * Finds the segments that startup can leave unread, keyed by their index in `files`. Such a segment
- * is plain, is fully covered by the snapshot up to `covered` and kept only for followers, and has a
- * successor with the announced nonce. The successor supplies its hard state, position and commit
- * index (rule: log-replay). Any segment that looks wrong is read and checked normally.
+ * Finds the segments that startup can leave unread, keyed by their index in `files`. A segment
+ * qualifies if it holds only consecutive entries of one term (`Segment.isPlain`), is fully covered
+ * by the snapshot up to `covered` and kept only for followers, and has a successor with the
+ * expected nonce. The successor supplies its hard state, position and commit index
+ * (rule: log-replay). Any segment that looks wrong is read and checked normally.
  */
 export async function findUnneeded(
   context: LogContext,
@@ -43,7 +44,8 @@ function isUnneeded(head: SegmentHead, next: SegmentHead, covered: LogIndex): bo
 }
 
 /**
- * Returns `undefined` unless the file starts with the first batch of the segment it is named after.
+ * Reads a segment's first sector. Returns `undefined` unless it holds the first batch of the
+ * segment that the file name indicates.
  */
 async function readHead(
   { crc32 }: LogContext,

@@ -9,14 +9,14 @@ import { zeroFill } from "./zero-fill.js";
 export interface SegmentPoolListener {
   /** Called with `false` when the disk is full, and with `true` when space is available again. */
   room(available: boolean): void;
-  /** The disk failed for another reason. */
+  /** Called when the disk fails for a reason other than being full. */
   failed(error: Error): void;
 }
 
 /**
- * Keeps the next segment ready, so that a roll does not wait and a full disk is noticed one segment
- * early (rule: disk-full). A limited number of purged segments are kept as spares to avoid
- * zero-filling, and the rest are deleted.
+ * Keeps the next segment ready, so that switching segments does not wait and a full disk is noticed
+ * one segment early (rule: disk-full). A limited number of purged segments are kept as spares to
+ * avoid zero-filling, and the rest are deleted.
  */
 export class SegmentPool {
   readonly #context: LogContext;
@@ -146,7 +146,8 @@ export class SegmentPool {
       }
       if (!this.#isShortOfResources) this.#reportSpace(false);
       if (this.#draining) this.#rejectTaker();
-      // A spare solves a full disk, but only if this segment's file has not been created yet.
+      // Reusing a spare file avoids the need for free space, but only if this segment's file has
+      // not been created yet.
       const hasRemedy = !this.#isShortOfResources && this.#named !== ordinal;
       if (!hasRemedy || this.#spares.length === 0) await this.#pause(delayMs);
       delayMs = Math.min(delayMs * 2, retryMaxMs);
@@ -158,7 +159,8 @@ export class SegmentPool {
     const taker = this.#taker;
     this.#taker = undefined;
     if (taker !== undefined) {
-      // This segment is used immediately, so only the next one shows whether there is free space.
+      // This segment is used immediately, so only preparing the next one will show whether there is
+      // free space.
       taker.resolve(held);
       return;
     }
@@ -172,7 +174,7 @@ export class SegmentPool {
     const path = `${directory}/${segmentName(ordinal)}`;
     if (this.#named !== ordinal && !(await this.#createFile(path))) return undefined;
     this.#named = ordinal;
-    // Sync before first use, so that a crash cannot lose the name of a file that holds entries.
+    // Sync the directory before first use, so that a crash cannot lose a file that holds entries.
     await fileSystem.syncDirectory(directory);
     const file = await fileSystem.open(path, { access: "readWrite", durable: true });
     return { ordinal, path, file, bytes: segmentBytes };

@@ -12,8 +12,9 @@ export class SegmentReader {
   #length = 0;
 
   /**
-   * `end` returns how far the file may be read now. Bytes beyond it may still be written, so
-   * buffering them would cache stale data. Readers that are used one at a time may share `buffer`.
+   * `end` returns the offset up to which the file may be read now. Bytes beyond it may still be
+   * written, so buffering them would cache stale data. Readers that are used one at a time may
+   * share `buffer`.
    */
   constructor(path: string, file: FileHandle, end: () => number, buffer: Uint8Array) {
     this.path = path;

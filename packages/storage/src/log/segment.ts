@@ -28,7 +28,10 @@ export class Segment {
   readonly runs = new RunTable();
   /** Offset of the next batch. Everything before it is durable. */
   end = 0;
-  /** Whether it holds exactly the entries after `position`, each written once, all of one term. */
+  /**
+   * Whether the segment holds exactly the entries after `position`, each written once and all from
+   * one term.
+   */
   isPlain?: boolean = true;
   /** The last entry, set while the segment is unread. `runs` then holds one placeholder run. */
   unreadTo?: LogId | undefined;
@@ -45,7 +48,7 @@ export class Segment {
     this.position = identity.position;
   }
 
-  /** Whether a batch fits while leaving the last sector free for the roll. */
+  /** Whether a batch fits while leaving the last sector free for the `roll` batch. */
   hasRoomFor(batchBytes: number): boolean {
     return this.end + batchBytes + SECTOR_BYTES <= this.bytes;
   }

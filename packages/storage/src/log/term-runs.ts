@@ -1,8 +1,8 @@
 import { invariant, LOG_ORIGIN, type LogId, type LogIndex, type Term } from "@d-engine/core";
 
 /**
- * Tracks the term of every index from the log's base on, by storing the first position of each
- * term. Invariant: positions ascend in index and term, and all are above `base`.
+ * Tracks the term of every index from `base` on, by storing the first position of each term.
+ * Invariant: positions ascend in index and term, and all are above `base`.
  */
 export class TermRuns {
   #base: LogId;
@@ -22,7 +22,9 @@ export class TermRuns {
     return [...this.#runs];
   }
 
-  /** Returns the term at `index`, which must be the base or an index in the log. */
+  /**
+   * Returns the term at `index`, which must be in the log or immediately before its first entry.
+   */
   termAt(index: LogIndex): Term {
     for (let i = this.#runs.length - 1; i >= 0; i--) {
       const run = this.#runs[i]!;
@@ -41,7 +43,10 @@ export class TermRuns {
     if (this.#runs.at(-1)?.term !== term) this.#runs.push({ index: first, term });
   }
 
-  /** Drops the positions up to `base`, which must be in the log. An older base has no effect. */
+  /**
+   * Drops the positions up to `base`, which must be in the log. Does nothing if the log already
+   * starts after it.
+   */
   dropUpTo(base: LogId): void {
     if (base.index < this.#base.index) return;
     let covering = -1;

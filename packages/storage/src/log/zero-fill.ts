@@ -29,7 +29,8 @@ export async function zeroFill(
 
 const pieceBytes = 1024 * 1024;
 /**
- * Recent Linux kernels cache a file in units as large as the writes that created it. Every later
- * log write walks all blocks of its unit, which would be 256 blocks for 1 MiB.
+ * Size of each zero-fill write. Recent Linux kernels cache a file in units as large as the writes
+ * that created it, and every later log write walks all blocks of its unit. With 1 MiB writes, that
+ * would be 256 blocks.
  */
 const writeBytes = 64 * 1024;

@@ -22,7 +22,7 @@ export function newMemoryLogContent(): MemoryLogContent {
   return { hardState: undefined, base: LOG_ORIGIN, entries: [], commitIndex: 0 as LogIndex };
 }
 
-/** Returns the position of the last entry, or the base if the log is empty. */
+/** Returns the position of the last entry, or `content.base` if the log is empty. */
 export function lastOf(content: MemoryLogContent): LogId {
   const entry = content.entries.at(-1);
   return entry === undefined ? content.base : { index: entry.index, term: entry.term };
@@ -42,7 +42,7 @@ export function applyWrite(content: MemoryLogContent, write: LogWrite): void {
   for (const entry of write.entries) content.entries.push(entry);
 }
 
-/** Reconciles the log with a snapshot, as `laySnapshot` does on disk (rule: log-replay). */
+/** Reconciles the log with a snapshot, as `reconcileSnapshot` does on disk (rule: log-replay). */
 export function reconcileContent(content: MemoryLogContent, covered: LogId | undefined): void {
   refuseGap("memory", content.base, covered);
   if (covered === undefined) return;
@@ -59,7 +59,10 @@ function termAt({ base, entries }: MemoryLogContent, index: LogIndex): Term {
   return entries[index - base.index - 1]?.term ?? base.term;
 }
 
-/** The base after a purge up to `upTo` that keeps the newest `tailBytes` of entries. */
+/**
+ * Returns the position that the log starts after once it is purged up to `upTo`, keeping the newest
+ * `tailBytes` of entries.
+ */
 export function purgePointOf(
   content: MemoryLogContent,
   upTo: LogIndex,

@@ -28,13 +28,16 @@ export interface LockOptions {
   readonly onYield?: (() => void) | undefined;
 }
 
-/** These add up to 2.5 s, enough for a holder to notice its files are gone and restore them. */
+/**
+ * These delays add up to 2.5 s, enough for the lock holder to notice that its files are gone and
+ * restore them.
+ */
 const retryDelaysMs = [5, 10, 20, 40, 75, 150, 200, 250, 250, 250, 250, 250, 250, 250, 250];
 
 /**
- * Locks a directory in two steps. The kernel lock (`kernel-lock.ts`) excludes processes of this
- * version, whatever happens to the files. The socket protocol excludes older versions, and is the
- * fallback on systems without a kernel lock. Its sockets also let other processes identify the
+ * Locks a directory in two steps. The kernel lock (`kernel-lock.ts`) excludes processes running
+ * this version, whatever happens to the files. The socket protocol excludes older versions, and is
+ * the fallback on systems without a kernel lock. Its sockets also let other processes identify the
  * holder and wait for it to exit.
  *
  * Each contender listens under a random name and *then* looks for other contenders. Names are never
@@ -62,7 +65,8 @@ export async function lockDirectory(
     if (held !== undefined) return held;
     const kernelLock = await options.takeKernelLock?.();
     if (kernelLock !== "held") return await contend(attempt, kernelLock);
-    // The kernel lock's holder has lost its socket, or is about to either publish one or unlock.
+    // The process that holds the kernel lock has lost its socket, or is about to either publish a
+    // socket or release the lock.
     await sleep(system.clock, delayMs);
   }
   return heldBy(undefined);
@@ -76,8 +80,8 @@ interface Attempt extends LockOptions {
 }
 
 /**
- * Checks for a live holder, which is the common case, without changing any files. A socket that
- * responds is on this machine, whatever its record says.
+ * Checks for a live lock holder, which is the common case, without changing any files. If a socket
+ * responds, its owner is on this machine, whatever the holder record says.
  */
 async function findLiveContender(attempt: Attempt): Promise<Held | undefined> {
   const { directory, machine, evicts, system } = attempt;
@@ -119,8 +123,8 @@ async function contend(attempt: Attempt, kernelLock?: KernelLock): Promise<LockO
 }
 
 /**
- * Removes unfinished files, which a live owner will recreate. Also removes the previous host's
- * socket, which in a copied directory may lead to the original's host.
+ * Removes unfinished files, which their owner will recreate if it is still alive. Also removes the
+ * previous host's socket, which in a copied directory may lead to the original directory's host.
  */
 async function removeLeftovers(directory: string, { files }: LocalSystem): Promise<void> {
   for (const name of await files.readdir(directory)) {

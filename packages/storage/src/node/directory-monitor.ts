@@ -12,7 +12,8 @@ import type { PinnedFileSystem } from "./pinned-file-system.js";
 import { PinnedStore } from "./pinned-store.js";
 
 /**
- * Half of the two-second deadline for an engine to stop after its directory is deleted or moved.
+ * The check interval: half of the two seconds within which an engine must stop after its directory
+ * is deleted or moved.
  */
 export const DIRECTORY_CHECK_MS = 1_000;
 
@@ -77,14 +78,17 @@ export class DirectoryMonitor implements DirectoryLock {
     this.#repairs.add(repair);
   }
 
-  /** Call this before serving a new guest. Returns whether any guest runs version 0.2.0. */
+  /**
+   * Call this before serving a newly connected guest process. Returns whether any guest runs
+   * version 0.2.0.
+   */
   guestConnected(): boolean {
     if (this.#released !== undefined) return false;
     this.#hasLegacyGuest = updateLegacyHolder(this.#setup.directory);
     return this.#hasLegacyGuest;
   }
 
-  /** Stops the store. A `DATA_DIR_LOST` error also stops its guests. */
+  /** Stops the store. A `DATA_DIR_LOST` error also stops the guest processes that use it. */
   fail(error: Error): void {
     if (this.#failure !== undefined) return;
     this.#failure = error;
@@ -99,7 +103,8 @@ export class DirectoryMonitor implements DirectoryLock {
 
   async #release(): Promise<void> {
     this.#timer?.cancel();
-    // Check once more, so a guest does not take over a store lost since the last check.
+    // Check once more, so that no guest process takes over a store that was lost since the last
+    // check.
     this.#check();
     this.#identity?.close();
     try {
@@ -115,7 +120,7 @@ export class DirectoryMonitor implements DirectoryLock {
       this.#check();
       if (this.#failure !== undefined) return;
       this.#schedule();
-      // A guest that is waiting out a slow startup has not connected yet.
+      // A guest process that is waiting for a slow startup to finish has not connected yet.
       if (this.#hasLegacyGuest || this.#store === undefined) this.guestConnected();
       this.#repairing ??= this.#repair().finally(() => {
         this.#repairing = undefined;

@@ -1,7 +1,7 @@
 import { type BigIntStats, fstatSync, readlinkSync, statSync } from "node:fs";
 import { errnoOf, isMissing } from "../storage-errors.js";
 
-/** Describes how an open file lost its path. */
+/** Describes why an open file is no longer at its path. */
 export type LinkBreak =
   | { readonly kind: "deleted" }
   /** `to` is known on Linux only. */
@@ -12,7 +12,7 @@ export type LinkBreak =
  * runs before every acknowledgment, and it reads only data that the kernel caches for open files.
  */
 export class FileLink {
-  /** Device and inode. No other file can have them while the descriptor is open. */
+  /** The device and inode numbers. No other file can have them while the descriptor is open. */
   readonly id: string;
   readonly #fd: number | undefined;
   readonly #path: string;
@@ -20,14 +20,17 @@ export class FileLink {
   /** The original target of `#procPath`, on Linux. */
   readonly #target: string | undefined;
 
-  /** `path` must not go through a descriptor. Without `fd`, tracks the file now at `path`. */
+  /**
+   * `path` must not be a `/proc/self/fd` path. Without `fd`, tracks the file that is currently at
+   * `path`.
+   */
   constructor(fd: number | undefined, path: string) {
     this.#fd = fd;
     this.#path = path;
     this.#procPath = `/proc/self/fd/${fd}`;
     this.id = idOf(fd === undefined ? statSync(path, asBigInt) : fstatSync(fd, asBigInt));
     const target = fd !== undefined && process.platform === "linux" ? this.#read() : undefined;
-    // A file that is already lost must take the slow path.
+    // If the file is already gone from its path, later checks must use the slow method.
     this.#target = target !== undefined && this.check() === undefined ? target : undefined;
   }
 
@@ -37,8 +40,9 @@ export class FileLink {
   }
 
   /**
-   * Like `check`, but misses a file system that is mounted over the path. On Linux it avoids `stat`,
-   * which makes newer kernels record a fresh timestamp in the inode at the next write.
+   * Like `check`, but does not detect a file system that is mounted over the path. On Linux it
+   * avoids `stat`, because after a `stat`, newer kernels record a fresh timestamp in the inode at
+   * the next write.
    */
   checkQuickly(): LinkBreak | undefined {
     if (this.#target !== undefined && this.#read() === this.#target) return undefined;

@@ -9,7 +9,7 @@ import { askOwner } from "./lock-inquiry.js";
 import { removeSocketSync, socketBehind } from "./lock-pointer.js";
 import { type LockSocket, listContenders } from "./lock-socket.js";
 
-/** The socket in the lock directory on which the holder serves its guests. */
+/** The socket in the lock directory on which the lock holder serves guest processes. */
 export const HOST_SOCKET_NAME = "node";
 
 interface HeldLockParts {
@@ -40,8 +40,8 @@ export class HeldLock implements DirectoryLock {
   }
 
   /**
-   * Restores the lock's files if they were deleted. Until then, a process that cannot see the
-   * kernel lock can take the directory, in which case `takenBy` is its pid.
+   * Restores the lock's files if they were deleted. While they are missing, a process that cannot
+   * see the kernel lock can take the directory; `takenBy` is then that process's pid.
    */
   async restore(): Promise<"intact" | "restored" | { readonly takenBy: number | undefined }> {
     const { directory, id, system, socket, heartbeat } = this.#parts;
@@ -58,7 +58,7 @@ export class HeldLock implements DirectoryLock {
     return "restored";
   }
 
-  /** Makes the guests that are waiting for this holder stop instead of taking over. */
+  /** Tells the guest processes that are waiting for this holder to stop instead of taking over. */
   announceLoss(message: string): void {
     this.#parts.socket.announceLoss(message);
   }

@@ -13,14 +13,14 @@ export const HOLDER_NAME = "holder";
 export const LEGACY_HOLDER_NAME = "holder.json";
 
 export interface HolderFields {
-  /** The id of the machine, as version 0.2.0 computes it. */
+  /** The machine's ID, as version 0.2.0 computes it. */
   readonly id: string;
   /** The name of the machine. */
   readonly name: string;
   readonly pid: number;
   readonly program: string;
   readonly sinceMs: number;
-  /** Makes each heartbeat differ from the last. */
+  /** A counter that makes each heartbeat differ from the previous one. */
   readonly beats: number;
   /** `Machine.id`. Records from version 0.2.0 lack this field and the ones below. */
   readonly machine: string;
@@ -41,7 +41,10 @@ export interface HolderRecord extends Partial<HolderFields> {
   readonly changedMs: number;
 }
 
-/** Returns the records of this and earlier versions, in that order. Their writers may be dead. */
+/**
+ * Returns the holder records in the current and legacy formats, in that order. The processes that
+ * wrote them may be dead.
+ */
 export async function readRecords(
   lockDirectory: string,
   system: LocalSystem,
@@ -52,7 +55,10 @@ export async function readRecords(
   return [own, isOurCopy ? undefined : legacy].filter((record) => record !== undefined);
 }
 
-/** Returns the record that may belong to lock socket `name`. Records from 0.2.0 name no socket. */
+/**
+ * Returns the record that may belong to lock socket `name`. Records from version 0.2.0 do not name
+ * a socket.
+ */
 export function recordFor(
   records: readonly HolderRecord[],
   name: string,
@@ -71,7 +77,7 @@ export function isCopied(record: HolderRecord, machine: Machine, { pinned }: Loc
   return record.directory !== pinned.id && isFromMachine(record, machine);
 }
 
-/** Opens the file each time, which makes a network file system bypass its cache. */
+/** Reopens the file on every read, which makes a network file system bypass its cache. */
 async function readRecord(path: string, { files }: LocalSystem): Promise<HolderRecord | undefined> {
   let file: FileHandle;
   try {

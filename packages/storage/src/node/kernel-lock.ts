@@ -8,7 +8,7 @@ import type { PinnedDirectory } from "./pinned-directory.js";
 
 /** A lock that the kernel holds for this process until it is released or the process dies. */
 export interface KernelLock {
-  /** Whether it includes a `flock(2)`, which excludes every process of this machine. */
+  /** Whether the lock includes a `flock(2)`, which excludes every other process on this machine. */
   readonly hasFlock: boolean;
   release(): void;
 }
@@ -23,8 +23,8 @@ type Attempt<T> = T | "held" | "unsupported";
  * - macOS and the BSDs lock a file as it is opened, with `O_EXLOCK`.
  * - Elsewhere, the `flock` program locks a descriptor that it inherits. The lock belongs to the
  *   open file, so it stays with this process after the program exits.
- * - Linux also has abstract sockets. They need no program, which distroless images lack, but exclude
- *   only processes in the same network namespace.
+ * - Linux also has abstract sockets. They work without the `flock` program, which distroless images
+ *   lack, but exclude only processes in the same network namespace.
  *
  * If none of these works, the returned lock has no effect and only the socket protocol applies.
  * Rejects if the process is out of descriptors.

@@ -6,12 +6,13 @@ import type { PinnedDirectory } from "./pinned-directory.js";
 import { replaceFileSync } from "./replace-file.js";
 
 /*
- * Version 0.2.0 reads its host from `lock/holder.json`, and with `mayHost: false` does not even
- * connect without that file. But nodemon restarts a program whenever a `.json` file changes. So the
- * file is written once and left in place, and is updated only while a 0.2.0 process is a guest.
+ * Version 0.2.0 finds the host process through `lock/holder.json`, and with `mayHost: false` does
+ * not even connect without that file. But nodemon restarts a program whenever a `.json` file
+ * changes. So the file is written once and left in place, and is updated only while a 0.2.0 process
+ * is connected as a guest.
  */
 
-/** Socket name of a 0.2.0 guest. Later versions add a leading letter. */
+/** Socket name of a guest process that runs version 0.2.0. Later versions add a leading letter. */
 const legacyGuest = /^[0-9a-f]{16}\.guest$/;
 
 /** Writes `holder.json`, unless this version has already written it. */
@@ -23,7 +24,7 @@ export function ensureLegacyHolder(directory: PinnedDirectory): void {
   });
 }
 
-/** Updates `holder.json` if any guest runs version 0.2.0, and returns whether one does. */
+/** Updates `holder.json` if any guest process runs version 0.2.0, and returns whether one does. */
 export function updateLegacyHolder(directory: PinnedDirectory): boolean {
   let hasLegacyGuest = false;
   bestEffort(() => {

@@ -42,7 +42,7 @@ export interface PinnedPaths {
   readonly id: string;
   /** Maps a path in the data directory to one for system calls. Use the result immediately. */
   resolve(path: string): string;
-  /** Changes the owner of a newly created file to the owner of the data. */
+  /** Changes the owner of a newly created file to the user who owns the data. */
   adopt(path: string): void;
 }
 

@@ -35,7 +35,10 @@ export function heldBy(pid: number | undefined): Held {
   return { kind: "held", holder: `process ${pid}`, isSelf: pid === process.pid };
 }
 
-/** Refuses the lock while a remote holder sends heartbeats, as its socket looks dead from here. */
+/**
+ * Refuses the lock while a holder on another machine sends heartbeats. Its socket always looks dead
+ * from this machine.
+ */
 export async function findRemoteHolder(contest: Contest): Promise<Held | undefined> {
   const remote = contest.records.filter((record) => !isFromMachine(record, contest.machine));
   if (remote.length === 0) return undefined;
@@ -58,8 +61,9 @@ export async function judgeContender(contest: Contest, name: string): Promise<He
   let held: Held | undefined;
   if (status.kind === "alive") {
     if (!isCopy || status.pid === undefined) return heldBy(status.pid);
-    // A copied pointer or a hard link leads to the original directory's holder. That process is
-    // running, so if this were the same directory under another mount, we would see its heartbeat.
+    // A copied pointer file or a hard link leads to the original directory's holder. That process
+    // is running, so if this were the same directory under another mount, we would see its
+    // heartbeat.
     held = await heldIfBeating(contest, record.changedMs, heartbeatTimeoutMs);
   } else if (status.kind === "refused") {
     if (!refusalProvesDeath(system) && !isCopy) {
@@ -79,7 +83,7 @@ export async function judgeContender(contest: Contest, name: string): Promise<He
 }
 
 /**
- * A pointer dangles if its owner is in a container with its own temporary directory, or if a
+ * A pointer file dangles if its owner is in a container with its own temporary directory, or if a
  * cleanup job removed the socket. If two contenders cannot see each other, the one with the higher
  * ID waits twice as long, and so sees the other's first heartbeat.
  */
@@ -114,8 +118,9 @@ function flockProvesDeath(contest: Contest, record: HolderRecord | undefined): b
 }
 
 /**
- * Needed on systems where a stopped process with a full backlog also refuses connections. A socket
- * without a record belongs to version 0.1.0 or never held the lock. It must count as dead, or crash
+ * Whether the owner of a socket that refuses connections may still be alive, since on some systems
+ * a stopped process with a full backlog also refuses them. A socket without a holder record belongs
+ * to version 0.1.0 or to a process that never held the lock. Its owner must count as dead, or crash
  * recovery would be impossible.
  */
 function mayBeAlive(contest: Contest, record: HolderRecord | undefined): boolean {

@@ -17,10 +17,10 @@ export interface HeartbeatSetup extends Pick<HolderFields, "lock" | "flock"> {
 }
 
 /**
- * Rewrites the holder's record every two seconds. This lets guests detect a stopped host, and
- * protects a volume mounted on two machines, where each machine's sockets look dead to the other.
- * It is a safeguard against accidents, not a lock: a holder that is blocked for longer than the
- * timeout looks dead.
+ * Rewrites the lock holder's record every two seconds. This lets guest processes detect a suspended
+ * host, and protects a volume mounted on two machines, where each machine's sockets look dead to
+ * the other. It is a safeguard against accidents, not a lock: a holder that is blocked for longer
+ * than the timeout looks dead.
  */
 export class LockHeartbeat {
   readonly #system: LocalSystem;
@@ -58,8 +58,8 @@ export class LockHeartbeat {
   }
 
   /**
-   * Writes a heartbeat, one at a time in case the disk hangs. Errors are ignored, because the log
-   * reports a failing disk.
+   * Writes a heartbeat. Only one write runs at a time, in case the disk hangs. Errors are ignored,
+   * because the log reports a failing disk.
    */
   beat(): Promise<void> {
     if (this.#writing !== undefined) return this.#writing;
@@ -117,7 +117,7 @@ export async function awaitHeartbeat(
   const { clock } = system;
   const before = await readRecords(lockDirectory, system);
   const isNew = ({ text }: HolderRecord): boolean => before.every((seen) => seen.text !== text);
-  // A holder whose clock was ahead does not prolong the wait.
+  // A timestamp from a holder whose clock was ahead must not prolong the wait.
   const silentMs = Math.max(0, nowMs - Math.max(lastMs, ...before.map((seen) => seen.changedMs)));
   const deadlineMs = clock.nowMs() + timeoutMs - silentMs;
   while (clock.nowMs() < deadlineMs) {

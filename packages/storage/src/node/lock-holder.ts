@@ -22,7 +22,7 @@ export interface LockHolder {
   readonly sinceMs: number;
   /** Milliseconds since the last heartbeat. At most about 2,000 while the process is running. */
   readonly silentMs: number;
-  /** Whether the process holds the original directory that this one was copied from. */
+  /** Whether the process actually holds another directory, from which this directory was copied. */
   readonly isOfOriginal?: boolean;
 }
 

@@ -9,7 +9,7 @@ export type OwnerStatus =
   /** The connection was refused; see `refusalProvesDeath`. */
   | { readonly kind: "refused" }
   | { readonly kind: "absent" }
-  /** The owner is or may be alive. `pid` is `undefined` if it did not respond. */
+  /** The owner is alive, or may be. `pid` is `undefined` if the owner did not respond. */
   | { readonly kind: "alive"; readonly pid: number | undefined; readonly saidHeld: boolean };
 
 export interface Inquiry {
@@ -23,7 +23,10 @@ export interface Inquiry {
 
 const responseMs = 1_000;
 const decisionMs = 5_000;
-/** Most commands close their engine within seconds, but `repair` finishes its work first. */
+/**
+ * How long to wait for a CLI command to yield the lock. Most close their engine within seconds, but
+ * `repair` finishes its work first.
+ */
 const yieldMs = 60_000;
 const responseCharsMax = 64;
 const hangUpsMax = 5;

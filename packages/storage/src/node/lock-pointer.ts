@@ -98,7 +98,10 @@ export function removeSocketSync(name: string): void {
   rmdirSync(path.dirname(socket));
 }
 
-/** Validate the path, because a pointer file can contain anything and we may be running as root. */
+/**
+ * Validates a socket path, because a pointer file can contain anything and we may be running as
+ * root.
+ */
 function isOurSocket(socket: string): boolean {
   return /\/d-engine-\w+\/lock$/.test(socket);
 }

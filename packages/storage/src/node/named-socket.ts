@@ -4,7 +4,10 @@ import { type LocalSystem, localSystem } from "./local-system.js";
 import { listenElsewhere, type SocketElsewhere } from "./lock-pointer.js";
 import { isShortEnough, withSocketPath } from "./socket-path.js";
 
-/** Suffix of a socket that is not yet published. Any left by a crash are harmless. */
+/**
+ * Suffix of a socket that is not yet published. Sockets with this suffix that a crash leaves behind
+ * are harmless.
+ */
 export const unfinishedSocket = ".new";
 
 /** Retry limit. An attempt fails if another process has just taken the lock. */
@@ -66,15 +69,17 @@ export class NamedSocket {
     return this.#restoring;
   }
 
-  /** Removes the name and stops restoring it. The name must still be ours. */
+  /**
+   * Removes the socket's name and stops restoring it. The name must still belong to this process.
+   */
   async removeName(): Promise<void> {
     await this.#stopRestoring();
     await this.#system.files.rm(this.pathOf(this.#name), { force: true });
   }
 
   /**
-   * Stops listening and resolves when all connections have ended. Leaves the name, which may belong
-   * to another process by now.
+   * Stops listening and resolves when all connections have ended. Does not remove the name, which
+   * may belong to another process by now.
    */
   async close(): Promise<void> {
     if (this.#restoring !== undefined) await this.#stopRestoring();

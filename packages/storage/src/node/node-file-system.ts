@@ -43,8 +43,8 @@ export async function openNodeFile(
 }
 
 /**
- * Set on systems where the flag makes each write durable. macOS does not guarantee that and Windows
- * has no such flag, so there each write is followed by a sync.
+ * The open flag that makes each write durable, on systems that have one. macOS does not guarantee
+ * durability and Windows has no such flag, so on those systems each write is followed by a sync.
  */
 const dataSyncFlag: number | undefined =
   process.platform === "darwin" || process.platform === "win32" ? undefined : fs.constants.O_DSYNC;
@@ -55,7 +55,10 @@ const accessFlags = {
   create: fs.constants.O_RDWR | fs.constants.O_CREAT | fs.constants.O_TRUNC,
 };
 
-/** Logs and snapshots contain every key, including the token signing key. */
+/**
+ * Owner-only file mode, because logs and snapshots contain every key, including the token signing
+ * key.
+ */
 const ownerOnly = 0o600;
 
 /** Creates a directory and syncs the parent of each new directory, which makes it durable. */
@@ -66,7 +69,7 @@ async function makeDirectory(directory: string): Promise<void> {
     // The process that created it may have been killed before syncing the parent.
     await syncDirectory(path.dirname(full));
   } catch (error) {
-    // A more privileged user created it, and only that user can sync the parent.
+    // A more privileged user created the directory, and only that user can sync its parent.
     if (errnoOf(error) !== "EACCES") throw error;
   }
 }
@@ -109,8 +112,8 @@ async function syncDirectory(directory: string): Promise<void> {
   try {
     await handle.sync();
   } catch (error) {
-    // Some virtual machine shared folders do not support directory sync. Real file systems never
-    // return EINVAL here.
+    // Some shared folders in virtual machines do not support syncing a directory. Real file systems
+    // never return EINVAL here.
     if (errnoOf(error) !== "EINVAL") throw error;
   } finally {
     await handle.close();

@@ -14,7 +14,10 @@ import { PinnedFileSystem } from "./pinned-file-system.js";
 
 /** Options for how an engine claims its data directory. */
 export interface DirectoryClaim {
-  /** The directory this process has been using. If set, no other is opened or created. */
+  /**
+   * The directory that this process has been using. If set, no other directory is opened or
+   * created.
+   */
   readonly directory?: DirectoryRef | undefined;
   /** Whether the directory must already hold a store. */
   readonly needsStore?: boolean | undefined;
@@ -110,7 +113,10 @@ export class OwnedDirectory {
     return { directory, files };
   }
 
-  /** Creates the directory. If root does so in another user's directory, that user owns it. */
+  /**
+   * Creates the directory. If root creates it inside another user's directory, that user becomes
+   * its owner.
+   */
   async #create(path: string): Promise<void> {
     if (this.#claim.directory !== undefined) return;
     const missing: string[] = [];

@@ -48,8 +48,9 @@ export class PinnedDirectory implements PinnedPaths, DirectoryRef {
   }
 
   /**
-   * Pins the directory at `path`, or the `expected` one wherever `path` now leads. Rejects with the
-   * system error, or with `DATA_DIR_LOST` if the expected directory was moved or deleted.
+   * Pins the directory at `path`. If `expected` is given, pins that directory regardless of where
+   * `path` now leads. Rejects with the system error, or with `DATA_DIR_LOST` if the expected
+   * directory was moved or deleted.
    */
   static async open(path: string, expected?: DirectoryRef): Promise<PinnedDirectory> {
     const lost = () => lostError(`the data directory ${path}`, { kind: "moved", to: undefined });

@@ -12,7 +12,10 @@ import { type NodeFileHandle, nodeFileSystem, openNodeFile } from "./node-file-s
 import type { PinnedDirectory } from "./pinned-directory.js";
 import { replaceFileSync } from "./replace-file.js";
 
-/** Lists our own file names instead of `*`, in case the directory also holds the user's files. */
+/**
+ * The `.gitignore` content. It lists our own file names instead of `*`, in case the directory also
+ * holds the user's files.
+ */
 const content = `# Written by d-engine. The log and the snapshots hold every key and value.
 /.gitignore*
 /.pending-join*
@@ -60,7 +63,8 @@ export class PinnedFileSystem implements Omit<FileSystem, "lock"> {
   async rename(from: string, to: string): Promise<void> {
     const directory = this.#directory;
     await this.#use(from, (resolved) => nodeFileSystem.rename(resolved, directory.resolve(to)));
-    // Write these with the identity, so that a file watcher restarts the program only once.
+    // Write the companion files together with the identity file, so that a file watcher restarts
+    // the program only once.
     if (to === `${directory.path}/${IDENTITY_NAME}`) this.addCompanionFiles();
   }
 

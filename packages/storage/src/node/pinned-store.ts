@@ -33,7 +33,8 @@ export class PinnedStore {
   assertUnchanged(): void {
     this.#directory.assertInPlace();
     if (this.#identity.link.checkQuickly() === undefined) return;
-    // A cluster member with outdated data replaces its files but remains a member.
+    // A cluster member with outdated data replaces its files but remains a member, so the store is
+    // not lost.
     if (existsSync(this.#directory.resolve(`${this.#directory.path}/${EXCHANGE_NAME}`))) return;
     const [before, now] = [this.#identity, this.#reopen()];
     const isSuccessor = now.clusterId === before.clusterId && now.instanceId !== before.instanceId;
@@ -46,7 +47,9 @@ export class PinnedStore {
     closeSync(this.#identity.fd);
   }
 
-  /** The old file is definitely gone, so an unreadable store counts as a different store. */
+  /**
+   * The old identity file is definitely gone, so an unreadable store counts as a different store.
+   */
   #reopen(): OpenIdentity {
     try {
       return this.#open();
@@ -77,7 +80,10 @@ export class PinnedStore {
   }
 }
 
-/** Tolerates a damaged file, which startup reports when it reads it. */
+/**
+ * Extracts the IDs from an identity file. Tolerates a damaged file, because startup reports the
+ * damage.
+ */
 function idsIn(text: string): Pick<OpenIdentity, "clusterId" | "instanceId"> {
   const field = (name: string) => new RegExp(`"${name}":\\s*"(\\w*)"`).exec(text)?.[1];
   return { clusterId: field("clusterId"), instanceId: field("instanceId") };

@@ -11,7 +11,10 @@ import { isRefusal, refusalProvesDeath, talkTo } from "./socket-path.js";
  */
 export type SocketState = "alive" | "dead" | "unreachable" | "unknown";
 
-/** Connects to the socket behind a lock name. Rejects if this process is out of descriptors. */
+/**
+ * Connects to the socket that a name in the lock directory refers to. Rejects if this process is
+ * out of descriptors.
+ */
 export async function probeSocket(name: string, system: LocalSystem): Promise<SocketState> {
   const path = await socketBehind(name, system);
   const error = await talkTo(path, system, (socket) =>

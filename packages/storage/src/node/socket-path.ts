@@ -4,14 +4,17 @@ import { basename, dirname } from "node:path";
 import { errnoOf } from "../storage-errors.js";
 import { type LocalSystem, platformOf } from "./local-system.js";
 
-/** The macOS limit, which is the lowest. Some Node.js versions silently truncate a longer path. */
+/**
+ * Maximum socket path length on macOS, which has the lowest limit. Some Node.js versions silently
+ * truncate a longer path.
+ */
 const socketPathBytesMax = 103;
 
 export function fitsSocket(path: string): boolean {
   return Buffer.byteLength(path) <= socketPathBytesMax;
 }
 
-/** Whether `path` is short enough to create a socket at. */
+/** Whether `path` is short enough to be a socket path. */
 export function isShortEnough(path: string, system: LocalSystem): boolean {
   return platformOf(system) === "linux" || fitsSocket(system.pinned?.resolve(path) ?? path);
 }

@@ -25,7 +25,10 @@ export async function thisMachine({ files, clock }: LocalSystem = localSystem): 
   }
 }
 
-/** An empty directory, shared by all users. If it is removed, a takeover may wait for one heartbeat timeout. */
+/**
+ * An empty marker directory, shared by all users. If it is removed, a takeover may be delayed by
+ * one heartbeat timeout.
+ */
 const markerPath = "/tmp/d-engine-machine";
 
 /** A substitute for a missing boot ID: the inode and creation time of a marker directory. */

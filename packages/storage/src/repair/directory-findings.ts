@@ -16,7 +16,10 @@ export interface DirectoryFindings {
   readonly identity: NodeIdentity | undefined;
   /** All damage found. The caller must check whether entries and snapshots can be applied. */
   readonly damages: readonly FileDamage[];
-  /** Whether intact data contradicts other intact data, as when two processes wrote here. */
+  /**
+   * Whether intact data contradicts other intact data, as when two processes wrote to the
+   * directory.
+   */
   readonly hasConflict: boolean;
   readonly log: LogSurvey;
   readonly snapshots: SnapshotSurvey;
@@ -37,7 +40,7 @@ export async function findingsOf(
     const newest = snapshots.good.at(-1)?.lastIncluded;
     await collecting(stored, async () => refuseGap(contexts.log.directory, base, newest));
   }
-  // A segment of the wrong kind also reads as missing, so avoid reporting it twice.
+  // A segment that is not a regular file also counts as missing, so avoid reporting it twice.
   const wrongKinds = [...snapshots.wrongKinds, ...log.wrongKinds];
   const damages = [
     ...root.damages,

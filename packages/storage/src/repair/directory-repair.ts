@@ -173,8 +173,9 @@ export class DirectoryRepair {
   }
 
   /**
-   * Whether `mend` would lose nothing. A cluster member that may have lost its vote could vote
-   * twice and allow two leaders in one term. For a single node, the vote does not matter.
+   * Whether `mend` can repair the directory without losing anything. A cluster member that may have
+   * lost its vote record could vote twice and allow two leaders in one term. For a single node, the
+   * vote does not matter.
    */
   canMend(isAlone: boolean): boolean {
     const { damages, identity, state, log } = this.findings;
@@ -184,8 +185,8 @@ export class DirectoryRepair {
   }
 
   /**
-   * Removes the damaged files from a state that is complete without them. A damaged log is
-   * rewritten from the snapshot on. Returns the name of the directory with the files set aside.
+   * Sets the damaged files aside, provided that the state is complete without them. A damaged log
+   * is rewritten from the snapshot on. Returns the name of the directory with the files set aside.
    */
   async mend(options: { readonly isAlone: boolean }): Promise<string> {
     const { identity, state, log, snapshots } = this.findings;
@@ -241,7 +242,7 @@ export class DirectoryRepair {
   }
 
   /**
-   * Clears the way for an exchange, and returns the name of the directory for the files set aside.
+   * Prepares for a file exchange, and returns the name of the directory for the files set aside.
    */
   async #begin(): Promise<string> {
     const keptIn = await newKeptName(this.#options, this.#options.clock.wallMs());
@@ -250,7 +251,7 @@ export class DirectoryRepair {
     return keptIn;
   }
 
-  /** Performs the exchange, also setting aside damaged paths that hold no data. */
+  /** Performs the file exchange, also setting aside damaged paths that hold no data. */
   async #exchange(
     keptIn: string,
     data: readonly string[],
@@ -271,7 +272,8 @@ export class DirectoryRepair {
 const segmentBytesMin = 4096;
 
 /**
- * `keptIn` is the directory of files set aside by an interrupted reset that has just been finished.
+ * `keptIn` is set if an interrupted reset has just been finished, and names the directory with the
+ * old files.
  */
 function noData(directory: string, keptIn?: string): EngineError {
   const message =
@@ -286,8 +288,8 @@ function noData(directory: string, keptIn?: string): EngineError {
  * cannot be finished, and paths of the wrong kind.
  *
  * This is not atomic, so a damaged `exchange.json` is copied rather than moved, and `prepared/` is
- * emptied rather than removed. After a crash, startup then still refuses the directory, and the
- * next repair still knows that it may be incomplete.
+ * emptied rather than removed. That way, after a crash, startup still refuses the directory, and
+ * the next repair still knows that it may be incomplete.
  */
 async function clearExchange(
   { directory, fileSystem }: ExchangeContext,

@@ -5,7 +5,8 @@ import { isInLog } from "../log/reconcile-snapshot.js";
 import type { LogSurvey } from "./survey-log.js";
 
 /**
- * The entries that one stretch of the log contributes to a state, starting after the previous part.
+ * The entries that one undamaged stretch of the log contributes to a state, starting after the
+ * previous part.
  */
 export interface LogPart {
   readonly map: LogMap;
@@ -34,10 +35,10 @@ export interface JudgedSnapshots {
 }
 
 /**
- * Returns the newest state that can be reconstructed, or `undefined` if nothing reaches back to a
- * snapshot or the first entry. Two stretches of the log connect if the later one follows an entry
- * that the earlier one holds. The same index and term imply the same entries up to that point (Raft
- * §5.3, log matching).
+ * Returns the newest state that can be reconstructed, or `undefined` if no readable entries connect
+ * to a snapshot or to the start of the log. Two undamaged stretches of the log connect if the later
+ * one follows an entry that the earlier one holds. The same index and term imply the same entries
+ * up to that point (Raft §5.3, log matching).
  */
 export function newestReadableState(
   log: Pick<LogSurvey, "stretches" | "isEndLost">,
@@ -45,7 +46,8 @@ export function newestReadableState(
 ): ReadableState | undefined {
   // A complete state must include every snapshot, because any of them may have replaced the log.
   const all = [...snapshots.damaged, ...snapshots.good.map(({ lastIncluded }) => lastIncluded)];
-  // A later stretch may replace earlier entries, which loses data if they were committed.
+  // A later stretch of the log may replace earlier entries, which loses data if they were
+  // committed.
   for (const { map, isPlaced } of log.stretches) {
     if (map === undefined || !isPlaced || map.replayedCommit < map.base.index) continue;
     all.push({ index: map.replayedCommit, term: map.terms.termAt(map.replayedCommit) });
@@ -86,8 +88,8 @@ export function fromNewestSnapshot(
 }
 
 /**
- * Returns the entries from `covered` to the end of stretch `end`. The result is empty if the
- * snapshot replaces the log, as it would at startup (rule: log-replay).
+ * Returns the entries from `covered` to the end of the log stretch at index `end`. The result is
+ * empty if the snapshot replaces the log, as it would at startup (rule: log-replay).
  */
 function partsAfter(
   covered: LogId,

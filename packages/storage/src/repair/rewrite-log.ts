@@ -15,9 +15,9 @@ import type { ReadableState } from "./readable-state.js";
 import type { LogSurvey } from "./survey-log.js";
 
 /**
- * Creates a data directory whose log looks as if it had been purged up to the snapshot of `state`:
- * it has the same hard state and the entries after the snapshot. It writes through the normal log,
- * so that there is only one write path.
+ * Creates a data directory whose log looks as if it had been purged up to the snapshot in `state`:
+ * it has the same hard state and the entries after the snapshot. It uses the regular log writer, so
+ * that there is only one write path.
  */
 export async function rewriteLog(
   options: FileStorageOptions,

@@ -9,7 +9,7 @@ import type { LogSurvey } from "./survey-log.js";
 /** The part of a log store that recovery uses. */
 export type ReadOnlyLog = Required<Pick<LogStore, "recovered" | "read" | "locationOf">>;
 
-/** Presents the entries of `state` as the log of a node that has purged up to its snapshot. */
+/** Presents the entries of `state` as a log that has been purged up to the state's snapshot. */
 export function stateLog(context: LogContext, log: LogSurvey, state: ReadableState): ReadOnlyLog {
   const base = state.snapshot?.lastIncluded ?? LOG_ORIGIN;
   const parts = state.parts.map((part) => {

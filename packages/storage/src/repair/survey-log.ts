@@ -16,7 +16,7 @@ import { dataCorruption, FileDamage } from "../storage-errors.js";
 
 /** The readable parts of a possibly damaged log. */
 export interface LogSurvey {
-  /** The undamaged stretches, in write order. */
+  /** The undamaged stretches of the log, in write order. */
   readonly stretches: readonly LogReplay[];
   /**
    * The start of each damaged region, in write order. The first is the one that prevents startup.
@@ -103,7 +103,7 @@ class LogSurveyor {
   readonly #checkBatch: BatchCheck;
   readonly #buffer: Uint8Array;
   readonly #stretches: LogReplay[] = [];
-  /** Nonces of the segments read so far and of their announced successors, by ordinal. */
+  /** Nonces by segment ordinal, for the segments read so far and for their successors. */
   readonly #nonces = new Map<number, Nonce>();
   /** The highest sequence number seen. Only later batches matter. */
   #sequence = 0;
@@ -160,8 +160,9 @@ class LogSurveyor {
   }
 
   /**
-   * Looks for batches after the end of a resumed stretch. If it resumed at a sequence number that
-   * is too high, the rest of the log has lower ones and would go unnoticed.
+   * Looks for batches beyond the end of a stretch that was resumed after damage. If reading resumed
+   * at too high a sequence number, the rest of the log has lower numbers and would otherwise go
+   * unnoticed.
    */
   async #strayBatch({ map, nextSequence }: LogReplay): Promise<StretchEnd | undefined> {
     const { ordinal, end } = map!.current;
@@ -241,8 +242,9 @@ class LogSurveyor {
   }
 
   /**
-   * Returns a segment's nonce as announced by its predecessor. If that is lost, uses the batch with
-   * the highest sequence number, because leftovers in a recycled file have lower ones.
+   * Returns a segment's nonce as recorded in its predecessor. If that record is lost, uses the
+   * nonce of the batch with the highest sequence number, because leftover batches in a recycled
+   * file have lower numbers.
    */
   async #nonceOf(file: number): Promise<Nonce | undefined> {
     const held = this.#files[file];
@@ -267,5 +269,5 @@ class LogSurveyor {
   }
 }
 
-/** Matches no batch, so later batches are found by sequence number. */
+/** A nonce that matches no batch, so later batches are found by sequence number. */
 const unknownNonce: Nonce = 0n;

@@ -25,8 +25,8 @@ export interface RootSurvey {
   /** The interrupted repair that was finished, if there was one. */
   readonly finished: Exchange | undefined;
   /**
-   * Whether an interrupted repair had files to move in and cannot be finished. The directory may
-   * then look intact but hold only part of the data.
+   * Whether an interrupted repair had replacement files to install and cannot be finished. The
+   * directory may then look intact but hold only part of the data.
    */
   readonly isHalfReplaced: boolean;
 }
@@ -50,7 +50,8 @@ export async function surveyRoot(context: ExchangeContext): Promise<RootSurvey> 
     ...(await check([PREPARED_NAME], "directory")),
   ];
   damages.push(...wrongKinds.filter(({ path }) => path !== damages[0]?.path));
-  // Check only for broken links, because the log and snapshot surveys report everything else.
+  // Check only for broken symbolic links, because the log and snapshot checks report everything
+  // else.
   await check([LOG_NAME, SNAPSHOTS_NAME], "directory");
   const identity = isDamaged(IDENTITY_NAME)
     ? undefined
@@ -70,7 +71,7 @@ const fileNames = [
   `${STARTS_NAME}.tmp`,
 ];
 
-/** Runs `read`, and adds damage to `damages` instead of throwing it. */
+/** Runs `read`, and appends any damage error to `damages` instead of throwing it. */
 export async function collecting<T>(
   damages: FileDamage[],
   read: () => Promise<T>,

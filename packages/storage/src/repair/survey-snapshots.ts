@@ -13,7 +13,9 @@ export interface SnapshotSurvey {
   /** Oldest first. */
   readonly good: readonly SnapshotLabel[];
   readonly damaged: readonly DamagedSnapshot[];
-  /** Other paths of the wrong kind: the directory itself, or leftovers in it. */
+  /**
+   * Other paths that are the wrong kind of file: the snapshot directory itself, or leftovers in it.
+   */
   readonly wrongKinds: readonly FileDamage[];
 }
 
@@ -57,7 +59,7 @@ export async function surveySnapshots(given: SnapshotContext): Promise<SnapshotS
       for (const file of files) wrongKinds.delete(`${directory}/${file}`);
     }
   }
-  // Startup picks the newest by index, whereas names sort by term.
+  // Startup picks the newest snapshot by index, whereas file names sort by term.
   const { retained } = snapshotsToRead(context, good);
   return { good: retained, damaged, wrongKinds: [...wrongKinds.values()] };
 }

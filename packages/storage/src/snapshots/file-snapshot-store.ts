@@ -27,7 +27,7 @@ export class FileSnapshotStore implements SnapshotStore {
   readonly #catalog: SnapshotCatalog;
   readonly #writers = new Set<FileSnapshotWriter>();
   readonly #files = new Set<FileSnapshot>();
-  /** The only partial snapshot on disk, and its current writer. */
+  /** The partially received snapshot on disk (at most one), and its current writer. */
   #partial: SnapshotLabel | undefined;
   #receiver: FileSnapshotWriter | undefined;
   #receiving: Promise<unknown> = Promise.resolve();
@@ -94,9 +94,9 @@ export class FileSnapshotStore implements SnapshotStore {
   }
 
   /**
-   * Checks a complete snapshot against its checksum and its name. Rejects with `DATA_CORRUPTION`.
-   * The name matters because the log may be reset to the position in it before the content is
-   * loaded.
+   * Checks a complete snapshot against its checksum and its file name. Rejects with
+   * `DATA_CORRUPTION`. The name matters because the log may be reset to the position that it
+   * encodes before the content is loaded.
    */
   async verify(lastIncluded: LogId): Promise<void> {
     const snapshot = await this.open(lastIncluded);
@@ -148,7 +148,10 @@ export class FileSnapshotStore implements SnapshotStore {
     return writer;
   }
 
-  /** Only one receiver may run. Suspends the previous one, or aborts it if its label differs. */
+  /**
+   * Only one snapshot can be received at a time. Suspends the previous receiver, or aborts it if it
+   * was receiving a different snapshot.
+   */
   async #endReceiver(label: SnapshotLabel): Promise<void> {
     const receiver = this.#receiver;
     if (receiver === undefined || this.#partial === undefined) return;
@@ -181,7 +184,10 @@ export class FileSnapshotStore implements SnapshotStore {
   }
 }
 
-/** Returns the last entry a snapshot claims to hold. The loader reports unreadable content. */
+/**
+ * Returns the position of the last entry that a snapshot claims to hold. Unreadable content is
+ * reported later, when it is loaded.
+ */
 function positionIn(firstBytes: Uint8Array): LogId | undefined {
   const decoder = new SnapshotDecoder();
   try {

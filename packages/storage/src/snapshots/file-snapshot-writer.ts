@@ -22,7 +22,8 @@ export interface WriterTarget {
   readonly bytes: number;
   readonly hash: Sha256;
   /**
-   * Set only for a received snapshot: its expected label and the mark file that records progress.
+   * Set only for a received snapshot: its expected label (position, size and checksum) and the file
+   * that records progress.
    */
   readonly received:
     | { readonly label: SnapshotLabel; readonly markPath: string; readonly mark: FileHandle }
@@ -125,8 +126,9 @@ export class FileSnapshotWriter implements SnapshotWriter {
 
   /**
    * Syncing a large file only at the end would stall the log on the same disk. Syncs run in the
-   * background, so that a slow disk does not idle the network. Only one runs at a time, which
-   * limits unsynced data to twice `syncBytes`. A failure surfaces at the next sync or the end.
+   * background, so that a slow disk does not leave the network idle. Only one runs at a time, which
+   * limits unsynced data to twice `syncBytes`. A failure is reported at the next sync or when
+   * writing ends.
    */
   async #syncInBackground(): Promise<void> {
     await this.#syncing;

@@ -69,8 +69,8 @@ export async function findSnapshots(
     const path = `${directory}/${name}`;
     await expectingKind(fileSystem, path, "file", () => removeFile(context, path));
   }
-  // The process that named these files may have been killed before syncing the directory, and the
-  // log may now be purged on the strength of them.
+  // The process that renamed these files may have been killed before syncing the directory, and log
+  // purges may now depend on them.
   await naming("syncing", directory, () => fileSystem.syncDirectory(directory));
   return { complete: labels, partial };
 }

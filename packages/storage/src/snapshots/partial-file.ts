@@ -15,11 +15,11 @@ export interface PartialFile {
   /** The hash of those bytes. */
   readonly hash: Sha256;
   readonly markPath: string;
-  /** The mark file, opened for durable writes. */
+  /** The file that records transfer progress, opened for durable writes. */
   readonly mark: FileHandle;
 }
 
-/** Reopens the partial file for a label to resume an earlier transfer, or creates an empty one. */
+/** Reopens a snapshot's partial file to resume an earlier transfer, or creates an empty one. */
 export async function openPartial(
   context: SnapshotContext,
   label: SnapshotLabel,

@@ -3,10 +3,11 @@ import { bytesOfHex, hexOf } from "../sha256.js";
 import { readSmallFile } from "../small-file.js";
 
 /**
- * Records how much of a partial snapshot is durable: one line with the length, as sixteen digits,
- * and the SHA-256 of that prefix. The line has a fixed length and fits in a sector, so one durable
- * write replaces it in place. Resuming rehashes the file and compares, so a mark that is torn or
- * ahead of the content costs a new transfer but never corrupts data.
+ * A progress mark, which records how much of a partial snapshot is durable: one line with the
+ * length, as sixteen digits, and the SHA-256 of that prefix. The line has a fixed length and fits
+ * in a sector, so one durable write replaces it in place. Resuming rehashes the file and compares
+ * the hashes, so a mark that is torn or ahead of the content forces a new transfer but never
+ * corrupts data.
  */
 export interface PartialMark {
   readonly bytes: number;

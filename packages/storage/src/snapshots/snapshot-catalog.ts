@@ -7,8 +7,8 @@ import { snapshotDiskFull } from "./snapshot-errors.js";
 import { checksumName, snapshotName } from "./snapshot-name.js";
 
 /**
- * Tracks the complete snapshots in a directory. It publishes new ones, and deletes those that are
- * past retention and not open. Changes to the directory are serialized.
+ * Tracks the complete snapshots in a directory. It publishes new ones, and deletes those beyond the
+ * retention count unless they are open. Changes to the directory are serialized.
  */
 export class SnapshotCatalog {
   readonly #context: SnapshotContext;
@@ -107,7 +107,10 @@ export class SnapshotCatalog {
     }
   }
 
-  /** Deletes all but the newest `kept` snapshots and open ones. Returns how many it deleted. */
+  /**
+   * Deletes all snapshots except the newest `kept` and any that are open. Returns how many it
+   * deleted.
+   */
   async #removeOlderThan(kept: number): Promise<number> {
     const older = this.#complete.slice(0, -kept);
     const removed = older.filter(
@@ -120,8 +123,8 @@ export class SnapshotCatalog {
 }
 
 /**
- * Durably deletes the content first, because a snapshot without a checksum looks damaged, whereas a
- * leftover checksum is harmless.
+ * Deletes a snapshot. The content is durably deleted first, because a snapshot without a checksum
+ * looks damaged, whereas a leftover checksum is harmless.
  */
 async function removeSnapshot(context: SnapshotContext, lastIncluded: LogId): Promise<void> {
   const { directory, fileSystem } = context;

@@ -10,7 +10,10 @@ export function snapshotCorruption(path: string, what: string): FileDamage {
   );
 }
 
-/** The error for a received snapshot that does not match its label. Stored data is unaffected. */
+/**
+ * The error for a received snapshot that does not match its expected size or checksum. Stored data
+ * is unaffected.
+ */
 export function transferCorruption(path: string, what: string): EngineError {
   return new EngineError(
     "DATA_CORRUPTION",

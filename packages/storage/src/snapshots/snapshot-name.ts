@@ -7,8 +7,8 @@ import { bytesOfHex, hexOf } from "../sha256.js";
  *
  * - `snapshot-TERM-INDEX.pb`: a complete snapshot, one `d_engine.common.Snapshot` message;
  * - `snapshot-TERM-INDEX.pb.sha256`: its checksum, in the format of `sha256sum -c`;
- * - `snapshot-TERM-INDEX.SHA256.BYTES.partial`: a snapshot being received, with its whole label in
- *   the name. `….partial.mark` records how much of it is durable;
+ * - `snapshot-TERM-INDEX.SHA256.BYTES.partial`: a snapshot being received, with its expected
+ *   checksum and size in the name. `….partial.mark` records how much of it is durable;
  * - `….tmp`: a file that was being written when its process exited.
  *
  * A snapshot is complete when both of its files exist. The content is synced first, then the

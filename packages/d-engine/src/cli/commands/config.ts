@@ -37,7 +37,7 @@ export function addConfigCommand(program: Command, io: CliIo, finish: Finish): v
     );
 }
 
-/** Loaded lazily because validating settings pulls in the whole node. */
+/** Imports the config commands lazily, because validating settings loads the whole node package. */
 function load(): Promise<typeof import("../run-config.js")> {
   return import("../run-config.js");
 }

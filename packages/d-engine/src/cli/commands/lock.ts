@@ -63,7 +63,8 @@ export function addElectCommand(program: Command, io: CliIo, finish: Finish): vo
 }
 
 /**
- * Drops the default of `--kill-after`: unless set, the delay depends on why the command is stopped.
+ * Ignores the default value of `--kill-after`. Unless the user sets it, the delay depends on why
+ * the command is stopped.
  */
 function given(command: Command, options: HeldCommandOptions): HeldCommandOptions {
   const { killAfter: _, ...rest } = options;

@@ -49,7 +49,10 @@ export function addStatusCommand(program: Command, io: CliIo, finish: Finish): v
     );
 }
 
-/** Unlike other commands, `status` never hosts a directory; it only queries the running engine. */
+/**
+ * Unlike other commands, `status` never starts a temporary engine on a data directory; it only
+ * queries a running engine.
+ */
 async function withStatusEndpoints(
   options: StatusOptions,
   use: (options: StatusOptions) => Promise<ExitCode>,

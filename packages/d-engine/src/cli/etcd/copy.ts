@@ -69,7 +69,7 @@ export async function copyRunning(
 ): Promise<Copy> {
   refuseSeveral(options.initialCluster);
   const before = await etcd.revision();
-  // Start the feed first, because etcd may compact during the copy.
+  // Start watching etcd before the copy, because etcd may compact its history meanwhile.
   const feed = new RevisionFeed(etcd, systemClock, before + 1);
   try {
     const copied = await withTemporaryFile(
@@ -86,7 +86,10 @@ export async function copyRunning(
   }
 }
 
-/** Rejects a live import for several members, as each would copy a different revision. */
+/**
+ * Rejects a live import into a multi-member cluster, because each member would copy a different
+ * revision.
+ */
 function refuseSeveral(initialCluster: string | undefined): void {
   if (initialCluster === undefined) return;
   if (Object.keys(parseInitialCluster(initialCluster)).length === 1) return;

@@ -2,7 +2,7 @@ import type { Progress, Switched } from "@d-engine/etcd";
 import type { CliIo } from "../cli-io.js";
 import { EXIT, type ExitCode } from "../exit-codes.js";
 
-/** Minimum lag worth reporting, and the minimum interval between reports. */
+/** Minimum duration of a lag that is worth reporting, and minimum interval between reports. */
 const behindMs = 5_000;
 const switchHint = "to switch over, stop all etcd clients, then press Ctrl-C";
 

@@ -21,8 +21,8 @@ export interface ImportOptions extends SourceOptions, Omit<CopyOptions, "dataDir
 }
 
 /**
- * Copies etcd's data into the data directory, if one is given and it is empty. Then mirrors etcd's
- * changes to the node that runs on that directory, until the command is stopped.
+ * Copies etcd's data into the data directory, if an empty one is given. Then mirrors etcd's changes
+ * to the node that runs on that directory, until the command is stopped.
  */
 export async function importFromEtcd(options: ImportOptions, io: CliIo): Promise<ExitCode> {
   const source = await sourceOf(options);

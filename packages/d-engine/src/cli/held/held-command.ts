@@ -69,13 +69,13 @@ export class HeldCommand implements SignalTarget {
   }
 
   stop(signal: StopSignal): void {
-    // The group ID may have been reused by now.
+    // Once the process group has exited, its ID may have been reused.
     if (this.#isOver) return;
     this.#isStopped = true;
     const byTerminal = signal === "SIGINT" || signal === "SIGQUIT";
     if (!(byTerminal && this.#limits.foreground)) this.#group.send(signal);
     if (this.#hasEnded) this.#stopLeftovers();
-    // Ctrl-C sets no default deadline: the user is present and can escalate.
+    // Ctrl-C schedules no SIGKILL by default: the user is present and can escalate.
     else if (signal !== "SIGINT") this.#killAfter(killAfterStopMs);
     else if (this.#limits.killAfterMs !== undefined) this.#killAfter(this.#limits.killAfterMs);
   }
@@ -83,7 +83,8 @@ export class HeldCommand implements SignalTarget {
   forward(signal: ForwardedSignal): void {
     if (this.#isOver) return;
     if (signal === "SIGTSTP") {
-      // A separate process group misses Ctrl-Z and would otherwise run on with no lock renewals.
+      // A separate process group does not receive Ctrl-Z. Stop it too, or it would keep running
+      // while the lock is not being renewed.
       if (this.#group.isOwn) this.#group.send("SIGSTOP");
       process.kill(process.pid, "SIGSTOP");
       return;
@@ -103,7 +104,8 @@ export class HeldCommand implements SignalTarget {
 
   #whyLost(): string {
     try {
-      // After a suspension, `assertHeld` detects a lost lock before the abort signal fires.
+      // After this process was suspended, `assertHeld` detects a lost lock before the abort signal
+      // fires.
       this.#held.assertHeld();
     } catch (error) {
       return error instanceof Error ? error.message : String(error);
@@ -119,7 +121,7 @@ export class HeldCommand implements SignalTarget {
     this.#killAfter(killAfterLossMs);
   }
 
-  /** Schedules SIGKILL. A later request never postpones it. */
+  /** Schedules SIGKILL. A later call never postpones an earlier deadline. */
   #killAfter(defaultMs: number): void {
     const delayMs = this.#limits.killAfterMs ?? defaultMs;
     const killMs = performance.now() + delayMs;

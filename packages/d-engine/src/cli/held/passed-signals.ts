@@ -30,7 +30,7 @@ export class PassedSignals {
     return this.#waiting.signal;
   }
 
-  /** Starts the target and forwards signals to it from the moment it exists. */
+  /** Starts the target command and forwards signals to it from the moment it exists. */
   passTo<Target extends SignalTarget>(start: () => Target): Target {
     if (process.platform !== "win32") {
       for (const signal of FORWARDED) process.on(signal, this.#onForwarded);

@@ -46,7 +46,7 @@ export class ProcessGroup {
     });
   }
 
-  /** Call once the whole group has exited or failed to start. */
+  /** Call this after the whole process group has exited, or if it failed to start. */
   release(): void {
     this.#guard?.release();
   }
@@ -82,8 +82,8 @@ function signalGroup(id: number, signal: NodeJS.Signals | 0): boolean {
 }
 
 /**
- * Whether only zombies remain in the group. In a container without an init process, they are never
- * reaped.
+ * Whether only zombies remain in the process group. In a container without an init process, they
+ * are never reaped.
  */
 function isDeadGroup(id: number): boolean {
   if (process.platform !== "linux") return false;
@@ -118,11 +118,14 @@ function statOf(pid: string): { state?: string | undefined; group?: number } {
 /** Kills a process group if this process dies first, even by SIGKILL. */
 interface GroupGuard {
   watch(groupId: number): void;
-  /** Dismisses the guard after the group has exited. */
+  /** Stops the guard process after the group has exited. */
   release(): void;
 }
 
-/** Reads the group ID, then kills the group if the pipe closes before a second line arrives. */
+/**
+ * The guard script. It reads the process group ID from stdin, then kills the group if the pipe
+ * closes before a second line arrives.
+ */
 const SCRIPT = `read -r id || exit
 read -r _ && exit
 kill -s TERM -- "-$id"
@@ -130,8 +133,8 @@ sleep 3
 kill -s KILL -- "-$id"`;
 
 /**
- * Start the guard before the group, to minimize the time during which the group is unguarded. On a
- * machine without a shell, the guard does nothing.
+ * Starts the guard process. Call this before starting the process group, to minimize the time that
+ * the group is unguarded. On a machine without a shell, the guard does nothing.
  */
 function startGuard(): GroupGuard {
   const shell = spawn("/bin/sh", ["-c", SCRIPT], {

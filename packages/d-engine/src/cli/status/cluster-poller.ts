@@ -49,8 +49,9 @@ interface AskOptions {
 
 /**
  * Polls each member directly, so that no node's status depends on another node. The member list
- * comes from any node and is cached while none responds. A node that missed the last poll is probed
- * in the background, so it delays nothing, and reappears one poll after it responds.
+ * comes from any node, and the last known list is used while no node responds. A node that missed
+ * the last poll is probed in the background, so that it does not delay the others. It reappears in
+ * the first poll after it responds.
  */
 export class ClusterPoller implements AsyncDisposable {
   readonly #setup: ClusterPollerSetup;
@@ -113,7 +114,7 @@ export class ClusterPoller implements AsyncDisposable {
     } catch (error) {
       options.signal.throwIfAborted();
       if (!isEngineError(error)) throw error;
-      // Show the last attempt's error rather than the wrapper about retries.
+      // Show the last attempt's error rather than the retry error that wraps it.
       const { message } = isEngineError(error.cause) ? error.cause : error;
       const silent = { address, report: undefined, reason: message };
       this.#silent.set(address, silent);

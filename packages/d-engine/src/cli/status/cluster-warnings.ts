@@ -32,8 +32,9 @@ export async function nodeReports(
 }
 
 /**
- * Warnings must not fail a command that has succeeded: the node may have stopped since, and servers that implement
- * only the common contract have no report.
+ * Fetches a status report, ignoring failures so that they cannot fail a command that has already
+ * succeeded. The node may have stopped since, and servers that implement only the upstream d-engine
+ * API have no report.
  */
 export async function reportIfAvailable(
   read: () => Promise<NodeReport>,

@@ -11,7 +11,10 @@ const clearBelow = `${ESC}J`;
 /** Redraws lines in place on a terminal. */
 export class LiveScreen {
   readonly #io: CliIo;
-  /** Also runs on `exit`, in case a second Ctrl-C ends the process immediately. */
+  /**
+   * Leaves the alternate screen. Also runs on `exit`, in case a second Ctrl-C ends the process
+   * immediately.
+   */
   readonly #leave = (): void => this.#io.out(leave);
 
   constructor(io: CliIo) {

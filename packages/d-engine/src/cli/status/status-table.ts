@@ -59,7 +59,10 @@ export function statusTable(nodes: readonly PolledNode[], width: number): readon
   return [summary(nodes, answering), ...head, ...lines].map((text) => cut(text.trimEnd(), width));
 }
 
-/** Trusts only a node's own claim to be leader. If two nodes claim it, the higher term wins. */
+/**
+ * Builds the summary line. A node counts as leader only if it reports so itself; if two nodes do,
+ * the higher term wins.
+ */
 function summary(nodes: readonly PolledNode[], answering: readonly Answering[]): string {
   const [leader] = answering
     .filter(({ report }) => report.role === "leader" && report.leaderReady)

@@ -12,7 +12,8 @@ import { LiveScreen } from "./live-screen.js";
 import { statusTable } from "./status-table.js";
 
 /**
- * The minimum poll timeout. Nodes that time out show as unreachable, which keeps the table fresh.
+ * The minimum poll timeout. Nodes that time out are shown as unreachable, so that they do not hold
+ * up the refresh.
  */
 const pollTimeoutMsMin = 1_000;
 
