@@ -55,8 +55,8 @@ export { connect, connectLazily } from "./remote/connect.js";
 export { type ProbeResult, probeEndpoints } from "./remote/probe.js";
 export { RemoteClient } from "./remote/remote-client.js";
 
-// Released versions exported these internals, so they stay. Do not add to this list: our own
-// packages import from `./internal.js` or `@d-engine/rpc`.
+// These internals stay exported because released versions exported them. Do not add to this list:
+// our own packages import from `./internal.js` or `@d-engine/rpc`.
 
 export {
   /** @deprecated */ CALL_STATUS,

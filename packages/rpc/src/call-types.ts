@@ -54,8 +54,8 @@ export interface OpenCall {
 }
 
 /**
- * Makes calls to one node. Clients, forwarding and peers use only this interface, so they can all
- * run on a simulated network.
+ * Makes calls to one node. Clients, call forwarding and peers use only this interface, so they can
+ * all run on a simulated network.
  * @internal
  */
 export interface CallChannel {

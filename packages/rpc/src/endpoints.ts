@@ -15,7 +15,7 @@ export interface ParseHostPortOptions {
 }
 
 /**
- * Maximum number of endpoints. Each costs a connection, and no sensible cluster has more.
+ * Maximum number of endpoints. Each costs a connection, and no sensible cluster has more nodes.
  * @internal
  */
 export const endpointsMax = 64;

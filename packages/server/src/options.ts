@@ -77,8 +77,8 @@ export interface EngineSettings
    * means members 1 to 3, and so does `{0..2}`, because pods count from 0. A node beyond the
    * pattern's range, such as node 4, joins those members.
    *
-   * Defines the membership only when the data directory is created; after that, the log does.
-   * `undefined` starts a single-node cluster.
+   * This setting defines the membership only when the data directory is created; after that, the
+   * log does. `undefined` starts a single-node cluster.
    */
   readonly initialCluster: InitialCluster | string | undefined;
   /**
@@ -150,7 +150,7 @@ export interface ResolvedSettings extends PlaceSettings {
   readonly initialCluster: InitialCluster | undefined;
   /**
    * How to join a running cluster if the data directory is new. If `initialCluster` is also set, it
-   * was a pattern and this node lies beyond its range.
+   * was a pattern and this node's id is outside its range.
    */
   readonly join: JoinSettings | undefined;
   readonly clusterToken: string;
@@ -275,7 +275,9 @@ function resolveJoin(input: EngineSettingsInput): JoinSettings | undefined {
   }
 }
 
-/** A node whose id lies beyond the `initialCluster` pattern joins the initial members. */
+/**
+ * A node whose id is outside the range of the `initialCluster` pattern joins the initial members.
+ */
 function joinByPattern(
   { initialCluster, joinAs, joinTimeoutMs }: EngineSettingsInput,
   id: NodeId | undefined,

@@ -9,7 +9,8 @@ const garbageShare = 1 / 8;
 
 /**
  * Inlining budgets in bytes of bytecode, per function and in total. A single request passes through
- * many small layers whose code has dropped out of the CPU caches, and runs faster when inlined.
+ * many small layers whose code has dropped out of the CPU caches, so it runs faster when they are
+ * inlined.
  */
 const inlining = {
   "max-inlined-bytecode-size": 1_200,
@@ -58,10 +59,10 @@ export function tuneRuntime(runtime: Runtime = nodeRuntime): void {
 }
 
 /**
- * Makes full collections less frequent while the heap is small. V8 schedules them by the rate at
- * which objects are promoted, but also counts buffer allocations toward the next one. A follower
- * holds many buffers and few objects, so it would otherwise mark its whole heap after every 8 MB of
- * writes.
+ * Makes full garbage collections less frequent while the heap is small. V8 schedules them by the
+ * rate at which objects are promoted, but also counts buffer allocations toward the next
+ * collection. A follower holds many buffers and few objects, so V8 would otherwise mark its whole
+ * heap after every 8 MB of writes.
  */
 function paceCollector(runtime: Runtime): void {
   const garbageBytesMax = runtime.machineBytes() * garbageShare;

@@ -76,7 +76,7 @@ async function openOrRejoin(
   const started = await openKvNode(directory, settings, hooks);
   const { node, founding, search, security } = started;
   const { members } = node.driver.configuration;
-  // Also contact new addresses from the settings, while the known ones are checked below.
+  // Also contact any new addresses from the settings. The known addresses are checked below.
   void search?.greetNew(members);
   const objection = node.status().lastLogIndex > 0 && (await founding?.objection(members));
   if (!objection) return started;

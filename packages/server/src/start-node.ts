@@ -212,8 +212,8 @@ async function openStorage<Result>(
   if (setup.claim?.onYield !== undefined) return found;
   const rejoined = await rejoinIfEmpty(setup, found, security, logger);
   const storage = rejoined === undefined ? found : await setup.storage.open(openOptions);
-  // After a crash mid-join we do not know if a snapshot exists, so ask; the leader creates one if
-  // needed.
+  // After a crash mid-join, we do not know whether the leader has a snapshot, so request one; the
+  // leader creates it if needed.
   const known: Joined | undefined = rejoined ?? joined;
   const wanted = beginsEmpty(storage) && (known === undefined || known.hasSnapshot);
   if ((join === undefined && rejoined === undefined) || !wanted) return storage;
@@ -232,8 +232,8 @@ async function openStorage<Result>(
 }
 
 /**
- * Rejoins an initial member whose log is empty. On success, closes the storage and replaces its
- * directory.
+ * Lets an initial member whose log is empty rejoin its cluster. On success, closes the storage and
+ * replaces its directory.
  */
 async function rejoinIfEmpty<Result>(
   { settings, directory, fileSystem, signal }: StartNodeSetup<Result>,

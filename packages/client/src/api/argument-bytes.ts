@@ -34,8 +34,8 @@ export class ArgumentBytes {
 const scratchBytes = 16 * 1024;
 
 /**
- * One buffer per argument, shared by all clients. Callers must not keep the bytes after their call
- * returns.
+ * One reusable buffer per argument, shared by all clients. Callers must not keep the bytes after
+ * their call returns.
  * @internal
  */
 export const keyArgument = new ArgumentBytes();

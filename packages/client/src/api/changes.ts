@@ -82,7 +82,8 @@ export class Changes<Value> implements AsyncIterableIterator<Value, undefined> {
       this.#fresh = true;
       wake();
     });
-    // Unsubscribe immediately, even with no pending read, since the consumer may never read again.
+    // Unsubscribe as soon as the stream ends, even with no pending read, since the consumer may
+    // never read again.
     const end = (): void => {
       signal?.removeEventListener("abort", end);
       closing?.removeEventListener("abort", end);
@@ -94,7 +95,7 @@ export class Changes<Value> implements AsyncIterableIterator<Value, undefined> {
     this.#unsubscribe = end;
   }
 
-  /** Throws the error that ended the stream on the first call. Later calls return `done`. */
+  /** The first call throws the error that ended the stream. Later calls return `done`. */
   #end(): Result<Value> {
     const first = !this.#released;
     this.#release();

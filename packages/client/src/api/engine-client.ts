@@ -19,7 +19,8 @@ export interface PutOptions extends CallOptions {
    * The key never expires early, and it expires even if no client is connected. Cannot be combined
    * with `lease`.
    *
-   * A Rust d-engine server must be configured for TTLs first, or it stops. See docs/migrating.md.
+   * A Rust d-engine server must be configured for TTLs first; otherwise this option makes the
+   * server exit. See docs/migrating.md.
    * @defaultValue no expiry
    */
   readonly ttlMs?: number;
@@ -92,8 +93,9 @@ export interface EngineClient extends KvOperations, AsyncDisposable {
    * slow consumer skips to the latest state. Use one `for await` per stream. The stream ends when
    * the client closes.
    *
-   * A remote client watches one node and switches if that node becomes unreachable or stale. An
-   * embedded client reports what its own node has applied. A partitioned node reports no changes.
+   * A remote client watches one node and switches to another if that node becomes unreachable or
+   * stale. An embedded client reports what its own node has applied. A partitioned node reports no
+   * changes.
    *
    * @throws EngineError `CLOSED` immediately if the client is closed. The iteration throws
    *   `CLUSTER_UNAVAILABLE` if no node responds for `timeoutMs`.

@@ -19,8 +19,8 @@ export type RetryDecision =
   | { readonly kind: "retry"; readonly delayMs: number };
 
 /**
- * The backoff doubles from this initial value up to the maximum. Jitter picks a delay between 50%
- * and 100% of it.
+ * The backoff doubles from this initial value up to the maximum. Jitter then picks a delay between
+ * 50% and 100% of the backoff.
  */
 export const RETRY_PAUSE_FIRST_MS = 20;
 export const RETRY_PAUSE_MAX_MS = 500;
@@ -36,7 +36,7 @@ const RETRYABLE: Readonly<Record<EngineErrorCode, "redirect" | "pause" | "readsO
   STORAGE_IO_ERROR: "readsOnly",
   OUTCOME_UNKNOWN: "readsOnly",
   INVALID_REQUEST: "never",
-  // Needs an operator to free disk space, which takes longer than a caller waits.
+  // An operator must free disk space, which takes longer than a caller would wait.
   DISK_FULL: "never",
   DATA_CORRUPTION: "never",
   STORAGE_PERMISSION_DENIED: "never",
@@ -62,7 +62,7 @@ const RETRYABLE: Readonly<Record<EngineErrorCode, "redirect" | "pause" | "readsO
   PERMISSION_DENIED: "never",
   // Only watches get this error, and they resume automatically.
   WATCH_BUFFER_OVERFLOW: "never",
-  // Raised by the coordination recipes, never by a node.
+  // Raised by client-side coordination primitives such as locks, never by a node.
   LOCK_LOST: "never",
   WAIT_TIMEOUT: "never",
   UNIMPLEMENTED: "never",
@@ -91,8 +91,8 @@ export function decideRetry(failed: FailedAttempt): RetryDecision {
 const giveUp: RetryDecision = Object.freeze({ kind: "giveUp" });
 
 function pauseMs({ error, attempt, random }: FailedAttempt, redirect: boolean): number {
-  // Follow the first hint immediately, but back off before later ones. Otherwise two nodes that
-  // each name the other as leader would cause a tight redirect loop.
+  // Follow the first leader hint immediately, but back off before later ones. Otherwise two nodes
+  // that each name the other as leader would cause a tight redirect loop.
   if (redirect && attempt === 1 && error.leader !== undefined && error.leader.address !== "") {
     return 0;
   }

@@ -12,7 +12,7 @@ const loneSurrogate = /\p{Surrogate}/u;
  * argument in error messages.
  *
  * Throws `INVALID_REQUEST` for any other type, and for a string with a lone surrogate. UTF-8 cannot
- * encode those, so two different keys would silently collide.
+ * encode lone surrogates, so two different keys would otherwise silently collide.
  * @internal
  */
 export function toBytes(value: Bytes, name: string): Uint8Array {
@@ -24,7 +24,7 @@ export function toBytes(value: Bytes, name: string): Uint8Array {
     );
   }
   const bytes = encoder.encode(value);
-  // Equal lengths mean plain ASCII, which cannot contain surrogates.
+  // Equal byte and string lengths mean pure ASCII, which cannot contain surrogates.
   if (bytes.length !== value.length && loneSurrogate.test(value)) {
     throw new EngineError(
       "INVALID_REQUEST",

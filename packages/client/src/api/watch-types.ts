@@ -63,7 +63,7 @@ export interface WatchOptions extends Pick<CallOptions, "signal"> {
    */
   readonly only?: WatchEvent["kind"];
   /**
-   * How long the watch may go without a serving node, in milliseconds, before it fails with
+   * How long the watch may go without a node to serve it, in milliseconds, before it fails with
    * `CLUSTER_UNAVAILABLE`.
    * @defaultValue Infinity
    */

@@ -38,8 +38,8 @@ export interface ConnectOptions extends CredentialOptions {
    */
   readonly answerBytesMax?: number;
   /**
-   * Whether calls to a node share one operation stream, if the node supports it. Results are the
-   * same either way. This option is unrelated to `openSession`.
+   * Whether calls to a node are multiplexed over one gRPC stream (the operation stream), if the
+   * node supports it. Results are the same either way. This option is unrelated to `openSession`.
    * @defaultValue true
    */
   readonly session?: boolean;
@@ -103,7 +103,7 @@ export const CONNECT_DEFAULTS = Object.freeze({
 const answerBytesBound = 2 ** 31 - 1;
 
 const checkEndpoints = declareCall("connect", { endpoints: isArray });
-/** `resolveConnectOptions` validates the numeric options together. */
+/** The numeric options are validated separately, in `resolveConnectOptions`. */
 const checkConnect = declareOptions<ConnectOptions>("connect", {
   ...CREDENTIAL_CHECKS,
   timeoutMs: isAnything,

@@ -43,9 +43,9 @@ const streamIdleTimeoutMs = 2_000;
 const sessionPath = pathOf(session.SessionService.method.session);
 
 /**
- * A lazily connecting, reconnecting channel to one node. Calls are sent only while the channel is
- * up, which keeps "could not connect" (no effect) distinct from "connection lost" (possibly
- * applied). Uses an operation stream if the node supports it.
+ * A channel to one node that connects lazily and reconnects automatically. Calls are sent only
+ * while the channel is up, which keeps "could not connect" (no effect) distinct from "connection
+ * lost" (possibly applied). Uses an operation stream if the node supports it.
  */
 export class Connection {
   readonly #address: string;
@@ -120,7 +120,7 @@ export class Connection {
     this.#staleness.unserved(this.#ports.clock.nowMs());
   }
 
-  /** Replaces a stale connection, but only when idle, so that no call loses its outcome. */
+  /** Replaces a stale connection, but only when it is idle, so that no call loses its response. */
   #reconnectIfStale(): void {
     if (!this.#staleness.isStale || !this.isIdle || !this.isUp) return;
     this.#staleness.reset();
@@ -129,7 +129,8 @@ export class Connection {
   }
 
   /**
-   * Makes one attempt, and retries once with a new token if it is unauthenticated. Never rejects.
+   * Sends the request once, and again with a new token if the node rejects it as unauthenticated.
+   * Never rejects.
    */
   call(request: TransportRequest, options: TransportCallOptions): Promise<TransportAnswer> {
     this.#reconnectIfStale();
@@ -319,7 +320,7 @@ function failed(kind: "unreachable" | "aborted", message: string): TransportAnsw
 
 type WatchInbound = InboundStream<WatchOutput, WatchInput>;
 
-/** Feeds a watch stream from `KvService`, falling back to the common contract's `Watch` RPC. */
+/** Feeds a watch stream from `KvService`, falling back to the upstream d-engine `Watch` RPC. */
 function startWatches(
   way: CallTarget,
   start: StreamStart<"watch"> & { readonly revisionNow: () => Promise<number> },

@@ -12,9 +12,10 @@ export interface CredentialOptions {
   readonly user?: string | undefined;
   readonly password?: string | undefined;
   /**
-   * A token to use instead of a user and password. Surrounding whitespace is ignored. A function is
-   * called for every call and stream, so it can return a renewed token. If it throws or returns an
-   * invalid token, calls reject with `UNAUTHENTICATED` and watches keep retrying.
+   * A token to use instead of a user and password. Surrounding whitespace is ignored. If you pass a
+   * function, it is invoked for every call and stream, so it can return a renewed token. If it
+   * throws or returns an invalid token, calls reject with `UNAUTHENTICATED` and watches keep
+   * retrying.
    */
   readonly token?: string | (() => string | undefined) | undefined;
 }
@@ -83,8 +84,8 @@ export class Credentials {
   }
 
   /**
-   * Obtains a token to replace `refused`. Resolves to `undefined` on success, or else to the
-   * failure, which is `refusal` if there is no user to authenticate as.
+   * Obtains a token to replace the rejected token `refused`. Resolves to `undefined` on success, or
+   * else to the failure. That failure is `refusal` if there is no user to authenticate as.
    */
   renew(
     refused: string | undefined,

@@ -34,8 +34,8 @@ export function clusterPorts(
 }
 
 /**
- * Dependencies of a client that uses a local socket (`unix:PATH`). All calls go to the socket's
- * node, which forwards them as needed.
+ * Dependencies of a client that uses a local socket (`unix:PATH`). All calls go to the node that
+ * listens on the socket, which forwards them as needed.
  * @internal
  */
 export function socketPorts(

@@ -11,8 +11,8 @@ import { CALL_STATUS, HEALTH_PATH } from "@d-engine/rpc";
 import type { ConnectionPorts } from "./connection-ports.js";
 
 /**
- * Request header with the expected cluster id. A node of another cluster rejects the call
- * unprocessed.
+ * Request header with the expected cluster id. A node of another cluster rejects the call without
+ * processing it.
  * @internal
  */
 export const FOR_CLUSTER_HEADER = "x-d-engine-for-cluster";

@@ -18,9 +18,9 @@ import type { ConnectionPorts } from "./connection-ports.js";
 import { InboundStream } from "./inbound-stream.js";
 
 /**
- * A client's connection pool, with one connection per node. Beyond `endpointsMax`, a new address
- * evicts an idle connection. All I/O and timing go through `ConnectionPorts`, so the simulator runs
- * the production code.
+ * A client's connection pool, with one connection per node. Once the pool has `endpointsMax`
+ * connections, a new address evicts an idle one. All I/O and timing go through `ConnectionPorts`,
+ * so the simulator runs the production code.
  * @internal
  */
 export class NodeConnections implements ClientTransport {
@@ -124,7 +124,10 @@ export class NodeConnections implements ClientTransport {
     return this.#connections.size < endpointsMax;
   }
 
-  /** Evicts an idle connection, preferably a dead one to a member's former address. */
+  /**
+   * Evicts an idle connection, preferring a dead connection to an address that a member no longer
+   * uses.
+   */
   #evictIdle(): boolean {
     const idle = [...this.#connections].filter(([, connection]) => connection.isIdle);
     const [address, connection] = idle.find(([, { isUp }]) => !isUp) ?? idle[0] ?? [];

@@ -99,7 +99,7 @@ class RelayingChannel implements NodeChannel {
     this.#own.channel.close();
   }
 
-  /** Whether the direct channel is up. Once it has been, calls are never relayed again. */
+  /** Whether the direct channel is up. Once it has been up, calls are never relayed again. */
   get #isReached(): boolean {
     const { isUp } = this.#own.channel;
     if (isUp) {

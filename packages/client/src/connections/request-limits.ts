@@ -17,17 +17,17 @@ export const PROXY_LIMITS: RequestLimits = Object.freeze({
   ageMsMax: 10_000,
 });
 
-/** For the local socket, where there can be no proxy. */
+/** Limits for the local socket, where there can be no proxy. */
 export const NO_LIMITS: RequestLimits = Object.freeze({
   bytesMax: Number.POSITIVE_INFINITY,
   ageMsMax: Number.POSITIVE_INFINITY,
 });
 
 /**
- * Whether a response may have passed through a proxy. A node sends none of these headers, and a
- * proxy must add `date` to a response that lacks it (RFC 9110, section 6.6.1). HAProxy does not,
- * but it does not limit the size of a request either. The gRPC library sends `date`, so nodes that
- * use it count as proxied, which is safe.
+ * Whether a response may have passed through a proxy. A node sends none of the headers checked
+ * here, and a proxy must add `date` to a response that lacks it (RFC 9110, section 6.6.1). HAProxy
+ * does not add it, but does not limit request sizes either. The gRPC library sends `date`, so nodes
+ * that use it count as proxied, which is safe.
  */
 export function isProxied(headers: ReceivedHeaders): boolean {
   return ["date", "server", "via"].some((name) => headers.get(name).length > 0);

@@ -1,4 +1,4 @@
-/** Longer than any election takes. */
+/** A connection is stale after failing for this long, which is longer than any election takes. */
 const staleAfterMs = 10_000;
 /**
  * Retries come more often than this, so a longer gap between failures means that the node served

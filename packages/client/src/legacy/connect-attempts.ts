@@ -10,8 +10,8 @@ const optionName = "d-engine.connect-attempts";
 type Address = experimental.SubchannelAddress;
 
 /**
- * Lets a channel abort its pending connects. On close, the gRPC library leaves them to the OS,
- * which retries a dead host for two minutes and keeps the process alive meanwhile.
+ * Lets a channel abort its pending connection attempts. On close, the gRPC library leaves them to
+ * the OS, which retries a dead host for two minutes and keeps the process alive meanwhile.
  */
 export class ConnectAttempts {
   /** The latest attempt for each address. */
@@ -36,7 +36,7 @@ export class ConnectAttempts {
     socket.once("close", () => this.#connected.delete(socket));
   }
 
-  /** Aborts pending connects, and any that the library starts later after a backoff. */
+  /** Aborts pending connection attempts, and any that the library starts later after a backoff. */
   abandon(): void {
     this.#isOver = true;
     const held = new Set<string>();
@@ -46,7 +46,7 @@ export class ConnectAttempts {
     for (const [place, attempt] of this.#attempts) if (!held.has(place)) attempt.abort();
   }
 
-  /** Wraps an address so that the library's connects to it can be aborted. */
+  /** Wraps an address so that the library's attempts to connect to it can be aborted. */
   abortable(place: Address): Address {
     if (!("host" in place)) return place;
     const name = addressKey(place.host, place.port);

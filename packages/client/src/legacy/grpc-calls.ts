@@ -22,11 +22,11 @@ import loadGrpcJs from "#load-grpc-js";
 import type { ChannelSecurity } from "./channel-security.js";
 import { ConnectAttempts } from "./connect-attempts.js";
 
-/** Minimum time between DNS lookups. The default of 30 s is too slow when a name moves. */
+/** Minimum time between DNS lookups. The default of 30 s is too slow when an IP address changes. */
 const dnsIntervalMs = 500;
 
 /**
- * Fixed channel options: ignore service configs and proxies from the environment, and give each
+ * Fixed channel options: ignore service configs and proxy environment variables, and give each
  * channel its own socket, so that closing the channel closes the socket.
  */
 const fixedOptions: ChannelOptions = {
@@ -117,8 +117,8 @@ export class GrpcCalls implements CallChannel {
 }
 
 /**
- * The gRPC library reports a successful call without a response as UNIMPLEMENTED. That would imply
- * no effect, but the call was served, so report UNKNOWN instead.
+ * The gRPC library reports a successful call without a response as UNIMPLEMENTED. That status would
+ * imply that the call had no effect, but it was executed, so report UNKNOWN instead.
  */
 function endOf(error: CallEnd): CallEnd {
   const { code, details, metadata } = error;
@@ -168,7 +168,7 @@ function asIs(bytes: Buffer): Buffer {
 
 /**
  * Patches the credentials to report each socket as it connects. The gRPC library exposes its
- * sockets in no other way, and only they show whether bytes are arriving.
+ * sockets in no other way, and only the socket shows whether bytes are arriving.
  */
 function withSocketListener(
   credentials: ChannelCredentials,

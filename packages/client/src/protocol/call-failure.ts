@@ -25,8 +25,8 @@ const REFUSALS: ReadonlyMap<number, EngineErrorCode> = new Map<number, EngineErr
 
 /**
  * Derives a call's outcome from its status and trailers. Also accepts gRPC library errors. Pass
- * `requestBytes` for a unary call to distinguish an oversized request from an oversized response,
- * which occurs after execution.
+ * `requestBytes` for a unary call to distinguish an oversized request from an oversized response;
+ * in the latter case the call has already been executed.
  * @internal
  */
 export function failureOfStatus(
@@ -35,8 +35,8 @@ export function failureOfStatus(
   requestBytes?: number,
 ): TransportFailure {
   const message = describeEnd(address, error);
-  // Either our deadline or the peer's. The peer also sends this for any write with an unknown
-  // outcome.
+  // Either our deadline or the peer's has passed. The peer also sends this status for any write
+  // with an unknown outcome.
   if (error.code === CALL_STATUS.DEADLINE_EXCEEDED) return { kind: "deadline", message };
   const code =
     engineCodeOfSessionNumber(numberOf(error.metadata, CODE_TRAILER)) ??
@@ -70,9 +70,9 @@ function proxyRefusalOf(end: CallEnd, requestBytes?: number): EngineErrorCode | 
 }
 
 /**
- * Detects an oversized request. A node that is out of capacity adds a d-engine error code. Without
- * that code, the status means either an oversized message or a connection reset for excessive load,
- * which leaves the outcome unknown.
+ * Detects an oversized request. A node that is out of capacity adds a d-engine error code to
+ * RESOURCE_EXHAUSTED. Without that code, the status means either an oversized message or a
+ * connection reset for excessive load; a reset leaves the outcome unknown.
  */
 function tooLargeOf({ code, details }: CallEnd, requestBytes?: number): string | undefined {
   // The Rust gRPC library uses OUT_OF_RANGE.

@@ -143,7 +143,7 @@ export interface TransportStreamOptions {
   readonly signal?: AbortSignal | undefined;
   /**
    * Fetches a cluster revision that includes every acknowledged write. Needed for nodes that do not
-   * report where a watch starts.
+   * report a watch's start revision.
    */
   readonly revisionNow?: (() => Promise<number>) | undefined;
 }
@@ -165,8 +165,9 @@ export interface TransportStream<Message, Input = never> {
    */
   send(input: Input): void;
   /**
-   * Waits for the next message or the failure. A normal end is reported as `lost`, since more was
-   * expected. Later calls return the same failure. Never rejects. Only one call may be pending.
+   * Waits for the next message or the failure. A normal end of stream is reported as `lost`, since
+   * more messages were expected. Later calls return the same failure. Never rejects. Only one call
+   * may be pending.
    */
   next(): Promise<TransportStreamEvent<Message>>;
   /** Returns the next buffered message, if any. Cheaper than awaiting each message of a burst. */
@@ -202,7 +203,10 @@ export interface ClientTransport {
   retain(addresses: readonly string[]): void;
   /** Whether there is a connection to `address`. Optional. */
   isConnected?(address: string): boolean;
-  /** Reports that `address` failed to serve a request. If that persists, we may reconnect. */
+  /**
+   * Reports that `address` failed to serve a request. If failures persist, the transport may
+   * reconnect.
+   */
   unserved?(address: string): void;
   /** Cancels all calls and streams and closes the connections. Idempotent. */
   close(): Promise<void>;

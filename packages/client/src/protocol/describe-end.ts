@@ -27,5 +27,5 @@ function reasonOf(end: CallEnd): string {
   if (cause !== undefined) return `${end.details}: ${cause}`;
   // Rust servers send this status without a message.
   if (end.details !== "" || end.code !== CALL_STATUS.UNIMPLEMENTED) return end.details;
-  return "the server does not implement this method; Rust servers support only the common contract of d-engine";
+  return "the server does not implement this method; Rust servers support only the upstream d-engine API";
 }

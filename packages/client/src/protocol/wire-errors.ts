@@ -2,7 +2,7 @@ import { type EngineErrorCode, type LeaderHint, nodeId } from "@d-engine/core";
 import { session, error as wire } from "@d-engine/proto";
 
 /**
- * The wire form of each error code in the common contract, shared by clients and servers.
+ * The wire form of each error code in the upstream d-engine API, shared by clients and servers.
  *
  * | Code | `ClientResponse.error` | gRPC status, if there is no `ClientResponse` |
  * |---|---|---|
@@ -39,12 +39,12 @@ import { session, error as wire } from "@d-engine/proto";
  * | UNAUTHENTICATED | – | UNAUTHENTICATED |
  * | PERMISSION_DENIED | – | PERMISSION_DENIED |
  * | WATCH_BUFFER_OVERFLOW | 5001 | RESOURCE_EXHAUSTED |
- * | LOCK_LOST, WAIT_TIMEOUT | –; raised by client-side recipes, never sent | FAILED_PRECONDITION |
+ * | LOCK_LOST, WAIT_TIMEOUT | –; raised only in the client, never sent | FAILED_PRECONDITION |
  *
  * A code without a number is always sent as a gRPC status, with its `sessionNumberOf` number in the
- * `x-d-engine-code` trailer. (Our own numbers start at 10000 and never appear in common-contract
- * messages.) A write error with an unknown outcome is sent the same way if its number would imply
- * that the write had no effect. @internal
+ * `x-d-engine-code` trailer. (Our own numbers start at 10000 and never appear in messages of the
+ * upstream API.) A write error with an unknown outcome is sent the same way if its number would
+ * imply that the write had no effect.
  * @internal
  */
 export const WIRE_ERRORS = {
@@ -135,7 +135,7 @@ export function engineCodeOfNumber(number: number): EngineErrorCode | undefined 
   return codeOfNumber.get(number);
 }
 
-/** Our own numbers for the errors that the common contract lacks (rule: error-codes). */
+/** Our own numbers for the errors that the upstream d-engine API lacks (rule: error-codes). */
 const SESSION_NUMBERS: ReadonlyMap<EngineErrorCode, number> = new Map([
   ["OUTCOME_UNKNOWN", session.SessionErrorCode.OUTCOME_UNKNOWN],
   ["UNIMPLEMENTED", session.SessionErrorCode.UNIMPLEMENTED],
@@ -154,7 +154,7 @@ const SESSION_NUMBERS: ReadonlyMap<EngineErrorCode, number> = new Map([
 ]);
 
 /**
- * Returns the number for `code` on an operation stream. The outcome is implied by the code.
+ * Returns the error number for `code` on an operation stream. The outcome is implied by the code.
  * @internal
  */
 export function sessionNumberOf(code: EngineErrorCode): number {

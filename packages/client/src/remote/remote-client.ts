@@ -109,7 +109,6 @@ export class RemoteClient extends EncodingClient implements EngineClient {
   /**
    * Makes failing calls wait for `retryNow`. Call this while starting the node that they need.
    * @internal
-   * @internal
    */
   expectRetry(): void {
     this.#caller.expectRetry();
@@ -268,7 +267,7 @@ export class RemoteClient extends EncodingClient implements EngineClient {
 /** A prefix that no real key has. Scanning it is a cheap way to get the revision. */
 const noPrefix = new Uint8Array(16).fill(0xff);
 
-/** Only eventual reads can go to any node. The server's default may need the leader. */
+/** Only eventual reads can go to any node. The server's default consistency may need the leader. */
 function routeOf(consistency: Consistency | undefined): Route {
   return consistency === "eventual" ? "any" : "leader";
 }
@@ -283,7 +282,7 @@ function encodedQuery(query: KvQuery): Uint8Array {
 
 function outcomeOf(answer: WriteAnswer): KvWriteOutcome {
   const { detail, ...outcome } = answer;
-  // Most writes have no detail.
+  // Most write results have no `detail`.
   if (detail === undefined) return answer as KvWriteOutcome;
   return { ...outcome, detail: detailOf(detail) };
 }

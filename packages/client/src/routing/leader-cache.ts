@@ -31,7 +31,10 @@ export class LeaderCache {
     this.#cursor = Math.floor(random * seeds.length);
   }
 
-  /** Reads the seeds from `source` on demand, and uses the previous seeds while it returns none. */
+  /**
+   * Reads the seed addresses from `source` on demand. Keeps the previous seeds while it returns
+   * none.
+   */
   seedsFrom(source: () => readonly string[]): void {
     const before = this.#seeds;
     this.#seeds = () => {
@@ -49,7 +52,7 @@ export class LeaderCache {
     return [...known];
   }
 
-  /** Whether all current and retained previous member addresses are connected. */
+  /** Whether the client is connected to every current member address and every retained old one. */
   isFullyConnected(isConnected: (address: string) => boolean): boolean {
     return [...this.#members, ...this.#former].every(({ address }) => isConnected(address));
   }

@@ -1,6 +1,6 @@
 import type { Clock } from "@d-engine/core";
 
-/** The scout, the one call that probes for a leader, waits this fraction of its backoff. */
+/** The scout (the one call that probes for a leader) waits for this fraction of its backoff. */
 const scoutShare = 0.2;
 /** Backoffs up to this long are not shortened. */
 const scoutPauseMinMs = 20;
@@ -24,7 +24,7 @@ export class LeaderSearch {
 
   /**
    * Waits up to `delayMs`, or rejects with `signal.reason`. Set `isCheap` if an attempt puts no
-   * load on a node or the network, so that the scout's delay need not grow.
+   * load on a node or the network; the scout's delay then need not grow.
    *
    * After `expectNotification`, the delay is extended, but to no more than half of `remainingMs`.
    */

@@ -9,8 +9,9 @@ const pauseFirstMs = 2_000;
 const pauseMaxMs = 8_000;
 
 /**
- * Refreshes the member addresses while the client is active. Failed calls reveal only a new leader,
- * so without this, the client would be left with no valid address if all members moved one by one.
+ * Refreshes the member addresses while the client is active. Failed calls reveal only the new
+ * leader's address, so without this refresh the client would have no valid address left if all
+ * members moved one by one.
  */
 export class MemberRefresh {
   readonly #setup: MemberRefreshSetup;
@@ -33,7 +34,7 @@ export class MemberRefresh {
     if (misses) ask();
   }
 
-  /** Resets the backoff after a member has moved, since others may follow. */
+  /** Resets the backoff after a member has changed address, since other members may do so too. */
   learned(nowMs: number): void {
     this.#pauseMs = pauseFirstMs;
     this.#dueMs = nowMs + pauseFirstMs;

@@ -17,7 +17,7 @@ const steadyMs = 1_000;
 /**
  * Chooses the address and delay for each attempt to open a stream. Starts at a random address to
  * spread clients across the nodes, then cycles through the rest. Connected addresses come first,
- * because moved members leave dead ones behind. Backs off exponentially until the timeout.
+ * because members that move leave dead addresses behind. Backs off exponentially until the timeout.
  */
 export class ReconnectPace {
   readonly #options: ReconnectPaceOptions;

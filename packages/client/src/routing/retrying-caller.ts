@@ -117,8 +117,8 @@ export class RetryingCaller {
   }
 
   /**
-   * Rejects new calls with `CLOSED`, and resolves once in-flight calls have ended. Those are
-   * retried for at most a few more seconds, regardless of their timeouts.
+   * Rejects new calls with `CLOSED`, and resolves once in-flight calls have ended. In-flight calls
+   * are retried for at most a few more seconds, regardless of their timeouts.
    */
   drain(): Promise<void> {
     this.#closingMs ??= this.#options.clock.nowMs();
@@ -131,7 +131,10 @@ export class RetryingCaller {
     this.#leaderSearch.found();
   }
 
-  /** Makes calls that find no node wait for `retryNow` and retry only rarely. */
+  /**
+   * Makes calls that find no available node wait for `retryNow`, with only infrequent retries
+   * meanwhile.
+   */
   expectRetry(): void {
     this.#leaderSearch.expectNotification();
   }

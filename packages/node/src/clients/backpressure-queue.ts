@@ -25,7 +25,7 @@ export interface BackpressureQueueSetup {
   readonly isOverloaded: () => boolean;
   /** Timeout for calls that do not set their own. */
   readonly timeoutMs: number;
-  /** Maximum delay between two polls for free capacity. */
+  /** Maximum delay between two checks for free capacity. */
   readonly retryAfterMs: number;
   /** Limits on queued calls and their bytes. Further calls bypass the queue. */
   readonly callsMax: number;
@@ -145,7 +145,7 @@ export class BackpressureQueue {
     const before = rejectedCount();
     const refused = appendFailureCount();
     const answer = call.attempt(call.deadlineMs - clock.nowMs());
-    // The node rejects for lack of capacity synchronously, so the counter is already up to date.
+    // A rejection for lack of capacity is synchronous, so the counter is already up to date.
     if (rejectedCount() !== before) {
       answer.catch(() => undefined);
       return false;
@@ -266,7 +266,9 @@ export class BackpressureQueue {
   }
 }
 
-/** False for an invalid timeout or an aborted signal, which the call itself must reject. */
+/**
+ * Returns false for an invalid timeout or an aborted signal. The call itself reports those errors.
+ */
 function hasValidOptions(options: CallOptions | undefined): boolean {
   if (options?.signal?.aborted) return false;
   const timeoutMs = options?.timeoutMs;

@@ -55,8 +55,8 @@ export class ForwardingClient extends EncodingClient {
   }
 
   /**
-   * A follower forwards the write. The leader tries it locally, but may lose leadership at any
-   * time, and then forwards it only if it definitely had no effect.
+   * A follower forwards the write. The leader tries it locally; if it has lost leadership
+   * meanwhile, it forwards the write only if the attempt definitely had no effect.
    * @internal
    */
   write<T>(
@@ -67,8 +67,8 @@ export class ForwardingClient extends EncodingClient {
     const { node } = this.#setup;
     if (this.#leadsAlone) return this.#local.write(command, finish, options);
     try {
-      // Reject invalid commands before forwarding. Only the leader can validate those that need a
-      // timestamp.
+      // Reject invalid commands before forwarding. Only the leader can validate commands that need
+      // a timestamp.
       if (!node.driver.leads && !node.store.demandsOf(command).stamp) node.store.validate(command);
     } catch (error) {
       return Promise.reject(error);
@@ -95,7 +95,7 @@ export class ForwardingClient extends EncodingClient {
 
   getMulti(keys: readonly Bytes[], options?: ReadOptions): Promise<(Uint8Array | undefined)[]> {
     if (this.#servesAlone(options)) return this.#local.getMulti(keys, options);
-    // Pass a non-array through, for the target client to reject.
+    // Pass a non-array value through unchanged, so that the target client rejects it.
     const owned = Array.isArray(keys) ? keys.map((key) => this.#own(key)) : keys;
     return this.#read(options, (client, rest) => client.getMulti(owned, rest));
   }

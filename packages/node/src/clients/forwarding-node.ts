@@ -29,7 +29,9 @@ export class ForwardingNode implements LocalNode {
   readonly #client: EncodingClient;
   readonly #clock: Clock;
 
-  /** `client` acts as the embedding program, so only that program may call this node. */
+  /**
+   * `client` has the privileges of the embedding program, so only that program may call this node.
+   */
   constructor(node: KvNode, client: EncodingClient, clock: Clock) {
     this.#node = node;
     this.#client = client;

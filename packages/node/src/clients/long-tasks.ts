@@ -5,8 +5,9 @@ import { Fifo } from "../driver/fifo.js";
 export type LongTask = () => boolean;
 
 /**
- * Runs one slice of one task per event-loop iteration. Tasks run one after another, so that only
- * one holds partial results. The queue is bounded because each caller has at most one task in it.
+ * Runs one slice of one task per event-loop iteration. Tasks run sequentially, so that only one
+ * task holds partial results at a time. The queue is bounded because each caller has at most one
+ * task in it.
  */
 export class LongTasks {
   readonly #clock: Clock;

@@ -35,7 +35,7 @@ export interface ApplyPipelineSetup<Result> {
 
 /**
  * Applies committed entries to the state machine in log order, normally right away. A long run of
- * entries is split into time slices so that the event loop can send heartbeats in between. A long
+ * entries is split into time slices so that the event loop can send heartbeats in between. A slow
  * entry is split too, if the state machine applies it incrementally. The slice ends when such an
  * entry finishes, so that waiting reads run before the next entry starts.
  *
@@ -44,7 +44,7 @@ export interface ApplyPipelineSetup<Result> {
 export class ApplyPipeline<Result> {
   readonly #setup: ApplyPipelineSetup<Result>;
   readonly #runs = new Fifo<readonly Entry[]>();
-  /** Offset of the next entry in the oldest run. */
+  /** Offset of the next entry in the oldest queued run of entries. */
   #offset = 0;
   #isWithinEntry = false;
   #sliceScheduled = false;
@@ -184,8 +184,9 @@ export function applyPart<Result>(
 }
 
 /**
- * Number of entries applied between clock checks. For simple writes, the maximum takes well under a
- * millisecond. A slice starts with the minimum, since one entry can expire a thousand keys.
+ * Number of entries applied between clock checks. Applying the maximum number of simple writes
+ * takes well under a millisecond. A slice starts with the minimum, since one entry can expire a
+ * thousand keys.
  */
 const stretchEntriesMin = 2;
 const stretchEntriesMax = 64;

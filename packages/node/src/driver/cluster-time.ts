@@ -17,14 +17,15 @@ const originMs = 1;
  * deadlines survive leader changes, restarts and pauses. Wall clocks are never used, and time stops
  * while the whole cluster is down (rule: cluster-time).
  *
- * A leader does not resync to its own timestamps, because it would lose the interval between
- * timestamping and writing an entry, thousands of times a second. A follower resyncs to every
- * higher timestamp, so its clock drift accumulates only between two timestamps.
+ * A leader does not resync to its own timestamps, because each resync would lose the interval
+ * between timestamping and writing an entry, thousands of times a second. A follower resyncs to
+ * every higher timestamp, so its clock drift accumulates only between two timestamps.
  *
- * A timestamp can be overwritten by a new leader whose time is behind because it was down. A node
- * that kept counting from the overwritten timestamp would, once elected, expire leases that the new
- * leader has just renewed. So a node also resyncs to the first timestamp of a different term, and
- * to that of an installed snapshot. Invariant: cluster time is never below the highest timestamp.
+ * A timestamped entry can be overwritten by a new leader whose cluster time lags because it was
+ * down. A node that kept counting from the overwritten timestamp would, once elected, expire leases
+ * that the new leader has just renewed. So a node also resyncs to the first timestamp of a
+ * different term, and to the timestamp of an installed snapshot. Invariant: cluster time is never
+ * below the highest timestamp.
  */
 export class ClusterTime {
   readonly clock: Clock;

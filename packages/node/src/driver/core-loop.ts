@@ -81,7 +81,8 @@ export interface CoreLoopEvents<Result> {
 /**
  * Connects the Raft core to the log, transport and state machine. Feeds the core one input at a
  * time, tagged with the time of processing (rule: monotonic-time), and performs each effect as soon
- * as that is safe. A message that depends on a disk write is held until its batch is durable.
+ * as it is safe to do so. A message that depends on a disk write is held until its batch is
+ * durable.
  */
 export class CoreLoop<Result> {
   /** Processes an input now, or after the current one. Ignored after `stop` or a failure. */
@@ -261,7 +262,10 @@ export class CoreLoop<Result> {
     log.write({ batch, hardState, reset, entries, commitIndex: node.commitIndex });
   }
 
-  /** Lets the log record that its last entries are committed when it goes idle or closes. */
+  /**
+   * Passes the commit index to the log, so that when it goes idle or closes, it can record that its
+   * last entries are committed.
+   */
   #reportCommit(commitIndex: LogIndex): void {
     this.#reportedCommit = commitIndex;
     this.#setup.log.committed?.(commitIndex);
@@ -292,8 +296,8 @@ export class CoreLoop<Result> {
     log.read(from, to, bytesMax).then(
       (entries) => this.post({ kind: "logRead", peer, from, entries }),
       (error: unknown) => {
-        // Only a concurrent purge is expected to cause this. Whatever the cause, the peer cannot
-        // get these entries.
+        // A concurrent purge is the only expected cause of a failed read. Whatever the cause, the
+        // peer cannot get these entries.
         counters.logReadFailures += 1;
         const expected = isEngineError(error, "INVALID_REQUEST");
         const line = `failed to read entries from index ${from} for node ${peer}`;

@@ -66,7 +66,7 @@ const keptCodes: ReadonlySet<EngineErrorCode> = new Set([
   "CLUSTER_UNAVAILABLE",
 ] as const);
 
-/** The error for an outdated data directory. On restart the node rejoins with a new one. */
+/** The error for an outdated data directory. On restart, the node rejoins with a new directory. */
 export function outdatedDirectory(by: NodeId): EngineError {
   return new EngineError(
     "DATA_DIR_LOCKED",

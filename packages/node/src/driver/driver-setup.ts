@@ -27,11 +27,13 @@ export interface DriverSetup<Result> {
   /** Set if the state machine's commands carry cluster-time timestamps. */
   readonly stamps?: StampSource | undefined;
   readonly transport: Transport;
-  /** Recorded addresses of members that moved after being added. @defaultValue none */
+  /**
+   * Recorded addresses of members whose address changed after they were added. @defaultValue none
+   */
   readonly places?: PlaceRecords | undefined;
   /** Addresses that members have announced but that are not recorded yet. @defaultValue none */
   readonly announcedPlaces?: AnnouncedPlaces | undefined;
-  /** @defaultValue the node participates immediately */
+  /** @defaultValue the node participates in the cluster immediately */
   readonly takingPart?: BootstrapGate | undefined;
   /** Called with the unapplied entries found by recovery, and with every appended entry. */
   readonly onLogged?: ((entries: readonly Entry[]) => void) | undefined;
@@ -50,8 +52,8 @@ export interface DriverSetup<Result> {
    */
   readonly commandBytesMax?: number | undefined;
   /**
-   * Disables history compaction, log purging and snapshots, for a node that is started without the
-   * settings of the program that owns the store. Leases still expire.
+   * Disables history compaction, log purging and snapshots. Use it for a node that is started
+   * without the settings of the application that owns the store. Leases still expire.
    * @defaultValue false
    */
   readonly skipsMaintenance?: boolean | undefined;

@@ -256,7 +256,8 @@ export class Driver<Result> {
   get isOnlyMember(): boolean {
     const { logId, members } = this.#parts.membership.applied.current;
     const { nodeId, joinedAt } = this.identity;
-    // A configuration from before this node joined may list only a predecessor with the same ID.
+    // A configuration from before this node joined may list an earlier node with the same ID as its
+    // only member.
     return logId.index >= joinedAt && members.length === 1 && members[0]?.id === nodeId;
   }
 
@@ -334,7 +335,7 @@ export class Driver<Result> {
   }
 
   /**
-   * Closes the node. A leader first transfers leadership, so the others need not wait for an
+   * Closes the node. A leader first transfers leadership, so the other members need not wait for an
    * election timeout. The node then stops accepting calls, gives pending ones `closeTimeoutMs` to
    * finish, seals the log and releases the storage. Unfinished calls reject with `CLOSED` if they
    * were never proposed, and with `OUTCOME_UNKNOWN` otherwise. Idempotent, even after a failure.

@@ -7,8 +7,8 @@ interface Held {
 }
 
 /**
- * Holds messages until the batch they depend on is durable, then releases them in order. Beyond the
- * limit, new messages are dropped and counted, which Raft tolerates like network loss.
+ * Holds messages until the log batch they depend on is durable, then releases them in order. If too
+ * many are held, new messages are dropped and counted; Raft tolerates this as it does network loss.
  */
 export class HeldMessages {
   readonly #max: number;

@@ -18,8 +18,8 @@ export interface LifecycleSetup extends TickerSetup {
 }
 
 /**
- * Tracks the node state and releases its resources exactly once, however it stops. The states are
- * starting → running → closing → closed, and any of them can lead to failed.
+ * Tracks the node's state and releases its resources exactly once, regardless of how the node
+ * stops. The states are starting → running → closing → closed, and any of them can lead to failed.
  */
 export class Lifecycle {
   /** Resolves once all resources are released, with the error that stopped the node, if any. */
@@ -73,7 +73,7 @@ export class Lifecycle {
     this.#ticker.review();
   }
 
-  /** Whether the node is closing and is either idle or out of time. */
+  /** Whether the node is closing and either is idle or has reached its close timeout. */
   get readyToEnd(): boolean {
     if (this.#state !== "closing" || this.#releasing) return false;
     return this.#setup.idle() || this.#setup.clock.nowMs() >= this.#closeBeforeMs;

@@ -16,5 +16,5 @@ export interface DriverObserver {
   diskRoom(available: boolean): void;
 }
 
-/** Ten times a normal disk write, and a tenth of an election timeout. */
+/** The slow-write threshold: ten times a normal disk write, and a tenth of an election timeout. */
 export const SLOW_WRITE_MS = 100;

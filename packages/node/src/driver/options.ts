@@ -6,9 +6,12 @@ export interface DriverOptions {
   readonly requestTimeoutMs: number;
   /** How long `close` waits for pending calls before failing them. */
   readonly closeTimeoutMs: number;
-  /** Maximum number of pending writes, queued or in the log. More fail with `RATE_LIMITED`. */
+  /**
+   * Maximum number of pending writes, queued or in the log. Further writes fail with
+   * `RATE_LIMITED`.
+   */
   readonly pendingProposalsMax: number;
-  /** Maximum total size of pending writes. More fail with `RATE_LIMITED`. */
+  /** Maximum total size of pending writes. Further writes fail with `RATE_LIMITED`. */
   readonly pendingProposalBytesMax: number;
   /** Maximum number of commands in one proposal to the core. */
   readonly proposalEntriesMax: number;
@@ -17,10 +20,10 @@ export interface DriverOptions {
   /**
    * Batch size at which commands are proposed immediately if the log is idle, without waiting for
    * the event-loop iteration to end. A busy leader holds smaller batches until earlier commands
-   * commit, and then for up to one more commit latency.
+   * commit, and then for at most as long as one more commit takes.
    */
   readonly eagerEntries: number;
-  /** Maximum number of pending reads. More fail with `RATE_LIMITED`. */
+  /** Maximum number of pending reads. Further reads fail with `RATE_LIMITED`. */
   readonly pendingReadsMax: number;
   /** Maximum number of read-index requests in flight. Later reads are batched in the meantime. */
   readonly readRequestsMax: number;
@@ -34,11 +37,13 @@ export interface DriverOptions {
   readonly snapshotLogBytes: number;
   /** Take a snapshot after applying this many entries since the last one. */
   readonly snapshotEntries: number;
-  /** Bytes of log kept before a snapshot's index, for followers that are slow or were down. */
+  /**
+   * Bytes of log retained before a snapshot's last index, for followers that are slow or were down.
+   */
   readonly logTailBytes: number;
   /**
-   * Log size limit. On reaching it, the node first drops the retained tail, then rejects writes
-   * with `RATE_LIMITED` until a newer snapshot frees space.
+   * Log size limit. On reaching it, the node first drops the entries retained for slow followers,
+   * then rejects writes with `RATE_LIMITED` until a newer snapshot frees space.
    */
   readonly logBytesMax: number;
   /** Size of the chunks in which a snapshot is sent. */

@@ -11,7 +11,7 @@ export interface DeadlineOptions {
 export interface MembershipChangeOptions extends DeadlineOptions {
   /**
    * The expected configuration version (the index of its entry). The change fails with
-   * `VERSION_CONFLICT` if another one is in effect. `undefined` accepts any version.
+   * `VERSION_CONFLICT` if a different version is in effect. `undefined` accepts any version.
    */
   readonly version?: LogIndex | undefined;
 }

@@ -87,7 +87,8 @@ export class Requests<Result> {
   #lastRequestId = 0;
   #flushScheduled = false;
   /**
-   * True if the last round had many reads, so the next one should batch a whole iteration's reads.
+   * True if the last read batch was large, so the next should collect a whole event-loop
+   * iteration's reads.
    */
   #hasManyReaders = false;
   readonly #flushTurn = (): void => {
@@ -159,7 +160,7 @@ export class Requests<Result> {
     return this.#enqueue(command, nothing, deadlineMs, undefined);
   }
 
-  /** Transfers leadership. Resolves when the target leads, and rejects on timeout. */
+  /** Transfers leadership. Resolves when the target is the leader, and rejects on timeout. */
   transfer(target: NodeId): Promise<void> {
     const refusal = this.#setup.notServing();
     if (refusal !== undefined) return Promise.reject(refusal);
@@ -169,7 +170,7 @@ export class Requests<Result> {
 
   /**
    * Proposes a membership change. This is allowed on a nearly full disk, because the change may be
-   * what removes the full node from the cluster (rule: disk-full).
+   * the one that removes the affected node from the cluster (rule: disk-full).
    */
   changeMembership(
     change: MembershipChange,
@@ -290,7 +291,7 @@ export class Requests<Result> {
     if (refusesWrites) this.#proposals.failQueued(diskFull());
   }
 
-  /** Expires overdue calls and limits how long writes linger. */
+  /** Expires overdue calls and limits how long writes are held for batching. */
   tick(): void {
     this.#linger.tick();
     const nowMs = this.#setup.clock.nowMs();

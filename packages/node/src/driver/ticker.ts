@@ -5,9 +5,9 @@ export interface TickerSetup {
   readonly clocks: ClockWatch;
   readonly heartbeatIntervalMs: number;
   readonly electionTimeoutMs: number;
-  /** Called on each tick with how late it is because of a busy event loop. */
+  /** Called on each tick with the time by which a busy event loop delayed it. */
   readonly onTick: (lateMs: number) => void;
-  /** Called just before the tick that detects the jump. */
+  /** Called when a tick detects a clock jump, just before `onTick`. */
   readonly onClockJump: (byMs: number) => void;
   /** Returns when the next tick is needed. A time in the past means now. */
   readonly tickDueMs: () => number;

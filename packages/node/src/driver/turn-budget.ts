@@ -1,6 +1,8 @@
 import type { Clock } from "@d-engine/core";
 
-/** Time that may pass before a callback is scheduled to detect the end of the iteration. */
+/**
+ * Time that may pass before a callback is scheduled to detect the end of the event-loop iteration.
+ */
 const unnoticedMs = 2;
 /** Maximum reads per iteration. This also limits reads when the clock is frozen. */
 const readsMax = 10_000;
@@ -12,8 +14,8 @@ const readsMax = 10_000;
  *
  * Servers use the same mechanism to limit the time spent accepting requests.
  *
- * Detecting the end of an iteration costs a callback. It is scheduled only every few milliseconds,
- * so that a single cheap read does not pay for it.
+ * Detecting the end of an iteration costs a callback, which is scheduled only every few
+ * milliseconds so that a single cheap read does not pay for it.
  */
 export class TurnBudget {
   readonly #clock: Clock;

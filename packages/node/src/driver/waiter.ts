@@ -83,8 +83,8 @@ export class Waiter<In> {
 }
 
 /**
- * Fails all overdue waiters and returns the earliest remaining deadline, or infinity. They share
- * one error, so a mass expiry costs one stack trace instead of thousands.
+ * Fails all overdue waiters and returns the earliest remaining deadline, or infinity. The failed
+ * waiters share one error, so a mass expiry costs one stack trace instead of thousands.
  */
 export function expireWaiters<In>(
   waiters: readonly (Waiter<In> | undefined)[],

@@ -25,9 +25,9 @@ import type { Connect } from "./join-caller.js";
 import { type Attempt, attemptToJoin, type Joined, type Joining } from "./join-cluster.js";
 
 /**
- * The instance ID with which a node joins when its data directory is empty, saved once the leader
- * is willing to admit it. After a crash mid-join, the node keeps this identity and knows that its
- * member slot may already have been freed.
+ * The instance ID with which a node joins when its data directory is empty. It is saved once the
+ * leader is willing to admit the node. After a crash mid-join, the node keeps this identity and
+ * knows that its former membership may already have been removed.
  */
 export interface PendingInstance {
   /** Returns the saved ID, or `undefined` if none has been generated. */
@@ -60,11 +60,14 @@ export interface MemberSlotSetup {
 const pauseFirstMs = 100;
 const pauseMaxMs = 2_000;
 /**
- * Grace period for refusals. While an unresponsive voter is being replaced, it is briefly not a
- * member.
+ * Grace period before a refusal is final. While an unresponsive voter is being replaced, it is
+ * briefly not a member.
  */
 const refusedForMs = 5_000;
-/** Long enough for a live leader to change the membership or ask for a retry. */
+/**
+ * Timeout of one join attempt, long enough for a live leader to change the membership or ask for a
+ * retry.
+ */
 const attemptMs = 12_000;
 
 /**
@@ -157,7 +160,8 @@ async function attemptToClaim(
     joinAs: "promotable",
     instanceId: pending ?? instanceId,
     replaces,
-    // A member may already have recorded this same empty directory, in which case none was lost.
+    // A member may already have recorded this same empty directory, in which case no directory was
+    // lost.
     hasLostDirectory: replaces !== instanceId,
     onlyAsks: pending === undefined,
     cluster: { id: clusterId },
@@ -171,7 +175,9 @@ async function attemptToClaim(
   }
 }
 
-/** Other refusals may clear up once all members run the same version and settings. */
+/**
+ * Refusals that are final. Others may clear up once all members run the same version and settings.
+ */
 const final: ReadonlySet<EngineErrorCode> = new Set([
   "INVALID_REQUEST",
   "INVALID_ADDRESS",

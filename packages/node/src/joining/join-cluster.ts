@@ -31,8 +31,8 @@ export interface JoinOptions {
   /** The instance ID of this node's previous directory, to be replaced. @defaultValue none */
   readonly replaces?: string | undefined;
   /**
-   * Whether a previous directory of this node was lost, in which case the leader decides when its
-   * member slot is free.
+   * Whether a previous directory of this node was lost, in which case the leader decides when this
+   * node may replace it.
    * @defaultValue false
    */
   readonly hasLostDirectory?: boolean | undefined;
@@ -112,7 +112,10 @@ export async function attemptToJoin(options: Joining, deadlineMs: number): Promi
   return { kind: "again", why: [...new Set(reasons)].join("; ") };
 }
 
-/** Join options plus the cluster ID learned so far, which rules out a leader of another cluster. */
+/**
+ * Join options plus the cluster ID learned so far, which prevents following a leader of another
+ * cluster.
+ */
 export type Joining = Omit<JoinOptions, "timeoutMs" | "clusterId"> &
   Pick<CallNodeOptions, "cluster"> & { readonly onlyAsks?: boolean };
 

@@ -3,9 +3,9 @@ import type { ClusterTime } from "../driver/cluster-time.js";
 import type { ProposeMaintenance, TimedStore } from "./timed-store.js";
 
 /**
- * Maximum number of expire commands in flight. This allows a few thousand leases per round trip,
- * enough to keep the members busy when a million leases expire together. It also limits the delay
- * of a concurrent client write to tens of milliseconds.
+ * Maximum number of expire commands in flight. This allows a few thousand leases to expire per
+ * round trip, enough to keep the members busy when a million leases expire together. It also limits
+ * the delay of a concurrent client write to tens of milliseconds.
  */
 const expiriesInFlightMax = 16;
 
@@ -19,7 +19,10 @@ export class Expiry {
   readonly #time: ClusterTime;
   readonly #propose: ProposeMaintenance;
   #inFlight = 0;
-  /** The last lease proposed so far. Leases stay in the store until their command is applied. */
+  /**
+   * The last lease whose expiry has been proposed. Leases stay in the store until their expire
+   * command is applied.
+   */
   #after: LeaseDeadline | undefined;
   /** True if a proposal failed or may be lost. Later leases wait, to preserve the order. */
   #failed = false;
@@ -61,7 +64,7 @@ export class Expiry {
     if (!this.#failed) this.pump();
   }
 
-  /** A later tick starts over once no command is in flight. */
+  /** Handles a failed or lost proposal. A later tick starts over once no command is in flight. */
   #lost(): void {
     this.#inFlight -= 1;
     this.#failed = true;

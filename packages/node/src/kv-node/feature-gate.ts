@@ -1,8 +1,8 @@
 import type { EngineError } from "@d-engine/core";
 
 /**
- * Feature levels say which commands a build can apply. All members must support a level before its
- * commands are proposed (rule: feature-levels).
+ * A feature level specifies which commands a build can apply. All members must support a level
+ * before its commands are proposed (rule: feature-levels).
  * - 1: the three basic writes, without TTLs
  * - 2: the `d_engine.kv.v1` commands, TTLs, sessions and timestamps
  * - 3: users, roles and the writer's identity

@@ -10,7 +10,7 @@ interface Sample {
 
 /**
  * Tracks the age of revisions on this node's monotonic clock, counted from when the node first saw
- * them. History is therefore never compacted early, but is kept somewhat longer after a restart.
+ * them. History is therefore never compacted early, but it is kept somewhat longer after a restart.
  */
 export class HistoryAge {
   readonly #clock: Clock;

@@ -27,9 +27,9 @@ export interface KvProposal {
 }
 
 /**
- * Checks and prepares client writes, beyond the store's size limits. It rejects commands reserved
- * for the leader, timestamps those that depend on cluster time, and rejects those that some
- * member's version does not support (rule: validate-before-append).
+ * Checks and prepares client writes; the store enforces size limits separately. Rejects commands
+ * reserved for the leader, timestamps commands that depend on cluster time, and rejects commands
+ * that any member's version does not support (rule: validate-before-append).
  */
 export class KvIntake {
   readonly #driver: KvIntakeDriver;
@@ -45,8 +45,8 @@ export class KvIntake {
 
   /**
    * Returns the proposal, or `undefined` if the command is a basic write that can be proposed
-   * unchanged, as most can. With authentication enabled, it adds the caller's identity. It never
-   * modifies `command`, which may be forwarded to another node later.
+   * unchanged, which is the common case. With authentication enabled, adds the caller's identity.
+   * Never modifies `command`, which may be forwarded to another node later.
    *
    * @throws EngineError `INVALID_REQUEST`, `NOT_LEADER`, `LEADER_CHANGED`, `VERSION_MISMATCH`,
    *   `CLUSTER_UNAVAILABLE`, `UNAUTHENTICATED` or `PERMISSION_DENIED`; the write had no effect
@@ -54,7 +54,8 @@ export class KvIntake {
   admit(command: Uint8Array, caller?: Caller): KvProposal | undefined {
     const { auth } = this.#store;
     if (auth.enabled) {
-      // Check leadership first (a follower may not know the token), then the caller, then decode.
+      // Check leadership first (a follower may not know the token), then authenticate the caller,
+      // and only then decode the command.
       this.#checkLeads();
       const access = accessOf(auth, caller);
       return this.#admitAs(command, caller, this.#store.admitClient(command, access));
@@ -68,7 +69,7 @@ export class KvIntake {
     return this.#stampedIf(demands.stamp, command);
   }
 
-  /** Like `admit`, for changes to users and roles, whose commands only nodes create. */
+  /** Like `admit`, but for changes to users and roles. Only nodes create these commands. */
   admitAuth(command: Uint8Array, caller: Caller | undefined): KvProposal {
     this.#checkLeads();
     const access = accessOf(this.#store.auth, caller);
@@ -78,7 +79,8 @@ export class KvIntake {
 
   /** Adds the caller's identity, so that permissions are checked again at apply time. */
   #admitAs(command: Uint8Array, caller: Caller | undefined, demands: CommandDemands): KvProposal {
-    // A restored backup may have authentication enabled before this level has been recorded.
+    // A restored backup may have authentication enabled before the auth feature level has been
+    // recorded.
     this.#checkLevel(levelOf(demands) ?? AUTH_LEVEL);
     const { auth } = this.#store;
     if (!auth.enabled) return this.#stampedIf(demands.stamp, command);
@@ -102,10 +104,10 @@ export class KvIntake {
   }
 
   /**
-   * Throws unless this node is the leader and has applied its no-op entry. Before that, it knows
-   * neither the highest timestamp nor the latest renewals. The check cannot be left to the core,
-   * which runs later: the node may be the leader by then, and would propose a command without a
-   * timestamp.
+   * Throws unless this node is the leader and has applied its no-op entry. Until then, it knows
+   * neither the highest timestamp nor the latest lease renewals. The check cannot be left to the
+   * core, which runs later: the node may be the leader by then, and would propose a command without
+   * a timestamp.
    */
   #checkLeads(): void {
     const driver = this.#driver;
@@ -128,15 +130,16 @@ function levelOf({ etcd, keepLease }: CommandDemands): number | undefined {
   return keepLease ? KEEP_LEASE_LEVEL : undefined;
 }
 
-/** Longer commands cannot be lease renewals, so they need not be decoded to check. */
+/** A command longer than this cannot be a lease renewal, so it need not be decoded to find out. */
 const renewalBytesMax = 1_024;
 
 const insertTag = 0x0a;
 const compareAndSwapTag = 0x1a;
 
 /**
- * Whether the command is exactly a put, delete or compare-and-swap, with no session mark, timestamp
- * or store-specific command: a single tag whose length covers the remaining bytes.
+ * Whether the command is exactly a put, delete or compare-and-swap, with no session fields,
+ * timestamp or store-specific command. Such a command has a single protobuf tag whose length covers
+ * the remaining bytes.
  */
 function isBasicWrite(command: Uint8Array): boolean {
   const tag = command[0];

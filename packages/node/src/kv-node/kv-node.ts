@@ -339,7 +339,7 @@ export class KvNode implements LocalNode {
   }
 }
 
-/** Default size limit of a query result, which fits into any of our messages. */
+/** Default size limit of a query result, chosen so that the result fits in any of our messages. */
 const queryBytesDefault = 2 * 1024 * 1024;
 
 function decodedQuery(bytes: Uint8Array): KvQuery {

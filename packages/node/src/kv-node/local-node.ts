@@ -67,7 +67,7 @@ export interface WriteRequestOptions extends DeadlineOptions {
 export interface WatchRequestOptions {
   /** @defaultValue the embedding program */
   readonly caller?: Caller | undefined;
-  /** Aborting ends the watch with the signal's reason. */
+  /** Aborting this signal ends the watch with the signal's reason. */
   readonly signal?: CancelSignal | undefined;
 }
 
@@ -106,7 +106,10 @@ export interface LocalMembership {
  */
 export interface LocalNode {
   status(): LocalNodeStatus;
-  /** The health that every endpoint reports. Also works after the node has stopped. */
+  /**
+   * Returns the health status that all health endpoints report. Also works after the node has
+   * stopped.
+   */
   health(): Health;
   readonly identity: NodeIdentity;
   readonly membership: LocalMembership;
@@ -114,7 +117,10 @@ export interface LocalNode {
   leaderHint(): LeaderHint | undefined;
   /** Validates, appends and applies an encoded `WriteCommand`, taking ownership of its bytes. */
   write(command: Uint8Array, options?: WriteRequestOptions): Promise<WriteOutcome>;
-  /** Reads keys at one revision. The values are views into the store, so copy them for users. */
+  /**
+   * Reads keys at one revision. The values are views into the store, so copy them before handing
+   * them to users.
+   */
   read(
     keys: readonly Uint8Array[],
     options?: ReadRequestOptions,

@@ -20,10 +20,10 @@ export interface MaintenanceProposerSetup {
 }
 
 /**
- * Maintains the store while this node is the leader: expires due leases, logs the cluster time
- * while leases exist, and compacts old history. These commands are harmless even from a deposed
- * leader, because expiry specifies the expected deadlines, compaction specifies a revision, and
- * time never goes backward.
+ * Maintains the store while this node is the leader: expires due leases, writes the cluster time to
+ * the log while leases exist, and compacts old history. These commands are harmless even from a
+ * deposed leader, because expiry specifies the expected deadlines, compaction specifies a revision,
+ * and time never goes backward.
  */
 export class MaintenanceProposer {
   readonly #setup: MaintenanceProposerSetup;

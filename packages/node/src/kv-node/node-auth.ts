@@ -14,7 +14,10 @@ export interface NodeAuth {
   readonly state: AuthState;
   /** @throws EngineError `UNAUTHENTICATED` or `PERMISSION_DENIED` unless the caller is root */
   checkRoot(caller: Caller | undefined, what: string): void;
-  /** @throws EngineError `UNAUTHENTICATED` if a user is required and the caller is not one */
+  /**
+   * @throws EngineError `UNAUTHENTICATED` if authentication is required and the caller is not a
+   *   known user
+   */
   checkUser(caller: Caller | undefined): void;
   /** Resolves with the new state once the change is applied on this node. Rejects like a write. */
   change(command: AuthCommand, options?: AuthOptions): Promise<AuthState>;

@@ -6,8 +6,8 @@ import type { HistoryAge } from "./history-age.js";
 import type { MaintenanceCommand, ProposeMaintenance, TimedStore } from "./timed-store.js";
 
 /**
- * Interval between log entries that record the cluster time, which limits how much of it a leader
- * change can lose.
+ * Interval between log entries that record the cluster time. It limits how much cluster time a
+ * leader change can lose.
  */
 const timeEntryEveryMs = 500;
 /** Delay after a failed proposal, since the cause, such as a full disk, tends to persist. */
@@ -26,7 +26,7 @@ export interface StoreMaintenanceSetup {
 export class StoreMaintenance {
   readonly #setup: StoreMaintenanceSetup;
   readonly #expiry: Expiry;
-  /** The kinds of command in flight, other than expiry. Each kind has at most one. */
+  /** The kinds of command in flight, other than expiry. At most one of each kind is in flight. */
   readonly #inFlight = new Set<MaintenanceCommand["kind"]>();
   #pausedUntilMs = Number.NEGATIVE_INFINITY;
 
@@ -65,7 +65,8 @@ export class StoreMaintenance {
   #compact(): void {
     const { store, age, time, allowed } = this.#setup;
     const revision = Math.max(store.compactionDue() ?? 0, age.retired);
-    // Only compaction checks the feature level: leases cannot exist until all members support them.
+    // Only compaction checks the feature level, because leases cannot exist until all members
+    // support them.
     if (revision <= store.oldestRevision || !allowed()) return;
     const command: CompactCommand = { kind: "compact", revision };
     this.#start(command, time.nowMs());

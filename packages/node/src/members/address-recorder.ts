@@ -10,7 +10,7 @@ import { type FeatureGate, PLACES_LEVEL } from "../kv-node/feature-gate.js";
 import { isSameAddress } from "./member-place.js";
 
 export interface AddressRecorderSetup extends AnnouncedPlaces {
-  /** The members in effect, with their recorded addresses. */
+  /** The members of the current configuration, with their recorded addresses. */
   readonly members: () => readonly Member[];
   /** Returns a member's recorded instance ID. */
   readonly instanceOf: (id: NodeId) => string | undefined;
@@ -28,9 +28,9 @@ const checkEveryMs = 250;
 const backoffMaxMs = 60_000;
 
 /**
- * On the leader, records the new addresses of members (including itself) in the log, for clients
- * and for members that start later. Records one at a time, and only an address at which the member
- * was reached, so that an unreachable address never replaces a working one.
+ * On the leader, writes members' new addresses (including its own) to the log, for clients and for
+ * members that start later. Records one address at a time, and only if the member was reached
+ * there, so that an unreachable address never replaces a working one.
  */
 export class AddressRecorder {
   readonly #setup: AddressRecorderSetup;
@@ -47,8 +47,9 @@ export class AddressRecorder {
     if (this.#inFlight || clock.nowMs() < this.#notBeforeMs || !leads()) return;
     this.#wait(checkEveryMs);
     const command = this.#next();
-    // The feature check is cheap, so it needs no backoff. Record as soon as it passes, because
-    // until then members that moved may be able to find each other only through the leader.
+    // The feature level check is cheap, so it needs no backoff. Record the address as soon as the
+    // check passes, because until then, members that moved may be able to find each other only
+    // through the leader.
     if (command === undefined || gate.refusal(PLACES_LEVEL) !== undefined) return;
     void this.#record(command);
   }
@@ -86,7 +87,7 @@ export class AddressRecorder {
       logger.info(`recorded that ${what}`);
     } catch (error) {
       if (!isEngineError(error)) throw error;
-      logger.info(`could not record yet that ${what}: ${error.message}`);
+      logger.info(`could not yet record that ${what}: ${error.message}`);
       this.#failed();
     } finally {
       this.#inFlight = false;

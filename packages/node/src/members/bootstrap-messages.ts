@@ -16,7 +16,7 @@ export const ASKS_AGAIN =
   "this node is stopping, and will ask to replace its lost directory when it is started again";
 export const JOINS_AGAIN = "it is stopping, and will join the cluster when it is started again";
 
-/** The refusal for a directory whose node ID belongs to another instance. */
+/** The refusal message for a data directory whose node ID belongs to another instance. */
 export function replaced({ nodeId: id, instanceId }: Introduction, known = ""): string {
   return (
     `node ${id} is known as instance ${shortInstanceId(known)}, not ${instanceId}: its data directory was lost or replaced; run ` +
@@ -24,7 +24,7 @@ export function replaced({ nodeId: id, instanceId }: Introduction, known = ""): 
   );
 }
 
-/** The refusal for a node that is not a member. */
+/** The refusal message for a node that is not a member. */
 export function notAdded(id: NodeId): string {
   return (
     `node ${id} was removed from the cluster and not added again: run "d-engine member replace ${id} HOST:PORT", ` +
@@ -38,7 +38,10 @@ export function notAllRecorded(unrecorded: readonly Member[]): string {
   return `the cluster is bootstrapping, and its leader has not heard from ${listed} yet: start the missing members, or ${advice}`;
 }
 
-/** Explains why an empty node is still waiting. `missing` holds the reason for each member. */
+/**
+ * Explains why an empty node is still waiting. `missing` holds the reason for each member that has
+ * not confirmed.
+ */
 export function waitingFor(
   members: readonly Member[],
   missing: ReadonlyMap<NodeId, string>,

@@ -15,7 +15,7 @@ export interface BootstrapSetup {
   /** Whether a restart would ask to replace a lost directory. @defaultValue false */
   readonly mayReplace?: boolean | undefined;
   readonly applied: BootstrapState;
-  /** The known incarnations of the members' data directories. */
+  /** The known incarnations (startups) of each member's data directory. */
   readonly starts: IncarnationTracker;
   readonly greet: Greet;
   readonly secret?: PeerProof | undefined;

@@ -35,27 +35,31 @@ const backoffFirstMs = 50;
 const backoffMaxMs = 1_000;
 /** Delay before warning. Members that start together find each other sooner than this. */
 const warnAfterMs = 3_000;
-/** How often a leader checks whether all members are recorded. */
+/** How often a leader checks whether all members' data directories are recorded. */
 const checkEveryMs = 5;
 
 /**
  * Prevents empty members (those with no log or snapshot) from bootstrapping a second cluster next
  * to the one that has the data.
  *
- * - An existing cluster wins. An empty node never participates if others have recorded a different
- *   data directory for its ID.
- * - Bootstrap happens once and needs all initial members. An empty node participates when each has
- *   confirmed that it is new too. A majority is not enough, because the missing member may have the
- *   data.
- * - A leader accepts no client writes until all members are recorded. So any node with data knows
- *   every member's data directory, and can detect a member that returns with a different one.
+ * - An existing cluster takes precedence. An empty node never participates if other members have
+ *   recorded a different data directory for its ID.
+ * - Bootstrap happens once and needs all initial members. An empty node participates once every
+ *   other initial member has confirmed that it is empty too. A majority is not enough, because the
+ *   missing member may have the data.
+ * - A leader accepts no client writes until the log records every member's data directory. So any
+ *   node with data knows all of these directories, and can detect a member that returns with a
+ *   different one.
  *
- * A node whose log has an entry skips the bootstrap handshake.
+ * A node whose log is not empty skips the bootstrap handshake.
  */
 export class ClusterBootstrap implements BootstrapGate {
-  /** Called for an acceptable peer whose directory is not recorded yet. */
+  /** Called for an acceptable peer whose data directory is not recorded in the log yet. */
   onUnknown: ((peer: Introduction) => void) | undefined;
-  /** Called for a member that presents its newest incarnation, whether recorded yet or not. */
+  /**
+   * Called for a member that presents its newest incarnation, whether or not its directory is
+   * recorded yet.
+   */
   onMember: ((peer: Introduction) => void) | undefined;
   /** Returns the address of this node's leader, for members that cannot find it. */
   leaderAddress: () => string | undefined = () => undefined;
@@ -143,9 +147,7 @@ export class ClusterBootstrap implements BootstrapGate {
     return this.#isStranger(from) ? maskedGreeting(greeting) : greeting;
   }
 
-  /**
-   * Whether instance IDs act as credentials and the caller's is neither a current nor a former one.
-   */
+  /** Whether instance IDs act as credentials and the caller's ID is neither current nor former. */
   #isStranger({ nodeId, instanceId }: Introduction): boolean {
     const { guard, applied } = this.#setup;
     if (guard?.isActive !== true) return false;
@@ -154,9 +156,9 @@ export class ClusterBootstrap implements BootstrapGate {
   }
 
   /**
-   * Stops an initial member if the log assigns its ID to another data directory. The entry that
-   * records a lost directory may still have been in flight during the handshakes, and the other
-   * members would refuse this node on their next connection.
+   * Stops this node if it is an initial member and the log assigns its ID to another data
+   * directory. The entry that records the lost directory may still have been in flight during the
+   * handshakes, and the other members would refuse this node on their next connection.
    */
   tick(): void {
     const { applied, identity } = this.#setup;
@@ -249,8 +251,8 @@ export class ClusterBootstrap implements BootstrapGate {
   /**
    * Queries each member once, at both its known and its configured address. Resolves to a reason if
    * a member reports that this node needs a new data directory, either because the current one is
-   * outdated or because it was removed and its member slot is free. Otherwise, or if no member
-   * responds, resolves to `undefined`.
+   * outdated or because it was removed and the node ID is free to rejoin. Otherwise, or if no
+   * member responds, resolves to `undefined`.
    */
   async objection(members: readonly Member[]): Promise<string | undefined> {
     const { greet, secret, identity, addresses = [] } = this.#setup;
@@ -279,7 +281,7 @@ export class ClusterBootstrap implements BootstrapGate {
     return isFree && mayReplace === true;
   }
 
-  /** Queries one member until this node participates or stops. */
+  /** Queries one member repeatedly until this node participates in the cluster or stops. */
   async #ask(member: Member): Promise<void> {
     const backoff = new Backoff({ firstMs: backoffFirstMs, maxMs: backoffMaxMs });
     while (!this.#isOver) {
@@ -343,8 +345,8 @@ export class ClusterBootstrap implements BootstrapGate {
   }
 
   /**
-   * Starts participating, but does not vote in past terms, in which this node may have voted before
-   * it lost its data directory.
+   * Starts participating in the cluster. The node does not vote in past terms, because it may have
+   * voted in them before it lost its data directory.
    */
   #participate(why: string): void {
     if (this.#highestTermSeen > 0) this.#node?.abstain(this.#highestTermSeen);

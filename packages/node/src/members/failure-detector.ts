@@ -11,9 +11,9 @@ export interface FailureDetectorSetup {
 const stallMs = 1_000;
 
 /**
- * Limits a member's measured silence to what this leader observed: the time since it became leader
- * and since its process last stalled. Right after a stall, responses are still unread and every
- * member would appear silent.
+ * Caps a member's measured silence at the time that this leader could observe: the time since this
+ * node became leader and since its process last stalled. Right after a stall, responses are still
+ * unread, so every member would otherwise appear silent.
  */
 export class FailureDetector {
   readonly #setup: FailureDetectorSetup;

@@ -12,7 +12,7 @@ export interface FeatureLevelsSetup {
   readonly self: NodeId;
   /** Returns the feature level recorded in the replicated state. */
   readonly recorded: () => number;
-  /** The members in effect, committed or not. */
+  /** The current configuration, committed or not. */
   readonly configuration: () => MembershipConfiguration;
   /** Returns the level from a peer's last handshake, or 0 if there was none. */
   readonly announced: (id: NodeId) => number;
@@ -23,9 +23,10 @@ export interface FeatureLevelsSetup {
 
 /**
  * Gates new entry types on the leader (rule: feature-levels). Members announce their level in each
- * handshake. A level that all members support is logged before the first entry that needs it and
- * stays in effect from then on, so neither a member that is down nor a newly started leader blocks
- * anything. An older build stops at that entry with an explanation.
+ * handshake. A level that all members support is written to the log before the first entry that
+ * needs it, and stays in effect from then on. So neither a member that is down nor a newly started
+ * leader blocks such entries later. An older build stops with an explanatory error when it reaches
+ * the level entry.
  */
 export class FeatureLevels implements FeatureGate {
   readonly #setup: FeatureLevelsSetup;
@@ -39,7 +40,8 @@ export class FeatureLevels implements FeatureGate {
     const { recorded } = this.#setup;
     if (recorded() >= level) return undefined;
     const refusal = this.#behind(level);
-    // Queued ahead of the command that needs it, so it is logged first or neither is logged.
+    // The level entry is queued ahead of the command that needs it, so either it is logged first or
+    // neither is logged.
     if (refusal === undefined && this.#recording < level) void this.#record(level);
     return refusal;
   }
@@ -74,7 +76,7 @@ export class FeatureLevels implements FeatureGate {
       await propose(encodeSystemCommand({ kind: "raiseLevel", level }));
       logger.info(`the cluster now uses feature level ${level}`);
     } catch (error) {
-      // The next command that needs the level retries.
+      // The next command that needs this level triggers another attempt.
       if (!isEngineError(error)) throw error;
       logger.info(`feature level ${level} not recorded yet: ${error.message}`);
     } finally {

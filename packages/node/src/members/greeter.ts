@@ -2,7 +2,9 @@ import { peer } from "@d-engine/proto";
 import { CALL_STATUS, type CallChannel, callStatusName, type ReceivedHeaders } from "@d-engine/rpc";
 import type { Greet } from "./introduction.js";
 
-/** A live member responds quickly, and the handshake is retried anyway. */
+/**
+ * A short timeout is enough: a live member responds quickly, and the handshake is retried anyway.
+ */
 const greetTimeoutMs = 1_000;
 
 const greetPath = `/${peer.GreetingService.typeName}/${peer.GreetingService.method.greet.name}`;

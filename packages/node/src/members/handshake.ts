@@ -23,11 +23,16 @@ export interface PeerIdentity extends Partial<Place> {
    * it.
    */
   readonly featureLevel: number;
-  /** The incarnation of the node's data directory. Older versions do not send it. */
+  /**
+   * The incarnation of the node's data directory, which changes on each startup. Older versions do
+   * not send it.
+   */
   readonly start?: DirectoryStart | undefined;
   /** The memory available to the node's store. Older versions do not send it. */
   readonly room?: MemorySize | undefined;
-  /** The node's applied index. Sent only if its applied state records this instance as its own. */
+  /**
+   * The node's applied index. Sent only if its applied state records this instance ID for the node.
+   */
   readonly recordedAt?: LogIndex;
 }
 
@@ -109,7 +114,8 @@ export interface InstanceDirectory {
   /** Returns the index of the entry that removed this directory, if any. */
   removalOf?(id: NodeId, instanceId: string): LogIndex | undefined;
   /**
-   * Whether a member used this data directory before the member was re-added. @defaultValue false
+   * Whether a member used this data directory before it was removed and re-added. @defaultValue
+   * false
    */
   isFormer?(id: NodeId, instanceId: string): boolean;
   /** Returns the instance ID that a node had when it was last removed. @defaultValue none */
@@ -118,8 +124,8 @@ export interface InstanceDirectory {
 
 /**
  * Adds this node's applied index to the headers if its applied state records this instance. A
- * replacement data directory finds its predecessor recorded instead, so it can never make this
- * claim.
+ * replacement data directory finds its predecessor's instance recorded instead, so it never sends
+ * this header.
  */
 export function recordedHeaders(
   own: CallHeaders,
@@ -132,8 +138,8 @@ export function recordedHeaders(
 
 /**
  * Adds the instance ID that the callee had when it was last removed. If that instance is still
- * running, it would otherwise take our calls as proof of membership, and nothing else would notify
- * it, because its responses are ignored.
+ * running, it would otherwise take our calls as proof of membership. Nothing else would notify it
+ * of its removal, because its responses are ignored.
  */
 export function formerHeaders(
   own: CallHeaders,
@@ -164,7 +170,7 @@ export const NO_INSTANCES: InstanceDirectory = {
   instanceOf: () => undefined,
 };
 
-/** The refusal sent to a node that still connects with a removed data directory. */
+/** The refusal message for a removed node that still connects with its old data directory. */
 export function removedReason({ nodeId: id }: Pick<PeerIdentity, "nodeId">, by: LogIndex): string {
   return (
     `node ${id} was removed from the cluster by log entry ${by}: stop it and delete its ` +
@@ -173,7 +179,8 @@ export function removedReason({ nodeId: id }: Pick<PeerIdentity, "nodeId">, by: 
 }
 
 /**
- * The refusal for a process that still runs on a former data directory after its node was re-added.
+ * The refusal message for a process that still runs on a former data directory after its node was
+ * re-added.
  */
 export function formerReason({ nodeId: id }: Pick<PeerIdentity, "nodeId">): string {
   return (
@@ -182,17 +189,25 @@ export function formerReason({ nodeId: id }: Pick<PeerIdentity, "nodeId">): stri
   );
 }
 
-/** Response headers for a removed directory: the sender's identity and the removal index. */
+/**
+ * Response headers for a removed node: the sender's identity and the index of the removal entry.
+ */
 export function removalHeaders(own: CallHeaders, by: LogIndex): CallHeaders {
   return { ...own, [removedByKey]: String(by) };
 }
 
-/** Response headers for a copied or restored directory: the sender and the outdated incarnation. */
+/**
+ * Response headers for a node with a copied or restored directory: the sender's identity and the
+ * outdated incarnation.
+ */
 export function outdatedHeaders(own: CallHeaders, start: DirectoryStart): CallHeaders {
   return { ...own, [outdatedKey]: textOfStart(start) };
 }
 
-/** Whether `peer` reports this incarnation as outdated. Verified the same way as a removal. */
+/**
+ * Whether `peer` reports this node's incarnation as outdated. The report is verified as in
+ * `readRemoval`.
+ */
 export function readOutdated(
   headers: ReceivedHeaders,
   local: PeerIdentity,
@@ -208,7 +223,8 @@ export function readOutdated(
 
 /**
  * Returns the index of the entry that removed `local`, if a refusal from `peer` reports one. The
- * report is trusted only from that member, in the same cluster and with its recorded instance.
+ * report is trusted only if it really comes from that member: same cluster, and the recorded
+ * instance ID.
  */
 export function readRemoval(
   headers: ReceivedHeaders,
@@ -255,7 +271,7 @@ export function refusePeer(
 
 /**
  * A lagging node may still know a re-added member by its old instance ID. Trust the member, which
- * may now be the leader, if it has applied more of the same log.
+ * may now be the leader, if it has applied more of the same log than this node has.
  */
 function knowsBetter({ recordedAt }: Named, { lastApplied }: InstanceDirectory): boolean {
   return recordedAt !== undefined && recordedAt > lastApplied;

@@ -12,10 +12,10 @@ export type StartVerdict =
 type Shown = Pick<PeerIdentity, "nodeId" | "instanceId" | "start">;
 
 /**
- * Tracks the newest incarnation seen of each member's data directory. Each startup increments a
- * count and generates a nonce, so a copied or restored directory presents an incarnation that does
- * not descend from the newest. Such a directory lacks the entries that the member has acknowledged
- * since the copy, and could vote twice.
+ * Tracks the newest known incarnation of each member's data directory. Each startup creates a new
+ * incarnation by incrementing a count and generating a nonce, so a copied or restored directory
+ * presents an incarnation that does not descend from the newest. Such a directory lacks the entries
+ * that the member has acknowledged since the copy, and could vote twice.
  */
 export class IncarnationTracker {
   readonly #records: StartRecords | undefined;
@@ -33,7 +33,10 @@ export class IncarnationTracker {
     return this.#records?.own;
   }
 
-  /** Marks a member's directory as missing acknowledged entries, for all later incarnations too. */
+  /**
+   * Marks a member's directory as missing acknowledged entries. The mark applies to all later
+   * incarnations too.
+   */
   lost(id: NodeId): void {
     const known = this.#records?.of(id);
     if (known !== undefined) this.#lost.add(known.instanceId);
@@ -56,8 +59,8 @@ export class IncarnationTracker {
       return { kind: "outdated", reason };
     }
     const isOther = known?.instanceId === instanceId && known.nonce !== start.nonce;
-    // If the incarnation history is too short to decide, trust it unless a copy is known to exist,
-    // because a supervisor may restart that copy any number of times.
+    // If the incarnation history is too short to decide, trust the incarnation unless a copy of the
+    // directory is known to exist, because a supervisor may restart that copy any number of times.
     if (isOther && !(descendsFrom(start, known) ?? known.hasFork !== true)) {
       // A lower count may just be a delayed message from an earlier process.
       if (start.count >= known.count) this.#records.remember(id, { ...known, hasFork: true });

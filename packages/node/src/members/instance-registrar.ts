@@ -31,9 +31,10 @@ export interface InstanceRegistrarSetup {
 type SeenPeer = Pick<PeerIdentity, "nodeId" | "instanceId">;
 
 /**
- * On the leader, records each member's data directory, including its own. From then on no node with
- * another directory can send messages, vote or be counted under that ID (rule: node-identity). The
- * first connection in either direction triggers the recording.
+ * On the leader, records the instance ID of each member's data directory, including the leader's
+ * own. From then on, no node with another directory can send messages, vote or be counted under
+ * that node ID (rule: node-identity). The first connection in either direction triggers the
+ * recording.
  */
 export class InstanceRegistrar {
   readonly #setup: InstanceRegistrarSetup;
@@ -118,7 +119,7 @@ export class InstanceRegistrar {
       this.#seen.delete(nodeId);
       logger.info(`recorded instance ${instanceId} of node ${nodeId}`);
     } catch (error) {
-      // This or another leader will record it on the next contact.
+      // This leader or a later one will record the instance on the next contact.
       if (!isEngineError(error)) throw error;
       logger.info(`instance of node ${nodeId} not recorded yet: ${(error as EngineError).message}`);
     } finally {

@@ -13,9 +13,9 @@ export interface Removal {
 export const REMOVALS_MAX = 256;
 
 /**
- * Maps each node ID to its data directory, and to the one it had when last removed, so that a
- * removed node can be notified if it returns (rule: node-identity). Also holds the feature level.
- * This is replicated state and depends only on the log.
+ * Maps each node ID to its current data directory, and to the directory it had when it was last
+ * removed, so that a removed node can be notified if it returns (rule: node-identity). Also holds
+ * the feature level. This is replicated state and depends only on the log.
  */
 export class InstanceRegistry {
   #level = 1;
@@ -68,7 +68,7 @@ export class InstanceRegistry {
 
   /**
    * Records a member's instance ID on first contact. The first record for a node ID wins, as two
-   * leaders may propose the same one. A command that was in flight when its node was removed is
+   * leaders may each propose one. A command that was in flight when its node was removed is
    * ignored, even if the ID has been re-added, because it would lock out the replacement directory.
    */
   register(id: NodeId, instanceId: string): void {

@@ -44,9 +44,9 @@ export interface Greeting {
   readonly standing: Standing;
   /** A human-readable objection to the caller, or empty if there is none. */
   readonly reason: string;
-  /** The instance that owns the caller's node ID, or owned it when it was removed. */
+  /** The instance that owns the caller's node ID, or that owned it when the node was removed. */
   readonly knownAs: string | undefined;
-  /** Whether the node ID was added after bootstrap, so that its node must join. */
+  /** Whether the caller's node ID was added after bootstrap, in which case the caller must join. */
   readonly mustJoin: boolean;
   /** The responder's applied index. The response with the highest index is the most reliable. */
   readonly lastApplied: LogIndex;

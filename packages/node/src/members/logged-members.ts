@@ -2,9 +2,10 @@ import type { Entry, LogIndex, NodeId } from "@d-engine/core";
 import { decodeSystemCommand, isSystemCommand } from "../driver/membership/system-command.js";
 
 /**
- * Tracks what the log, committed or not, says during bootstrap: whether a client has written
- * anything, and each member's data directory. After a restart none of these entries may have been
- * applied yet, and no leader can be elected until handshakes have reported this information.
+ * Tracks two facts from the log, committed or not, that bootstrap needs: whether a client has
+ * written anything, and each member's data directory. After a restart, none of these entries may
+ * have been applied yet, and no leader can be elected until handshakes have reported this
+ * information.
  */
 export class LoggedMembers {
   readonly #instances = new Map<NodeId, { readonly instanceId: string; readonly at: LogIndex }>();

@@ -11,8 +11,8 @@ export interface RecordedDirectories extends InstanceDirectory {
 /**
  * Distinguishes a member's data directory from the one it had before it was removed and re-added. A
  * process may still be running on the former directory, cut off from the leader, and would vote and
- * acknowledge entries under the same ID. Like a configuration change, an addition counts as soon as
- * it is appended, because a node that has not applied it yet can still be elected.
+ * acknowledge entries under the same ID. As with any configuration change, an addition takes effect
+ * as soon as it is appended, because a node that has not applied it yet can still be elected.
  */
 export class MemberDirectories implements InstanceDirectory {
   /** Called when a member is re-added, since its connection may be to the former instance. */

@@ -4,7 +4,7 @@ import type { InstanceDirectory, Named } from "./handshake.js";
 
 /** The guard's view of the running node. */
 export interface GuardedNode {
-  /** The members in effect, committed or not. */
+  /** The members of the current configuration, committed or not. */
   members(): readonly { readonly id: NodeId }[];
   /** Whether no other node can change the log, so this node's records cannot be stale. */
   isOnlyMember(): boolean;
@@ -28,12 +28,12 @@ interface OpenStream {
 }
 
 /**
- * Protects the peer services on a node that has users but no cluster secret. The only credential
- * left is the random instance ID that the log records for each member, so every caller must present
- * one.
+ * Protects the peer services on a node that has authentication enabled but no cluster secret. The
+ * only credential left is the random instance ID that the log records for each member, so every
+ * caller must present one.
  *
- * That fully protects a single node, which has no other member to admit. A cluster has two gaps that only a secret
- * closes, and the guard warns about them:
+ * This check fully protects a single node, which has no other member to admit. A multi-node cluster
+ * has two gaps that only a secret closes, and the guard warns about them:
  * - A node without a leader may have missed membership changes. It has to trust a caller that
  *   claims a newer log, or it could never catch up.
  * - A member that was added but has not started yet has no instance ID, so anyone can join as that
@@ -105,7 +105,8 @@ export class MemberGuard {
     const node = this.#node;
     if (node === undefined) return false;
     const leader = node.liveLeader();
-    // The leader may be unrecorded here if we are catching up or it has just removed itself.
+    // This node may have no record of the leader if it is catching up or the leader has just
+    // removed itself.
     if (leader !== undefined) return leader === peer.nodeId && this.#hasStream(peer);
     if (node.isOnlyMember()) return false;
     if ((peer.recordedAt ?? 0) > directory.lastApplied) return true;

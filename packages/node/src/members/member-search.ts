@@ -42,15 +42,16 @@ export interface MemberSearchSetup {
 }
 
 /**
- * How many election timeouts to search for at startup. After that, leader silence triggers further
- * searches.
+ * How many election timeouts the search at startup lasts. After that, silence from the leader
+ * triggers further searches.
  */
 const firstSearchTimeouts = 5;
 
 /**
- * Finds members that have moved by trying the addresses in the settings, which are otherwise
- * ignored after the first startup. All members may have moved at once. As on every connection, a
- * responder is identified by its cluster, node ID and data directory, never by its address.
+ * Finds members whose address has changed by trying the addresses in the settings, which are
+ * otherwise ignored after the first startup. All members may have moved at once. As on every
+ * connection, a responder is identified by its cluster, node ID and data directory, never by its
+ * address.
  */
 export class MemberSearch {
   readonly #setup: MemberSearchSetup;

@@ -3,8 +3,8 @@ import { isSameAddress } from "./member-place.js";
 /** Maximum number of addresses to rotate through for one peer. */
 const addressesMax = 3;
 /**
- * Connection attempts before trying the next address. A starting peer announces itself just before
- * it listens, so one attempt is too few. The number grows while the peer stays down.
+ * Number of connection attempts before trying the next address. A starting peer announces itself
+ * just before it listens, so one attempt is too few. The number grows while the peer stays down.
  */
 const attemptsFirst = 3;
 const attemptsMax = 10;
@@ -42,8 +42,9 @@ export class PeerAddresses {
   }
 
   /**
-   * Handles an address announced by the peer. A repeated announcement has already been tried, so it
-   * counts only if the current address is failing. Returns whether the current address changed.
+   * Handles an address announced by the peer. An address that was announced before has already been
+   * tried, so it is used again only if the current address is failing. Returns whether the current
+   * address changed.
    */
   announced(address: string, isReached: boolean): boolean {
     const isNews = this.#announced === undefined || !isSameAddress(address, this.#announced);

@@ -29,9 +29,9 @@ export type Admission = { readonly peer: PeerIdentity } | Refused;
 
 export interface Refused {
   readonly reason: string;
-  /** Set if the peer is a former member that entry `by` removed. */
+  /** Set if the peer is a former member that was removed by log entry `by`. */
   readonly removed?: { readonly peer: PeerIdentity; readonly by: LogIndex };
-  /** Set if the peer's incarnation is not the newest of its data directory. */
+  /** Set if the peer presents an outdated incarnation of its data directory. */
   readonly outdated?: DirectoryStart;
 }
 
@@ -46,7 +46,7 @@ export interface PeerAdmissionOptions {
   readonly guard?: MemberGuard | undefined;
   /** Called on every connection from or to a member that passes the checks. */
   readonly onContact: (peer: PeerIdentity) => void;
-  /** The known incarnations of the members' data directories. */
+  /** The known incarnations (startups) of each member's data directory. */
   readonly starts?: IncarnationTracker | undefined;
   /** Reconnects to a member. The process that responds at its address is taken to be the member. */
   readonly reconnect?: ((peer: NodeId) => void) | undefined;
@@ -55,18 +55,24 @@ export interface PeerAdmissionOptions {
   /** Called when a calling member reports that entry `by` removed this node's directory. */
   readonly onRemoved?: ((by: LogIndex) => void) | undefined;
   readonly logger: Logger;
-  /** Monotonic clock for rate-limiting refusal logs. @defaultValue the limit is never reset */
+  /**
+   * Monotonic clock for rate-limiting log messages about refused peers. @defaultValue the limit is
+   * never reset
+   */
   readonly nowMs?: (() => number) | undefined;
   /** Counts refused peers. */
   readonly metrics: { peersRefused: number };
 }
 
-/** Maximum number of peers to remember. Without a secret or users, callers can pick any node ID. */
+/**
+ * Maximum number of peers to remember. Without a cluster secret or authentication, callers can
+ * claim any node ID.
+ */
 const peersMax = 1_024;
 
 /**
- * Verifies the peer on each connection and presents this node's identity. Both ends consult it
- * before trusting any message (rule: node-identity).
+ * Verifies the peer on each connection and presents this node's identity. Both ends of a connection
+ * run these checks before trusting any message (rule: node-identity).
  */
 export class PeerAdmission {
   readonly identity: PeerIdentity;
@@ -76,7 +82,7 @@ export class PeerAdmission {
   readonly #refusals: PeerWarnings;
   /** The identity from each peer's last handshake. */
   readonly #peers = new Map<NodeId, PeerIdentity>();
-  /** Cached because every status call reads all of them. */
+  /** Each peer's address and zone, cached because every status call reads all of them. */
   readonly #places = new Map<NodeId, Place | undefined>();
 
   constructor(options: PeerAdmissionOptions) {
@@ -117,7 +123,7 @@ export class PeerAdmission {
     if ("reason" in seen) return seen;
     const { peer } = seen;
     const by = this.#options.directory.removalOf?.(peer.nodeId, peer.instanceId);
-    // A removed node still knows our instance ID, and must not be able to stop us with it.
+    // A removed node still knows our instance ID, and must not be able to use it to stop this node.
     const ownRemoval = by === undefined ? readOwnRemoval(headers, this.identity) : undefined;
     if (ownRemoval !== undefined) this.#options.onRemoved?.(ownRemoval);
     if (by === undefined) return this.#refuseFormer(peer) ?? this.#admitInbound(peer);
@@ -126,8 +132,9 @@ export class PeerAdmission {
 
   /**
    * Checks the peer that responded to a call to `expected`. A removed peer is accepted, so that it
-   * can learn of its removal from the log while a leader still calls it. It is refused once the
-   * node is re-added, because its responses would be mistaken for those of the new instance.
+   * can learn of its removal from the log while a leader still calls it. The removed peer is
+   * refused once its node ID is re-added, because its responses would be mistaken for those of the
+   * new instance.
    */
   admitAnswerer(headers: ReceivedHeaders, expected: NodeId, address: string): Admission {
     const seen = this.#verify(headers, expected, address);
@@ -185,8 +192,8 @@ export class PeerAdmission {
   }
 
   /**
-   * A removed directory passes this check, so that it is refused later with its removal index
-   * instead.
+   * A removed directory passes this check, so that a later check can refuse it and report the index
+   * of its removal.
    */
   #refuseUnrecorded(peer: PeerIdentity): string | undefined {
     const removedBy = this.#options.directory.removalOf?.(peer.nodeId, peer.instanceId);

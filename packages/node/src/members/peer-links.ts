@@ -55,7 +55,7 @@ export class PeerLinks<Way extends PeerLinkLike> {
 
   /**
    * Adopts the configured address of each member that is new or whose configured address changed.
-   * The others keep any address they have announced since, which is newer.
+   * The other members keep any address they have announced since, which is newer.
    */
   setMembers(next: ReadonlyMap<NodeId, string>): void {
     for (const id of this.#members.keys()) if (!next.has(id)) this.#remember(id);

@@ -1,6 +1,9 @@
 import type { CallHeaders, ReceivedHeaders } from "@d-engine/rpc";
 
-/** The part of an identity that a proof covers. A joining node knows only these fields. */
+/**
+ * The identity fields covered by a proof of the cluster secret. A joining node knows only these
+ * fields.
+ */
 export interface Proven {
   readonly nodeId: number;
   readonly instanceId: string;

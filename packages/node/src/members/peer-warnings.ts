@@ -5,9 +5,9 @@ const linesPerWindowMax = 20;
 const windowMs = 60_000;
 
 /**
- * Logs a warning about a peer once, until its text changes or the peer recovers. Remote callers
- * control their node id and part of the text, so both the number of peers remembered and the lines
- * per minute are limited.
+ * Logs a warning about a peer only once, unless its text changes or the peer recovers in between.
+ * Remote callers control their node id and part of the text, so both the number of peers remembered
+ * and the lines per minute are limited.
  */
 export class PeerWarnings {
   readonly #logger: Logger;

@@ -4,7 +4,7 @@ import type { KvStateMachine, MemorySize, RoomLevel } from "@d-engine/kv";
 export interface QuotaSyncSetup {
   readonly self: NodeId;
   readonly store: KvStateMachine;
-  /** The members in effect. */
+  /** The current configuration. */
   readonly configuration: () => MembershipConfiguration;
   /**
    * Returns a member's last announced capacity, or `undefined` if it has not been seen or runs an
@@ -18,8 +18,8 @@ export interface QuotaSyncSetup {
 const checkEveryMs = 500;
 
 /**
- * Keeps the store's quota at what the member with the least memory can hold, since every member
- * must apply what the leader admits. Every member warns when it nears the quota, as any of them may
+ * Sets the store's quota to what the member with the least memory can hold, since every member must
+ * apply what the leader admits. Every member warns when it nears the quota, as any of them may
  * become the next leader.
  */
 export class QuotaSync {

@@ -33,7 +33,7 @@ const votersMin = 3;
  *
  * The wire protocol cannot remove and promote in one change. The silent voter is removed first: it
  * contributes nothing to a majority, so fault tolerance between the two changes is the same as
- * before. Promoting first would need one more responsive voter in between.
+ * before. Promoting first would temporarily require one more responsive voter.
  */
 export class SilentVoters {
   readonly #setup: SilentVotersSetup;

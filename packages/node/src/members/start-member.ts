@@ -78,7 +78,7 @@ export interface Member<Result, Way extends PeerWay> {
 
 /**
  * Starts a cluster member: a node whose state machine also records the members' identities, and
- * which trusts only those members (rule: node-identity).
+ * which trusts only those recorded members (rule: node-identity).
  */
 export async function startMember<Result, Way extends PeerWay>(
   setup: MemberSetup<Result, Way>,
@@ -189,7 +189,7 @@ function startGuard<Result>(
     members: () => driver.recordedMembers,
     isOnlyMember: () => driver.isOnlyMember && driver.recordedMembers.length === 1,
     liveLeader: () => {
-      // A learner never forgets its leader, so check for silence too.
+      // A learner never forgets its leader, so also check how long the leader has been silent.
       const isLive = driver.leads || driver.silence.leaderMs < electionTimeoutMs;
       return isLive ? driver.leader.current?.leaderId : undefined;
     },
@@ -231,12 +231,13 @@ function replaceSilentVoters<Result, Way extends PeerWay>(
     logger,
   });
   driver.ticks.subscribe(() => {
-    // Wait for bootstrap to finish. An unrecorded initial member could not rejoin on its own.
+    // Wait for bootstrap to finish before replacing voters. An initial member whose directory is
+    // not recorded could not rejoin on its own.
     if (founding?.takesCommands !== false) voters.tick();
   });
 }
 
-/** Starts recording member addresses, and logs if this node has moved. */
+/** Starts recording member addresses, and logs a message if this node's address has changed. */
 function recordAddresses<Result, Way extends PeerWay>(
   { place, clock, logger = silentLogger }: MemberSetup<Result, Way>,
   {

@@ -4,7 +4,9 @@ import type { FailureDetector } from "./failure-detector.js";
 
 export interface SuccessionSetup {
   readonly self: NodeId;
-  /** Milliseconds of silence after which a lost directory may be replaced. 0 disables this. */
+  /**
+   * Milliseconds of silence after which a lost directory may be replaced. 0 disables replacement.
+   */
   readonly afterMs: number;
   /** A running member responds within this time. */
   readonly electionTimeoutMs: number;

@@ -53,7 +53,8 @@ export function systemRecords(registry: InstanceRegistry): readonly SnapshotReco
     key: keyOf(kinds.removal, id),
     value: recordValue(instanceId, index),
   }));
-  // Safe to write, since a cluster has address records only if all its members can read them.
+  // Address records are safe to write, since a cluster has them only if all its members can read
+  // them.
   const places = registry.places.map(([id, place]) => ({
     key: keyOf(kinds.place, id),
     value: placeValue(place),

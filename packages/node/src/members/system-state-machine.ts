@@ -99,8 +99,8 @@ export class SystemStateMachine<Result> implements StateMachine<Result> {
   }
 
   validate(command: Uint8Array): void {
-    // The inner state machine might skip the unknown field and accept a client operation after it,
-    // while `apply` would execute the same bytes as a system command.
+    // Otherwise the inner state machine might skip the unknown field and accept a client operation
+    // after it, while `apply` would execute the same bytes as a system command.
     if (isSystemCommand(command)) {
       throw new EngineError(
         "INVALID_REQUEST",

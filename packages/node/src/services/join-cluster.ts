@@ -24,8 +24,8 @@ export interface InstanceRecords {
   /** Returns the index of the entry that removed this instance from the cluster, if any. */
   removalOf(id: NodeId, instanceId: string): LogIndex | undefined;
   /**
-   * Returns any error that blocks replacing a lost directory. If omitted, replacement is always
-   * blocked.
+   * Returns the error that blocks replacing a lost directory, if any. If this method is omitted,
+   * replacement is always blocked.
    */
   objectionTo?(id: NodeId, status: LocalNodeStatus): EngineError | undefined;
   record(id: NodeId, instanceId: string): Promise<void>;
@@ -33,7 +33,7 @@ export interface InstanceRecords {
   isAt?(id: NodeId, address: string): void;
 }
 
-/** Records nothing. For tests that do not depend on instance ids. */
+/** An `InstanceRecords` that records nothing, for tests that do not depend on instance ids. */
 export const NO_RECORDS: InstanceRecords = {
   instanceOf: () => undefined,
   removalOf: () => undefined,
@@ -53,8 +53,8 @@ interface Joiner {
 }
 
 /**
- * Adds a learner, on the leader only. The request is idempotent for the same instance, id and
- * address, so a joiner can retry after a lost response.
+ * Adds the joining node as a learner. Only the leader serves this call. The request is idempotent
+ * for the same instance, id and address, so a joiner can retry after a lost response.
  */
 export function joinCluster(
   node: LocalNode,
@@ -129,7 +129,7 @@ const silentMs = 2_000;
 
 /**
  * Removes the member whose outdated directory the joiner replaces, which voids that member's votes
- * and acknowledgments. Resolves to whether the joiner is that member.
+ * and acknowledgments. Resolves to whether the joiner is returning in place of that member.
  *
  * @throws EngineError `CLUSTER_UNAVAILABLE` if the member is still responding
  */
@@ -145,7 +145,7 @@ async function removeOutdated(
   if (peer !== undefined && peer.silentMs < silentMs) {
     throw new EngineError(
       "CLUSTER_UNAVAILABLE",
-      `two nodes claim to be node ${id}: one runs, and another has a copy of its data directory; stop one of them`,
+      `two nodes claim to be node ${id}: one is running, and another has a copy of its data directory; stop one of them`,
     );
   }
   await node.membership.change({ kind: "removeNode", nodeId: id }, options);
@@ -192,8 +192,8 @@ function checkReplacement(
 
 /**
  * Removes the member whose lost directory the joiner replaces. Resolves to whether the joiner is
- * that member. The joiner has passed a dry run, so if the member is already gone, an earlier
- * attempt removed it.
+ * returning in place of that member. The joiner has passed a dry run, so if the member is already
+ * gone, an earlier attempt removed it.
  */
 async function removeLost(
   node: LocalNode,

@@ -18,8 +18,8 @@ import { decodeRequest } from "../streams/decode-request.js";
 import type { ServeUnary } from "../streams/served-call.js";
 
 /**
- * Changes the membership, on the leader only. A rejected change returns a response with the reason.
- * A change with an unknown outcome fails with a status, like a write.
+ * Changes the membership. Only the leader serves this call. A rejected change returns a response
+ * with the reason. A change with an unknown outcome fails with a gRPC status, like a write.
  */
 export function updateClusterConf(node: LocalNode, admin: AdminNode): ServeUnary {
   return async (bytes, { caller, signal, timeoutMs }) => {

@@ -7,7 +7,8 @@ import { afterRequest, sendBounded } from "../streams/one-request.js";
 import type { ServeStream } from "../streams/served-call.js";
 
 /**
- * Streams the committed membership, in any role: first the current one, then each change in order.
+ * Streams the committed membership from a node in any role: first the current membership, then each
+ * change in order.
  */
 export function watchMembership({ membership, auth }: LocalNode): ServeStream {
   return afterRequest((bytes, call) => {

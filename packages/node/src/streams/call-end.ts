@@ -34,10 +34,13 @@ export function endOf(error: unknown, ownCodes = false): ServedEnd {
   return { code, details: detailsOf(error), trailers: trailersOf(error, ownCodes) };
 }
 
-/** Errors may quote a request, and clients drop a response whose trailers exceed 8 KiB. */
+/**
+ * Maximum length of an error message. Errors may quote a request, and clients drop a response whose
+ * trailers exceed 8 KiB.
+ */
 const detailsLengthMax = 800;
 
-/** Truncates the middle of a long message, which keeps the advice at its end. */
+/** Cuts out the middle of a long message, so that the advice at its end is kept. */
 function detailsOf({ message }: Error): string {
   if (message.length <= detailsLengthMax) return message;
   const half = detailsLengthMax / 2;

@@ -8,7 +8,7 @@ type Node = Pick<LocalNode, "auth" | "read" | "status">;
 
 /**
  * Requests up to this size go straight to their handler, which checks the caller itself. They
- * decode in microseconds, and the error depends on their contents: etcd reports a missing key
+ * decode in microseconds, and the right error depends on their contents: etcd reports a missing key
  * before a missing user, and an eventual read is rejected without contacting the leader.
  */
 export const UNCHECKED_BYTES_MAX = 1_024;

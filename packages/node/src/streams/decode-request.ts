@@ -18,7 +18,7 @@ export interface ListLimit {
   readonly refusal?: () => Error;
 }
 
-/** Enough for member ids, URLs and watch filters. */
+/** A list limit that is large enough for member ids, URLs and watch filters. */
 const shortLists: ListLimit = { itemsMax: 1_024 };
 
 /** Validates a request with `checkRequest`, then decodes it. */
@@ -36,8 +36,8 @@ export function decodeRequest<Desc extends DescMessage>(
 }
 
 /**
- * Like `decodeRequest`, for a long-lived request such as a watch. Decoded keys are views into
- * `bytes`, so a request padded with other fields could otherwise retain megabytes.
+ * Like `decodeRequest`, but for a long-lived request such as a watch. Decoded keys would otherwise
+ * be views into `bytes`, so a request padded with other fields could retain megabytes.
  */
 export function decodeLastingRequest<Desc extends DescMessage>(
   schema: Desc,

@@ -1,6 +1,6 @@
 import type { ServedRequest } from "./served-call.js";
 
-/** A plain HTTP/1.1 or HTTP/2 request. Its response is either sent whole or streamed. */
+/** A non-gRPC request over HTTP/1.1 or HTTP/2. Its response is either sent whole or streamed. */
 export interface HttpCall extends Omit<ServedRequest, "greet"> {
   readonly method: string;
   /** Identifies the connection. */
@@ -27,5 +27,5 @@ export interface HttpCall extends Omit<ServedRequest, "greet"> {
   drop(): void;
 }
 
-/** Serves plain HTTP. An exception closes the connection. */
+/** Serves non-gRPC HTTP requests. An exception closes the connection. */
 export type ServeHttp = (call: HttpCall) => void;

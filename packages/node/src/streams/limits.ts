@@ -8,7 +8,7 @@ export interface StreamLimits {
   readonly answerBytesMax: number;
   /** Maximum number of keys in one read. */
   readonly readKeysMax: number;
-  /** Maximum number of open health and membership streams. More get `RATE_LIMITED`. */
+  /** Maximum number of open health and membership streams. Further streams get `RATE_LIMITED`. */
   readonly streamsMax: number;
   /** Maximum number of open operation streams (sessions). More are rejected with `RATE_LIMITED`. */
   readonly sessionsMax: number;
@@ -16,11 +16,15 @@ export interface StreamLimits {
   readonly sessionOperationsMax: number;
   /** Maximum size of the pending operations per operation stream. Exceeding it ends the stream. */
   readonly sessionBytesMax: number;
-  /** Unsent response bytes at which the node stops reading from an operation stream. */
+  /** The node stops reading from an operation stream once this many response bytes are unsent. */
   readonly sessionUnsentBytesMax: number;
-  /** Unread response bytes at which the node defers further reads on an operation stream. */
+  /**
+   * The node defers further reads on an operation stream once this many response bytes are unread.
+   */
   readonly sessionAnswerBytesMax: number;
-  /** Maximum unread response bytes across all callers. Above it, stalled calls are ended. */
+  /**
+   * Maximum unread response bytes across all callers. Above this limit, stalled calls are ended.
+   */
   readonly unreadBytesMax: number;
   /** Maximum number of concurrent scans per operation stream. More are queued. */
   readonly sessionScansMax: number;
@@ -28,7 +32,10 @@ export interface StreamLimits {
   readonly watchStreamsMax: number;
   /** Maximum number of watches per connection, across all its streams. */
   readonly watchesPerConnectionMax: number;
-  /** Unsent bytes at which a watch stream pauses and leaves events in its watches' buffers. */
+  /**
+   * Once this many bytes are unsent, a watch stream pauses and leaves events in its watches'
+   * buffers.
+   */
   readonly watchUnsentBytesMax: number;
 }
 

@@ -35,8 +35,8 @@ export function afterRequest(
 const unsentMessagesMax = 64;
 
 /**
- * Returns a function that sends state updates. It throws `RATE_LIMITED` if the reader falls behind,
- * which loses nothing, because a new stream starts with the current state.
+ * Returns a function that sends state updates. That function throws `RATE_LIMITED` if the reader
+ * falls behind. Nothing is lost, because a new stream starts with the current state.
  */
 export function sendBounded(call: ServedCall): (message: Uint8Array) => void {
   let unsent = 0;

@@ -9,7 +9,7 @@ import type {
 
 export interface OpenCallsLimit {
   readonly max: number;
-  /** Plural name of the calls for the error message, such as "watch streams". */
+  /** A plural noun that names these calls in the error message, such as "watch streams". */
   readonly what: string;
   /** Name of the setting that configures `max`. */
   readonly setting: string;
@@ -47,8 +47,8 @@ export class OpenCalls {
   }
 
   /**
-   * Wraps a unary handler that may wait a long time. The call's signal also aborts on shutdown,
-   * with the error to return as its reason.
+   * Wraps a unary handler that may wait a long time. The call's signal also aborts on shutdown, and
+   * the abort reason is the error to return.
    */
   countedWaits(serve: ServeUnary): ServeUnary {
     return async (request, call) => {
@@ -65,8 +65,8 @@ export class OpenCalls {
   }
 
   /**
-   * Rejects new calls and drains the streams that support it. The others end with UNAVAILABLE, so
-   * that their clients reconnect.
+   * Rejects new calls and drains the streams that support draining. Other streams end with
+   * UNAVAILABLE, so that their clients reconnect.
    */
   close(): void {
     this.#closed = true;

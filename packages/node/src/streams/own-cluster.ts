@@ -3,8 +3,8 @@ import { type ServedRequest, type ServedService, StatusError } from "./served-ca
 
 /**
  * Wraps a service so that calls addressed to a different cluster are rejected before they have any
- * effect. An address may lead to a node of another cluster, whose data a write must not change.
- * Calls that specify no cluster are allowed.
+ * effect. A client's address may point to a node of another cluster, and its writes must not change
+ * that cluster's data. Calls that specify no cluster are allowed.
  */
 export function ofCluster(clusterId: string, served: ServedService): ServedService {
   const { unary = {}, streams = {} } = served;

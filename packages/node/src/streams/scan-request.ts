@@ -56,8 +56,8 @@ class RequestScan {
     const { name } = field;
     const isList = field.fieldKind === "list";
     if ((tag & 7) !== wireTypeOf(field)) {
-      // The generated decoder ignores wire types, so it could otherwise parse fields that we did
-      // not count.
+      // Reject a wrong wire type. The generated decoder ignores wire types, so it could otherwise
+      // parse fields that we did not count.
       if (isList && (tag & 7) === WireType.LengthDelimited) return this.#packed(name);
       reader.fail(name, `unexpected wire type ${tag & 7}`);
     }

@@ -19,7 +19,7 @@ export interface ServedRequest {
 export interface UnaryRequest extends ServedRequest {
   /** Aborts when the caller cancels or disconnects, or when its deadline passes. */
   readonly signal: AbortSignal;
-  /** A cheap alternative to `signal`, which takes as long to create as a read takes to serve. */
+  /** A cheap alternative to `signal`. Creating an `AbortSignal` takes as long as serving a read. */
   readonly cancellation?: CancelSignal;
   /** Time left until the caller's deadline, or `undefined` if there is none. */
   readonly timeoutMs: number | undefined;

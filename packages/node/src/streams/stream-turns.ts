@@ -1,7 +1,7 @@
 import type { Clock } from "@d-engine/core";
 import { Fifo } from "../driver/fifo.js";
 
-/** About 10 ms of work, at one microsecond per step. */
+/** Maximum steps per slice: about 10 ms of work, at one microsecond per step. */
 const stepsMax = 10_000;
 /** Size of the first slice, which may delay the response to the write that triggered it. */
 const firstStepsMax = 200;
@@ -11,9 +11,8 @@ export type StreamWork = (stepsMax: number) => number;
 
 /**
  * Runs the work that one change causes on many streams, in slices that yield to the event loop. The
- * first slice is small and runs in a microtask, and each later one doubles in size. So a small
- * number of watches is notified immediately, while a large number does not delay the response to
- * the write.
+ * first slice is small and runs in a microtask, and each later one doubles in size. So a few
+ * watches are notified immediately, while many watches do not delay the response to the write.
  */
 export class StreamTurns {
   readonly #clock: Pick<Clock, "defer">;

@@ -21,9 +21,10 @@ const stalledMsMin = 1_000;
 const sweepIntervalMs = 100;
 
 /**
- * Tracks the responses that a node's callers have not read yet. Above the limit, it ends the calls
- * that have been stalled longest, so that stuck callers cannot take memory from active ones. It
- * also defers further reads for callers that already have unread responses.
+ * Tracks the responses that a node's callers have not read yet. When their total size exceeds
+ * `bytesMax`, it ends the calls that have been stalled longest, so that stuck callers cannot take
+ * memory from active ones. It also defers further reads for callers that already have unread
+ * responses.
  */
 export class UnreadAnswers {
   readonly #setup: UnreadAnswersSetup;
@@ -44,7 +45,10 @@ export class UnreadAnswers {
     return this.#endedCalls;
   }
 
-  /** Whether callers with unread responses may get more. Ends stalled calls if necessary. */
+  /**
+   * Whether callers with unread responses may receive further responses. Ends stalled calls if
+   * necessary.
+   */
   get hasRoom(): boolean {
     if (this.#bytes >= this.#setup.bytesMax) this.#evictStalled();
     return this.#bytes < this.#setup.bytesMax;

@@ -17,8 +17,8 @@ export interface UserAccounts {
     options: DeadlineOptions,
   ): Promise<string>;
   /**
-   * Applies a change, on the leader only. `password` is used by changes that set one, where an
-   * empty string means no password.
+   * Applies a change. Only the leader can do this. `password` is used by changes that set a
+   * password; an empty string means no password.
    *
    * @throws EngineError the same errors as `NodeAuth.change`
    */

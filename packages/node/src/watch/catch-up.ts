@@ -12,21 +12,24 @@ export interface CatchUpSetup {
   readonly sliceEvents: number;
   readonly unread: UnreadEvents;
   readonly wake: (watch: HubWatch) => void;
-  /** Called when a watch has received the whole history, so that the hub can make it live. */
+  /**
+   * Called when a watch has received the whole history, so that the hub can switch it to live
+   * events.
+   */
   readonly caughtUp: (watch: HubWatch) => void;
   /** Called when the next revision that a watch needs has been compacted. */
   readonly compacted: (watch: HubWatch) => void;
 }
 
 /**
- * Replays the history to lagging watches, one slice per event-loop iteration. Each pass serves all
- * watches whose position it covers, so thousands of reconnecting watches cost about as much as the
- * one furthest behind.
+ * Replays the history to lagging watches, one slice per event-loop iteration. Each pass over the
+ * history serves every watch whose position it covers, so thousands of reconnecting watches cost
+ * about as much as the one furthest behind.
  *
  * Passes start alternately at the watch furthest behind and the one furthest ahead, so that a watch
  * that has almost caught up does not wait for a long replay.
  *
- * A watch whose buffer is half full is parked until its reader drains it.
+ * A watch whose buffer is half full is parked (paused) until its reader drains the buffer.
  */
 export class CatchUp {
   slices = 0;

@@ -49,8 +49,8 @@ export class HubWatch implements LocalWatch {
   readonly #form: EventForm;
   #takenEvents = 0;
   /**
-   * The pending progress message. `asked` is always sent; `news` is sent only if the revision
-   * advanced.
+   * The kind of progress message that is pending. `asked` is always sent; `news` is sent only if
+   * the revision advanced.
    */
   #progressDue: "asked" | "news" | undefined;
   #waiting: Waiting | undefined;
@@ -213,7 +213,7 @@ export class HubWatch implements LocalWatch {
 }
 
 /**
- * Number of a large revision's events to process per event-loop iteration, which takes 1 to 2 ms.
+ * Number of events from a large revision to process per event-loop iteration (1 to 2 ms of work).
  */
 const settledEvents = 4_000;
 

@@ -1,7 +1,7 @@
 /**
  * A counting Bloom filter with one hash, which rules out most keys that are not in a set. It hashes
- * a key's length and suffix, where similar keys tend to differ. This avoids a map lookup on every
- * change to the store, which causes several cache misses with ten thousand keys.
+ * a key's length and suffix, where similar keys tend to differ. The filter saves a map lookup on
+ * every change to the store; with ten thousand keys, each lookup causes several cache misses.
  */
 export class KeyPresence {
   readonly #cells = new Uint8Array(cells);
@@ -34,7 +34,7 @@ function cellOf(key: string): number {
   return (hash ^ (hash >>> 16)) & (cells - 1);
 }
 
-/** A power of two. With ten thousand keys, six in seven cells are empty. */
+/** The number of cells, a power of two. With ten thousand keys, six in seven cells are empty. */
 const cells = 65_536;
 const full = 255;
 const tail = 8;

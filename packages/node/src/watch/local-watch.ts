@@ -12,8 +12,8 @@ export interface WatchSpec extends KeySpan {
   /** Whether to send progress notifications while there are no events. */
   readonly progress?: boolean;
   /**
-   * Whether the watch ends with `CLUSTER_UNAVAILABLE` after a long time without a leader. For
-   * readers that can switch to another node.
+   * Whether the watch ends with `CLUSTER_UNAVAILABLE` after a long time without a leader. Set it
+   * for readers that can switch to another node.
    */
   readonly needsLeader?: boolean;
 }
@@ -30,8 +30,8 @@ export type WatchMessage =
 
 /**
  * A watch on this node's applied state. It delivers every event exactly once, in order and in whole
- * revisions, or else ends with `WATCH_BUFFER_OVERFLOW` or `COMPACTED`. It also ends with `CLOSED`,
- * the node's failure, or its signal's abort reason.
+ * revisions, or else ends with `WATCH_BUFFER_OVERFLOW` or `COMPACTED`. It can also end with
+ * `CLOSED`, the node's failure, or its signal's abort reason.
  *
  * Read it with `for await`, or with `onReadable` and `take`. Leaving the loop closes the watch.
  */

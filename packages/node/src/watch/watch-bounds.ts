@@ -3,7 +3,7 @@ export interface WatchBounds {
   /** Maximum number of open watches. More are rejected with `RATE_LIMITED`. */
   readonly watchesMax: number;
   /**
-   * Maximum number of unread events per watch. Above it, the watch ends with
+   * Maximum number of unread events per watch. Above this limit, the watch ends with
    * `WATCH_BUFFER_OVERFLOW`. A single revision of any size always fits, so that a resumed watch can
    * get past it.
    */

@@ -15,7 +15,7 @@ import type { WatchSource } from "./watch-source.js";
 import { watchSpanOf } from "./watch-span.js";
 
 export interface HubWatchOptions {
-  /** Aborting ends the watch with the signal's reason. */
+  /** Aborting this signal ends the watch with the signal's reason. */
   readonly signal?: CancelSignal | undefined;
   /** Throws if the watch is not permitted. Called again whenever permissions may have changed. */
   readonly check?: () => void;
@@ -27,8 +27,8 @@ export interface WatchHubSetup {
   readonly options: WatchBounds;
   readonly keyBytesMax: number;
   /**
-   * Maximum size of the unread events across all watches, counting shared events once. Above it,
-   * the watches furthest behind are ended.
+   * Maximum size of the unread events across all watches, counting shared events once. Above this
+   * limit, the watches furthest behind are ended.
    * @defaultValue 268435456
    */
   readonly unreadBytesMax?: number;
@@ -52,11 +52,11 @@ export interface WatchMetrics {
 }
 
 /**
- * Manages all watches of a node, in any role. An applied revision goes straight into the buffers of
+ * Manages all watches of a node in any role. An applied revision goes straight into the buffers of
  * matching live watches, as one list shared by watches on the same keys, and readers are notified
- * later. A revision therefore costs O(events + watches). A watch on a past revision first replays
- * the history in slices. It goes live in the same event-loop iteration as its last slice, so that
- * no event is missed or repeated.
+ * later. A revision therefore costs O(events + watches). A watch that starts at a past revision
+ * first replays the history in slices. It switches to live events in the same event-loop iteration
+ * as its last slice, so that no event is missed or repeated.
  *
  * Invariant: outside `onEvents`, every live watch has received all events up to `revision`.
  */
@@ -254,8 +254,8 @@ export class WatchHub implements WatchOwner {
   }
 
   /**
-   * Ends the watches furthest behind. No watch is ended because of the latest revision, whatever
-   * its size.
+   * Ends the watches furthest behind. The latest revision alone never causes a watch to be ended,
+   * however large it is.
    */
   #evictSlowest(): void {
     const behind = [...this.#watches]
@@ -277,9 +277,9 @@ export class WatchHub implements WatchOwner {
   }
 
   /**
-   * Sends progress to idle watches, which would otherwise try to resume on another node from a
-   * compacted revision. Watches positioned in the newer half of the history can wait until the next
-   * compaction.
+   * Sends progress notifications to idle watches, which would otherwise try to resume on another
+   * node from a compacted revision. Watches positioned in the newer half of the history can wait
+   * until the next compaction.
    */
   #onCompacted(): void {
     const middle = (this.#setup.source.oldestEventRevision + this.#revision) / 2;
@@ -306,7 +306,7 @@ export class WatchHub implements WatchOwner {
   #caughtUp(watch: HubWatch): void {
     if (watch.phase.kind !== "reading") return;
     const { next } = watch.phase;
-    // Do not go live with a half-full buffer, which the next burst would overflow.
+    // Do not switch to live events with a half-full buffer, which the next burst would overflow.
     watch.phase = { kind: watch.isHalfFull ? "parked" : "live", next };
     if (watch.phase.kind === "live") this.#live.add(watch);
   }

@@ -58,8 +58,9 @@ export class WatchIndex<T extends { readonly span: WatchSpan }> {
 
   /**
    * Calls `visit` with each watch that may match the revision, and its events. Watches on the same
-   * span share those events. Above `sliceEvents` events, filtering is deferred, so a visited watch
-   * may turn out to match none. The index must not change during the call.
+   * span share those events. If the revision has more than `sliceEvents` events, filtering is
+   * deferred, so a visited watch may turn out to match none. The index must not change during the
+   * call.
    */
   dispatch(source: RevisionSource, sliceEvents: number, visit: WatchVisitor<T>): void {
     if (source.length === 1) this.#dispatchOne(source, visit);

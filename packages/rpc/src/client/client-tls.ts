@@ -41,8 +41,8 @@ export interface TlsSource {
 }
 
 /**
- * Returns `undefined` for plaintext. A function's first result is validated immediately, and later
- * results on each new connection.
+ * Builds a `TlsSource`, or returns `undefined` for plaintext. If the settings are a function, its
+ * first result is validated immediately, and later results on each new connection.
  *
  * @throws EngineError `INVALID_REQUEST` for malformed or inconsistent settings
  * @internal

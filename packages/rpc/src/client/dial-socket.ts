@@ -54,7 +54,10 @@ function dialPlain(place: NetConnectOpts): DialedSocket {
   return { socket, plain: socket, readyEvent: "connect" };
 }
 
-/** Uses `dns.promises.lookup`, like the gRPC library, since programs patch it to redirect names. */
+/**
+ * Uses `dns.promises.lookup`, as the gRPC library does, since some programs patch it to redirect
+ * host names.
+ */
 const lookup: LookupFunction = (name, options, done) => {
   dns.promises.lookup(name, options).then(
     (found) => {

@@ -54,7 +54,8 @@ export class Http2Channel implements NodeChannel {
         return { address: this.#resolvedAddress, tls: this.#tls };
       },
       answerBytesMax: options.answerBytesMax,
-      // No limit: a revision's events cannot be split, so a watch could never get past a large one.
+      // No limit: a revision's events cannot be split, so with a limit, a watch could never get
+      // past a large revision.
       streamedBytesMax: -1,
       attemptMs,
       attemptMaxMs,

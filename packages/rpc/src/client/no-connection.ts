@@ -3,7 +3,8 @@ export interface MissingConnection {
   /** True if an attempt has failed, false if one is still pending. */
   readonly hasFailed: boolean;
   /**
-   * True if the peer accepted a TCP connection. Refers to the pending attempt if none has failed.
+   * True if the peer accepted a TCP connection. Refers to the pending attempt if no attempt has
+   * failed.
    */
   readonly wasTaken: boolean;
   /** The gRPC status message of the call that could not connect. */

@@ -147,7 +147,8 @@ export class OutgoingCall implements StreamListener {
       this.#start.greeted?.(headers);
       return;
     }
-    // These are either trailers or a non-gRPC response, whose body (often HTML) we cancel.
+    // These headers are either trailers or the start of a non-gRPC response, whose body (often
+    // HTML) we cancel.
     this.#finish(endOfHeaders(headers), isLast ? undefined : H2_CODE.cancel);
   }
 

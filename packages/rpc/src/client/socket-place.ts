@@ -4,7 +4,7 @@ const scheme = "unix:";
 
 /**
  * Resolves a `unix:PATH` endpoint. In directories that cannot hold a socket, PATH is a regular file
- * that contains the real socket path, and each new listener rewrites it. @internal
+ * that contains the real socket path, and each new listener rewrites it.
  * @internal
  */
 export function socketPlace(endpoint: string): string {

@@ -17,7 +17,7 @@ const hints: readonly (readonly [RegExp, string])[] = [
 
 /**
  * Extracts the reason from the details of a call that failed to connect. Returns an empty string if
- * there is none. @internal
+ * there is none.
  * @internal
  */
 export function connectFailure(details: string): string {

@@ -1,4 +1,7 @@
-/** A server that keeps triggering the same bug must not flood stderr. */
+/**
+ * Minimum interval between warnings, so that a server that keeps triggering the same bug cannot
+ * flood stderr.
+ */
 const warnEveryMs = 10_000;
 let count = 0;
 let warnedMs = Number.NEGATIVE_INFINITY;

@@ -14,7 +14,10 @@ export const ACCEPTED_ENCODINGS: readonly string[] = ["identity", ...DECOMPRESSO
 /** Starts one decompression, and calls `done` when it finishes or is skipped. */
 type Job = (done: () => void) => void;
 
-/** The thread pool has four threads. The log needs one of them, and password checks another. */
+/**
+ * Maximum concurrent decompressions. The thread pool has four threads; the log needs one, and
+ * password checks another.
+ */
 const runningMax = 2;
 /** Each stream queues at most one job, so the connection and call limits bound these queues. */
 const queues = new Map<object, Job[]>();

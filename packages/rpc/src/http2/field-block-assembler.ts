@@ -9,7 +9,10 @@ export interface FieldBlock {
   readonly isLast: boolean;
 }
 
-/** Headroom for a block that is larger than its decoded headers. Most blocks are smaller. */
+/**
+ * Headroom for an encoded field block that is larger than its decoded headers. Most blocks are
+ * smaller.
+ */
 const overheadBytes = 4_096;
 const framesMax = 64;
 

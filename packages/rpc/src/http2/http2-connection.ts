@@ -39,8 +39,8 @@ export interface ConnectionSides<Headers extends HeaderList> {
 }
 
 /**
- * Stream data is throttled well below this, so a larger backlog means that the peer is not reading
- * our control frames.
+ * Maximum unsent backlog. Stream data is throttled well below this, so a larger backlog means that
+ * the peer is not reading our control frames.
  */
 const controlBacklogBytesMax = 2 * 1024 * 1024;
 /** How long the peer has to close its side after we half-close. */
@@ -112,8 +112,8 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
   }
 
   /**
-   * Runs `work` on behalf of this connection. An exception closes the connection and never reaches the process.
-   * Every callback that acts on the peer's bytes must go through here.
+   * Runs `work` on behalf of this connection. An exception closes the connection instead of
+   * crashing the process. Every callback that acts on the peer's bytes must go through here.
    */
   guard(work: () => void): void {
     try {
@@ -387,8 +387,8 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
   #ping(payload: Buffer, flags: number): void {
     if ((flags & FLAG.ack) !== 0) return;
     this.pings += 1;
-    // Go's client pings after every response to size its windows. An immediate ACK would cost a
-    // write per call.
+    // Go's gRPC client pings after every response to size its flow-control windows. An immediate
+    // ACK would cost a write per call.
     const followsData = this.sending.frames !== this.#framesAtPing;
     this.#framesAtPing = this.sending.frames;
     if (followsData) this.writer.frameAlong(FRAME.ping, FLAG.ack, 0, payload);

@@ -46,7 +46,7 @@ export interface StreamOwner {
   sentAll(stream: Http2Stream): void;
   /** Called once the stream is closed. */
   over(stream: Http2Stream): void;
-  /** Runs `work`; an exception closes the connection instead of reaching the process. */
+  /** Runs `work`; an exception closes the connection instead of crashing the process. */
   guard?(work: () => void): void;
 }
 
@@ -136,7 +136,7 @@ export class Http2Stream {
     this.#enqueue([prefix, ...pieces], taken);
   }
 
-  /** Like `send`, but for part of a plain HTTP body, without the gRPC message prefix. */
+  /** Like `send`, but for part of a non-gRPC HTTP body, without the gRPC message prefix. */
   sendBody(part: Uint8Array, taken?: () => void, isLast = false): void {
     if (this.isOver || this.#isEnding) return;
     this.#isEnding = isLast;

@@ -28,7 +28,7 @@ export interface MessageSource {
   guard(work: () => void): void;
 }
 
-/** Larger messages always get their own buffer, even after `lend`. */
+/** Messages larger than this always get their own buffer, even after `lend`. */
 const lentBytesMax = 256 * 1024;
 /** The reader yields to the event loop after this many backlogged messages. */
 const sliceMessages = 256;
@@ -36,8 +36,9 @@ const prefix = Buffer.alloc(MESSAGE_PREFIX_BYTES);
 const detached: MessageSource = { owner: {}, read: () => undefined, guard: (work) => work() };
 
 /**
- * Splits the body of a gRPC call into messages, and decompresses them one at a time. While it is paused or
- * decompressing, it keeps the raw bytes and gives no flow-control credit, so the peer stops after one window.
+ * Splits the body of a gRPC call into messages, and decompresses them one at a time. While it is
+ * paused or decompressing, it keeps the raw bytes and returns no flow-control credit, so the peer
+ * stops after sending one window of data.
  * @internal
  */
 export class MessageReader {
@@ -248,7 +249,10 @@ export class MessageReader {
   }
 }
 
-/** Worded like the gRPC library's error, from which clients conclude that the call had no effect. */
+/**
+ * Matches the wording of the gRPC library's error, from which clients conclude that the call had no
+ * effect.
+ */
 function tooLarge(size: string, bytesMax: number): string {
   return `Received message larger than max (${size} vs ${bytesMax})`;
 }

@@ -153,7 +153,10 @@ export class ConnectionMonitor {
     );
   }
 
-  /** Counts pings only while no DATA is being sent. Active clients ping to measure the link. */
+  /**
+   * Counts pings only while no DATA is being sent, because active clients ping to measure bandwidth
+   * and latency.
+   */
   #idlePings(connection: ServerConnection, seen: MonitorState, nowMs: number): number {
     if (nowMs - seen.pingsSinceMs >= pingWindowMs) {
       seen.pingsSinceMs = nowMs;

@@ -50,9 +50,12 @@ const repeated: ReadonlySet<string> = new Set([
   "grpc-message: OK",
 ]);
 const empty = Buffer.alloc(0);
-/** Smaller reads do not indicate a large message. */
+/** Socket reads smaller than this do not indicate a large message. */
 const largeReadBytes = 1_024;
-/** Maximum frames per read that get peer priority, since any client can claim to be a peer. */
+/**
+ * Maximum frames per socket read that get peer priority. This is limited because any client can
+ * claim to be a peer.
+ */
 const priorityFramesMax = 256;
 
 /** The server side of an HTTP/2 connection. */
@@ -60,10 +63,10 @@ export class ServerConnection extends Http2Connection<RequestHeaders> {
   readonly #options: ServerConnectionOptions;
   readonly #preface = new Preface();
   /**
-   * Detects the rapid reset attack (CVE-2023-44487), with the budget that HTTP/2 servers commonly
-   * allow. Each stream that is not rapidly reset adds one reset to the budget, so a connection is
-   * closed only if most of its streams are wasted. Go's etcd client, for example, resets a stream
-   * for every watch that it ends.
+   * Detects the rapid reset attack (CVE-2023-44487), with the reset budget that HTTP/2 servers
+   * commonly allow. Each stream that is not rapidly reset adds one reset to the budget, so a
+   * connection is closed only if most of its streams are wasted. Resets are otherwise normal: Go's
+   * etcd client resets a stream for every watch that it ends.
    */
   readonly #resets = new TokenBucket({ perSecond: 33, capacity: 1_000 }, 0);
   readonly #abandoned = new AbandonedStreams();

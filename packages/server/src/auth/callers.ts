@@ -16,7 +16,10 @@ export class Callers {
     this.#ports = ports;
   }
 
-  /** Does not verify the token. That happens when the call is served, if auth is enabled. */
+  /**
+   * Returns the caller without verifying its token. Verification happens when the call is served,
+   * if auth is enabled.
+   */
   of(headers: ReceivedHeaders): Caller {
     const [header] = headers.get("authorization");
     const text = header?.toString();

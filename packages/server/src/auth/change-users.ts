@@ -56,7 +56,9 @@ function changeOf(change: proto.ChangeRequest["change"], state: AuthState): User
   };
 }
 
-/** Names that etcd clients created under etcd's looser rules stay usable from other clients. */
+/**
+ * Lets other clients keep using names that etcd clients created under etcd's looser naming rules.
+ */
 function hasEtcdName({ users, roles }: AuthState, user: string, role: string): boolean {
   const isNamed = (name: string, known: ReadonlyMap<string, unknown>): boolean =>
     !AUTH_NAME.test(name) && known.has(name);

@@ -62,7 +62,10 @@ class EmbeddedAuthPort implements AuthPort {
     return Promise.resolve();
   }
 
-  /** Retries a rejected change via the peers. Rare enough to open a connection per call. */
+  /**
+   * Retries a rejected change via the peers. This is rare enough that opening a connection per call
+   * is fine.
+   */
   async #forward(
     request: AuthRequest,
     options: CallOptions,

@@ -16,7 +16,9 @@ const headBytes = 4;
 /** Maximum password length in bytes. Longer passwords take longer to hash. */
 export const PASSWORD_BYTES_MAX = 1_024;
 
-/** Occupies a thread for tens of milliseconds, in the thread pool that log writes also use. */
+/**
+ * Hashing occupies a thread for tens of milliseconds, in the thread pool that log writes also use.
+ */
 export async function hashPassword(password: string): Promise<Uint8Array> {
   const bytes = Buffer.from(password);
   if (bytes.length === 0 || bytes.length > PASSWORD_BYTES_MAX) {

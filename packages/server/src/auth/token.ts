@@ -9,14 +9,14 @@ import { type Caller, LOCAL_IDENTITY } from "@d-engine/node";
  *
  * - `de1.CLAIMS.MAC` is issued at login. CLAIMS is a base64url JSON array: user, password epoch,
  *   the node's auth revision, and wall-clock expiry in ms. MAC is an HMAC-SHA256 of the cluster id
- *   and claims, keyed from the replicated state. Every node of this cluster accepts the token and
- *   no other cluster does, including one restored from a backup.
+ *   and claims, with a key from the replicated state. Every node of this cluster accepts the token.
+ *   No other cluster does, not even one restored from a backup.
  * - `det.NAME.SECRET` is for programs and is valid until deleted. NAME is a base64url JSON array:
  *   user, token id. SECRET is 32 random bytes; the state stores their SHA-256.
  *
  * The wall clock only limits how long a stolen token is useful. Changes to a user, password or
- * permission take effect through the state, whatever the clock says. Cluster time would not work
- * here, because it advances only while something depends on it.
+ * permission take effect through the replicated state, whatever the clock says. Cluster time would
+ * not work here, because it advances only while something depends on it.
  */
 
 const sessionPrefix = "de1";

@@ -1,6 +1,9 @@
 import { parseHostPort } from "@d-engine/rpc";
 
-/** Maximum number of initial members. Generous, since every member connects to all the others. */
+/**
+ * Maximum number of initial members. This is generous, given that every member connects to all the
+ * others.
+ */
 export const INITIAL_MEMBERS_MAX = 99;
 
 /** Whether the value lists the initial members as a range in braces, such as `node-{1..3}:9081`. */

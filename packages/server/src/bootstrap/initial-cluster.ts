@@ -41,8 +41,8 @@ export function bootstrapIdentity(options: BootstrapOptions): NodeIdentity {
     );
   }
   const lone: Member = { id: options.nodeId, address: options.address, status: "active" };
-  // A single node needs no shared id. A random one ensures that, if its directory is lost, the new
-  // cluster cannot be mistaken for the old one.
+  // A single node needs no shared cluster id. A random id ensures that, if the node's directory is
+  // lost, the new cluster cannot be mistaken for the old one.
   const isAlone = members === undefined || members.length === 1;
   const bootstrap: MembershipConfiguration = {
     logId: LOG_ORIGIN,

@@ -8,9 +8,9 @@ interface GivenIdentity {
 }
 
 /**
- * Returns one warning for each setting that disagrees with the data directory. The directory wins:
- * `initialCluster` and `nodeId` only initialize a new one. After that the log defines the
- * membership, and configured addresses are only discovery hints, so they may change.
+ * Returns one warning for each setting that disagrees with the data directory. The directory takes
+ * precedence: `initialCluster` and `nodeId` only initialize a new directory. After that the log
+ * defines the membership, and configured addresses are only discovery hints, so they may change.
  */
 export function settingsThatDisagree(given: GivenIdentity, stored: NodeIdentity): string[] {
   const lines: string[] = [];
@@ -25,8 +25,8 @@ export function settingsThatDisagree(given: GivenIdentity, stored: NodeIdentity)
       );
     }
   }
-  // If both are set, `join` was derived from a pattern whose range this node is beyond, so do not
-  // warn.
+  // If both are set, `join` was derived from a pattern because this node's id is outside its range,
+  // so do not warn.
   if (given.join !== undefined && given.initialCluster === undefined) {
     lines.push(
       "join is only used to discover members: this data directory already belongs to node " +

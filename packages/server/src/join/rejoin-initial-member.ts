@@ -16,8 +16,8 @@ export interface RejoinSetup
 }
 
 /**
- * Rejoins an initial member with an empty log to a cluster that already has data. Resolves to
- * `undefined` if the node is not such a member or does not need to rejoin.
+ * Lets an initial member with an empty log rejoin a cluster that already has data. Resolves to
+ * `undefined` if this node is not an initial member with an empty log, or does not need to rejoin.
  */
 export async function rejoinInitialMember(
   storage: OpenedStorage,

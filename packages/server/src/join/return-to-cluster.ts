@@ -17,9 +17,10 @@ export interface ReturnSetup extends Pick<JoinOptions, "connect" | "secret"> {
 }
 
 /**
- * Rejoins a member whose data directory is outdated. The cluster readmits it under the same id, and
- * a new directory replaces the old one, which is moved aside. The other members hold every entry
- * that it had acknowledged. `objection` is the reason a peer gave for rejecting it.
+ * Lets a member whose data directory is outdated rejoin its cluster. The cluster readmits it under
+ * the same id, and a new directory replaces the old one, which is moved aside. The other members
+ * hold every entry that it had acknowledged. `objection` is the reason a peer gave for rejecting
+ * it.
  *
  * @throws EngineError `NODE_REPLACED` if the node was removed or replaced by another directory, or
  *   `CLUSTER_UNAVAILABLE` if the cluster could not decide in time
@@ -35,7 +36,8 @@ export async function returnWithNewDirectory(
   const others = members.filter(({ id }) => id !== nodeId);
   if (own === undefined) throw new EngineError("NODE_REPLACED", objection);
   logger.warn(`${objection}; rejoining the cluster with a new data directory`);
-  // Kept until the new directory is installed, so that a retry after a crash reuses the id.
+  // The pending instance id is kept until the new directory is installed, so that a retry after a
+  // crash reuses it.
   const instanceId = await pendingInstanceId(files.directory, files.fileSystem);
   const joined = await new ProcessRef().during(
     joinCluster({

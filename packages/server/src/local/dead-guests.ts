@@ -23,20 +23,24 @@ export interface DeadGuestsSetup {
 
 const retryMs = 1_000;
 /**
- * Delays between follow-up checks. A dying process drops its connection to the host before its own
- * socket stops accepting connections, and its pid exists until its parent reaps it.
+ * Delays between follow-up checks. A dying guest process drops its connection to the host process
+ * before its own socket stops accepting connections, and its pid exists until its parent reaps it.
  */
 const recheckDelaysMs = [10, 50, 250, 1_000, 5_000];
 
 /**
- * Revokes the leases of dead guest processes, so that the locks and leader roles they hold are
- * released immediately. Runs in the process that holds the directory lock. Unless the process is
- * provably dead, its lease is left to expire.
+ * Revokes the leases of dead guest processes (those that use the data directory through another
+ * process), so that their locks and leader roles are released immediately. Runs in the host
+ * process, which holds the directory lock. Unless a guest is provably dead, its leases are left to
+ * expire.
  */
 export class DeadGuests {
   readonly #setup: DeadGuestsSetup;
   readonly #system: LocalSystem;
-  /** Guests that have accepted a connection. An entry is dropped when its socket file is gone. */
+  /**
+   * Guest processes whose socket has accepted a connection. An entry is dropped when its socket
+   * file is gone.
+   */
   readonly #seenAlive = new Set<string>();
   #own: ListHeader | undefined;
   #checking: Promise<void> | undefined;
@@ -50,13 +54,13 @@ export class DeadGuests {
     this.#system = setup.system ?? localSystem;
   }
 
-  /** Checks all guests now, and a few more times within the next seconds. */
+  /** Checks all guest processes now, and a few more times within the next few seconds. */
   look(): void {
     this.#rechecks = 0;
     this.#start();
   }
 
-  /** Stops checking. The next host picks up any remaining guests. */
+  /** Stops checking. The next host process takes over any remaining guest processes. */
   close(): void {
     this.#isClosed = true;
     this.#timer?.cancel();
@@ -106,8 +110,8 @@ export class DeadGuests {
       const list = await readLeaseList(guest + leasesEnding, this.#system);
       const isDead = state === "dead" || (await this.#hasExited(guest, list, own));
       if (isDead === false) continue;
-      // In a copied directory every socket looks dead, though its owner may still be using the
-      // original directory.
+      // In a copied directory, every socket looks dead, though the socket's owner may still be
+      // using the original directory.
       const isOurs = list.origin === own.origin || this.#seenAlive.has(name);
       if (isDead && (isOurs || this.#setup.isAlone?.())) await this.#revoke(list.leases);
       await this.#system.files.rm(guest + leasesEnding, { force: true });
@@ -116,13 +120,14 @@ export class DeadGuests {
   }
 
   /**
-   * Checks the pid after an inconclusive probe. Returns `undefined` if that is inconclusive too.
+   * Checks the pid after an inconclusive socket probe. Returns `undefined` if that check is
+   * inconclusive too.
    */
   async #hasExited(guest: string, list: LeaseList, own: ListHeader): Promise<boolean | undefined> {
     if (list.pid === undefined) return undefined;
     if (list.pidNamespace === own.pidNamespace) return !processExists(list.pid, this.#system);
-    // A pid from another container is meaningless here, but only an exiting process leaves an empty
-    // file.
+    // A pid from another container is meaningless here, but only an exiting process replaces its
+    // socket with an empty file.
     const left = await this.#system.files.lstat(guest + guestEnding);
     return left.isFile() && left.size === 0 ? true : undefined;
   }

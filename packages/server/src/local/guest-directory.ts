@@ -9,15 +9,20 @@ import {
 } from "@d-engine/storage/internal";
 import { type GuestLink, guestLink } from "./guest-link.js";
 
-/** One process's handle on a shared data directory. It stays valid when the host changes. */
+/**
+ * One process's handle on a shared data directory. It stays valid when another process becomes the
+ * host.
+ */
 export interface GuestDirectory {
   readonly ref: DirectoryRef;
   readonly lockDirectory: string;
   /** File and socket operations bound to this directory. */
   readonly system: LocalSystem;
-  /** Connects only to hosts of this directory and this store. */
+  /** Connects only to a host process that serves this directory and this store. */
   readonly link: GuestLink;
-  /** Pins the store currently in the directory, unless one is already pinned. */
+  /**
+   * Records the identity of the store currently in the directory, unless one is already recorded.
+   */
   pinStore(): void;
   /** Throws `DATA_DIR_LOST` if the directory or the store has been deleted, moved or replaced. */
   assertUnchanged(): void;

@@ -30,7 +30,10 @@ export async function openGuestLink(lockDirectory: string): Promise<GuestLink> {
 /** An address at which no socket can exist, so connecting always fails. */
 const nowhere = "unix:/dev/null/lost";
 
-/** Clients connect to the host in `lockDirectory` only while `assertUnchanged` does not throw. */
+/**
+ * Clients connect to the host process's socket in `lockDirectory` only while `assertUnchanged` does
+ * not throw.
+ */
 export function guestLink(lockDirectory: string, assertUnchanged: () => void): GuestLink {
   const endpoint = `unix:${lockDirectory}/${HOST_SOCKET_NAME}`;
   const placeOf = (address: string): string => {

@@ -20,7 +20,7 @@ export interface ListHeader {
   readonly pid: number;
   /** The Linux pid namespace that `pid` belongs to. */
   readonly pidNamespace: string;
-  /** Identifies the machine and directory. A copied directory or disk has another origin. */
+  /** Identifies the machine and directory. A copied directory or disk has a different origin. */
   readonly origin: string;
 }
 

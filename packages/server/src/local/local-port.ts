@@ -12,7 +12,7 @@ export interface LocalPortOptions extends Omit<ServingOptions, "callers" | "secu
   readonly system: LocalSystem;
   /** Called before a new connection is served. */
   readonly onConnection: () => void;
-  /** Called when a guest's connection closes, whether or not its process has exited. */
+  /** Called when a guest process's connection closes, whether or not the process has exited. */
   readonly onGone: () => void;
 }
 

@@ -9,7 +9,10 @@ import { LocalPort } from "./local-port.js";
 
 /** The socket through which other processes reach an engine that has a data directory open. */
 export interface OpenLocalPort {
-  /** Drains calls; never rejects. `isLocked`: whether this process still holds the lock. */
+  /**
+   * Drains calls and never rejects. `isLocked` says whether this process still holds the directory
+   * lock.
+   */
   close(isLocked: boolean): Promise<void>;
 }
 
@@ -38,8 +41,8 @@ export async function openLocalPort(
     ports,
     lockDirectory,
     system,
-    // Lease lists from version 0.2.0 do not record their origin, so we must see their owners while
-    // they are alive.
+    // Lease lists from version 0.2.0 do not record which directory they came from, so we must see
+    // their owners while they are alive.
     onConnection: () => monitor?.guestConnected() && guests.look(),
     onGone: () => guests.look(),
     onBug: (error, method) =>

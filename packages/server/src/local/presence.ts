@@ -14,8 +14,9 @@ import {
 const staleLinesMax = 1_000;
 
 /**
- * Advertises to the host that this process is alive and which leases it holds. However the process
- * dies, the kernel closes its socket, and the host then revokes those leases immediately.
+ * Advertises to the host process that this process is alive and which leases it holds. No matter
+ * how this process dies, the kernel closes its socket, and the host then revokes those leases
+ * immediately.
  */
 export class Presence {
   /** The path of the socket and the lease list, without the file extension. */
@@ -94,7 +95,8 @@ export class Presence {
   }
 
   /**
-   * `fs.cp` cannot copy sockets, so leave a regular file through which the host finds the leases.
+   * On exit, replaces the socket, which `fs.cp` cannot copy, with a regular file through which the
+   * host process still finds the leases.
    */
   #exit(): void {
     const { pinned } = this.#system;

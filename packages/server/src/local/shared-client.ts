@@ -43,7 +43,7 @@ export interface SharedSurroundings {
   readonly exactlyOnce: boolean;
   /** Ties a lease to this process until `lost` aborts. */
   hold(lease: number, lost: AbortSignal): void;
-  /** Called when a request has waited unusually long for the host. */
+  /** Called when a request has waited unusually long for the host process. */
   doubt?(): void;
 }
 
@@ -98,7 +98,7 @@ export class SharedClient extends EncodingClient {
   }
 
   /**
-   * Bypasses this client's session: the sending session tags and retries the command.
+   * Bypasses this client's session, because the session that sends the command tags and retries it.
    * @internal
    */
   override carry(command: Uint8Array, options?: CallOptions): Promise<KvWriteOutcome> {
@@ -146,8 +146,8 @@ export class SharedClient extends EncodingClient {
   }
 
   /**
-   * Uses the socket even in the host process, so that a watch resumes on the next host without a
-   * gap.
+   * Uses the socket even in the host process, so that a watch resumes on the next host process
+   * without a gap.
    */
   watch(selection: KeySelection, options?: WatchOptions): Watch {
     this.#checkOpen();
@@ -209,7 +209,10 @@ export class SharedClient extends EncodingClient {
     return this.#route(call, () => call(this.#guest));
   }
 
-  /** Calls the local engine if hosting, or the next host if that engine has closed. */
+  /**
+   * Calls the local engine if this process is the host, or the next host process if that engine has
+   * closed.
+   */
   async #route<T>(
     here: (host: AbstractKvClient) => Promise<T>,
     elsewhere: () => Promise<T>,
@@ -242,7 +245,9 @@ export class SharedClient extends EncodingClient {
     }
   }
 
-  /** Runs a write in a session, so that it applies exactly once even if the host changes. */
+  /**
+   * Runs a write in a session, so that it is applied exactly once even if the host process changes.
+   */
   async #once<T>(write: (session: ClientSession) => Promise<T>): Promise<T> {
     this.#writes += 1;
     this.#idle?.cancel();

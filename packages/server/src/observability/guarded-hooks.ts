@@ -26,8 +26,8 @@ export function guardedHooks({ logger, onProgress }: ProgramHooks): ProgramHooks
 type Level = "info" | "warn" | "error";
 
 /**
- * Wraps a user's logger so that it cannot fail the vote or write that is being logged. A line for
- * which the logger throws or rejects counts as dropped.
+ * Wraps a user's logger so that its errors cannot fail the vote or write that is being logged. If
+ * the logger throws or rejects, the line counts as dropped.
  */
 export function guardedLogger(logger: Logger): Logger {
   let failed = 0;

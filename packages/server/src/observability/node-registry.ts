@@ -87,7 +87,9 @@ function processMetrics(): Registry {
   return processRegistry;
 }
 
-/** Exports bucket counts that are kept elsewhere, to keep `observe()` off the hot path. */
+/**
+ * Exports histogram bucket counts that the driver maintains, to keep `observe()` off the hot path.
+ */
 class ReadHistogram extends Histogram {
   readonly #read: () => HistogramReading;
   readonly #name: string;

@@ -4,7 +4,10 @@ import type { AppendEntries } from "@d-engine/core";
 /** Encodes a leader's AppendEntries requests. Up-to-date followers share one encoding. */
 export class AppendEncoder {
   readonly #slab = new Slab();
-  /** Cached until the next request, so for one heartbeat interval at most. */
+  /**
+   * The last encoded request. It is cached until the next request, so for one heartbeat interval at
+   * most.
+   */
   #last: { readonly request: AppendEntries; readonly bytes: Uint8Array } | undefined;
 
   /** The returned bytes are shared and must not be modified. */

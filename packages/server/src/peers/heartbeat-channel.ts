@@ -25,8 +25,8 @@ const beatsMax = 4;
 /**
  * Sends heartbeats on a separate connection while a large entry blocks the append stream. On a slow
  * link, such an entry can take longer than an election timeout, so queued heartbeats and their
- * responses would arrive too late. These heartbeats refer to the start of the log, where all logs
- * match, so they can safely overtake the entry.
+ * responses would arrive too late. These heartbeats use the start of the log, where all logs match,
+ * as their previous entry, so they can safely overtake the large entry.
  */
 export class HeartbeatChannel {
   readonly #options: HeartbeatChannelOptions;

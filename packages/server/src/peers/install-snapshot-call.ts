@@ -9,10 +9,10 @@ import { decodeChunk, encodeSnapshotResponse, snapshotTag } from "./snapshot-cod
 const callsPerPeerMax = 2;
 
 /**
- * Serves the InstallSnapshot RPC. A call from a leader running this implementation becomes one
- * message to the node. A call larger than `installBytesMax` is split into several messages, each
- * delivered after the node has responded to the previous one. The call ends at the first response
- * that does not ask for the next chunk.
+ * Serves the InstallSnapshot RPC. A call from a leader running this implementation is delivered to
+ * the node as one message. A call larger than `installBytesMax` is split into several messages,
+ * each delivered after the node has responded to the previous one. The call ends at the first
+ * response that does not ask for the next chunk.
  */
 export function installSnapshot(transport: PeerTransport): ServeStream {
   const { admission } = transport;

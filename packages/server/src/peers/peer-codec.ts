@@ -17,9 +17,9 @@ import { decodeRequest } from "@d-engine/node";
 import { create, election, fromBinary, peer, toBinary } from "@d-engine/proto";
 
 /**
- * Codecs for infrequent peer messages, using the generated protobuf code; the hot path has its own.
- * Decoders throw on malformed bytes (`RangeError` for node id 0 or a number above 2^53), and the
- * caller then rejects the RPC.
+ * Codecs for infrequent peer messages, using the generated protobuf code; the hot path has its own
+ * codecs. Decoders throw on malformed bytes (`RangeError` for node id 0 or a number above 2^53),
+ * and the caller then rejects the RPC.
  */
 
 /** A request together with its claimed sender. */

@@ -19,7 +19,7 @@ export interface PeerConnectionOptions {
   readonly refuse: (headers: ReceivedHeaders) => string | undefined;
   readonly onAppendResponse: (bytes: Uint8Array) => void;
   readonly onReadIndexResponse: (bytes: Uint8Array) => void;
-  /** Called once per lost connection. `wasGreeted`: whether the handshake had completed. */
+  /** Called once per lost connection. `wasGreeted` says whether the handshake had completed. */
   readonly onLost: (reason: string, wasGreeted: boolean) => void;
   /** Called when the peer rejects this node. */
   readonly onRefused: (trailers: ReceivedHeaders) => void;
@@ -55,7 +55,7 @@ export class PeerConnection {
   #queuedBytes = 0;
   /** Time of the oldest write that has had no response. */
   #unansweredSinceMs: number | undefined;
-  /** The byte count at the last check. `#heardMs` is when it last changed. */
+  /** The received byte count at the last check. `#heardMs` is when it last changed. */
   #bytesReceived: number | undefined;
   #heardMs = 0;
   #retryAtMs = 0;
@@ -195,10 +195,10 @@ export class PeerConnection {
 
   /**
    * The current silence timeout. A handshake can outlast the normal timeout (TLS, high latency, an
-   * overloaded machine), so with a fixed timeout every attempt might fail. Every second attempt
-   * therefore gets twice the time, and every fourth attempt gets four times as long. The rest stay
-   * short, because after a partition heals, a new attempt connects sooner than one that is already
-   * waiting.
+   * overloaded machine), so with a fixed timeout every connection attempt might fail. Every second
+   * attempt therefore gets twice as long, and every fourth attempt gets four times as long. The
+   * other attempts keep the short timeout, because after a partition heals, a new attempt connects
+   * sooner than one that is already waiting.
    */
   get #silenceTimeoutMs(): number {
     const { silenceMs } = this.#options;

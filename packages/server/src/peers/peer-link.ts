@@ -47,7 +47,7 @@ export interface PeerLinkListener {
   garbled(peer: NodeId, error: unknown): void;
   /** The peer responded and proved to be the expected member. */
   present(peer: NodeId): void;
-  /** Called once per lost connection. `wasGreeted`: whether the handshake had completed. */
+  /** Called once per lost connection. `wasGreeted` says whether the handshake had completed. */
   lost(peer: NodeId, reason: string, wasGreeted: boolean): void;
   /** The peer rejected this node. */
   refused(peer: NodeId, trailers: ReceivedHeaders): void;
@@ -201,7 +201,9 @@ export class PeerLink {
     this.#listener.answered(this.#peer, answer);
   }
 
-  /** Flags side-channel heartbeat responses, whose match index of 0 is meaningless. */
+  /**
+   * Flags responses from the separate heartbeat connection, whose match index of 0 is meaningless.
+   */
   readonly #decodeHeartbeatResponse = (bytes: Uint8Array): AppendEntriesResponse => {
     const response = this.#decodeAppendResponse(bytes);
     const { result } = response;

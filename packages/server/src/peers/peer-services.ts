@@ -30,8 +30,8 @@ import { STREAM_SNAPSHOT_DEFAULTS, streamSnapshot } from "./stream-snapshot-call
 interface UnaryRule {
   readonly decode: (bytes: Uint8Array) => Addressed<Message>;
   /**
-   * Whether to accept calls from a removed member, since a removed leader still transfers
-   * leadership.
+   * Whether to accept calls from a removed member, since a removed leader must still be able to
+   * transfer leadership.
    */
   readonly fromRemoved?: boolean;
   /** The response to wait for. If `undefined`, the call returns an empty response immediately. */

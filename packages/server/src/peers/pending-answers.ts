@@ -10,9 +10,9 @@ interface PendingAnswer {
 
 /**
  * Routes the core's responses back to the pending calls. The core only sees messages, so a response
- * goes to the oldest call with its kind and tag. Responses are self-describing (term, campaign
- * term, read id), so a mix-up between similar calls is harmless. Past the per-peer limit, the
- * oldest call is dropped and left to time out.
+ * goes to the oldest call with the same kind and tag. Responses are self-describing (term, campaign
+ * term, read id), so a mix-up between similar calls is harmless. If a peer has too many pending
+ * calls, its oldest call is dropped and left to time out.
  */
 export class PendingAnswers {
   readonly #max: number;

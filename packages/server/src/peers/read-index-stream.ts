@@ -19,9 +19,10 @@ export interface ReadIndexStreamOptions {
 }
 
 /**
- * Streams a follower's ReadIndex requests. A linearizable read sends one unless another is already
- * in flight. A stream takes half the CPU time of one call per request. Falls back to unary calls
- * for older peers. The core retries any requests that are lost with the stream.
+ * Streams a follower's ReadIndex requests. A linearizable read sends a request unless another is
+ * already in flight. A stream takes half as much CPU time as making one call per request. Falls
+ * back to unary calls for older peers. The core retries any requests that are lost when the stream
+ * breaks.
  */
 export class ReadIndexStream {
   readonly #options: ReadIndexStreamOptions;

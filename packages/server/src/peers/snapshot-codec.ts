@@ -68,7 +68,8 @@ export function encodeChunk(
 }
 
 /**
- * Does not throw an `EngineError`, because that would stop the snapshot pull from being retried.
+ * Never throws an `EngineError`, because that would prevent the snapshot download from being
+ * retried.
  */
 function readChunk(bytes: Uint8Array): storage.SnapshotChunk {
   try {

@@ -12,7 +12,7 @@ export class SnapshotLearner implements ServedStream {
   #sending: SnapshotSender | undefined;
   #silence: NodeJS.Timeout | undefined;
   #isGone = false;
-  /** Rejects the send of the chunk that has not been flushed yet. */
+  /** Rejects the pending `send` call, whose chunk has not been flushed yet. */
   #rejectSend: (reason: unknown) => void = () => undefined;
 
   constructor(call: ServedCall, silenceMs: number) {

@@ -45,7 +45,7 @@ export class PullRefused extends Error {
   }
 }
 
-/** Generous, because the leader may have to create a snapshot first. */
+/** A generous silence timeout, because the leader may have to create a snapshot first. */
 const silenceMs = 60_000;
 
 /** Makes one StreamSnapshot call. On failure, keeps the received bytes for the next attempt. */

@@ -25,7 +25,7 @@ export class SnapshotReceiver {
   readonly #writer: SnapshotWriter;
   readonly #crc32: Crc32;
   #wanted: number;
-  /** Bytes of the next expected chunk that the store already has. */
+  /** How many bytes of the next expected chunk the store already has. */
   #skip: number;
   #mismatches = 0;
 

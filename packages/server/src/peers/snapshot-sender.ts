@@ -69,7 +69,7 @@ export class SnapshotSender {
     this.failed = new Promise((_, reject) => {
       this.#fail = reject;
     });
-    // avoid an unhandled rejection; awaiting callers still see it
+    // Avoid an unhandled rejection. Callers that await the promise still see the error.
     this.failed.catch(() => undefined);
   }
 
@@ -99,7 +99,7 @@ export class SnapshotSender {
       default:
         throw new RangeError(`unknown snapshot ack status ${status}`);
     }
-    // Start only if there is work; otherwise the pump would end synchronously and leave `#pumping`
+    // Start only if there is work; otherwise `#pump` would end synchronously and leave `#pumping`
     // set forever.
     if (this.#canSend) this.#pumping ??= this.#pump();
     return "goesOn";

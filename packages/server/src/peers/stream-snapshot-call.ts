@@ -11,7 +11,9 @@ import type { SnapshotSource } from "./snapshot-source.js";
 export interface StreamSnapshotOptions extends SendingOptions {
   /** Maximum learners served concurrently. */
   readonly callsMax: number;
-  /** How long a learner may stay silent before it is dropped, since it holds a snapshot open. */
+  /**
+   * How long a learner may stay silent before it is dropped, since its call holds a snapshot open.
+   */
   readonly silenceMs: number;
 }
 

@@ -12,8 +12,8 @@ import { readSnapshot } from "../snapshots/read-snapshot.js";
 
 /**
  * Whether the directory belongs to a custom state machine, whose data the key-value store would
- * mistake for corruption. This is not recorded, so it is inferred from the commands, or from the
- * snapshot if the log has none.
+ * mistake for corruption. The directory does not record its kind of state machine, so the kind is
+ * inferred from the commands, or from the snapshot if the log has no commands.
  */
 export async function hasCustomState(
   repair: DirectoryRepair,

@@ -143,8 +143,8 @@ export class DataRepair implements AsyncDisposable {
   }
 
   /**
-   * Throws if `report.obstacles` lists a problem other than removal: the repair could fail halfway,
-   * and the node would still not start.
+   * Throws if `report.obstacles` lists a problem other than this node's removal. Otherwise the
+   * repair could fail halfway, and the node would still not start.
    */
   #refuseObstacles(): void {
     const { dataDir, obstacles } = this.report;
@@ -216,7 +216,7 @@ function membersOf(
   if (identity === undefined) return [];
   const first = identity.bootstrap.members;
   if (identity.joinedAt === 0) return first;
-  // The node joined an existing cluster, of which only the initial members are known.
+  // The node joined an existing cluster, and only that cluster's initial members are known.
   const own: Member = { id: identity.nodeId, address: "", status: "promotable" };
   return [...first.filter(({ id }) => id !== own.id), own];
 }

@@ -6,7 +6,10 @@ import { type LoadedState, loadState } from "./load-state.js";
 
 /** The latest state in a directory that a node could start from. */
 export interface NewestState {
-  /** Includes all entries for a single-node cluster, and only committed entries otherwise. */
+  /**
+   * The state, which includes all entries in a single-node cluster and only committed entries
+   * otherwise.
+   */
   readonly state: LoadedState;
   readonly isAlone: boolean;
   /** True for a custom state machine, in which case `state` holds only the membership. */
@@ -44,7 +47,7 @@ async function tryState(
   isCustom: boolean,
 ): Promise<NewestState> {
   const { identity } = repair.findings;
-  // Also try uncommitted entries, since a bad one would crash the member once it commits.
+  // Also try uncommitted entries, since a bad entry would crash the member once it is committed.
   let state: LoadedState | undefined = await loadState(repair, readable, {
     isCustom,
     withTail: true,
@@ -60,8 +63,8 @@ async function tryState(
 }
 
 /**
- * Whether the node appears to be the only member. A membership change, even one after the damage, or
- * a vote for another node shows that it is not.
+ * Whether the node appears to be the only member. A vote for another node or any membership change,
+ * even one after the damaged part of the log, shows that it is not.
  */
 async function isOnlyMember(
   repair: DirectoryRepair,

@@ -35,7 +35,10 @@ export interface RepairReport {
   readonly readable: readonly { readonly first: LogIndex; readonly last: LogId }[];
   /** The index of the last entry known to be committed, and therefore acknowledged. */
   readonly commitIndex: LogIndex;
-  /** What `salvage` saves and `goBack` restores; `undefined` if undamaged or nothing is left. */
+  /**
+   * The state that `salvage` saves and `goBack` restores, or `undefined` if there is no damage or
+   * nothing is left.
+   */
   readonly state: ReadableContent | undefined;
   /** The entries missing from `state`, or `undefined` if none are lost. */
   readonly lost: LostEntries | undefined;

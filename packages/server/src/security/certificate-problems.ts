@@ -15,8 +15,8 @@ type Usage = keyof typeof usageOids;
 const usageOids = { serverAuth: "1.3.6.1.5.5.7.3.1", clientAuth: "1.3.6.1.5.5.7.3.2" } as const;
 
 /**
- * Checks a certificate as a member with the same settings would. Client authentication matters only
- * if members require it, and the chain only if a CA is configured.
+ * Checks a certificate as another member with the same settings would. Client authentication is
+ * checked only if members require it, and the chain only if a CA is configured.
  */
 export async function certificateProblems(
   { tlsCert, tlsCa, tlsClientAuth }: SecuritySettings,

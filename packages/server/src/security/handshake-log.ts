@@ -5,7 +5,10 @@ import type { Dial } from "../wire/dial.js";
 
 /** Matches errors that occur before the handshake, when the member is down or unreachable. */
 const unreachable = /^(?:connect|getaddrinfo) |ECONNREFUSED|no answer in time/;
-/** With TLS 1.3, this is all that a client learns when the server rejects its certificate. */
+/**
+ * Matches a connection closed by the peer. With TLS 1.3, that is all a client learns when the
+ * server rejects its certificate.
+ */
 const closedByPeer = /closed|ECONNRESET|EPIPE|disconnected|hang up|Failed to connect/;
 
 /** Wraps a TLS dialer to log why handshakes with other nodes fail. */

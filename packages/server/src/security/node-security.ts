@@ -70,8 +70,8 @@ export class NodeSecurity {
     const material = await readTlsFiles(settings, Date.now());
     const problems = await certificateProblems(settings, material);
     const security = new NodeSecurity(settings, logger, seen, material);
-    // Only warn: there is no older certificate to fall back on, and this one may suffice, as on a
-    // single node.
+    // Only warn: there is no older certificate to fall back on, and this one may be good enough,
+    // for example on a single node.
     security.#tolerate(problems);
     return security;
   }
@@ -99,7 +99,7 @@ export class NodeSecurity {
    */
   reload(): Promise<void> {
     if (this.#server === undefined || this.#closed) return Promise.resolve();
-    // Run one reload at a time, so that on a slow disk they neither pile up nor finish out of
+    // Run one reload at a time, so that on a slow disk reloads neither pile up nor finish out of
     // order.
     this.#reloading ??= this.#reload(this.#server).finally(() => {
       this.#reloading = undefined;

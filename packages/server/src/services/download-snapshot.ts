@@ -45,7 +45,7 @@ async function send(call: ServedCall, file: SnapshotFile, gone: AbortSignal): Pr
   }
 }
 
-/** Resolves once the piece is flushed. A stalled client blocks it until the client disconnects. */
+/** Resolves once the piece is flushed. If the client stalls, this waits until it disconnects. */
 function write(call: ServedCall, piece: proto.SnapshotPiece, gone: AbortSignal): Promise<void> {
   return new Promise((resolve, reject) => {
     gone.throwIfAborted();

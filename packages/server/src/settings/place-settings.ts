@@ -15,8 +15,8 @@ export interface PlaceSettings {
   readonly zone: string;
   /**
    * How long a member must be unreachable, in milliseconds, before a node with the same id and an
-   * empty data directory may replace it, or a waiting learner may take over its vote. 0 disables
-   * automatic replacement. Otherwise it must be at least 1000 and at least twice
+   * empty data directory may replace it, or a waiting learner may take its place as a voter. 0
+   * disables automatic replacement. Any other value must be at least 1000 and at least twice
    * `electionTimeoutMs`.
    */
   readonly replaceAfterMs: number;

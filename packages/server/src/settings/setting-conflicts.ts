@@ -30,7 +30,8 @@ export function settingConflicts(
 }
 
 /**
- * A command too large for a log segment would otherwise crash the node instead of being rejected.
+ * Checks that the largest command fits in a log segment. One that did not would crash the node
+ * instead of being rejected.
  */
 export function segmentConflicts(
   { keyBytesMax, valueBytesMax }: KvLimits,
@@ -50,7 +51,7 @@ export function segmentConflicts(
   ];
 }
 
-/** A full log must be able to shrink, which requires a snapshot and frees only whole segments. */
+/** Checks that a full log can shrink. Purging requires a snapshot and frees only whole segments. */
 export function logConflicts(
   { logBytesMax, logTailBytes, snapshotLogBytes }: DriverOptions,
   { segmentBytes }: StorageSettings,

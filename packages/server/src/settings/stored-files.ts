@@ -9,8 +9,8 @@ import {
 import type { ResolvedSettings } from "../options.js";
 
 /**
- * Adjusts the settings of a command that opens another program's directory, so that it keeps the
- * owner's snapshots, spare segments and segment size.
+ * Adjusts the settings of a CLI command that opens another program's data directory, so that the
+ * command keeps the owner's snapshots, spare segments and segment size.
  */
 export async function keepingStoredFiles(
   settings: ResolvedSettings,

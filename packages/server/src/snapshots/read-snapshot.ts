@@ -13,8 +13,8 @@ export interface SnapshotPart {
 }
 
 /**
- * Decodes a snapshot file incrementally, starting as soon as the header is read. Each part is valid
- * only until the next is requested. The file is not verified until the end is reached.
+ * Decodes a snapshot file incrementally, yielding parts as soon as the header is read. Each part is
+ * valid only until the next is requested. The file is not verified until the end is reached.
  *
  * Rejects with `DATA_CORRUPTION` if the input is not a valid snapshot, or `VERSION_MISMATCH` if it
  * needs a newer version.

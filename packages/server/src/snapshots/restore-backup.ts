@@ -33,12 +33,12 @@ export interface RestoreBackupOptions {
 /**
  * Converts a backup into the initial snapshot of a new cluster. The revision is raised by 10^9 and
  * older history is compacted, so that no revision or fencing token is issued twice. Keys attached
- * to a lease are dropped, so that no lock comes back. The old membership is discarded.
+ * to a lease are dropped, so that no lock is restored. The old membership is discarded.
  *
  * The snapshot keeps the backup's log position, and the new log starts after it. *Every* member
  * must therefore start from this snapshot, or a majority that started empty could elect a leader
  * without the data. The same backup and members always yield the same bytes. Give the new cluster
- * its own id, so that it never talks to the old one.
+ * its own id, so that it never talks to the old cluster.
  *
  * Rejects with `INVALID_REQUEST` for invalid members, and with `DATA_CORRUPTION` or
  * `VERSION_MISMATCH` for an unreadable backup. After a rejection, discard all earlier output.

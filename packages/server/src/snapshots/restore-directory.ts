@@ -117,7 +117,10 @@ export async function makeFilled(
   }
 }
 
-/** Mixes the checksum into the token, so that the cluster id differs from the original's. */
+/**
+ * Mixes the backup's checksum into the cluster token, so that the cluster id differs from the
+ * original's.
+ */
 export function identityOf(
   options: Omit<RestoreDirectoryOptions, "file" | "dataDir">,
   checksum: string,

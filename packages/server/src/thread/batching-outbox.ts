@@ -32,7 +32,7 @@ export class BatchingOutbox<Message> {
   wake(): void {
     if (this.#isDue) return;
     this.#isDue = true;
-    // Runs after the promises that are settled now, and before any I/O or timers.
+    // Runs after the callbacks of already settled promises, and before any I/O or timers.
     process.nextTick(this.#flush);
   }
 }

@@ -3,7 +3,7 @@ import type { CopyMessage } from "./thread-messages.js";
 
 /** Target size of one message. A larger revision is still sent whole. */
 const copiedBytesMax = 256 * 1024;
-/** Maximum unacknowledged bytes. Beyond this, only the applied revision number is sent. */
+/** Maximum unacknowledged bytes. Beyond this limit, only the applied revision number is sent. */
 const unackedBytesMax = 8 * 1024 * 1024;
 /** The overhead of one change, on top of its key and value. */
 const changeBytes = 64;
@@ -23,8 +23,8 @@ type Position = Filling | Following;
 
 /**
  * Replicates a store to another thread: first the contents of a snapshot view, then each revision
- * from the history. Nothing is buffered for a thread that is not reading. The feed resumes later,
- * or starts over if the history has been compacted past its position.
+ * from the history. If the other thread is not reading, nothing is buffered. The feed resumes
+ * later, or starts over if the history has been compacted past its position.
  */
 export class CopyFeed {
   readonly #store: KvStateMachine;
@@ -52,8 +52,8 @@ export class CopyFeed {
   }
 
   /**
-   * Returns the next update for the copy. Send it first, so that no response is newer than the
-   * copy.
+   * Returns the next update for the other thread's copy. Send it before any response, so that no
+   * response is newer than the copy.
    */
   take(): CopyMessage | undefined {
     const applied = this.#store.revision;

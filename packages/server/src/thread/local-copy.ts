@@ -14,8 +14,8 @@ const safeKeyBytes = 255;
  * A thread-local copy of the engine's applied keys at one revision, for eventual and lease reads.
  *
  * Invariant: while the copy is up to date, it includes every write that this thread has observed.
- * Callers therefore read their own writes and their reads are monotonic, whichever thread serves
- * them.
+ * Callers therefore read their own writes, and their reads are monotonic regardless of which thread
+ * serves them.
  *
  * Sharing one map between the threads would require the store's records to be in shared memory.
  */

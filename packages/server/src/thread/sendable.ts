@@ -2,9 +2,9 @@ import { EngineError, isEngineError } from "@d-engine/core";
 import type { SentError } from "./thread-messages.js";
 
 /**
- * Deep-copies a value for `postMessage`. Byte arrays are often views of large slabs, which would
- * otherwise be sent whole. Uncloneable values only come from bad arguments; they become strings,
- * which the engine rejects without failing the rest of the batch.
+ * Deep-copies a value for `postMessage`. Byte arrays are often views into large slabs, which would
+ * otherwise be sent whole. Uncloneable values come only from invalid arguments; they are converted
+ * to strings, which the engine rejects without failing the rest of the batch.
  */
 export function sendable<Value>(value: Value): Value {
   return copied(value) as Value;

@@ -34,8 +34,8 @@ export class LeasePublisher {
    * `-Infinity` as `untilMs` until the applied revision includes that write.
    *
    * A single voter's unlimited lease is not published: if this thread died, another process could
-   * take over the data directory before the reader noticed. Any finite lease expires before a new
-   * node on the same directory votes or becomes leader (rule: lease-timeouts).
+   * take over the data directory before the reading thread noticed. Any finite lease expires before
+   * a new node on the same directory votes or becomes leader (rule: lease-timeouts).
    */
   publish(untilMs: number, revision: number): void {
     if (!Number.isFinite(untilMs)) {

@@ -159,7 +159,7 @@ function hasTimeLeft({ signal, timeoutMs = 1 }: ReadOptions = {}): boolean {
   return signal?.aborted !== true && timeoutMs > 0;
 }
 
-/** Copies only timeout and consistency, not the options of a put. */
+/** Copies only the timeout and consistency level, and omits put-specific options. */
 function callOptionsOf({ timeoutMs, consistency }: ReadOptions): ThreadRequestOptions {
   return {
     ...(timeoutMs === undefined ? {} : { timeoutMs }),

@@ -68,16 +68,13 @@ export type CallerMessage =
   | { readonly kind: "unwatch"; readonly watch: number }
   /** Acknowledges this many bytes of `CopyMessage` data. */
   | { readonly kind: "taken"; readonly bytes: number }
-  /** Ordered after all earlier calls, so that they still finish. */
+  /** This message is ordered after all earlier calls, so that they still finish. */
   | { readonly kind: "close" };
 
 /** The node's view of the leader and the membership. */
 export interface ThreadStatus {
   readonly leader: LeaderInfo | undefined;
-  /**
-   * Whether the node is not ready because it is a learner awaiting a promotion that the cluster
-   * needs.
-   */
+  /** Whether the node is not ready because it is a learner that the cluster needs as a voter. */
   readonly awaitsVote?: boolean;
   readonly membership: MembershipSnapshot;
 }

@@ -222,7 +222,7 @@ interface ServedWatch {
   told: number;
 }
 
-/** Whether the result is a plain write outcome with no byte arrays, as most are. */
+/** Whether the result is a write outcome that contains no byte arrays, as most results are. */
 function hasNoBytes(result: ThreadResults[ThreadRequestKind]): boolean {
   return typeof result === "object" && "succeeded" in result && result.detail === undefined;
 }

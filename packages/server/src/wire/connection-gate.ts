@@ -32,8 +32,8 @@ export interface GateMetrics {
 
 /**
  * Limits a port's connections, in total and per address, so that one client cannot crowd out
- * others. Excess connections are closed immediately and silently. HTTP/2 can only give a reason
- * after the handshake, but then the client would treat the connection as usable, and writes that
+ * others. Excess connections are closed immediately and silently. HTTP/2 can give a reason only
+ * after the handshake, but by then the client would treat the connection as usable, and writes that
  * had no effect would end with an unknown outcome. Clients recognize a rejection by how quickly the
  * connection closes.
  */
@@ -50,7 +50,10 @@ export class ConnectionGate {
     this.#warn = throttledLog(setup.nowMs, setup.onNotice);
   }
 
-  /** Counts the socket until it closes. Returns false if over a limit; the caller closes it. */
+  /**
+   * Counts the socket until it closes. Returns false if a limit is exceeded; the caller must then
+   * close the socket.
+   */
   admit(socket: Socket): boolean {
     const address = socket.remoteAddress ?? "";
     const ofAddress = this.#byAddress.get(address) ?? 0;

@@ -3,8 +3,9 @@ import { startsHttp1 } from "@d-engine/rpc/http2";
 import { nodeClock } from "@d-engine/storage";
 
 /**
- * Reads just enough of a connection to tell HTTP/1.1 from HTTP/2, and puts those bytes back. After `timeoutMs`
- * it closes the connection and reports `timeout`. Garbage counts as HTTP/2, whose preface check rejects it.
+ * Reads just enough of a connection to tell HTTP/1.1 from HTTP/2, and puts those bytes back. After
+ * `timeoutMs` it closes the connection and reports `timeout`. Unrecognized bytes are treated as
+ * HTTP/2, whose preface check rejects them.
  */
 export function detectProtocol(
   socket: Socket,

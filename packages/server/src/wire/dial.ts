@@ -90,5 +90,5 @@ const transferKeepaliveMs = 10_000;
 /** Close unused connections, which would otherwise be pinged forever. */
 const snapshotIdleMs = 30_000;
 const heartbeatIdleMs = 30_000;
-/** Generous, because a keepalive ping may be queued behind a large entry. */
+/** A generous ping timeout, because a keepalive ping may be queued behind a large entry. */
 const pingTimeoutMs = 60_000;

@@ -105,7 +105,7 @@ export interface MemberParts {
 /** Another system's API, served on the node's port. */
 export interface OtherApi {
   readonly services: readonly ServedService[];
-  /** Serves plain HTTP/1.1 and HTTP/2 requests. */
+  /** Serves non-gRPC requests over HTTP/1.1 and HTTP/2. */
   readonly http: ServeHttp;
 }
 
@@ -127,8 +127,9 @@ export interface GrpcServer extends AsyncDisposable {
   /** The bound `host:port`. */
   readonly address: string;
   /**
-   * Stops accepting calls, ends streams with UNAVAILABLE, and lets pending calls and session
-   * operations finish. Aborts whatever remains after `drainTimeoutMs`. Idempotent; never rejects.
+   * Stops accepting calls, ends streams with UNAVAILABLE, and lets pending calls finish, including
+   * those on operation streams. Aborts whatever remains after `drainTimeoutMs`. Idempotent; never
+   * rejects.
    */
   close(): Promise<void>;
 }

@@ -44,7 +44,7 @@ export interface HttpResponder {
 export const PLAIN_TEXT = "text/plain; charset=utf-8";
 const empty = new Uint8Array(0);
 
-/** One plain HTTP request and its response, with the same limits on HTTP/1.1 and HTTP/2. */
+/** One non-gRPC HTTP request and its response, with the same limits on HTTP/1.1 and HTTP/2. */
 export class HttpExchange implements HeldRequest {
   readonly #setup: HttpSetup;
   readonly #connection: CallConnection;

@@ -70,9 +70,10 @@ const bufferedBytesMax = 1024 * 1024;
 const connectTimeoutMs = 500;
 
 /**
- * Relays calls for clients that can reach this node but not the member they want, such as through a
- * tunnel or from outside the members' network. It calls only members, and forwards only what the
- * client sent, so it grants no extra access. A relayed call is never relayed again.
+ * Relays calls for clients that can reach this node but not the member they want, for example
+ * because they connect through a tunnel or from outside the members' network. The relay calls only
+ * members, and forwards only what the client sent, so it grants no extra access. A relayed call is
+ * never relayed again.
  */
 export class MemberRelay implements CallPassing {
   readonly #setup: MemberRelaySetup;

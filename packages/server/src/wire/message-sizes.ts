@@ -38,8 +38,8 @@ export interface MessageSizes {
   readonly appendBytesMax: number;
   readonly snapshotChunkBytes: number;
   /**
-   * Maximum bytes queued per peer. It exceeds the core's window plus one request of overshoot, so
-   * only a broken connection reaches it.
+   * Maximum bytes queued per peer. It exceeds the core's in-flight window plus one extra request,
+   * so only a broken connection reaches it.
    */
   readonly peerQueueBytesMax: number;
 }

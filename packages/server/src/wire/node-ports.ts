@@ -11,7 +11,10 @@ export interface NodePorts {
   readonly settings: PortSettings;
   readonly clients: ConnectionGate;
   readonly operators: ConnectionGate;
-  /** The gate for the data directory's Unix socket, whose connections all share one address. */
+  /**
+   * The connection limiter for the data directory's Unix socket, whose connections all share one
+   * address.
+   */
   readonly guests: ConnectionGate;
   readonly metrics: PortMetrics;
   readonly events: PortEvents;
@@ -26,7 +29,7 @@ export interface LegacyPorts extends Pick<NodePorts, "settings" | "clients" | "o
   readonly onStillReaders?: (calls: number, stillMs: number) => void;
 }
 
-/** Fills in the fields that `given` lacks. Counters are still written to its `metrics` object. */
+/** Fills in the fields that `given` lacks. Counters are still written to `given.metrics`. */
 export function completePorts(
   given: NodePorts | LegacyPorts | undefined,
   settings: PortSettings,
@@ -46,7 +49,10 @@ export interface NodePortsOptions {
   readonly requestMemoryBytesMax?: number;
 }
 
-/** At least twice the limit on pending writes, so that writers reach that limit first. */
+/**
+ * Returns the request memory limit: at least twice the limit on pending writes, so that writers
+ * reach the pending-write limit first.
+ */
 export function requestMemoryBytes(requestBytesMax: number, pendingProposalBytesMax = 0): number {
   return Math.max(128 * 1024 * 1024, 2 * pendingProposalBytesMax, 8 * requestBytesMax);
 }

@@ -7,9 +7,10 @@ export interface HeldRequest {
 }
 
 /**
- * Limits the memory of requests being received or served, across all of a node's connections. At
- * the limit, the newest calls of the connection that uses the most memory are evicted, so that its
- * older calls can finish and other connections are unaffected.
+ * Limits the memory used by requests that are being received or served, across all of a node's
+ * connections. At the limit, it finds the connection that uses the most memory and evicts that
+ * connection's newest calls, so that its older calls can finish and other connections are
+ * unaffected.
  */
 export class RequestMemory {
   readonly #bytesMax: number;

@@ -97,7 +97,9 @@ export interface AuthAdmin extends AsyncDisposable {
   addUser(name: string, options?: CallOptions & { readonly password?: string }): Promise<void>;
   /** Deletes a user and its tokens. */
   deleteUser(name: string, options?: CallOptions): Promise<void>;
-  /** Changes a password and invalidates existing logins. Users may change their own password. */
+  /**
+   * Changes a user's password and invalidates existing logins. Users may change their own password.
+   */
   setPassword(name: string, password: string, options?: CallOptions): Promise<void>;
   /** Grants a role to a user, including any permissions added to the role later. */
   grantRole(user: string, role: string, options?: CallOptions): Promise<void>;
@@ -114,11 +116,11 @@ export interface AuthAdmin extends AsyncDisposable {
     keys: KeySelection,
     options?: CallOptions,
   ): Promise<void>;
-  /** Removes the permission that was granted for exactly these keys. */
+  /** Revokes the role's permission for exactly these keys. */
   revokePermission(role: string, keys: KeySelection, options?: CallOptions): Promise<void>;
   /** Creates an API token, which is valid until deleted. The secret is returned only once. */
   createToken(user: string, id: string, options?: CallOptions): Promise<string>;
-  /** Deletes a token. Takes effect on the next request. */
+  /** Deletes an API token. Takes effect on the next request. */
   deleteToken(user: string, id: string, options?: CallOptions): Promise<void>;
   /** Releases connections. Idempotent. */
   close(): Promise<void>;

@@ -101,8 +101,9 @@ export interface MembersChanged {
 /** Options for `saveSnapshot` and `downloadSnapshot`. */
 export interface SnapshotOptions extends CallOptions {
   /**
-   * `linearizable` includes every write that was acknowledged before the call. `eventual` includes
-   * what the node has applied, and works without a leader.
+   * The consistency of the snapshot. A `linearizable` snapshot includes every write that was
+   * acknowledged before the call. An `eventual` snapshot includes what the node has applied, and
+   * works without a leader.
    * @defaultValue "linearizable"
    */
   readonly consistency?: "linearizable" | "eventual" | undefined;
@@ -180,7 +181,7 @@ export interface ClusterAdmin extends AsyncDisposable {
    * Streams a backup in chunks. Write them to a single file for `d-engine snapshot restore`. The
    * checksum comes last, so the backup is complete only if the iteration ends without an error.
    *
-   * @throws EngineError `DATA_CORRUPTION` if the bytes differ from the file on the node
+   * @throws EngineError `DATA_CORRUPTION` if the downloaded bytes differ from the file on the node
    */
   downloadSnapshot(options?: SnapshotOptions): AsyncIterable<Uint8Array>;
   /** Releases connections. Idempotent. */

@@ -94,8 +94,8 @@ export function optional(check: ArgumentCheck): ArgumentCheck {
 
 /**
  * Accepts an optional options object whose fields are all optional. Unknown fields and non-objects
- * only cause a warning: callers may pass objects with extra properties, or the index that
- * `keys.map(client.get, client)` adds.
+ * only cause a warning: callers may pass objects with extra properties, and `keys.map(client.get,
+ * client)` passes the array index as the options.
  * @internal
  */
 export function isOptions<Options extends object>(fields: FieldChecks<Options>): ArgumentCheck {

@@ -12,8 +12,8 @@ import { WATCH_CHECKS, type WatchOptions } from "../watch-types.js";
 const checkGet = declareOptions<ReadOptions>("get", READ_CHECKS);
 
 /**
- * Whether the options hold only a valid `consistency`. This fast path skips the full check, which
- * would add 10% to an in-memory read.
+ * Whether the options contain only a valid `consistency`. This fast path skips the full check,
+ * which would make an in-memory read 10% slower.
  */
 function hasOnlyConsistency(options: ReadOptions | undefined): boolean {
   const level = options?.consistency;

@@ -24,7 +24,7 @@ export interface KvPort {
   query(query: KvQuery, options?: ReadOptions): Promise<KvQueryResult>;
 }
 
-/** The interface for encoded writes that sessions are built on. */
+/** The interface that sessions use to send encoded writes. */
 export interface WritePort {
   /**
    * Executes an encoded `WriteCommand`, retrying only attempts that definitely had no effect. The

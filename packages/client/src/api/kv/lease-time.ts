@@ -9,8 +9,8 @@ const byClock = new WeakMap<Clock, LeaseTime>();
 
 /**
  * Monotonic time plus time spent in system suspend, which approximates the time that has passed for
- * the cluster. A monotonic clock may stop during suspend, so a holder relying on it could keep
- * trusting an expired lease.
+ * the cluster. A monotonic clock may stop during suspend, so a lease holder relying on it alone
+ * could keep trusting an expired lease.
  *
  * A suspend is detected as a forward jump of the wall clock. Setting the clock ahead counts too,
  * which can only end leases early, never late.

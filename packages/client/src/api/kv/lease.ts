@@ -55,8 +55,7 @@ const checkRevoke = declareOptions<CallOptions>("revoke", CALL_CHECKS);
 /** Safety margin, as a fraction of the TTL, by which the holder expires a lease early. */
 const safetyFraction = 0.1;
 /**
- * How long before the deadline `lost` aborts, as a fraction of the TTL, so that work can stop in
- * time.
+ * Fraction of the TTL by which `lost` aborts ahead of the deadline, so that work can stop in time.
  */
 const warningFraction = 0.02;
 /** A lease is renewed after this fraction of its TTL. */
@@ -183,7 +182,7 @@ export class Lease implements AsyncDisposable {
 
   async #renew(): Promise<void> {
     this.#renewTimer = undefined;
-    // After a stall, this may run before the expiry timer.
+    // After a process stall, this may run before the expiry timer fires.
     if (!this.isHeld) this.#lose(this.#expired());
     if (this.#lost.signal.aborted) return;
     const { port } = this.#setup;
@@ -202,7 +201,8 @@ export class Lease implements AsyncDisposable {
 
   #renewed(sentMs: number): void {
     if (this.#lost.signal.aborted) return;
-    // The response may have been delayed by a stall. A lease that expired meanwhile stays lost.
+    // The response may have been delayed by a process stall. A lease that expired meanwhile stays
+    // lost.
     this.#deadlineMs = this.#deadlineOf(sentMs);
     if (!this.isHeld) {
       this.#lose(this.#expired());
@@ -247,7 +247,8 @@ export function leaseIdOf(lease: Lease | number, ttlMs: number | undefined): num
     throw new EngineError("INVALID_REQUEST", "lease and ttlMs cannot be combined");
   }
   if (typeof lease !== "object") return lease;
-  // After a stall, the local clock detects expiry before the cluster does (rule: lock-fencing).
+  // After a process stall, the local clock detects expiry before the cluster does
+  // (rule: lock-fencing).
   lease.assertHeld();
   return lease.id;
 }

@@ -40,8 +40,8 @@ export interface ClientSessionSetup {
 
 /**
  * An `EngineClient` whose writes are applied exactly once. If a response is lost, the write is
- * resent until one arrives, and you get the original result. For example, a compare-and-swap that
- * succeeded reports success even if the value has changed since.
+ * resent until a response arrives, and you get the original result. For example, a compare-and-swap
+ * that succeeded reports success even if the value has changed since.
  *
  * A write rejects with the outcome `unknown` in only two cases:
  * - `OUTCOME_UNKNOWN`: its `timeoutMs` (by default the session's `ttlMs`) elapsed. Once `settle` or
@@ -123,15 +123,15 @@ export class ClientSession extends EncodingClient implements EngineClient {
       try {
         const over = this.#writesAborted.signal;
         const attempt = (ms: number, count: number): Promise<KvWriteOutcome> => {
-          // Most writes finish in one short attempt, so the first attempt skips the cost of a
-          // combined signal.
+          // Most writes finish in one short attempt, so the first attempt avoids the cost of
+          // combining abort signals.
           const ended = count === 0 ? signal : AbortSignal.any(signal ? [signal, over] : [over]);
           return this.#attempt(command, sequence, ms, ended);
         };
         return finish(await repeat(attempt, { clock: this.clock, deadlineMs, signal, over }));
       } finally {
-        // The write is complete or abandoned. Once a later write acknowledges it, delayed
-        // duplicates are rejected.
+        // The write is complete or abandoned. Once a later write acknowledges its sequence number,
+        // delayed duplicates are rejected.
         this.#window.giveBack(sequence);
       }
     } finally {

@@ -4,7 +4,7 @@ import { RELEASE_TIMEOUT_MS } from "../kv/release.js";
 
 /** How long `close` waits for in-flight work. */
 const endMsMax = 5_000;
-/** How often to check that a node is still reachable during that wait. */
+/** How often `close` checks that a node is still reachable while it waits. */
 const pollIntervalMs = 500;
 
 const silent: ReadonlySet<EngineErrorCode> = new Set([
@@ -14,8 +14,8 @@ const silent: ReadonlySet<EngineErrorCode> = new Set([
 ]);
 
 /**
- * Waits up to five seconds for `idle` to abort, but stops early if no node responds. Resolves to
- * whether `idle` aborted.
+ * Waits up to five seconds for the `idle` signal to abort, but stops early if no node responds.
+ * Resolves to whether `idle` aborted.
  * @internal
  */
 export async function endsWhileAnswered(

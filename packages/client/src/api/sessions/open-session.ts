@@ -17,7 +17,8 @@ export interface SessionHost {
 }
 
 /**
- * Opens a session. If a grant response is lost, requests a new session and lets the first expire.
+ * Opens a session. If the lease grant response is lost, requests a new session and lets the first
+ * one expire.
  * @internal
  */
 export async function openSession(

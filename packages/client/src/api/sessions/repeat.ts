@@ -75,7 +75,7 @@ function doublings(count: number): number {
 }
 
 function unknownAfter(error: EngineError, attempts: number): EngineError {
-  // Keep the code if the session or client ended. Report anything else as a lost response.
+  // Keep the error code if the session or client ended. Report any other error as a lost response.
   const isEnd = error.code === "SESSION_EXPIRED" || error.code === "CLOSED";
   return new EngineError(
     isEnd ? error.code : "OUTCOME_UNKNOWN",

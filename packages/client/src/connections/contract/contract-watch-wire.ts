@@ -8,7 +8,7 @@ import { unreported } from "./unreported.js";
 
 type Creation = WatchInput & { readonly kind: "create" };
 
-/** A decoded message from the common contract's `Watch` RPC. */
+/** A decoded message from the upstream d-engine `Watch` RPC. */
 export type ContractEvent =
   | { readonly kind: "event"; readonly event: WatchEvent }
   /** A heartbeat. Its revision is not a reliable progress marker. */
@@ -16,7 +16,9 @@ export type ContractEvent =
   /** The server dropped events and will send no more. */
   | { readonly kind: "lost" };
 
-/** Returns `undefined` unless the range is a key or prefix, as the common contract requires. */
+/**
+ * Returns `undefined` unless the range is a key or prefix, as the upstream d-engine API requires.
+ */
 export function encodeWatchRequest(creation: Creation): Uint8Array | undefined {
   const { rangeEnd, previous } = creation;
   let { key } = creation;

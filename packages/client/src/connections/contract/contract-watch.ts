@@ -21,7 +21,7 @@ export interface ContractWatchSetup extends Omit<CallTarget, "clock"> {
 const watchPath = pathOf(client.RaftClientService.method.watch);
 
 /**
- * One watch, run as a call to the common contract's `Watch` RPC. The node sends headers once the
+ * One watch, run as a call to the upstream d-engine `Watch` RPC. The node sends headers once the
  * watch is registered. Only then do we fetch the cluster revision, so no later write can be missed.
  */
 export class ContractWatch {
@@ -41,7 +41,7 @@ export class ContractWatch {
     this.#request = encodeWatchRequest(creation);
   }
 
-  /** Whether the common contract can express the key selection. */
+  /** Whether the upstream d-engine API can express the key selection. */
   get isPossible(): boolean {
     return this.#request !== undefined;
   }

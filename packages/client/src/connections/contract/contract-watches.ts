@@ -21,8 +21,8 @@ export interface ContractWatchesSetup extends CallTarget {
 }
 
 /**
- * Maximum watches per node. Each is a separate call, Rust servers allow 100 concurrent calls per
- * connection, and reads and writes need some too.
+ * Maximum number of watches per node. Each watch is a separate call, and Rust servers allow only
+ * 100 concurrent calls per connection, including reads and writes.
  */
 const watchesMax = 64;
 const probeTimeoutMs = 4_000;
@@ -30,9 +30,9 @@ const probeTimeoutMs = 4_000;
 const metadataPath = pathOf(cluster.ClusterManagementService.method.getClusterMetadata);
 
 /**
- * Emulates a watch stream on a node that has only the common contract's `Watch`, which follows one
- * key or prefix and has no history. A watch can resume from an earlier stream only if nothing was
- * written in between; otherwise it fails with `COMPACTED`.
+ * Emulates a watch stream on a node that has only the upstream d-engine `Watch` RPC, which watches
+ * one key or prefix and has no history. A watch can resume from an earlier stream only if nothing
+ * was written in between; otherwise it fails with `COMPACTED`.
  */
 export class ContractWatches implements InboundSource<WatchInput> {
   readonly #setup: ContractWatchesSetup;
@@ -87,7 +87,7 @@ export class ContractWatches implements InboundSource<WatchInput> {
     if (this.#watches.size >= watchesMax) {
       const message =
         `${address}: this client has reached its limit of ${watchesMax} watches on a server ` +
-        "that implements only the common contract";
+        "that implements only the upstream d-engine API";
       this.#refuse(id, { kind: "refused", code: "RATE_LIMITED", message });
       return;
     }
@@ -142,7 +142,9 @@ export class ContractWatches implements InboundSource<WatchInput> {
     this.#setup.received({ kind: "canceled", id, code: sessionNumberOf(code), message }, 0);
   }
 
-  /** Probes for liveness, since an idle server sends nothing. Any response counts. */
+  /**
+   * Probes for liveness, since an idle server sends nothing. Any response shows that it is alive.
+   */
   async #probe(id: number): Promise<void> {
     const { channel, address, headers, received } = this.#setup;
     const answer = await askNode(channel, {

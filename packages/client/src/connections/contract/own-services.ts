@@ -15,14 +15,15 @@ export interface CallTarget {
   readonly headers: () => CallHeaders | undefined;
 }
 
-/** How long a probe result is cached. The node may be replaced by another version. */
+/** How long a probe result is cached. It must expire because the node may change version. */
 const cacheTtlMs = 60_000;
 
 const queryPath = pathOf(kvService.KvService.method.query);
 
 /**
- * Detects whether a node has our services in addition to the common contract. A server without them
- * ignores our extra write fields, so it could apply such a write partially, skip it, or exit.
+ * Detects whether a node has this project's services in addition to the upstream d-engine API. A
+ * server without them ignores our extra write fields, so it could partially apply a write that uses
+ * them, skip it, or exit.
  */
 export class OwnServices {
   readonly #target: CallTarget;
@@ -52,13 +53,13 @@ export class OwnServices {
   }
 }
 
-/** Builds the `UNIMPLEMENTED` failure for a feature that the common contract lacks. */
+/** Builds the `UNIMPLEMENTED` failure for a feature that the upstream d-engine API lacks. */
 export function unsupported(
   address: string,
   what = "transactions, ranges, leases, sessions or locks",
 ): TransportFailure & { readonly kind: "refused" } {
   const message =
-    `${address} implements only the common contract of d-engine, like the Rust server, and ` +
-    `does not support ${what}; the request had no effect`;
+    `${address} implements only the upstream d-engine API, like the Rust server, and does ` +
+    `not support ${what}; the request had no effect`;
   return { kind: "refused", code: "UNIMPLEMENTED", message };
 }

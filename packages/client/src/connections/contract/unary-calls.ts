@@ -13,8 +13,8 @@ import { type CallTarget, OwnServices, unsupported } from "./own-services.js";
 import { unreported } from "./unreported.js";
 
 /**
- * Unary calls to any server that implements the common contract. A request that needs more than the
- * server supports fails with `UNIMPLEMENTED` without being sent.
+ * Unary calls to any server that implements the upstream d-engine API. A request that needs an
+ * unsupported feature fails with `UNIMPLEMENTED` without being sent.
  */
 export class UnaryCalls {
   readonly #target: CallTarget;
@@ -53,7 +53,7 @@ export class UnaryCalls {
       if (!has) return { kind: "failed", failure: unsupported(this.#target.address) };
     }
     const answer = await this.#ask(request, this.#rest(options, untilMs));
-    // Our servers report revision 0 only before the first change. Rust servers always do.
+    // Our servers report revision 0 only before the first change. Rust servers always report 0.
     if (answer.kind === "failed" || !("existed" in answer.result)) return answer;
     if (answer.result.revision !== 0) return answer;
     if ((await this.#own.look(this.#rest(options, untilMs))) === true) return answer;
@@ -65,8 +65,8 @@ export class UnaryCalls {
   }
 
   /**
-   * Other servers ignore a scan's consistency and may return stale data after losing leadership. A
-   * preceding read at that consistency proves that the node is up to date.
+   * Other server implementations ignore a scan's consistency level and may return stale data after
+   * losing leadership. A preceding read at that level proves that the node is up to date.
    */
   async #scan(
     request: TransportRequestOf<"scan">,
@@ -107,11 +107,11 @@ export class UnaryCalls {
 const anyKey = Uint8Array.of(0);
 
 /**
- * Whether a write uses features beyond the common contract. That includes the session id and
+ * Whether a write uses features beyond the upstream d-engine API. These include the session id and
  * sequence number, without which a resent write would be applied twice.
  */
 function isOwnWrite(command: Uint8Array): boolean {
-  // Common-contract operations have one-byte tags.
+  // Operations in the upstream d-engine API have one-byte protobuf tags.
   if ((command[0] ?? 0) >= 0x80) return true;
   const decoded = decodeWriteCommand(command);
   return "mark" in decoded && decoded.mark !== undefined;

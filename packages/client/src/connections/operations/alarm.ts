@@ -2,7 +2,7 @@ import type { Clock, Timer } from "@d-engine/core";
 
 /**
  * A single timer that fires at the earliest of many deadlines. Obsolete deadlines are not removed,
- * because a spurious wakeup is cheaper.
+ * because a spurious wakeup costs less than removal.
  */
 export class Alarm {
   readonly #clock: Clock;

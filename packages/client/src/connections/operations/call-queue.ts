@@ -49,7 +49,7 @@ export class CallQueue {
     this.#held = [];
   }
 
-  /** Records that a queued call ended. Compacts the queue so that such calls cannot pile up. */
+  /** Records that a queued call ended. Compacts the queue so that ended calls cannot pile up. */
   noteEnded(): void {
     this.#ended += 1;
     const length = this.#held.length + this.#calls.length - this.#head;

@@ -38,7 +38,7 @@ export class OperationCall {
   readonly id: number;
   /** The deadline, on the client's clock. */
   deadlineMs: number;
-  /** The size that counts against the window. */
+  /** The bytes that this call counts against the stream's flow-control window. */
   readonly bytes: number;
   readonly answer: Promise<TransportAnswer>;
   /** Whether the caller is still waiting. */

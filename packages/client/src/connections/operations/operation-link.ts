@@ -22,13 +22,15 @@ export interface OperationLinkSetup {
 /** Exponential backoff for reopening the stream. */
 const reopenBackoff = { firstMs: 20, maxMs: 500 };
 
-/** How long to use unary calls before checking whether the node has been upgraded. */
+/**
+ * How long to use unary calls before checking again whether the node supports operation streams.
+ */
 const unknownForMs = 60_000;
 
 /**
  * Manages the operation stream to one node (`SessionService` on the wire). Opens it on demand and
  * reopens it with backoff after a failure. Falls back to unary calls if the node does not support
- * streams or refuses another one.
+ * operation streams or refuses to open another.
  */
 export class OperationLink {
   readonly #setup: OperationLinkSetup;

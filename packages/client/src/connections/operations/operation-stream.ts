@@ -18,7 +18,7 @@ import { Watchdog } from "./watchdog.js";
 import { WriteOrder } from "./write-order.js";
 
 export interface OperationStreamOptions {
-  /** Timeout for the node's hello. */
+  /** Timeout for the node's hello (handshake) message. */
   readonly helloTimeoutMs: number;
   /** How long a node with pending calls may send nothing before the stream is reset. */
   readonly silenceTimeoutMs: number;
@@ -45,7 +45,7 @@ export interface OperationStreamSetup {
 
 /** How often to recheck an overdue call whose response is still arriving. */
 const arrivalPollMs = 250;
-/** The hello timeout can stretch by this factor while the node is sending other data. */
+/** The handshake timeout can be extended by this factor while the node is sending other data. */
 const helloTimeoutFactor = 10;
 
 /** Maximum framing overhead per operation. */
@@ -54,8 +54,8 @@ const frameBytes = 8;
 /**
  * An operation stream to one node (`SessionService` on the wire, unrelated to exactly-once
  * sessions). Calls made in one event-loop iteration are sent as one message, and responses are
- * matched by id. Calls that exceed the node's window are queued without limit. The stream outlives
- * the HTTP/2 requests that carry it (see `StreamRotation`).
+ * matched by id. Calls that do not fit in the node's flow-control window wait in an unbounded
+ * queue. The stream outlives the HTTP/2 requests that carry it (see `StreamRotation`).
  *
  * Every call settles exactly once and is never resent. An unsent call fails as `unreachable` and
  * had no effect. A sent call without a response fails as `lost`, `deadline` or `aborted`.
@@ -185,7 +185,10 @@ export class OperationStream {
     else this.#streams.rotateIfDue(this.#lastCallMs);
   }
 
-  /** Dequeues as many calls as fit in the next message, the window and the current request. */
+  /**
+   * Dequeues as many calls as fit in the next message, the flow-control window and the current
+   * HTTP/2 request.
+   */
   #nextBatch(stream: RequestStream): SessionOperation[] {
     const { operationsMax, operationBytesMax, messageBytesMax } = stream.window;
     const callBytesMax = Math.min(messageBytesMax, stream.capacity);
@@ -231,7 +234,7 @@ export class OperationStream {
     });
   }
 
-  /** Whether the next call is too large for the space left in the current request. */
+  /** Whether the next call is too large for the space left in the current HTTP/2 request. */
   get #needsSuccessor(): boolean {
     const call = this.#queue.peek();
     return call !== undefined && call.bytes + frameBytes > this.#streams.current.freeBytes;
@@ -239,8 +242,8 @@ export class OperationStream {
 
   /**
    * Closes the operation stream if its HTTP/2 request is full and no successor could be opened.
-   * Waits for in-flight writes first, since a new stream could overtake them. Each result triggers
-   * a retry.
+   * Waits for in-flight writes first, since writes on a new stream could overtake them. Each result
+   * triggers another attempt to open a successor.
    */
   #missSuccessor({ message }: OperationStreamEnd): void {
     if (!this.#needsSuccessor || this.#writes.hasWritesInFlight) return;
@@ -310,7 +313,10 @@ export class OperationStream {
     this.#schedule();
   }
 
-  /** Handles a hello timeout. The hello may just be stuck behind another call's large message. */
+  /**
+   * Handles a handshake timeout. The node's hello may just be stuck behind another call's large
+   * message.
+   */
   #missHello(): void {
     const { clock, options } = this.#setup;
     this.#hellosMissed += 1;

@@ -24,13 +24,14 @@ const controlBytes = 16 * 1024;
 export class RequestStream {
   readonly unanswered = new Map<number, OperationCall>();
   readonly openedMs: number;
-  /** The window announced by the node. It is zero until the node's hello arrives. */
+  /** The flow-control window announced by the node. It is zero until the node's hello arrives. */
   window: SessionWindow = { operationsMax: 0, operationBytesMax: 0, messageBytesMax: 0 };
   readonly #call: OpenCall;
   readonly #ageMsMax: number;
   /**
-   * Unlimited on a direct connection. Writes cannot be in flight on two streams during a rotation,
-   * so a limit would needlessly cap large values at 1 MiB in flight.
+   * The request size limit, which is infinite on a direct connection. Writes cannot be in flight on
+   * two streams during a rotation, so a limit would needlessly cap in-flight writes of large values
+   * at 1 MiB.
    */
   #bytesMax = Number.POSITIVE_INFINITY;
   #sentBytes = 0;
@@ -86,7 +87,7 @@ export class RequestStream {
     this.#writeIfFits(encodeSessionRequest({ operations: [], ping }));
   }
 
-  /** Best effort: the node also ends each operation at its timeout. */
+  /** Cancellation is best effort: the node also ends each operation when it times out. */
   cancelOperations(ids: readonly number[]): void {
     const operations = ids
       .filter((id) => this.unanswered.has(id))

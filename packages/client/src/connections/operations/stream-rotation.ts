@@ -6,7 +6,7 @@ export interface StreamRotationSetup extends Omit<RequestStreamSetup, "onEnd"> {
   /** Used in error messages. */
   readonly address: string;
   readonly clock: Clock;
-  /** Timeout for the node's hello on a successor stream. */
+  /** Timeout for the node's hello (handshake) message on a successor stream. */
   readonly helloTimeoutMs: number;
   /** Called when the current stream ends. */
   readonly onEnd: (end: OperationStreamEnd) => void;
@@ -18,7 +18,7 @@ export interface StreamRotationSetup extends Omit<RequestStreamSetup, "onEnd"> {
 
 /** Delay before another successor is tried, unless the current stream is full. */
 const retryDelayMs = 1_000;
-/** A replaced stream with no waiting callers is reset after this many sweeps. */
+/** A replaced stream with no waiting callers is reset after this many calls to `sweep`. */
 const abandonedSweepsMax = 4;
 
 /**
@@ -70,8 +70,8 @@ export class StreamRotation {
   }
 
   /**
-   * Half-closes a replaced stream after its last result. Until then it must carry cancellations and
-   * pings.
+   * Half-closes a replaced stream after its last result. Until then, the stream is still needed for
+   * cancellations and pings.
    */
   endIfDrained(stream: RequestStream): void {
     if (stream !== this.#current && stream.unanswered.size === 0) stream.end();

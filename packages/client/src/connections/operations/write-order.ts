@@ -3,7 +3,7 @@ import type { CallQueue } from "./call-queue.js";
 /**
  * Keeps the writes of an operation stream in order. A node orders writes only within one HTTP/2
  * request, and a proxy may reorder requests. So all in-flight writes share one request, and writes
- * for another request are held until those complete. Reads are never held.
+ * for another request are held until the in-flight writes complete. Reads are never held.
  */
 export class WriteOrder {
   readonly #queue: CallQueue;

@@ -4,8 +4,8 @@ import { EngineError, SNAPSHOT_NAMESPACE } from "@d-engine/core";
 
 /**
  * A backup is a snapshot file plus a final seal record that holds the SHA-256 of all preceding
- * bytes. Any copy can be verified, and the file is still a valid `d_engine.common.Snapshot`
- * message.
+ * bytes. Any copy of a backup can thus be verified, and the file is still a valid
+ * `d_engine.common.Snapshot` message.
  *
  * Yields `pieces` followed by the seal. Throws `DATA_CORRUPTION` instead of sealing if `checksum`
  * (hexadecimal) is given and does not match.

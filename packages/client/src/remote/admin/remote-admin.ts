@@ -42,8 +42,7 @@ import { downloadFrom } from "./download.js";
 import { replaceMember } from "./replace-member.js";
 
 /**
- * Creates an admin client for the cluster that `endpoints` belong to. It connects on the first
- * call.
+ * Creates an admin client for the cluster at `endpoints`. The client connects on the first call.
  *
  * @throws EngineError `INVALID_ADDRESS` or `INVALID_REQUEST` for invalid arguments
  * @example

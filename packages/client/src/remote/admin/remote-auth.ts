@@ -6,7 +6,7 @@ import { clusterPorts } from "../../connections/default-ports.js";
 import { AdminCaller } from "./admin-caller.js";
 
 /**
- * Creates a client that manages the users and roles of the cluster that `endpoints` belong to. It
+ * Creates a client that manages the users and roles of the cluster at `endpoints`. The client
  * connects on the first call.
  *
  * @throws EngineError `INVALID_ADDRESS` or `INVALID_REQUEST` for invalid arguments

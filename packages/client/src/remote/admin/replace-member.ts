@@ -17,7 +17,10 @@ export interface ReplacingAdmin
   readonly clock: Clock;
 }
 
-/** A member silent this long is considered down. Live ones respond several times a second. */
+/**
+ * A member that is silent for this long is considered down. Live members respond several times a
+ * second.
+ */
 const silentMs = 2_000;
 /** An idle leader ticks four times a second, so its peer status can be this stale. */
 const stalenessMs = 500;
@@ -66,7 +69,10 @@ export async function replaceMember(
   }
 }
 
-/** Re-adds the member once other changes finish. The leader may first promote a waiting learner. */
+/**
+ * Re-adds the member once other membership changes finish. The leader may first promote a waiting
+ * learner.
+ */
 async function addAgain(
   admin: ReplacingAdmin,
   member: NewMember,
@@ -104,6 +110,6 @@ async function refuseRunning(
   if ((await silence()) >= silentMs) return;
   throw new EngineError(
     "INVALID_REQUEST",
-    `node ${id} is running and would be removed from the cluster; stop it first, or use force (--force)`,
+    `node ${id} is running and would be removed from the cluster; stop it first, or set the force option (--force)`,
   );
 }

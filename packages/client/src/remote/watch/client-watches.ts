@@ -12,8 +12,8 @@ export const watchesMax = 10_000;
 const pauseFirstMs = 50;
 const pauseMaxMs = 5_000;
 /**
- * How long a previously running watch retries when nodes are at capacity. This is longer than a
- * node takes to drop a dead connection and free this client's old watch slots.
+ * How long a previously running watch keeps retrying when nodes are at capacity. This is longer
+ * than a node takes to drop a dead connection and free this client's old watch slots.
  */
 const resumeTimeoutMs = 60_000;
 
@@ -35,8 +35,8 @@ export class ClientWatches implements WatchHost {
   }
 
   /**
-   * @throws EngineError `CLOSED`, `INVALID_REQUEST` for invalid arguments, or `RATE_LIMITED` beyond
-   *   `watchesMax`
+   * @throws EngineError `CLOSED`, `INVALID_REQUEST` for invalid arguments, or `RATE_LIMITED` if
+   *   `watchesMax` watches are already open
    */
   watch(selection: KeySelection, options: WatchOptions = {}): Watch {
     if (this.#closed) throw new EngineError("CLOSED", "the client is closed");

@@ -29,9 +29,9 @@ export interface Refusals {
 type Result = IteratorResult<WatchBatch, undefined>;
 
 /**
- * One watch, independent of the streams that carry it. It tracks the last received revision, so
- * that each new stream resumes after it, and drops duplicates. Its buffer is bounded: a watch with
- * a lagging consumer is parked, so it cannot slow down others on the same stream.
+ * One watch, independent of the streams that carry it. It tracks the last received revision so that
+ * each new stream resumes from there, and it drops duplicates. Its buffer is bounded: a watch with
+ * a lagging consumer is parked (paused), so it cannot slow down other watches on the same stream.
  */
 export class RemoteWatch implements Watch {
   readonly #span: KeySpan;
@@ -46,7 +46,7 @@ export class RemoteWatch implements Watch {
   #parked = false;
   #hasBegun = false;
   #refusals: Refusals | undefined;
-  /** When the watch became unserved, and the last error. */
+  /** The time since which no node has served the watch, and the last error. */
   #unserved: { readonly sinceMs: number; readonly error: EngineError | undefined } | undefined;
   #isAwaited = false;
   /** Set once the watch has ended. `error` is undefined for a normal end. */

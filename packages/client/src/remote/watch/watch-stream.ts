@@ -27,7 +27,10 @@ export interface WatchStreamSetup {
   readonly onTick?: (() => void) | undefined;
 }
 
-/** Silence after which a node is abandoned. A progress request is sent at the halfway point. */
+/**
+ * The stream moves to another node after this much silence. A progress request is sent at the
+ * halfway point.
+ */
 const silenceTimeoutMs = 10_000;
 /** Delay before recreating a watch that the node canceled for buffer overflow. */
 const overflowPauseMs = 100;
@@ -83,7 +86,9 @@ export class WatchStream {
     return this.isEmpty || this.#creationBytes + watch.creationBytes <= creationBytesMax;
   }
 
-  /** Adds a watch. If this opens the stream, it connects to the node that follows `after`. */
+  /**
+   * Adds a watch. If this opens the stream, the stream connects to the node that follows `after`.
+   */
   add(watch: RemoteWatch, after?: string): void {
     this.#watches.add(watch);
     this.#creationBytes += watch.creationBytes;
@@ -249,7 +254,9 @@ export class WatchStream {
     if (id !== undefined) this.#stream?.send({ kind: "progress", id });
   }
 
-  /** Expires watches that time out mid-attempt. The attempt continues for the others. */
+  /**
+   * Fails watches that time out during a connection attempt. The attempt continues for the others.
+   */
   #expireInTime(address: string): Timer | undefined {
     const leftMs = this.#nextExpiryMs;
     if (leftMs === Number.POSITIVE_INFINITY) return undefined;
@@ -273,8 +280,8 @@ export class WatchStream {
 
   /**
    * Half the remaining time, so that an unresponsive node leaves time to try another. Uses the
-   * latest deadline; otherwise a series of watches with short timeouts would leave no node enough
-   * time to respond.
+   * latest of the watches' deadlines; otherwise a series of watches with short timeouts would never
+   * give any node enough time to respond.
    */
   get #attemptTimeoutMs(): number {
     const { clock, timeoutMs } = this.#setup;

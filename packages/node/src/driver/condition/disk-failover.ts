@@ -22,14 +22,17 @@ export interface DiskFailoverSetup {
 
 /** A disk counts as stalled when a write takes this many election timeouts. */
 const slowTimeouts = 3;
-/** Election timeouts between attempts, so leadership does not bounce between bad disks. */
+/**
+ * Election timeouts to wait between transfer attempts, so that leadership does not bounce between
+ * nodes with bad disks.
+ */
 const backoffTimeouts = 10;
 
 /**
- * Transfers leadership when the local disk is full and another voter's is not, or when it hangs
- * while a majority of disks keep working (rule: disk-full). If a majority of disks are slow the
- * leader stays, because votes would take as long as writes and every election would time out
- * (rule: minimal-sync-wait).
+ * Transfers leadership when the local disk is full and another voter's is not, or when the local
+ * disk hangs while a majority of disks keep working (rule: disk-full). If a majority of disks are
+ * slow, the leader keeps its role, because votes would take as long as writes and every election
+ * would time out (rule: minimal-sync-wait).
  */
 export class DiskFailover {
   readonly #setup: DiskFailoverSetup;
@@ -71,7 +74,7 @@ export class DiskFailover {
     return successorOf(node.status(), ({ id }) => loop.room.peerHas(id));
   }
 
-  /** Picks a successor if a majority wrote recent entries that this node could not. */
+  /** Picks a successor if a majority has persisted recent entries that this node has not. */
   #successorWithFasterDisk(nowMs: number): NodeId | undefined {
     const { node, loop, electionTimeoutMs } = this.#setup;
     const status = node.status();

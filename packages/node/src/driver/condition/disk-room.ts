@@ -2,7 +2,7 @@ import type { Envelope, Message, NodeId } from "@d-engine/core";
 
 /**
  * Tracks whether this node and its peers have disk space for another log segment. Followers report
- * it in append responses, so a leader with a full disk can pick a successor.
+ * a full disk in append responses, so that a leader with a full disk can pick a successor.
  */
 export class DiskRoom {
   /** Whether this node has space for another segment. */

@@ -17,7 +17,7 @@ export interface HealthFacts {
   readonly diskWaitMs: number;
   /** Whether the disk has space for another log segment. */
   readonly hasRoom: boolean;
-  /** Time the event loop was blocked, minus the unblocked time since then. */
+  /** The time for which the event loop was blocked, minus the time it has run freely since. */
   readonly loopOwedMs: number;
 }
 
@@ -36,16 +36,19 @@ export interface Health {
 
 /** A disk counts as hung when a write takes this long. */
 export const DISK_HANG_MS = 10_000;
-/** Longer than even an unlucky election takes with the default one-second timeout. */
+/**
+ * A node is not ready after this long without hearing from a leader. Even an unlucky election takes
+ * less time with the default one-second timeout.
+ */
 export const LEADER_SILENT_MS = 5_000;
-/** A larger `loopOwedMs` means the event loop was blocked for most of the last few seconds. */
+/** A `loopOwedMs` above this means the event loop was blocked for most of the last few seconds. */
 export const LOOP_OWED_MS = 5_000;
 
 /**
  * Computes node health for all health endpoints. A hung event loop never reaches this code: the
  * probe times out, and later probes report the stall. A separate health thread would be wrong, as
- * it would respond for a node that serves no requests. Only problems that a restart might fix make
- * a node not live, so a full disk does not.
+ * it would respond for a node that serves no requests. The liveness check fails only for problems
+ * that a restart might fix, so a full disk does not fail it.
  */
 export function judgeHealth(facts: HealthFacts): Health {
   const fatal = whyNotLive(facts);

@@ -7,7 +7,7 @@ const owedMsMax = 10_000;
 
 /**
  * Measures event-loop stalls by how late the ticks are. No request is served during a stall. A
- * suspended process looks the same.
+ * suspended process is indistinguishable from a stall.
  */
 export class LoopWatch {
   /** Total blocked time since startup. */
@@ -36,8 +36,8 @@ export class LoopWatch {
   }
 
   /**
-   * Blocked time minus the unblocked time since then, capped at ten seconds. It grows when the loop
-   * is blocked more than half of the time.
+   * The time for which the loop was blocked, minus the time it has run freely since, capped at ten
+   * seconds. It grows when the loop is blocked more than half of the time.
    */
   get owedMs(): number {
     return this.#owedMs;

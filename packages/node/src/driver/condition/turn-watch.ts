@@ -12,7 +12,7 @@ export interface TurnWatchSetup {
 
 /** An event-loop iteration longer than this delays heartbeats, votes and responses. */
 export const LONG_TURN_MS = 50;
-/** Minimum interval between warnings. Each warning counts those that were suppressed. */
+/** Minimum interval between warnings. Each warning reports how many were suppressed before it. */
 const warnIntervalMs = 10_000;
 
 /** Measures event-loop iterations by how late ticks fire, and logs the causes of long ones. */

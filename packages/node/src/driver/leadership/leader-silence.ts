@@ -5,17 +5,18 @@ export interface LeaderSilenceSetup {
   readonly transport: Transport;
   readonly clock: Clock;
   readonly electionTimeoutMs: number;
-  /** Called each time the node contacts the members. */
+  /** Called each time the silence makes the node contact the other members. */
   readonly onLeaderSilence?: (() => void) | undefined;
 }
 
-/** How many election timeouts of silence to allow. Even an unlucky election takes less. */
+/** How many election timeouts of silence to allow. Even an unlucky election takes less time. */
 const silentTimeouts = 5;
 
 /**
- * Makes a node contact the members when it has not heard from a leader for a long time. A leader
- * keeps notifying a removed node of its removal for only one election timeout. A learner that was
- * down during that time would otherwise wait forever, because learners never initiate calls.
+ * Makes a node contact the other members when it has not heard from a leader for a long time. A
+ * leader keeps notifying a removed node of its removal for only one election timeout. A learner
+ * that was down during that time would otherwise wait forever, because learners never initiate
+ * calls.
  */
 export class LeaderSilence {
   readonly #setup: LeaderSilenceSetup;

@@ -24,7 +24,10 @@ export class Leadership {
   readonly #log: RoleLog;
   /** The most recent leader, kept even while there is none. */
   #lastLeader: LeaderInfo | undefined;
-  /** True while this node is the leader but has not applied its noop. Rechecked after each step. */
+  /**
+   * True while this node is the leader but has not applied its no-op entry. Rechecked after each
+   * step.
+   */
   #becomingReady = false;
 
   constructor(tracker: LeaderTracker, setup: LeadershipSetup) {
@@ -54,7 +57,10 @@ export class Leadership {
     this.#tracker.update(leader);
   }
 
-  /** Returns the known leader, counting this node only once it has applied its noop. */
+  /**
+   * Returns the known leader. This node counts as the leader only once it has applied its no-op
+   * entry.
+   */
   #usable(): LeaderInfo | undefined {
     const { leaderId, term } = this.#node;
     if (leaderId === undefined) return undefined;

@@ -12,7 +12,7 @@ export interface ReadyLeaderParts {
 
 /**
  * Reports the leader only when this node considers it safe to restart other nodes. The value is
- * `undefined` while this node is a learner whose promotion the cluster needs.
+ * `undefined` while this node is a learner that the cluster needs as a voter.
  */
 export class ReadyLeader implements ChangeSource<LeaderInfo | undefined> {
   readonly #parts: ReadyLeaderParts;
@@ -29,7 +29,7 @@ export class ReadyLeader implements ChangeSource<LeaderInfo | undefined> {
     return this.#parts.leader.ended;
   }
 
-  /** Whether there is a leader and only this node's promotion is pending. */
+  /** Whether a leader exists and this node is waiting only for its promotion to voter. */
   get awaitsVote(): boolean {
     const { leader, condition } = this.#parts;
     return leader.current !== undefined && condition.awaitsVote;

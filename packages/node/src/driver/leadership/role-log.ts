@@ -7,7 +7,7 @@ import type { Logger, NodeId, RoleChange, RoleChangeCode } from "@d-engine/core"
 export class RoleLog {
   readonly #node: NodeId;
   readonly #logger: Logger;
-  /** Occurrences of each reason since a leader was last known. */
+  /** How often each reason has occurred since the node last knew of a leader. */
   readonly #repeated = new Map<RoleChangeCode, number>();
 
   constructor(node: NodeId, logger: Logger) {

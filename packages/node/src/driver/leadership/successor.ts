@@ -1,7 +1,10 @@
 import type { Logger } from "@d-engine/core";
 import { isEngineError, type NodeId, type PeerStatus, type RaftStatus } from "@d-engine/core";
 
-/** Tries to transfer leadership. A failure is only logged, as the others can hold an election. */
+/**
+ * Tries to transfer leadership. A failure is only logged, since the other voters can hold an
+ * election.
+ */
 export async function handOver(
   node: { transferLeadership(target: NodeId): Promise<void> },
   successor: NodeId,

@@ -2,8 +2,8 @@ import { changeConfiguration, type Entry, type MembershipConfiguration } from "@
 
 /**
  * The configuration as of the last applied entry. The core may be ahead, because it adopts a change
- * on append. The applied configuration is always committed, so it is what gets published and stored
- * in snapshots.
+ * as soon as it is appended. The applied configuration is always committed, so it is the one that
+ * is published and stored in snapshots.
  */
 export class AppliedConfiguration {
   #current: MembershipConfiguration;

@@ -7,7 +7,7 @@ export interface WaitingNode {
   configuration(): MembershipConfiguration;
   /** Prevents the node from voting in this term or any earlier one. */
   abstain(term: Term): void;
-  /** Stops a node that must never participate. */
+  /** Stops a node that must never participate in the cluster. */
   expel(error: EngineError): void;
 }
 

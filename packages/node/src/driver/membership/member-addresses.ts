@@ -38,9 +38,9 @@ export class MemberAddresses {
   }
 
   /**
-   * Returns the configuration to report to clients, which includes unrecorded addresses. Those
-   * matter because no address can be recorded while a member that might not support address records
-   * is down. Returns the same object if no member has moved.
+   * Returns the configuration to report to clients, which includes addresses that are announced but
+   * not yet recorded in the log. These matter because addresses cannot be recorded while any member
+   * that might not support address records is down. Returns the same object if no member has moved.
    */
   shown(configuration: MembershipConfiguration): MembershipConfiguration {
     return withAddresses(configuration, this.#present);

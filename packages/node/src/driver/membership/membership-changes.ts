@@ -24,7 +24,7 @@ interface Proposed {
   readonly waiter: Waiter<MembershipConfiguration>;
   readonly term: Term;
   readonly index: LogIndex;
-  /** True once the entry is applied, until the joint configuration that it created ends. */
+  /** True from when the entry is applied until the joint configuration that it created ends. */
   joint: boolean;
 }
 

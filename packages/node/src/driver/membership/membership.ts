@@ -16,7 +16,10 @@ export interface MembershipSetup {
   readonly configuration: MembershipConfiguration;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** How long a removed leader may try to transfer leadership. An election would be no slower. */
+  /**
+   * How long a removed leader may try to transfer leadership. After that, an election is just as
+   * fast.
+   */
   readonly electionTimeoutMs: number;
 }
 
@@ -44,14 +47,19 @@ export class Membership {
     this.#removal ??= { error, byMs: clock.nowMs() + electionTimeoutMs };
   }
 
-  /** Handles a peer's report that this node was removed by entry `by`, which it never received. */
+  /**
+   * Handles a peer's report that log entry `by`, which this node never received, removed this node.
+   */
   told(by: LogIndex): void {
     const { identity, clock } = this.#setup;
     const error = reportedRemoval(identity, this.applied.current, by);
     if (error !== undefined) this.#removal ??= { error, byMs: clock.nowMs() };
   }
 
-  /** Returns the removal error once the node must stop. A leader first gets time for a transfer. */
+  /**
+   * Returns the removal error once the node must stop. A leader first gets time to transfer
+   * leadership.
+   */
   mustEnd(isLeader: boolean): EngineError | undefined {
     if (this.#removal === undefined) return undefined;
     const { error, byMs } = this.#removal;

@@ -22,8 +22,8 @@ export function removalOf(
 
 /**
  * Returns an error for a peer's report that entry `by` removed this node. The report is ignored if
- * the node joined later, or has applied that entry and is still a member. Thanks to these reports,
- * members need not keep connections to removed nodes that might come back.
+ * the node joined after that entry, or has applied it and is still a member. Thanks to these
+ * reports, members need not keep connections to removed nodes that might come back.
  */
 export function reportedRemoval(
   { nodeId, joinedAt }: NodeIdentity,

@@ -34,8 +34,8 @@ export interface Place {
 }
 
 /**
- * A system command starts with the protobuf tag of length-delimited field 100 or 108 to 111. Client
- * commands start with field 1 to 3 or 101 to 107.
+ * A system command starts with the protobuf tag of a length-delimited field numbered 100 or 108 to
+ * 111. Client commands start with a field numbered 1 to 3 or 101 to 107.
  */
 const secondTagByte = 0x06;
 const firstTagBytes: readonly number[] = [0xa2, 0xe2, 0xea, 0xf2, 0xfa];
@@ -49,8 +49,8 @@ export function isSystemCommand(command: Uint8Array): boolean {
 const opaqueMark = 0x00;
 
 /**
- * Prefixes a command of a custom state machine, which may contain any bytes, so that it is never
- * mistaken for a system command.
+ * Adds a prefix to a custom state machine's command, which may contain any bytes, so that it is
+ * never mistaken for a system command.
  */
 export function wrapOpaque(command: Uint8Array): Uint8Array {
   const marked = new Uint8Array(command.length + 1);
@@ -96,7 +96,7 @@ function messageOf(command: SystemCommand) {
 
 /**
  * @throws EngineError `VERSION_MISMATCH` for an unknown command, because the node must stop rather
- *   than skip a command that others apply; `DATA_CORRUPTION` for a malformed one
+ *   than skip a command that other nodes apply; `DATA_CORRUPTION` for a malformed one
  */
 export function decodeSystemCommand(bytes: Uint8Array): SystemCommand {
   let command: SystemCommand | undefined;

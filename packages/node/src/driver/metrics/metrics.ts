@@ -49,9 +49,11 @@ export class Counters {
   snapshotsFailed = 0;
   logPurges = 0;
   logPurgeFailures = 0;
-  /** Purges at `logBytesMax` that dropped the tail kept for slow followers. */
+  /** Log purges forced by `logBytesMax` that dropped the entries retained for slow followers. */
   logTailsDropped = 0;
-  /** Purges at `logBytesMax` that dropped the entries retained for a snapshot transfer. */
+  /**
+   * Log purges forced by `logBytesMax` that dropped the entries retained for a snapshot transfer.
+   */
   transferHoldsDropped = 0;
   /** Commands rejected because the log reached `logBytesMax`. */
   logFull = 0;
@@ -60,7 +62,10 @@ export class Counters {
   snapshotSendFailures = 0;
   snapshotChunksSent = 0;
   snapshotBytesSent = 0;
-  /** Probes asking a peer for its next chunk, sent at the start and after each timeout. */
+  /**
+   * Probes that ask a peer which snapshot chunk it needs next, sent at the start of a transfer and
+   * after each timeout.
+   */
   snapshotQuestions = 0;
   /** Snapshots received from other nodes and installed. */
   snapshotsInstalled = 0;

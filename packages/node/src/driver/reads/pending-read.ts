@@ -3,8 +3,8 @@ import { type Gauge, Waiter } from "../waiter.js";
 
 /**
  * The result of a read that is too long for one event-loop iteration. Each call to `steps.next()`
- * does part of the work, and the last returns the result. Writes may be applied between steps, so
- * the read must use an immutable snapshot view.
+ * does part of the work, and the last call returns the result. Writes may be applied between steps,
+ * so the read must use an immutable snapshot view.
  */
 export class LongRead<T> {
   readonly steps: Iterator<unknown, T>;

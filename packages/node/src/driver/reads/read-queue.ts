@@ -32,7 +32,10 @@ export class ReadQueue {
   readonly #asked = new Map<RequestId, ReadBatch>();
   #confirmed: ReadBatch[] = [];
 
-  /** `requestsMax` limits the requests in flight to the core. Later reads are batched meanwhile. */
+  /**
+   * `requestsMax` limits the read-index requests in flight to the core. Later reads are batched
+   * meanwhile.
+   */
   constructor(requestsMax: number, gauge: Gauge, line: ReadScheduler, nowMs: () => number) {
     this.#requestsMax = requestsMax;
     this.#gauge = gauge;

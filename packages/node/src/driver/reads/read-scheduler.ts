@@ -8,7 +8,7 @@ import { LongRead, type PendingRead } from "./pending-read.js";
 /** A batch of reads that are ready to be served. */
 export interface ReadyReads {
   readonly waiters: readonly PendingRead[];
-  /** When the first read arrived, or `undefined` if the batch is not timed. */
+  /** When the first read arrived, or `undefined` if the batch's latency is not measured. */
   readonly sinceMs: number | undefined;
   /** The earliest deadline in the batch. */
   earliestMs: number;
@@ -24,8 +24,8 @@ export interface ReadSchedulerSetup {
 
 /**
  * Schedules reads that are ready to be served. They run in arrival order, as many per event-loop
- * iteration as the budget allows, so heartbeats, votes and writes get through however long the
- * queue is. A delayed read sees a newer state, never an older one.
+ * iteration as the budget allows, so heartbeats, votes and writes get through no matter how long
+ * the queue is. A delayed read sees a newer state, never an older one.
  *
  * Long reads run in steps, oldest first, alternating with the next queued read so that neither kind
  * starves. Running the oldest first lets some long reads finish in time under overload, whereas
@@ -56,7 +56,7 @@ export class ReadScheduler {
     return this.#slices;
   }
 
-  /** Queues a single read without timing it. */
+  /** Queues a single read without measuring its latency. */
   add(waiter: PendingRead): void {
     this.push({ waiters: [waiter], sinceMs: undefined, earliestMs: waiter.deadlineMs });
   }

@@ -2,7 +2,10 @@ import type { Clock } from "@d-engine/core";
 
 /** Number of reads between yields. Serving that many from memory takes a few milliseconds. */
 const answersMax = 10_000;
-/** Schedule the yield at this count. The cost of one callback is negligible over so many reads. */
+/**
+ * The read count at which the yield is scheduled. One callback costs next to nothing over so many
+ * reads.
+ */
 const askAt = answersMax / 2;
 
 /**

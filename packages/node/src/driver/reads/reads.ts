@@ -54,9 +54,10 @@ interface ReadCall {
 const sliceMs = 10;
 
 /**
- * Serves a node's reads. A read that needs only local state is served immediately, unless it may be
- * deferred and the current event-loop iteration has spent its budget. In that case it is queued,
- * like linearizable reads whose read index has been applied. Every read settles exactly once.
+ * Serves a node's reads. A read that needs only local state is served immediately, unless it is
+ * deferrable and the current event-loop iteration has spent its time budget. In that case it is
+ * queued, like linearizable reads whose read index has been applied. Every read settles exactly
+ * once.
  */
 export class Reads {
   /** Counts pending reads. */
@@ -184,7 +185,10 @@ export class Reads {
     return this.#join(() => value, this.#callWithin(timeoutMs, signal));
   }
 
-  /** Queues a local read. A lease read becomes linearizable if it finds no lease when it runs. */
+  /**
+   * Queues a local read. A lease read falls back to a linearizable read if there is no valid lease
+   * when it runs.
+   */
   #wait<T>(level: LocalLevel, serve: Serve<T>, call: ReadCall): Promise<T> {
     const { counters } = this.#setup;
     return this.#join(() => {
@@ -204,8 +208,8 @@ export class Reads {
   }
 
   /**
-   * A node may have been deposed during a system suspend, which its monotonic clock does not
-   * reveal.
+   * A leader may have been deposed during a system suspend, and its monotonic clock would not show
+   * the gap.
    */
   #leaseHolds(): boolean {
     const { node, clock, clocks } = this.#setup;

@@ -44,14 +44,14 @@ export type Recovered = Pick<
   | "appliedIndex"
   | "configuration"
 > & {
-  /** The work replayed after the newest snapshot, or from the start of the log. */
+  /** The amount of log replayed after the newest snapshot, or from the start of the log. */
   readonly replayed: Applied;
 };
 
 /**
  * Loads the newest snapshot unless the state machine already includes it, replays the log up to the
  * newest commit index recorded in the log, and reads the remaining entries into memory. The replay
- * keeps the first eventual read from being older than what the node served before
+ * ensures that the first eventual read is no older than what the node served before the restart
  * (rule: one-write-per-batch). Returns the configuration as of the last applied entry.
  *
  * @throws EngineError `DATA_CORRUPTION` if the log and state machine do not match, or the snapshot
@@ -151,7 +151,10 @@ async function readTail<Result>(
   return tail;
 }
 
-/** Validates the tail, since a node acts on membership and system entries before they commit. */
+/**
+ * Validates the uncommitted tail of the log, since a node acts on membership and system entries
+ * before they commit.
+ */
 function checkTail(log: RecoveryLog, start: MembershipConfiguration, tail: readonly Entry[]): void {
   const configuration = new AppliedConfiguration(start);
   for (const entry of tail) {
@@ -201,6 +204,9 @@ function noEntries(after: LogIndex, last: LogIndex): string {
   return `the log should contain entries up to ${last}, but the entry after ${after} is missing`;
 }
 
-/** Small enough that applying a chunk does not block the event loop for long. */
+/**
+ * The size of a replay chunk, small enough that applying one does not block the event loop for
+ * long.
+ */
 const chunkBytes = 1024 * 1024;
 const progressEveryMs = 250;

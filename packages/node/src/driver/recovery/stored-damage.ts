@@ -45,8 +45,9 @@ export function snapshotFailure({ path = "the snapshot" }: SnapshotFile, error: 
 }
 
 /**
- * Other errors, such as a lack of memory or a bug in a custom state machine, must not count as
- * damage: a repair would offer to discard intact data.
+ * Whether the stored data caused the error. Other errors, such as a lack of memory or a bug in a
+ * custom state machine, must not count as corruption, or a repair would offer to discard intact
+ * data.
  */
 function isCausedByData(error: unknown): error is Error {
   if (error instanceof InvariantViolation || error instanceof CodecError) return true;

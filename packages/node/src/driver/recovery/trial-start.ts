@@ -17,8 +17,8 @@ export interface TrialStart {
   /** The `NODE_REMOVED` error that a real startup would fail with, if any. */
   readonly removal: EngineError | undefined;
   /**
-   * Applies the rest of the log, as the node would once it is committed, and returns the members as
-   * of its last entry. Throws like `trialStart`. Call it at most once.
+   * Applies the rest of the log, as the node would once those entries are committed, and returns
+   * the members as of the last entry. Throws like `trialStart`. Call it at most once.
    */
   applyTail(): MembershipConfiguration;
 }

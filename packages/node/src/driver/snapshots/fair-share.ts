@@ -1,9 +1,9 @@
 import { type Clock, sleep } from "@d-engine/core";
 
 /**
- * Lets background work use an idle event loop freely, but only a small share of a busy one. A
- * snapshot of a million keys is a second of work. Simply alternating pieces of that work with
- * requests would take most of a busy node's time until the snapshot finished.
+ * Lets background work use an idle event loop freely, but gives it only a small share of a busy
+ * one. A snapshot of a million keys takes a second of work. Simply alternating pieces of that work
+ * with requests would take most of a busy node's time until the snapshot finished.
  *
  * A briefly idle event loop is not really free: callers are waiting for the disk, and a piece of
  * work started at that moment delays their results. So the share is measured in time, and applies
@@ -21,8 +21,9 @@ export class FairShare {
   #quietPieces = 0;
 
   /**
-   * `activity` changes whenever the node serves a request. `urgency` is the factor by which the
-   * work is overdue. The share left to other work is divided by it, down to an equal split.
+   * The value of `activity` changes whenever the node serves a request. `urgency` returns the
+   * factor by which the background work is overdue. The share left to other work is divided by that
+   * factor, down to an equal split.
    */
   constructor(clock: Clock, activity: () => number, urgency: () => number) {
     this.#clock = clock;
@@ -71,9 +72,14 @@ export class FairShare {
  * overwritten values stay in memory.
  */
 const othersPart = 3;
-/** Keeps a single slow piece from causing a long pause. */
+/** Caps the pause, so that a single slow piece of work does not cause a long one. */
 const pauseMaxMs = 100;
-/** An idle event-loop iteration takes a few microseconds. */
+/**
+ * A yield shorter than this means the event loop is idle. An idle iteration takes a few
+ * microseconds.
+ */
 const idleTurnMs = 0.1;
-/** About a quarter of a second, including the pauses. */
+/**
+ * The node counts as idle after this many pieces without a request: about 250 ms, including pauses.
+ */
 const quietPieces = 40;

@@ -83,7 +83,10 @@ export class IncomingSnapshot {
     return this.#complete;
   }
 
-  /** Whether the label describes the same bytes, regardless of sender and chunk size. */
+  /**
+   * Whether the label describes the same snapshot bytes as this transfer, regardless of sender and
+   * chunk size.
+   */
   isOf({ lastIncluded, checksum, bytes }: SnapshotLabel): boolean {
     const { label } = this;
     if (lastIncluded.index !== label.lastIncluded.index) return false;
@@ -179,7 +182,7 @@ export class IncomingSnapshot {
       this.#writer = undefined;
     } catch (error) {
       if (!isEngineError(error, "DATA_CORRUPTION")) throw error;
-      // Each chunk passed its CRC, but the whole file does not match the announced checksum.
+      // Each chunk passed its CRC check, but the whole file does not match the announced checksum.
       counters.snapshotReceiptsDamaged += 1;
       logger.error(`the snapshot received from node ${from} is corrupt: ${error.message}`);
       await this.#discard();

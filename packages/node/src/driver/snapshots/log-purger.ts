@@ -29,8 +29,9 @@ export interface LogPurgerSetup {
 
 /**
  * Purges the entries that a durable snapshot covers, except for a tail for slow followers and the
- * entries after a snapshot being sent (rule: log-retention). At `logBytesMax` those are purged too.
- * If the log is still too large, `full` is set until a newer snapshot frees space.
+ * entries after a snapshot being sent (rule: log-retention). When the log reaches `logBytesMax`,
+ * those are purged too. If the log is still too large, `full` is set until a newer snapshot frees
+ * space.
  */
 export class LogPurger {
   readonly #setup: LogPurgerSetup;
@@ -94,7 +95,8 @@ export class LogPurger {
 
   /**
    * Returns the highest index that is safe to purge. A received snapshot may be ahead of the
-   * applied state, and a snapshot may be ahead of a local disk that is slower than the peers'.
+   * applied state, and a snapshot may be ahead of the durable log if the local disk is slower than
+   * the peers' disks.
    */
   #covered(): LogIndex {
     const { node, snapshots } = this.#setup;

@@ -48,9 +48,9 @@ export interface OutgoingSnapshotEvents {
 
 /**
  * Sends one snapshot to one peer, with one message in flight at a time. A message is either a
- * window of chunks or a probe that asks for the next chunk, sent at the start and after each
- * timeout. The peer's response alone determines where to continue, so the transfer survives loss,
- * duplication and a restart on either side.
+ * window of chunks or a probe that asks which chunk the peer needs next. Probes are sent at the
+ * start and after each timeout. The peer's response alone determines where to continue, so the
+ * transfer survives loss, duplication and a restart on either side.
  */
 export class OutgoingSnapshot {
   readonly peer: NodeId;
@@ -168,7 +168,10 @@ export class OutgoingSnapshot {
     }
   }
 
-  /** Shrinks the window at low bandwidth, so that one burst does not use up the budget. */
+  /**
+   * Shrinks the chunk window under a low bandwidth limit, so that one burst does not use up the
+   * budget.
+   */
   get #windowChunks(): number {
     const { options, bucket } = this.#setup;
     const fitting = Math.floor(bucket.capacity / options.snapshotChunkBytes);

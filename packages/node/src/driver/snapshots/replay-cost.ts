@@ -42,8 +42,8 @@ export class ReplayCost implements Applied {
 
   /**
    * Returns the replay cost as a multiple of the snapshot threshold. A snapshot is due at 1. Only
-   * the net time saved counts, because a restart would also have to load the `addedRecords` that a
-   * new snapshot adds.
+   * the net time that a snapshot would save counts, because a restart would also have to load the
+   * `addedRecords` new records in it.
    */
   excess({ snapshotLogBytes, snapshotEntries }: ReplayBounds, addedRecords: number): number {
     return Math.max(
@@ -57,10 +57,13 @@ export class ReplayCost implements Applied {
 type ReplayBounds = Pick<DriverOptions, "snapshotLogBytes" | "snapshotEntries">;
 
 const NOTHING: Applied = { bytes: 0, entries: 0, applyMs: 0 };
-/** Half of the startup time budget, since the log keeps growing while the snapshot is written. */
+/**
+ * The replay time limit: half of the startup time budget, since the log keeps growing while the
+ * snapshot is written.
+ */
 const replayMsMax = 1_500;
 const readEntryMs = 0.001;
-/** Loading a million keys takes four to five seconds. */
+/** Time to load one record. Loading a million keys takes four to five seconds. */
 const loadRecordMs = 0.004;
-/** One GiB per second. */
+/** Time to read one byte, at one GiB per second. */
 const readByteMs = 1_000 / 2 ** 30;

@@ -56,18 +56,18 @@ interface Frozen {
 }
 
 /**
- * Writes snapshots of the local state, on demand or when a restart would have too much to replay.
- * The state and its label are frozen atomically, then written in pieces while the node keeps
- * running.
+ * Writes snapshots of the local state, on demand or when a restart would have too much log to
+ * replay. The state and its label are captured atomically, then written in pieces while the node
+ * keeps running.
  *
- * A failure never stops the node, even a disk error, because nothing depends on an incomplete
- * snapshot and the log is untouched. The retry uses a new file. If the disk is permanently broken,
- * the log will detect it.
+ * A failed snapshot never stops the node, even after a disk error, because nothing depends on an
+ * incomplete snapshot and the log is untouched. The retry uses a new file. If the disk is
+ * permanently broken, a log write will detect it.
  */
 export class SnapshotMaker {
   readonly #setup: SnapshotMakerSetup;
   readonly #backOff: Cooldown;
-  /** Work applied since the newest snapshot. */
+  /** The cost of replaying the entries applied since the newest snapshot. */
   #since: ReplayCost;
   /** Number of records in the newest snapshot, or in the state at startup. */
   #coveredRecords: number;
@@ -78,7 +78,7 @@ export class SnapshotMaker {
   #epoch = 0;
   #closed = false;
 
-  /** `replayed` is the work that recovery applied after the newest snapshot. */
+  /** `replayed` is the amount of log that recovery applied after the newest snapshot. */
   constructor(setup: SnapshotMakerSetup, replayed: Applied) {
     this.#setup = setup;
     this.#backOff = new Cooldown(setup.clock);
@@ -239,7 +239,7 @@ export class SnapshotMaker {
     }
   }
 
-  /** Writes the records, paced by the disk and by other demand for the event loop. */
+  /** Writes the records at a rate limited by the disk and by other demand for the event loop. */
   async #writeRecords(writer: SnapshotWriter, state: StateSnapshot, epoch: number): Promise<void> {
     const { clock, stateMachine } = this.#setup;
     // The log keeps growing meanwhile. The further it exceeds the snapshot threshold, the more
@@ -285,7 +285,10 @@ function closing(): EngineError {
 }
 
 const configurationKey = new Uint8Array([SNAPSHOT_NAMESPACE.configuration]);
-/** Well under a millisecond of work, yet large enough for efficient disk writes. */
+/**
+ * The size of one piece: well under a millisecond of work, yet large enough for efficient disk
+ * writes.
+ */
 const pieceBytes = 64 * 1024;
 
 /** A promise with exposed `resolve` and `reject`. It never causes an unhandled rejection. */

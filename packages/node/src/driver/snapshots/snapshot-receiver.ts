@@ -25,9 +25,9 @@ export interface SnapshotReceiverSetup extends IncomingSnapshotSetup {
 }
 
 /**
- * Receives snapshots from the leader, one at a time. If two compete, the later term wins, then the
- * higher index. A fully received snapshot is always installed first, since committed state is
- * always safe to install. A transfer of identical bytes resumes where it left off, even from
+ * Receives snapshots from the leader, one at a time. If two transfers compete, the later term wins,
+ * then the higher index. A fully received snapshot is always installed first, since committed state
+ * is always safe to install. A transfer of identical bytes resumes where it left off, even from
  * another sender.
  */
 export class SnapshotReceiver {
@@ -72,7 +72,10 @@ export class SnapshotReceiver {
     return true;
   }
 
-  /** Discards a transfer once the log has caught up with it. Call after each step. */
+  /**
+   * Discards a transfer once the local log has caught up with its snapshot. Call after each step of
+   * the core.
+   */
   check(): void {
     const incoming = this.#incoming;
     if (incoming === undefined || this.#built !== undefined) return;

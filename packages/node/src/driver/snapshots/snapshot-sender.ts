@@ -28,12 +28,12 @@ interface Target {
 
 /**
  * Sends snapshots to the peers that need one, queuing peers beyond the concurrency limit. A
- * transfer keeps its snapshot even if a newer one appears. It ends when leadership is lost or the
- * core can catch the peer up without it.
+ * transfer keeps its snapshot even if a newer one appears. It is canceled if this node loses
+ * leadership or the core can bring the peer up to date without a snapshot.
  */
 export class SnapshotSender {
   readonly #setup: SnapshotSenderSetup;
-  /** In request order. */
+  /** The peers that need a snapshot, in request order. */
   readonly #targets = new Map<NodeId, Target>();
   /** Files that are being opened or closed. */
   readonly #releasing = new Set<Promise<void>>();
@@ -57,7 +57,10 @@ export class SnapshotSender {
     return this.#count(({ outgoing }) => outgoing !== undefined);
   }
 
-  /** Handles a request from the core. Replies with `snapshotSent` unless it is canceled first. */
+  /**
+   * Handles the core's request to send a snapshot. Replies with `snapshotSent` unless the transfer
+   * is canceled first.
+   */
   send(peer: NodeId): void {
     const { term } = this.#setup.node;
     // An existing transfer for this term also satisfies this request.

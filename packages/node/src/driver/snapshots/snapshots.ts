@@ -48,9 +48,9 @@ export interface SnapshotsSetup {
   readonly logger: Logger;
   readonly counters: Counters;
   readonly observer?: DriverObserver | undefined;
-  /** The work that recovery applied after the newest snapshot. */
+  /** The amount of log that recovery applied after the newest snapshot. */
   readonly replayed: Applied;
-  /** Snapshots are made only on request, and the log is not purged. */
+  /** If true, snapshots are taken only on request, and the log is not purged. */
   readonly skipsMaintenance?: boolean | undefined;
   readonly post: (event: InputEvent) => void;
   readonly issueRequestId: () => RequestId;
@@ -226,7 +226,7 @@ export class Snapshots {
     await Promise.all(all);
   }
 
-  /** Runs synchronously after the core accepts the snapshot, so nothing is applied in between. */
+  /** Runs synchronously after the core accepts the snapshot, so no entry is applied in between. */
   #install({ label, configuration, restoration }: BuiltSnapshot): void {
     const { stateMachine, dropApplies, installed, logger } = this.#setup;
     const { index } = label.lastIncluded;

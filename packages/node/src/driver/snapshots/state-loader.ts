@@ -72,5 +72,5 @@ function isConfiguration(record: SnapshotRecord): boolean {
   return record.key[0] === SNAPSHOT_NAMESPACE.configuration;
 }
 
-/** Decoding a piece takes well under a millisecond. */
+/** The size of one piece, which takes well under a millisecond to decode. */
 const pieceBytes = 64 * 1024;

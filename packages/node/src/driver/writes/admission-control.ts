@@ -6,8 +6,9 @@ import type { Gauge } from "../waiter.js";
 
 /**
  * Selects the limits that apply to a proposal. `normal`: all of them. `renewal`: all except disk
- * space, because it keeps existing leases alive (rule: disk-full). `upkeep`: none, because the node
- * issues a bounded number of these and expiry must not wait for space or lower load.
+ * space, because renewals keep existing leases alive (rule: disk-full). `upkeep`: none, because the
+ * node issues a bounded number of maintenance commands, and lease expiry must not wait for free
+ * space or lower load.
  */
 export type Admission = "normal" | "renewal" | "upkeep";
 

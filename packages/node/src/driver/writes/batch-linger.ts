@@ -15,26 +15,30 @@ export interface BatchLingerSetup {
 }
 
 /**
- * The next proposal waits until this fraction of the callers that were pending before the commit
- * have written again.
+ * The next proposal waits until this fraction of the callers that were pending before the last
+ * commit have sent another write.
  */
 const awaitedShare = 7 / 8;
 /**
- * The leader lingers only while it has credit. Credit stays level if callers write again in time
- * during one wait in four. Without credit, the leader tries lingering once every 32 proposals.
+ * The leader delays proposals (lingers) only while it has credit. It gains credit when callers
+ * write again in time and loses credit when a wait expires, breaking even if one wait in four
+ * succeeds. Without credit, it tries lingering once every 32 proposals.
  */
 const credits = { max: 16, callersCame: 3, expired: -1, notWaited: 1 / 32, needed: 1 } as const;
-/** Linger for up to two ticks, since the first can fall anywhere within a normal commit. */
+/**
+ * Linger for up to two ticks, since the first tick may come at any point during a normal commit.
+ */
 const ticksMax = 2;
 
 /**
- * Decides how long a busy leader delays writes in order to batch them. Writes first wait for the
- * preceding entries to commit (`isWorthBatching`). The callers of those entries often write again
- * immediately and would just miss the next proposal, so the proposal waits for them too. That wait
- * is limited to one commit latency, which is the delay those callers would otherwise incur.
+ * Decides how long a busy leader delays writes (lingers) in order to batch them. Writes first wait
+ * for the preceding entries to commit (`isWorthBatching`). The callers of those entries often write
+ * again immediately and would just miss the next proposal, so the proposal waits for them too. That
+ * wait is limited to the duration of one commit, which is the delay those callers would otherwise
+ * incur.
  *
- * If calls arrive at a fixed rate rather than after each response, every such wait expires and the
- * leader stops lingering.
+ * If calls arrive at a fixed rate rather than after each response, every wait for returning callers
+ * expires and the leader stops lingering.
  */
 export class BatchLinger {
   readonly #setup: BatchLingerSetup;

@@ -1,7 +1,10 @@
 import type { RaftNode } from "@d-engine/core";
 import type { Latencies } from "../metrics/latencies.js";
 
-/** With fewer calls in flight than this, there are few callers and each would notice the delay. */
+/**
+ * With fewer calls in flight than this, there are few callers and each would notice a batching
+ * delay.
+ */
 const busyCalls = 8;
 /** A commit that takes longer than this many local disk writes is dominated by the network. */
 const nearSyncs = 2;
@@ -12,8 +15,8 @@ const nearSyncs = 2;
  * write, which is as expensive as a few dozen puts. Followers also cannot start a disk write until
  * their previous one has finished.
  *
- * This applies only at low latency, since waiting would otherwise add a round trip. A single node
- * relies on the log's group commit instead.
+ * Batching applies only when network latency is low, since waiting would otherwise add a round
+ * trip. A single node relies on the log's group commit instead.
  */
 export function isWorthBatching(
   node: Pick<RaftNode, "isLeader" | "lastIndex" | "commitIndex" | "configuration">,
@@ -23,7 +26,7 @@ export function isWorthBatching(
   return node.configuration.members.length > 1 && recentCommitMs < nearSyncs * recentSyncMs;
 }
 
-/** Whether enough reads are pending to justify batching a whole event-loop iteration. */
+/** Whether enough reads are pending to justify batching all reads of an event-loop iteration. */
 export function isManyReaders(node: Pick<RaftNode, "configuration">, reads: number): boolean {
   return reads >= busyCalls && node.configuration.members.length > 1;
 }

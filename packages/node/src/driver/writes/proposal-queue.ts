@@ -142,8 +142,8 @@ export class ProposalQueue<Result> {
   applied(entry: Entry, result: Result | undefined): void {
     let batch = this.#accepted.peek();
     // Another leader's entry replaced ours or an earlier one, so by log matching (Raft §5.3) ours
-    // can never commit. If it is at our own index, the replacing entry may even be from an older
-    // term: one that we lacked as leader and that a later leader committed along with its own
+    // can never commit. If the replacing entry is at our own index, it may even be from an older
+    // term: an entry that we lacked as leader and that a later leader committed along with its own
     // (figure 8).
     while (batch !== undefined && isOverwritten(batch, entry)) {
       this.#accepted.shift();
@@ -192,7 +192,8 @@ export class ProposalQueue<Result> {
       idle ||= batch.earliestMs === Number.POSITIVE_INFINITY;
     }
     this.outcomes.proposalsUnknown += before - this.gauge.count;
-    // Otherwise a leader that lost its quorum would keep every batch it ever accepted.
+    // Drop batches with no pending writes, or a leader that lost its quorum would keep every batch
+    // it ever accepted.
     if (idle) this.#accepted.retain((batch) => batch.earliestMs !== Number.POSITIVE_INFINITY);
   }
 

@@ -1,12 +1,15 @@
 import type { Clock } from "@d-engine/core";
 import { Fifo } from "../../driver/fifo.js";
 
-/** About 1 MB of key views, small enough to be garbage-collected in the young generation. */
+/**
+ * The limit on decoded keys: about 1 MB of views, small enough to be garbage-collected in the young
+ * generation.
+ */
 const decodedKeysMax = 8_192;
 
 /**
- * Limits how many decoded keys the long reads of one stream hold, since one message can carry a
- * million keys. Reads over the limit wait in order, still encoded.
+ * Limits the number of decoded keys that one stream's multi-key reads hold in memory, since one
+ * message can carry a million keys. Reads over the limit wait in order, still encoded.
  */
 export class LongReads {
   readonly #clock: Pick<Clock, "defer">;

@@ -35,7 +35,8 @@ export interface OperationStreamSetup {
 /** Maximum number of keys and operations processed per event-loop iteration. */
 const turnCostMax = 16_384;
 /**
- * Time limit per iteration. Costly operations, such as transactions, hit it before the count limit.
+ * Time limit per event-loop iteration. Costly operations, such as transactions, reach it before the
+ * count limit.
  */
 const turnMsMax = 10;
 /**
@@ -49,11 +50,11 @@ type Operation = DecodedSessionOperation | SessionLongRead;
 /**
  * One client's operation stream, which is unrelated to exactly-once sessions. The operations in a
  * message start in order and, time permitting, in one event-loop iteration, so that their writes
- * form one proposal. Results are sent as they become ready.
+ * form one Raft proposal. Results are sent as they become ready.
  *
- * If a client exceeds the announced window of pending operations or bytes, the stream is ended. If
- * it stops reading results, the node stops reading its requests and defers its reads. A malformed
- * or invalid message has no effect and ends the stream.
+ * If a client exceeds the advertised limit on pending operations or bytes, the stream is ended. If
+ * the client stops consuming results, the node stops receiving its requests and defers its reads. A
+ * malformed or invalid message has no effect and ends the stream.
  */
 class OperationStream implements ServedStream {
   readonly #setup: OperationStreamSetup;
@@ -102,7 +103,10 @@ class OperationStream implements ServedStream {
     });
   }
 
-  /** Sends the hello message with the window limits. Throws `CLOSED` if the node is not serving. */
+  /**
+   * Sends the hello message with the flow-control limits. Throws `CLOSED` if the node is not
+   * serving.
+   */
   greet(): void {
     const { node, limits } = this.#setup;
     const greeting = encodeSessionResponse({

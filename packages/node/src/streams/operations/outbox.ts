@@ -28,8 +28,8 @@ export interface OutboxSetup {
  * The last outstanding result is sent without waiting for the iteration to end. Short results may
  * overtake the remaining parts of long ones.
  *
- * The operation window bounds the number of results. Check `unreadBytes` before adding a read
- * result.
+ * The stream's limit on pending operations bounds the number of results. Check `unreadBytes` before
+ * adding a read result.
  */
 export class Outbox {
   readonly #setup: OutboxSetup;

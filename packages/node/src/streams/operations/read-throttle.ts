@@ -24,7 +24,7 @@ export interface PendingRead<Operation extends ReadOperation = ReadOperation> {
 
 export interface ReadThrottleSetup {
   readonly clock: Clock;
-  /** Unread result bytes at which further reads are deferred. */
+  /** Further reads are deferred once this many result bytes are unread. */
   readonly bytesMax: number;
   readonly unreadBytes: () => number;
   /**
@@ -41,9 +41,9 @@ export interface ReadThrottleSetup {
 const sweepIntervalMs = 100;
 
 /**
- * Flow control for the reads of one stream. Most reads run immediately. While too many earlier
- * results are unread, new reads are queued, which costs little memory and only makes their results
- * fresher.
+ * Flow control for the reads of one stream. Most reads run immediately. While the client has too
+ * many unconsumed results, new reads are queued, which costs little memory and only makes their
+ * results fresher.
  *
  * A result's size is known only after the read. If the result does not fit, it is dropped and the
  * read is retried ahead of all others, so that small reads cannot starve it.

@@ -12,9 +12,9 @@ import { type Outgoing, PumpedWatch, WatchPump } from "./watch-pump.js";
 import type { WatchSetup } from "./watch-stream.js";
 
 /**
- * Serves the Rust d-engine's `Watch` RPC in any role: live events, one per message, and progress
- * notifications while idle. A watch that loses events ends with a CANCELED event, followed by
- * status OK.
+ * Serves the Rust d-engine's `Watch` RPC on a node in any role. Sends live events, one per message,
+ * and progress notifications while idle. A watch that loses events ends with a CANCELED event,
+ * followed by status OK.
  */
 export function contractWatch(setup: WatchSetup): ServeStream {
   const { node, limits, quota, turns, answers } = setup;

@@ -79,8 +79,8 @@ class LongEncoding implements EncodedEvents {
   isDone = false;
   readonly #revision: number;
   /**
-   * Cleared when done, because this object is cached with the list as its key and must not keep the
-   * list alive.
+   * The events to encode. Cleared when done, because this object is cached with the list as its key
+   * and must not keep the list alive.
    */
   #events: readonly KvEvent[];
   #next = 0;

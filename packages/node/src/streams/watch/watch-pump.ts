@@ -8,7 +8,7 @@ export const messageBytesMax = 64 * 1024;
 
 /** Memory overhead of a queued message, in addition to its bytes. */
 const messageCostBytes = 256;
-/** Cost in work steps of sending a message, and of taking one from a watch. */
+/** Cost, in work steps, of sending a message and of taking a message from a watch, respectively. */
 const sendSteps = 30;
 const takeSteps = 2;
 /** Maximum steps per run, before other streams are served. */
@@ -55,7 +55,7 @@ export interface WatchPumpSetup {
   readonly write: (bytes: Uint8Array, sent: () => void) => void;
   /** Like `write`, for a message made of chunks. */
   readonly writePieces: (pieces: readonly Uint8Array[], sent: () => void) => void;
-  /** Unsent bytes at which the pump stops taking events from the watches. */
+  /** The pump stops taking events from the watches once this many bytes are unsent. */
   readonly unsentBytesMax: number;
   /** Called when the unsent bytes rise to `unsentBytesMax` (`true`) or fall below it (`false`). */
   readonly behind: (isBehind: boolean) => void;

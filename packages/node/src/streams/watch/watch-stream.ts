@@ -25,16 +25,16 @@ export interface WatchSetup {
   readonly answers: UnreadAnswers;
 }
 
-/** Serves `d_engine.kv.v1.KvService.Watch` in any role, with many watches per stream. */
+/** Serves `d_engine.kv.v1.KvService.Watch` on a node in any role, with many watches per stream. */
 export function kvWatch(setup: WatchSetup): ServeStream {
   const encoder = new EventEncoder(setup.clock);
   return (call) => new ManyWatches(call, setup, encoder);
 }
 
 /**
- * One watch stream. While the client is not reading, the node stops reading its requests, which
- * bounds the number of pending responses. After a half-close, the stream stays open until its last
- * watch ends.
+ * One watch stream. While the client is not reading responses, the node stops reading its requests,
+ * which bounds the number of pending responses. After a half-close, the stream stays open until its
+ * last watch ends.
  */
 class ManyWatches implements ServedStream {
   readonly encoder: EventEncoder;

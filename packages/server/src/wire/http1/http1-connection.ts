@@ -79,7 +79,7 @@ export class Http1Connection extends Duplex {
     socket.once("close", () => this.destroy());
   }
 
-  /** Runs `work`; an exception closes this connection and never reaches the process. */
+  /** Runs `work`; an exception closes this connection instead of crashing the process. */
   guard(work: () => void): void {
     try {
       work();

@@ -31,8 +31,8 @@ export class Http1Server {
         response.end(`${tooLarge(requestBytesMax)}\n`);
       },
     };
-    // This server never listens, so its timeouts do not run. The keep-alive timeout is only
-    // advertised.
+    // This server never listens, so its own timeouts are not enforced. The keep-alive timeout is
+    // only advertised to clients.
     const options = { maxHeaderSize: headerBytesMax, keepAliveTimeout: setup.connectionIdleMs };
     this.#parser = createServer(options, (request, response) => {
       (request.socket as unknown as Http1Connection).opened(request, response);
@@ -40,7 +40,8 @@ export class Http1Server {
   }
 
   serve(socket: Socket): void {
-    // HTTP/1.1 has no ping. Without this, a watch would outlive a client whose machine is gone.
+    // HTTP/1.1 has no ping. Without TCP keepalive, a watch would outlive a client whose machine has
+    // gone down.
     socket.setKeepAlive(true, this.#setup.keepaliveIntervalMs);
     const connection = new Http1Connection(socket, this.#setup);
     this.#connections.set(connection.name, connection);

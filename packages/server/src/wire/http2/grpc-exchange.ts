@@ -29,7 +29,7 @@ export interface ExchangeListener {
   broken(): void;
 }
 
-// Frozen, so that their HPACK encoding is cached.
+// These headers are frozen, so that their HPACK encoding is cached.
 const beginning: HeaderFields = Object.freeze([
   [":status", "200"],
   ["content-type", "application/grpc+proto"],
@@ -224,7 +224,10 @@ export class GrpcExchange implements StreamListener, MessageListener, HeldReques
 
 const none: CallHeaders = {};
 
-/** Appends headers. With nothing to add, returns `fields` to reuse its cached encoding. */
+/**
+ * Appends headers. If there are none to add, returns `fields` itself, so that its cached encoding
+ * is reused.
+ */
 function withMore(fields: HeaderFields, more: CallHeaders): HeaderFields {
   if (more === none) return fields;
   const added = Object.entries(more);

@@ -3,10 +3,10 @@ import type { RequestHeaders } from "@d-engine/rpc/http2";
 import { GRPC_ONLY, H2_CODE, type Http2Stream, type StreamListener } from "@d-engine/rpc/http2";
 import { type CallConnection, HttpExchange, type HttpSetup, PLAIN_TEXT } from "../http-exchange.js";
 
-/** Responds to plain HTTP on a port that has no JSON gateway. */
+/** Responds to non-gRPC requests on a port that has no JSON gateway. */
 export const serveNoPages: ServeHttp = (call) => call.answer(404, PLAIN_TEXT, GRPC_ONLY);
 
-/** Responds to a plain HTTP request for a gRPC method. */
+/** Responds to a non-gRPC request for the path of a gRPC method. */
 export const serveNotGrpc: ServeHttp = (call) => {
   const status = call.method === "POST" ? 415 : 405;
   call.answer(status, PLAIN_TEXT, "A gRPC call is a POST with content-type application/grpc.\n");
@@ -46,7 +46,7 @@ export function openPlainRequest(
       stream.read(part.length);
       exchange.received(part, isLast);
     },
-    // Plain requests have no deadline, and `onOver` handles their end.
+    // Non-gRPC requests have no deadline, and `onOver` handles their end.
     expired: () => undefined,
     broken: () => undefined,
   };
