@@ -6,7 +6,7 @@ import { readBenchResult } from "./bench-result.js";
 
 const root = join(import.meta.dirname, "..");
 
-it("measures all subjects of single-node and events with --quick, and cleans up", () => {
+it("npm run bench with --quick runs the single-node and events scenarios in full, and cleans up", () => {
   mkdirSync(join(root, ".tmp"), { recursive: true });
   const folder = mkdtempSync(join(root, ".tmp", "bench-"));
   try {

@@ -36,7 +36,7 @@ it.each([
   160_000,
 );
 
-it("examples/nestjs installs, compiles and counts its starts", () => {
+it("examples/nestjs installs, compiles and counts how often it has been started", () => {
   // Build inside the checkout, so that our packages resolve.
   const checkout = join(import.meta.dirname, "..");
   mkdirSync(join(checkout, ".tmp"), { recursive: true });

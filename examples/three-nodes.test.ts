@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { expect, it } from "vitest";
 import { freePort } from "../packages/server/test/free-port.js";
 
-it("examples/three-nodes survives the leader's crash and lets it rejoin", async () => {
+it("examples/three-nodes survives the leader's crash and lets the crashed node rejoin", async () => {
   const folder = mkdtempSync(join(tmpdir(), "three-nodes-"));
   try {
     const program = join(import.meta.dirname, "three-nodes/main.mjs");

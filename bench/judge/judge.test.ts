@@ -64,7 +64,7 @@ describe("a performance target", () => {
     expect(judged?.verdict).toBe("not measured");
   });
 
-  it("counts as reached when the target in allowedBy is reached", () => {
+  it("counts as reached when the alternative target named in allowedBy is reached", () => {
     const tenfold = { ...target, id: "tenfold", bound: { atLeast: 10 }, allowedBy: "limit" };
     const judged = judge(singleNode([0.7, 0.7, 0.7, 0.7, 0.7]), [tenfold, target]);
     expect(judged[0]).toMatchObject({ verdict: "reached", by: "puts" });
@@ -72,7 +72,7 @@ describe("a performance target", () => {
     expect(missed[0]).toMatchObject({ verdict: "missed" });
   });
 
-  it("is flagged when other processes used the machine", () => {
+  it("is flagged as disturbed when other processes used the machine", () => {
     const busy = singleNode([0.7, 0.7, 0.7, 0.7, 0.7], 1, ["others used 40%"]);
     expect(judge(busy, [target])[0]).toMatchObject({ verdict: "reached", isDisturbed: true });
   });

@@ -6,13 +6,13 @@ describe("median and spread", () => {
     { values: [3], middle: 3, width: 0 },
     { values: [4, 1, 2], middle: 2, width: 1.5 },
     { values: [1, 10, 2, 4], middle: 3, width: 3 },
-  ])("returns $middle and $width for $values", ({ values, middle, width }) => {
+  ])("are $middle and $width for $values", ({ values, middle, width }) => {
     expect(median(values)).toBe(middle);
     expect(spread(values)).toBe(width);
   });
 });
 
-it("quantile returns the smallest value at or above the given fraction of all values", () => {
+it("quantile returns the smallest value that covers the given fraction of the samples", () => {
   const values = Array.from({ length: 200 }, (_, n) => 200 - n);
   expect([0, 0.5, 0.99, 1].map((share) => quantile(values, share))).toEqual([1, 100, 198, 200]);
 });

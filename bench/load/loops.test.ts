@@ -15,7 +15,7 @@ describe("Schedule", () => {
   });
 });
 
-describe("an open loop", () => {
+describe("an open-loop load generator", () => {
   it("measures latency from an operation's scheduled start", async () => {
     // The first operation blocks for 100 ms, during which 50 others become due.
     let calls = 0;
@@ -60,7 +60,7 @@ describe("an open loop", () => {
   });
 });
 
-describe("a closed loop", () => {
+describe("a closed-loop load generator", () => {
   it.each([true, false])("rejects if an operation fails (in memory: %s)", async (inMemory) => {
     let calls = 0;
     const operate = async () => {

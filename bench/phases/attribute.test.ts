@@ -6,7 +6,7 @@ const node = (id: number, functionName: string, url: string, children: number[] 
 });
 const dist = (path: string) => `file:///d-engine/packages/${path}.js`;
 
-it("attributes time in a codec or in Node.js to the calling phase", () => {
+it("time spent in a codec or in Node.js is attributed to the calling phase", () => {
   const nodes = [
     node(1, "(root)", "", [2, 6, 8, 9, 10]),
     node(2, "put", dist("server/dist/embedded-client"), [3, 4]),

@@ -29,7 +29,7 @@ describe("the report", () => {
     expect(table(["a", "bbb"], [["cc", "1"]])).toBe("a   bbb\ncc    1");
   });
 
-  it("shows medians and ratios to the references", () => {
+  it("shows medians and their ratios to the reference measurements", () => {
     expect(scenarioTable({ references: ["raw limit", "etcd"], measurements })).toEqual({
       header: ["what", "subject", "per s", "p50 ms", "to raw limit"],
       rows: [
@@ -51,7 +51,7 @@ describe("the benchmarks page", () => {
     );
   });
 
-  it("names a load only in its first row", () => {
+  it("names a workload only in its first table row", () => {
     const rows = [
       [what, "raw limit", "2"],
       [what, "embedded", "1"],
@@ -64,7 +64,7 @@ describe("the benchmarks page", () => {
     ]);
   });
 
-  it("puts loads with the same subjects side by side", () => {
+  it("puts workloads with the same row labels side by side", () => {
     const load = (name: string, ms: string) =>
       ["encode", "write", "reply"].map((part) => [name, part, ms]);
     const header = ["what", "subject", "ms"];
@@ -99,7 +99,7 @@ describe("the benchmarks page", () => {
     expect(told).toEqual(["etcd 3.4", "### Targets", "### Puts", "### Puts", "of a client"]);
   });
 
-  it("keeps the text around the markers, and rejects a page without them", () => {
+  it("keeps the text outside the markers of its generated section, and requires those markers", () => {
     const page = replaceFigures(
       "Before\n<!-- Written by npm run bench -- report FILE from here on; do not edit. -->old" +
         "<!-- Until here. -->After",
@@ -109,7 +109,7 @@ describe("the benchmarks page", () => {
     expect(() => replaceFigures("no marks", "new")).toThrow("missing the markers");
   });
 
-  it("plots throughput against caller count, with one line per subject", () => {
+  it("plots throughput against the number of callers, with one line per system measured", () => {
     const one = measurements.map((each) => ({ ...each, what: "put, 1 caller" }));
     const scenario = { measurements: [...one, ...measurements] };
     const [plot, ...others] = resultPlots({ scenarios: { "single-node": scenario } });

@@ -50,7 +50,7 @@ describe("growthOf", () => {
     expect(growthOf(row)).toMatchObject({ cpuGrowth: 2, stepGrowth: 1, isFine: false });
   });
 
-  it("judges an untimed row by its steps alone", () => {
+  it("judges an untimed call by its step count alone", () => {
     const row = { name: "a call", grows: "with the keys", sizes: [10, 100] } as const;
     const fine = (steps: number, isTimed: boolean) => {
       const costs = [

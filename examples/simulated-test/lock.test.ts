@@ -34,8 +34,8 @@ function exclusive(Lock: typeof NaiveLock | typeof CarefulLock): SimulatedTest {
   };
 }
 
-describe("a lock under faults", () => {
-  it("catches two workers holding NaiveLock within 100 seeds", async () => {
+describe("a distributed lock under simulated faults", () => {
+  it("is caught with two holders within 100 seeds if it is a NaiveLock", async () => {
     const reports: string[] = [];
     const run = simulateSeeds(
       { from: 1, to: 100, faults, onFailure: (report) => reports.push(report) },
@@ -50,7 +50,7 @@ describe("a lock under faults", () => {
     expect(reports.join()).toContain("has the lock");
   });
 
-  it("keeps CarefulLock exclusive", async () => {
+  it("never has two holders if it is a CarefulLock", async () => {
     const { seeds, faults: struck } = await simulateSeeds(
       { from: 1, to: 10, faults },
       exclusive(CarefulLock),

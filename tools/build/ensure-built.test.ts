@@ -72,7 +72,7 @@ function markInstalled(ageSeconds: number): void {
 const install = "npm ci --no-fund --no-audit --loglevel=error";
 
 describe("ensure-built", () => {
-  it("installs, reports it and compiles when nothing is installed", () => {
+  it("installs the packages, says so, and compiles when nothing is installed yet", () => {
     const { status, calls, stderr } = run();
     expect(status).toBe(0);
     expect(calls).toEqual([install, "tsc -b ."]);
@@ -95,7 +95,7 @@ describe("ensure-built", () => {
     expect(run().calls).toEqual([install, "tsc -b ."]);
   });
 
-  it("waits for an orphaned installation to finish", () => {
+  it("waits for an orphaned install process to finish", () => {
     // Simulates an orphaned npm that finishes installing shortly.
     const script = `setTimeout(() => fs.writeFileSync("node_modules/.package-lock.json", "{}"), 700)`;
     const other = spawn(process.execPath, ["-e", script], { cwd: checkout, stdio: "ignore" });

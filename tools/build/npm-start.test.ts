@@ -103,7 +103,7 @@ describe("npm start", () => {
     expect(lastLine(started.output())).toBe("closed cleanly");
   });
 
-  it("leaves no orphan when only npm receives SIGTERM", async () => {
+  it("leaves no orphaned process when only npm receives SIGTERM", async () => {
     const port = await freePort();
     const started = npmStart("--data-dir", folder, "--listen", `127.0.0.1:${port}`);
     await started.says(/^ready\b/m);
@@ -113,7 +113,7 @@ describe("npm start", () => {
     expect(lastLine(started.output())).toBe("closed cleanly");
   });
 
-  it("refuses a directory that is in use, with one line and exit code 1", async () => {
+  it("refuses a directory that is already in use, with a one-line error and exit code 1", async () => {
     const first = npmStart("--data-dir", folder, "--listen", `127.0.0.1:${await freePort()}`);
     await first.says(/^ready\b/m);
     const second = npmStart("--data-dir", folder, "--listen", `127.0.0.1:${await freePort()}`);
@@ -124,7 +124,7 @@ describe("npm start", () => {
     await first.exited;
   });
 
-  it("refuses a busy port with one line and exit code 1", async () => {
+  it("refuses a port that is already in use, with a one-line error and exit code 1", async () => {
     const port = await freePort();
     await listenOn(port);
     const started = npmStart("--data-dir", folder, "--listen", `127.0.0.1:${port}`);

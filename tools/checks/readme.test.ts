@@ -60,7 +60,7 @@ describe("the docs", () => {
   });
 
   it.each(blocks.filter(({ mark }) => mark === "run"))(
-    "have a working $language example in $page, line $line",
+    "have a working $language example in $page at line $line",
     async (block) => {
       const { output, error } = await rehearsal.outcomeOf(block);
       expect(error).toBe(undefined);

@@ -47,16 +47,16 @@ function expectNone(violations: readonly Violation[]): void {
 }
 
 describe("the sources of this checkout", () => {
-  it("are found", () => {
+  it("are found by the file scan", () => {
     expect(files.length).toBeGreaterThan(30);
     expect(manifests.map(({ folder }) => folder)).toContain("core");
   });
 
-  it("keep clocks, randomness and platform APIs out of core, codec, kv and the driver", () => {
+  it("keep clocks, randomness and platform APIs out of the core, codec and kv packages and the driver", () => {
     expectNone(files.flatMap(findImpurity));
   });
 
-  it("wait through Clock, which supports longer delays than setTimeout", () => {
+  it("use Clock for delays, because it supports longer delays than setTimeout", () => {
     expectNone(files.flatMap(findBareTimers));
     expect(findStaleExemptions(byPath)).toEqual([]);
   });
@@ -66,7 +66,7 @@ describe("the sources of this checkout", () => {
     expectNone(findRepeatedSizes(files));
   });
 
-  it("import only the packages allowed by ARROWS", () => {
+  it("import only the packages that the dependency table (ARROWS) allows", () => {
     expectNone(files.flatMap((file) => findForbiddenImports(file, manifests)));
     expectNone(manifests.flatMap((manifest) => findForbiddenDependencies(manifest, manifests)));
   });
@@ -90,7 +90,7 @@ describe("the sources of this checkout", () => {
     expectNone(files.flatMap(findMisplacedTests));
   });
 
-  it("respect the layers inside rpc, client and node", () => {
+  it("respect the layering inside the rpc, client and node packages", () => {
     const paths = new Set(byPath.keys());
     expectNone(files.flatMap((file) => findLayerViolations(file, paths)));
     expectNone(files.flatMap(findNetworkImports));
@@ -100,13 +100,13 @@ describe("the sources of this checkout", () => {
     expectNone(findMapMismatches(readText("ARCHITECTURE.md"), files));
   });
 
-  it("neither use nor extend the deprecated exports of the client", () => {
+  it("neither use nor add to the client's deprecated exports", () => {
     const deprecated = deprecatedExports(byPath.get("packages/client/src/index.ts")!);
     expectNone(files.flatMap((file) => findDeprecatedImports(file, deprecated)));
     expect(deprecated.size).toBe(156);
   });
 
-  it("cite only rules that docs/design-rules.md defines and links to a test", () => {
+  it("cite only design rules that docs/design-rules.md defines and links to a test", () => {
     const designRules = readText("docs/design-rules.md");
     const rules = ruleNames(designRules);
     const paths = listPaths().filter(

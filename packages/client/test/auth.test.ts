@@ -71,7 +71,7 @@ describe("a client with credentials", () => {
     expect(await codeOf(early.put("k", "v"))).toBe("UNAUTHENTICATED");
   });
 
-  it("does not lock a user out by repeating calls with a wrong password", async () => {
+  it("does not lock the user out through repeated attempts with a wrong password", async () => {
     const attempts = new Attempts(() => 0);
     await server.server.close();
     const parts = { node: server.node, listen: server.address, attempts };
@@ -134,7 +134,7 @@ describe("a client with credentials", () => {
     expect(server.node.store.get(new TextEncoder().encode("k"))).toBeUndefined();
   });
 
-  it("tolerates a token function that sometimes fails, and never reveals its output", async () => {
+  it("tolerates a token callback that sometimes fails, and never reveals what the callback returns", async () => {
     const { token, hash } = newLongLivedToken("alice", "ci");
     await change("addToken", { user: "alice", token: "ci", secret: hash });
     await change("enable");

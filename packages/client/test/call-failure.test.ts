@@ -35,7 +35,7 @@ describe("failureOfStatus", () => {
         "Error, encoded message length too large: found 5000 bytes, the limit is: 4096 bytes",
       kind: "lost",
     },
-  ])("classifies $name without an error code", ({ details, kind }) => {
+  ])("classifies $name when the status carries no engine error code", ({ details, kind }) => {
     const code = details.startsWith("Error, ") ? status.OUT_OF_RANGE : status.RESOURCE_EXHAUSTED;
     const failure = failureOfStatus("n:1", failed(code, details), 5_000);
     expect(failure.kind).toBe(kind);

@@ -117,14 +117,14 @@ describe("a write whose response is lost", () => {
       answer: { succeeded: true, results: [{ kind: "put" }], revision: 2 },
       revisions: 1,
     },
-  ])("is applied once: $name", async ({ write, answer, revisions }) => {
+  ])("is applied only once: $name", async ({ write, answer, revisions }) => {
     await done(client.put("k", "1"));
     first(2, "answer lost");
     expect(await done(write())).toEqual(answer);
     expect(leader().store.revision).toBe(1 + revisions);
   });
 
-  it("grants only one lease", async () => {
+  it("creates only one lease if it is a lease grant", async () => {
     first(2, "answer lost");
     const lease = await done(session.grantLease(60_000));
     expect(leader().store.leaseCount).toBe(2);
@@ -132,7 +132,7 @@ describe("a write whose response is lost", () => {
     expect(leader().store.leaseCount).toBe(1);
   });
 
-  it("returns the store's original error as a definite rejection", async () => {
+  it("fails with the store's original error, as a definite rejection", async () => {
     first(1, "answer lost");
     await expect(done(session.put("k", "v", { lease: 99 }))).rejects.toMatchObject({
       code: "LEASE_NOT_FOUND",
@@ -176,7 +176,7 @@ describe("concurrent writes", () => {
     expect(storedAt("k")).toBe("two");
   });
 
-  it("acknowledge results only up to the first missing one", async () => {
+  it("acknowledge received results only up to the first result that is still missing", async () => {
     await done(session.put("a", "1"));
     await done(session.put("b", "1"));
     network.fateOf = (sent) => (sequenceOf(sent) === 3 ? "held" : "served");
@@ -196,7 +196,7 @@ describe("concurrent writes", () => {
     expect(marks().at(-1)).toMatchObject({ sequence: 6, acknowledged: 5 });
   });
 
-  it("are limited to 1,024 in flight, and the rest queue in order or time out", async () => {
+  it("are limited to 1,024 in flight, while the rest queue in order or time out", async () => {
     let holding = true;
     network.fateOf = () => (holding ? "held" : "served");
     const writes: Promise<unknown>[] = [];
@@ -231,7 +231,7 @@ describe("concurrent writes", () => {
     expect(counts.get("RATE_LIMITED rejected")).toBe(10_000);
   });
 
-  it("do not fill the window when awaited one at a time", async () => {
+  it("do not fill the in-flight window when they are awaited one at a time", async () => {
     for (let at = 0; at < 1_500; at += 1) await done(session.put("k", String(at)));
     expect(storedAt("k")).toBe("1499");
   });
@@ -406,7 +406,7 @@ describe("a session of an embedded client", () => {
     expect(others.sent.length).toBeGreaterThan(0);
   });
 
-  it("supports every operation and reads the same data as its client", async () => {
+  it("supports every operation and reads the same data as the client that opened it", async () => {
     const embedded = new EmbeddedClient(leader().node);
     const own = await done(embedded.openSession());
     await done(own.put("k", "v"));

@@ -25,8 +25,8 @@ const caught = (promise: Promise<unknown>): Promise<unknown> =>
     (error: unknown) => error,
   );
 
-describe("a server that implements only the common contract", () => {
-  it("serves reads and writes, with unreported fields undefined", async () => {
+describe("a client of a server that implements only the upstream d-engine API", () => {
+  it("reads and writes, leaving fields undefined if the server does not report them", async () => {
     expect(await client.delete("k")).toBeUndefined();
     expect(await client.put("k", "1")).toEqual({ revision: undefined });
     expect(await client.compareAndSwap("k", "1", "2")).toBe(true);
@@ -38,7 +38,7 @@ describe("a server that implements only the common contract", () => {
     expect(await client.listMembers()).toMatchObject([{ id: 1, status: "active" }]);
   });
 
-  it("is never sent unsupported operations, which fail with UNIMPLEMENTED", async () => {
+  it("fails unsupported operations with UNIMPLEMENTED without sending them", async () => {
     const condition = { key: "k", exists: false } as const;
     const calls: Record<string, () => Promise<unknown>> = {
       txn: () => client.txn().if(condition).then({ kind: "put", key: "k", value: "v" }).commit(),
@@ -64,7 +64,7 @@ describe("a server that implements only the common contract", () => {
     expect(server.calls).not.toContain("HandleClientWrite");
   });
 
-  it("receives a read at the same consistency level before a linearizable scan", async () => {
+  it("sends a linearizable read before a linearizable scan", async () => {
     await client.put("a/1", "v");
     server.calls.length = 0;
     await client.scanPrefix("a/");
@@ -77,8 +77,8 @@ describe("a server that implements only the common contract", () => {
   });
 });
 
-describe("our own server without operation streams", () => {
-  it("is recognized as fully featured even before the first write", async () => {
+describe("this project's server with operation streams disabled", () => {
+  it("is recognized as supporting all features, even before the first write", async () => {
     await using own = await connect([kv.address], { session: false });
     expect(await own.delete("k")).toBe(false);
     const lease = await own.grantLease(60_000);
@@ -87,7 +87,7 @@ describe("our own server without operation streams", () => {
   });
 });
 
-describe("watches on a server that implements only the common contract", () => {
+describe("watches on a server that implements only the upstream d-engine API", () => {
   it("report each new change to a key, with the fields that the server provides", async () => {
     await client.put("k", "0");
     server.calls.length = 0;

@@ -14,14 +14,14 @@ const optionsAt = (place: object): { signal: AbortSignal } => {
   return { ...place } as { signal: AbortSignal };
 };
 
-it("creates a new signal per attempt, so that listeners do not accumulate", () => {
+it("creates a new abort signal per connection attempt, so that listeners do not accumulate", () => {
   const place = new ConnectAttempts().abortable({ host: "127.0.0.1", port: 1 });
   const [first, second] = [optionsAt(place), optionsAt(place)];
   expect(first.signal).toBeInstanceOf(AbortSignal);
   expect(second.signal).not.toBe(first.signal);
 });
 
-it("does not abort a connected socket, however its address is spelled", () => {
+it("does not abort a connected socket, even if its address is written in another notation", () => {
   const attempts = new ConnectAttempts();
   const [held, open] = ["0:0:0:0:0:0:0:1", "127.0.0.1"].map((host) =>
     optionsAt(attempts.abortable({ host, port: 1 })),
@@ -31,7 +31,7 @@ it("does not abort a connected socket, however its address is spelled", () => {
   expect([held?.signal.aborted, open?.signal.aborted]).toEqual([false, true]);
 });
 
-it("aborts attempts that start after abandon", async () => {
+it("aborts connection attempts that start after abandon() was called", async () => {
   const server = createServer().listen(0, "127.0.0.1");
   await once(server, "listening");
   const attempts = new ConnectAttempts();

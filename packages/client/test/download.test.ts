@@ -53,7 +53,7 @@ function begin(call: Call): void {
 }
 
 describe("a snapshot download", () => {
-  it("yields the whole file and its checksum seal to a slow consumer", async () => {
+  it("yields the whole file and its closing checksum to a slow consumer", async () => {
     answer = (call) => {
       begin(call);
       for (const data of pieces) call.write(pieceOf({ data }));

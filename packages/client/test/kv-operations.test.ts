@@ -147,7 +147,7 @@ describe("range", () => {
     { order: "ascending", second: { key: bytes("k2\0"), rangeEnd: bytes("l") } },
     { order: "descending", second: { key: bytes("k"), rangeEnd: bytes("k2") } },
   ] as const)(
-    "pages continue after the last key, using the first page's revision: $order",
+    "starts each later page after the last key, at the first page's revision ($order)",
     async ({ order, second }) => {
       network.results = [rangeOf(["k1", "k2"], { more: true }), rangeOf(["k3"])];
       const seen: number[] = [];
@@ -162,7 +162,7 @@ describe("range", () => {
     },
   );
 
-  it("pages fail with COMPACTED if their revision is compacted midway", async () => {
+  it("fails with COMPACTED if its revision is compacted between pages", async () => {
     network.results = [rangeOf(["k1"], { more: true })];
     const pages = client.pages({ prefix: "k" }, { limit: 1 });
     await pages.next();
@@ -224,7 +224,7 @@ describe("txn", () => {
     ]);
   });
 
-  it("is immutable: deriving a new builder leaves the original unchanged", async () => {
+  it("returns an immutable builder, so deriving a new one leaves the original unchanged", async () => {
     network.detail = { kind: "txn", succeeded: true, results: [] };
     const base = client.txn().if({ key: "a", exists: true });
     base.then({ kind: "delete", keys: "a" });
@@ -267,8 +267,8 @@ describe("txn", () => {
   });
 });
 
-describe("other commands", () => {
-  it("send deleteRange and compact", async () => {
+describe("deleteRange and compact", () => {
+  it("send the corresponding commands", async () => {
     network.detail = { kind: "deleted", deleted: 4 };
     expect(await client.deleteRange({ prefix: "a" })).toBe(4);
     network.detail = undefined;

@@ -78,7 +78,7 @@ describe("a lease", () => {
     expect([lease.isHeld, lease.lost.aborted, clock.pending]).toEqual([false, true, 0]);
   });
 
-  it("is lost within 90% of its TTL after the last successful renewal was sent", async () => {
+  it("is considered lost within 90% of its TTL after the last successful renewal was sent", async () => {
     const lease = await client.grantLease(1_000);
     await clock.advance(300);
     // From now on, every renewal fails after a delay.
@@ -97,7 +97,7 @@ describe("a lease", () => {
     expect([lease.isHeld, clock.pending]).toEqual([false, 0]);
   });
 
-  it("measures its TTL from the request, not the response", async () => {
+  it("measures its TTL from when the request was sent, not from when the response arrived", async () => {
     client.answer = () => pauseFor(200);
     const granting = client.grantLease(1_000, { keepAlive: false });
     await clock.advance(200);
@@ -120,7 +120,7 @@ describe("a lease", () => {
     expect(failures).toBeGreaterThan(40);
   });
 
-  it("is lost right after a stall, before any timer fires, and stays lost", async () => {
+  it("is considered lost right after a process stall, before any timer fires, and stays lost", async () => {
     const lease = await client.grantLease(1_000);
     let answered: (() => void) | undefined;
     client.answer = () =>
@@ -141,7 +141,7 @@ describe("a lease", () => {
     expect(client.commands).toHaveLength(commands);
   });
 
-  it("ignores a renewal whose response was delayed by a stall", async () => {
+  it("ignores a renewal whose response was delayed by a process stall", async () => {
     const lease = await client.grantLease(1_000);
     client.answer = async () => clock.stall(950);
     await clock.advance(340);

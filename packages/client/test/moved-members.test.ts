@@ -59,7 +59,7 @@ async function put(): Promise<unknown> {
   return await written;
 }
 
-describe("a client whose members change address", () => {
+describe("a client of a cluster whose members change address", () => {
   it("rediscovers the members when only one known address is still valid", async () => {
     members = ["a:2", "b:2", "c:1"];
     expect(await put()).toBe("written");
@@ -79,13 +79,13 @@ describe("a client whose members change address", () => {
     expect(await put()).toBe("written");
   });
 
-  it("does not refresh the members while all are connected", async () => {
+  it("does not refresh the member list while all members are connected", async () => {
     const before = metadataRequests;
     for (let calls = 0; calls < 10; calls += 1) expect(await put()).toBe("written");
     expect(metadataRequests).toBe(before);
   });
 
-  it("refreshes the members even if it is only watching", async () => {
+  it("refreshes the member list even if it only has watches open", async () => {
     const ending = new AbortController();
     client.watch("k", { signal: ending.signal });
     const before = metadataRequests;
@@ -109,7 +109,7 @@ describe("a client whose members change address", () => {
   });
 });
 
-it("watches with short timeouts do not shorten the attempt timeout of a watch that has none", async () => {
+it("does not let watches with short timeouts shorten the attempts of a watch without a timeout", async () => {
   const patient = client.watch("k");
   const failures: Promise<unknown>[] = [];
   for (let at = 0; at < 12; at++) {

@@ -38,7 +38,7 @@ describe("calls made in one event-loop iteration", () => {
     expect(answers.every((answer) => answer.endsWith(" answered"))).toBe(true);
   });
 
-  it("queue in order when they exceed the operation window", async () => {
+  it("are queued in order when they exceed the limit on operations in flight", async () => {
     begin({ sessionOperationsMax: 4 });
     running.storage.automatic = false;
     for (let at = 0; at < 10; at += 1) call(`${at}`, put(`${at}`));
@@ -60,7 +60,7 @@ describe("calls made in one event-loop iteration", () => {
     expect(wire.newest.sent.every((message) => message.length <= 3_000)).toBe(true);
   });
 
-  it("queue when they exceed the byte window", async () => {
+  it("are queued when they exceed the limit on bytes in flight", async () => {
     begin({ sessionBytesMax: 5_000 });
     running.storage.automatic = false;
     for (let at = 0; at < 10; at += 1) call(`${at}`, put(`${at}`, "v".repeat(1_000)));
@@ -73,7 +73,7 @@ describe("calls made in one event-loop iteration", () => {
     expect(answers).toHaveLength(10);
   });
 
-  it("fall back to a unary call if one exceeds the message size", async () => {
+  it("fall back to a unary call for any call that exceeds the message size limit", async () => {
     begin({ requestBytesMax: 3_000 });
     call("large", put("k", "v".repeat(3_000)));
     call("small", put("k", "v"));
@@ -133,7 +133,7 @@ describe("an abandoned call", () => {
   });
 });
 
-describe("a stream that breaks", () => {
+describe("a failing operation stream", () => {
   it("loses only the calls already sent, and the next call opens a new stream", async () => {
     begin({ sessionOperationsMax: 2 });
     running.storage.automatic = false;
@@ -220,7 +220,7 @@ it("fails a read whose response has fewer values than keys", async () => {
   expect(answers).toEqual(["a refused INVALID_RESPONSE", "b answered"]);
 });
 
-describe("silence", () => {
+describe("a node's silence", () => {
   it("triggers pings, then fails the in-flight calls as lost", async () => {
     running.storage.automatic = false;
     call("a", put("a"), { timeoutMs: 60_000 });
@@ -245,7 +245,7 @@ describe("silence", () => {
     expect(answers).toEqual(["a answered"]);
   });
 
-  it("is not reported after a local stall, because pending input is read first", async () => {
+  it("is not reported after the client process stalls, because pending input is read first", async () => {
     running.storage.automatic = false;
     call("a", put("a"), { timeoutMs: 60_000 });
     await settle();
@@ -254,7 +254,7 @@ describe("silence", () => {
     expect(answers).toEqual([]);
   });
 
-  it("fails the call as unreachable if it occurs before the node's hello", async () => {
+  it("fails the call as unreachable if the node has not yet sent its hello message", async () => {
     wire.mute = true;
     call("a", put("a"));
     await running.clock.advance(510);
@@ -286,8 +286,8 @@ describe("an idle operation stream", () => {
   });
 });
 
-describe("a node that", () => {
-  it("is shutting down completes in-flight calls, while queued calls fail as unreachable", async () => {
+describe("a node", () => {
+  it("completes in-flight calls while shutting down, and queued calls fail as unreachable", async () => {
     begin({ sessionOperationsMax: 1 });
     running.storage.automatic = false;
     call("sent", put("a"));
@@ -305,7 +305,7 @@ describe("a node that", () => {
     expect(wire.newest.state).toBe("over");
   });
 
-  it("lacks operation streams gets unary calls and is probed again after a minute", async () => {
+  it("gets unary calls if it lacks operation streams, and is probed again after a minute", async () => {
     wire.refusal = endedBy("UNIMPLEMENTED");
     call("a", put("a"));
     await settle();
@@ -322,7 +322,7 @@ describe("a node that", () => {
     expect(answers.at(-1)).toBe("d answered");
   });
 
-  it("refuses another operation stream gets unary calls for a while", async () => {
+  it("gets unary calls for a while after it refuses an additional operation stream", async () => {
     wire.refusal = endedBy("RESOURCE_EXHAUSTED");
     call("a", put("a"));
     await settle();

@@ -87,7 +87,7 @@ describe("a slowly arriving message", () => {
     expect(ends).toEqual(["answered", "deadline"]);
   });
 
-  it("extends the wait for the node's hello, up to a limit", async () => {
+  it("extends the wait for the node's hello message, up to a limit", async () => {
     wire.mute = true;
     read({ timeoutMs: 60_000 });
     await arrive(3_000, 2_000);

@@ -22,7 +22,7 @@ import type { TransportRequest } from "../src/protocol/client-transport.js";
 import { type KvServer, startKvServer } from "./kv-server.js";
 import { TcpProxy } from "./tcp-proxy.js";
 
-describe("operation stream calls and unary calls", () => {
+describe("calls over an operation stream and unary calls", () => {
   const servers: KvServer[] = [];
   const clients: RemoteClient[] = [];
 
@@ -141,7 +141,7 @@ describe("an operation stream", () => {
     expect(server.node.driver.metrics().batchesWritten - batchesWritten).toBeLessThan(20);
   });
 
-  it("respects the node's window without losing calls", async () => {
+  it("respects the node's flow-control window without losing calls", async () => {
     await using server = await startKvServer({ limits: { sessionOperationsMax: 3 } });
     await using client = await connect([server.address]);
     await Promise.all(Array.from({ length: 300 }, (_, at) => client.put(`k${at}`, "v")));
@@ -166,9 +166,9 @@ describe("an operation stream", () => {
   });
 });
 
-describe("a connection that breaks during 1,000 writes", () => {
+describe("1,000 writes on a connection that breaks", () => {
   it.each([{ after: 20_000 }, { after: 60_000 }, { after: 150_000 }])(
-    "applies each write at most once and reports it correctly when cut after $after bytes",
+    "are each applied at most once and reported correctly when it is cut after $after bytes",
     async ({ after }) => {
       const listen = `127.0.0.1:${await freePort()}`;
       await using proxy = await TcpProxy.start(listen);
@@ -231,7 +231,7 @@ describe("a connection that silently drops all traffic", () => {
 /** The services in the common contract. */
 const known = new Set<unknown>([client.RaftClientService, cluster.ClusterManagementService]);
 
-describe("unary fallback", () => {
+describe("the fallback to unary calls", () => {
   it("is used with a node that lacks the operation stream service", async () => {
     await using server = await startKvServer();
     const metrics = newPortMetrics();
@@ -263,7 +263,7 @@ describe("unary fallback", () => {
     expect(await second.getString("k")).toBe("v");
   });
 
-  it("is forced by session: false", async () => {
+  it("is forced by the option session: false", async () => {
     await using server = await startKvServer({ limits: { sessionOperationsMax: 0 } });
     await using client = await connect([server.address], { session: false });
     await client.put("k", "v");

@@ -26,7 +26,7 @@ afterEach(async () => {
 });
 
 describe("key-value operations", () => {
-  it("put, get, delete and compare-and-swap as documented", async () => {
+  it("perform put, get, delete and compare-and-swap as documented", async () => {
     expect(await client.put("k", "v")).toEqual({ revision: 1 });
     expect(await client.getString("k")).toBe("v");
     expect(await client.compareAndSwap("k", undefined, "w")).toBe(false);
@@ -68,7 +68,7 @@ describe("key-value operations", () => {
     expect(await client.get(key)).toEqual(value);
   });
 
-  it("read the requested key even if the caller modifies the array afterwards", async () => {
+  it("read the requested key even if the caller modifies the key's bytes afterwards", async () => {
     await client.put("k", "v");
     const key = Buffer.from("k");
     const get = client.get(key);
@@ -101,13 +101,13 @@ describe("key-value operations", () => {
       read: (of) => of.scanPrefix("", { consistency: "eventual" }),
       level: "eventual",
     },
-  ])("$name requests its consistency level", async ({ read, level }) => {
+  ])("request the matching consistency level for $name", async ({ read, level }) => {
     await read(client);
     const seen = cluster.nodes.flatMap((node) => node.seen);
     expect(seen.map(({ options }) => options.consistency)).toEqual([level]);
   });
 
-  it("leave the consistency to the server if none is given", async () => {
+  it("let the server choose the consistency level if none is given", async () => {
     await client.get("k");
     expect(cluster.nodes[0]?.seen[0]?.options.consistency).toBeUndefined();
   });
@@ -122,8 +122,8 @@ describe("key-value operations", () => {
   });
 });
 
-describe("leadership", () => {
-  it("follows the hint from a former leader", async () => {
+describe("a client during leader changes", () => {
+  it("follows the leader hint from a former leader", async () => {
     cluster.shared.leaderId = nodeId(3);
     await client.put("k", "v");
     expect(cluster.nodes[2]?.seen).toHaveLength(1);
@@ -164,7 +164,7 @@ describe("leadership", () => {
   });
 });
 
-describe("failing reads and writes", () => {
+describe("a client whose calls fail", () => {
   it("retries a read on another node if the first does not respond", async () => {
     await client.put("k", "v");
     for (const node of cluster.nodes) node.hangs = node === cluster.nodes[0];
@@ -230,8 +230,8 @@ describe("failing reads and writes", () => {
   });
 });
 
-describe("abort", () => {
-  it("rejects with the signal's reason and cancels the call on the node", async () => {
+describe("aborting a call", () => {
+  it("rejects the call with the signal's reason and cancels it on the node", async () => {
     const leader = cluster.nodes[0] as MapNode;
     leader.hangs = true;
     const reason = new Error("changed my mind");
@@ -243,7 +243,7 @@ describe("abort", () => {
     await expect.poll(() => leader.seen[0]?.options.signal?.aborted).toBe(true);
   });
 
-  it("interrupts a backoff, and rejects a call whose signal is already aborted", async () => {
+  it("interrupts a backoff, and rejects a call immediately if the abort came first", async () => {
     cluster.shared.leaderId = undefined;
     const abort = new AbortController();
     const put = client.put("k", "v", { signal: abort.signal });
@@ -302,9 +302,12 @@ describe("connect", () => {
       options: { timeoutMs: -1, callsInFlightMax: 0 },
       code: "INVALID_REQUEST",
     },
-  ])("rejects $endpoints with $options", async ({ endpoints, options, code }) => {
-    await expect(connect(endpoints, options)).rejects.toMatchObject({ code });
-  });
+  ])(
+    "rejects the endpoints $endpoints with the options $options",
+    async ({ endpoints, options, code }) => {
+      await expect(connect(endpoints, options)).rejects.toMatchObject({ code });
+    },
+  );
 
   it("can be aborted", async () => {
     const signal = AbortSignal.abort(new Error("never mind"));
@@ -313,7 +316,7 @@ describe("connect", () => {
 });
 
 describe("probeEndpoints", () => {
-  it("returns each node's view even without a leader", async () => {
+  it("returns each node's view of the cluster, even when there is no leader", async () => {
     const dead = `127.0.0.1:${await freePort()}`;
     cluster.shared.leaderId = undefined;
     const [first, second] = await probeEndpoints([cluster.addresses[1] as string, dead]);
@@ -344,7 +347,7 @@ describe("close", () => {
     await expect(client.refresh()).rejects.toMatchObject({ code: "CLOSED" });
   });
 
-  it("runs at the end of an await using scope", async () => {
+  it("is called at the end of an `await using` scope", async () => {
     let escaped: EngineClient;
     {
       await using scoped = await connect(cluster.addresses);

@@ -10,7 +10,7 @@ import { isProxied, NO_LIMITS } from "../src/connections/request-limits.js";
 
 const options = { answerBytesMax: 1_000 };
 
-it("a node is not mistaken for a proxy, which would slow down large writes", async () => {
+it("a node is not mistaken for a proxy, since proxy limits would slow down large writes", async () => {
   const listen = `127.0.0.1:${await freePort()}`;
   const node = new MapNode(1, sharedState([listen]));
   await using server = await startGrpcServer({ node, listen, drainTimeoutMs: 0 });
@@ -23,6 +23,6 @@ it("a node is not mistaken for a proxy, which would slow down large writes", asy
   expect(isProxied(headers)).toBe(false);
 });
 
-it("requests on the local socket have no limits", () => {
+it("requests on the local socket are not subject to proxy limits", () => {
   expect(socketPorts("unix:socket", options).requestLimits).toBe(NO_LIMITS);
 });

@@ -25,21 +25,24 @@ beforeEach(async () => {
   begin(PROXY_LIMITS);
 });
 
-describe("rotation by size", () => {
+describe("operation stream rotation by size", () => {
   it.each([
     { valueBytes: 300, count: 8_000 },
     { valueBytes: 10_000, count: 300 },
     { valueBytes: 600_000, count: 5 },
-  ])("keeps requests within 1 MiB with values of $valueBytes bytes", async (load) => {
-    const keys = Array.from({ length: load.count }, (_, at) => `k${at}`);
-    for (const key of keys) put(key, load.valueBytes);
-    while (outcomes.length < keys.length) await settle();
-    expect(keys.map((key) => revisions.get(key))).toEqual(keys.map((_, at) => at + 1));
-    expect(Math.max(...wire.streams.map(bodyBytes))).toBeLessThanOrEqual(MIB);
-    expect(wire.streams.length).toBeLessThanOrEqual(6);
-    await settle();
-    expect(wire.streams.filter(({ state }) => state === "open")).toEqual([wire.newest]);
-  });
+  ])(
+    "keeps each HTTP/2 request within 1 MiB when values are $valueBytes bytes long",
+    async (load) => {
+      const keys = Array.from({ length: load.count }, (_, at) => `k${at}`);
+      for (const key of keys) put(key, load.valueBytes);
+      while (outcomes.length < keys.length) await settle();
+      expect(keys.map((key) => revisions.get(key))).toEqual(keys.map((_, at) => at + 1));
+      expect(Math.max(...wire.streams.map(bodyBytes))).toBeLessThanOrEqual(MIB);
+      expect(wire.streams.length).toBeLessThanOrEqual(6);
+      await settle();
+      expect(wire.streams.filter(({ state }) => state === "open")).toEqual([wire.newest]);
+    },
+  );
 
   it("does not happen on a direct connection", async () => {
     wire.headers = {};
@@ -49,7 +52,7 @@ describe("rotation by size", () => {
     expect(wire.streams).toHaveLength(1);
   });
 
-  it("holds writes, but not reads, until the writes on the old stream complete", async () => {
+  it("holds back writes, but not reads, until the writes on the old stream complete", async () => {
     const resume = await stalledAfterFirstWrite();
     put("b", 600_000);
     put("c", 600_000);
@@ -63,7 +66,7 @@ describe("rotation by size", () => {
     expect(Object.fromEntries(revisions)).toEqual({ a: 1, b: 2, c: 3, d: 4 });
   });
 
-  it("reports a held write that times out as not sent", async () => {
+  it("reports a write as not sent if it times out while held back", async () => {
     const resume = await stalledAfterFirstWrite();
     put("b", 600_000);
     put("c", 600_000, { timeoutMs: 100 });
@@ -74,7 +77,7 @@ describe("rotation by size", () => {
     expect(running.store.revision).toBe(2);
   });
 
-  it("sends an oversized write as a unary call, in order with its neighbors", async () => {
+  it("sends an oversized write as a unary call, in order with the writes before and after it", async () => {
     const resume = await stalledAfterFirstWrite();
     put("b");
     put("large", MIB);
@@ -106,7 +109,7 @@ describe("rotation by size", () => {
   });
 });
 
-describe("rotation by age", () => {
+describe("operation stream rotation by age", () => {
   it("replaces an active stream every ten seconds, even without a proxy", async () => {
     wire.headers = {};
     await writeEverySecond(35);
@@ -114,14 +117,14 @@ describe("rotation by age", () => {
     expect(wire.streams.map(({ state }) => state)).toEqual(["over", "over", "over", "open"]);
   });
 
-  it("does not happen without limits", async () => {
+  it("does not happen when no request limits apply", async () => {
     begin(NO_LIMITS);
     await writeEverySecond(35);
     expect(wire.streams).toHaveLength(1);
   });
 });
 
-describe("a successor that fails", () => {
+describe("a replacement stream that fails to open", () => {
   it("leaves the old stream in use", async () => {
     await writeEverySecond(1);
     wire.refusal = endedBy("RESOURCE_EXHAUSTED");
@@ -134,7 +137,7 @@ describe("a successor that fails", () => {
     expect(wire.streams[0]?.state).toBe("over");
   });
 
-  it("waits for in-flight writes before failing the calls that do not fit", async () => {
+  it("fails the calls that do not fit on the old stream only after in-flight writes complete", async () => {
     const resume = await stalledAfterFirstWrite();
     wire.refusal = endedBy("UNAVAILABLE", "Received HTTP status code 502");
     put("b", 600_000);
@@ -147,7 +150,7 @@ describe("a successor that fails", () => {
     expect(link.takesCalls).toBe(false);
   });
 
-  it("is reset if the node never sends its hello", async () => {
+  it("is reset if the node never sends its hello message", async () => {
     await writeEverySecond(1);
     wire.isGreeting = false;
     await writeEverySecond(10);
@@ -157,7 +160,7 @@ describe("a successor that fails", () => {
   });
 });
 
-describe("a replaced stream", () => {
+describe("an old stream after rotation", () => {
   it("loses only its own calls when it breaks", async () => {
     await stalledAfterFirstWrite();
     put("b", 600_000);
@@ -168,7 +171,7 @@ describe("a replaced stream", () => {
     expect(outcomes).toEqual(["a answered", "b lost", "c answered"]);
   });
 
-  it("is reset if it hangs, so that it does not hold writes forever", async () => {
+  it("is reset if it hangs, so that it does not block later writes forever", async () => {
     await stalledAfterFirstWrite();
     put("b", 600_000, { timeoutMs: 1_000 });
     put("c", 600_000);

@@ -70,7 +70,7 @@ describe("RemoteClient.watchMembership", () => {
     expect(network.opened.map(({ address }) => address)).toEqual(endpoints);
   });
 
-  it("skips outdated snapshots until a stale node catches up", async () => {
+  it("skips outdated membership snapshots until a lagging node catches up", async () => {
     const watch = await begin(9);
     const waiting = follow(watch.next());
     lose();
@@ -147,7 +147,7 @@ describe("RemoteClient.watchMembership", () => {
     },
   );
 
-  it("opens its stream lazily and releases it on break", async () => {
+  it("opens its stream lazily and releases it on a `break` from the loop", async () => {
     const watch = client.watchMembership();
     expect(network.opened).toEqual([]);
     network.onOpen = ({ stream }) => stream.received(snapshot(1), 8);

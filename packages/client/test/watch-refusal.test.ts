@@ -86,7 +86,7 @@ describe("a watch rejected for lack of capacity", () => {
     expect(rooms.network.opened).toHaveLength(1);
   });
 
-  it("rejects ready and next after the client's timeout, and leaves no timers", async () => {
+  it("rejects ready() and next() after the client's timeout, and leaves no timers", async () => {
     rooms.room.set("127.0.0.1:2", 1);
     const client = rooms.client(nodes.slice(0, 2));
     const first = client.watch("a");
@@ -103,7 +103,7 @@ describe("a watch rejected for lack of capacity", () => {
     expect([rooms.asked.length, rooms.clock.pending]).toEqual([length, 0]);
   });
 
-  it("retries for longer if it was running before the connection broke", async () => {
+  it("is retried for longer if it was already running before the connection broke", async () => {
     rooms.room.set("127.0.0.1:1", 1);
     const watch = rooms.client(["127.0.0.1:1"]).watch("a");
     await watch.ready();

@@ -86,7 +86,7 @@ describe("RemoteClient.watch", () => {
     expect([one.revision, range.revision]).toEqual([7, 2]);
   });
 
-  it("delivers batches to the right watch, and applies a progress update only after earlier batches", async () => {
+  it("delivers each batch to the right watch, and a progress update only after earlier batches", async () => {
     serveFrom(0);
     const [first, second] = [client.watch("k"), client.watch("l")];
     await clock.turn();
@@ -181,7 +181,7 @@ describe("RemoteClient.watch", () => {
     expect(creations()).toMatchObject([{ startRevision: 1 }, { startRevision: 1 }]);
   });
 
-  it("lets a slow consumer catch up from the history without delaying others", async () => {
+  it("lets a slow consumer catch up from the history without delaying other watches", async () => {
     serveFrom(0);
     const [slow, fast] = [client.watch("k"), client.watch("k")];
     await clock.turn();
@@ -203,7 +203,7 @@ describe("RemoteClient.watch", () => {
     expect(await next(slow)).toEqual([1_001]);
   });
 
-  it("does not reconnect while all watches are parked", async () => {
+  it("does not reconnect while every watch is waiting for its consumer to catch up", async () => {
     serveFrom(0);
     const slow = client.watch("k");
     await clock.turn();
@@ -217,7 +217,7 @@ describe("RemoteClient.watch", () => {
     expect(creations()).toMatchObject([{ startRevision: 1_001 }]);
   });
 
-  it("requests progress from a silent node and switches if none arrives", async () => {
+  it("requests a progress update from a silent node and switches nodes if none arrives", async () => {
     serveFrom(3);
     const watch = client.watch("k");
     await watch.ready();
@@ -231,7 +231,7 @@ describe("RemoteClient.watch", () => {
     expect(network.opened.length).toBeGreaterThan(1);
   });
 
-  it("waits indefinitely for a node, reports why, and then resumes", async () => {
+  it("waits indefinitely for a node, reports why it is waiting, and then resumes", async () => {
     serveFrom(3);
     const watch = client.watch("k");
     await watch.ready();
@@ -278,7 +278,7 @@ describe("RemoteClient.watch", () => {
     }
   });
 
-  it("fails after the client's timeout if ready is awaited and no node responds", async () => {
+  it("fails after the client's timeout if ready() is awaited and no node responds", async () => {
     network.onOpen = ({ stream }) => stream.ended({ kind: "unreachable", message: "down" });
     const watches = [client.watch("k"), client.watch("l", { fromRevision: 2 })];
     const ends = watches.flatMap((watch) => [follow(watch.ready()), follow(watch.next())]);
@@ -290,7 +290,7 @@ describe("RemoteClient.watch", () => {
     expect(await client.watch("k").ready()).toBe(5);
   });
 
-  it.each(["break", "throw", "signal", "close"])("is released by %s", async (how) => {
+  it.each(["break", "throw", "signal", "close"])("releases the watch on %s", async (how) => {
     serveFrom(0);
     const abort = new AbortController();
     const watch = client.watch("k", { signal: abort.signal });

@@ -84,15 +84,20 @@ function methodsOf(object: object): string[] {
   return [...names];
 }
 
-it.each(Object.keys(kinds))("covers every method of the %s client", (kind) => {
-  const untried = methodsOf(kinds[kind]!()).filter((name) => !(name in calls || others.has(name)));
-  expect(untried).toEqual([]);
-});
+it.each(Object.keys(kinds))(
+  "the table of calls under test covers every method of the %s client",
+  (kind) => {
+    const untried = methodsOf(kinds[kind]!()).filter(
+      (name) => !(name in calls || others.has(name)),
+    );
+    expect(untried).toEqual([]);
+  },
+);
 
 const all = Object.keys(kinds).flatMap((kind) => Object.keys(calls).map((name) => [kind, name]));
 
 it.each(all)(
-  "the %s client rejects invalid options to %s without sending anything",
+  "the %s client rejects invalid options passed to %s without sending anything",
   async (kind, name) => {
     const call = async () =>
       await calls[name!]!(kinds[kind!]!(), { signal: new AbortController() });

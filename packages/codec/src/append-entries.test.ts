@@ -80,7 +80,7 @@ describe("AppendEntriesResponse", () => {
     expect(decodeAppendEntriesResponse(bytes)).toEqual({ nodeId: 0xffff_ffff, response });
   });
 
-  it("decodes an omitted match as term 0, index 0", () => {
+  it("decodes an omitted match position as term 0, index 0", () => {
     const { response } = decodeAppendEntriesResponse(bytesOf("0802 1a00"));
     expect(response.result).toEqual({ kind: "success", lastMatch: { term: 0, index: 0 } });
   });
@@ -92,12 +92,12 @@ describe("AppendEntriesResponse", () => {
       hex: "1a04 0a020803 2803 1a04 0a021005",
       lastMatch: { term: 0, index: 5 },
     },
-  ])("$name the match in a repeated success result", ({ hex, lastMatch }) => {
+  ])("$name the match position when the success result occurs twice", ({ hex, lastMatch }) => {
     const { response } = decodeAppendEntriesResponse(bytesOf(`0802 ${hex}`));
     expect(response.result).toEqual({ kind: "success", lastMatch });
   });
 
-  it("resets a conflict after a different result kind", () => {
+  it("discards an earlier conflict result when a different kind of result follows it", () => {
     const { response } = decodeAppendEntriesResponse(bytesOf("0802 2204 08011002 2803 2202 1007"));
     expect(response.result).toEqual({ kind: "conflict", term: undefined, index: 7 });
   });
@@ -127,7 +127,7 @@ describe("AppendEntriesResponse", () => {
   });
 });
 
-it("fails early on a flood of fields or empty entries", () => {
+it("decoding fails early on a flood of fields or empty entries", () => {
   const flood = (unit: string) => () =>
     decodeAppendEntriesRequest(bytesOf(`1001${unit.repeat(5_000)}`));
   expect(flood("0801")).toThrow("more than 1024 fields");

@@ -98,7 +98,7 @@ describe("decodeEntry", () => {
     expect(decodeEntry(encodeEntry(entry))).toEqual(entry);
   });
 
-  it("returns the command as a view of the input, or as a copy in a slab", () => {
+  it("returns the command as a view into the input, or as a copy if given a slab", () => {
     const payload = { kind: "command", command: Uint8Array.of(1, 2, 3) };
     const bytes = encodeEntry({ index: 1, term: 1, payload } as Entry);
     const view = decodeEntry(bytes).payload;
@@ -142,7 +142,7 @@ describe("a membership change with unknown fields", () => {
     expect(() => decodeEntry(bytesOf(hex))).toThrow(field);
   });
 
-  it("throws an error that is not a CodecError, so it cannot be dropped as a bad message", () => {
+  it("throws an error other than CodecError, so that it is not dropped as a malformed message", () => {
     expect(new UnknownChangeError("MembershipChange", 6)).not.toBeInstanceOf(CodecError);
   });
 
@@ -156,7 +156,7 @@ describe("a membership change with unknown fields", () => {
     expect(() => decodeEntry(bytesOf(hex))).not.toThrow();
   });
 
-  it("throws CodecError instead if the rest of the message is malformed", () => {
+  it("throws CodecError if the rest of the message is malformed too", () => {
     const unknown = "1a051a03 320100";
     const request = `1001 2a07 ${unknown}`;
     expect(() => decodeAppendEntriesRequest(bytesOf(request))).toThrow(UnknownChangeError);
@@ -164,7 +164,7 @@ describe("a membership change with unknown fields", () => {
   });
 
   it.each(["1a021a00", "1a041a001a00", "1a021a00 1a021a00"])(
-    "decodes an empty change as leaving the joint configuration: %s",
+    "decodes as the exit from a joint configuration if the change is empty: %s",
     (hex) => {
       const { payload } = decodeEntry(bytesOf(hex));
       expect(payload).toEqual({ kind: "config", change: { kind: "leaveJoint" } });

@@ -34,7 +34,7 @@ describe("Slab", () => {
     expect(chunks.size).toBe(2);
   });
 
-  it("gives a slice of a quarter chunk or more its own array, and keeps the current chunk", () => {
+  it("allocates a separate array for a quarter of a chunk or more, and keeps the current chunk", () => {
     const slab = new Slab(1024);
     const first = slab.take(10);
     const large = slab.take(256);

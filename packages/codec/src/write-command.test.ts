@@ -72,7 +72,7 @@ describe("write command encoders", () => {
     { ttlMs: 9_007_199_254_740_001, ttlSecs: 9_007_199_254_741n },
     { ttlMs: Number.MAX_SAFE_INTEGER, ttlSecs: 9_007_199_254_741n },
   ])(
-    "round $ttlMs ms up to whole seconds at the limit of double precision",
+    "round $ttlMs ms up to whole seconds, even at the limit of double precision",
     ({ ttlMs, ttlSecs }) => {
       expect(hexOf(encodePut(slab, empty, empty, ttlMs))).toContain(
         `18${hexOf(varint(ttlSecs))}a006`,
@@ -89,7 +89,7 @@ describe("write command encoders", () => {
 });
 
 describe("decodeWriteCommand", () => {
-  it("returns views of its input", () => {
+  it("returns views into its input instead of copies", () => {
     const bytes = encodeCompareAndSwap(new Slab(), key, value, value);
     const command = decodeWriteCommand(bytes);
     if (command.kind !== "compareAndSwap") expect.fail(command.kind);
@@ -100,7 +100,7 @@ describe("decodeWriteCommand", () => {
   it.each([
     { name: "a missing operation", hex: "" },
     { name: "an operation from a newer version", hex: "2203 0a016b" },
-  ])("returns kind none for $name", ({ hex }) => {
+  ])('returns the kind "none" for $name', ({ hex }) => {
     expect(decodeWriteCommand(bytesOf(hex))).toEqual({ kind: "none" });
   });
 
@@ -112,7 +112,7 @@ describe("decodeWriteCommand", () => {
       ttlMs: 1001,
     },
     { name: "seconds if milliseconds are 0", hex: "0a05 1803 a00600", ttlMs: 3000 },
-  ])("takes the TTL from $name", ({ hex, ttlMs }) => {
+  ])("reads the TTL in $name", ({ hex, ttlMs }) => {
     expect(decodeWriteCommand(bytesOf(hex))).toMatchObject({ kind: "put", ttlMs });
   });
 

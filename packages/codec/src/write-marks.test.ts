@@ -12,7 +12,7 @@ const slab = new Slab();
 const key = Uint8Array.of(0x6b);
 const mark = { id: 1, sequence: 2, acknowledged: 1 };
 
-describe("write metadata after the operation", () => {
+describe("the codec for metadata that follows a write's operation", () => {
   it.each([
     {
       name: "encodes a kv command",

@@ -75,7 +75,7 @@ const one: MembershipConfiguration = {
   outgoingVoters: undefined,
 };
 
-describe("snapshot configuration record", () => {
+describe("the snapshot configuration record codec", () => {
   it("matches the generated encoder and round-trips", () => {
     fc.assert(
       fc.property(configurations, (configuration) => {

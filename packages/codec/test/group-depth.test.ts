@@ -22,7 +22,7 @@ const places = [
 
 describe("nested unknown groups", () => {
   it.each(places)(
-    "are skipped in $name to the same depth as in the generated code",
+    "are skipped in $name to the same depth as the generated decoder skips them",
     ({ place }) => {
       const accepted = { ours: 0, generated: 0 };
       for (let depth = 90; depth <= 110; depth++) {

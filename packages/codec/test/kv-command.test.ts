@@ -150,7 +150,7 @@ describe("a command from a newer version", () => {
     expect(decode).toThrow(new RegExp(field));
   });
 
-  it("is rejected, unlike queries and results, whose unknown fields are skipped", () => {
+  it("is rejected for unknown fields, whereas queries and results skip them", () => {
     expect(decodeKvQuery(bytesOf("520101 0a05 0a016b 4001"))).toMatchObject({ kind: "range", key });
     expect(decodeCommandResult(bytesOf("1805 520101"))).toEqual({ kind: "deleted", deleted: 5 });
   });
@@ -166,8 +166,8 @@ describe("a command from a newer version", () => {
   });
 });
 
-describe("transactions nest to a depth of 8", () => {
-  it("enforces the limit in commands", () => {
+describe("the transaction nesting limit of 8", () => {
+  it("is enforced in commands", () => {
     const deepest = nestedTxn(8);
     expect(decodeKvCommand(encodeKvCommand(deepest))).toEqual(deepest);
     expect(() => encodeKvCommand(nestedTxn(9))).toThrow(/nested deeper than 8/);
@@ -176,7 +176,7 @@ describe("transactions nest to a depth of 8", () => {
     expect(() => decodeKvCommand(tooDeep)).toThrow(/nested deeper than 8/);
   });
 
-  it("enforces the limit in results", () => {
+  it("is enforced in results", () => {
     const deepest = nestedResult(8);
     expect(decodeCommandResult(encodeCommandResult(deepest))).toEqual(deepest);
     expect(() => encodeCommandResult(nestedResult(9))).toThrow(/nested deeper than 8/);
@@ -206,7 +206,7 @@ it("decodes keys and values as views of the input", () => {
   expect([put.key.buffer, put.value.buffer]).toEqual([bytes.buffer, bytes.buffer]);
 });
 
-it("grows a range result by kvPairSize for each pair", () => {
+it("kvPairSize equals the number of bytes that a pair adds to a range result", () => {
   const numbers = { createRevision: 1, modRevision: 300, version: 2, lease: 0 };
   const pair = { key, value: new Uint8Array(200), ...numbers };
   const range = { kind: "range", count: 1, more: false, revision: 300 } as const;

@@ -49,7 +49,7 @@ describe("encoders match the generated code and round-trip", () => {
     );
   });
 
-  it("several entries appended to a growing writer", () => {
+  it("for several entries appended to a growing writer", () => {
     fc.assert(
       fc.property(fc.array(arbitrary.entry, { maxLength: 5 }), (entries) => {
         const writer = new Writer(new Uint8Array(1));
@@ -101,7 +101,7 @@ describe("encoders match the generated code and round-trip", () => {
     );
   });
 
-  it("WriteCommand with a trailing timestamp", () => {
+  it("for a WriteCommand with a trailing timestamp", () => {
     const slab = new Slab();
     fc.assert(
       fc.property(writeCommand, arbitrary.uint64, (command, stampMs) => {
@@ -227,7 +227,7 @@ describe("decoders agree with the generated code on noncanonical and corrupt inp
     expect(accepted).toBeGreaterThan(runs / 50);
   });
 
-  it.each(decoders)("$name truncated at every length", (decoder) => {
+  it.each(decoders)("for $name truncated at every length", (decoder) => {
     fc.assert(
       fc.property(decoder.encoded, (bytes) => {
         for (let length = 0; length < bytes.length; length++) {

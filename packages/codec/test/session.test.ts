@@ -89,7 +89,7 @@ const response = fc.record({
 });
 
 describe("session messages match the generated encoder and round-trip", () => {
-  it("SessionRequest, with the size of each operation", () => {
+  it("for SessionRequest, including the computed size of each operation", () => {
     fc.assert(
       fc.property(request, (given) => {
         const encoded = encodeSessionRequest(given);
@@ -101,7 +101,7 @@ describe("session messages match the generated encoder and round-trip", () => {
     );
   });
 
-  it("SessionResponse", () => {
+  it("for SessionResponse", () => {
     fc.assert(
       fc.property(response, (given) => {
         const encoded = encodeSessionResponse(given);
@@ -111,7 +111,7 @@ describe("session messages match the generated encoder and round-trip", () => {
     );
   });
 
-  it("grows a result by the size of each value and entry", () => {
+  it("for a result, which grows by the computed size of each value and entry", () => {
     fc.assert(
       fc.property(fc.array(bytes, { minLength: 20, maxLength: 40 }), (values) => {
         const empty = { kind: "read", id: 1, more: false, values: [] } as const;
@@ -181,7 +181,7 @@ describe("session decoders agree with the generated code on noncanonical and cor
   });
 });
 
-it("does not retain the input in decoded values", () => {
+it("decoded session values do not retain the input buffer", () => {
   const command = new Uint8Array(100).fill(7);
   const encoded = encodeSessionRequest({
     operations: [

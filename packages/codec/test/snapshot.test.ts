@@ -260,7 +260,7 @@ describe("SnapshotDecoder", () => {
     expect(() => decoder.end()).toThrow("exceeds the limit of 1000");
   });
 
-  it("does not allocate for a declared length before the bytes arrive", () => {
+  it("does not allocate memory for a record's declared length before its bytes arrive", () => {
     const decoder = new SnapshotDecoder();
     decoder.push(head);
     // Declares 1 GiB but supplies only one byte.

@@ -98,7 +98,7 @@ describe("watch stream responses", () => {
     );
   });
 
-  it("decode to the same values as with the generated code, for every response type", () => {
+  it("decode to the same values as the generated decoder returns, for every response type", () => {
     const { WatchStreamResponseSchema: schema } = kvService;
     const big = number.map(BigInt);
     const response = fc.oneof(

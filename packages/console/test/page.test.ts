@@ -7,7 +7,7 @@ import { summarizeMember } from "../web/member-summary.js";
 
 const utf8 = (text: string): string => Buffer.from(text).toString("base64");
 
-describe("keys and values on the page", () => {
+describe("the page's key and value formatting", () => {
   it("round-trips bytes through base64", () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 64 }), (given) => {
@@ -40,15 +40,15 @@ describe("keys and values on the page", () => {
     expect(bestForm(Buffer.from(text))).toBe(form);
   });
 
-  it("dumps 16 bytes per line in hex", () => {
+  it("shows 16 bytes per line in a hex dump", () => {
     const [first, second] = asHex(Buffer.from("0123456789abcdefg")).split("\n");
     expect(first).toBe("000000  30 31 32 33 34 35 36 37 38 39 61 62 63 64 65 66  0123456789abcdef");
     expect(second).toBe(`000010  67${" ".repeat(47)}g`);
   });
 });
 
-describe("numbers on the page", () => {
-  it("formats numbers with units and few digits", () => {
+describe("the page's number formatting", () => {
+  it("uses units and few digits", () => {
     expect([0, 999, 1_536, 130 * 2 ** 20].map(bytes)).toEqual([
       "0 B",
       "999 B",

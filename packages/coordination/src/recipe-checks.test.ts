@@ -31,7 +31,7 @@ const functions = Object.entries(recipes).filter(([, value]) => {
   return typeof value === "function" && !/^class\b/.test(String(value));
 });
 
-it("covers every recipe", () => {
+it("the table of calls under test covers every coordination primitive", () => {
   expect(functions.map(([name]) => name).filter((name) => !(name in calls))).toEqual([]);
 });
 
@@ -47,7 +47,7 @@ it.each(Object.keys(calls))(
   },
 );
 
-it("explains how to get a client when it is missing", async () => {
+it("the error for a missing client argument explains how to get a client", async () => {
   const forgotten = recipes.withLock as unknown as (...given: unknown[]) => Promise<void>;
   await expect(forgotten("invoices", work)).rejects.toThrow(
     'withLock: client must be a client from engine.client() or connect(), got "invoices"',

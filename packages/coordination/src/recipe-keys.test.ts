@@ -10,7 +10,7 @@ describe("recipePrefix", () => {
     expect(recipePrefix("lock", name)).toBe(prefix);
   });
 
-  it("never makes one name's prefix a prefix of another's", () => {
+  it("never returns a prefix that overlaps the prefix of another name", () => {
     const prefixes = ["a", "a/", "a/b", "ab", "a%2F"].map((name) => recipePrefix("lock", name));
     for (const one of prefixes) {
       expect(prefixes.filter((other) => other.startsWith(one))).toEqual([one]);

@@ -14,7 +14,7 @@ beforeEach(() => {
 const waiting = () => bed.keys("_coordination/barrier/x/waiting/");
 
 describe("barrier", () => {
-  it("releases all parties once enough are waiting, and leaves only the open key", async () => {
+  it("releases all parties once enough are waiting, and leaves only the key that marks it open", async () => {
     const first = [a, b].map((client) => follow(barrier(client, "x", 3).wait()));
     await bed.clock.advance(5_000);
     expect(first.map(({ isSettled }) => isSettled)).toEqual([false, false]);
@@ -75,7 +75,7 @@ describe("barrier", () => {
     expect(() => barrier(a, "x", 0.5)).toThrow("1 to 100 parties");
   });
 
-  it("closes again after reset", async () => {
+  it("blocks waiters again after a reset", async () => {
     const first = follow(barrier(a, "x", 1).wait());
     await bed.clock.advance(100);
     const reset = follow(barrier(b, "x", 1).reset());
@@ -97,7 +97,7 @@ describe("barrier", () => {
     expect(staying.isSettled).toBe(false);
   });
 
-  it("does not open if a party leaves just before the opening transaction", async () => {
+  it("does not open if a party leaves just before the transaction that would open it", async () => {
     const stop = new AbortController();
     const all = [a, b, c].map((client, at) => {
       let txns = 0;

@@ -58,7 +58,7 @@ describe("claim", () => {
     expect(a.calls).toEqual(["leaseGrant", "txn"]);
   });
 
-  it("takes one round trip, plus one more for a client's first claim", async () => {
+  it("needs one round trip, plus one more for a client's first claim", async () => {
     for (const key of ["k", "l"]) {
       const asked = follow(claim(a, key, forAnHour));
       await bed.clock.advance(5);

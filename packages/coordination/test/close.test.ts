@@ -46,7 +46,7 @@ async function resolved<T>(promise: Promise<T>): Promise<T> {
   return await promise;
 }
 
-describe("close while no node responds", () => {
+describe("close() during an outage", () => {
   it.each(opened)("closes $name within two seconds and lets its keys expire", async ({ open }) => {
     const one = await resolved(Promise.resolve(open(client)));
     await bed.clock.advance(3_000);
@@ -75,20 +75,23 @@ describe("close while no node responds", () => {
   it.each([
     { name: "a session", put: sessionPut },
     { name: "a counter", put: counterAdd },
-  ])("waits for the in-flight write of $name while a node still responds", async ({ put }) => {
-    const { one, write } = await resolved(put(client));
-    client.fate = (kind) => ({
-      thereMs: kind === "txn" || kind === "put" ? undefined : 1,
-      backMs: 1,
-    });
-    const written = follow(write());
-    const closed = follow(one.close());
-    await bed.clock.advance(3_000);
-    expect([closed, written].map(({ isSettled }) => isSettled)).toEqual([false, false]);
-    client.fate = () => ({ thereMs: 1, backMs: 1 });
-    await bed.clock.advance(5_000);
-    expect([closed, written]).toMatchObject(Array(2).fill({ isSettled: true, error: undefined }));
-  });
+  ])(
+    "waits for the in-flight write of $name as long as some node still responds",
+    async ({ put }) => {
+      const { one, write } = await resolved(put(client));
+      client.fate = (kind) => ({
+        thereMs: kind === "txn" || kind === "put" ? undefined : 1,
+        backMs: 1,
+      });
+      const written = follow(write());
+      const closed = follow(one.close());
+      await bed.clock.advance(3_000);
+      expect([closed, written].map(({ isSettled }) => isSettled)).toEqual([false, false]);
+      client.fate = () => ({ thereMs: 1, backMs: 1 });
+      await bed.clock.advance(5_000);
+      expect([closed, written]).toMatchObject(Array(2).fill({ isSettled: true, error: undefined }));
+    },
+  );
 });
 
 interface Written {

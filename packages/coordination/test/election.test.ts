@@ -24,7 +24,7 @@ const codeOf = (error: unknown) => (error as EngineError).code;
 const text = ({ value }: { readonly value: Uint8Array }) => Buffer.from(value).toString();
 
 describe("elect", () => {
-  it("elects the first candidate, then the next with a higher token after a resignation", async () => {
+  it("elects the first candidate and, after it resigns, the next one with a higher fencing token", async () => {
     const first = follow(elect(a, "x", { value: "a" }));
     await bed.clock.advance(20);
     const second = follow(elect(b, "x", { value: "b" }));
@@ -41,7 +41,7 @@ describe("elect", () => {
     expect(queue()).toEqual([]);
   });
 
-  it("aborts the signal before the cluster elects another leader", async () => {
+  it("aborts the leader's signal before the cluster elects another leader", async () => {
     const first = follow(elect(a, "x", { ttlMs: 1_000 }));
     await bed.clock.advance(20);
     const second = follow(elect(b, "x", { ttlMs: 1_000 }));
@@ -53,7 +53,7 @@ describe("elect", () => {
     expect(await bed.clock.advanceUntil(() => second.isSettled, 2_000)).toBe(true);
   });
 
-  it("fails locally right after a stall, before any timer has fired", async () => {
+  it("detects lost leadership locally right after a process stall, before any timer has fired", async () => {
     const first = follow(elect(a, "x", { ttlMs: 1_000 }));
     await bed.clock.advance(20);
     const leadership = first.value!;
@@ -72,7 +72,7 @@ describe("elect", () => {
     expect(() => leadership.assertHeld()).toThrow('election "x"');
   });
 
-  it("rejects a stale leader's proclamation by its token", async () => {
+  it("rejects a stale leader's proclamation based on its fencing token", async () => {
     const first = follow(elect(a, "x", { value: "a" }));
     await bed.clock.advance(20);
     const second = follow(elect(b, "x", { value: "b" }));
@@ -169,7 +169,7 @@ describe("observe", () => {
     expect(text(taken.value!.value!)).toBe("a2");
   });
 
-  it("ignores candidates that join and leave while the leader stays", async () => {
+  it("ignores candidates that join and leave while the leader is unchanged", async () => {
     follow(elect(a, "x", { value: "a" }));
     await bed.clock.advance(20);
     const { told } = watched(bed.client());
@@ -259,7 +259,7 @@ describe("runAsLeader", () => {
     return { state, outcome };
   }
 
-  it("settles with the work's outcome and lets the next candidate lead", async () => {
+  it("settles with the callback's outcome and lets the next candidate lead", async () => {
     const one = candidate(a);
     await bed.clock.advance(20);
     const other = candidate(b);
@@ -280,33 +280,36 @@ describe("runAsLeader", () => {
       name: "rejects",
       finish: (state: { fail(_: unknown): void }) => state.fail(new Error("aborted")),
     },
-  ])("campaigns again after losing leadership, once the work $name", async ({ name, finish }) => {
-    const one = candidate(a, { ttlMs: 1_000 });
-    await bed.clock.advance(20);
-    const other = candidate(b, { ttlMs: 1_000 });
-    await bed.clock.advance(20);
-    a.cut();
-    const [lost] = one.state.led;
-    expect(await bed.clock.advanceUntil(() => lost!.signal.aborted, 2_000)).toBe(true);
-    expect(other.state.led).toEqual([]);
-    a.heal();
-    await bed.clock.advance(2_000);
-    // It must not campaign again until its own work has finished.
-    expect([other.state.led.length, queue().length, one.state.losses]).toEqual([1, 1, []]);
-    finish(one.state);
-    await bed.clock.advance(20);
-    expect(queue()).toHaveLength(2);
-    const failure = name === "rejects" ? new Error("aborted") : undefined;
-    expect(one.state.losses).toEqual([
-      { name: "x", token: lost!.token, reason: lost!.signal.reason, failure },
-    ]);
-    other.state.end("done");
-    await bed.clock.advance(20);
-    expect(one.state.led[1]!.token).toBeGreaterThan(other.state.led[0]!.token);
-    expect([one.outcome.isSettled, one.state.led[1]!.isHeld]).toEqual([false, true]);
-  });
+  ])(
+    "campaigns again after losing leadership, once the callback $name",
+    async ({ name, finish }) => {
+      const one = candidate(a, { ttlMs: 1_000 });
+      await bed.clock.advance(20);
+      const other = candidate(b, { ttlMs: 1_000 });
+      await bed.clock.advance(20);
+      a.cut();
+      const [lost] = one.state.led;
+      expect(await bed.clock.advanceUntil(() => lost!.signal.aborted, 2_000)).toBe(true);
+      expect(other.state.led).toEqual([]);
+      a.heal();
+      await bed.clock.advance(2_000);
+      // It must not campaign again until its own work has finished.
+      expect([other.state.led.length, queue().length, one.state.losses]).toEqual([1, 1, []]);
+      finish(one.state);
+      await bed.clock.advance(20);
+      expect(queue()).toHaveLength(2);
+      const failure = name === "rejects" ? new Error("aborted") : undefined;
+      expect(one.state.losses).toEqual([
+        { name: "x", token: lost!.token, reason: lost!.signal.reason, failure },
+      ]);
+      other.state.end("done");
+      await bed.clock.advance(20);
+      expect(one.state.led[1]!.token).toBeGreaterThan(other.state.led[0]!.token);
+      expect([one.outcome.isSettled, one.state.led[1]!.isHeld]).toEqual([false, true]);
+    },
+  );
 
-  it("detects lost leadership after a stall even if no timer has fired", async () => {
+  it("detects lost leadership after a process stall, even if no timer has fired", async () => {
     const { state, outcome } = candidate(a, { ttlMs: 1_000 });
     await bed.clock.advance(20);
     a.stop();
@@ -318,7 +321,7 @@ describe("runAsLeader", () => {
     expect([outcome.isSettled, state.losses.length, state.led.length]).toEqual([false, 1, 2]);
   });
 
-  it("treats resigning from within the work as completion, not as a loss", async () => {
+  it("treats a resignation from inside the callback as completion, not as lost leadership", async () => {
     const { state, outcome } = candidate(a);
     await bed.clock.advance(20);
     await Promise.all([state.led[0]!.resign(), bed.clock.advance(20)]);
@@ -327,7 +330,7 @@ describe("runAsLeader", () => {
     expect([outcome.value, state.losses, state.led.length]).toEqual(["resigned", [], 1]);
   });
 
-  it("rejects immediately on abort while waiting, but waits for the work while leading", async () => {
+  it("rejects immediately if aborted while campaigning, but waits for the callback if leading", async () => {
     const caller = new AbortController();
     const one = candidate(a, { signal: caller.signal });
     await bed.clock.advance(20);

@@ -30,7 +30,7 @@ const queue = () => bed.keys("_coordination/lock/x/");
 const codeOf = (error: unknown) => (error as EngineError).code;
 
 describe("withLock", () => {
-  it("takes two round trips when uncontended, plus one for the first lease", async () => {
+  it("needs two round trips when uncontended, plus one to grant the client's first lease", async () => {
     const first = follow(withLock(a, "x", () => 7));
     await bed.clock.advance(20);
     expect([first.value, a.calls]).toEqual([7, ["leaseGrant", "txn", "delete"]]);
@@ -80,14 +80,14 @@ describe("withLock", () => {
     expect(waiters.map(({ calls }) => calls)).toEqual([["range"], [], []]);
   });
 
-  it("rethrows the work's error and releases the lock", async () => {
+  it("rethrows the callback's error and releases the lock", async () => {
     const broken = new Error("broken");
     const outcome = follow(withLock(a, "x", () => Promise.reject(broken)));
     await bed.clock.advance(20);
     expect([outcome.error, queue()]).toEqual([broken, []]);
   });
 
-  it("aborts the signal before the cluster grants the lock to another caller", async () => {
+  it("aborts the holder's signal before the cluster grants the lock to another caller", async () => {
     const { holder, outcome } = holding(a, { ttlMs: 1_000 });
     await bed.clock.advance(20);
     const waiting = holding(b, { ttlMs: 1_000 });
@@ -106,7 +106,7 @@ describe("withLock", () => {
     expect(codeOf(outcome.error)).toBe("LOCK_LOST");
   });
 
-  it("fails locally right after a stall, before any timer has fired", async () => {
+  it("detects a lost lock locally right after a process stall, before any timer has fired", async () => {
     const { holder } = holding(a, { ttlMs: 1_000 });
     await bed.clock.advance(20);
     const lock = holder.lock!;
@@ -122,7 +122,7 @@ describe("withLock", () => {
     expect(lock.signal.aborted).toBe(true);
   });
 
-  it("aborts the signal in the first event-loop iteration after a stall", async () => {
+  it("aborts the holder's signal in the first event-loop iteration after a process stall", async () => {
     const { holder } = holding(a, { ttlMs: 1_000 });
     await bed.clock.advance(20);
     a.stop();
@@ -133,7 +133,7 @@ describe("withLock", () => {
     expect(holder.lock!.signal.aborted).toBe(true);
   });
 
-  it("rejects a stale holder's write by its token", async () => {
+  it("rejects a stale holder's write based on its fencing token", async () => {
     const { holder } = holding(a);
     await bed.clock.advance(20);
     const lock = holder.lock!;
@@ -178,7 +178,7 @@ describe("withLock", () => {
     expect(waiting.holder.lock!.isHeld).toBe(true);
   });
 
-  it("does not trust a grant whose response was delayed by a stall", async () => {
+  it("does not trust a grant whose response was delayed by a process stall", async () => {
     const { holder } = holding(a, { ttlMs: 1_000 });
     await bed.clock.advance(2.5);
     expect([a.calls, holder.lock]).toEqual([["leaseGrant", "txn"], undefined]);
@@ -225,7 +225,7 @@ describe("withLock", () => {
     expect(() => holder.lock!.txn().then({ kind: "odd" } as never)).toThrow("is none of");
   });
 
-  it("forwards the caller's abort to the work and waits for the work to finish", async () => {
+  it("forwards the caller's abort to the callback and waits for the callback to finish", async () => {
     const caller = new AbortController();
     const { holder, outcome } = holding(a, { signal: caller.signal });
     await bed.clock.advance(20);
@@ -285,7 +285,7 @@ describe("a failed acquisition", () => {
     expect([queue().length, b.watches]).toEqual([1, 0]);
   });
 
-  it("leaves nothing in the queue when its join arrives after the timeout", async () => {
+  it("leaves nothing in the queue when its enqueue request arrives after the timeout", async () => {
     let isFirst = true;
     b.fate = (kind) => {
       const isLate = kind === "txn" && isFirst;
@@ -303,8 +303,8 @@ describe("a failed acquisition", () => {
   });
 });
 
-describe("lost responses", () => {
-  it("keeps its queue position when the response to a join is lost", async () => {
+describe("a lock client whose calls fail or go unanswered", () => {
+  it("keeps its queue position when the response to its enqueue request is lost", async () => {
     let lost = 0;
     a.fate = (kind) => {
       const isLost = kind === "txn" && lost < 1;
@@ -367,7 +367,7 @@ describe("lost responses", () => {
     expect(second.holder.lock?.isHeld).toBe(true);
   });
 
-  it("ends the lease for all of its holders when a release is rejected", async () => {
+  it("gives up the shared lease, and every lock on it, when a release is rejected", async () => {
     const [first, other] = [follow(tryLock(a, "x")), follow(tryLock(a, "y"))];
     await bed.clock.advance(20);
     vi.spyOn(a, "delete").mockRejectedValue(new EngineError("INVALID_REQUEST", "not by you"));
@@ -484,7 +484,7 @@ describe("the shared lease", () => {
     expect(a.calls.at(-1)).toBe("leaseRevoke");
   });
 
-  it("is supplemented by a second lease when it backs too many locks", async () => {
+  it("is supplemented by a second lease once it backs too many locks", async () => {
     const locks = Array.from({ length: 401 }, (_, at) => follow(tryLock(a, `lock ${at}`)));
     await bed.clock.advance(100);
     expect(locks.every(({ value }) => value?.isHeld)).toBe(true);

@@ -14,7 +14,7 @@ const after = (client: BedClient, ms: number) =>
   new Promise<void>((resolve) => void client.clock.setTimer(ms, resolve));
 
 describe("once", () => {
-  it("runs the work once and returns its result to all current and later callers", async () => {
+  it("runs the callback once and returns its result to all current and later callers", async () => {
     let runs = 0;
     const clients = [a, b, bed.client()];
     const asked = clients.map((client, at) =>
@@ -35,7 +35,7 @@ describe("once", () => {
     expect(clients.map(({ watches }) => watches)).toEqual([0, 0, 0]);
   });
 
-  it("lets the next caller run the work after a rejection", async () => {
+  it("lets the next caller run its callback after the first callback rejects", async () => {
     const failing = follow(
       once(a, "x", () => {
         throw new Error("no");
@@ -48,7 +48,7 @@ describe("once", () => {
     expect(next.value).toBe("yes");
   });
 
-  it("reruns the work when a process dies and discards that process's result", async () => {
+  it("reruns the callback when the process running it dies, and discards that process's result", async () => {
     const runs: string[] = [];
     const dying = follow(
       once(a, "x", async () => {
@@ -91,7 +91,7 @@ describe("once", () => {
     expect(stored.value?.entries[0]).toMatchObject({ version: 1 });
   });
 
-  it("checks again after acquiring the lock, in case the watch missed the result", async () => {
+  it("checks for a stored result again after acquiring the lock, in case the watch missed it", async () => {
     const first = follow(once(a, "x", () => "a"));
     b.fate = (kind) => ({ thereMs: 1, backMs: kind === "range" ? 500 : 1 });
     let runs = 0;

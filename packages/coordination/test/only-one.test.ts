@@ -37,7 +37,7 @@ describe("onlyOne", () => {
     expect(runs).toEqual(["b", "b", "b"]);
   });
 
-  it("does not repeat a dead process's run, and runs the next one elsewhere", async () => {
+  it("does not repeat the run of a process that died, and runs the next occurrence elsewhere", async () => {
     const { runs, runA, runB } = jobs();
     void runA();
     await bed.clock.advance(100);
@@ -85,7 +85,7 @@ describe("onlyOne", () => {
     expect(runs).toEqual(["a"]);
   });
 
-  it("measures the window from the call, so a delayed claim does not swallow the next run", async () => {
+  it("measures the withinMs window from the call, so a delayed claim does not suppress the next run", async () => {
     const { runs, runA, runB } = jobs();
     bed.goDown();
     void runA();

@@ -274,7 +274,7 @@ class Run {
 }
 
 describe("locks, elections and semaphores under faults", () => {
-  it("never exceeds the holder limit or strands a waiter", async () => {
+  it("never exceed the holder limit or strand a waiter", async () => {
     await fc.assert(
       fc.asyncProperty(plans, async (plan) => {
         const run = new Run(plan);

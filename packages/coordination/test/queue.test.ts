@@ -41,7 +41,7 @@ async function takeTurns(limit: number): Promise<readonly number[]> {
 }
 
 describe("a queue with many waiters", () => {
-  it("needs at most two reads, of two keys each, per lock waiter", async () => {
+  it("needs at most two reads per lock waiter, each returning two keys", async () => {
     const tokens = await takeTurns(1);
     expect(tokens).toEqual([...tokens].sort((one, other) => one - other));
     expect(new Set(tokens).size).toBe(waiters);
@@ -54,7 +54,7 @@ describe("a queue with many waiters", () => {
     expect(keysRead).toBe(0);
   });
 
-  it("falls back to reading the whole queue on older nodes", async () => {
+  it("is read in full when the nodes run an older version", async () => {
     bed.isOld = true;
     const tokens = await takeTurns(1);
     expect(tokens).toEqual([...tokens].sort((one, other) => one - other));

@@ -22,7 +22,7 @@ async function registered(client: BedClient, id: string, at: number, options = {
 
 const seen = () => Object.fromEntries(services.entries());
 
-describe("register and discover", () => {
+describe("the service registry", () => {
   it("lists instances with their latest values until they close", async () => {
     const first = await registered(a, "one", 1);
     const second = await registered(b, "two", 2);
@@ -81,7 +81,7 @@ describe("register and discover", () => {
     expect([deleted.value, seen(), me.state]).toEqual([1, { one: { at: 1 } }, "registered"]);
   });
 
-  it("gives an ID to the latest registrant permanently and notifies the previous one", async () => {
+  it("permanently reassigns an ID to the latest registrant and notifies the previous one", async () => {
     const old = await registered(a, "one", 1);
     const young = await registered(b, "one", 2);
     expect([seen(), old.state, young.state]).toEqual([
@@ -99,7 +99,7 @@ describe("register and discover", () => {
     expect([seen(), young.state]).toEqual([{ one: { at: 2 } }, "registered"]);
   });
 
-  it("yields to a newer instance even after a long disconnect", async () => {
+  it("lets a newer instance keep an ID when the older one returns from a long disconnect", async () => {
     const old = await registered(a, "one", 1, { ttlMs: 2_000 });
     a.cut();
     await bed.clock.advance(10_000);

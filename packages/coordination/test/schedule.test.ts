@@ -85,7 +85,7 @@ describe("schedule", () => {
     expect(ended.filter((one) => one === slot)).toHaveLength(1);
   });
 
-  it("aborts a lost run before another process can start it, and ignores its completion", async () => {
+  it("aborts a run whose lease was lost before another process can start it, and ignores its completion", async () => {
     start(clients[0]!, { missed: "run" }, 40_000);
     await until(1, 5_000);
     start(clients[1]!, { missed: "run" }, 1_000);
@@ -101,7 +101,7 @@ describe("schedule", () => {
     expect([begun.length, ended]).toEqual([2, [1]]);
   });
 
-  it("rejects a claim that arrives after another process has done the run", async () => {
+  it("rejects a claim on an occurrence that another process has already run", async () => {
     start(clients[0]!);
     start(clients[1]!);
     await until(0, 59_000);
@@ -121,7 +121,7 @@ describe("schedule", () => {
     expect(begun).toEqual([]);
   });
 
-  it("does not let a lost run's late completion end another process's run", async () => {
+  it("does not let the late completion of an aborted run end another process's run", async () => {
     start(clients[0]!, { missed: "run" }, 2_000);
     await until(1, 1_000);
     clients[0]!.fate = (kind) => ({ thereMs: kind === "txn" ? 6_000 : undefined, backMs: 1 });
@@ -163,7 +163,7 @@ describe("schedule", () => {
     expect(errors.map(String)).toEqual(["Error: no", "Error: no", "Error: no"]);
   });
 
-  it("runs each occurrence once while one machine's clock is temporarily a day fast", async () => {
+  it("runs each occurrence once while one machine's clock is temporarily a day ahead", async () => {
     for (const client of clients) start(client);
     await until(2, 30_000);
     clients[0]!.clock.aheadMs = day;
@@ -177,7 +177,7 @@ describe("schedule", () => {
   });
 
   it.each(["run", "skip"])(
-    "continues after the only process had a fast clock, with missed: %s",
+    "continues after the only process's clock was temporarily ahead, with missed: %s",
     async (missed) => {
       clients[0]!.clock.aheadMs = day;
       const first = start(clients[0]!, { missed });
@@ -201,7 +201,7 @@ describe("schedule", () => {
     expect(begun.map(({ slot }) => slot)).toEqual([1, 2, 3, 4, 5, 6]);
   });
 
-  it("does not run occurrences from before a new expression was introduced", async () => {
+  it("does not run occurrences that predate a change to the cron expression", async () => {
     const slots: number[] = [];
     const work = ({ at }: ScheduledRun) => void slots.push((at.getTime() - startMs) / minute);
     const options = { missed: "run", ttlMs: 2_000 } as const;
@@ -215,7 +215,7 @@ describe("schedule", () => {
     expect(slots).toEqual([12, 13]);
   });
 
-  it("runs an occurrence that was missed after a new expression was introduced", async () => {
+  it("runs an occurrence that was missed after a change to the cron expression", async () => {
     const before = schedule(clients[0]!, "job", "0 0 1 1 *", () => undefined);
     await until(1, 0);
     void before.close();
@@ -307,7 +307,7 @@ describe("schedule", () => {
     expect(lock.value?.isHeld).toBe(true);
   });
 
-  it("aborts the current run on close and leaves only its record", async () => {
+  it("aborts the current run on close and leaves only the schedule's record in the store", async () => {
     const job = start(clients[0]!, {}, 30_000);
     await bed.clock.advance(minute);
     expect(begun).toHaveLength(1);

@@ -41,7 +41,7 @@ const held = (all: readonly Holding[]) =>
   all.flatMap(({ holder }, at) => (holder.permit?.isHeld ? [at] : []));
 
 describe("semaphore", () => {
-  it("takes two round trips when uncontended, plus one for the first lease", async () => {
+  it("needs two round trips when uncontended, plus one to grant the client's first lease", async () => {
     const [client] = clients as [BedClient];
     const uses = semaphore(client, "x", 2);
     const first = follow(uses.withPermit(({ name }) => name));
@@ -53,7 +53,7 @@ describe("semaphore", () => {
     expect([second.value, client.calls, client.watches]).toEqual([8, ["txn", "delete"], 0]);
   });
 
-  it("admits holders up to the limit and the rest in FIFO order", async () => {
+  it("admits holders up to the limit, then admits waiters in FIFO order", async () => {
     const all = await queueUp(2);
     expect(held(all)).toEqual([0, 1]);
     all[1]!.holder.done();
@@ -95,7 +95,7 @@ describe("semaphore", () => {
     expect(held(all)).toEqual([1, 2]);
   });
 
-  it("passes a dead holder's permit to the next waiter only after its signal aborts", async () => {
+  it("passes a dead holder's permit to the next waiter only after the holder's signal aborts", async () => {
     const all = await queueUp(2, { ttlMs: 2_000 });
     const [dead, next] = [all[0]!.holder.permit!, all[2]!.holder];
     clients[0]!.cut();

@@ -22,7 +22,7 @@ async function locked(client: BedClient): Promise<Lock | undefined> {
   return taken.value;
 }
 
-describe("after the machine wakes from sleep", () => {
+describe("a client on a machine that wakes from sleep", () => {
   it("reports the lock as not held before any timer fires", async () => {
     const lock = (await locked(sleeper))!;
     await bed.clock.advance(1_000);

@@ -62,7 +62,7 @@ describe("the test bed", () => {
     expect(first.value?.value?.revision).toBe(1);
   });
 
-  it("runs no callbacks in a stopped client", async () => {
+  it("runs no callbacks in a client that is paused", async () => {
     const a = bed.client();
     const put = follow(a.put("k", "v"));
     a.stop();

@@ -16,7 +16,7 @@ describe("entryBytes", () => {
     expect(full - empty).toBe(500);
   });
 
-  it("counts a noop as an empty command and a configuration change as larger", () => {
+  it("counts a noop as an empty command, and a configuration change as larger than a noop", () => {
     const change = { kind: "removeNode", nodeId: nodeId(1) } as const;
     const noop = entryBytes(entryWith(NOOP));
     expect(noop).toBe(entryBytes(entryWith({ kind: "command", command: new Uint8Array(0) })));

@@ -32,7 +32,7 @@ describe("EngineError", () => {
     expect(new EngineError("OUTCOME_UNKNOWN", "m", options)).toMatchObject(options);
   });
 
-  it("matches errors from another copy of the package with instanceof, but not when testing for a subclass", () => {
+  it("supports instanceof for errors from another copy of the package, except against a subclass", () => {
     const other = Object.assign(new Error("m"), { name: "EngineError", code: "CLOSED" });
     class Narrow extends EngineError {}
     expect([other instanceof EngineError, other instanceof Narrow]).toEqual([true, false]);

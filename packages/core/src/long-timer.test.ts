@@ -32,7 +32,7 @@ test("chains timers for a delay longer than one timer supports", () => {
   ]);
 });
 
-test("cancels the timer that is currently running", () => {
+test("cancels whichever timer in the chain is currently running", () => {
   const { started, start } = setUp();
   const timer = startLongTimer(60 * dayMs, () => undefined, start);
   started[0]?.callback();

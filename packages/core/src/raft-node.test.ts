@@ -28,7 +28,7 @@ describe("RaftNode", () => {
     expect(node.status.role).toBe("preCandidate");
   });
 
-  it("neither campaigns nor votes until its log reaches the entry that admitted it", () => {
+  it("neither campaigns nor votes until its log includes the entry that added it to the cluster", () => {
     const node = new RaftNode({ ...setupOf({ voters: [1, 2], term: 1 }), joinedAt: at(5) });
     for (const nowMs of [1000, 3000, 9000])
       expect(node.step({ kind: "tick", nowMs }).send).toEqual([]);
@@ -62,7 +62,7 @@ describe("RaftNode", () => {
     expect(() => node.tick()).toThrow("step called from within step");
   });
 
-  it("knows the terms of evicted entries", () => {
+  it("returns the terms of entries evicted from the cache", () => {
     const leader = arrangeLeader({ voters: [1], options: { logCacheBytes: 0 } });
     leader.propose("a");
     leader.persist();
@@ -75,7 +75,7 @@ describe("RaftNode", () => {
     { name: "at", applied: 5 },
     { name: "ahead of", applied: 7 },
   ])(
-    "starts with its applied index $name the log base and applies the rest once",
+    "starts with its applied index $name the log base and applies each later entry once",
     ({ applied }) => {
       const node = new DrivenNode({ base: [2, 5], log: [2, 3, 3], commit: 7, applied });
       expect(node.tick().apply).toEqual(entries(6, [2, 3, 3]).slice(applied - 5, 2));

@@ -68,7 +68,7 @@ describe("replication", () => {
     expect(leader.status.peers[0]).toMatchObject({ inflightMessages: sent, nextIndex: 2 + sent });
   });
 
-  it("fills a large window gradually as the peer responds", () => {
+  it("fills a large in-flight window gradually as the peer responds", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3], options: { appendEntriesMax: 1 } });
     const commands = Array.from({ length: 12 }, () => new Uint8Array(1024 * 1024));
     leader.propose(...commands);
@@ -81,7 +81,7 @@ describe("replication", () => {
     expect(inflight()).toBe(10);
   });
 
-  it("reads evicted entries back from disk", () => {
+  it("reads entries back from disk if they were evicted from the cache", () => {
     const leader = arrangeLeader({
       voters: [1, 2, 3],
       log: [1, 1, 1],
@@ -125,7 +125,7 @@ describe("replication", () => {
     expect(read.send).toEqual([]);
   });
 
-  it("waits for a snapshot instead of skipping entries below the log base", () => {
+  it("waits for a snapshot instead of skipping compacted entries", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3], base: [1, 5], log: [1, 1] });
     const short = { kind: "conflict", term: undefined, index: at(3) } as const;
     expect(leader.receive(2, appendAnswer({ term: 2, result: short }))).toMatchObject({
@@ -185,7 +185,7 @@ describe("replication", () => {
     expect(leader.status).toMatchObject({ commitIndex: 4, uncommittedBytes: 0 });
   });
 
-  it("keeps uncommitted bytes from going negative for entries committed before startup", () => {
+  it("keeps the uncommitted byte count from going negative for entries committed before startup", () => {
     const driven = new DrivenNode({ voters: [1, 2, 3], log: [1, 1], commit: 2, applied: 0 });
     driven.receive(2, appendEntries({ term: 1, from: 2, prev: [1, 2] }));
     driven.receive(2, { kind: "timeoutNow", term: inTerm(1) });
@@ -227,14 +227,14 @@ describe("an idle leader", () => {
 
   const beats = (leader: DrivenNode, afterMs: number) => leader.tick(afterMs).send.length;
 
-  it("sends four heartbeats per shortest election timeout", () => {
+  it("sends four heartbeats within the shortest election timeout", () => {
     const leader = resting();
     expect([beats(leader, 249), beats(leader, 1)]).toEqual([0, 2]);
     const impatient = resting(600);
     expect([beats(impatient, 149), beats(impatient, 1)]).toEqual([0, 2]);
   });
 
-  it("returns to the normal interval when a peer misses a round", () => {
+  it("returns to the normal heartbeat interval when a peer misses a round", () => {
     const leader = resting();
     leader.tick(250);
     answer(leader, 4, [2]);
@@ -242,11 +242,11 @@ describe("an idle leader", () => {
     expect([beats(leader, 99), beats(leader, 1)]).toEqual([0, 2]);
   });
 
-  it("uses the normal interval if peers promise no election timeout", () => {
+  it("uses the normal heartbeat interval if peers do not advertise an election timeout", () => {
     expect(beats(resting(0), 100)).toBe(2);
   });
 
-  it("returns to the normal interval after sending an entry", () => {
+  it("returns to the normal heartbeat interval after sending an entry", () => {
     const leader = resting();
     expect(leader.propose("x").send.length).toBe(2);
     expect([beats(leader, 99), beats(leader, 1)]).toEqual([0, 2]);

@@ -28,7 +28,7 @@ describe("RaftNode.tickDueMs", () => {
     expect(leader.status.role).toBe("follower");
   });
 
-  it("is due now while a peer needs the commit index or a membership change is in progress", () => {
+  it("is now while a peer needs the commit index or a membership change is in progress", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3] });
     leader.tick(100);
     leader.propose("a");
@@ -42,7 +42,7 @@ describe("RaftNode.tickDueMs", () => {
     expect(leader.node.tickDueMs).toBe(leader.nowMs);
   });
 
-  it("is due now if committed entries have not been passed to the driver", () => {
+  it("is now if committed entries have not been passed to the driver", () => {
     const node = new DrivenNode({ voters: [1, 2, 3], log: [1, 1, 1], commit: 2, applied: 1 });
     expect(node.node.tickDueMs).toBe(node.nowMs);
     node.tick();

@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 import { countWork, stepsDone, workDone, workSince } from "./work.js";
 
 describe("countWork", () => {
-  it("reports the work since a given point, largest share first", () => {
+  it("reports the work done since a given point, largest share first", () => {
     const before = workDone();
     const steps = stepsDone();
     countWork("reading keys", 5);

@@ -49,7 +49,7 @@ describe("waitReady", () => {
     await expect(waiting).rejects.toMatchObject({ code: "CLUSTER_UNAVAILABLE" });
   });
 
-  it("explains a timeout while the node is waiting to become a voter", async () => {
+  it("explains a timeout that occurs while the node is waiting to become a voter", async () => {
     const hindrances = { awaitsVote: () => true };
     const waiting = waitReady(new ScriptedLeaders(), noFailure, { timeoutMs: 1 }, hindrances);
     await expect(waiting).rejects.toThrow(

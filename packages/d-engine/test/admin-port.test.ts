@@ -106,7 +106,7 @@ describe("the admin port", () => {
     expect(grown('d_engine_commit_duration_seconds_bucket{le="+Inf"}')).toBe(1);
   });
 
-  it("reports a port in use and leaves nothing open", async () => {
+  it("reports that its port is already in use and leaves nothing open", async () => {
     await using first = await EmbeddedEngine.start({ dataDir, ...settings });
     const other = mkdtempSync(join(tmpdir(), "admin-port-"));
     const start = EmbeddedEngine.start({

@@ -40,7 +40,7 @@ async function runs(...args: readonly string[]): Promise<string> {
 }
 
 describe("a cluster with authentication", () => {
-  it("requires a user once the CLI has enabled authentication", async () => {
+  it("requires clients to authenticate once the CLI has enabled authentication", async () => {
     expect(await runs("auth", "status")).toContain("authentication is off");
     const early = await run("", "auth", "enable");
     expect(early).toMatchObject({
@@ -218,14 +218,14 @@ describe("a cluster with authentication", () => {
     await engine.client().put("k", "own");
   });
 
-  it("allows anonymous requests after auth disable", async () => {
+  it("allows anonymous requests after `auth disable`", async () => {
     await runs("auth", "disable", ...asRoot);
     await runs("put", "k", "w");
     expect(await runs("auth", "status", "--json")).toContain('"enabled":false');
   });
 });
 
-it("shares users with etcd clients, even those with unusual names", async () => {
+it("users are shared between the etcd API and the native API, even users with unusual names", async () => {
   const dataDir = join(folder, "etcd");
   // d-engine's own clients cannot create a user with this name.
   const user = "system:node/ä b";

@@ -15,7 +15,7 @@ it.each([
     kind: "remote",
     place: async () => (await readyEngine({ listen: "127.0.0.1:0" })).address ?? "",
   },
-])("keeps the process alive only while a call of $name is pending", async ({ kind, place }) => {
+])("$name keeps the process alive only while a call is pending", async ({ kind, place }) => {
   // Stay below the 30 s idle timeout, which would close the connection and hide a leak.
   const options = { timeout: 28_000 };
   const args = [program, kind, await place()];

@@ -25,7 +25,7 @@ describe("a backup of a three-node cluster", () => {
   afterAll(() => source[Symbol.asyncDispose]());
 
   it.each([1, 5])(
-    "restores into a new cluster of size %i",
+    "can be restored into a new cluster of size %i",
     async (size) => {
       await using target = await NodeProcesses.of(size);
       const ids = Array.from({ length: size }, (_, at) => at + 1);
@@ -52,7 +52,7 @@ describe("a backup of a three-node cluster", () => {
     60_000,
   );
 
-  it("rejects a damaged file, names it in the error and creates no directory", async () => {
+  it("is rejected if damaged, with an error that names the file, and no directory is created", async () => {
     const bytes = readFileSync(file);
     bytes[bytes.length >> 1]! ^= 1;
     const damaged = join(source.folder, "damaged");

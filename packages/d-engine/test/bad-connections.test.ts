@@ -47,7 +47,7 @@ async function start(config: Partial<EngineConfig> = {}, ca?: Buffer) {
   return { engine, address, lines, session, raw, request, metrics };
 }
 
-describe("compression", () => {
+describe("a node that receives compressed requests", () => {
   it.each(["snappy", "constructor", "valueOf", "__proto__"])(
     "rejects the encoding %s and lists the accepted encodings",
     async (encoding) => {
@@ -76,7 +76,7 @@ describe("compression", () => {
   });
 });
 
-describe("resets", () => {
+describe("a node that receives stream resets", () => {
   it("keeps the connection of a client that cancels thousands of watches", async () => {
     const node = await start({ etcd: true });
     const session = node.session();
@@ -99,7 +99,7 @@ describe("resets", () => {
       name: "provokes",
       second: (id: number) => frame(FRAME.WINDOW_UPDATE, 0, id, Buffer.from("7fffffff", "hex")),
     },
-  ])("closes, logs and counts a connection that $name rapid resets", async ({ second }) => {
+  ])("closes a connection that $name rapid resets, and logs and counts it", async ({ second }) => {
     const node = await start();
     const socket = await node.raw();
     socket.sendPreface();
@@ -117,8 +117,8 @@ describe("resets", () => {
   });
 });
 
-describe("plain HTTP over HTTP/2", () => {
-  it.runIf(hasOpenssl)("serves the gateway, health and metrics over TLS", async () => {
+describe("non-gRPC requests over HTTP/2", () => {
+  it.runIf(hasOpenssl)("reach the gateway, health and metrics endpoints over TLS", async () => {
     const authority = new Authority(temporaryDirectory());
     const { certFile: tlsCert, keyFile: tlsKey } = authority.issue("node", "IP:127.0.0.1");
     const node = await start({ etcd: true, tlsCert, tlsKey }, authority.ca);
@@ -132,7 +132,7 @@ describe("plain HTTP over HTTP/2", () => {
     );
   });
 
-  it("streams a watch and ends it when the client cancels", async () => {
+  it("can stream a watch, which ends when the client cancels", async () => {
     const node = await start({ etcd: true });
     const stream = node.session().request({ ":method": "POST", ":path": "/v3/watch" });
     let text = "";
@@ -153,7 +153,7 @@ describe("plain HTTP over HTTP/2", () => {
     { etcd: false, method: "POST", path: CHECK, type: "application/grpc-web", status: 415 },
     { etcd: false, method: "GET", path: CHECK, type: "application/grpc", status: 405 },
   ])(
-    "responds to $method $path ($type) with $status",
+    "get status $status for $method $path ($type)",
     async ({ etcd, method, path, type, status }) => {
       const node = await start({ etcd });
       const headers = { ":method": method, ":path": path, "content-type": type };

@@ -4,7 +4,7 @@ import { ScriptedLeaders } from "../src/testing/leader-source.js";
 import { readyEngine } from "./engine-in.js";
 
 describe("Changes", () => {
-  it("yields the current leader first, and only the latest to a slow reader", async () => {
+  it("yields the current leader first, and only the latest leader to a slow reader", async () => {
     const leaders = new ScriptedLeaders();
     const changes = new Changes(leaders);
     expect(await changes.next()).toEqual({ done: false, value: undefined });
@@ -30,7 +30,7 @@ describe("Changes", () => {
     expect(leaders.listeners.size).toBe(0);
   });
 
-  it("wakes a waiting reader when return is called", async () => {
+  it("wakes a waiting reader when the iterator's return() is called", async () => {
     const leaders = new ScriptedLeaders();
     const changes = new Changes(leaders);
     await changes.next();
@@ -39,7 +39,7 @@ describe("Changes", () => {
     expect(await waiting).toEqual({ done: true, value: undefined });
   });
 
-  it("ends with the engine", async () => {
+  it("ends when the engine stops", async () => {
     const engine = await readyEngine();
     const seen: (number | undefined)[] = [];
     const reading = (async () => {

@@ -85,7 +85,7 @@ it.each(longTimesMs)("a client without sessions accepts a timeout of %d ms", asy
   expect(await client.getString("months", { consistency: "linearizable" })).toBe("v");
 });
 
-describe.each(kinds)("a client that is $name", ({ name, make }) => {
+describe.each(kinds)("a client ($name)", ({ name, make }) => {
   let client: EngineClient;
   let number = 0;
   const isReplaced = name.includes("replaced");
@@ -125,7 +125,7 @@ describe.each(kinds)("a client that is $name", ({ name, make }) => {
     });
   });
 
-  it("pages through a single revision despite concurrent writes", async () => {
+  it("reads all pages of a range at one revision despite concurrent writes", async () => {
     const at = fresh();
     for (const key of ["a", "b", "c", "d", "e"]) await client.put(at + key, "1");
     const seen: string[] = [];
@@ -237,7 +237,7 @@ describe.each(kinds)("a client that is $name", ({ name, make }) => {
       how: "a transaction",
       put: (key) => client.txn().then({ kind: "put", key, value: "v", ttlMs: 300 }).commit(),
     },
-  ])("expires a key written by $how after its TTL, and no earlier", async ({ put }) => {
+  ])("expires a key written by $how once its TTL has elapsed, and no earlier", async ({ put }) => {
     const key = fresh();
     const watch = client.watch(key);
     await watch.ready();
@@ -303,7 +303,7 @@ describe.each(kinds)("a client that is $name", ({ name, make }) => {
     await expect(client.leaseTimeToLive(-1)).rejects.toMatchObject(refused);
   });
 
-  it("writes through a session and rejects writes after it closes", async () => {
+  it("writes through a session and rejects writes after the session closes", async () => {
     const at = fresh();
     const session = await client.openSession();
     expect(await session.compareAndSwap(`${at}a`, undefined, "1")).toBe(true);
@@ -347,7 +347,7 @@ describe.each(kinds)("a client that is $name", ({ name, make }) => {
     expect(await watch.next()).toEqual({ done: true, value: undefined });
   });
 
-  it("resumes a watch where another ended, and filters by event kind", async () => {
+  it("resumes a watch where an earlier watch ended, and filters by event kind", async () => {
     const key = fresh();
     const first = client.watch(key);
     await first.ready();
@@ -384,7 +384,7 @@ describe.each(kinds)("a client that is $name", ({ name, make }) => {
     await watch.return?.();
   });
 
-  it("ends a watch on abort or break", async () => {
+  it("ends a watch on abort or on a `break` from the loop", async () => {
     const key = fresh();
     const aborting = new AbortController();
     const watch = client.watch(key, { signal: aborting.signal });
@@ -404,7 +404,7 @@ describe.each(kinds)("a client that is $name", ({ name, make }) => {
     expect(await again.next()).toEqual({ done: true, value: undefined });
   });
 
-  it("returns copies of bytes that the caller may modify", async () => {
+  it("returns copies of the stored bytes, which the caller may modify", async () => {
     const key = fresh();
     const watch = client.watch(key);
     await watch.ready();

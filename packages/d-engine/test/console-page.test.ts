@@ -106,7 +106,7 @@ describe.skipIf(!hasChromium)("the console in a browser", () => {
     await page.getByRole("button", { name: "Cancel" }).click();
   });
 
-  it("edits a key using only the keyboard, and only after confirmation", async () => {
+  it("lets the user edit a key with only the keyboard, and saves only after confirmation", async () => {
     const { page } = browser;
     await page.getByRole("button", { name: "config/new" }).press("Enter");
     // Wait until the loaded key takes focus, so that it cannot steal the next key press.

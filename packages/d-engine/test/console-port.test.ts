@@ -8,13 +8,13 @@ import { engineIn, readyEngine, temporaryDirectory } from "./engine-in.js";
 
 const adminListen = "127.0.0.1:0";
 
-describe("the console level", () => {
+describe("the console access level", () => {
   it.each([
     { level: "off", expected: { session: 404, keys: 404, put: 404 } },
     { level: undefined, expected: { session: 200, keys: 403, put: 403 } },
     { level: "readOnly", expected: { session: 200, keys: 200, put: 403 } },
     { level: "full", expected: { session: 200, keys: 200, put: 200 } },
-  ] as const)("limits the available operations: $level", async ({ level, expected }) => {
+  ] as const)("limits the available operations when set to $level", async ({ level, expected }) => {
     const engine = await readyEngine({ adminListen, console: level });
     const fields = { key: base64("k"), value: base64("v"), modRevision: 0 };
     for (const [path, status] of Object.entries(expected)) {
@@ -33,13 +33,13 @@ describe("the console level", () => {
     expect((await fetch(`http://${engine.adminAddress}/health`)).status).toBe(200);
   });
 
-  it("rejects an unknown level", async () => {
+  it("is rejected if it is unknown", async () => {
     const given = { adminListen, console: "all" as ConsoleLevel };
     const start = engineIn(temporaryDirectory(), given);
     await expect(start).rejects.toThrow("console must be one of off, status, readOnly, full");
   });
 
-  it("warns at startup if anyone on the network can read keys", async () => {
+  it("causes a startup warning if it lets anyone on the network read keys", async () => {
     const lines: string[] = [];
     const logger = { ...silentLogger, warn: (line: string) => void lines.push(line) };
     await engineIn(temporaryDirectory(), { adminListen: "0.0.0.0:0", console: "readOnly", logger });
@@ -82,7 +82,7 @@ describe("the console under hostile requests", () => {
     `POST /api/keys HTTP/1.1\r\nConnection: close\r\n${head}Content-Length: ${body.length}\r\n\r\n${body}`;
   const here = "Host: 127.0.0.1\r\n";
 
-  it("rejects them with the right status and keeps the node running", async () => {
+  it("responds with the right status codes and keeps the node running", async () => {
     const engine = await readyEngine({ adminListen, console: "full" });
     const [host, port] = engine.adminAddress!.split(":");
     const ask = (bytes: string): Promise<string> =>
@@ -139,7 +139,7 @@ describe("the console under hostile requests", () => {
     expect(engine.state).toBe("running");
   });
 
-  it("limits the number of open pages and frees slots when they close", async () => {
+  it("limits the number of open browser pages and frees their slots when they close", async () => {
     const engine = await readyEngine({ adminListen, console: "full" });
     const at = engine.adminAddress;
     const open = new AbortController();

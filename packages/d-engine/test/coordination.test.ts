@@ -50,7 +50,7 @@ const kinds: { readonly name: string; readonly make: () => Promise<EngineClient>
   { name: "connected", make: () => connect([address]) },
 ];
 
-describe.each(kinds)("recipes over a client that is $name", ({ name, make }) => {
+describe.each(kinds)("coordination primitives on a client ($name)", ({ name, make }) => {
   let client: EngineClient;
   let other: EngineClient;
   beforeAll(async () => {
@@ -132,7 +132,7 @@ describe.each(kinds)("recipes over a client that is $name", ({ name, make }) => 
     await leaders.return?.();
   });
 
-  it("run work on one of two clients and fail over when it closes", async () => {
+  it("run the leader's callback on one of two clients and fail over when that client closes", async () => {
     const election = `${name}/work`;
     const [leaving, staying] = [await make(), other];
     const led = (by: EngineClient, signal?: AbortSignal) => {

@@ -35,20 +35,23 @@ describe.skipIf(process.platform === "win32")("a command with --data-dir", () =>
       start: (dataDir: string) => EmbeddedEngine.start(dataDir, small),
     },
     { owner: "a SharedEngine", start: (dataDir: string) => SharedEngine.start(dataDir, small) },
-  ])("hands over to $owner each time one starts, and continues as its guest", async ({ start }) => {
-    const dataDir = await stoppedDirectory();
-    const watch = command("watch", "key", "--progress", "--data-dir", dataDir);
-    await watch.says(/progress/);
-    for (const value of ["first", "second"]) {
-      await expect.poll(() => hostOf(dataDir)).toBe(watch.child.pid);
-      await using engine = await start(dataDir);
-      expect(hostOf(dataDir)).toBe(process.pid);
-      await engine.client().put("key", value);
-      await watch.says(new RegExp(value));
-    }
-  });
+  ])(
+    "hands the directory over to $owner each time one starts, and continues as a guest process",
+    async ({ start }) => {
+      const dataDir = await stoppedDirectory();
+      const watch = command("watch", "key", "--progress", "--data-dir", dataDir);
+      await watch.says(/progress/);
+      for (const value of ["first", "second"]) {
+        await expect.poll(() => hostOf(dataDir)).toBe(watch.child.pid);
+        await using engine = await start(dataDir);
+        expect(hostOf(dataDir)).toBe(process.pid);
+        await engine.client().put("key", value);
+        await watch.says(new RegExp(value));
+      }
+    },
+  );
 
-  it("hands over to d-engine start and keeps the lock that the command holds", async () => {
+  it("hands the directory over to `d-engine start` and keeps the lock that it holds", async () => {
     const dataDir = await stoppedDirectory();
     const job = [process.execPath, "-e", "console.log('working'); setInterval(() => {}, 1000)"];
     const lock = await command("lock", "job", "--data-dir", dataDir, "--", ...job).says(/working/);
@@ -59,7 +62,7 @@ describe.skipIf(process.platform === "win32")("a command with --data-dir", () =>
     expect(await lock.kill("SIGTERM")).toMatchObject({ status: 143 });
   });
 
-  it("stops its job and reports the cause when the directory is deleted", async () => {
+  it("stops its child process and reports the cause when the directory is deleted", async () => {
     const dataDir = await stoppedDirectory();
     const job = [process.execPath, "-e", "console.log('working'); setInterval(() => {}, 1000)"];
     const lock = await command(
@@ -103,7 +106,7 @@ describe.skipIf(process.platform === "win32")("a command with --data-dir", () =>
     ).toEqual([]);
   });
 
-  it("is supported by every command that has --endpoints", async () => {
+  it("can be any command that accepts --endpoints", async () => {
     const absent = join(scratchFolder(), "absent");
     const leaves = (parent: Command): Command[] =>
       parent.commands.flatMap((child) => (child.commands.length > 0 ? leaves(child) : [child]));
@@ -131,7 +134,7 @@ describe.skipIf(process.platform === "win32")("a command with --data-dir", () =>
     expect(existsSync(absent)).toBe(false);
   });
 
-  it("reports the status of that directory without opening it", async () => {
+  it("reports the directory's status without modifying the directory", async () => {
     const dataDir = await stoppedDirectory();
     const status = ["status", "--data-dir", dataDir, "--endpoints", "127.0.0.1:1"];
     const before = filesIn(dataDir);

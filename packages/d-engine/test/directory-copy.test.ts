@@ -67,7 +67,7 @@ describe.skipIf(process.platform !== "linux")("a copy of a data directory", () =
     },
   );
 
-  it("frees the locks held by the original directory's processes, in a single-node cluster", async () => {
+  it("frees its copies of the locks held by the original's processes, in a single-node cluster", async () => {
     const dataDir = join(scratchFolder(), "data");
     const holder = await startedProcess(dataDir);
     await holder.call("lock", "job");
@@ -76,7 +76,7 @@ describe.skipIf(process.platform !== "linux")("a copy of a data directory", () =
     expect(holder.lostLocks).toEqual([]);
   });
 
-  it("opens on macOS even if its path is too long for the sockets left by a crash", async () => {
+  it("opens on macOS even if its path is too long to connect to the sockets left by a crash", async () => {
     const folder = scratchFolder();
     const [dataDir, moved] = [join(folder, "data"), join(folder, "x".repeat(100))];
     const first = await startedProcess(dataDir, { platform: "darwin" });

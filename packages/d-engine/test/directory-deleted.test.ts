@@ -51,7 +51,7 @@ describe.skipIf(process.platform !== "linux")("an engine whose directory disappe
       },
     );
 
-    it("makes d-engine start exit with the code that prevents a restart", async () => {
+    it("makes `d-engine start` exit with code 6, which prevents an automatic restart", async () => {
       const dataDir = join(scratchFolder(), "data");
       const node = await command(
         "start",
@@ -66,7 +66,7 @@ describe.skipIf(process.platform !== "linux")("an engine whose directory disappe
   });
 
   it.each(["linux", "darwin"])(
-    "does not acknowledge a write to a deleted log file on %s",
+    "does not acknowledge a write to a deleted log file (platform: %s)",
     async (platform) => {
       const dataDir = scratchFolder();
       const engine = await startedProcess(dataDir, { kind: "embedded", platform });
@@ -77,7 +77,7 @@ describe.skipIf(process.platform !== "linux")("an engine whose directory disappe
   );
 
   it.each(["linux", "darwin"])(
-    "never modifies a backup that is restored to the same path on %s",
+    "never modifies a backup that is restored to the same path (platform: %s)",
     async (platform) => {
       const folder = scratchFolder();
       const [dataDir, backup] = [join(folder, "data"), join(folder, "backup")];
@@ -112,7 +112,7 @@ describe.skipIf(process.platform !== "linux")("an engine whose directory disappe
     { what: "a new store", isRestored: false, mayHost: true },
     { what: "a restored copy", isRestored: true, mayHost: true },
     { what: "a restored copy, as a guest only", isRestored: true, mayHost: false },
-  ])("does not continue with $what in the same directory", async ({ isRestored, mayHost }) => {
+  ])("does not continue with $what at the same path", async ({ isRestored, mayHost }) => {
     const folder = scratchFolder();
     const [dataDir, backup] = [join(folder, "data"), join(folder, "backup")];
     await (await EmbeddedEngine.start(dataDir, small)).close();
@@ -142,7 +142,7 @@ describe.skipIf(process.platform !== "linux")("an engine whose directory disappe
   });
 
   it.each(["linux", "darwin"])(
-    "keeps running when only a symlink to the directory is removed on %s",
+    "keeps running when only a symlink to the directory is removed (platform: %s)",
     async (platform) => {
       const folder = scratchFolder();
       const [dataDir, link] = [join(folder, "data"), join(folder, "link")];
@@ -180,7 +180,7 @@ describe.skipIf(process.platform !== "linux")("a cleanup job that deletes old fi
     { what: "the oldest log file", pattern: /\.log$/, at: 0 },
     { what: "the next log file", pattern: /\.log$/, at: -1 },
     { what: "the snapshots", pattern: /^snapshots\/.*\.pb$/, at: undefined },
-  ])("stops both host and guest if it deletes $what", async ({ pattern, at }) => {
+  ])("stops both the host and the guest process if it deletes $what", async ({ pattern, at }) => {
     const { dataDir, host, guest, matching } = await usedDirectory({ snapshotEntries: 50 });
     await expect.poll(() => host.lines.join()).toContain("snapshot up to");
     const names = at === undefined ? matching(pattern) : [matching(pattern).at(at)!];

@@ -37,7 +37,7 @@ describe.skipIf(process.platform !== "linux")("the lock on a data directory", ()
     { where: "between network namespaces", wrapper: ["unshare", "--net"] },
     { where: "without the flock program", wrapper: withoutFlock },
   ])(
-    "stays with a suspended host whose lock files are deleted, $where",
+    "stays with a suspended host whose lock files are deleted ($where)",
     async ({ wrapper }, { skip }) => {
       if (wrapper) skip(whyNoNamespaces() !== undefined, whyNoNamespaces());
       const dataDir = scratchFolder();
@@ -53,7 +53,7 @@ describe.skipIf(process.platform !== "linux")("the lock on a data directory", ()
     },
   );
 
-  it("explains how to find a suspended host that has lost its sockets", async () => {
+  it("yields an error that explains how to find a suspended host whose sockets were deleted", async () => {
     const dataDir = scratchFolder();
     (await startedProcess(dataDir)).signal("SIGSTOP");
     rmSync(join(dataDir, "lock"), { recursive: true });
@@ -63,7 +63,7 @@ describe.skipIf(process.platform !== "linux")("the lock on a data directory", ()
     });
   });
 
-  it("restores its deleted files, so that guests can join and locks are still handed over", async () => {
+  it("has its deleted files restored, so that guest processes can join and locks are handed over", async () => {
     const dataDir = scratchFolder();
     const host = await startedProcess(dataDir);
     const holder = await startedProcess(dataDir);
@@ -116,7 +116,7 @@ describe.skipIf(process.platform !== "linux")("the lock on a data directory", ()
 });
 
 describe.skipIf(process.platform !== "linux")("a temporary shortage of file descriptors", () => {
-  it("does not close a guest's engine during a takeover", async () => {
+  it("does not close a guest process's engine during a host takeover", async () => {
     const dataDir = scratchFolder();
     const host = await startedProcess(dataDir);
     const guest = await startedProcess(dataDir);

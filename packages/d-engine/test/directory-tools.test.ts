@@ -35,7 +35,7 @@ function project(program: string): string {
 const heartbeats = (dataDir: string): number =>
   JSON.parse(readFileSync(join(dataDir, "lock/holder"), "utf8")).beats;
 
-describe.skipIf(process.platform !== "linux")("a data directory in a project", () => {
+describe.skipIf(process.platform !== "linux")("a data directory inside a project folder", () => {
   it("changes no file that nodemon watches during heartbeats, takeovers and restarts", async () => {
     const dataDir = scratchFolder();
     const watched = () =>
@@ -51,7 +51,7 @@ describe.skipIf(process.platform !== "linux")("a data directory in a project", (
     expect(watched()).toEqual(before);
   });
 
-  it("does not restart a program under node --watch", async () => {
+  it("does not cause `node --watch` to restart the program", async () => {
     const cwd = project(
       'await SharedEngine.start("./data"); console.log("up"); setInterval(() => {}, 1000);',
     );
@@ -103,7 +103,7 @@ describe.skipIf(process.platform !== "linux")("a data directory in a project", (
     { how: "exit", platform: "darwin" },
     { how: "kill", platform: "darwin" },
   ] as const)(
-    "releases the lock of a guest that ends ($how, $platform)",
+    "has a guest process's lock released when that process ends ($how, $platform)",
     async ({ how, platform }) => {
       const dataDir = scratchFolder();
       const [host, guest] = [
@@ -119,7 +119,7 @@ describe.skipIf(process.platform !== "linux")("a data directory in a project", (
     },
   );
 
-  it("reports the permission model, not the disk, as the cause of a failed startup", () => {
+  it("fails to open with an error that blames the Node.js permission model, not the disk", () => {
     const cwd = project('await (await SharedEngine.start("./data")).close();');
     const flag = process.allowedNodeEnvironmentFlags.has("--permission")
       ? "--permission"
@@ -132,7 +132,9 @@ describe.skipIf(process.platform !== "linux")("a data directory in a project", (
 });
 
 describe.skipIf(process.platform !== "linux")("a machine without a boot ID", () => {
-  it("is recognized after its host name and clock change", async ({ skip }) => {
+  it("is still recognized after both its host name and its clock have changed", async ({
+    skip,
+  }) => {
     skip(whyNoNamespaces() !== undefined, whyNoNamespaces());
     const dataDir = scratchFolder();
     const named = (name: string) =>
@@ -156,7 +158,7 @@ describe.skipIf(process.platform !== "linux")("a machine without a boot ID", () 
 
 const user = anotherUser();
 
-describe.skipIf(user === undefined)("a script that runs as root (needs root)", () => {
+describe.skipIf(user === undefined)("a script that runs as root (requires root privileges)", () => {
   function serviceFolder(): string {
     const folder = scratchFolder();
     chmodSync(folder, 0o755);
@@ -185,7 +187,7 @@ describe.skipIf(user === undefined)("a script that runs as root (needs root)", (
     await service.call("lock", "job", 15_000);
   });
 
-  it("leaves no root-owned files, whether it is a command or a killed guest", async () => {
+  it("leaves no root-owned files, whether it is a CLI command or a guest process that is killed", async () => {
     const dataDir = serviceFolder();
     await (await startedProcess(dataDir, { user: user! })).end("kill");
     expect(await command("put", "key", "value", "--data-dir", dataDir).ended).toMatchObject({

@@ -82,14 +82,17 @@ describe("EmbeddedClient", () => {
   it.each([
     { name: "an empty key", key: "" },
     { name: "an oversized key", key: "k".repeat(4097) },
-  ])("rejects a read of $name at every consistency level and locally", async ({ key }) => {
-    const client = (await readyEngine()).client();
-    const invalid = { code: "INVALID_REQUEST" };
-    for (const consistency of levels) {
-      await expect(client.get(key, { consistency })).rejects.toMatchObject(invalid);
-    }
-    expect(() => client.getLocal(key)).toThrow(expect.objectContaining(invalid));
-  });
+  ])(
+    "rejects a read of $name, both at every consistency level and as a local read",
+    async ({ key }) => {
+      const client = (await readyEngine()).client();
+      const invalid = { code: "INVALID_REQUEST" };
+      for (const consistency of levels) {
+        await expect(client.get(key, { consistency })).rejects.toMatchObject(invalid);
+      }
+      expect(() => client.getLocal(key)).toThrow(expect.objectContaining(invalid));
+    },
+  );
 
   it("accepts any UTF-8 text in keys and values, including long strings", async () => {
     const client = (await readyEngine()).client();
@@ -114,7 +117,7 @@ describe("EmbeddedClient", () => {
     expect(await other.getString("k")).toBe("v");
   });
 
-  it("allows concurrent calls to close", async () => {
+  it("allows close() to be called concurrently", async () => {
     const client = (await readyEngine()).client();
     void client.put("k", "v");
     await Promise.all([client.close(), client.close()]);

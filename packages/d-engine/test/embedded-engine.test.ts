@@ -19,7 +19,7 @@ describe("EmbeddedEngine.start", () => {
     ]);
   });
 
-  it("resolves on a single node once it accepts writes", async () => {
+  it("resolves once a single-node cluster accepts writes", async () => {
     const engine = await engineIn(temporaryDirectory());
     await engine.client().put("k", "v");
     expect(await engine.client().getString("k", { consistency: "linearizable" })).toBe("v");
@@ -94,7 +94,7 @@ describe("EmbeddedEngine.waitReady", () => {
   });
 });
 
-describe("EmbeddedEngine lifecycle", () => {
+describe("an EmbeddedEngine", () => {
   it("closes at the end of its scope", async () => {
     let outer: EmbeddedEngine;
     {
@@ -107,7 +107,7 @@ describe("EmbeddedEngine lifecycle", () => {
     expect(outer.leaderInfo).toBeUndefined();
   });
 
-  it("tolerates repeated calls to close and stop", async () => {
+  it("tolerates repeated calls to close() and stop()", async () => {
     const engine = await readyEngine();
     await engine.close();
     await engine.stop();
@@ -115,7 +115,7 @@ describe("EmbeddedEngine lifecycle", () => {
     expect(engine.state).toBe("closed");
   });
 
-  it("allows concurrent closes and finishes accepted writes", async () => {
+  it("allows close() to be called concurrently, and finishes accepted writes", async () => {
     const engine = await readyEngine();
     const writes = Array.from({ length: 50 }, (_, at) => engine.client().put(`k${at}`, "v"));
     await Promise.all([engine.close(), engine.close(), engine.close()]);

@@ -128,7 +128,7 @@ describe("d-engine etcd import", () => {
     channel.close();
   });
 
-  it("imports a snapshot that round-trips through export, and rejects a corrupt one", async () => {
+  it("imports a snapshot that survives an export round trip, and rejects a corrupt snapshot", async () => {
     const [first, second] = [join(directory, "first.db"), join(directory, "second.db")];
     {
       await using engine = await EmbeddedEngine.start({

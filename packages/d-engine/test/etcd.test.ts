@@ -31,7 +31,7 @@ async function start(etcd: boolean, more: Partial<EngineConfig> = {}): Promise<E
   return await EmbeddedEngine.start({ dataDir: join(directory, "data"), listen, etcd, ...more });
 }
 
-describe("an engine that serves the etcd API", () => {
+describe("an engine's etcd API", () => {
   it("reports its version over HTTP", async () => {
     await using engine = await start(true);
     const answer = await fetch(`http://${engine.address}/version`);
@@ -56,7 +56,7 @@ describe("an engine that serves the etcd API", () => {
     expect(new TextDecoder().decode((await reader.read()).value)).toContain('"error"');
   });
 
-  it.runIf(hasOpenssl)("serves both protocols over TLS", async () => {
+  it.runIf(hasOpenssl)("serves both gRPC and JSON over TLS", async () => {
     const authority = new Authority(directory);
     const own = authority.issue("node", "IP:127.0.0.1");
     const tls = { tlsCert: own.certFile, tlsKey: own.keyFile, tlsCa: authority.caFile };
@@ -92,7 +92,7 @@ describe("an engine that serves the etcd API", () => {
     expect(answer).toContain(expected);
   });
 
-  it("does not serve the etcd API unless it is enabled", async () => {
+  it("is not served unless it is enabled", async () => {
     await using engine = await start(false);
     const { status } = await fetch(`http://${engine.address}/version`);
     expect(status).toBe(400);

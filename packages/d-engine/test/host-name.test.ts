@@ -6,7 +6,7 @@ import { engineIn, temporaryDirectory } from "./engine-in.js";
 
 afterEach(() => vi.restoreAllMocks());
 
-it("restarts with the same configuration after the machine is renamed", async () => {
+it("a node restarts with the same configuration after its machine is renamed", async () => {
   const dataDir = temporaryDirectory();
   const port = await freePort();
   const initialCluster = `localhost:{${port}..${port}}`;
@@ -26,7 +26,7 @@ it("restarts with the same configuration after the machine is renamed", async ()
   await expect(elsewhere).rejects.toThrow('this machine, "renamed"');
 });
 
-it("lets a node outside the pattern's range join with the same initialCluster setting", async () => {
+it("a node outside the pattern's range can join with the same initialCluster setting", async () => {
   let port = await freePort();
   for (let next = await freePort(); next !== port + 1; next = await freePort()) port = next;
   const initialCluster = `127.0.0.1:{${port}..${port}}`;

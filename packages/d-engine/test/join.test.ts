@@ -20,7 +20,7 @@ async function until(what: () => boolean): Promise<void> {
   await expect.poll(what, { timeout: 15_000, interval: 20 }).toBe(true);
 }
 
-describe("join", () => {
+describe("joining a cluster", () => {
   it("grows from one node to three voters without a failed write", async () => {
     const base = temporaryDirectory();
     const at: string[] = [];
@@ -137,7 +137,7 @@ describe("join", () => {
     expect(await rest).toEqual({ done: true, value: undefined });
   });
 
-  it("starts from the leader's latest snapshot, even after a crash during the transfer", async () => {
+  it("starts a node from the leader's latest snapshot, even after a crash during the transfer", async () => {
     const base = temporaryDirectory();
     const at = [`127.0.0.1:${await freePort()}`, `127.0.0.1:${await freePort()}`];
     const first = await start({ dataDir: join(base, "1"), listen: at[0], nodeId: 1 });
@@ -178,7 +178,7 @@ describe("join", () => {
     });
   });
 
-  it("lets a node catch up after its leader was replaced by a new incarnation", async () => {
+  it("lets a node catch up from a leader that was removed and rejoined with a new directory", async () => {
     const base = temporaryDirectory();
     const at: string[] = [];
     for (let id = 1; id <= 3; id += 1) at.push(`127.0.0.1:${await freePort()}`);

@@ -12,7 +12,7 @@ describe("a TTL", () => {
     await expect.poll(() => client.getString("k"), { timeout: 5_000 }).toBeUndefined();
   });
 
-  it("is unavailable in a new cluster until every member has been seen once", async () => {
+  it("cannot be used in a new cluster until every member has connected at least once", async () => {
     const base = temporaryDirectory();
     const ports = [await freePort(), await freePort(), await freePort()];
     const initialCluster = ports.map((port, at) => `${at + 1}=127.0.0.1:${port}`).join(",");

@@ -23,7 +23,7 @@ async function turnsAwaitedBy(read: () => Promise<unknown>): Promise<number> {
   return immediates / reads;
 }
 
-it("sends the messages of a single linearizable read without waiting for the next event-loop iteration", async () => {
+it("the messages for a lone linearizable read are sent without waiting for the next event-loop iteration", async () => {
   await using cluster = await threeEngines([1, 2, 3].map(() => temporaryDirectory()));
   const follower = (await cluster.follower()).client();
   await using remote = await connect(cluster.addresses);

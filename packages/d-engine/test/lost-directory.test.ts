@@ -133,7 +133,7 @@ describe("replacing a member manually", () => {
   });
 });
 
-describe("two of three members that lost their directories", () => {
+describe("two members of a three-node cluster that both lost their directories", () => {
   it("wait for a leader and never serve requests without the third member's data", async () => {
     await using trio = await Trio.start({ replaceAfterMs: 1_000 });
     await trio.lose(1);
@@ -154,7 +154,7 @@ describe("two of three members that lost their directories", () => {
   });
 });
 
-describe("a member that lost its directory, with replace_after_ms", () => {
+describe("a member that lost its directory while replace_after_ms is set", () => {
   it("replaces itself automatically, even if every member loses its directory in turn", async () => {
     await using trio = await Trio.start({ replaceAfterMs: 1_000 });
     for (const id of [1, 2, 3]) {
@@ -164,7 +164,7 @@ describe("a member that lost its directory, with replace_after_ms", () => {
     }
   });
 
-  it("replaces itself automatically if it originally joined the cluster", async () => {
+  it("replaces itself automatically even if it is not an initial member", async () => {
     const replaceAfterMs = 1_000;
     const at = [`127.0.0.1:${await freePort()}`, `127.0.0.1:${await freePort()}`];
     const base = temporaryDirectory();
@@ -203,7 +203,7 @@ describe("a member that lost its directory, with replace_after_ms", () => {
     );
   });
 
-  it("rejoins with a new directory even if all other members have moved", async () => {
+  it("rejoins with a new directory even if all other members have changed address", async () => {
     await using trio = await Trio.start({ replaceAfterMs: 1_000 });
     const away = await trio.follower();
     const { instanceId } = trio.of(away).identity;

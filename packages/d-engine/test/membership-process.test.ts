@@ -18,7 +18,7 @@ async function untilVoters(nodes: NodeProcesses, ids: readonly number[]): Promis
 }
 
 describe("a node that was wiped", () => {
-  it("is rejected under its old ID, and the suggested fix works", async () => {
+  it("is rejected under its old ID, and can rejoin with the fix that the error suggests", async () => {
     await using nodes = await NodeProcesses.of(3);
     await nodes.found([1, 2, 3]);
     await using client = await connect(nodes.addresses([1, 2]), { readyTimeoutMs });
@@ -68,7 +68,7 @@ describe("a node that was removed", () => {
   });
 
   it.each(["learner", "voter"])(
-    "learns of its removal as a %s that was down at the time",
+    "learns of its removal even if it was a %s that was down at the time",
     async (kind) => {
       await using nodes = await NodeProcesses.of(3);
       const isVoter = kind === "voter";
@@ -90,7 +90,7 @@ describe("a node that was removed", () => {
   );
 });
 
-describe("restarting every node during a joint configuration change", () => {
+describe("a cluster whose nodes all restart during a joint configuration change", () => {
   it("loses no acknowledged write, and completes or rolls back the change", async () => {
     await using nodes = await NodeProcesses.of(5);
     const all = [1, 2, 3, 4, 5];

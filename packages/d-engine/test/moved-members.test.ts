@@ -46,7 +46,7 @@ const addressOf = (engine: EmbeddedEngine, id: number) =>
 const read = (engine: EmbeddedEngine, key: string) =>
   engine.client().getString(key, { consistency: "eventual" });
 
-describe("a cluster whose members move", () => {
+describe("a cluster whose members change address", () => {
   it("reconnects a moved member within two election timeouts", async () => {
     const { engines, addresses, leaderId, lines, start } = await cluster();
     const id = ids.find((each) => each !== leaderId)!;
@@ -63,7 +63,7 @@ describe("a cluster whose members move", () => {
     expect(lines).toContain(logged);
   });
 
-  it("records the new address of a single node", async () => {
+  it("records the new address of its only member", async () => {
     const dataDir = temporaryDirectory();
     const [before, after] = await freeAddresses();
     const first = await engineIn(dataDir, { listen: before });
@@ -87,7 +87,7 @@ describe("a cluster whose members move", () => {
     await expect.poll(known, { timeout: 10_000 }).toEqual(addresses);
   });
 
-  it("does not adopt the address of a copied directory", async () => {
+  it("does not adopt the address of a node that runs on a copied directory", async () => {
     const { engines, addresses, leaderId, start, directoryOf, lines } = await cluster();
     const id = ids.find((each) => each !== leaderId)!;
     await engines[id - 1]!.close();

@@ -144,16 +144,22 @@ describe("deploy/grafana/d-engine.json", () => {
     }
   });
 
-  it.each(panels)("$title: uses only exposed metrics and has a unit and a description", (panel) => {
-    const datasource = { type: "prometheus", uid: "${datasource}" };
-    expect(panel).toMatchObject({ datasource, description: expect.stringMatching(/^[A-Z].*\.$/) });
-    expect(panel.fieldConfig?.defaults.unit).toBeTruthy();
-    expect(panel.targets?.length).toBeGreaterThan(0);
-    for (const target of panel.targets ?? []) {
-      expect(target.datasource).toEqual(datasource);
-      expect(missingIn(target.expr)).toEqual([]);
-      const named = [...target.legendFormat.matchAll(/\{\{(\w+)\}\}/g)].map(([, label]) => label);
-      expect(labelsLeft(target.expr)).toEqual(expect.arrayContaining(named));
-    }
-  });
+  it.each(panels)(
+    "uses only exposed metrics in the panel $title, which has a unit and a description",
+    (panel) => {
+      const datasource = { type: "prometheus", uid: "${datasource}" };
+      expect(panel).toMatchObject({
+        datasource,
+        description: expect.stringMatching(/^[A-Z].*\.$/),
+      });
+      expect(panel.fieldConfig?.defaults.unit).toBeTruthy();
+      expect(panel.targets?.length).toBeGreaterThan(0);
+      for (const target of panel.targets ?? []) {
+        expect(target.datasource).toEqual(datasource);
+        expect(missingIn(target.expr)).toEqual([]);
+        const named = [...target.legendFormat.matchAll(/\{\{(\w+)\}\}/g)].map(([, label]) => label);
+        expect(labelsLeft(target.expr)).toEqual(expect.arrayContaining(named));
+      }
+    },
+  );
 });

@@ -4,8 +4,8 @@ import { describe, expect, it } from "vitest";
 import { freePort } from "../../server/test/free-port.js";
 import { engineIn, temporaryDirectory } from "./engine-in.js";
 
-describe("an address that leads to another cluster", () => {
-  it("is rejected for every call by a client that knows its cluster ID", async () => {
+describe("an address that now belongs to another cluster", () => {
+  it("fails every call from a client that knows the original cluster's ID", async () => {
     const base = temporaryDirectory();
     const listen = `127.0.0.1:${await freePort()}`;
     const ours = await engineIn(join(base, "ours"), { listen });

@@ -19,7 +19,7 @@ async function metricsAt(address: string): Promise<string> {
 }
 
 describe("a node's port limits", () => {
-  it("reject an oversized put without effect and state the limit", async () => {
+  it("reject an oversized put without applying it, and state the limit", async () => {
     const engine = await readyEngine({ ...small, listen: `127.0.0.1:${await freePort()}` });
     const address = engine.address ?? "";
     for (const session of [true, false]) {
@@ -34,7 +34,7 @@ describe("a node's port limits", () => {
     }
   });
 
-  it("keep entries that are too large to replicate out of the log", async () => {
+  it("prevent entries that are too large to replicate from entering the log", async () => {
     const client = (await readyEngine(small)).client();
     const value = Buffer.alloc(512 * 1024);
     const puts = [0, 1, 2, 3].map((at) => ({ kind: "put" as const, key: `k${at}`, value }));

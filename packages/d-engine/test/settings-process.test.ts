@@ -43,7 +43,7 @@ describe("configuration files", () => {
 });
 
 describe("an invalid configuration file", () => {
-  it("makes d-engine start list all problems and exit with 6", async () => {
+  it("makes `d-engine start` list all problems and exit with 6", async () => {
     await using nodes = await NodeProcesses.of(1);
     const file = join(nodes.folder, "n.toml");
     writeFileSync(file, "[cluster]\nnode_id = 0\nnodeid = 1\n");

@@ -67,11 +67,14 @@ describe("processes that share a directory", () => {
     { settings: {}, mebibytes: 16 },
     { settings: { segmentBytes: 4 * 2 ** 20 }, mebibytes: 4 },
     { settings: { requestBytesMax: 32 * 2 ** 20 }, mebibytes: 64 },
-  ])("use log files of $mebibytes MiB with $settings", async ({ settings, mebibytes }) => {
-    await using _engine = await SharedEngine.start(directory, settings);
-    const first = readdirSync(join(directory, "log")).find((name) => name.endsWith("1.log"))!;
-    expect(statSync(join(directory, "log", first)).size).toBe(mebibytes * 2 ** 20);
-  });
+  ])(
+    "use $mebibytes MiB log files with the settings $settings",
+    async ({ settings, mebibytes }) => {
+      await using _engine = await SharedEngine.start(directory, settings);
+      const first = readdirSync(join(directory, "log")).find((name) => name.endsWith("1.log"))!;
+      expect(statSync(join(directory, "log", first)).size).toBe(mebibytes * 2 ** 20);
+    },
+  );
 
   it("can alternate with an EmbeddedEngine that uses larger log files", async () => {
     for (const [at, Engine] of [EmbeddedEngine, SharedEngine, EmbeddedEngine].entries()) {
@@ -80,7 +83,7 @@ describe("processes that share a directory", () => {
     }
   });
 
-  it("elect exactly one host when sixteen start together", async () => {
+  it("elect exactly one host when sixteen of them start together", async () => {
     for (let at = 0; at < 16; at++) processes.start("read", "stay");
     await expect.poll(() => processes.having("read").length, { timeout: 50_000 }).toBe(16);
     const hosts = processes.having("started").filter(({ started }) => started === "host");
@@ -138,24 +141,27 @@ describe("processes that share a directory", () => {
     expect(lines).toContain(`process ${host.pid} is responding again`);
   });
 
-  it.skipIf(user === undefined)("get a clear error if the host runs as another user", async () => {
-    mkdirSync(directory);
-    chmodSync(root, 0o755);
-    chownSync(directory, user!.uid, user!.gid);
-    expect(await ended(processes.startAs(user!, "read", "end"))).toBe(0);
-    const host = processes.start("read", "stay");
-    await expect.poll(() => processes.having("read").length).toBe(2);
-    // Version 0.2.0 leaves its sockets owned by root when it runs as root.
-    const lock = join(directory, "lock");
-    for (const entry of readdirSync(lock, { withFileTypes: true })) {
-      if (entry.isSocket()) chownSync(join(lock, entry.name), 0, 0);
-    }
-    expect(await ended(processes.startAs(user!, "read", "end"))).toBe(1);
-    const expected = `process ${host.pid} (node shared-worker.mjs) has ${directory} open as a different user`;
-    expect(processes.errors.join("\n")).toContain(expected);
-  });
+  it.skipIf(user === undefined)(
+    "get a clear error if the host process runs as another user",
+    async () => {
+      mkdirSync(directory);
+      chmodSync(root, 0o755);
+      chownSync(directory, user!.uid, user!.gid);
+      expect(await ended(processes.startAs(user!, "read", "end"))).toBe(0);
+      const host = processes.start("read", "stay");
+      await expect.poll(() => processes.having("read").length).toBe(2);
+      // Version 0.2.0 leaves its sockets owned by root when it runs as root.
+      const lock = join(directory, "lock");
+      for (const entry of readdirSync(lock, { withFileTypes: true })) {
+        if (entry.isSocket()) chownSync(join(lock, entry.name), 0, 0);
+      }
+      expect(await ended(processes.startAs(user!, "read", "end"))).toBe(1);
+      const expected = `process ${host.pid} (node shared-worker.mjs) has ${directory} open as a different user`;
+      expect(processes.errors.join("\n")).toContain(expected);
+    },
+  );
 
-  it("hand over leadership immediately when the leader is killed, whether it is the host or a guest", async () => {
+  it("elect a new leader immediately when the leader is killed, whether it is the host or a guest", async () => {
     // The lease lasts a minute, so waiting for it to expire would time out this test.
     const contenders = [processes.start("lead"), processes.start("lead"), processes.start("lead")];
     for (let leaders = 1; leaders <= 3; leaders++) {
@@ -176,7 +182,7 @@ describe("processes that share a directory", () => {
 });
 
 describe("SharedEngine", () => {
-  it("shares one engine between two start calls in a process until both handles are closed", async () => {
+  it("shares one engine between two start() calls in a process until both handles are closed", async () => {
     const engines = await Promise.all([1, 2].map(() => SharedEngine.start(directory)));
     const [one, other] = engines as [SharedEngine, SharedEngine];
     expect(one.host).toMatchObject({ pid: process.pid, isSelf: true });

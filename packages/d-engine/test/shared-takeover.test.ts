@@ -30,7 +30,7 @@ async function expectProgress(processes: SharedProcesses): Promise<void> {
   await expect.poll(() => processes.added, { timeout: 40_000 }).toBeGreaterThan(before + 10);
 }
 
-describe("the next host of a shared directory", () => {
+describe("the process that takes over as host of a shared directory", () => {
   it("takes over on a full disk, identifies itself, and resumes writing when space is freed", async ({
     skip,
   }) => {
@@ -65,7 +65,7 @@ describe("the next host of a shared directory", () => {
     expect(processes.errors).toEqual([]);
   });
 
-  it("defers its own calls during startup and sends them once it is serving", async () => {
+  it("defers its own client's calls during startup and sends them once it is serving", async () => {
     const dataDir = newDirectory();
     const steps: string[] = [];
     await using first = await EmbeddedEngine.start(dataDir);
@@ -87,7 +87,7 @@ describe("the next host of a shared directory", () => {
     expect(steps.slice(-3)).toEqual(["expectRetry", "start", "retryNow"]);
   });
 
-  it("can be killed while replaying a long log, and calls then wait for its successor", async () => {
+  it("can be killed while replaying a long log, in which case calls wait for its successor", async () => {
     const dataDir = newDirectory();
     const patient = { requestTimeoutMs: 40_000 };
     await using hosts = new SharedProcesses(dataDir, patient);
@@ -118,8 +118,8 @@ describe("the next host of a shared directory", () => {
   });
 });
 
-describe("mixed versions that share a directory", () => {
-  it("keep an older process waiting as a guest and log the reason", async () => {
+describe("processes of different versions that share a directory", () => {
+  it("keep the older process waiting as a guest, and log the reason", async () => {
     const dataDir = newDirectory();
     await using processes = new SharedProcesses(dataDir);
     const host = await startIdle(processes);
@@ -141,7 +141,7 @@ describe("mixed versions that share a directory", () => {
     expect(await older.client().getString("key", { timeoutMs: 30_000 })).toBe("value");
   });
 
-  it("identify a host that is too old to accept guests", async () => {
+  it("report a host that is too old to accept guest processes", async () => {
     const dataDir = newDirectory();
     mkdirSync(join(dataDir, "lock"), { recursive: true });
     // Imitate the lock socket, which is all that version 0.1.0 exposes.

@@ -40,7 +40,7 @@ describe.skipIf(process.platform === "win32")("a write through a SharedEngine", 
     { settings: {}, result: true },
     { settings: { exactlyOnce: false }, result: "OUTCOME_UNKNOWN" },
   ])(
-    "results in $result if its response is lost, for a guest with $settings",
+    "results in $result if its response is lost and the guest process uses the settings $settings",
     async ({ settings, result }) => {
       const dataDir = scratchFolder();
       await using host = await EmbeddedEngine.start(dataDir, small);
@@ -89,7 +89,7 @@ describe.skipIf(process.platform === "win32")("a write through a SharedEngine", 
 });
 
 describe.skipIf(process.platform === "win32")("leases that are tied to a process", () => {
-  it("include only those with a generated ID that the process keeps alive", async () => {
+  it("are only those that have a generated ID and are kept alive by the process", async () => {
     const dataDir = scratchFolder();
     await using engine = await SharedEngine.start(dataDir, small);
     const client = engine.client();

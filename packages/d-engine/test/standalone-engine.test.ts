@@ -51,16 +51,19 @@ describe("StandaloneEngine", () => {
     { name: "an oversized value", call: (client) => client.put("k", "v".repeat(1024 * 1024 + 1)) },
     { name: "a time to live of 0", call: (client) => client.put("k", "v", { ttlMs: 0 }) },
     { name: "a fractional time to live", call: (client) => client.put("k", "v", { ttlMs: 0.5 }) },
-  ])("rejects $name with INVALID_REQUEST for both clients", async ({ call }) => {
-    await using server = await StandaloneEngine.start({ dataDir, segmentBytes, listen });
-    await using remote = await connect([server.address]);
-    const expected = { code: "INVALID_REQUEST", outcome: "rejected" };
-    await expect(call(remote)).rejects.toMatchObject(expected);
-    await expect(call(server.engine.client())).rejects.toMatchObject(expected);
-    expect(await remote.put("k", "v")).toEqual({ revision: 1 });
-  });
+  ])(
+    "rejects $name with INVALID_REQUEST for both remote and in-process clients",
+    async ({ call }) => {
+      await using server = await StandaloneEngine.start({ dataDir, segmentBytes, listen });
+      await using remote = await connect([server.address]);
+      const expected = { code: "INVALID_REQUEST", outcome: "rejected" };
+      await expect(call(remote)).rejects.toMatchObject(expected);
+      await expect(call(server.engine.client())).rejects.toMatchObject(expected);
+      expect(await remote.put("k", "v")).toEqual({ revision: 1 });
+    },
+  );
 
-  it("expires keys with a TTL from both remote and local clients", async () => {
+  it("expires keys that remote and in-process clients write with a TTL", async () => {
     await using server = await StandaloneEngine.start({ dataDir, segmentBytes, listen });
     await using remote = await connect([server.address]);
     const local = server.engine.client();
@@ -93,7 +96,7 @@ describe("StandaloneEngine", () => {
     expect(again.address).toBe(listen);
   });
 
-  it("reports the locked directory first if both directory and port are in use", async () => {
+  it("reports the locked directory if both the directory and the port are already in use", async () => {
     await using first = await StandaloneEngine.start({ dataDir, segmentBytes, listen });
     await expect(StandaloneEngine.start({ dataDir, segmentBytes, listen })).rejects.toMatchObject({
       code: "DATA_DIR_LOCKED",

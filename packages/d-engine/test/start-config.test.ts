@@ -17,7 +17,7 @@ it.each(Object.entries(engines))("%s.start rejects a missing dataDir", async (_,
   }
 });
 
-it("suggests the intended setting and quotes a numeric string", async () => {
+it("suggests the intended name for a misspelled setting, and quotes a number given as a string", async () => {
   const config = { dataDir: "never-made", nodeId: "1", electionTimeout: 5 };
   await expect(EmbeddedEngine.start(config as never)).rejects.toThrow(
     'electionTimeout is not a setting, did you mean electionTimeoutMs?; nodeId must be an integer from 1 to 2^32 - 1, got "1"',

@@ -5,45 +5,50 @@ import { HostElection } from "../src/shared/host-election.js";
 import { capture } from "./captured-io.js";
 import { filesIn, scratchFolder } from "./engine-processes.js";
 
-describe.skipIf(process.platform === "win32")("a command that hosts a directory", () => {
-  it("leaves the owner's history, snapshots and log files intact", async () => {
-    const dataDir = scratchFolder();
-    const settings = {
-      ...{ segmentBytes: 1024 * 1024, valueBytesMax: 8 * 1024, snapshotsKept: 5 },
-      ...{ historyEventsMax: 1_000_000, historyRetentionMs: 0 },
-    };
-    const owner = await EmbeddedEngine.start(dataDir, settings);
-    const client = owner.client();
-    await client.grantLease(600_000, { keepAlive: false });
-    for (let round = 0; round < 4; round++) {
-      await Promise.all(Array.from({ length: 26_000 }, (_, at) => client.put(`k/${at % 100}`, "")));
-      await owner.admin.saveSnapshot();
-    }
-    await owner.close();
-    const sizes = () =>
-      Object.entries(filesIn(dataDir))
-        .map(([name, stats]) => `${name} ${stats.split(" ")[1]}`)
-        .filter((line) => /^(log|snapshots)/.test(line));
-    const before = sizes();
+describe.skipIf(process.platform === "win32")(
+  "a CLI command that temporarily hosts a directory",
+  () => {
+    it("leaves the history, snapshots and log files of the directory's usual engine intact", async () => {
+      const dataDir = scratchFolder();
+      const settings = {
+        ...{ segmentBytes: 1024 * 1024, valueBytesMax: 8 * 1024, snapshotsKept: 5 },
+        ...{ historyEventsMax: 1_000_000, historyRetentionMs: 0 },
+      };
+      const owner = await EmbeddedEngine.start(dataDir, settings);
+      const client = owner.client();
+      await client.grantLease(600_000, { keepAlive: false });
+      for (let round = 0; round < 4; round++) {
+        await Promise.all(
+          Array.from({ length: 26_000 }, (_, at) => client.put(`k/${at % 100}`, "")),
+        );
+        await owner.admin.saveSnapshot();
+      }
+      await owner.close();
+      const sizes = () =>
+        Object.entries(filesIn(dataDir))
+          .map(([name, stats]) => `${name} ${stats.split(" ")[1]}`)
+          .filter((line) => /^(log|snapshots)/.test(line));
+      const before = sizes();
 
-    const place = await HostElection.open({ dataDir, isTemporary: true });
-    const engine = place.engine as EmbeddedEngine;
-    // The tick that appends a time entry also decides whether to compact.
-    await expect.poll(() => engine.metrics().timeEntries).toBeGreaterThan(1);
-    await place.close();
-    const args = ["get", "k/0", "--rev", "1", "--data-dir", dataDir];
-    expect(await runCli(args, capture().io)).toBe(0);
-    expect(sizes()).toEqual(expect.arrayContaining(before));
-  });
+      const place = await HostElection.open({ dataDir, isTemporary: true });
+      const engine = place.engine as EmbeddedEngine;
+      // The tick that appends a time entry also decides whether to compact.
+      await expect.poll(() => engine.metrics().timeEntries).toBeGreaterThan(1);
+      await place.close();
+      const args = ["get", "k/0", "--rev", "1", "--data-dir", dataDir];
+      expect(await runCli(args, capture().io)).toBe(0);
+      expect(sizes()).toEqual(expect.arrayContaining(before));
+    });
 
-  it("never takes a snapshot or purges the log, however long it is", async () => {
-    const dataDir = scratchFolder();
-    await (await EmbeddedEngine.start(dataDir, { segmentBytes: 4 * 1024 * 1024 })).close();
-    const place = await HostElection.open({ dataDir, isTemporary: true, snapshotEntries: 1 });
-    const engine = place.engine as EmbeddedEngine;
-    await engine.client().grantLease(600_000, { keepAlive: false });
-    await expect.poll(() => engine.metrics().timeEntries).toBeGreaterThan(1);
-    expect(engine.metrics().snapshotsMade).toBe(0);
-    await place.close();
-  });
-});
+    it("never takes a snapshot or purges the log, however long the log is", async () => {
+      const dataDir = scratchFolder();
+      await (await EmbeddedEngine.start(dataDir, { segmentBytes: 4 * 1024 * 1024 })).close();
+      const place = await HostElection.open({ dataDir, isTemporary: true, snapshotEntries: 1 });
+      const engine = place.engine as EmbeddedEngine;
+      await engine.client().grantLease(600_000, { keepAlive: false });
+      await expect.poll(() => engine.metrics().timeEntries).toBeGreaterThan(1);
+      expect(engine.metrics().snapshotsMade).toBe(0);
+      await place.close();
+    });
+  },
+);

@@ -47,7 +47,7 @@ describe("ThreadedEngine", () => {
     expect(await second.client().getString("k")).toBe("3");
   });
 
-  it("reads this thread's writes locally, in the same event-loop iteration", async () => {
+  it("reads the calling thread's writes locally, in the same event-loop iteration", async () => {
     await using engine = await start("reads");
     await engine.waitReady({ timeoutMs: 10_000 });
     const client = engine.client();
@@ -67,7 +67,7 @@ describe("ThreadedEngine", () => {
     expect(await isAnsweredHere(client.getLease("k"))).toBe(false);
   });
 
-  it("stays leader while this thread is busy, and serves lease reads while the lease lasts", async () => {
+  it("stays leader while the calling thread is busy, and serves lease reads until the lease ends", async () => {
     const electionTimeoutMs = 400;
     const engines = await startThree({ electionTimeoutMs, heartbeatIntervalMs: 50 });
     const { leaderId, term } = await engines[0]!.waitReady({ timeoutMs: 20_000 });
@@ -104,7 +104,7 @@ describe("ThreadedEngine", () => {
     await leader.close();
   });
 
-  it("reports a dead thread and rejects all pending calls", async () => {
+  it("reports a dead worker thread and rejects all pending calls", async () => {
     const made = once(process, "worker");
     const engine = await start("dies");
     const [worker] = (await made) as [Worker];

@@ -87,7 +87,7 @@ function strangerOf(wrong: Authority, right: Authority) {
 }
 
 describe("the cluster secret", () => {
-  it("prevents a node that lacks it from acting as a peer or joining", async () => {
+  it("is required for a node to act as a peer or to join", async () => {
     const base = temporaryDirectory();
     const listen = `127.0.0.1:${await freePort()}`;
     const lines: string[] = [];

@@ -11,7 +11,7 @@ const MiB = 1024 * KiB;
 const small = Buffer.from("v");
 const limit = (setting: string): string => `limits_reached_total{limit="${setting}"`;
 
-describe.each(TRANSPORTS)("limits on $name", (transport) => {
+describe.each(TRANSPORTS)("a node serving $name", (transport) => {
   const isMultiplexed = transport.version === "HTTP/2";
 
   async function start(limits: Partial<EngineConfig>) {
@@ -86,7 +86,7 @@ describe.each(TRANSPORTS)("limits on $name", (transport) => {
     await node.servesPut(caller);
   });
 
-  it("ends an unfinished request after slowRequestMs, without effect", async () => {
+  it("ends an unfinished request after slowRequestMs without executing it", async () => {
     const node = await start({ slowRequestMs: 300 });
     (await node.open()).begin(transport.put("k", small));
     await expect.poll(() => node.metric(limit("slow_request_ms"))).toBe(1);
@@ -94,7 +94,7 @@ describe.each(TRANSPORTS)("limits on $name", (transport) => {
     expect(await node.isStored("k")).toBe(false);
   });
 
-  it("keeps the open calls of a connection within callsPerConnectionMax", async () => {
+  it("limits concurrent calls per connection to callsPerConnectionMax", async () => {
     const node = await start({ callsPerConnectionMax: 4 });
     const caller = await node.open();
     const keys = [..."abcdefghij"];
@@ -126,7 +126,7 @@ describe.each(TRANSPORTS)("limits on $name", (transport) => {
   });
 
   // The console has lower limits of its own: it caps requests at 512 KiB and truncates values.
-  describe.skipIf(transport === OPERATORS_PORT)("for large messages", () => {
+  describe.skipIf(transport === OPERATORS_PORT)("with large messages", () => {
     it("rejects a response beyond answerBytesMax", async () => {
       const node = await start({ answerBytesMax: 16 * KiB });
       await node.store.put("large", Buffer.alloc(32 * KiB, 1));

@@ -12,7 +12,7 @@ interface Frame {
   readonly nodes: readonly { readonly id: number; readonly ok: boolean; readonly role?: string }[];
 }
 
-it("status --watch outlives the leader and shows no stale data for a dead node", async () => {
+it("`status --watch` survives the leader's death and shows no stale data for the dead node", async () => {
   const folder = mkdtempSync(join(tmpdir(), "watch-status-"));
   const cluster = await threeEngines([1, 2, 3].map((id) => join(folder, String(id))));
   const stop = new AbortController();

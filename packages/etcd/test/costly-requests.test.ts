@@ -47,13 +47,13 @@ const nestedJson = {
 const nested = fromJson(TxnRequestSchema, nestedJson, { ignoreUnknownFields: true });
 
 describe("a large transaction", () => {
-  it("decodes incrementally to the same request", () => {
+  it("decodes to the same request incrementally as in one step", () => {
     const { count, value } = countParts(decodeTxn(toBinary(TxnRequestSchema, nested), 10_000));
     expect(count).toBeGreaterThan(20);
     expect(toBinary(TxnRequestSchema, value)).toEqual(toBinary(TxnRequestSchema, nested));
   });
 
-  it("converts incrementally from JSON to the same request", () => {
+  it("converts from JSON to the same request incrementally as in one step", () => {
     const body = Buffer.from(
       `\ufeff${JSON.stringify({ success: [{ request_txn: nestedJson }] }, null, 1)}`,
     );
@@ -78,7 +78,7 @@ describe("a large transaction", () => {
     expect(counts).toEqual(times(1_024, (at) => [at + 1, 0]).flat());
   });
 
-  it("evaluates the compares of a read-only transaction against the state at its start", async () => {
+  it("evaluates its compares against the state at its start if it is read-only", async () => {
     const bed = await Bed.start();
     await bed.ask(KV.method.txn, nested);
     const span = { key: base64("k"), range_end: base64("l") };
@@ -98,18 +98,18 @@ describe("a large transaction", () => {
     });
   });
 
-  it("rejects too many operations with etcd's error before decoding any", () => {
+  it("is rejected with etcd's error before any operation is decoded if it has too many", () => {
     expect(() => decodeTxn(filled(field(1), 50_000), 10_000).next()).toThrow(
       "etcdserver: too many operations in txn request",
     );
   });
 });
 
-it("hands a range with repeated fields to the decoder that enforces limits", () => {
+it("a range request with repeated fields falls back to the decoder that enforces limits", () => {
   expect(plainRangeOf(filled(field(1, "k"), 30))).toBeUndefined();
 });
 
-describe("a JSON body", () => {
+describe("the JSON body parser", () => {
   const refusalOf = (route: string, body: string | Buffer) => () =>
     countParts(readJsonRequests(ROUTES[route]!.input, Buffer.from(body)));
 
@@ -140,13 +140,13 @@ describe("a JSON body", () => {
     expect(refusalOf(route, body)).toThrow(message);
   });
 
-  it("ignores Object.prototype's property names, as fields and as enum values", async () => {
+  it("does not treat Object.prototype's property names as fields or enum values", async () => {
     const body = '{"key":"YQ==","__proto__":{"key":1},"constructor":1,"sort_order":"valueOf"}';
     expect(await (await Bed.start()).post("/v3/kv/range", body)).toContain('"header"');
   });
 });
 
-describe("with users enabled", () => {
+describe("the etcd API with authentication enabled", () => {
   let leader: Bed;
   let follower: Bed;
   const large = { key: Buffer.from("k"), value: new Uint8Array(2_000) };
@@ -184,7 +184,7 @@ describe("with users enabled", () => {
     });
   });
 
-  it("accepts a token that a lagging follower does not know yet", async () => {
+  it("accepts a token even on a lagging follower that does not know it yet", async () => {
     const given = await leader.ask(Auth.method.authenticate, { name: "root", password: "one" });
     if (!("answer" in given)) throw new Error(given.text);
     const root = callerOf(given.answer.token);

@@ -43,7 +43,7 @@ class Reader {
   }
 }
 
-it.runIf(hasEtcd)("sends each watch the same events as etcd, in the same order", async () => {
+it.runIf(hasEtcd)("sends each watch the same events as etcd does, in the same order", async () => {
   const seed = Number(process.env.SEED ?? Math.floor(Math.random() * 2 ** 31));
   await using etcd = await EtcdProcess.start();
   const ours = await Bed.start();

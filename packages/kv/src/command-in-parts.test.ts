@@ -108,8 +108,8 @@ const samples = [
   },
 ];
 
-describe("a large command applied in steps", () => {
-  it.each(samples)("gives the same result as applying $name in one step", ({ command }) => {
+describe("a large command applied incrementally", () => {
+  it.each(samples)("gives the same result as in one step: $name", ({ command }) => {
     const [whole, parted] = [filled(), filled()];
     const told: [KvStateMachine, string[]][] = [whole, parted].map((machine) => [machine, []]);
     for (const [machine, events] of told) {
@@ -126,7 +126,7 @@ describe("a large command applied in steps", () => {
     expect(told[0]?.[1].length).toBeGreaterThan(1_000);
   });
 
-  it.each(samples)("never exposes a partial result of $name", ({ command }) => {
+  it.each(samples)("never exposes a partial result: $name", ({ command }) => {
     const machine = filled();
     const before = readings(machine);
     let events = 0;
@@ -141,7 +141,7 @@ describe("a large command applied in steps", () => {
     expect(machine.revision).toBe(before.revision + 1);
   });
 
-  it("keeps each step small and applies a small command in one step", () => {
+  it("is split into small steps, whereas a small command takes one step", () => {
     const machine = filled();
     let before = workDone();
     inParts(machine, deleteAll, () => {
@@ -152,7 +152,7 @@ describe("a large command applied in steps", () => {
     expect(inParts(machine, put("a", "1")).parts).toBe(1);
   });
 
-  it("abandons the command when a snapshot replaces the state", () => {
+  it("is abandoned when a snapshot replaces the state", () => {
     const machine = filled();
     machine.appliesInParts = true;
     const snapshot = machine.snapshot();

@@ -29,7 +29,7 @@ const all = (revision = 0): RangeQuery => ({
 const txn = (...success: TxnOperation[]) =>
   write({ kind: "txn", compares: [], success, failure: [] });
 
-describe("a store initialized like etcd's", () => {
+describe("a store initialized at revision 1, as in etcd", () => {
   it("gives the first write revision 2", () => {
     const machine = machineWith(begin, put("a", "1"));
     expect(machine.revision).toBe(2);
@@ -72,7 +72,7 @@ describe("a put that keeps its key's value", () => {
     });
   });
 
-  it("rejects a put that also has a value", () => {
+  it("is rejected if it also has a value", () => {
     const both = write({ ...keepingValue("a"), value: bytes("new") });
     expect(() => new KvStateMachine().validate(both)).toThrow(/keeps the value/);
   });
@@ -93,13 +93,16 @@ describe("a range at a past revision in a transaction", () => {
   it.each([
     { name: "compacted", revision: 1, code: "COMPACTED" },
     { name: "in the future", revision: 4, code: "INVALID_REQUEST" },
-  ])("rejects the whole transaction if the revision is $name", ({ revision, code }) => {
-    const machine = machineWith(put("a", "1"), put("b", "2"), put("c", "3"));
-    applyNext(machine, write({ kind: "compact", revision: 2 }));
-    const outcome = applyNext(machine, txn({ ...all(), kind: "deleteRange" }, all(revision)));
-    expect(outcome.refusal?.code).toBe(code);
-    expect(machine.keys).toBe(3);
-  });
+  ])(
+    "causes the whole transaction to be rejected if the revision is $name",
+    ({ revision, code }) => {
+      const machine = machineWith(put("a", "1"), put("b", "2"), put("c", "3"));
+      applyNext(machine, write({ kind: "compact", revision: 2 }));
+      const outcome = applyNext(machine, txn({ ...all(), kind: "deleteRange" }, all(revision)));
+      expect(outcome.refusal?.code).toBe(code);
+      expect(machine.keys).toBe(3);
+    },
+  );
 });
 
 describe("a lease with an ID chosen by an etcd client", () => {
@@ -108,7 +111,7 @@ describe("a lease with an ID chosen by an etcd client", () => {
   const bound = write({ ...putOf("a"), leaseAlias: alias });
   const revoke = write({ kind: "leaseRevoke", id: 0, alias });
 
-  it("maps the alias to a native ID and back", () => {
+  it("maps its alias to a native lease ID and back", () => {
     const machine = machineWith(grant, bound);
     const { entries } = machine.query(all(), 1e6) as RangeResult;
     const { lease } = entries[0]!;
@@ -118,7 +121,7 @@ describe("a lease with an ID chosen by an etcd client", () => {
     expect(applyNext(machine, grant).refusal?.code).toBe("LEASE_EXISTS");
   });
 
-  it("keeps the alias after the lease ends, until its events are compacted", () => {
+  it("keeps its alias after it ends, until its events are compacted", () => {
     const machine = machineWith(grant, bound, revoke, put("b", "1"));
     const { leaseNames } = machine;
     expect(applyNext(machine, revoke).refusal?.code).toBe("LEASE_NOT_FOUND");
@@ -147,7 +150,7 @@ describe("a lease with an ID chosen by an etcd client", () => {
       command: { ...putOf("a"), keepLease: true, leaseAlias: alias },
       says: /not both/,
     },
-  ])("rejects a put with $name", ({ command, says }) => {
+  ])("cannot be used by a put with $name", ({ command, says }) => {
     expect(() => new KvStateMachine().validate(write(command))).toThrow(says);
   });
 });
@@ -176,7 +179,7 @@ it.each([
     },
   },
 ] as { readonly name: string; readonly command: KvCommand }[])(
-  "requires feature level 6: $name",
+  "an etcd-specific command requires feature level 6: $name",
   ({ command }) => {
     const machine = new KvStateMachine();
     expect(machine.demandsOf(write(command)).etcd).toBe(true);

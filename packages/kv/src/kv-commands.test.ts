@@ -181,7 +181,7 @@ describe("KvStateMachine.validateClient", () => {
     { command: write(txn(putCommand("k"))), needs: false },
     { command: write({ kind: "leaseKeepAlive", id: 1 }), needs: true },
     { command: write({ kind: "leaseRevoke", id: 1 }), needs: false },
-  ])("reports whether a command needs a timestamp: $needs", ({ command, needs }) => {
+  ])("reports whether a command needs a timestamp ($needs)", ({ command, needs }) => {
     const machine = new KvStateMachine();
     machine.validateClient(command);
     expect(machine.demandsOf(command).stamp).toBe(needs);
@@ -222,7 +222,7 @@ describe("KvStateMachine.apply with multi-key commands", () => {
     expect(machine.keys).toBe(1);
   });
 
-  it("truncates a transaction's range results at 1 MiB in total and sets more", () => {
+  it("truncates a transaction's range results at 1 MiB in total and sets the `more` flag", () => {
     const machine = machineWith(put("a", "x".repeat(2 ** 20)), put("b", ""));
     const { detail } = applyNext(machine, write(txn(range("a", ""), range("b"))));
     if (detail?.kind !== "txn") throw new Error("expected a transaction result");
@@ -237,7 +237,7 @@ describe("KvStateMachine.apply with a put", () => {
   it.each([
     { name: "without a lease", command: put("k", "2") },
     { name: "with a different lease", command: stamped(write(putCommand("k", "2", { lease: 2 }))) },
-  ])("detaches the key from its old lease when it is put $name", ({ command }) => {
+  ])("detaches the key from its old lease when the key is written $name", ({ command }) => {
     const grant = (id: number) =>
       stamped(write({ kind: "leaseGrant", id, ttlMs: 9, session: false }));
     const bound = stamped(write(putCommand("k", "1", { lease: 1 })));
@@ -247,7 +247,7 @@ describe("KvStateMachine.apply with a put", () => {
   });
 });
 
-describe("KvStateMachine history", () => {
+describe("the history in KvStateMachine", () => {
   it("continues a truncated range at the same revision despite later writes", () => {
     const machine = machineWith(put("a", "1"), put("b", "1"), put("c", "1"));
     const first = machine.query({ ...range("a", ""), limit: 1 }, 1e6);
@@ -274,7 +274,7 @@ describe("KvStateMachine history", () => {
     expect(future.refusal?.message).toMatch(/revision 4 does not exist yet, the newest one is 3/);
   });
 
-  it("requests compaction above a history limit and keeps three quarters of the limit", () => {
+  it("requests compaction when it exceeds a limit, down to three quarters of that limit", () => {
     const machine = new KvStateMachine({ historyEventsMax: 8 });
     for (let i = 0; i < 8; i++) applyNext(machine, put("a", `${i}`));
     expect(machine.compactionDue()).toBeUndefined();
@@ -287,7 +287,7 @@ describe("KvStateMachine history", () => {
     expect(small.compactionDue()).toBe(small.revision - 4);
   });
 
-  it("notifies listeners once per key-changing command with all its events, and on restore", () => {
+  it("notifies listeners once per command that changes keys, with all of its events, and on restore", () => {
     const told: (readonly KvEvent[])[] = [];
     const machine = new KvStateMachine();
     let replaced = 0;

@@ -17,7 +17,7 @@ describe("KvReader", () => {
     expect(machine.getByString("k")).toBeUndefined();
   });
 
-  it("distinguishes keys by their bytes, including bytes above 0x7f and length", () => {
+  it("distinguishes keys by their bytes and length, including bytes above 0x7f", () => {
     const machine = machineWith(...everyByte.map((byte) => put(byte, `${byte}!`)));
     for (const byte of everyByte) expect(machine.get(bytes(byte))).toEqual(bytes(`${byte}!`));
     expect(machine.get(bytes("a\0"))).toBeUndefined();
@@ -43,7 +43,7 @@ describe("KvReader", () => {
     expect(machine.scanPrefix(bytes("x"))).toEqual({ entries: [], revision: 2, more: false });
   });
 
-  it("includes the exact key in a prefix scan", () => {
+  it("includes the key that equals the prefix in a prefix scan", () => {
     const machine = machineWith(put("a", "1"), put("ab", "2"), put("b", "3"), put("", "0"));
     expect(scanned(machine, "a")).toEqual(["a=1", "ab=2"]);
     expect(scanned(machine, "ab")).toEqual(["ab=2"]);
@@ -63,7 +63,7 @@ describe("KvReader", () => {
     expect(machine.scanPrefix(bytes("k"), row.limit).more).toBe(row.more);
   });
 
-  it("pages through a consistent view despite concurrent writes", () => {
+  it("reads all pages from one consistent snapshot view despite concurrent writes", () => {
     const names = everyByte.flatMap((byte) => [`k${byte}`, `k${byte}\0`]);
     const machine = machineWith(...names.map((name) => put(name, "old")));
     const view = machine.view();

@@ -83,7 +83,7 @@ describe("KvStateMachine.apply", () => {
     expect([machine.keys, machine.bytes]).toEqual([1, 4]);
   });
 
-  it("keeps a view of the command's value instead of copying it", () => {
+  it("keeps a reference to the command's value instead of copying it", () => {
     const command = put("k", "value");
     const value = machineWith(command).get(bytes("k"));
     expect(value?.buffer).toBe(command.buffer);

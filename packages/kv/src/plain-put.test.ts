@@ -34,7 +34,7 @@ describe("PlainPut", () => {
     { name: "an empty value", command: put("k", "") },
     { name: "two-byte lengths", command: put("k".repeat(200), "v".repeat(300)) },
     { name: "a three-byte length", command: put("k", "v".repeat(2 ** 20)) },
-  ])("reads a put with $name like the decoder", ({ command }) => {
+  ])("reads a put with $name the same way as the general decoder", ({ command }) => {
     expect(read(command)).toEqual(decodeWriteCommand(command));
   });
 
@@ -49,11 +49,11 @@ describe("PlainPut", () => {
     { name: "a key that runs past the end", command: bytes("\x0a\x03\x0a\x02k") },
     { name: "trailing bytes after the value", command: bytes("\x0a\x07\x0a\x01k\x12\x01vv") },
     { name: "an unterminated length", command: bytes("\x0a\xff\xff\xff\xff\xff\xff") },
-  ])("falls back to the decoder for $name", ({ command }) => {
+  ])("falls back to the general decoder for $name", ({ command }) => {
     expect(read(command)).toBeUndefined();
   });
 
-  it("never disagrees with the decoder on any input", () => {
+  it("never disagrees with the general decoder on any input", () => {
     let plain = 0;
     fc.assert(
       fc.property(fc.oneof(damaged, fc.uint8Array({ maxLength: 12 })), (command) => {

@@ -61,7 +61,7 @@ describe("prefixRange", () => {
   });
 });
 
-it("truncates an oversized bound and still excludes the longest key before it", () => {
+it("truncates an oversized range start and still excludes the longest valid key that sorts before it", () => {
   const longest = new Uint8Array(65_536);
   const { from, to } = spanRange(
     shortSpan({ key: new Uint8Array(100_000), rangeEnd: new Uint8Array(0) }),

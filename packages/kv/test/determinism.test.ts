@@ -15,7 +15,7 @@ function distract(machine: KvStateMachine, kind: string): void {
 }
 
 describe("replicas", () => {
-  it("agree after each entry, regardless of their reads and limits", () => {
+  it("agree after each entry, regardless of which reads they serve and which limits they have", () => {
     const steps = fc.array(fc.record({ operation: operations, meanwhile: distractions }), {
       maxLength: 200,
       size: "max",

@@ -64,8 +64,8 @@ function* wipedOneByOne(records: readonly SnapshotRecord[]): Generator<SnapshotR
 
 const text = ({ key, value }: SnapshotRecord): string => `${key.join()}=${value.join()}`;
 
-describe("leases and sessions in a snapshot", () => {
-  it("restores them unchanged, and they behave identically afterward", () => {
+describe("snapshotting leases and sessions", () => {
+  it("restores them unchanged, so that they behave identically afterward", () => {
     const store = filledStore();
     const records = recordsOf(store);
     const copy = restored(records, store.bound);
@@ -90,7 +90,7 @@ describe("leases and sessions in a snapshot", () => {
     expect(recordsOf(copy).map(text)).toEqual(recordsOf(store).map(text));
   });
 
-  it("writes no records for a store that never had any", () => {
+  it("writes no records for a store that never had a lease or session", () => {
     expect(recordsOf(new LeaseStoreTwin())).toEqual([]);
     const { leases, sessions } = restored([], new Map());
     expect([leases.size, sessions.size, leases.nowMs]).toEqual([0, 0, 0]);

@@ -157,7 +157,7 @@ function expectSame(store: LeaseStoreTwin, twin: SlowTwin): void {
   expect(store.leases.nextDeadlineMs ?? Infinity).toBe(Math.min(...deadlines));
 }
 
-describe("leases against the reference model", () => {
+describe("lease handling compared with the reference model", () => {
   it("agrees after every step, even if expiries are applied long after they are proposed", () => {
     fc.assert(
       fc.property(fc.array(steps, { maxLength: 120, size: "max" }), (sequence) => {
@@ -190,7 +190,7 @@ describe("leases against the reference model", () => {
     );
   });
 
-  it("keeps many leases and their views isolated as the tree splits and merges", () => {
+  it("keeps many leases isolated from their snapshot views as the tree splits and merges", () => {
     const store = new LeaseStoreTwin();
     const twin = new Map<number, Row>();
     const views: { view: LeaseView; rows: Row[] }[] = [];
@@ -215,7 +215,7 @@ describe("leases against the reference model", () => {
     for (const { view, rows } of views) expect([...view.leases()]).toEqual(rows);
   });
 
-  it("expires 10,000 simultaneous leases in commands that respect the limits", () => {
+  it("expires 10,000 leases that are due at once in commands that respect the size limits", () => {
     const store = new LeaseStoreTwin();
     for (let id = 1; id <= 10_000; id++) {
       store.grant(1_000, { id });

@@ -50,7 +50,7 @@ describe("KvStateMachine against the reference model", () => {
     );
   });
 
-  it("preserves every past state for as long as a view of it is held", () => {
+  it("preserves every past state for as long as a snapshot view of it is held", () => {
     const marked = fc.record({ operation: operations, look: fc.boolean() });
     fc.assert(
       fc.property(fc.array(marked, { maxLength: 120, size: "max" }), (sequence) => {

@@ -25,7 +25,7 @@ const steps = fc.oneof(
   },
 );
 
-it("admits the same writes as the reference model and never changes a view", () => {
+it("sessions admit the same writes as the reference model and never modify a snapshot view", () => {
   fc.assert(
     fc.property(fc.array(steps, { maxLength: 200, size: "max" }), (sequence) => {
       const table = new SessionTable();
@@ -58,7 +58,7 @@ it("admits the same writes as the reference model and never changes a view", () 
   );
 });
 
-it("keeps views unchanged while thousands of results are added and dropped", () => {
+it("snapshot views stay unchanged while thousands of session results are added and dropped", () => {
   const table = new SessionTable();
   const views: { view: SessionView; expected: number[] }[] = [];
   for (const id of [1, 2, 3]) table.begin(id);

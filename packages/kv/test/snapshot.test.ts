@@ -135,7 +135,7 @@ describe("a store snapshot", () => {
     expect(fromBinary(kv.StoreEndSchema, records[8]!.value).keys).toBe(2n);
   });
 
-  it("reads a snapshot from a version without history as fully compacted", () => {
+  it("is read as fully compacted if it comes from a version that kept no history", () => {
     const machine = restoredFrom(sound);
     expect([machine.revision, machine.oldestRevision, machine.oldestEventRevision]).toEqual([
       5, 5, 6,
@@ -174,7 +174,7 @@ describe("a store snapshot", () => {
     );
   });
 
-  it("returns little more than the requested bytes per call, whatever the store's size", () => {
+  it("returns little more than the requested number of bytes per call, however large the store is", () => {
     const machine = new KvStateMachine();
     for (let i = 0; i < 5000; i++) applyNext(machine, put(`key-${i}`, "x".repeat(20)));
     const snapshot = machine.snapshot();
@@ -194,7 +194,7 @@ describe("a store snapshot", () => {
   });
 });
 
-describe("a store restore", () => {
+describe("restoring a store", () => {
   it("retains only a few kilobytes for small values, however large the input buffer", () => {
     // Use a Buffer, as a file read does: its slices are views.
     const piece = Buffer.alloc(1 << 20);
@@ -349,7 +349,7 @@ describe("a store restore", () => {
     expect([machine.stateHash(), machine.lastApplied]).toEqual([before, 1]);
   });
 
-  it("cannot be used after it finishes", () => {
+  it("accepts no further calls after it has finished", () => {
     const machine = new KvStateMachine();
     const restoration = machine.restore();
     for (const record of sound) restoration.add(record);
@@ -404,7 +404,7 @@ describe("KvBackupTransform", () => {
     expect(applyNext(restored, put("lock", "me")).revision).toBe(1_000_000_004);
   });
 
-  it("drops keys that have a lease, so that no lock comes back", () => {
+  it("drops keys that have a lease, so that restoring a backup revives no lock", () => {
     const leased = keyRecord("b", { lease: 7 });
     const records = [stateRecord(5), keyRecord("a"), leased, keyRecord("c"), endRecord(3)];
     const restored = restoredFrom(transformed(records));

@@ -79,7 +79,7 @@ const beyondContract: readonly ContractFile[] = [
 
 describe("generated descriptors", () => {
   it.each([...contract, ...beyondContract])(
-    "$path matches its pinned table exactly",
+    "match the pinned field table exactly for $path",
     ({ table, path, descriptor }) => {
       expect(descriptor.name).toBe(path);
       expect(descriptor.proto.syntax).toBe("proto3");
@@ -90,7 +90,7 @@ describe("generated descriptors", () => {
 
 describe("additions to the upstream protocol", () => {
   it.each(contract)(
-    "$path numbers our fields from 100 and upstream fields below 100",
+    "use field numbers from 100, above all upstream fields, in $path",
     ({ table }) => {
       const { ours, theirs } = readContractTable(table);
       expect(ours.filter((field) => field.number < 100)).toEqual([]);
@@ -98,7 +98,7 @@ describe("additions to the upstream protocol", () => {
     },
   );
 
-  it("has the expected number of additions in each file, and none in common.proto", () => {
+  it("have the expected count in each file, and do not appear in common.proto", () => {
     const counts = contract.map(({ table }) => [table, readContractTable(table).ours.length]);
     expect(Object.fromEntries(counts)).toEqual({
       common: 0,

@@ -42,13 +42,13 @@ describe("parseHostPort", () => {
     expect(attempt).toThrow(new RegExp(`^[^\\n]*"${text.replace(/[/.]/g, "\\$&")}"[^\\n]*$`));
   });
 
-  it("accepts port 0 with portMin 0", () => {
+  it("accepts port 0 when portMin is 0", () => {
     expect(parseHostPort("h:0", { portMin: 0 }).port).toBe(0);
   });
 });
 
 describe("parseEndpoints", () => {
-  it("keeps the order and removes duplicates that are spelled differently", () => {
+  it("keeps the order and removes duplicates, even if they are written differently", () => {
     expect(parseEndpoints(["b:2", "http://a:1", "A:1", "b:02"])).toEqual(["b:2", "a:1"]);
   });
 

@@ -63,7 +63,7 @@ describe("Http2Channel", () => {
       }
     });
 
-    it("diagnoses a plaintext node, and stays safe to use after close", async () => {
+    it("reports that the node does not seem to use TLS, and is safe to call after close", async () => {
       const plain = await listening(ServerCredentials.createInsecure());
       const tls = tlsSourceOf({ ca: authority.ca });
       const channel = new Http2Channel(plain.address, { answerBytesMax, tls });
@@ -221,7 +221,7 @@ describe("Http2Channel", () => {
       }
     });
 
-    it("counts the bytes received from the node, not the bytes sent", async () => {
+    it("counts the bytes received from the node, not the bytes sent to it", async () => {
       const { server, address } = await listening(ServerCredentials.createInsecure());
       const channel = new Http2Channel(address, { answerBytesMax });
       try {

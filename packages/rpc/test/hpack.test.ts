@@ -11,7 +11,7 @@ const decoderOf = (bytesMax: number): HpackDecoder<RequestHeaders> =>
   new HpackDecoder(bytesMax, (fields, isTooLarge) => new RequestHeaders(fields, isTooLarge));
 const hex = (text: string): Buffer => Buffer.from(text.replaceAll(" ", ""), "hex");
 
-describe("the examples in RFC 7541, appendix C", () => {
+describe("the HPACK decoder on the examples in RFC 7541, appendix C", () => {
   it.each([
     {
       name: "plain (C.3)",
@@ -66,7 +66,7 @@ describe("invalid HPACK blocks", () => {
   });
 });
 
-it("does not reuse a cached block after the dynamic table changes", () => {
+it("does not reuse a cached header block after the dynamic table changes", () => {
   const decoder = decoderOf(4_096);
   const remember = (path: string) => decoder.decode(Buffer.from(`\x44\x02${path}`, "latin1"));
   const newest = () => decoder.decode(hex("be")).path;
@@ -140,7 +140,7 @@ describe("response headers", () => {
     ["grpc-message", "OK"],
   ];
 
-  it("round-trip and take one byte per field when repeated", () => {
+  it("round-trip, and take one byte per field when they are repeated", () => {
     const encoder = new HeaderEncoder((name) => name !== "why");
     const decoder = decoderOf(4_096);
     for (let at = 0; at < 5; at++) {
@@ -160,7 +160,7 @@ describe("response headers", () => {
     expect(encoder.encode(ended)).toHaveLength(2);
   });
 
-  it("round-trip when changing values overflow the table many times", () => {
+  it("round-trip when changing values overflow the dynamic table many times", () => {
     const encoder = new HeaderEncoder(() => true);
     const decoder = decoderOf(16_384);
     let chance = 1;
@@ -176,7 +176,7 @@ describe("response headers", () => {
   });
 
   it.each([{ bytes: 0 }, { bytes: 300 }])(
-    "respect a table limit that shrinks to $bytes bytes",
+    "respect a dynamic table limit that shrinks to $bytes bytes",
     ({ bytes }) => {
       const encoder = new HeaderEncoder((name) => name !== "why");
       const decoder = decoderOf(4_096);

@@ -132,7 +132,7 @@ describe("a bad response", () => {
     expect(await ask("a")).toMatch(/^INTERNAL: grpc-encoding must be one of/);
   });
 
-  it("closes its connection if it causes an exception, and counts the error", async () => {
+  it("closes the connection and is counted as an error if handling it throws", async () => {
     const warn = vi.spyOn(process, "emitWarning").mockReturnValue();
     onTestFinished(() => warn.mockRestore());
     const before = outgoingConnectionErrors();
@@ -151,7 +151,7 @@ describe("a bad response", () => {
   });
 });
 
-describe("a call that the node may have served", () => {
+describe("a call that the node may already have processed", () => {
   it.each([
     { name: "canceled", code: 8, end: "CANCELLED: the call was canceled by the node" },
     { name: "reset with ENHANCE_YOUR_CALM", code: 11, end: /^RESOURCE_EXHAUSTED: / },
@@ -166,7 +166,7 @@ describe("a call that the node may have served", () => {
     expect(peers.map(({ asked }) => asked.size)).toEqual([1]);
   });
 
-  it("is not retried after a disconnect, and the next call reconnects", async () => {
+  it("is not retried after a disconnect, although the next call reconnects", async () => {
     serve = (peer) => {
       serve = answer;
       peer.socket.destroy();

@@ -103,7 +103,7 @@ const dataOf = (frames: readonly Frame[], stream?: number): readonly number[] =>
     .map(({ payload }) => payload.length);
 
 describe("requests", () => {
-  it("are reassembled from any chunking", async () => {
+  it("are reassembled however their bytes are split into chunks", async () => {
     const block = callHeaders("/p");
     const conversation = Buffer.concat([
       PREFACE,
@@ -153,7 +153,7 @@ describe("requests", () => {
     );
   });
 
-  it("are reported when reset, and their later frames are ignored", async () => {
+  it("are reported when the client resets them, and their later frames are ignored", async () => {
     const { socket } = await client();
     socket.send(
       frame(FRAME.HEADERS, endHeaders, 1, callHeaders("/a")),
@@ -200,7 +200,7 @@ it("defers a PING acknowledgment only if the PING follows data", async () => {
 });
 
 describe("responses", () => {
-  it("respect their stream window without blocking other streams", async () => {
+  it("respect their stream's flow-control window without blocking other streams", async () => {
     const { socket, frames } = await client(initialWindow(10));
     for (const stream of [1, 3]) {
       socket.send(frame(FRAME.HEADERS, endHeaders | endStream, stream, callHeaders("/w")));
@@ -232,7 +232,7 @@ describe("responses", () => {
       .toBe(2);
   });
 
-  it("respect the connection window and share it round-robin", async () => {
+  it("respect the connection's flow-control window and share it round-robin", async () => {
     const { socket, frames } = await client(initialWindow(1_000_000));
     for (const stream of [1, 3]) {
       socket.send(frame(FRAME.HEADERS, endHeaders | endStream, stream, callHeaders("/w")));

@@ -45,7 +45,7 @@ describe("resolveSettings", () => {
     expect(() => resolveSettings({ joinTimeoutMs: 0 })).toThrow("joinTimeoutMs must be a number");
   });
 
-  it("accepts only zones that can be sent unchanged in a header", () => {
+  it("accepts only zone names that can be sent unchanged in a header", () => {
     for (const zone of ["", "a", "eu-west-1a", "rack 7", "~".repeat(64)]) {
       expect(resolveSettings({ zone }).zone).toBe(zone);
     }
@@ -115,7 +115,7 @@ describe("resolveSettings", () => {
     for (const name of Object.keys(bad ?? {})) expect(message).toContain(name);
   });
 
-  it("requires logBytesMax to leave space for snapshotting and purging segments", () => {
+  it("requires logBytesMax to be large enough for taking snapshots and purging segments", () => {
     const tail = { logTailBytes: 1_000_000, snapshotLogBytes: 2_000_000, segmentBytes: 4_194_304 };
     const least = 3_000_000 + 4 * 4_194_304;
     expect(() => resolveSettings({ ...tail, logBytesMax: least - 1 })).toThrow(

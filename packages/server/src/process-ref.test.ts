@@ -19,13 +19,16 @@ describe("ProcessRef", () => {
     expect(timers()).toBe(before);
   });
 
-  it.each(["resolves", "rejects"])("releases the hold when the promise %s", async (how) => {
-    const before = timers();
-    const keepAlive = new ProcessRef();
-    const promise = how === "resolves" ? Promise.resolve(1) : Promise.reject(new Error("no"));
-    const held = keepAlive.during(promise);
-    expect(timers()).toBe(before + 1);
-    await held.catch((error: Error) => expect(error.message).toBe("no"));
-    expect(timers()).toBe(before);
-  });
+  it.each(["resolves", "rejects"])(
+    "releases its hold on the process when the promise %s",
+    async (how) => {
+      const before = timers();
+      const keepAlive = new ProcessRef();
+      const promise = how === "resolves" ? Promise.resolve(1) : Promise.reject(new Error("no"));
+      const held = keepAlive.during(promise);
+      expect(timers()).toBe(before + 1);
+      await held.catch((error: Error) => expect(error.message).toBe("no"));
+      expect(timers()).toBe(before);
+    },
+  );
 });

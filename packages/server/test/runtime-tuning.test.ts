@@ -30,7 +30,7 @@ function tuned(heapMib: number, givenFlags: readonly string[] = []) {
   };
 }
 
-it("lets the heap triple only while its garbage fits in an eighth of the machine's memory", () => {
+it("lets the heap triple only while the resulting garbage fits in an eighth of the machine's memory", () => {
   expect(tuned(65).growths()).toEqual([]);
   const { growths, collectTo } = tuned(30);
   expect(growths()).toEqual([paced]);
@@ -38,7 +38,7 @@ it("lets the heap triple only while its garbage fits in an eighth of the machine
   expect(growths()).toEqual([paced, unpaced, paced]);
 });
 
-it("keeps flags that were passed to Node.js", () => {
+it("does not override V8 flags that were passed to Node.js", () => {
   const { flags } = tuned(30, ["--heap_growing_percent=30", "--max-inlined-bytecode-size=460"]);
   expect(flags).toEqual([
     "--max-inlined-bytecode-size-cumulative=4000",

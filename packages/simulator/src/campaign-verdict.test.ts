@@ -8,7 +8,7 @@ describe("neverReached", () => {
     if (name !== "torn tail cut") coverage.merge(new Map([[name, 3]]));
   }
 
-  it("names the branches that 200 seeds never reached", () => {
+  it("lists the code branches that a campaign of 200 seeds never reached", () => {
     expect(neverReached(coverage, 200)).toBe("never reached in 200 seeds: torn tail cut");
   });
 

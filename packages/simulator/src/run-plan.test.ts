@@ -22,12 +22,12 @@ describe("runPlan", () => {
   });
 
   // CI runs a hundred more seeds per change with `npm run simulate`.
-  it.each([1, 2, 3])("holds all invariants under the faults of seed %i", async (seed) => {
+  it.each([1, 2, 3])("maintains all invariants under the faults of seed %i", async (seed) => {
     const result = await runPlan(drawPlan(seed, short), { tailLines: 40 });
     expect(result.violation, result.tail.join("\n")).toBeUndefined();
   });
 
-  it("catches up a node whose snapshot is queued behind an unreachable peer's", async () => {
+  it("brings a node up to date when its snapshot is queued behind that of an unreachable peer", async () => {
     const result = await runPlan(drawPlan(100_083), { tailLines: 40 });
     expect(result.violation, result.tail.join("\n")).toBeUndefined();
   });
@@ -37,12 +37,12 @@ describe("runPlan", () => {
     expect(result.violation, result.tail.join("\n")).toBeUndefined();
   });
 
-  it("elects no leader with votes from nodes that have not seen the entry that admitted them", async () => {
+  it("never elects a leader with votes from nodes that lack the entry that added them", async () => {
     const result = await runPlan(drawPlan(500_012), { tailLines: 40 });
     expect(result.violation, result.tail.join("\n")).toBeUndefined();
   });
 
-  it("readmits an empty initial member that was asked to join, with replacement off", async () => {
+  it("readmits an empty initial member that was told to join, even with automatic replacement off", async () => {
     const result = await runPlan(drawDirectoryPlan(21_009), { tailLines: 40 });
     expect(result.violation, result.tail.join("\n")).toBeUndefined();
     expect(result.coverage.get("lost member taken in again")).toBeGreaterThan(0);

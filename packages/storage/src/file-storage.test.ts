@@ -17,7 +17,7 @@ describe("nodeFileStorage", () => {
     { snapshotsKept: 1001 },
     { segmentBytes: Number.NaN },
   ])(
-    "rejects $segmentBytes $batchBytesMax $sealAfterMs $spareSegmentsMax $snapshotsKept",
+    "rejects the invalid option among $segmentBytes $batchBytesMax $sealAfterMs $spareSegmentsMax $snapshotsKept",
     (tuning) => {
       const [name] = Object.keys(tuning);
       expect(() => nodeFileStorage("/tmp/x", tuning)).toThrow(

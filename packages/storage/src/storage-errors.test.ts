@@ -14,12 +14,15 @@ it.each([
     "ENOSYS",
     "ERR_ACCESS_DENIED",
   ].map((errno) => ({ errno, blamesDisk: false })),
-])("$errno blames the disk: $blamesDisk", ({ errno, blamesDisk }) => {
-  const { message } = storageError(
-    "writing",
-    "/data/log",
-    Object.assign(new Error(errno), { code: errno }),
-  );
-  expect(message).toMatch(/^writing \/data\/log /);
-  expect(message.includes("disk")).toBe(blamesDisk);
-});
+])(
+  "decides whether the error message for $errno blames the disk ($blamesDisk)",
+  ({ errno, blamesDisk }) => {
+    const { message } = storageError(
+      "writing",
+      "/data/log",
+      Object.assign(new Error(errno), { code: errno }),
+    );
+    expect(message).toMatch(/^writing \/data\/log /);
+    expect(message.includes("disk")).toBe(blamesDisk);
+  },
+);

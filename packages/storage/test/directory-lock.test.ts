@@ -62,7 +62,7 @@ describe.skipIf(process.platform === "win32")("lockDirectory", () => {
     expect(await take()).toBe(`process ${process.pid}`);
   });
 
-  it("is free after a release and leaves no files behind", async () => {
+  it("succeeds after a release, which leaves no files behind", async () => {
     for (let round = 0; round < 3; round++) {
       expect(await take()).toBe("locked");
       await locks[round]!.release();
@@ -74,13 +74,13 @@ describe.skipIf(process.platform === "win32")("lockDirectory", () => {
   it.each([
     { name: "a lower", id: "0000000000000000" },
     { name: "a higher", id: "ffffffffffffffff" },
-  ])("is refused while another process with $name ID holds it", async ({ id }) => {
+  ])("fails while another process with $name ID holds the lock", async ({ id }) => {
     const child = await otherProcess(id);
     expect(await take()).toBe(`process ${child.pid}`);
     expect(await fs.readdir(directory)).toEqual([id]);
   });
 
-  it("is free after its holder is killed with SIGKILL", async () => {
+  it("succeeds after the holder is killed with SIGKILL", async () => {
     const child = await otherProcess();
     expect(await take()).not.toBe("locked");
     await kill(child);
@@ -89,7 +89,7 @@ describe.skipIf(process.platform === "win32")("lockDirectory", () => {
     expect(await sockets()).toHaveLength(1);
   });
 
-  it("is refused while its holder is stopped", async () => {
+  it("fails while the holder is suspended", async () => {
     const child = await otherProcess();
     child.kill("SIGSTOP");
     expect(await take()).not.toBe("locked");
@@ -102,7 +102,7 @@ describe.skipIf(process.platform === "win32")("lockDirectory", () => {
     await once(server.listen(path.join(directory, name)), "listening");
   }
 
-  it("is refused while its holder drops connections silently, as it does on EMFILE", async () => {
+  it("fails while the holder drops connections silently, as it does on EMFILE", async () => {
     await listen("f".repeat(16), (socket) => socket.destroy());
     expect(await take()).toBeUndefined();
     expect(await sockets()).toEqual(["f".repeat(16)]);
@@ -120,7 +120,7 @@ describe.skipIf(process.platform === "win32")("lockDirectory", () => {
     },
     { when: "the machine has rebooted", exists: true, flock: false, ageMs: 1e12, kind: "locked" },
   ])(
-    "on macOS, is $kind if the holder refuses connections and $when",
+    "returns $kind on macOS if the holder refuses connections and $when",
     async ({ exists, flock, ageMs, kind }) => {
       await kill(await otherProcess());
       const record = { machine: (await thisMachine()).id, pid: 4242, lock: "0".repeat(16), flock };
@@ -143,12 +143,12 @@ describe.skipIf(process.platform === "win32")("lockDirectory", () => {
       return outcome.kind;
     }
 
-    it("yields to an engine, but not to another short-lived holder", async () => {
+    it("yields the lock to an engine, but not to another short-lived holder", async () => {
       expect([await takeTemporarily(), await takeTemporarily()]).toEqual(["locked", "held"]);
       expect(await take()).toBe("locked");
     });
 
-    it("yields to an older version, which expects the connection to close without a handshake", async () => {
+    it("yields the lock to an older version, which expects the connection to close without a handshake", async () => {
       await takeTemporarily();
       const [holder = ""] = await sockets();
       await listen("0".repeat(16), () => undefined);
@@ -158,7 +158,7 @@ describe.skipIf(process.platform === "win32")("lockDirectory", () => {
     });
   });
 
-  it("has exactly one winner among concurrent contenders, despite files left by dead ones", async () => {
+  it("has exactly one winner among concurrent contenders, despite files left by dead contenders", async () => {
     await kill(await otherProcess("0123456789abcdef"));
     await fs.writeFile(path.join(directory, "fedcba9876543210.tmp"), "");
     for (let round = 0; round < 40; round++) {
@@ -169,7 +169,9 @@ describe.skipIf(process.platform === "win32")("lockDirectory", () => {
     }
   });
 
-  it("is refused promptly, whichever random IDs are chosen", { timeout: 4_000 }, async () => {
+  it("fails promptly if the lock is held, whichever random IDs the contenders choose", {
+    timeout: 4_000,
+  }, async () => {
     expect(await take()).toBe("locked");
     for (let attempt = 0; attempt < 12; attempt++) {
       expect(await take()).toBe(`process ${process.pid}`);
@@ -191,7 +193,7 @@ describe.skipIf(process.platform === "win32")("lockDirectory", () => {
     });
   });
 
-  it("names another machine that holds the volume while that machine is alive", async () => {
+  it("names the other machine that holds the volume, as long as that machine is alive", async () => {
     const [here, there] = ["db-1", "db-2"].map((name) => ({ id: `boot of ${name}`, name }));
     const first = await lockDirectory(directory, { machine: here });
     if (first.kind !== "locked") throw new Error("failed to lock an empty directory");
@@ -259,7 +261,7 @@ describe.skipIf(process.platform === "win32")("lockDirectory", () => {
       }
     });
 
-    it("is free immediately after its holder is killed with SIGKILL", async () => {
+    it("succeeds immediately after the holder is killed with SIGKILL", async () => {
       const folder = await fs.mkdtemp(path.join(os.tmpdir(), "d-engine-"));
       const child = spawn(process.execPath, ["-e", holderScript, path.join(folder, "lock")]);
       children.push(child);
@@ -271,7 +273,7 @@ describe.skipIf(process.platform === "win32")("lockDirectory", () => {
       await expect(fs.lstat(folder)).rejects.toMatchObject({ code: "ENOENT" });
     });
 
-    it("respects a holder with an invisible socket while its heartbeat continues", async () => {
+    it("respects a holder whose socket is not visible, as long as the holder's heartbeat continues", async () => {
       const here = await thisMachine();
       const mark = await LockHeartbeat.start(directory, {
         machine: here,
@@ -285,7 +287,7 @@ describe.skipIf(process.platform === "win32")("lockDirectory", () => {
       expect(await takeElsewhere()).toBe("locked");
     });
 
-    it("does not treat a read error as proof that a hidden holder is gone", async () => {
+    it("does not treat a read error as proof that a holder with an invisible socket is gone", async () => {
       await pointer("/absent/lock");
       const failure = Object.assign(new Error("lstat"), { code: "EIO" });
       let lookups = 0;

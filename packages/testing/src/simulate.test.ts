@@ -49,14 +49,17 @@ describe("simulate", () => {
     expect(other.hash).not.toBe(first.hash);
   });
 
-  it.each(FAULT_CLASSES)("injects only %s faults when that class is selected", async (name) => {
-    const { faults } = await simulate({ seed: 3, faults: [name] }, writeForAWhile);
-    expect(Object.entries(faults).filter(([, count]) => count > 0)).toEqual([
-      [name, expect.any(Number)],
-    ]);
-  });
+  it.each(FAULT_CLASSES)(
+    "injects only %s faults when that fault class is selected",
+    async (name) => {
+      const { faults } = await simulate({ seed: 3, faults: [name] }, writeForAWhile);
+      expect(Object.entries(faults).filter(([, count]) => count > 0)).toEqual([
+        [name, expect.any(Number)],
+      ]);
+    },
+  );
 
-  it("drops, blocks and duplicates messages under the matching faults", async () => {
+  it("drops, blocks and duplicates messages when the corresponding faults are enabled", async () => {
     const faults = ["messageLoss", "partition", "messageDuplication"] as const;
     const total = { lost: 0, cut: 0, duplicated: 0 };
     for (const seed of [5, 6, 7]) {
@@ -182,7 +185,7 @@ describe("SimulatedCluster", () => {
     });
   });
 
-  it("injects no more faults after heal", async () => {
+  it("injects no more faults after heal() is called", async () => {
     await simulate({ seed: 4, faults: ["crash", "partition"] }, async (cluster) => {
       await cluster.advance(20_000);
       cluster.heal();

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { simulate } from "./simulate.js";
 
-describe("Watches, leases and transactions in a simulation", () => {
+describe("a simulated cluster with watches, leases and transactions", () => {
   it("continues a watch across a leader crash without gaps or duplicates", async () => {
     await simulate({ seed: 21 }, async (cluster) => {
       const client = cluster.client({ timeoutMs: 10_000 });

@@ -9,7 +9,7 @@ it("keeps docs/metrics.md in sync with the node's metrics (npm run metrics-page)
   await expect(page).toMatchFileSnapshot("../../../docs/metrics.md");
 });
 
-it("gives advice only for metrics that exist", () => {
+it("gives operating advice only for metrics that exist", () => {
   const names = new Set([...METRICS, ...Object.values(HISTOGRAMS)].map(({ name }) => name));
   expect(Object.keys(ADVICE).filter((name) => !names.has(name))).toEqual([]);
 });

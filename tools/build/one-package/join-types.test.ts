@@ -24,7 +24,7 @@ function joined(files: Readonly<Record<string, string>>, ...entries: readonly st
   );
 }
 
-it("includes only the entry's exports and their dependencies, with comments", () => {
+it("includes only an entry point's exports and their dependencies, with their comments", () => {
   const texts = joined(
     {
       "one.d.ts": 'export { run } from "our-runner";',
@@ -48,7 +48,7 @@ export {
 `);
 });
 
-it("declares a type exported by several entries only once", () => {
+it("declares a type only once when several entry points export it", () => {
   const texts = joined(
     {
       "one.d.ts": 'export type { Same } from "./same.js";',
@@ -88,7 +88,7 @@ export type First<Item> = Item extends (infer all)[] ? all : import("./other.js"
   expect(text).toContain("type First<Item> = Item extends (infer all)[] ? all : Item_2;");
 });
 
-it("imports external types, and names default and namespace imports", () => {
+it("imports external types, and generates names for default and namespace imports", () => {
   const texts = joined(
     {
       "one.d.ts": `import session, { type Cookie } from "their-session";

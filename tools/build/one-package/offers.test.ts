@@ -9,7 +9,7 @@ const [all, main, adapters] = [root, join(ours, "d-engine"), join(ours, "adapter
   readManifest,
 );
 
-describe("the package d-engine", () => {
+describe("the d-engine package", () => {
   it("re-exports every adapter from a one-line file in packages/d-engine/src/adapters", () => {
     const folder = join(main!.name, "src", "adapters");
     const offered = readdirSync(join(ours, folder)).map((name) => basename(name, ".ts"));
@@ -31,7 +31,7 @@ describe("the package d-engine", () => {
     expect(all!.version).toBe(main!.version);
   });
 
-  it("lists the adapters' libraries as optional peers, as strict package managers require", () => {
+  it("lists the adapters' libraries as optional peer dependencies, as strict package managers require", () => {
     expect(all!.peerDependencies).toEqual(adapters!.peerDependencies);
     expect(all!.peerDependenciesMeta).toEqual(adapters!.peerDependenciesMeta);
   });

@@ -67,7 +67,7 @@ describe("deploy/kubernetes.yaml", () => {
     for (const { kind } of manifests) for (const model of entriesOf(kind)) model.validate();
   });
 
-  it("gives every pod, including ones added later, its own id and address from one configuration", () => {
+  it("gives every pod, including pods added later, its own id and address from one configuration", () => {
     const { name, namespace } = nodes!.metadata!;
     for (const ordinal of [...ordinals, start! + ordinals.length]) {
       const pod = `${name}-${ordinal}`;

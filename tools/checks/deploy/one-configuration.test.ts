@@ -64,7 +64,7 @@ describe("deploy/compose.yaml", () => {
 describe("deploy/d-engine.nomad.hcl", () => {
   const job = readText("deploy/d-engine.nomad.hcl");
 
-  it("gives all nodes one configuration that fits the job's machines", async () => {
+  it("gives all nodes one configuration that matches the job's machines", async () => {
     const [, block = ""] = /^ {6}env \{\n(.*?)^ {6}\}/ms.exec(job) ?? [];
     const environment = assignments(block, /^ +(\w+) += "(.*)"$/gm);
     const [, machines = ""] = /operator +=.*"regexp"\n +value += "(.*)"/.exec(job) ?? [];

@@ -28,7 +28,7 @@ const hasNodeClient =
   }).status === 0;
 if (!hasNodeClient) reportSkipped("the etcd3 package", "npm cannot install it");
 
-describe("etcd client libraries", () => {
+describe("the etcd API with third-party client libraries", () => {
   let folder: string;
   let cluster: ThreeNodes;
 

@@ -39,16 +39,16 @@ describe.skipIf(missing !== undefined)("a Go client generated from the .proto fi
     rmSync(folder, { recursive: true, force: true });
   });
 
-  it("passes the API checks, starting from a follower", async () => {
+  it("passes the API checks when it first connects to a follower", async () => {
     const endpoints = (await cluster.followersFirst()).join(",");
     expect(runClient(program, [endpoints], { timeoutMs: 60_000 })).toHaveLength(7);
   });
 
-  it("passes the wire checks", async () => {
+  it("passes the wire protocol checks", async () => {
     expect(await checkWire([program], join(folder, "plain"), undefined)).toHaveLength(5);
   });
 
-  it.runIf(hasOpenssl)("passes the wire checks over TLS", async () => {
+  it.runIf(hasOpenssl)("passes the wire protocol checks over TLS", async () => {
     const authority = new Authority(folder);
     expect(await checkWire([program], join(folder, "encrypted"), authority)).toHaveLength(5);
   });

@@ -27,7 +27,7 @@ describe.skipIf(!hasGo)("h2spec", () => {
     { etcd: false, hasTls: false },
     { etcd: true, hasTls: false },
     ...(hasOpenssl ? [false, true].map((etcd) => ({ etcd, hasTls: true })) : []),
-  ])("passes every test: gateway $etcd, TLS $hasTls", async ({ etcd, hasTls }) => {
+  ])("passes every test (etcd gateway: $etcd, TLS: $hasTls)", async ({ etcd, hasTls }) => {
     const issued = hasTls ? new Authority(directory).issue("node", "IP:127.0.0.1") : undefined;
     await using engine = await EmbeddedEngine.start({
       dataDir: join(directory, `${etcd}-${hasTls}`),

@@ -98,7 +98,7 @@ describe.skipIf(!isThere).each(hasOpenssl ? ["http", "https"] : ["http"])(
       },
       { name: "a 1 MiB write", request: "putLarge", flags: [], status: 0 },
       { name: "a deadline", request: "watch", flags: ["-H", "grpc-timeout: 100m"], status: 4 },
-    ] as const)("returns status $status for $name", async ({ request, flags, status }) => {
+    ] as const)("receives status $status for $name", async ({ request, flags, status }) => {
       expect(await call("nghttp", request, "-v", ...flags)).toContain(`grpc-status: ${status}\n`);
     });
 

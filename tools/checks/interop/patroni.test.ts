@@ -114,7 +114,7 @@ class Database implements Disposable {
 }
 
 it.skipIf(missing !== undefined)(
-  "lets Patroni elect a primary of two PostgreSQL servers, across leader and primary failures",
+  "lets Patroni elect one of two PostgreSQL servers as primary, across leader and primary failures",
   async () => {
     const folder = mkdtempSync(join(tmpdir(), "patroni-"));
     if (user !== undefined) chownSync(folder, user.uid, user.gid);

@@ -30,7 +30,7 @@ for (const program of ["nginx", "haproxy"] satisfies ProxyProgram[]) {
   const isThere = spawnSync(program, ["-v"], { env: { PATH: PROXY_PATH } }).status === 0;
   if (!isThere) reportSkipped(program, `no ${program} (Debian: ${program})`);
 
-  describe.skipIf(!isThere)(`three nodes behind ${program} with default settings`, () => {
+  describe.skipIf(!isThere)(`a three-node cluster behind ${program} with default settings`, () => {
     let folder: string;
     let nodes: ThreeNodes;
     let proxy: ReverseProxy;
@@ -97,7 +97,7 @@ for (const program of ["nginx", "haproxy"] satisfies ProxyProgram[]) {
       },
     );
 
-    it("keeps writes, a watch and a lease going when the leader is killed", async () => {
+    it("keeps writes, a watch and a lease working when the leader is killed", async () => {
       await using client = await connectThrough(proxy);
       const lease = await client.grantLease(30_000);
       await client.put("leased", "v", { lease });

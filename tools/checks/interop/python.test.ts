@@ -50,11 +50,11 @@ describe.skipIf(missing !== undefined)("a Python client generated from the .prot
       timeoutMs: 120_000,
     });
 
-  it("passes the API checks, starting from a follower", async () => {
+  it("passes the API checks when it first connects to a follower", async () => {
     expect((await run()).length).toBeGreaterThanOrEqual(27);
   }, 150_000);
 
-  it.runIf(hasOpenssl)("passes the wire checks over TLS", async () => {
+  it.runIf(hasOpenssl)("passes the wire protocol checks over TLS", async () => {
     const authority = new Authority(folder);
     expect(await checkWire([python!, main], join(folder, "one"), authority, env())).toHaveLength(5);
   });

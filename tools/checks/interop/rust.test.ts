@@ -18,11 +18,11 @@ describe.skipIf(!isThere)("a Rust client generated from the .proto files", () =>
   });
   afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-  it("passes the wire checks", async () => {
+  it("passes the wire protocol checks", async () => {
     expect(await checkWire([program], join(folder, "plain"), undefined)).toHaveLength(5);
   });
 
-  it.runIf(hasOpenssl)("passes the wire checks over TLS", async () => {
+  it.runIf(hasOpenssl)("passes the wire protocol checks over TLS", async () => {
     const authority = new Authority(folder);
     expect(await checkWire([program], join(folder, "encrypted"), authority)).toHaveLength(5);
   });

@@ -58,17 +58,21 @@ describe.each(NODE_MAJORS)("the memory limit on Node.js %i", (major) => {
       args: ["ThreadedEngine", "fill"],
       heapMib: 16,
     },
-  ])("ends in DISK_FULL for $name", { timeout: timeoutMs }, async (start, context) => {
-    const heapBytes = start.heapMib * MIB;
-    expect(await run(context, start)).toMatchObject({ heapBytes, code: "DISK_FULL" });
-  });
+  ])(
+    "causes DISK_FULL when the store fills up: $name",
+    { timeout: timeoutMs },
+    async (start, context) => {
+      const heapBytes = start.heapMib * MIB;
+      expect(await run(context, start)).toMatchObject({ heapBytes, code: "DISK_FULL" });
+    },
+  );
 
-  it("follows the resource limits of a worker", { timeout: timeoutMs }, async (context) => {
+  it("follows the resource limits of a worker thread", { timeout: timeoutMs }, async (context) => {
     const limits = await run(context, { args: ["ThreadedEngine", "idle", "128"] });
     expect(limits).toMatchObject({ heapBytes: 48 * MIB });
   });
 
-  it("splits a container's limit between two threads", {
+  it("is split between two threads that share a container's limit", {
     timeout: timeoutMs,
   }, async (context) => {
     const [command, ...args] = [...inContainer, "true"];

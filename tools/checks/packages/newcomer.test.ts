@@ -96,7 +96,7 @@ describe("a newcomer", () => {
     { shell: "zsh", manager: "pnpm", source: "file" },
     { shell: "bash", manager: "npm", source: "git URL" },
   ] as const)(
-    "installs from a $source with $shell and $manager, kills a process and sees another take over",
+    "installs from a $source with $shell and $manager, kills a process and sees another one take over",
     { timeout: timeoutMs },
     async ({ shell, manager, source }, { skip }) => {
       if (spawnSync(shell, ["--version"]).error !== undefined) {

@@ -72,7 +72,7 @@ beforeAll(async () => {
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 describe("the archive built by npm pack", () => {
-  it("installs a single package, as small as the README says", () => {
+  it("installs as a single package that is no larger than the README says", () => {
     const modules = join(project, "node_modules");
     expect(readdirSync(modules).filter((name) => !name.startsWith("."))).toEqual(["d-engine"]);
     const files = readdirSync(modules, { recursive: true, encoding: "utf8" });
@@ -124,7 +124,7 @@ ${body}`;
 
 describe("a project that installed the archive", () => {
   it(
-    "can require it on the oldest supported Node.js and gets the same classes as import",
+    "can require() it on the oldest supported Node.js and gets the same classes as with import",
     async () => {
       const node = await nodeBinary(root, "20.15.0");
       const code = requiring(`
@@ -198,7 +198,7 @@ describe("a project that installed the archive", () => {
   );
 
   it(
-    "can be bundled into one file with the command in docs/embedding.md",
+    "can be bundled into one file with the command given in docs/embedding.md",
     async () => {
       const page = "docs/embedding.md";
       const command = blocksOf(page, readText(page)).find(({ code }) => code.includes("esbuild"))!;

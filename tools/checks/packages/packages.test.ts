@@ -104,7 +104,7 @@ describe("an installation", () => {
     // typedoc's TypeScript 5
     { moduleResolution: "node16", typescript: "tools/build/api-docs/node_modules" },
   ])(
-    "type-checks with moduleResolution $moduleResolution and the TypeScript in $typescript",
+    "type-checks with moduleResolution $moduleResolution and the TypeScript version in $typescript",
     async ({ moduleResolution, typescript }) => {
       const compilerOptions = {
         target: "es2022",
@@ -159,9 +159,9 @@ describe("a program bundled into one file", () => {
   );
 });
 
-describe.each([22, 24])("on Node.js %i, an installation", (major) => {
+describe.each([22, 24])("an installation on Node.js %i", (major) => {
   it(
-    "runs the examples in the packages' READMEs and can be required",
+    "runs the examples in the packages' READMEs and can be loaded with require()",
     async (context) => {
       const node = await nodeBinary(root, major).catch((error: unknown) => {
         process.stderr.write(`packages on Node.js ${major} skipped: ${String(error)}\n`);

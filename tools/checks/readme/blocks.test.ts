@@ -21,7 +21,7 @@ prints\n\n${fence("text", "1\n2")}${fence("sh run server continued")}${fence("in
     ]);
   });
 
-  it("finds unmarked data blocks and blocks to save", () => {
+  it("finds unmarked data blocks and blocks that are marked to be saved as files", () => {
     const blocks = read(fence("toml") + fence("json save a.json") + fence("js save b.mjs"));
     expect(blocks.map(({ mark, file }) => [mark, file])).toEqual([
       [undefined, undefined],
@@ -38,25 +38,25 @@ prints\n\n${fence("text", "1\n2")}${fence("sh run server continued")}${fence("in
     { info: "ts run sever", problem: 'unknown option "sever"' },
     { info: "js save", problem: "save needs a file name" },
     { info: "js save ../a.mjs", problem: "save needs a file name" },
-  ])("rejects the mark '$info' with its location and a hint", ({ info, problem }) => {
+  ])("rejects the info string '$info' and reports its location and a hint", ({ info, problem }) => {
     expect(() => read(`\n${fence(info)}`)).toThrow(`a.md:2: ${problem}`);
     expect(() => read(fence(info))).toThrow('CONTRIBUTING.md, "Examples"');
   });
 
-  it("rejects an indented block, which it would otherwise miss", () => {
+  it("rejects an indented code block, which it would otherwise miss", () => {
     expect(() => read("- a\n\n  ```sh\n  x\n  ```\n")).toThrow("a.md:3: an indented block");
   });
 });
 
 describe("scenesOf", () => {
-  it("groups a continued block with the previous block on its page", () => {
+  it("groups a block marked as a continuation with the previous block on its page", () => {
     const blocks = read(
       fence("toml save a") + fence("sh run continued") + fence("toml") + fence("ts run"),
     );
     expect(scenesOf(blocks).map((scene) => scene.map(({ line }) => line))).toEqual([[1, 4], [10]]);
   });
 
-  it("rejects a continued block that has no predecessor", () => {
+  it("rejects a block marked as a continuation if no block precedes it", () => {
     const other = blocksOf("b.md", fence("sh run continued"));
     expect(() => scenesOf([...read(fence("sh run")), ...other])).toThrow(
       "b.md:1: no earlier block",

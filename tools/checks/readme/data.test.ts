@@ -11,7 +11,7 @@ describe("checkData", () => {
     expect(check("toml", "[raft.election]\nelection_timeout_ms = 1")).toThrow("a.md:2");
   });
 
-  it("checks only the syntax of other tools' TOML", () => {
+  it("checks only the syntax of TOML that is meant for other tools", () => {
     expect(check("toml example", "[tool]\nname = 1")).not.toThrow();
     expect(check("toml example", "[tool\nname = 1")).toThrow();
   });

@@ -18,7 +18,7 @@ afterEach(() => {
   rmSync(base, { recursive: true, force: true });
 });
 
-it("keeps variables and jobs from one script to the next", async () => {
+it("keeps shell variables and background jobs from one script to the next", async () => {
   expect(await shell.run("export A=$GIVEN\nsleep 600 &\necho $! > pid")).toEqual({ output: "" });
   expect(await shell.run("kill $(cat pid); wait; echo $A")).toEqual({ output: "1\n" });
 });

@@ -12,10 +12,10 @@ it.each([
   { text: "// (R14)", found: 1 },
   { text: 'it("scenario 38: reads")', found: 1 },
   { text: "// See WIRE.md", found: 1 },
-])("finds $found bad citations in $text", ({ text, found }) => {
+])("finds $found invalid design rule citations in $text", ({ text, found }) => {
   expect(findBadCitations("a.ts", text, ruleNames(page))).toHaveLength(found);
 });
 
-it("finds a rule that links to no test", () => {
+it("finds a design rule that links to no test", () => {
   expect(findUnguardedRules(page)).toEqual(["disk-full"]);
 });

@@ -182,7 +182,7 @@ describe("findForbiddenDependencies", () => {
     expect(findForbiddenDependencies(manifest, manifests)).toHaveLength(1);
   });
 
-  it("allows the dependencies listed in ARROWS", () => {
+  it("allows the dependencies listed in the dependency table (ARROWS)", () => {
     for (const manifest of manifests.slice(0, 3)) {
       expect(findForbiddenDependencies(manifest, manifests)).toEqual([]);
     }
@@ -262,7 +262,7 @@ describe("the export rules", () => {
     expect(findDefaultExports(sourceFile("a.ts", text))).toHaveLength(1);
   });
 
-  it("find export * in an index, except in the generated package", () => {
+  it("find `export *` in an index file, except in the generated package", () => {
     const text = 'export * from "./a.js";\nexport type * from "./b.js";';
     expect(findStarExports(sourceFile("packages/kv/src/index.ts", text))).toHaveLength(2);
     expect(findStarExports(sourceFile("packages/proto/src/index.ts", text))).toEqual([]);
@@ -309,7 +309,7 @@ describe("findLockGaps", () => {
 });
 
 describe("findDeadLinks", () => {
-  it("finds relative links that are dead or leave the checkout", () => {
+  it("finds relative links that are dead or point outside the checkout", () => {
     const text = "[a](b.md) [c](../x.md#part) [d](https://x.org) [e](#here) [f](../../y)";
     const found = findDeadLinks("docs/a.md", text, (path) => path === "x.md");
     expect(found.map(({ message }) => message)).toEqual([

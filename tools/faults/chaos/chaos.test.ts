@@ -47,7 +47,7 @@ describe("three nodes that are killed, paused, partitioned and restarted under l
     expect(written).toHaveLength(report.answered + report.unknown + report.refused);
   }, 300_000);
 
-  it("fail the check when one read in ten is falsified", async () => {
+  it("fail the linearizability check when one read in ten is deliberately falsified", async () => {
     const report = await run("sabotage", {
       // Allow time for dozens of reads even on a slow machine, as not every falsified read is
       // detectable.

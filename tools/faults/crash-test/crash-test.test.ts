@@ -30,7 +30,7 @@ const run = (name: string, rounds: number, sabotage: boolean) =>
 describe.concurrent("a node killed with SIGKILL under load", () => {
   // Two directories run concurrently, because a node spends half its time starting.
   it.each(["one", "other"])(
-    "keeps every acknowledged write and no refused one across 10 restarts (directory %s)",
+    "keeps every acknowledged write, and applies no refused write, across 10 restarts (directory %s)",
     async (name) => {
       const report = await run(name, 10, false);
       expect(report.violations, `seed ${report.seed}`).toEqual([]);
@@ -39,7 +39,7 @@ describe.concurrent("a node killed with SIGKILL under load", () => {
     180_000,
   );
 
-  it("fails the check when its disk loses acknowledged data", async () => {
+  it("fails the durability check when its disk loses acknowledged data", async () => {
     const report = await run("sabotage", 5, true);
     expect(report.violations.join("\n"), `seed ${report.seed}`).toMatch(
       /acknowledged after that|is missing|all acknowledged changes/,

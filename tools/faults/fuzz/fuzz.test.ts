@@ -20,7 +20,7 @@ describe("every decoder, given malformed input", () => {
     if ((await target.samples(new Prng(1))).length > 0) expect(taken).toBeGreaterThan(0);
   });
 
-  it("has a unique name, and every regression names an existing target", () => {
+  it("has a unique target name, and every regression case names an existing target", () => {
     const names = EVERY_TARGET.map(({ name }) => name);
     expect(new Set(names).size).toBe(names.length);
     expect(REGRESSIONS.filter(({ target }) => !names.includes(target))).toEqual([]);
@@ -96,7 +96,7 @@ describe("fuzz", () => {
     expect(findings[0]?.hex).toMatch(/^(?:[0-9a-f]{2})*$/);
   });
 
-  it("passes a correct decoder, and reports a valid sample that is refused", async () => {
+  it("passes a correct decoder, and reports a decoder that refuses a valid sample", async () => {
     expect((await fuzz(broken(refuse), bounds)).findings).toEqual([]);
     const spoilt = { ...broken(refuse), samples: () => [Uint8Array.of(0, 9)] };
     const { findings } = await fuzz(spoilt, bounds);

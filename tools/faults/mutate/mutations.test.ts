@@ -19,7 +19,7 @@ describe.each(MUTATIONS)("the mutation $name", (mutation) => {
 });
 
 describe("the mutations", () => {
-  it("include at least 25 entries and have unique names", () => {
+  it("number at least 25 and have unique names", () => {
     const names = new Set(MUTATIONS.map(({ name }) => name));
     expect(names.size).toBe(MUTATIONS.length);
     expect(names.size).toBeGreaterThanOrEqual(25);

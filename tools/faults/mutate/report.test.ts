@@ -22,7 +22,7 @@ describe("isKilled", () => {
 });
 
 describe("reportTable", () => {
-  it("shows what caught each bug", () => {
+  it("shows which test or seed caught each bug", () => {
     expect(reportTable(results)).toBe(
       [
         "| Bug       | Breaks | Tests    | Simulator      |",
@@ -46,7 +46,7 @@ describe("median", () => {
   it.each([
     { name: "an odd number", values: [9, 1, 10], expected: 9 },
     { name: "an even number", values: [4, 1, 2, 30], expected: 3 },
-  ])("returns the median of $name of values", ({ values, expected }) => {
+  ])("returns the median for $name of values", ({ values, expected }) => {
     expect(median(values)).toBe(expected);
   });
 });
@@ -73,7 +73,7 @@ describe("nameOfFailure", () => {
       file: { name: "/copy/a.test.ts", status: "passed", assertionResults: [passed] },
       expected: undefined,
     },
-  ])("names $name", ({ file, expected }) => {
+  ])("reports $name", ({ file, expected }) => {
     expect(nameOfFailure({ numPassedTests: 1, testResults: [file] }, "/copy")).toBe(expected);
   });
 });

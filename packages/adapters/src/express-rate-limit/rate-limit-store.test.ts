@@ -62,7 +62,7 @@ describe("rateLimitStore", () => {
     expect(bedClient.calls).toEqual(["txn", "txn", "txn", "txn", "txn"]);
   });
 
-  it("restarts the count when only one of the two keys remains", async () => {
+  it("restarts the count when either the hit-count key or the window-end key is missing", async () => {
     const store = storeOf("half/");
     for (const key of ["hits/k", "end/k"]) {
       for (let hit = 0; hit < 3; hit++) await store.increment("k");

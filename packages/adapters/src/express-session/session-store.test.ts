@@ -68,7 +68,7 @@ describe("sessionStore", () => {
   });
 });
 
-describe("session store methods", () => {
+describe("the session store's methods", () => {
   const store = sessionStore(client, { prefix: "calls/" });
   const call = <Result>(run: (done: (error: unknown, result?: Result) => void) => void) =>
     promisify(run)() as Promise<Result>;
@@ -76,7 +76,7 @@ describe("session store methods", () => {
     return { cookie: { originalMaxAge: null, expires }, views } as session.SessionData;
   };
 
-  it("lists, counts and clears sessions with unusual IDs", async () => {
+  it("list, count and clear sessions with unusual IDs", async () => {
     const ids = ["a", "__proto__", "ä/😀"];
     for (const [at, id] of ids.entries()) await call((done) => store.set(id, data(at), done));
     const all = await call<unknown>((done) => store.all(done));
@@ -87,7 +87,7 @@ describe("session store methods", () => {
     expect(await call((done) => store.get("a", done))).toBeNull();
   });
 
-  it("does not resurrect a session or undo a change on touch", async () => {
+  it("do not resurrect a session or undo a change on touch", async () => {
     const later = new Date(Date.now() + 60_000);
     await call((done) => store.touch("gone", data(1, later), () => done(null)));
     expect(await call((done) => store.get("gone", done))).toBeNull();
@@ -96,13 +96,13 @@ describe("session store methods", () => {
     expect(await call((done) => store.get("s", done))).toMatchObject({ views: 2 });
   });
 
-  it("removes a session that is set with an expired cookie", async () => {
+  it("remove a session that is set with an expired cookie", async () => {
     await call((done) => store.set("old", data(1), done));
     await call((done) => store.set("old", data(1, new Date(0)), done));
     expect(await call((done) => store.get("old", done))).toBeNull();
   });
 
-  it("passes errors to the callback and names the exceeded limit", async () => {
+  it("pass errors to the callback and name the exceeded limit", async () => {
     const large = { ...data(1), text: "x".repeat(2 ** 20) };
     const refused = call((done) => store.set("large", large, done));
     await expect(refused).rejects.toThrow("valueBytesMax = 1048576");

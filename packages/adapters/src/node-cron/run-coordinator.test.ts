@@ -45,7 +45,7 @@ async function pass(seconds: number): Promise<void> {
 const secondsFrom = (first: number, count: number) =>
   Array.from({ length: count }, (_, at) => `2026-05-01T12:00:0${first + at}.000Z`);
 
-it("executes each run once across processes and continues after one of them dies", async () => {
+it("executes each scheduled run once across processes, even after one of the processes dies", async () => {
   const clients = [bed.client(), bed.client(), bed.client()];
   for (const client of clients) start(client);
   await pass(3);
@@ -61,7 +61,7 @@ it("runs tasks with different names independently", async () => {
   expect(runs).toEqual([secondsFrom(1, 2), secondsFrom(1, 2)]);
 });
 
-it("remembers a run for longer than node-cron asks, to tolerate clock skew", async () => {
+it("remembers a run for longer than node-cron requests, to tolerate clock skew", async () => {
   const [first, late] = [bed.client(), bed.client()].map((client) => runCoordinator(client));
   const asked = follow(first!.shouldRun("cleanup:3", 30_000));
   await bed.clock.advance(60_000);

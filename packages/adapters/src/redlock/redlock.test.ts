@@ -28,7 +28,7 @@ const storedValue = (resource: string) => {
 const once = { retryCount: 0 };
 
 /** Ported from redlock's own tests, minus the assertions that read from Redis. */
-describe("Redlock compatibility", () => {
+describe("the Redlock-compatible API", () => {
   it.each([
     { name: "one resource", resources: ["{redlock}a"] },
     { name: "several resources", resources: ["{redlock}a1", "{redlock}a2"] },
@@ -60,7 +60,7 @@ describe("Redlock compatibility", () => {
     expect(lock.expiration).toBeGreaterThan(bed.clock.wallMs());
   });
 
-  it("extends and then releases the lock in `using`", async () => {
+  it("extends the lock while a `using` routine runs, then releases it", async () => {
     let aborted: boolean | undefined;
     const used = follow(
       redlock.using(["x"], 500, { automaticExtensionThreshold: 200 }, async (signal) => {

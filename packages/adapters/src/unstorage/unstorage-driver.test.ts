@@ -29,7 +29,7 @@ describe("unstorageDriver", () => {
     expect(await two.has("zero")).toBe(false);
   });
 
-  it("lists and clears the keys under a base", async () => {
+  it("lists and clears the keys under a key prefix (unstorage's base)", async () => {
     const storage = storageOf("parts/");
     for (const key of ["a:1", "a:2", "ab", "b:c:1"]) await storage.set(key, key);
     expect(await storage.getKeys("a")).toEqual(["a:1", "a:2"]);

@@ -27,11 +27,14 @@ describe("decideRetry", () => {
     { code: "VERSION_MISMATCH", read: false, write: false },
     { code: "CLOSED", read: false, write: false },
     { code: "UNIMPLEMENTED", read: false, write: false },
-  ])("after $code, retries reads: $read, writes: $write", ({ code, read, write }) => {
-    const error = new EngineError(code, "x");
-    expect(decideRetry(failed({ operation: "read", error })).kind === "retry").toBe(read);
-    expect(decideRetry(failed({ operation: "write", error })).kind === "retry").toBe(write);
-  });
+  ])(
+    "decides after $code whether to retry a read ($read) and a write ($write)",
+    ({ code, read, write }) => {
+      const error = new EngineError(code, "x");
+      expect(decideRetry(failed({ operation: "read", error })).kind === "retry").toBe(read);
+      expect(decideRetry(failed({ operation: "write", error })).kind === "retry").toBe(write);
+    },
+  );
 
   it("never retries a write with an unknown outcome, regardless of its error code", () => {
     const codes = Object.keys(ENGINE_ERRORS) as EngineErrorCode[];
@@ -43,7 +46,7 @@ describe("decideRetry", () => {
     );
   });
 
-  it("follows the first leader hint immediately and backs off before later ones", () => {
+  it("follows the first leader hint immediately and backs off before following later hints", () => {
     const error = new EngineError("NOT_LEADER", "x", { leader });
     expect(decideRetry(failed({ error, attempt: 1 }))).toEqual({ kind: "retry", delayMs: 0 });
     expect(decideRetry(failed({ error, attempt: 2 }))).toEqual({ kind: "retry", delayMs: 20 });

@@ -79,7 +79,7 @@ describe("InboundStream", () => {
     expect(source).toEqual(["pause", "resume"]);
   });
 
-  it("delivers buffered messages before the failure, then keeps returning the failure", async () => {
+  it("delivers buffered messages before reporting a failure, then keeps reporting that failure", async () => {
     stream.received(1, 1);
     stream.ended(lost);
     stream.ended({ kind: "lost", message: "later" });
@@ -99,7 +99,7 @@ describe("InboundStream", () => {
     expect(source).toEqual(["cancel"]);
   });
 
-  it("aborts on its signal or on cancel, and drops buffered messages", async () => {
+  it("ends and drops buffered messages when its signal aborts or it is canceled", async () => {
     const abort = new AbortController();
     const other = open(abort.signal);
     other.received(1, 1);

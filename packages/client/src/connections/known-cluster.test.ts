@@ -66,7 +66,7 @@ it("learns the cluster id from the first node and sends it with every call", asy
   expect(nodes.done.map(({ headers }) => headers)).toEqual([{ [FOR_CLUSTER_HEADER]: "ours" }]);
 });
 
-it("treats a node of another cluster as unreachable until its cluster id matches again", async () => {
+it("treats a node from another cluster as unreachable until the node reports the expected cluster id", async () => {
   const nodes = new Nodes();
   nodes.clusters.set("a:1", "theirs");
   const channel = nodes.client("ours").openChannel("a:1");

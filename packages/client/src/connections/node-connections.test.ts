@@ -86,7 +86,7 @@ beforeEach(() => {
 });
 
 describe("NodeConnections", () => {
-  it("reports unreachable and sends nothing if it cannot connect", async () => {
+  it("reports the node as unreachable and sends nothing if it cannot connect", async () => {
     isReachable = false;
     const answer = await read(connectionsOf({}));
     expect(answer).toEqual({
@@ -132,7 +132,7 @@ describe("NodeConnections", () => {
     expect(closed).toBe(1);
   });
 
-  it("evicts only idle connections to connect to new addresses", async () => {
+  it("evicts only idle connections when it needs a slot for a new address", async () => {
     const connections = connectionsOf({ session: false });
     const ask = (number: number) =>
       connections.call<"metadata">(`node:${number}`, { kind: "metadata" }, { timeoutMs: 100 });

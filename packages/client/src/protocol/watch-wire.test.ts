@@ -15,7 +15,7 @@ function answer(id: bigint, response: Response): Uint8Array {
   return toBinary(schema, create(schema, { id, response }));
 }
 
-describe("watch wire format", () => {
+describe("the watch wire codec", () => {
   it.each([
     { rangeEnd: undefined, name: "a single key" },
     { rangeEnd: new Uint8Array(0), name: "an open-ended range" },
@@ -79,7 +79,7 @@ describe("watch wire format", () => {
     ]);
   });
 
-  it("decodes batched responses in order and splits the byte count among them", () => {
+  it("decodes batched responses in order and divides the message's byte count among them", () => {
     const one = answer(1n, { case: "progress", value: 6n });
     const events = create(kvService.WatchEventsSchema, { revision: 7n });
     const two = answer(2n, { case: "events", value: events });

@@ -11,7 +11,7 @@ import {
 
 describe("WIRE_ERRORS", () => {
   it.each(Object.entries(WIRE_ERRORS))(
-    "sends %s only as an error number that the common contract defines",
+    "sends %s only as an error number that the upstream d-engine API defines",
     (_, form) => {
       if (form.number === undefined) return;
       expect(form.number).toBeGreaterThan(0);
@@ -21,7 +21,7 @@ describe("WIRE_ERRORS", () => {
   );
 
   it.each(Object.keys(ENGINE_ERRORS) as EngineErrorCode[])(
-    "never maps %s to a code with a more certain outcome",
+    "never maps %s to a code that claims more certainty about a write's outcome",
     (code) => {
       const { number } = WIRE_ERRORS[code];
       const read = number === undefined ? undefined : engineCodeOfNumber(number);
@@ -30,7 +30,7 @@ describe("WIRE_ERRORS", () => {
     },
   );
 
-  it("round-trips every error number, except those sent by a node that is shutting down", () => {
+  it("round-trips every error number, but maps shutdown errors to CLUSTER_UNAVAILABLE", () => {
     for (const [code, { number }] of Object.entries(WIRE_ERRORS)) {
       if (number === undefined || code === "DATA_DIR_LOCKED") continue;
       const isStopping = code === "CLOSED" || code === "DATA_DIR_LOST";

@@ -25,7 +25,7 @@ it.each([
     answers: [leaderless, leaderless, namesOther, late],
     told: `${noLeader}, and then a:1: reports a leader, but timed out`,
   },
-])("reports $name when it finds no leader", async ({ answers, told }) => {
+])("reports $name when leader discovery fails", async ({ answers, told }) => {
   const clock = new VirtualClock();
   const left = [...answers];
   const transport = { call: async () => left.shift() } as unknown as ClientTransport;

@@ -9,12 +9,12 @@ const [a, b, c] = ["a:1", "b:1", "c:1"].map((address, at) => ({ id: nodeId(at + 
 ];
 
 describe("LeaderCache", () => {
-  it("starts with a random seed until it learns the members", () => {
+  it("starts with a random seed address until it learns the members", () => {
     expect(new LeaderCache(["a:1", "b:1"], 0).pick("leader")).toBe("a:1");
     expect(new LeaderCache(["a:1", "b:1"], 0.99).pick("any")).toBe("b:1");
   });
 
-  it("routes leader calls to the leader and all other calls to one fixed node", () => {
+  it("routes calls that need the leader to the leader, and all other calls to one fixed node", () => {
     const cache = new LeaderCache(["a:1"], 0);
     cache.learn([a, b, c], b);
     expect(cache.pick("leader")).toBe("b:1");
@@ -80,7 +80,7 @@ describe("LeaderCache", () => {
     const allConnected = (): boolean => true;
     const noneConnected = (): boolean => false;
 
-    it("keeps one previous address per member while it is still connected", () => {
+    it("keeps one previous address per member while that address is still connected", () => {
       const cache = new LeaderCache(["seed:1"], 0);
       cache.learn([a, b], b);
       cache.learn([moved, b], b, allConnected);
@@ -104,7 +104,7 @@ describe("LeaderCache", () => {
       expect(cache.pick("any")).toBe("b:1");
     });
 
-    it("uses seeds from a source, and the original seeds while the source is empty", () => {
+    it("takes seed addresses from a dynamic source, or the original ones while the source is empty", () => {
       const cache = new LeaderCache(["a:1"], 0);
       let known: string[] = [];
       cache.seedsFrom(() => known);

@@ -75,7 +75,7 @@ describe("LeaderSearch", () => {
     expect(ended).toEqual(["first"]);
   });
 
-  it("lets one call retry every 20 ms when attempts are cheap", async () => {
+  it("lets one call retry every 20 ms when the caller marks its attempts as cheap", async () => {
     const { clock, search, ended } = arrange();
     for (const name of ["first", "second"]) {
       void search.wait(500, undefined, true).then(() => ended.push(name));

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { MemberRefresh } from "./member-refresh.js";
 
-it("refreshes with backoff while a member is disconnected, and resets the backoff afterwards", () => {
+it("refreshes the member list with backoff while a member is disconnected, then resets the backoff", () => {
   let isFullyConnected = false;
   let nowMs = 0;
   const asked: number[] = [];

@@ -37,7 +37,7 @@ describe("ReconnectPace", () => {
     expect(next(2)).toEqual(["a:1", "d:1"]);
   });
 
-  it("keeps returning the only address", () => {
+  it("keeps returning the same address if there is only one", () => {
     expect([pace.nextAddress(["a:1"]), pace.nextAddress(["a:1"])]).toEqual(["a:1", "a:1"]);
   });
 });

@@ -37,7 +37,7 @@ it.each([
     attemptsMs: [0, 100, 150],
     attempts: 4,
   },
-])("retries a call $name while waiting for retryNow", async (given) => {
+])("retries a call $name while it waits for retryNow to be called", async (given) => {
   const clock = new VirtualClock();
   const beganMs = clock.nowMs();
   const attemptsMs: number[] = [];

@@ -26,7 +26,10 @@ describe("percentileBetween", () => {
     { name: "in the second bucket", after: histogram(1_050, 50, 0, 0), share: 0.75, expected: 1.5 },
     { name: "at a bucket boundary", after: histogram(1_050, 50, 0, 0), share: 0.5, expected: 1 },
     { name: "above the last bucket", after: histogram(1_000, 0, 0, 9), share: 0.99, expected: 4 },
-  ])("uses only the samples between two readings: $name", ({ after, share, expected }) => {
-    expect(percentileBetween(before, after, share)).toBe(expected);
-  });
+  ])(
+    "uses only the samples recorded between two histogram readings: $name",
+    ({ after, share, expected }) => {
+      expect(percentileBetween(before, after, share)).toBe(expected);
+    },
+  );
 });

@@ -9,7 +9,7 @@ it.each([
   ["many values", `{"a":[${Array(100_000).fill("{}")}]}`, "64 JSON values"],
   ["deep nesting", "[".repeat(100_000), "64 JSON values"],
   ["a long number", "9".repeat(100_000), "128 digits"],
-])("rejects a body with %s without parsing it", async (_, body, message) => {
+])("rejects a request body with %s without parsing it", async (_, body, message) => {
   using parse = vi.spyOn(JSON, "parse");
   await expect(readJson(requestOf(body))).rejects.toThrow(message);
   expect(parse).not.toHaveBeenCalledWith(body);

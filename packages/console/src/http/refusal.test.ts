@@ -4,7 +4,7 @@ import { expect, it } from "vitest";
 import { checkCall } from "./checks.js";
 import { refusalOf } from "./refusal.js";
 
-it("includes the headers that HTTP requires for the status", () => {
+it("a refusal includes the headers that HTTP requires for its status code", () => {
   const refused = (): unknown => {
     try {
       checkCall({ method: "GET", headers: {} } as IncomingMessage);

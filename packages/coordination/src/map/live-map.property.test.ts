@@ -112,7 +112,7 @@ async function record(shown: [number, string][], live: LiveMap<number>): Promise
   }
 }
 
-it("shows only states that existed in the store, in order, and converges on the latest", async () => {
+it("a live map shows only states that existed in the store, in order, and converges on the latest", async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(step, { maxLength: 60 }), async (steps) => {
       const run = new Run();

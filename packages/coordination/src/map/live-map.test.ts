@@ -47,7 +47,7 @@ function loseHistory(): void {
   client.heal();
 }
 
-describe("map", () => {
+describe("a live map", () => {
   it("loads existing keys and then reflects writes from all clients", async () => {
     await done(other.put("n/b", "2"));
     await done(other.put("n/a", "1"));
@@ -88,7 +88,7 @@ describe("map", () => {
     expect(await done(numbers.delete("a"))).toBe(false);
   });
 
-  it("does not wait to see its own write when visible is false", async () => {
+  it("does not wait for its own write to appear when the visible option is false", async () => {
     const numbers = await ready(map<number>(client, "n/"));
     client.breakWatches(new EngineError("CLUSTER_UNAVAILABLE", "no node for watches"));
     const put = follow(numbers.set("a", 1, { visible: false }));
@@ -108,7 +108,7 @@ describe("map", () => {
     expect(bed.clock.nowMs()).toBeLessThan(1_100);
   });
 
-  it("reports an unknown outcome when a durable write does not become visible in time", async () => {
+  it("reports an unknown outcome when a committed write does not appear in the map in time", async () => {
     const numbers = await ready(map<number>(client, "n/"));
     client.breakWatches(new EngineError("CLUSTER_UNAVAILABLE", "no node for watches"));
     const error = await failure(numbers.set("a", 1, { timeoutMs: 20 }));
@@ -116,7 +116,7 @@ describe("map", () => {
     expect(bed.keys()).toEqual(["n/a"]);
   });
 
-  it("rejects a wait with the abort reason", async () => {
+  it("rejects a pending at() with the abort reason", async () => {
     const numbers = await ready(map<number>(client, "n/"));
     const controller = new AbortController();
     const waiting = failure(numbers.at(7, { signal: controller.signal }));
@@ -133,7 +133,7 @@ describe("map", () => {
     expect(() => map(client, "n/", { signal: controller.signal })).toThrow("shut down");
   });
 
-  it("keeps the last valid value and reports a value that fails the check", async () => {
+  it("keeps the last valid value and reports a new value that fails validation", async () => {
     const told: InvalidEntry[] = [];
     const onInvalid = (entry: InvalidEntry) => {
       told.push(entry);

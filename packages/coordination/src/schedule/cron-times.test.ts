@@ -6,7 +6,7 @@ import { cronTimes } from "./cron-times.js";
 const at = (text: string): number => Date.parse(text);
 
 describe("cronTimes", () => {
-  it("counts an exact match as the latest occurrence, not the next one", () => {
+  it("treats an exact match as the latest occurrence, not as the next one", () => {
     const times = cronTimes("*/5 * * * *", "UTC");
     const due = at("2026-03-01T10:05:00Z");
     expect(times.latest(due)).toBe(due);
@@ -16,13 +16,13 @@ describe("cronTimes", () => {
     expect(times.next(due - 1)).toBe(due);
   });
 
-  it("uses the local time of the zone", () => {
+  it("uses the local time in the given time zone", () => {
     const times = cronTimes("30 9 * * MON", "America/New_York");
     expect(times.next(at("2026-01-01T00:00:00Z"))).toBe(at("2026-01-05T14:30:00Z"));
     expect(times.next(at("2026-07-01T00:00:00Z"))).toBe(at("2026-07-06T13:30:00Z"));
   });
 
-  it("fires once for a time that daylight saving skips or repeats", () => {
+  it("fires once for a time that a daylight saving change skips or repeats", () => {
     const times = cronTimes("30 2 * * *", "Europe/Berlin");
     expect(times.next(at("2026-03-28T12:00:00Z"))).toBe(at("2026-03-29T01:00:00Z"));
     expect(times.next(at("2026-03-29T01:00:00Z"))).toBe(at("2026-03-30T00:30:00Z"));

@@ -9,8 +9,8 @@ function freeNode(): DrivenNode {
   return node;
 }
 
-describe("abstain, for a node that may have lost its votes", () => {
-  it("grants no vote up to the given term, and votes normally in the next", () => {
+describe("the abstain input, for a node that may have lost its vote records", () => {
+  it("makes the node grant no vote up to the given term, and vote normally in the next", () => {
     const node = freeNode();
     const { hardState } = node.step({ kind: "abstain", term: inTerm(2) });
     expect(hardState).toMatchObject({ term: 2, votedFor: 1 });
@@ -20,14 +20,14 @@ describe("abstain, for a node that may have lost its votes", () => {
     expect(node.status).toMatchObject({ term: 3, votedFor: 2 });
   });
 
-  it("follows a leader in the term it abstains from", () => {
+  it("still lets the node follow a leader in a term in which it abstains", () => {
     const node = freeNode();
     node.step({ kind: "abstain", term: inTerm(2) });
     node.receive(3, appendEntries({ term: 2, from: 3 }));
     expect(node.status).toMatchObject({ term: 2, leaderId: 3 });
   });
 
-  it("keeps an existing vote and ignores an implausibly high term", () => {
+  it("keeps an existing vote and is ignored for an implausibly high term", () => {
     const node = freeNode();
     node.receive(3, requestVote(2, [0, 0]));
     node.step({ kind: "abstain", term: inTerm(2) });

@@ -10,7 +10,7 @@ import {
 } from "../../test/support/messages.js";
 
 describe("onAppendEntriesResponse", () => {
-  it("does not count a rejection from an earlier term as a response to the current round", () => {
+  it("does not count a rejection from an earlier term as a response to the current heartbeat round", () => {
     // The term 1 leader sends round 1, which is delayed. It steps down and wins term 2 with the
     // same peer's vote. The old request then arrives and is rejected with term 2, echoing round 1.
     // That must not confirm round 1 of term 2.
@@ -88,7 +88,7 @@ describe("onAppendEntriesResponse", () => {
     expect(leader.status.peers[0]).toMatchObject({ state: "probe", matchIndex: 2, nextIndex: 3 });
   });
 
-  it("does not resend the window for responses to requests sent before a rejection", () => {
+  it("does not resend in-flight entries on responses to requests sent before a rejection", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3], options: { appendEntriesMax: 1 } });
     leader.receive(2, appendAnswer({ term: 1, result: matched([1, 1]) }));
     const { send } = leader.propose("a", "b", "c");
@@ -104,7 +104,7 @@ describe("onAppendEntriesResponse", () => {
     expect(leader.receive(2, written).send).toHaveLength(2);
   });
 
-  it("resends the window once a later round confirms where the logs match", () => {
+  it("resends in-flight entries once a later heartbeat round confirms where the logs match", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3], options: { appendEntriesMax: 1 } });
     leader.receive(2, appendAnswer({ term: 1, result: matched([1, 1]) }));
     leader.propose("a", "b");
@@ -139,7 +139,7 @@ describe("onAppendEntriesResponse", () => {
       answer: conflict(9, 3),
       next: 4,
     },
-  ])("probes next at $name (§5.3)", ({ ours, answer, next }) => {
+  ])("sends the next probe at $name (§5.3)", ({ ours, answer, next }) => {
     const leader = arrangeLeader({ voters: [1, 2, 3], log: ours, term: 7 });
     leader.receive(2, appendAnswer({ term: 8, result: answer }));
     expect(leader.status.peers[0]).toMatchObject({ state: "probe", nextIndex: next });
@@ -160,7 +160,7 @@ describe("onAppendEntriesResponse", () => {
     expect(leader.status.peers[0]).toMatchObject({ matchIndex: 3, nextIndex: 4 });
   });
 
-  it("uses a response without a round only for replication, not for reads or leases", () => {
+  it("uses a response without a round number only for replication, not for reads or leases", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3] });
     const applied = leader.receive(
       2,
@@ -193,7 +193,7 @@ describe("onAppendEntriesResponse", () => {
     expect(entries(4, [1])).toHaveLength(1);
   });
 
-  it("reports a peer that lost acknowledged entries, but not based on a stale response", () => {
+  it("reports a peer that lost acknowledged entries, unless the evidence is a stale response", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3], log: [1, 1, 1, 1] });
     leader.receive(2, appendAnswer({ term: 2, result: matched([2, 5]), round: 1 }));
     const answer = (round: number) => appendAnswer({ term: 2, result: conflict(3), round });

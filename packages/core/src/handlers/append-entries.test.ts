@@ -49,7 +49,7 @@ describe("onAppendEntries", () => {
     expect(follower.status).toMatchObject({ leaderId: 2, droppedMessages: 1, last: { index: 0 } });
   });
 
-  it("ignores another leader in its own term while leading", () => {
+  it("ignores another leader's request for the term in which this node is the leader", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3] });
     leader.receive(2, appendEntries({ term: 1, from: 2, prev: [1, 1] }));
     expect(leader.status).toMatchObject({ role: "leader", droppedMessages: 1 });
@@ -85,7 +85,7 @@ describe("onAppendEntries", () => {
     ]);
   });
 
-  it("never hints at a committed index", () => {
+  it("never returns a conflict hint that points at a committed index", () => {
     const follower = followerOf({ log: [1, 1, 1, 1], term: 4, commit: 2 });
     const { send } = follower.receive(2, appendEntries({ term: 4, from: 2, prev: [3, 4] }));
     expect(send).toMatchObject([{ message: { result: conflict(3, 1) } }]);
@@ -101,7 +101,7 @@ describe("onAppendEntries", () => {
     });
   });
 
-  it("responds to an empty append immediately with its durable index while a sync hangs", () => {
+  it("responds to an empty append immediately with its durable index, even while a disk sync hangs", () => {
     const follower = followerOf({ log: [1], term: 1 });
     const first = appendEntries({ term: 1, from: 2, prev: [1, 1], entries: entries(2, [1, 1]) });
     follower.receive(2, first);
@@ -116,7 +116,7 @@ describe("onAppendEntries", () => {
     ]);
   });
 
-  it("holds its response until a new term is durable", () => {
+  it("delays its response until the new term is durable", () => {
     const follower = followerOf({ log: [1], term: 1 });
     const beat = appendEntries({ term: 2, from: 2, prev: [1, 1] });
     expect(follower.receive(2, beat)).toMatchObject({
@@ -126,7 +126,7 @@ describe("onAppendEntries", () => {
     });
   });
 
-  it("acknowledges nothing beyond the request, even if its log is longer", () => {
+  it("acknowledges no entries beyond those in the request, even if its log is longer", () => {
     const follower = followerOf({ log: [1, 1, 1], term: 2 });
     const beat = appendEntries({ term: 2, from: 2, prev: [1, 2] });
     expect(follower.receive(2, beat).send).toMatchObject([
@@ -155,7 +155,7 @@ describe("onAppendEntries", () => {
     ]);
   });
 
-  it("halts if a leader contradicts the log base", () => {
+  it("halts if a leader contradicts the last compacted entry", () => {
     const follower = followerOf({ base: [1, 3], log: [1], term: 2 });
     const message = appendEntries({ term: 2, from: 2, prev: [1, 2], entries: entries(3, [2]) });
     expect(() => follower.receive(2, message)).toThrow("truncating at 3, committed to 3");

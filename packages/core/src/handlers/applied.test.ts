@@ -14,7 +14,7 @@ describe("onApplied", () => {
     { logCacheBytes: 100, kept: 0 },
     { logCacheBytes: 10_000, kept: 1 },
   ])(
-    "caches entries that a peer lacks, up to a logCacheBytes of $logCacheBytes",
+    "caches entries that a peer lacks, within logCacheBytes = $logCacheBytes",
     ({ logCacheBytes, kept }) => {
       const leader = arrangeLeader({ voters: [1, 2, 3], options: { logCacheBytes } });
       leader.propose(new Uint8Array(1000));

@@ -34,7 +34,7 @@ const refusal = (effects: Effects) => {
 };
 
 describe("onChangeMembership", () => {
-  it("appends the change, applies it to the configuration immediately, and returns its index", () => {
+  it("appends the change, updates the configuration immediately, and returns the entry's index", () => {
     const leader = ready();
     const effects = leader.change(change.promote(4));
     expect(effects.append).toEqual([changeEntry([1, 2], change.promote(4))]);
@@ -145,7 +145,7 @@ describe("onChangeMembership", () => {
     expect(refused?.message).toMatch(says);
   });
 
-  it("refuses to promote a learner that has never responded, even with a short log", () => {
+  it("refuses to promote a learner that has never responded, even if the log is short", () => {
     expect(refusal(ready().change(change.promote(4, 6)))).toMatchObject({
       code: "LEARNER_NOT_READY",
       message: "node 6 has not responded yet",

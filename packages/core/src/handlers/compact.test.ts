@@ -17,7 +17,7 @@ function compact(node: DrivenNode, base: Position) {
 }
 
 describe("onCompact", () => {
-  it("moves the base and frees memory, keeping the terms from the base onward", () => {
+  it("advances the log base and frees memory, keeping the terms from the base onward", () => {
     const node = new DrivenNode({ log: [1, 2, 2, 3], commit: 3 });
     compact(node, [2, 3]);
     expect(node.status).toMatchObject({ base: logId([2, 3]), last: logId([3, 4]) });
@@ -45,7 +45,7 @@ describe("onCompact", () => {
     expect(leader.status).toMatchObject({ base: logId([1, 2]), durableIndex: 2 });
   });
 
-  it("ignores a base older than an installed snapshot", () => {
+  it("ignores a compaction point older than an installed snapshot", () => {
     const follower = new DrivenNode({ term: 3, log: [1, 1], commit: 2 });
     const configuration = configurationOf({});
     const requestId = follower.nextRequest();
@@ -62,13 +62,13 @@ describe("onCompact", () => {
   it.each([
     { name: "is not applied", base: [1, 3] as Position, says: "past applied index 2" },
     { name: "has a different term than the log", base: [2, 2] as Position, says: "not in the log" },
-  ])("halts if the base $name", ({ base, says }) => {
+  ])("halts if the compaction point $name", ({ base, says }) => {
     const node = new DrivenNode({ log: [1, 1, 1], commit: 3, applied: 2 });
     expect(() => compact(node, base)).toThrow(says);
   });
 });
 
-describe("compaction while the leader is reading its log", () => {
+describe("a leader whose log is compacted during a log read", () => {
   const options = { logCacheBytes: 0 };
 
   /**
@@ -104,7 +104,7 @@ describe("compaction while the leader is reading its log", () => {
     });
   });
 
-  it("sends the entries that were read if they directly follow the new base", () => {
+  it("sends the entries that were read if they directly follow the compaction point", () => {
     const leader = arrangeReading();
     compact(leader, [1, 1]);
     const read = {
@@ -116,7 +116,7 @@ describe("compaction while the leader is reading its log", () => {
     expect(leader.step(read).send).toMatchObject([{ message: { prev: { index: 1 } } }]);
   });
 
-  it("sends a snapshot after the next response if the read failed", () => {
+  it("sends a snapshot after the peer's next response if the log read failed", () => {
     const leader = arrangeReading();
     compact(leader, [1, 3]);
     const failed = { kind: "logRead", peer: id(2), from: at(2), entries: undefined } as const;

@@ -60,7 +60,7 @@ describe("onInstallSnapshot", () => {
     ]);
   });
 
-  it("ends a candidacy in the same term, and persists a later term before responding", () => {
+  it("abandons its candidacy in the same term, and persists a later term before responding", () => {
     const candidate = arrangeCandidate({ log: [1] });
     candidate.receive(2, installSnapshot({ term: 2, from: 2, label: [1, 9] }));
     expect(candidate.status).toMatchObject({ role: "follower", leaderId: 2, term: 2 });
@@ -79,7 +79,7 @@ describe("onInstallSnapshot", () => {
     expect(effects.send).toEqual([{ to: id(2), message: wantsChunk(3, [1, 9], 0) }]);
   });
 
-  it("reports a snapshot of already committed entries as installed and keeps its log", () => {
+  it("reports a snapshot as installed, and keeps its log, if the entries are already committed", () => {
     const follower = new DrivenNode({ term: 3, log: [1, 1, 2, 3], commit: 2 });
     const effects = follower.receive(2, installSnapshot({ term: 3, from: 2, label: [1, 2] }));
     expect(effects).toMatchObject({ snapshots: [], resetLog: undefined });
@@ -87,7 +87,7 @@ describe("onInstallSnapshot", () => {
     expect(follower.status.last).toEqual(logId([3, 4]));
   });
 
-  it("reports committed entries as installed only once they are durable", () => {
+  it("reports a snapshot of committed entries as installed only once those entries are durable", () => {
     const follower = new DrivenNode({ term: 3 });
     const added = entries(1, [3, 3]);
     follower.receive(2, appendEntries({ term: 3, from: 2, entries: added, commit: 2 }));
@@ -131,7 +131,7 @@ describe("onSnapshotProgress", () => {
     ]);
   });
 
-  it("sends no progress to a former leader", () => {
+  it("sends no progress report to a former leader", () => {
     expect(progress(arrangeFollower({ log: [1], commit: 1 }), 3, [2, 9]).send).toEqual([]);
   });
 
@@ -150,7 +150,7 @@ describe("onInstallSnapshotResponse", () => {
     expect(leader.receive(2, message).snapshots).toEqual([{ kind: "answer", from: 2, message }]);
   });
 
-  it("counts as contact for check-quorum but confirms no round", () => {
+  it("counts the response as contact for check-quorum, but not as confirming a heartbeat round", () => {
     const leader = arrangeLeader({ log: [1] });
     leader.receive(2, appendAnswer({ term: 2, result: matched([2, 2]) }));
     leader.nowMs += 900;
@@ -159,7 +159,7 @@ describe("onInstallSnapshotResponse", () => {
     expect(leader.tick(900).roleChange).toBeUndefined();
   });
 
-  it("steps down for a later term and ignores an earlier one", () => {
+  it("steps down on a response from a later term and ignores one from an earlier term", () => {
     const leader = arrangeLeader({ log: [1] });
     expect(leader.receive(2, installed(1, [1, 1])).snapshots).toEqual([]);
     leader.receive(2, wantsChunk(3, [1, 1], 0));
@@ -195,7 +195,7 @@ describe("onSnapshotReceived", () => {
     expect(follower.status.last).toEqual(logId([3, 3]));
   });
 
-  it("keeps the entries after a matching last entry and applies only those", () => {
+  it("keeps and applies only the entries after the snapshot if the log matches its last entry", () => {
     const follower = arrangeFollower({ log: [1, 2, 2, 2], commit: 1 });
     expect(receiveSnapshot(follower, [2, 3]).resetLog).toBeUndefined();
     expect(follower.status).toMatchObject({
@@ -208,7 +208,7 @@ describe("onSnapshotReceived", () => {
     expect(follower.receive(2, beat).apply).toEqual(entries(4, [2]));
   });
 
-  it("responds immediately if the log is kept, even while its own write is pending", () => {
+  it("responds immediately if the log is kept, even while a log write is pending", () => {
     const follower = arrangeFollower({ log: [1], commit: 1 });
     const added = entries(2, [3, 3, 3]);
     follower.receive(2, appendEntries({ ...rest, prev: [1, 1], entries: added }));
@@ -244,7 +244,7 @@ describe("onSnapshotReceived", () => {
     expect(leader.status).toMatchObject({ role: "leader", commitIndex: 1 });
   });
 
-  it("installs on a candidate, which continues from the snapshot's last entry", () => {
+  it("installs the snapshot on a candidate, which continues from the snapshot's last entry", () => {
     const candidate = arrangeCandidate({ log: [1], voters: [1, 2, 3] });
     expect(receiveSnapshot(candidate, [1, 9]).replies).toMatchObject([{ kind: "installed" }]);
     const elected = candidate.receive(2, voteAnswer(2, true));
@@ -294,7 +294,7 @@ describe("onSnapshotReceived", () => {
   });
 });
 
-describe("a log that starts after a snapshot", () => {
+describe("a node whose log starts after a snapshot", () => {
   /** A follower that installed a snapshot at (3, 9) and has no later entries. */
   function afterSnapshot(): DrivenNode {
     const follower = arrangeFollower();
@@ -303,7 +303,7 @@ describe("a log that starts after a snapshot", () => {
     return follower;
   }
 
-  it("accepts the first entry after the snapshot, using the snapshot's term for the check", () => {
+  it("accepts the first entry after the snapshot, using the snapshot's term for the consistency check", () => {
     const follower = afterSnapshot();
     const added = entries(10, [3]);
     const effects = follower.receive(2, appendEntries({ ...rest, prev: [3, 9], entries: added }));
@@ -329,7 +329,7 @@ describe("a log that starts after a snapshot", () => {
     ]);
   });
 
-  it("asks for the entries after the snapshot", () => {
+  it("asks for the entries right after the snapshot when a request would leave a gap", () => {
     const effects = afterSnapshot().receive(2, appendEntries({ ...rest, prev: [3, 12] }));
     expect(effects.send).toMatchObject([{ message: { result: conflict(10) } }]);
   });

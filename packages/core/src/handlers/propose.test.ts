@@ -41,7 +41,7 @@ describe("onPropose", () => {
     });
   });
 
-  it("refuses proposals only while more than uncommittedBytesMax is uncommitted", () => {
+  it("refuses proposals only while the uncommitted entries exceed uncommittedBytesMax", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3], options: { uncommittedBytesMax: 1024 } });
     leader.receive(2, appendAnswer({ term: 1, result: matched([1, 1]) }));
     leader.propose(new Uint8Array(1000));

@@ -22,7 +22,7 @@ function readyLeader(options = {}): DrivenNode {
 }
 
 describe("onRead on the leader", () => {
-  it("starts a round and replies once a majority has acknowledged it (thesis §6.4)", () => {
+  it("starts a heartbeat round and replies once a majority has acknowledged it (thesis §6.4)", () => {
     const leader = readyLeader();
     expect(leader.read()).toMatchObject({
       replies: [],
@@ -36,7 +36,7 @@ describe("onRead on the leader", () => {
     ]);
   });
 
-  it("does not confirm a read with a round that started before it", () => {
+  it("does not confirm a read with a heartbeat round that started before the read arrived", () => {
     const leader = readyLeader();
     leader.tick(100); // round 2 is in flight
     leader.read();
@@ -44,7 +44,7 @@ describe("onRead on the leader", () => {
     expect(acknowledge(leader, 2, 3).replies).toHaveLength(1);
   });
 
-  it("batches reads that arrive during a round into the next round", () => {
+  it("batches reads that arrive during a heartbeat round into the next round", () => {
     const leader = readyLeader();
     leader.read();
     expect(leader.read().send).toEqual([]);
@@ -56,7 +56,7 @@ describe("onRead on the leader", () => {
     expect(second.replies.map((reply) => reply.requestId)).toEqual([2, 3]);
   });
 
-  it("holds reads until the noop commits, then confirms them in one round", () => {
+  it("holds back reads until the noop commits, then confirms them in one heartbeat round", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3] });
     expect(leader.read().send).toEqual([]);
     leader.read();
@@ -89,7 +89,7 @@ describe("onRead on the leader", () => {
     expect(acknowledge(leader, 2, 2).replies).toHaveLength(1);
   });
 
-  it("does not count learners", () => {
+  it("does not count learners toward the majority", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3], learners: [4] });
     acknowledge(leader, 2, 1);
     leader.read();
@@ -121,7 +121,7 @@ describe("onReadIndex", () => {
   const readIndex = (sequence: number, term = 1) =>
     ({ kind: "readIndex", term: inTerm(term), id: { nonce: 99, sequence } }) as const;
 
-  it("serves a peer's read like a local one, and sends it the commit index", () => {
+  it("serves a peer's read like a local one, and sends the peer the commit index", () => {
     const leader = readyLeader();
     leader.receive(3, readIndex(5));
     acknowledge(leader, 3, 2);
@@ -142,14 +142,14 @@ describe("onReadIndex", () => {
   it.each([
     { name: "a follower", leads: false, term: 1 },
     { name: "a leader whose term is earlier than the requester's", leads: true, term: 2 },
-  ])("is refused by $name", ({ leads, term }) => {
+  ])("refuses the request on $name", ({ leads, term }) => {
     const node = leads ? readyLeader() : new DrivenNode({ voters: [1, 2, 3], term: 1 });
     expect(node.receive(3, readIndex(5, term)).send).toMatchObject([
       { to: 3, message: { kind: "readIndexResponse", index: undefined } },
     ]);
   });
 
-  it("is refused beyond pendingReadsMax", () => {
+  it("refuses requests beyond pendingReadsMax", () => {
     const leader = readyLeader({ pendingReadsMax: 1 });
     leader.receive(3, readIndex(5));
     expect(leader.receive(3, readIndex(6)).send).toMatchObject([
@@ -174,7 +174,7 @@ describe("onRead on a follower", () => {
       index: index === undefined ? undefined : at(index),
     }) as const;
 
-  it("forwards the read to the leader and returns the leader's index", () => {
+  it("forwards the read to the leader and returns the leader's read index", () => {
     const node = follower();
     expect(node.read().send).toEqual([
       { to: 2, message: { kind: "readIndex", term: 3, id: { nonce: 7, sequence: 1 } } },
@@ -184,7 +184,7 @@ describe("onRead on a follower", () => {
     ]);
   });
 
-  it("never reuses an id, so a late response cannot serve a retry", () => {
+  it("never reuses a request id, so a late response cannot be mistaken for a retry's response", () => {
     const node = follower();
     node.read();
     node.tick(999);
@@ -213,7 +213,7 @@ describe("onRead on a follower", () => {
     expect(node.receive(2, answer(1, 8)).replies).toEqual([]);
   });
 
-  it("refuses the read if the leader refuses, changes or is unknown", () => {
+  it("refuses the read if the leader refuses it, leadership changes, or no leader is known", () => {
     const node = follower();
     node.read();
     expect(node.receive(2, answer(1, undefined)).replies).toMatchObject([

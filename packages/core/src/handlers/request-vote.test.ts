@@ -89,7 +89,7 @@ describe("onRequestVote", () => {
     expect(step.hardState).toMatchObject({ term: 4, votedFor: granted ? 2 : undefined });
   });
 
-  it("rejects an earlier term and returns its own", () => {
+  it("rejects a request from an earlier term and returns its own term", () => {
     const node = idleFollower();
     expect(node.receive(2, requestVote(2, [9, 9]))).toEqual(
       effects({ send: [{ to: id(2), message: voteAnswer(3, false, [2, 2]) }] }),
@@ -134,7 +134,7 @@ describe("onRequestVote", () => {
     ]);
   });
 
-  it("lets its current leader campaign again", () => {
+  it("does not apply leader stickiness when its current leader campaigns again", () => {
     const node = loyalFollower();
     expect(node.receive(2, preVote(4, [2, 2])).send).toMatchObject([
       { message: { granted: true } },
@@ -156,7 +156,7 @@ describe("onRequestVote", () => {
     ]);
   });
 
-  it("honors a longer election timeout promised before a restart for one full period", () => {
+  it("refuses votes after a restart until the longer election timeout it promised earlier has elapsed", () => {
     const node = new DrivenNode({ voters: [1, 2, 3], term: 3, promiseMs: 3000 });
     for (const nowMs of [1500, 2999]) {
       node.nowMs = nowMs;
@@ -187,7 +187,7 @@ describe("onRequestVote", () => {
     expect(node.status).toMatchObject({ role: "follower", votedFor: 2, term: 3 });
   });
 
-  it("refuses and keeps its term as a leader with a responsive quorum", () => {
+  it("refuses the vote and keeps its term if it is a leader with a responsive quorum", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3] });
     leader.receive(2, appendAnswer({ term: 1, result: matched([1, 1]) }));
     leader.nowMs += 999;
@@ -197,7 +197,7 @@ describe("onRequestVote", () => {
     expect(leader.status).toMatchObject({ role: "leader", term: 1 });
   });
 
-  it("grants the vote as a leader that has lost its quorum", () => {
+  it("grants the vote if it is a leader that has lost its quorum", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3] });
     leader.nowMs += 1001;
     expect(leader.receive(3, requestVote(7, [9, 9])).sendAfterPersist).toMatchObject([
@@ -241,7 +241,7 @@ describe("onPreVote", () => {
     expect(node.status.role).toBe(role);
   });
 
-  it("yields to a rival for one heartbeat interval rather than an election timeout", () => {
+  it("yields to a rival for one heartbeat interval rather than for an election timeout", () => {
     const node = idleFollower({ id: 2, options: { heartbeatIntervalMs: 100 } });
     node.tick();
     node.receive(3, preVote(4, [2, 2]));
@@ -276,8 +276,8 @@ describe("onPreVote", () => {
   });
 });
 
-describe("vote responses", () => {
-  it("adopts the term of a rejection before campaigning again", () => {
+describe("a candidate receiving vote responses", () => {
+  it("adopts the term from a rejection before campaigning again", () => {
     const node = idleFollower();
     node.tick();
     const step = node.receive(2, preVoteAnswer({ term: 8, campaignTerm: 4, granted: false }));
@@ -339,7 +339,7 @@ describe("vote responses", () => {
     expect(candidate.status).toMatchObject({ role: "preCandidate", term });
   });
 
-  it("becomes a follower and restarts its election timer after a majority refuses", () => {
+  it("becomes a follower and restarts its election timer after a majority refuses to vote for it", () => {
     const candidate = arrangeCandidate({ voters: [1, 2, 3] });
     candidate.receive(2, voteAnswer(1, false));
     candidate.receive(3, voteAnswer(1, false));

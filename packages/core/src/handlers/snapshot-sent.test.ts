@@ -40,7 +40,7 @@ describe("onSnapshotSent", () => {
       label: [1, 3] as Position,
       prev: [1, 5] as Position,
     },
-  ])("probes $name", ({ label, prev }) => {
+  ])("sends the next probe $name", ({ label, prev }) => {
     const leader = arrangeSending();
     expect(sent(leader, label).send).toMatchObject([
       { to: 2, message: { prev: logId(prev), entries: range(prev[1] + 1, 8) } },
@@ -56,7 +56,7 @@ describe("onSnapshotSent", () => {
     expect(leader.receive(2, answer).snapshots).toEqual([]);
   });
 
-  it("retries a failed transfer when the peer responds after an election timeout", () => {
+  it("retries a failed transfer once an election timeout has passed and the peer responds", () => {
     const leader = arrangeSending();
     expect(sent(leader, undefined)).toMatchObject({ send: [], snapshots: [] });
     for (const afterMs of [1, 400, 400]) {
@@ -78,7 +78,7 @@ describe("onSnapshotSent", () => {
     expect(leader.status.peers[0]).toMatchObject({ state: "snapshot" });
   });
 
-  it("resumes appends if the peer reaches the log base some other way", () => {
+  it("resumes appends if the peer catches up to the compaction point some other way", () => {
     const leader = arrangeSending();
     const behind = appendAnswer({ term: 2, result: matched([1, 4]) });
     expect(leader.receive(2, behind)).toMatchObject({ send: [], snapshots: [] });

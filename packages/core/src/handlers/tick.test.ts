@@ -64,7 +64,7 @@ describe("onTick", () => {
     expect(node.status).toMatchObject({ role: "learner", term: 0 });
   });
 
-  it("waits out its timeout if an uncommitted change made it the only voter", () => {
+  it("waits for the election timeout if an uncommitted change made it the only voter", () => {
     const removal = changeEntry([1, 1], change.remove(2));
     const setup = setupOf({ voters: [1, 2], log: [1] });
     const uncommitted = new RaftNode({ ...setup, tail: [removal] });
@@ -82,7 +82,7 @@ describe("onTick", () => {
     expect(node.tick().hardState).toMatchObject({ term: 1, votedFor: 1 });
   });
 
-  it("names the peers that were still responding when it lost its quorum", () => {
+  it("reports which peers were still responding when it lost its quorum", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3, 4, 5] });
     leader.nowMs += 600;
     leader.receive(4, appendAnswer({ term: 1, result: matched([1, 1]) }));
@@ -138,13 +138,13 @@ describe("onTick", () => {
     ]);
   });
 
-  it("delivers committed but unapplied entries after startup", () => {
+  it("delivers committed but unapplied entries for applying after startup", () => {
     const node = new DrivenNode({ voters: [1, 2, 3], log: [1, 1, 1], commit: 2, applied: 1 });
     expect(node.tick().apply).toEqual(entries(2, [1]));
     expect(node.tick().apply).toEqual([]);
   });
 
-  it("persists a lowered election timeout only after the old one has elapsed", () => {
+  it("persists a lowered election timeout only after the previous, longer timeout has elapsed", () => {
     const node = new DrivenNode({ voters: [1, 2, 3], promiseMs: 3000, random: 0.9 });
     node.receive(2, appendEntries({ term: 1, from: 2 }));
     node.persist();
@@ -157,7 +157,7 @@ describe("onTick", () => {
     expect(node.tick(1).hardState).toBeUndefined();
   });
 
-  it("keeps the longer promised timeout in other hard state writes until it has elapsed", () => {
+  it("keeps the previous, longer election timeout in hard state writes until it has elapsed", () => {
     const node = new DrivenNode({ voters: [1, 2, 3], promiseMs: 3000 });
     expect(node.receive(2, appendEntries({ term: 4, from: 2 })).hardState).toEqual({
       term: 4,
@@ -166,7 +166,7 @@ describe("onTick", () => {
     });
   });
 
-  it("advertises a lower timeout immediately while honoring the higher one", () => {
+  it("advertises a lowered election timeout immediately while still honoring the previous one", () => {
     const node = new DrivenNode({ voters: [1, 2, 3], term: 1, promiseMs: 3000 });
     const { send } = node.receive(2, appendEntries({ term: 1, from: 2 }));
     expect(send).toMatchObject([{ message: { minElectionTimeoutMs: 1000 } }]);

@@ -57,7 +57,7 @@ describe("onTransfer", () => {
     expect(leader.propose("b").replies).toMatchObject([{ kind: "proposed" }]);
   });
 
-  it("gives up its lease for the rest of the term, even if the transfer fails", () => {
+  it("gives up the leader lease for the rest of the term, even if the transfer fails", () => {
     const leader = leaderWithReadyTarget();
     expect(leader.node.leaseHolds(leader.nowMs)).toBe(true);
     transfer(leader, 2);
@@ -70,7 +70,7 @@ describe("onTransfer", () => {
     expect(leader.node.leaseHolds(leader.nowMs)).toBe(false);
   });
 
-  it("keeps its lease while waiting for the target to catch up", () => {
+  it("keeps the leader lease while waiting for the target to catch up", () => {
     const leader = leaderWithReadyTarget();
     leader.propose("a");
     transfer(leader, 3);
@@ -145,7 +145,7 @@ describe("onTimeoutNow", () => {
     expect(node.status).toMatchObject({ role: "follower", term: 3 });
   });
 
-  it("ignores a TimeoutNow as a learner", () => {
+  it("ignores a TimeoutNow if the node is a learner", () => {
     const node = follower({ voters: [2, 3], learners: [1] });
     node.receive(2, { kind: "timeoutNow", term: inTerm(3) });
     expect(node.status).toMatchObject({ role: "learner", term: 3, last: logId([0, 0]) });

@@ -66,7 +66,7 @@ describe("Durability", () => {
     expect(durability.index).toBe(12);
   });
 
-  it("raises the index on a reset, and does not let a pending write lower it", () => {
+  it("raises the durable index on a reset, and does not let a pending write lower it", () => {
     const durability = new Durability(at(2));
     durability.issued(batch(1), at(4));
     durability.reset(at(10));

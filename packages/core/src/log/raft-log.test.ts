@@ -50,13 +50,13 @@ describe("RaftLog.termAt", () => {
     expect(logOf([2, 3, 3], { base: [2, 4] }).termAt(at(index))).toBe(term);
   });
 
-  it("knows the terms of evicted entries", () => {
+  it("returns the terms of entries evicted from the cache", () => {
     const log = logOf([1, 2, 3]);
     log.evict(at(2), 0);
     expect([1, 2, 3].map((index) => log.termAt(at(index)))).toEqual([1, 2, 3]);
   });
 
-  it("knows the base term of an empty log", () => {
+  it("returns the term of the log base when the log is empty", () => {
     const log = logOf([], { base: [4, 9] });
     expect(log.termAt(at(9))).toBe(4);
     expect(log.last).toEqual(logId([4, 9]));
@@ -91,7 +91,7 @@ describe("RaftLog.truncateFrom", () => {
     expect(log.cachedBytes).toBe(entries(1, [1, 1]).reduce((sum, e) => sum + entryBytes(e), 0));
   });
 
-  it("truncates down to the base, including evicted entries", () => {
+  it("truncates back to the log base, including entries evicted from the cache", () => {
     const log = logOf([2, 2, 3], { base: [2, 4], cached: 1 });
     log.truncateFrom(at(5));
     expect(log.last).toEqual(logId([2, 4]));
@@ -105,13 +105,13 @@ describe("RaftLog.truncateFrom", () => {
     expect(log.last).toEqual(logId([1, 1]));
   });
 
-  it("refuses to truncate the base", () => {
+  it("refuses to truncate at the log base", () => {
     expect(() => logOf([2], { base: [2, 4] }).truncateFrom(at(4))).toThrow("truncating at 4");
   });
 });
 
 describe("RaftLog.slice", () => {
-  it("returns as many entries as fit, but at least one", () => {
+  it("returns as many entries as fit within the limits, but at least one", () => {
     const log = logOf([1, 1, 1]);
     const size = entryBytes(entry([1, 1]));
     expect(log.slice(at(1), at(4), 2 * size)).toHaveLength(2);
@@ -119,7 +119,7 @@ describe("RaftLog.slice", () => {
     expect(log.slice(at(1), at(4), 0)).toHaveLength(1);
   });
 
-  it("returns undefined for evicted entries and nothing past the end", () => {
+  it("returns undefined for evicted entries, and no entries past the end of the log", () => {
     const log = logOf([1, 1, 1], { cached: 1 });
     expect(log.slice(at(2), at(4), all)).toBeUndefined();
     expect(log.slice(at(4), at(9), all)).toEqual([]);
@@ -138,7 +138,7 @@ describe("RaftLog.evict", () => {
 });
 
 describe("RaftLog.compact", () => {
-  it("moves the base to a retained entry, whether cached or not", () => {
+  it("moves the log base to an existing entry, whether or not that entry is cached", () => {
     const log = logOf([1, 1, 2, 2, 3], { cached: 2 });
     log.compact(logId([2, 3]));
     expect(log).toMatchObject({ base: logId([2, 3]), cachedFrom: 4, last: logId([3, 5]) });
@@ -149,7 +149,7 @@ describe("RaftLog.compact", () => {
     expect(log.slice(at(5), at(6), all)).toEqual([entry([3, 5])]);
   });
 
-  it("keeps only the base's term when compacting the whole log", () => {
+  it("keeps only the term of the new log base when compacting the whole log", () => {
     const log = logOf([1, 2]);
     log.compact(logId([2, 2]));
     expect(log).toMatchObject({ base: logId([2, 2]), last: logId([2, 2]), cachedBytes: 0 });
@@ -160,7 +160,7 @@ describe("RaftLog.compact", () => {
     expect(() => log.truncateFrom(at(2))).toThrow("base 2");
   });
 
-  it("ignores an older base", () => {
+  it("ignores a compaction point older than the log base", () => {
     const log = logOf([3, 3], { base: [2, 4] });
     log.compact(logId([1, 3]));
     log.compact(logId([9, 4]));
@@ -170,7 +170,7 @@ describe("RaftLog.compact", () => {
   it.each([
     { name: "a different term", base: [2, 2] as Position },
     { name: "an index past the end", base: [3, 4] as Position },
-  ])("rejects a base with $name", ({ base }) => {
+  ])("rejects a compaction point with $name", ({ base }) => {
     expect(() => logOf([1, 1, 3]).compact(logId(base))).toThrow("which is not in the log");
   });
 });
@@ -180,7 +180,7 @@ describe("RaftLog.reset", () => {
     { name: "past the end of the log", base: [3, 9] as Position },
     { name: "inside the log with a different term", base: [3, 2] as Position },
     { name: "inside the log with a lower term", base: [1, 2] as Position },
-  ])("resets to a base $name", ({ base }) => {
+  ])("resets the log to a new base $name", ({ base }) => {
     const log = logOf([1, 2, 2, 2]);
     log.evict(at(1), 0);
     log.reset(logId(base));
@@ -255,7 +255,7 @@ describe("RaftLog under random operations", () => {
     );
   });
 
-  it("does not grow in memory with evicted entries", () => {
+  it("uses no memory for entries evicted from the cache", () => {
     const log = logOf([]);
     for (let index = 1; index <= 10_000; index++) {
       log.append([entry([1, index], "")]);

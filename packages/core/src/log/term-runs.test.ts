@@ -29,7 +29,7 @@ describe("TermRuns", () => {
     { term: 4, last: 5 },
     { term: 5, last: 5 },
     { term: 9, last: 7 },
-  ])("finds the last index up to term $term", ({ term, last }) => {
+  ])("finds the last index whose term is at most $term", ({ term, last }) => {
     expect(runsOf([1, 1, 1, 4, 4, 6, 6]).lastIndexUpTo(inTerm(term), at(7))).toBe(last);
   });
 
@@ -48,7 +48,7 @@ describe("TermRuns", () => {
     ["at the end of a run", [1, 3], [1, 3], [4, 4]],
     ["at the start of a run", [4, 4], [4, 4], [4, 4]],
     ["at the end of the log", [6, 7], [6, 7], [6, 7]],
-  ])("compacts to a base %s", (_name, base, own, next) => {
+  ])("compacts to an entry %s", (_name, base, own, next) => {
     const runs = runsOf([1, 1, 1, 4, 4, 6, 6]);
     runs.compactTo(logId(base));
     expect(runs.first).toEqual(logId(own));
@@ -57,7 +57,7 @@ describe("TermRuns", () => {
     expect(() => runs.runOf(at(base[1] - 1))).toThrow("no term is known");
   });
 
-  it("rejects a base with the wrong term or before the first run", () => {
+  it("rejects a compaction point that has the wrong term or precedes the first run", () => {
     expect(() => runsOf([1, 1]).compactTo(logId([2, 2]))).toThrow("no run of term 2");
     expect(() => runsOf([1, 1], 5).compactTo(logId([1, 4]))).toThrow("no run of term 1");
   });

@@ -50,7 +50,7 @@ describe("changeConfiguration", () => {
     expect(after.leaving).toBeUndefined();
   });
 
-  it("uses a joint configuration for several voters and keeps the addresses of both halves", () => {
+  it("uses a joint configuration to change several voters, and keeps the addresses of both halves", () => {
     const removal = changeConfiguration(before, change.remove(2, 3, 6), entry);
     expect(voterSetsOf(removal)).toEqual({ incoming: [1], outgoing: [1, 2, 3] });
     expect(removal.leaving).toEqual([

@@ -56,7 +56,7 @@ describe("ConfigurationLog", () => {
     expect(log.current).toBe(base);
   });
 
-  it("rolls back a leave entry and its joint configuration separately", () => {
+  it("rolls back the leaveJoint entry and the joint configuration entry separately", () => {
     const log = new ConfigurationLog(base);
     log.append(changeEntry([1, 1], change.remove(2, 3)));
     log.append(changeEntry([1, 2], change.leave));
@@ -66,7 +66,7 @@ describe("ConfigurationLog", () => {
     expect(log.current).toBe(base);
   });
 
-  it("drops compacted configurations except the one in effect at the base", () => {
+  it("drops compacted configurations except the one in effect at the compaction point", () => {
     const log = changed();
     log.compact(at(4));
     expect(log.at(at(1)).logId.index).toBe(4); // older configurations are gone

@@ -82,8 +82,8 @@ describe("a follower's configuration", () => {
   });
 });
 
-describe("a node's role", () => {
-  it("lets a promoted learner campaign after a full election timeout", () => {
+describe("a node whose membership status changes", () => {
+  it("may campaign a full election timeout after being promoted from learner", () => {
     const node = new DrivenNode({ id: 4, voters: [1, 2, 3], learners: [4] });
     node.tick(9000);
     const entries = [changeEntry([1, 1], change.promote(4))];
@@ -95,7 +95,7 @@ describe("a node's role", () => {
     expect(node.status.role).toBe("preCandidate");
   });
 
-  it("stops a learner from campaigning when its promotion is rolled back", () => {
+  it("stops campaigning when its promotion from learner is rolled back", () => {
     const node = new DrivenNode({ id: 4, voters: [1, 2, 3], learners: [4] });
     const entries = [changeEntry([1, 1], change.promote(4))];
     node.receive(1, appendEntries({ term: 1, from: 1, entries }));
@@ -104,7 +104,7 @@ describe("a node's role", () => {
     expect(node.status).toMatchObject({ role: "learner", term: 2 });
   });
 
-  it("lets a removed voter campaign only until its removal is committed (§4.2.2)", () => {
+  it("may campaign as a removed voter only until its removal is committed (§4.2.2)", () => {
     const node = new DrivenNode({ id: 3, voters: [1, 2, 3] });
     const entries = [changeEntry([1, 1], change.remove(3))];
     node.receive(1, appendEntries({ term: 1, from: 1, entries }));
@@ -115,7 +115,7 @@ describe("a node's role", () => {
     expect(node.status.role).toBe("learner");
   });
 
-  it("does not count a removed voter's own vote", () => {
+  it("does not count its own vote as a removed voter", () => {
     const node = new DrivenNode({ id: 3, voters: [1, 2, 3] });
     const entries = [changeEntry([1, 1], change.remove(3))];
     node.receive(1, appendEntries({ term: 1, from: 1, entries }));
@@ -131,7 +131,7 @@ describe("a node's role", () => {
     expect(node.status.role).toBe("leader");
   });
 
-  it("ends a campaign and ignores its votes when a snapshot demotes the node", () => {
+  it("ends its campaign and ignores the votes when a snapshot demotes it", () => {
     for (const campaigns of ["preCandidate", "candidate"]) {
       const node = campaigns === "candidate" ? arrangeCandidate() : new DrivenNode({ term: 1 });
       if (campaigns === "preCandidate") node.tick(1000);
@@ -150,14 +150,14 @@ describe("a node's role", () => {
     }
   });
 
-  it("continues a campaign when a snapshot keeps the node a voter", () => {
+  it("continues its campaign when a snapshot still lists it as a voter", () => {
     const node = arrangeCandidate();
     const same = { ...configurationOf({ voters: [1, 2, 3] }), logId: logId([1, 4]) };
     snapshotOf(node, 5, same);
     expect(node.status.role).toBe("candidate");
   });
 
-  it("lets a learner vote, since it may be a voter in the candidate's log", () => {
+  it("votes as a learner, since it may be a voter in the candidate's log", () => {
     const node = new DrivenNode({ id: 4, voters: [1, 2, 3], learners: [4] });
     node.tick(1000);
     const { sendAfterPersist } = node.receive(1, requestVote(1, [0, 0]));
@@ -166,7 +166,7 @@ describe("a node's role", () => {
   });
 });
 
-describe("a leader's peers", () => {
+describe("a leader whose peers change", () => {
   function ready(voters = [1, 2, 3], learners: readonly number[] = []): DrivenNode {
     const leader = arrangeLeader({ voters, learners, options: { autoPromote: false } });
     for (const peer of voters.slice(1)) {
@@ -192,7 +192,7 @@ describe("a leader's peers", () => {
     ]);
   });
 
-  it("replicates to a removed member until it acknowledges the commit of its removal", () => {
+  it("replicates to a removed member until the member acknowledges that its removal is committed", () => {
     const leader = ready();
     leader.change(change.remove(3));
     leader.persist();
@@ -208,7 +208,7 @@ describe("a leader's peers", () => {
     expect(peersOf(leader)).toEqual([2]);
   });
 
-  it("drops an unresponsive removed member one election timeout after the commit", () => {
+  it("drops an unresponsive removed member one election timeout after the removal commits", () => {
     const leader = ready();
     leader.change(change.remove(3));
     leader.persist();
@@ -221,7 +221,7 @@ describe("a leader's peers", () => {
     expect(peersOf(leader)).toEqual([2]);
   });
 
-  it("keeps an outgoing voter until the leave entry is committed", () => {
+  it("keeps an outgoing voter as a peer until the leaveJoint entry is committed", () => {
     const leader = ready([1, 2, 3, 4, 5]);
     leader.change(change.remove(4, 5));
     leader.persist();
@@ -237,7 +237,7 @@ describe("a leader's peers", () => {
     expect(peersOf(leader)).toEqual([2, 3, 5]);
   });
 
-  it("starts with fresh progress for a member that reuses a removed id", () => {
+  it("resets the replication progress for a new member that reuses a removed member's id", () => {
     const leader = ready();
     leader.change(change.remove(3));
     leader.persist();

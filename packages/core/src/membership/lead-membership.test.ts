@@ -26,7 +26,7 @@ function ready(arranged: Arranged): DrivenNode {
 const payloads = ({ append }: Effects) =>
   append.map(({ payload }) => (payload.kind === "config" ? payload.change : payload.kind));
 
-describe("leaving a joint configuration", () => {
+describe("the exit from a joint configuration", () => {
   it("is proposed as soon as both halves have committed the joint entry", () => {
     const leader = ready({ voters: [1, 2, 3, 4, 5] });
     leader.change(change.remove(2, 3));
@@ -69,7 +69,7 @@ describe("a removed leader", () => {
     return leader;
   }
 
-  it("commits its removal without counting itself, then transfers to the most up-to-date voter", () => {
+  it("commits its removal without counting itself, then hands over to the most up-to-date voter", () => {
     const leader = removing();
     leader.propose("a");
     answer(leader, 2, 2);
@@ -80,7 +80,7 @@ describe("a removed leader", () => {
     ]);
   });
 
-  it("sends TimeoutNow once the successor is up to date, and remains leader until it takes over", () => {
+  it("sends TimeoutNow once the successor is up to date, and leads until the successor takes over", () => {
     const leader = removing();
     answer(leader, 2, 2);
     expect(answer(leader, 3, 2).send).toContainEqual({
@@ -99,7 +99,7 @@ describe("a removed leader", () => {
     expect(send).toContainEqual({ to: 3, message: { kind: "timeoutNow", term: inTerm(1) } });
   });
 
-  it("steps down without a reply if the transfer times out", () => {
+  it("steps down, without emitting a transfer reply, if the transfer times out", () => {
     const leader = removing();
     for (const peer of [2, 3]) answer(leader, peer, 2);
     leader.nowMs += 999;
@@ -116,7 +116,7 @@ describe("a removed leader", () => {
     });
   });
 
-  it("stops lease reads once it appends its removal, since the last voter may act alone", () => {
+  it("stops lease reads once it appends its removal, since the remaining voter may act alone", () => {
     const leader = arrangeLeader({ voters: [1, 2] });
     answer(leader, 2, 1);
     leader.step({ kind: "applied", upTo: at(1) });
@@ -125,7 +125,7 @@ describe("a removed leader", () => {
     expect(leader.node.leaseHolds(leader.nowMs)).toBe(false);
   });
 
-  it("steps down without a majority of the remaining voters (check-quorum)", () => {
+  it("steps down if it cannot reach a majority of the remaining voters (check-quorum)", () => {
     const leader = ready({ voters: [1, 2, 3] });
     leader.change(change.remove(1));
     leader.nowMs += 1001;
@@ -216,7 +216,7 @@ describe("automatic promotion", () => {
     ]);
   });
 
-  it("waits for the noop and pending changes, and can be disabled", () => {
+  it("waits for the noop and any pending change to commit, and can be disabled", () => {
     const early = arrangeLeader({ voters: [1, 2], learners: [3] });
     answer(early, 3, 1);
     expect(payloads(early.tick(10))).toEqual([]);

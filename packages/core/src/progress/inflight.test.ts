@@ -11,7 +11,7 @@ describe("InflightWindow", () => {
     expect(window).toMatchObject({ full: true, count: 2, bytes: 20 });
   });
 
-  it("is full at its byte limit, which one request may exceed", () => {
+  it("is full at its byte limit, although a single request may exceed that limit", () => {
     const window = new InflightWindow(10, 100);
     window.add(at(1), 99);
     expect(window.full).toBe(false);
@@ -24,7 +24,7 @@ describe("InflightWindow", () => {
     { match: 3, count: 2, bytes: 50 },
     { match: 7, count: 1, bytes: 30 },
     { match: 9, count: 0, bytes: 0 },
-  ])("frees requests that end at or below $match", ({ match, count, bytes }) => {
+  ])("frees the requests whose last index is at most $match", ({ match, count, bytes }) => {
     const window = new InflightWindow(10, 1000);
     window.add(at(3), 10);
     window.add(at(6), 20);

@@ -26,7 +26,7 @@ describe("Progress", () => {
     expect(progress).toMatchObject({ mayReplicate: true, nextIndex: 10 });
   });
 
-  it("advances the next index past a higher match and never moves back", () => {
+  it("advances the next index past a higher match index and never moves it back", () => {
     const progress = progressAt(3);
     progress.acknowledge(at(9));
     progress.acknowledge(at(4));

@@ -52,7 +52,7 @@ describe("voterSetsOf", () => {
     { sets: setsOf([1], [1, 2]), lone: false },
     { sets: setsOf([2]), lone: false },
     { sets: setsOf([]), lone: false },
-  ])("returns $lone from isLoneVoter for $sets", ({ sets, lone }) => {
+  ])("makes isLoneVoter return $lone for $sets", ({ sets, lone }) => {
     expect(isLoneVoter(sets, id(1))).toBe(lone);
   });
 

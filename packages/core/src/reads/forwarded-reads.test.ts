@@ -19,7 +19,7 @@ describe("ForwardedReads", () => {
     expect(new ForwardedReads(8).add(read(1))).not.toEqual(first);
   });
 
-  it("returns a read only once", () => {
+  it("returns each forwarded read only once", () => {
     const reads = new ForwardedReads(7);
     const asked = reads.add(read(1));
     expect(reads.take(asked, id(2))).toEqual(read(1));
@@ -45,7 +45,7 @@ describe("ForwardedReads", () => {
     expect(reads.size).toBe(1);
   });
 
-  it("removes reads sent to a different leader", () => {
+  it("removes reads that were sent to a node other than the current leader", () => {
     const reads = new ForwardedReads(7);
     reads.add(read(1, 2));
     reads.add(read(2, 3));

@@ -72,7 +72,7 @@ describe("leaseUntilMs", () => {
     expect(leaseOf([2, 3], { 2: [100, 1000], 3: [80, 1000] })).toBe(880);
   });
 
-  it("never outlasts the promises of a majority", () => {
+  it("never outlasts the election timeouts that a majority has promised", () => {
     const grant = fc.option(fc.tuple(fc.nat(1000), fc.nat(2000)), { nil: undefined });
     fc.assert(
       fc.property(fc.array(grant, { minLength: 1, maxLength: 6 }), (grants) => {

@@ -9,7 +9,7 @@ const local = (requestId: number): ReadOrigin => ({
 });
 
 describe("ReadQueue", () => {
-  it("returns the reads confirmed by a round in arrival order", () => {
+  it("returns the reads that a heartbeat round confirmed, in arrival order", () => {
     const queue = new ReadQueue();
     queue.add({ origin: local(1), index: at(5), round: 3 });
     queue.add({ origin: local(2), index: at(6), round: 4 });
@@ -21,7 +21,7 @@ describe("ReadQueue", () => {
     expect(queue).toMatchObject({ size: 0, newestRound: 0 });
   });
 
-  it("parks reads that arrive before the noop commits", () => {
+  it("holds back reads that arrive before the noop commits", () => {
     const queue = new ReadQueue();
     queue.park(local(1));
     expect(queue).toMatchObject({ size: 1, newestRound: 0 });

@@ -18,8 +18,8 @@ function leaderWithQueue(voters = [1, 2, 3]): DrivenNode {
   return leader;
 }
 
-describe("a round for queued reads", () => {
-  it("goes only to the majority that confirmed the previous round", () => {
+describe("a heartbeat round for queued reads", () => {
+  it("is sent only to the majority that confirmed the previous round", () => {
     const leader = leaderWithQueue([1, 2, 3, 4, 5]);
     acknowledge(leader, 5, 2);
     expect(asked(acknowledge(leader, 3, 2))).toEqual([3, 5]);
@@ -33,7 +33,7 @@ describe("a round for queued reads", () => {
     expect(acknowledge(leader, 3, 2).replies).toEqual([]);
   });
 
-  it("goes to the same voters even after an intervening heartbeat", () => {
+  it("is sent to the same voters even after an intervening regular heartbeat", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3] });
     acknowledge(leader, 2, 1);
     leader.read();
@@ -51,7 +51,7 @@ describe("a round for queued reads", () => {
     expect(asked(leader.tick(1))).toEqual([]);
   });
 
-  it("goes to all peers if the last full round was a tenth of a heartbeat interval ago", () => {
+  it("is sent to all peers if none has gone to all of them for a tenth of a heartbeat interval", () => {
     const leader = leaderWithQueue();
     leader.nowMs += 9;
     expect(asked(acknowledge(leader, 2, 2))).toEqual([2]);

@@ -16,7 +16,7 @@ describe("Rounds", () => {
     expect(rounds.sentMs(round)).toBeUndefined();
   });
 
-  it("forgets the oldest rounds beyond its limit and keeps the rest intact", () => {
+  it("forgets the oldest rounds when it exceeds its size limit, and keeps the rest intact", () => {
     const rounds = new Rounds();
     for (let round = 1; round <= 1000; round++) rounds.begin(round * 10);
     expect(rounds.sentMs(1000 - 256)).toBeUndefined();

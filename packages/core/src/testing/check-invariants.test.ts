@@ -32,7 +32,7 @@ describe("checkInvariants", () => {
     { broken: "I1", change: { role: "follower" } },
     { broken: "I2", change: { peers: [{ ...healthy().peers[0]!, matchIndex: at(6) }] } },
     { broken: "I2", change: { peers: [{ ...healthy().peers[0]!, nextIndex: at(7) }] } },
-  ])("reports $broken for $change", ({ broken, change }) => {
+  ])("reports a violation of $broken for $change", ({ broken, change }) => {
     expect(() => checkInvariants({ ...healthy(), ...change }, undefined)).toThrow(broken);
   });
 
@@ -44,7 +44,7 @@ describe("checkInvariants", () => {
     { broken: "I1: node 1 follows 2", change: { role: "follower", leaderId: id(2) } },
     { broken: "I2: leader 1", change: { last: logId([2, 4]), peers: [] } },
     { broken: "I2: match", change: { peers: [{ ...healthy().peers[0]!, matchIndex: at(3) }] } },
-  ])("reports $broken if the next step has $change", ({ broken, change }) => {
+  ])("reports a violation of $broken if the next step has $change", ({ broken, change }) => {
     const previous = healthy();
     expect(() => checkInvariants({ ...previous, ...change }, previous)).toThrow(broken);
   });

@@ -303,7 +303,7 @@ describe("ClusterChecker", () => {
     );
   });
 
-  it("counts a leader's snapshot toward completeness, but still requires later committed entries", () => {
+  it("counts a snapshot toward leader completeness, but still requires later committed entries", () => {
     const checker = threeCommitted();
     checker.snapshotSaved(id(3), logId([1, 2]));
     checker.stepped(id(3), installing([1, 2], true), status({ id: 3, base: [1, 2] }));
@@ -350,7 +350,7 @@ describe("ClusterChecker", () => {
     expect(() => restart([1, 1], { base: [1, 1], log: [] })).toThrow(lost);
   });
 
-  it("accounts for a log reset among the batches before a crash", () => {
+  it("accounts for a log reset among the batches written before a crash", () => {
     const checker = threeCommitted();
     checker.snapshotSaved(id(3), logId([1, 3]));
     checker.stepped(id(3), installing([1, 3], true), status({ id: 3, base: [1, 3] }));

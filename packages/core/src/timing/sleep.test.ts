@@ -21,15 +21,18 @@ describe("sleep", () => {
   it.each([
     { ref: true, refs: 1 },
     { ref: false, refs: 0 },
-  ])("holds $refs process references with ref: $ref, until it resolves", async ({ ref, refs }) => {
-    const clock = manualClock();
-    const { signal } = new AbortController();
-    const slept = sleep(clock, 10, { signal, ref });
-    expect(clock.refs.size).toBe(refs);
-    for (const fire of clock.timers) fire();
-    await slept;
-    expect([clock.refs.size, getEventListeners(signal, "abort").length]).toEqual([0, 0]);
-  });
+  ])(
+    "holds $refs references that keep the process alive until it resolves (ref: $ref)",
+    async ({ ref, refs }) => {
+      const clock = manualClock();
+      const { signal } = new AbortController();
+      const slept = sleep(clock, 10, { signal, ref });
+      expect(clock.refs.size).toBe(refs);
+      for (const fire of clock.timers) fire();
+      await slept;
+      expect([clock.refs.size, getEventListeners(signal, "abort").length]).toEqual([0, 0]);
+    },
+  );
 
   it.each(["before", "during"])("rejects and cleans up if aborted %s the wait", async (when) => {
     const clock = manualClock();

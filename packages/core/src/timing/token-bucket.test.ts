@@ -2,18 +2,18 @@ import { describe, expect, it } from "vitest";
 import { TokenBucket } from "./token-bucket.js";
 
 describe("TokenBucket", () => {
-  it("returns how long it takes to repay a debt", () => {
+  it("returns how long the caller must wait after overdrawing the bucket", () => {
     const bucket = new TokenBucket({ perSecond: 1_000, capacity: 250, initial: 0 }, 0);
     expect([bucket.take(100, 0), bucket.take(100, 0), bucket.take(0, 200)]).toEqual([100, 200, 0]);
   });
 
-  it("saves up no more than its capacity", () => {
+  it("accumulates no more tokens than its capacity", () => {
     const bucket = new TokenBucket({ perSecond: 1_000, capacity: 250 }, 0);
     bucket.add(1_000);
     expect([bucket.take(250, 60_000), bucket.take(100, 60_000)]).toEqual([0, 100]);
   });
 
-  it("takes nothing when tryTake refuses", () => {
+  it("consumes no tokens when tryTake fails", () => {
     const bucket = new TokenBucket({ perSecond: 1, capacity: 2 }, 0);
     expect([3, 2, 1].map((count) => bucket.tryTake(count, 0))).toEqual([false, true, false]);
     expect(bucket.tryTake(1, 1_000)).toBe(true);

@@ -76,7 +76,7 @@ const subsets = Array.from({ length: 31 }, (_, bits) =>
 ).filter((_, at) => at % (5 / repeats(5)) === 0);
 
 /** The cluster checker verifies quorum overlap and all other invariants after every step. */
-describe("a crash at each step of a joint change", () => {
+describe("a cluster that crashes at each step of a joint configuration change", () => {
   it.each([
     { name: "of two followers", removed: [4, 5], after: "1,2,3" },
     { name: "of the leader and a follower", removed: [1, 5], after: "2,3,4" },

@@ -23,7 +23,7 @@ describe("§5.1 terms", () => {
       name: "a pre-vote response",
       message: preVoteAnswer({ term: 7, campaignTerm: 6, granted: false }),
     },
-  ])("adopts and persists a higher term seen in $name", ({ message }) => {
+  ])("a server adopts and persists a higher term seen in $name", ({ message }) => {
     const node = new DrivenNode({ voters: [1, 2, 3], term: 5, votedFor: 3 });
     node.nowMs = 1000;
     expect(node.receive(2, message).hardState).toMatchObject({ term: 7 });
@@ -33,14 +33,14 @@ describe("§5.1 terms", () => {
   it.each([
     { role: "leader", arrange: arrangeLeader },
     { role: "candidate", arrange: arrangeCandidate },
-  ])("reverts a $role with a stale term to follower immediately", ({ role, arrange }) => {
+  ])("a $role with a stale term reverts to follower immediately", ({ role, arrange }) => {
     const node = arrange({ voters: [1, 2, 3] });
     expect(node.status.role).toBe(role);
     node.receive(2, voteAnswer(9, false));
     expect(node.status).toMatchObject({ role: "follower", term: 9, votedFor: undefined });
   });
 
-  it("rejects a request with a stale term without changing state", () => {
+  it("a server rejects a request with a stale term without changing state", () => {
     const node = new DrivenNode({ voters: [1, 2, 3], log: [5], term: 5 });
     const before = node.status;
     const refusal = appendAnswer({ term: 5, result: { kind: "higherTerm" } });
@@ -53,7 +53,7 @@ describe("§5.1 terms", () => {
     expect(node.status).toEqual(before);
   });
 
-  it("ignores a response with a stale term", () => {
+  it("a server ignores a response with a stale term", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3], term: 4 });
     const before = leader.status;
     const stale = appendAnswer({ term: 4, result: { kind: "success", lastMatch: before.last } });

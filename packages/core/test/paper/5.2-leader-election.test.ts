@@ -119,7 +119,7 @@ describe("§5.2 leader election", () => {
     expect(candidate.receive(2, won).hardState).toMatchObject({ term: 2, votedFor: 1 });
   });
 
-  it("restarts its timer when a vote is granted, not when one is refused", () => {
+  it("a server restarts its election timer when it grants a vote, not when it refuses one", () => {
     for (const granted of [true, false]) {
       const node = new DrivenNode({ voters: [1, 2, 3], log: [3], term: 3, random: 0.5 });
       node.tick(1200);

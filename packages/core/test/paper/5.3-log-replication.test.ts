@@ -31,7 +31,7 @@ describe("§5.3 log replication", () => {
     ]);
   });
 
-  it("a leader commits and applies an entry once it is on a majority", () => {
+  it("a leader commits and applies an entry once it is replicated on a majority", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3, 4, 5] });
     leader.receive(2, appendAnswer({ term: 1, result: matched([1, 1]) }));
     expect(leader.status.commitIndex).toBe(0);
@@ -149,7 +149,7 @@ describe("§5.3 log replication", () => {
     { name: "f", log: [1, 1, 1, 2, 2, 2, 3, 3, 3, 3, 3] },
     { name: "500 entries in each of two conflicting terms", log: runs([1, 3], [2, 500], [3, 500]) },
     { name: "500 extra entries", log: runs([1, 3], [4, 2], [4, 500]) },
-  ])("Figure 7 ($name): logs converge in O(terms) round trips", ({ log }) => {
+  ])("Figure 7 ($name): the logs converge in O(terms) round trips", ({ log }) => {
     expect(roundTrips(ours, log)).toBeLessThanOrEqual(new Set([...ours, ...log]).size + 1);
   });
 

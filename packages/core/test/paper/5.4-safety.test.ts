@@ -19,7 +19,7 @@ describe("§5.4.1 election restriction", () => {
     { name: "the same last term and fewer entries", own: [1, 1], asked: [1, 1], granted: false },
     { name: "an earlier last term but more entries", own: [1, 2], asked: [1, 9], granted: false },
   ])(
-    "responds with granted=$granted to a candidate whose log has $name",
+    "a server responds with granted=$granted to a candidate whose log has $name",
     ({ own, asked, granted }) => {
       const voter = new DrivenNode({ voters: [1, 2, 3], log: own, term: 3 });
       voter.nowMs = 1000;
@@ -31,7 +31,7 @@ describe("§5.4.1 election restriction", () => {
 });
 
 describe("§5.4.2 committing entries from previous terms", () => {
-  it("never commits an entry from an earlier term by counting replicas (Figure 8)", () => {
+  it("a leader never commits an entry from an earlier term by counting replicas (Figure 8)", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3, 4, 5], log: [1, 2], term: 3 });
     for (const peer of [2, 3, 4, 5]) {
       leader.receive(peer, appendAnswer({ term: 4, result: matched([2, 2]) }));
@@ -39,7 +39,7 @@ describe("§5.4.2 committing entries from previous terms", () => {
     expect(leader.status.commitIndex).toBe(0);
   });
 
-  it("commits earlier entries together with one from its own term", () => {
+  it("a leader commits earlier entries together with one from its own term", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3, 4, 5], log: [1, 2], term: 3 });
     leader.receive(2, appendAnswer({ term: 4, result: matched([4, 3]) }));
     expect(leader.receive(3, appendAnswer({ term: 4, result: matched([4, 3]) })).apply).toEqual([
@@ -48,7 +48,7 @@ describe("§5.4.2 committing entries from previous terms", () => {
     ]);
   });
 
-  it("preserves the terms of entries replicated by a later leader", () => {
+  it("entries keep their original terms when a later leader replicates them", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3], log: [1, 2], term: 5 });
     const conflict = { kind: "conflict", term: undefined, index: 1 as never } as const;
     const { send } = leader.receive(2, appendAnswer({ term: 6, result: conflict }));
@@ -57,13 +57,13 @@ describe("§5.4.2 committing entries from previous terms", () => {
 });
 
 describe("§5.4.3 state machine safety", () => {
-  it("never replaces an entry at or below the commit index", () => {
+  it("a server never replaces an entry at or below the commit index", () => {
     const follower = new DrivenNode({ voters: [1, 2, 3], log: [1, 1, 1], term: 1, commit: 2 });
     const message = appendEntries({ term: 2, from: 2, prev: [1, 1], entries: [entry([2, 2])] });
     expect(() => follower.receive(2, message)).toThrow("truncating at 2, committed to 2");
   });
 
-  it("counts the leader's own entries only once they are durable (thesis §10.2.1)", () => {
+  it("a leader counts its own entries only once they are durable (thesis §10.2.1)", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3] });
     leader.receive(2, appendAnswer({ term: 1, result: matched([1, 1]) }));
     leader.propose("x");
@@ -72,7 +72,7 @@ describe("§5.4.3 state machine safety", () => {
     expect(leader.persist().apply).toEqual([entry([1, 2], "x")]);
   });
 
-  it("commits without the leader's copy if followers form a majority", () => {
+  it("a leader commits before its own copy is durable if the followers form a majority", () => {
     const leader = arrangeLeader({ voters: [1, 2, 3] });
     leader.propose("x");
     leader.receive(2, appendAnswer({ term: 1, result: matched([1, 2]) }));

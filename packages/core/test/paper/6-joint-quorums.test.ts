@@ -11,8 +11,8 @@ import {
 /** The outgoing voters are 1, 4 and 5; the incoming voters are 1, 2 and 3. */
 const joint = { voters: [1, 2, 3], outgoing: [1, 4, 5] };
 
-describe("§6 agreement requires separate majorities from both halves", () => {
-  it("requires both majorities for a pre-vote", () => {
+describe("§6 joint consensus", () => {
+  it("a pre-vote requires a majority in each half", () => {
     const node = new DrivenNode(joint);
     node.tick(1000);
     const granted = preVoteAnswer({ term: 0, campaignTerm: 1, granted: true });
@@ -23,7 +23,7 @@ describe("§6 agreement requires separate majorities from both halves", () => {
     expect(node.status.role).toBe("candidate");
   });
 
-  it("loses an election that either half refuses", () => {
+  it("a candidate loses an election if either half rejects it", () => {
     const candidate = arrangeCandidate(joint);
     candidate.receive(2, voteAnswer(1, true));
     candidate.receive(4, voteAnswer(1, false));
@@ -31,7 +31,7 @@ describe("§6 agreement requires separate majorities from both halves", () => {
     expect(candidate.status.role).toBe("follower");
   });
 
-  it("requires both majorities to commit", () => {
+  it("a commit requires a majority in each half", () => {
     const leader = arrangeLeader(joint);
     leader.receive(2, appendAnswer({ term: 1, result: matched([1, 1]) }));
     leader.receive(3, appendAnswer({ term: 1, result: matched([1, 1]) }));
@@ -59,7 +59,7 @@ describe("§6 agreement requires separate majorities from both halves", () => {
 });
 
 describe("§6 disruptive servers", () => {
-  it("ignores a vote request within the minimum election timeout of hearing from a leader", () => {
+  it("a server ignores a vote request within the minimum election timeout of hearing from a leader", () => {
     const node = new DrivenNode({ voters: [1, 2, 3], term: 1 });
     node.receive(2, appendEntries({ term: 1, from: 2 }));
     node.nowMs += 999;

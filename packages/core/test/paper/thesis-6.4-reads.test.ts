@@ -41,7 +41,7 @@ describe("thesis §6.4 read-only queries", () => {
     expect(leader.receive(3, answer(2, 1)).replies).toHaveLength(1);
   });
 
-  it("one round serves any number of reads that have accumulated", () => {
+  it("one heartbeat round serves any number of reads that have accumulated", () => {
     const leader = readyLeader();
     for (let reads = 0; reads < 10; reads++) leader.read();
     leader.receive(2, answer(2, 1));
@@ -62,7 +62,7 @@ describe("thesis §6.4 read-only queries", () => {
 });
 
 describe("thesis §6.4.1 lease reads", () => {
-  it("a lease counts from when the round was sent, not when responses arrive", () => {
+  it("a lease starts when the heartbeat round was sent, not when the responses arrive", () => {
     const leader = readyLeader();
     leader.tick(100);
     const sentMs = leader.nowMs;
@@ -72,7 +72,7 @@ describe("thesis §6.4.1 lease reads", () => {
     expect(leader.node.leaseHolds(sentMs + 800)).toBe(false);
   });
 
-  it("a lease is limited by the majority's shortest promise, minus clock drift", () => {
+  it("a lease is limited by the shortest election timeout that the majority promised, minus clock drift", () => {
     const leader = readyLeader({ clockDriftMax: 0.1, leaseDurationMs: 800 });
     leader.tick(100);
     leader.receive(2, answer(2, 1, 500));

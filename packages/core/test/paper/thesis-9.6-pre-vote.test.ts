@@ -43,7 +43,7 @@ describe("thesis §9.6 pre-vote", () => {
     expect(node.status).toMatchObject({ role: "preCandidate", term: 2, votedFor: undefined });
   });
 
-  it("a server grants a pre-vote to an up-to-date log unless it recently heard from a leader", () => {
+  it("a server grants a pre-vote to an up-to-date candidate unless it recently heard from a leader", () => {
     const node = new DrivenNode({ voters: [1, 2, 3], log: [1], term: 1 });
     node.nowMs = 1000;
     expect(node.receive(2, preVote(2, [1, 1])).send).toMatchObject([

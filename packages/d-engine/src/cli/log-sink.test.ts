@@ -29,7 +29,7 @@ class SlowReader extends Writable {
 }
 
 describe("LogSink", () => {
-  it("buffers lines up to the limit, then drops the rest and reports a single gap", async () => {
+  it("buffers lines up to the limit, then drops the rest and reports the gap once", async () => {
     const reader = new SlowReader();
     const gaps: LogGap[] = [];
     const sink = new LogSink(reader, { bytesMax: 30, onGapEnd: (gap) => gaps.push(gap) });

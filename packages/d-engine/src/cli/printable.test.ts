@@ -11,7 +11,7 @@ describe("plainTextOf", () => {
     { name: "a C1 control character", bytes: "\u009b2J", plain: false },
     { name: "a carriage return, which overwrites the line", bytes: "safe\rdanger", plain: false },
     { name: "a bidirectional override character", bytes: "a\u202eb", plain: false },
-  ])("classifies $name as plain text: $plain", ({ bytes, plain }) => {
+  ])("returns whether $name is plain text ($plain)", ({ bytes, plain }) => {
     expect(plainTextOf(Buffer.from(bytes)) !== undefined).toBe(plain);
   });
 });
@@ -26,7 +26,7 @@ describe("escaped", () => {
     expect(escaped(bytes)).toBe(shown);
   });
 
-  it("maps distinct bytes to distinct single lines without control characters", () => {
+  it("maps different byte strings to different single lines without control characters", () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 8 }), fc.uint8Array({ maxLength: 8 }), (a, b) => {
         expect(escaped(a)).not.toMatch(/\p{Control}/u);

@@ -36,14 +36,14 @@ describe("an initial_cluster pattern", () => {
   });
 
   it.each(["127.0.0.1:908{1..3}", "localhost:908{1..3}"])(
-    "listens only on the loopback address for %s",
+    "makes the node listen only on the loopback address for %s",
     (text) => {
       const own = text.replace("{1..3}", "2");
       expect(resolvePort({ initialCluster: text, nodeId: 2 })).toMatchObject({ listen: own });
     },
   );
 
-  it("extends to nodes that are added to the cluster later", () => {
+  it("also covers nodes that are added to the cluster later", () => {
     expect(resolvePort({ initialCluster, nodeId: 12 }).address).toBe("node-12.example:9081");
     const pods = "pod-{00..02}:9081";
     expect(resolvePort({ initialCluster: pods, nodeId: 4 }).address).toBe("pod-03:9081");
@@ -75,7 +75,7 @@ describe("node_id = auto", () => {
     expect(resolvePort(config)).toMatchObject({ listen: "b:9081", address: "b:9081" });
   });
 
-  it("fails on a non-member host, without initial_cluster, or when misspelled", () => {
+  it("fails on a host that is not a member, when initial_cluster is missing, or when misspelled", () => {
     vi.spyOn(thisHost, "name").mockReturnValue("c");
     expect(() => loadConfig({ environment })).toThrow(
       "initial_cluster (1=a:9081,2=b:9081) has no member matching the name",

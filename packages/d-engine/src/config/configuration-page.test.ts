@@ -21,7 +21,7 @@ describe("docs/configuration.md", () => {
 });
 
 describe("the printed defaults", () => {
-  it("form a valid file that changes nothing, even with every line uncommented", () => {
+  it("form a valid configuration file that changes nothing, even with every line uncommented", () => {
     expect(parse(defaultsToml())).toBeDefined();
     expect(resolveConfig([readToml(defaultsToml(), "defaults")]).size).toBe(0);
     const uncommented = defaultsToml().replace(/^# (\w+ = .+)$/gm, "$1");

@@ -29,7 +29,7 @@ function problemsOf(work: () => unknown): readonly ConfigProblem[] {
   return [];
 }
 
-describe("string values from the environment", () => {
+describe("the parser for environment variable values", () => {
   const given = (DATA_DIR: string) =>
     resolveConfig([readEnvironment({ D_ENGINE__SERVER__DATA_DIR: DATA_DIR })]);
 
@@ -41,11 +41,11 @@ describe("string values from the environment", () => {
     expect(problemsOf(() => given(text))).toMatchObject([{ problem: expect.stringMatching(says) }]);
   });
 
-  it("accepts other quote and # characters unchanged", () => {
+  it("leaves other quote and # characters unchanged", () => {
     expect(valuesOf(given("/var/lib/o'neil#1"))).toEqual({ dataDir: "/var/lib/o'neil#1" });
   });
 
-  it("still uses a malformed directory name that already contains data", () => {
+  it("still uses a malformed directory name if that directory already contains data", () => {
     const base = mkdtempSync(join(tmpdir(), "d-engine-config-"));
     onTestFinished(() => rmSync(base, { recursive: true }));
     const odd = `"${base}/data"`;
@@ -62,7 +62,7 @@ describe("string values from the environment", () => {
 });
 
 describe("the schema", () => {
-  it("lists every engine setting once, with a default and a rule", () => {
+  it("lists every engine setting once, with a default and a validation rule", () => {
     const names = SETTINGS.map(({ name }) => name);
     expect([...names].sort()).toEqual(
       Object.keys(CONFIG_DEFAULTS)
@@ -89,7 +89,7 @@ describe("the schema", () => {
   });
 });
 
-describe("sources", () => {
+describe("merging configuration sources", () => {
   const key = "raft.election.election_timeout_ms";
   const file = readToml(`${key} = 2000`, "n.toml");
   const environment = readEnvironment({ D_ENGINE__RAFT__ELECTION__ELECTION_TIMEOUT_MS: "3000" });
@@ -106,7 +106,7 @@ describe("sources", () => {
       value: 5000,
       source: "option",
     },
-  ])("gives $name precedence over earlier sources", ({ sources, value, source }) => {
+  ])("gives the $name source precedence over earlier sources", ({ sources, value, source }) => {
     expect(resolveConfig(sources).get("electionTimeoutMs")).toMatchObject({ value, source });
   });
 
@@ -139,7 +139,7 @@ describe("sources", () => {
   });
 });
 
-describe("values", () => {
+describe("value parsing", () => {
   it.each([
     {
       text: "raft.read_consistency.default_policy = 'LeaseRead'",
@@ -185,7 +185,7 @@ describe("values", () => {
     { text: "read_consistency.default_policy = 'LeasRead'", problem: "one of", fix: "LeaseRead?" },
     { text: "backpressure.max_pending_writes = 0", problem: "integer", fix: "is not supported" },
     { text: "election.election_timeout_ms = 2024-01-01", problem: "a number", fix: "use a number" },
-  ])("reports the limit and a fix for $text", ({ text, problem, fix }) => {
+  ])("reports the allowed range and a fix for $text", ({ text, problem, fix }) => {
     const found = problemsOf(() => fromToml(`\n[raft]\n${text}`));
     expect(found).toMatchObject([
       {
@@ -213,7 +213,7 @@ describe("values", () => {
   });
 });
 
-describe("keys", () => {
+describe("key lookup", () => {
   it.each([
     ["raft.election.election_timout_ms", "did you mean raft.election.election_timeout_ms?"],
     ["raft.election_timeout_ms", "did you mean raft.election.election_timeout_ms?"],
@@ -226,7 +226,7 @@ describe("keys", () => {
     ]);
   });
 
-  it("uses the source's naming style in suggestions", () => {
+  it("suggests keys in the naming style of the source (file, flag or variable)", () => {
     const variable = readEnvironment({ D_ENGINE__CLUSTER__NODE: "1" });
     expect(problemsOf(() => resolveConfig([variable]))).toMatchObject([
       { fix: "did you mean D_ENGINE__CLUSTER__NODE_ID?" },
@@ -236,11 +236,14 @@ describe("keys", () => {
     ]);
   });
 
-  it.each(Object.keys(UPSTREAM_REFUSED))("explains the unsupported Rust key %s", (key) => {
-    const [problem] = problemsOf(() => fromToml(`${key} = 1`));
-    expect(problem?.problem).toContain("d-engine for Rust");
-    expect(problem?.fix).toBe(`remove it; ${UPSTREAM_REFUSED[key]}`);
-  });
+  it.each(Object.keys(UPSTREAM_REFUSED))(
+    "explains that the Rust d-engine key %s is not supported",
+    (key) => {
+      const [problem] = problemsOf(() => fromToml(`${key} = 1`));
+      expect(problem?.problem).toContain("d-engine for Rust");
+      expect(problem?.fix).toBe(`remove it; ${UPSTREAM_REFUSED[key]}`);
+    },
+  );
 
   it("rejects a value assigned to a section", () => {
     expect(problemsOf(() => fromToml("raft = 1"))).toMatchObject([
@@ -249,7 +252,7 @@ describe("keys", () => {
   });
 });
 
-describe("relations", () => {
+describe("cross-setting validation", () => {
   it.each([
     {
       name: "heartbeat interval and election timeout",
@@ -305,7 +308,7 @@ describe("relations", () => {
   });
 });
 
-describe("problems", () => {
+describe("problem reporting", () => {
   it("lists the first 100 problems together and counts the rest", () => {
     const text = Array.from({ length: 150 }, (_, at) => `k${at} = 1`).join("\n");
     const error = (() => {

@@ -19,7 +19,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
-describe("an invalid configuration file", () => {
+describe("reading an invalid configuration file", () => {
   it.each([
     { name: "missing", make: () => undefined, what: "cannot be read (no such file)" },
     { name: "a directory", make: (path: string) => mkdirSync(path), what: "is a directory" },
@@ -212,7 +212,7 @@ describe("arbitrary input", () => {
     )
     .map(([path, value]) => `${path} = ${value}\n`);
 
-  it("either parses or throws a ConfigError", () => {
+  it("either parses or causes a ConfigError", () => {
     const text = fc.oneof(fc.array(scrap), fc.array(line)).map((parts) => parts.join(""));
     fc.assert(
       fc.property(text, (toml) => {
@@ -228,7 +228,7 @@ describe("arbitrary input", () => {
   });
 });
 
-it("reads a UTF-16 file, as PowerShell writes when redirecting output", () => {
+it("reads a UTF-16 file, such as PowerShell writes when redirecting output", () => {
   const text = "[cluster]\r\nnode_id = 3 # \u00fc\r\n";
   const file = join(folder, "n.toml");
   writeFileSync(file, `\ufeff${text}`, "utf16le");

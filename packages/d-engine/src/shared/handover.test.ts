@@ -79,7 +79,7 @@ describe.skipIf(process.platform === "win32")("host takeover in a shared directo
     { name: "with sockets only" },
     { name: "with sockets in another folder", holdsSockets: false },
     { name: "when a full backlog refuses connections", platform: "darwin" },
-  ])("never has two hosts and recovers quickly from random faults: $name", async (kind) => {
+  ])("never results in two hosts, and recovers quickly from random faults: $name", async (kind) => {
     for (let seed = 1; seed <= repeats(500); seed++) {
       await runRandomFaults(seed, kind).catch((error: Error) => {
         throw new Error(`seed ${seed}: ${error.message}`);

@@ -51,7 +51,7 @@ describe("d-engine leader transfer", () => {
     await leads(target);
   });
 
-  it("rejects a non-voter with a one-line error", async () => {
+  it("rejects a target that is not a voter with a one-line error", async () => {
     const { code, err } = await run("leader", "transfer", "9");
     expect(code).toBe(1);
     expect(err).toMatch(/^d-engine: [^\n]*9[^\n]*\n$/);

@@ -4,7 +4,7 @@ import { startContractServer } from "../../../server/test/contract-server.js";
 import { runCli } from "../../src/cli/run-cli.js";
 import { capture } from "../captured-io.js";
 
-it("works with a server that implements only the common contract, and reports unsupported features", async () => {
+it("the CLI works with a server that implements only the upstream d-engine API, and reports unsupported features", async () => {
   await using kv = await startKvServer();
   await using server = await startContractServer(kv.node);
   const run = async (...args: readonly string[]) => {

@@ -32,7 +32,7 @@ describe("d-engine config check", () => {
     expect(JSON.parse(out)).toEqual({ ok: true, file, settings: 1 });
   });
 
-  it("lists the problems of all sources with location, limit and fix, and exits with 1", async () => {
+  it("lists the problems from all sources, each with its location, limit and fix, and exits with 1", async () => {
     writeFileSync(file, "[cluster]\nnode_id = 0\nnode_idd = 1\n");
     const environment = { RAFT__ELECTION__ELECTION_TIMEOUT_MAX: "5" };
     const args = ["config", "check", "-c", file, "--heartbeat-interval-ms", "0"];
@@ -104,7 +104,7 @@ describe("d-engine start", () => {
     { name: "missing", text: undefined },
     { name: "not TOML", text: "[" },
     { name: "wrong", text: "cluster.node_id = 0" },
-  ])("exits with 6 and a one-line error if the file is $name", async ({ text }) => {
+  ])("exits with 6 and a one-line error if the configuration file is $name", async ({ text }) => {
     if (text !== undefined) writeFileSync(file, text);
     const { code, out, err } = await run(["start", "--config", file]);
     expect({ code, out }).toEqual({ code: 6, out: "" });

@@ -93,7 +93,7 @@ describe.each(["lock", "elect"])("d-engine %s", (kind) => {
     expect(readFileSync(file, "utf8")).toBe("in\nout\nin\nout\n");
   });
 
-  it("gives up after --wait, and releases the lock when stopped", async () => {
+  it("gives up when --wait elapses, and releases the lock on SIGTERM", async () => {
     const holder = run(kind, "x", "--", "sh", "-c", "echo in; read line");
     await printed(holder, "in");
     const late = await run(kind, "x", "--wait", "300ms", "--", "echo", "never").ended;
@@ -126,7 +126,7 @@ describe.each(["lock", "elect"])("d-engine %s", (kind) => {
   });
 });
 
-describe("processes started by a command under a lock", () => {
+describe("child processes of a command that runs under a lock", () => {
   const order = (): string => join(folder, "order");
   const next = (): ReturnType<typeof run> =>
     run("lock", "x", "--", "sh", "-c", `echo next >> ${order()}`);
@@ -136,7 +136,7 @@ describe("processes started by a command under a lock", () => {
     "SIGINT",
     "SIGTERM",
     "SIGHUP",
-  ] as const)("exit after %s before the lock passes to the next holder", async (signal) => {
+  ] as const)("exit on %s before the lock passes to the next holder", async (signal) => {
     const slow = `(trap "sleep 0.5; echo out >> ${order()}; exit" TERM HUP; echo in; while :; do sleep 0.05; done)`;
     const holder = run("lock", "x", "--", "sh", "-c", `${slow} & wait`);
     await printed(holder, "in");
@@ -204,7 +204,7 @@ describe("processes started by a command under a lock", () => {
   });
 });
 
-it("delivers one Ctrl-C to the command once, even if npm forwards it too", async () => {
+it("delivers a single Ctrl-C to the command only once, even if npm forwards it too", async () => {
   const script =
     'process.on("SIGINT", () => console.log("int")); process.stdin.on("end", () => process.exit()).resume(); console.log("in")';
   const holder = run("lock", "x", "--", process.execPath, "-e", script);

@@ -70,7 +70,7 @@ describe("get with a prefix or range", () => {
     );
   });
 
-  it("pages through a range that exceeds one response", async () => {
+  it("fetches a range in several pages if it does not fit in one response", async () => {
     const value = "v".repeat(900_000);
     for (const key of ["big/1", "big/2", "big/3", "big/4", "big/5", "big/6"]) {
       await run("put", key, value);
@@ -121,7 +121,7 @@ describe("delete with a prefix or range", () => {
 });
 
 describe("compact", () => {
-  it("discards history, and later errors name the oldest remaining revision", async () => {
+  it("discards history, after which errors name the oldest remaining revision", async () => {
     const first = await revisionOf("put", "c", "1");
     await run("put", "c", "2");
     expect(await run("compact", String(first + 1))).toMatchObject({

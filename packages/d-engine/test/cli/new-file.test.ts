@@ -16,7 +16,7 @@ beforeEach(() => {
 afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
 describe("writeNewFile", () => {
-  it("renames the file only after the check, and restricts it to its owner", async () => {
+  it("gives the file its final name only after it is verified, and restricts access to the owner", async () => {
     const checked = await writeNewFile(file, pieces(2), async (path) => {
       expect(readdirSync(folder)).not.toContain("backup");
       return readFileSync(path).length;
@@ -26,7 +26,7 @@ describe("writeNewFile", () => {
     expect(statSync(file).mode & 0o777).toBe(0o600);
   });
 
-  it("leaves no file if the check fails or the input ends early", async () => {
+  it("leaves no file if verification fails or the input ends early", async () => {
     const refusing = async () => Promise.reject(new Error("not what was sent"));
     await expect(writeNewFile(file, pieces(2), refusing)).rejects.toThrow("not what was sent");
     async function* ending() {
@@ -63,7 +63,7 @@ describe("writeNewFile", () => {
     expect(readdirSync(disk.path)).toEqual(["backup"]);
   });
 
-  it("removes partial copies left by a killed process, but only those of the same file", async () => {
+  it("removes partial copies left by a killed process, but only copies of the same file", async () => {
     // Import the build output, since the sources would need a loader.
     const built = new URL("../../dist/cli/new-file.js", import.meta.url);
     const script = `

@@ -82,7 +82,7 @@ describe("d-engine repair", () => {
   it.each([
     { name: "a middle record", key: 20, left: 19 },
     { name: "the last sealed record", key: 40, left: 39 },
-  ])("rolls back to before $name if data loss is accepted", async ({ key, left }) => {
+  ])("rolls back to before the damage in $name if data loss is accepted", async ({ key, left }) => {
     await fill(40);
     const offset = batchWith(`v${key}`);
     flip(segment(), offset + 100);
@@ -125,7 +125,7 @@ describe("d-engine repair", () => {
     expect(readFileSync(join(dataDir, "identity.json"))).toEqual(identity);
   });
 
-  it("discards a damaged snapshot that the log can replace", async () => {
+  it("discards a damaged snapshot if the log still has all of its entries", async () => {
     await fill(40, 30);
     const snapshots = join(dataDir, "snapshots");
     const file = readdirSync(snapshots).find((name) => name.endsWith(".pb"))!;
@@ -140,7 +140,7 @@ describe("d-engine repair", () => {
     expect(await held()).toEqual({ keys: 40, revision: 40 });
   });
 
-  it("salvages a backup when the node's identity is lost", async () => {
+  it("salvages the data into a backup when the node's identity file is damaged", async () => {
     await fill(40, 30);
     flip(join(dataDir, "identity.json"), 60);
     expect(await refusal()).toContain("identity.json is damaged at byte 0:");
@@ -168,7 +168,7 @@ describe("d-engine repair", () => {
     expect(err).toMatch(/the cluster's membership is unknown/);
   });
 
-  it("resets a single node only with --accept-data-loss, and keeps the old files", async () => {
+  it("resets a single-node cluster only with --accept-data-loss, and keeps the old files", async () => {
     await fill(3);
     flip(join(dataDir, "identity.json"), 60);
     expect((await repair("--reset")).err).toMatch(/no other member is known to have the data/);

@@ -53,7 +53,7 @@ describe("put and get", () => {
     { option: ["--hex"], out: "00ff0a0d\n", err: /^$/ },
     { option: ["--base64"], out: "AP8KDQ==\n", err: /^$/ },
     { option: ["--json"], out: '{"key":"bin","found":true,"valueBase64":"AP8KDQ=="}\n', err: /^$/ },
-  ])("print binary values safely: $option", async ({ option, out, err }) => {
+  ])("print binary values safely with the options $option", async ({ option, out, err }) => {
     await run(["put", "bin", "-"], { stdin: Buffer.of(0, 255, 10, 13) });
     const result = await run(["get", "bin", ...option]);
     expect(result).toMatchObject({ code: 0, out });
@@ -95,13 +95,13 @@ describe("delete", () => {
   });
 });
 
-it("suggests -- when a value with a leading dash is mistaken for an option", async () => {
+it('suggests "--" when a value with a leading dash is mistaken for an option', async () => {
   const refused = await run(["put", "java", "-Xmx2g"]);
   expect([refused.code, refused.err]).toEqual([2, expect.stringContaining("put -- KEY -Xmx2g")]);
   expect((await run(["start", "--bogus"])).err).not.toContain(" -- ");
 });
 
-it("suggests quoting a shell-expanded pattern, but only for start", async () => {
+it("suggests quoting a cluster pattern that the shell expanded, but only for the start command", async () => {
   const { io, result } = capture("", {});
   await runCli(["start", "--initial-cluster", "node-1:9081", "node-2:9081"], io);
   expect(result().err).toContain('Quote the pattern, as in --initial-cluster "node-');
@@ -201,7 +201,7 @@ describe("errors", () => {
     [["put", "k", "v", "--file", "f"]],
     [["start", "--listen", "nonsense"]],
     [["start", "--log-level", "loud"]],
-  ])("exit with 2 if the arguments are invalid: %j", async (args) => {
+  ])("cause exit code 2 if the arguments are invalid: %j", async (args) => {
     expect(await runCli(args, capture().io)).toBe(2);
   });
 });
@@ -228,7 +228,7 @@ describe("the CLI", () => {
     },
   );
 
-  it("shows the engine's actual defaults in the help for start", async () => {
+  it("shows the engine's actual defaults in the help for the start command", async () => {
     const { io, result } = capture();
     await runCli(["start", "--help"], io);
     const help = result().out.replaceAll(/\s+/g, " ");

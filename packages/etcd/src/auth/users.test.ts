@@ -13,7 +13,7 @@ function textOf(told: object): string {
   return "text" in told ? String(told.text).replace("etcdserver: ", "") : "done";
 }
 
-describe("users in the etcd API", () => {
+describe("user management in the etcd API", () => {
   let bed: Bed;
   const add = (name: string, password: string) => bed.ask(method.userAdd, { name, password });
 
@@ -41,7 +41,7 @@ describe("users in the etcd API", () => {
     return { root: await as("root", "one"), alice: await as("alice", "two") };
   };
 
-  it("adds a user only once for two concurrent requests", async () => {
+  it("adds a user only once when two requests to add it arrive concurrently", async () => {
     const both = [1, 2].map(() => bed.begin(method.userAdd, { name: "a", password: "one" }));
     const told = await resolved(bed.running.clock, Promise.all(both));
     expect(told.map(textOf).sort()).toEqual(["done", "user name already exists"]);
@@ -91,7 +91,7 @@ describe("users in the etcd API", () => {
     expect(textOf(await bed.ask(method.roleGrantPermission, { name: "r", ...given }))).toBe(text);
   });
 
-  it("lists leases only for a user who may read all their keys", async () => {
+  it("lists leases only for a user who may read all keys attached to them", async () => {
     const { root, alice } = await guarded();
     const leases = async () => textOf(await alice.ask(Lease.method.leaseLeases, {}));
     await root.ask(Lease.method.leaseGrant, { ID: 5n, TTL: 600n });

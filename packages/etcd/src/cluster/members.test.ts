@@ -9,7 +9,7 @@ import { plain } from "../../test/comparable.js";
 
 const { memberAdd, memberRemove, memberPromote, memberList } = Cluster.method;
 
-describe("membership changes through the etcd API", () => {
+describe("the etcd Cluster and Maintenance services", () => {
   let nodes: Nodes;
   let beds: readonly Bed[];
   const follower = (): Bed => beds.find(({ running }) => running !== nodes.leader())!;
@@ -31,7 +31,7 @@ describe("membership changes through the etcd API", () => {
     expect(answer).toMatchObject({ members: [{ ID: "1" }, { ID: "2" }, { ID: "3" }] });
   });
 
-  it("accepts an update only for the member's current address", async () => {
+  it("accepts a member update only if it keeps the member's current address", async () => {
     const { memberUpdate } = Cluster.method;
     const at = (url: string) => follower().ask(memberUpdate, { ID: 2n, peerURLs: [url] });
     const { address } = nodes.nodes[0]!.node.driver.configuration.members[1]!;

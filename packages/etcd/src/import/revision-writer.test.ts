@@ -49,7 +49,7 @@ async function writerTo(target: Bed, fate: () => Fate = () => "answered"): Promi
 const contentOf = async (bed: Bed) => plain(await bed.ask(KV.method.range, everyKey));
 
 describe("RevisionWriter", () => {
-  it("applies each revision once and in order despite lost and late calls", async () => {
+  it("applies each revision once and in order despite lost and delayed calls", async () => {
     const fates = fc.constantFrom<Fate>("answered", "request lost", "answer lost", "late");
     const runs = fc.tuple(
       fc.array(write, { minLength: 1, maxLength: 12 }),
@@ -106,7 +106,7 @@ describe("RevisionWriter", () => {
     expect(content.answer).toMatchObject({ kvs: left, header: { revision: "5" } });
   });
 
-  it("writes nothing after a missing revision", async () => {
+  it("writes nothing after a gap in the revisions", async () => {
     const [source, target] = [await Bed.start(), await Bed.start()];
     const put = { keys: [Buffer.from("k")], isDelete: false };
     const [first, , third] = await revisionsOf(source, [put, put, put]);

@@ -44,7 +44,7 @@ describe("the etcd JSON gateway", () => {
     return told;
   };
 
-  it("accepts both spellings of names and numbers, and ignores unknown fields", async () => {
+  it("accepts snake_case and camelCase names and quoted numbers, and ignores unknown fields", async () => {
     await ask("/v3/kv/put", { key: a, value: a });
     const snake = { key: a, range_end: "AA==", limit: "1", sort_order: "DESCEND", unknown: 1 };
     const camel = { key: a, rangeEnd: "AA==", limit: 1, sortOrder: 2 };
@@ -63,7 +63,7 @@ describe("the etcd JSON gateway", () => {
     expect(await ask("/v3/kv/range", body)).toEqual({ status, lines: [{ code, message }] });
   });
 
-  it("drops the connection and reports a bug if even the error cannot be written", async () => {
+  it("drops the connection and reports a bug if it cannot even write the error response", async () => {
     const failure = new Error("cannot write");
     const drop = vi.fn();
     const reported = await new Promise((onBug) => {

@@ -22,7 +22,7 @@ const answerOf = (watchId: bigint, keys: number): Uint8Array => {
   return toBinary(WatchResponseSchema, create(WatchResponseSchema, { watchId, events }));
 };
 
-it("keeps messages in order after a slow one, then ends the response", async () => {
+it("keeps messages in order after one that is slow to encode, then ends the response", async () => {
   const told: string[] = [];
   const ended = new Promise<void>((resolve) => {
     const http: HttpCall = {
@@ -86,7 +86,7 @@ describe("a JSON stream", () => {
     expect(open().stream.path).toBe("/etcdserverpb.Watch/Watch");
   });
 
-  it("reports a failed deferred write and drops the response instead of ending it", async () => {
+  it("reports a failed deferred write and aborts the response instead of ending it normally", async () => {
     const { http, setup, stream } = open();
     const failure = new Error("cannot write");
     http.write.mockImplementation(() => {

@@ -64,7 +64,7 @@ describe("the etcd KV service", () => {
     );
   });
 
-  it("returns the same results in a large transaction as for separate ranges", async () => {
+  it("returns the same results for ranges in a large transaction as for separate range requests", async () => {
     for (let batch = 0; batch < 25; batch++) {
       const success = Array.from({ length: 100 }, (_, at) => {
         const value = { key: bytes(`k${(at * 25 + batch) % 2_500}`), value: bytes(`${at % 7}`) };
@@ -113,7 +113,7 @@ describe("the etcd KV service", () => {
     expect(again).toEqual(seen.slice(6, 11));
   });
 
-  it("sorts only the first keys if a request has a limit and a sort target but no sort order", async () => {
+  it("applies the limit before sorting if a request has a sort target but no sort order", async () => {
     for (const key of ["a", "b", "c"]) await bed.ask(put, { key: bytes(key) });
     await bed.ask(put, { key: a });
     const first = { key: a, rangeEnd: toLast, limit: 1n };
@@ -147,7 +147,7 @@ describe("the etcd KV service", () => {
     ["invalid sort option", range, { key: a, sortTarget: 9 }],
     ["mvcc: required revision is a future revision", range, { key: a, revision: 9n }],
     ["mvcc: required revision is a future revision", compact, { revision: 9n }],
-  ] as const)("rejects a bad request with: %s", async (text, method, request) => {
+  ] as const)("rejects an invalid request with the error: %s", async (text, method, request) => {
     expect(await told(method as typeof put, request)).toMatchObject({
       text: `etcdserver: ${text}`,
     });

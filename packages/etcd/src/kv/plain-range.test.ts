@@ -35,7 +35,7 @@ function inFull(bytes: Uint8Array) {
   return { query: readingOf(request).query, serializable: request.serializable };
 }
 
-it("decodes a range without sorting or filters like the generated code", () => {
+it("decodes a range request without sorting or filters the same way as the generated code", () => {
   fc.assert(
     fc.property(fc.record(plainFields).map(encoded), (bytes) => {
       expect(plainRangeOf(bytes)).toEqual(inFull(bytes));
@@ -43,7 +43,7 @@ it("decodes a range without sorting or filters like the generated code", () => {
   );
 });
 
-it("falls back to the generated code for any request it would decode differently", () => {
+it("falls back to the generated code for any request that the fast path would decode differently", () => {
   const part = fc.oneof(fc.record(anyFields, { requiredKeys: [] }).map(encoded), fc.uint8Array());
   // Include duplicate fields and truncated messages.
   const request = fc.tuple(fc.array(part, { maxLength: 2 }), fc.nat(1)).map(([parts, cut]) => {

@@ -18,7 +18,7 @@ describe("a follower", () => {
     follower = beds.find((bed) => bed !== leader)!;
   });
 
-  it("forwards a write to the leader and then shows it in local reads", async () => {
+  it("forwards a write to the leader and then reflects it in local reads", async () => {
     const { nodeId } = follower.running.node.identity;
     const written = await follower.ask(KV.method.put, { key });
     if (!("answer" in written)) throw new Error(written.text);
@@ -27,7 +27,7 @@ describe("a follower", () => {
     expect(plain(read)).toMatchObject({ answer: { kvs: [{ key: "a" }] } });
   });
 
-  it("starts at revision 1 even if a follower gets the first request", async () => {
+  it("reports revision 1 even if it receives the cluster's very first request", async () => {
     const read = plain(await follower.ask(KV.method.range, { key, serializable: true }));
     expect(read).toMatchObject({ answer: { header: { revision: "1" } } });
     expect(leader.running.store.revision).toBe(1);
@@ -75,7 +75,7 @@ describe("a follower", () => {
     expect(cluster.clock.nowMs() - stoppedMs).toBeLessThan(100);
   });
 
-  it("reports no leader when the call times out", async () => {
+  it('reports "no leader" when the call times out', async () => {
     await follower.ask(KV.method.put, { key });
     for (const { node } of cluster.nodes) {
       if (node !== follower.running.node) void node.driver.close();

@@ -9,7 +9,7 @@ const key = Buffer.from("a");
 describe.each([-7n, 2n ** 63n - 1n, 2n ** 52n, 12n])("an etcd lease with ID %s", (ID) => {
   const lease = `${ID}`;
 
-  it("grants, renews, reports and revokes the lease by its ID", async () => {
+  it("can be granted, renewed, inspected and revoked by that ID", async () => {
     const bed = await Bed.start();
     const told = async (...asked: Parameters<Bed["ask"]>) => plain(await bed.ask(...asked));
     const { leaseGrant, leaseLeases, leaseTimeToLive, leaseRevoke } = Lease.method;

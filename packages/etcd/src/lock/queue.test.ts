@@ -130,7 +130,7 @@ describe("the etcd Election service", () => {
     expect(late).toEqual({ status: "UNKNOWN", text: "election: not leader" });
   });
 
-  it("keeps the queue position when a lease campaigns again with a new value", async () => {
+  it("keeps a candidate's queue position when it campaigns again with the same lease and a new value", async () => {
     const { lease, rev } = await elected("a");
     const again = await bed.ask(campaign, { name, lease, value: bytes("b") });
     expect(again).toMatchObject({ answer: { leader: { rev } } });

@@ -65,7 +65,7 @@ describe("an etcd watch during a snapshot install", () => {
     expect(told.some(({ canceled }) => canceled)).toBe(false);
   });
 
-  it("cancels a watch that would miss events, reporting the oldest revision and sending nothing more", async () => {
+  it("is canceled if it would miss events, reports the oldest revision, and sends nothing more", async () => {
     watch({});
     await cluster.clock.advance(50);
     await away(async () => {

@@ -12,7 +12,7 @@ function overwrite(revision: number, bytes = 1): KvEvent {
   return { revision, key: "k", record, previous, deletedRevision: 0 };
 }
 
-describe("events shared by many watches", () => {
+describe("the cache of events shared by many watches", () => {
   it("encodes an event once and includes the previous value only on request", () => {
     const [events, event] = [new RecentEvents(), overwrite(2)];
     const first = events.encode(event, true, leases);
@@ -21,7 +21,7 @@ describe("events shared by many watches", () => {
     expect(events.encode(event, false, leases)).toEqual(encodeEvent(event, false, leases));
   });
 
-  it("does not cache large events, and evicts an event after 256 others", () => {
+  it("skips large events, and evicts an event after 256 newer ones", () => {
     const [events, large, small] = [new RecentEvents(), overwrite(2, 4_096), overwrite(3)];
     expect(events.encode(large, true, leases)).not.toBe(events.encode(large, true, leases));
     const first = events.encode(small, true, leases);

@@ -21,7 +21,7 @@ describe("watch stream pacing", () => {
     expect(pace.holdsBack(busy)).toBe(false);
   });
 
-  it("delays a busy watch until the window ends, then wakes it", async () => {
+  it("delays a busy watch until the pacing window ends, then wakes it", async () => {
     const { clock, pace, busy, wokenMs } = streamAfter(100);
     await clock.advance(5);
     expect([pace.holdsBack(busy), pace.holdsBack(busy)]).toEqual([true, true]);

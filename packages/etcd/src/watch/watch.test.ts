@@ -77,7 +77,7 @@ describe("the etcd Watch service", () => {
     expect(await news()).toMatchObject([{ watchId: "-1" }]);
   });
 
-  it("reports no progress while a watch starts at a future revision", async () => {
+  it("reports no progress while a watch's start revision is still in the future", async () => {
     create({ key: a });
     create({ key: a, startRevision: 9n });
     await news();
@@ -99,7 +99,7 @@ describe("the etcd Watch service", () => {
     ["required revision has been compacted", { key: a, startRevision: -1n }],
     ["watcher range is empty", { key: b, rangeEnd: a }],
     ["duplicate watch ID provided on the WatchStream", { key: a, watchId: 7n }],
-  ])("rejects a watch with: %s", async (reason, request) => {
+  ])("rejects a watch with the error: %s", async (reason, request) => {
     create({ key: a, watchId: 7n });
     await news();
     create(request);
@@ -134,7 +134,7 @@ describe("the etcd Watch service", () => {
       expect(failures).toEqual([]);
     });
 
-    it("makes clients log in again without losing their watches when a login ends", async () => {
+    it("makes clients log in again, without losing their watches, when their token is invalidated", async () => {
       const login = await bed.ask(Auth.method.authenticate, { name, password });
       if (!("answer" in login)) throw new Error(login.text);
       openAs(callerOf(login.answer.token));

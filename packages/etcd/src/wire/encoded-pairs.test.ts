@@ -4,7 +4,7 @@ import { encodePairs, PART_PAIRS } from "./encoded-pairs.js";
 import { etcdAnswer } from "./etcd-pair.js";
 import { encodeKvAnswer } from "./kv-answers.js";
 
-it("produces the same bytes when encoding many pairs incrementally", () => {
+it("encoding many key-value pairs incrementally produces the same bytes as encoding them at once", () => {
   const entries = Array.from({ length: 2 * PART_PAIRS + 1 }, (_, at) => ({
     ...{ key: Buffer.from(`key ${at}`), value: new Uint8Array(at % 300), lease: at % 3 },
     ...{ createRevision: at + 2, modRevision: at + 3, version: 2 },

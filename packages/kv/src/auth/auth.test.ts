@@ -68,7 +68,7 @@ function restored(records: readonly SnapshotRecord[], lastApplied: number): KvSt
 }
 
 describe("a store with authentication enabled", () => {
-  it("rejects anonymous commands, except the leader's own maintenance", () => {
+  it("rejects anonymous commands, except the leader's own maintenance commands", () => {
     const machine = guardedMachine();
     const before = machine.stateHash();
     expect(applyNext(machine, put("b", "1"))).toMatchObject({
@@ -163,7 +163,7 @@ describe("a store with authentication enabled", () => {
     );
   });
 
-  it("rejects an admitted command if the permission, user or password changed before it was applied", () => {
+  it("rejects an admitted command if its permission, user or password changes before it is applied", () => {
     const machine = guardedMachine();
     const identity = identityOf(machine, "alice");
     applyAs(machine, "root", change("revokeRole", { user: "alice", role: "team" }));
@@ -178,7 +178,7 @@ describe("a store with authentication enabled", () => {
     expect(codeOf(applyAs(machine, second, put("b", "1")))).toBe("UNAUTHENTICATED");
   });
 
-  it("denies a lease to users who may not write all its keys", () => {
+  it("denies use of a lease to a user who may not write every key attached to it", () => {
     const machine = guardedMachine();
     applyAs(machine, "root", kvWrite({ kind: "leaseGrant", id: 7, ttlMs: 9_000, session: false }));
     expect(codeOf(applyAs(machine, "alice", kvWrite(putCommand("b", 7))))).toBeUndefined();
@@ -215,7 +215,7 @@ describe("a store with authentication enabled", () => {
   });
 });
 
-describe("user and role changes", () => {
+describe("user and role management", () => {
   it("requires a root user who can sign in, both to enable authentication and while it is on", () => {
     const machine = new KvStateMachine();
     expect(codeOf(applyNext(machine, change("enable")))).toBe("INVALID_REQUEST");
@@ -276,7 +276,7 @@ describe("user and role changes", () => {
     expect(machine.stateHash()).toBe(before);
   });
 
-  it("replaces a permission on the same keys, and revokes a deleted role from its users", () => {
+  it("replaces an existing permission for the same keys, and revokes a deleted role from its users", () => {
     const machine = guardedMachine();
     applyAs(
       machine,
@@ -290,7 +290,7 @@ describe("user and role changes", () => {
     expect(machine.auth.users.get("alice")?.roles).toEqual([]);
   });
 
-  it("notifies the listener without advancing the revision", () => {
+  it("notifies the listener of a change without advancing the revision", () => {
     const machine = guardedMachine();
     let told = 0;
     machine.onAuthChanged = () => told++;
@@ -301,7 +301,7 @@ describe("user and role changes", () => {
     expect(machine.revision).toBe(revision);
   });
 
-  it("rejects auth changes and identities that a client sends directly", () => {
+  it("rejects auth changes and user identities that a client embeds in a raw command", () => {
     const machine = guardedMachine();
     const refused = expect.objectContaining({ code: "INVALID_REQUEST" });
     expect(() => machine.validateClient(change("addRole", { role: "r" }))).toThrow(refused);
@@ -311,7 +311,7 @@ describe("user and role changes", () => {
   });
 });
 
-describe("users and roles under etcd's rules", () => {
+describe("user and role management under etcd's rules", () => {
   const etcd = true;
 
   it("allows arbitrary names, provided that all members support the etcd API", () => {
@@ -328,7 +328,7 @@ describe("users and roles under etcd's rules", () => {
     }
   });
 
-  it("treats root as an ordinary role that grants full access even if never added", () => {
+  it("treats root as an ordinary role, except that it grants full access even if it was never added", () => {
     const machine = guardedMachine();
     const asRoot = (command: Uint8Array) => codeOf(applyAs(machine, "root", command));
     expect(asRoot(change("addRole", { role: "root" }))).toBe("INVALID_REQUEST");
@@ -350,7 +350,7 @@ describe("users and roles in a snapshot", () => {
     return machine;
   }
 
-  it("restores them as they were when the snapshot was taken", () => {
+  it("are restored as they were when the snapshot was taken", () => {
     const machine = used();
     const snapshot = machine.snapshot();
     const hash = machine.stateHash();
@@ -367,7 +367,7 @@ describe("users and roles in a snapshot", () => {
     expect(codeOf(applyAs(again, "alice", put("b", "1")))).toBeUndefined();
   });
 
-  it("includes them in a restored backup", () => {
+  it("are included in a restored backup", () => {
     const machine = used();
     const transform = new KvBackupTransform();
     const records = recordsOf(machine).flatMap((record) => transform.next(record) ?? []);
@@ -402,7 +402,7 @@ describe("users and roles in a snapshot", () => {
       name: "unsorted roles",
       records: [stateRecord, userRecord("a", 0x08, 1, 0x1a, 1, 0x72, 0x1a, 1, 0x71)],
     },
-  ])("rejects a corrupt snapshot with DATA_CORRUPTION: $name", ({ records }) => {
+  ])("cause DATA_CORRUPTION if they are corrupt: $name", ({ records }) => {
     const first = recordsOf(new KvStateMachine())[0]!;
     const corrupt = expect.objectContaining({ code: "DATA_CORRUPTION" });
     expect(() => restored([first, ...records], 1)).toThrow(corrupt);

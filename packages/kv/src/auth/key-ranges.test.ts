@@ -73,7 +73,7 @@ describe("KeyRanges", () => {
       asked: ["c", "c"],
       covered: false,
     },
-  ])("decides coverage for $name", ({ granted, asked, covered }) => {
+  ])("decides whether a range is covered, given $name", ({ granted, asked, covered }) => {
     const rangeOf = ([from, to]: readonly string[]): KeyRange => ({ from: from!, to: to! });
     expect(new KeyRanges(granted.map(rangeOf)).covers(rangeOf(asked))).toBe(covered);
   });

@@ -13,7 +13,7 @@ const step = fc.record({
 });
 
 describe("a put with a user identity and no options", () => {
-  it("gives the same result as the general path for any user and permission changes", () => {
+  it("gives the same result on the fast path as on the general path, whatever the permissions", () => {
     const counts = { done: 0, refused: 0 };
     fc.assert(
       fc.property(fc.array(step, { maxLength: 12 }), (steps) => {
@@ -53,7 +53,7 @@ describe("a put with a user identity and no options", () => {
     expect(counts.refused).toBeGreaterThan(50);
   });
 
-  it("stops the node on a corrupt identity, like any other command", () => {
+  it("stops the node if the identity is corrupt, as any other command does", () => {
     const machine = guardedMachine();
     const broken = Uint8Array.of(...put("b", "1"), 0xba, 0x06, 2, 0x0a, 5);
     const corrupt = expect.objectContaining({ code: "DATA_CORRUPTION" });

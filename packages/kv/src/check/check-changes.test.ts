@@ -48,7 +48,7 @@ function conflicts(operation: TxnOperation): boolean {
   );
 }
 
-it("rejects exactly the transactions in which two changes can conflict", () => {
+it("rejects a transaction if and only if two of its changes can conflict", () => {
   fc.assert(
     fc.property(txn, (command) => {
       if (conflicts(command)) expect(() => checkChanges(command)).toThrow("twice");

@@ -44,7 +44,7 @@ describe("a command that exceeds the decoding limits", () => {
     ["operations", txn({ success: times(10_500, putOf) }), "at least 10001 operations"],
     ["merged fields", Buffer.concat(times(600, () => put("k", "v"))), "more than 1024 fields"],
   ])(
-    "rejects too many %s early, but still applies the command from the log",
+    "is rejected early if it has too many %s, but is still applied if it is already in the log",
     (_, command, message) => {
       const machine = new KvStateMachine();
       expect(() => machine.validateClient(command)).toThrow(message);
@@ -54,7 +54,7 @@ describe("a command that exceeds the decoding limits", () => {
   );
 });
 
-describe("the largest transaction", () => {
+describe("the largest allowed transaction", () => {
   it("is admitted", () => {
     const command = txn({ compares: times(10_000, () => compare), success: times(10_000, putOf) });
     expect(() => new KvStateMachine({ txnOperationsMax: 10_000 }).validate(command)).not.toThrow();
@@ -87,7 +87,7 @@ describe("the largest transaction", () => {
     expect(applyInParts(machine, command).outcome.succeeded).toBe(false);
   });
 
-  it("counts each range at a past revision in a separate step", () => {
+  it("evaluates each count-only range at a past revision in a separate step", () => {
     const machine = new KvStateMachine();
     for (const key of ["k1", "k2"]) applyNext(machine, put(key, "v"));
     const flags = { limit: 0, keysOnly: false, countOnly: true, descending: false };

@@ -21,7 +21,7 @@ describe("a put that keeps its key's lease", () => {
   it.each([
     { how: "alone", command: keeping("k", "2") },
     { how: "in a transaction", command: txn(keeping("k", "2")) },
-  ])("preserves the remaining time to live, $how", ({ command }) => {
+  ])("preserves the remaining TTL ($how)", ({ command }) => {
     const machine = machineWith(at(1_000, put("k", "1", 300)));
     expect(applyNext(machine, at(1_200, write(command)))).toMatchObject({
       succeeded: true,
@@ -51,7 +51,7 @@ describe("a put that keeps its key's lease", () => {
   it.each([
     { how: "alone", command: keeping("gone", "2") },
     { how: "in a transaction", command: txn(keeping("k", "2"), txn(keeping("gone", "2"))) },
-  ])("fails for a missing key and changes nothing, $how", ({ command }) => {
+  ])("fails for a missing key and changes nothing ($how)", ({ command }) => {
     const machine = machineWith(put("k", "1"));
     const before = machine.stateHash();
     const { succeeded, refusal } = applyNext(machine, write(command));
@@ -62,7 +62,7 @@ describe("a put that keeps its key's lease", () => {
     expect(machine.stateHash()).toBe(before);
   });
 
-  it("starts a counter with a TTL and increments it without resetting the TTL", () => {
+  it("can increment a counter that has a TTL without resetting the TTL", () => {
     const machine = new KvStateMachine();
     const target = { target: "version", result: "greater", number: 0 } as const;
     const count: TxnCommand = {
@@ -76,14 +76,14 @@ describe("a put that keeps its key's lease", () => {
   });
 
   it.each([{ lease: 7 }, { ttlMs: 5 }])(
-    "rejects a put that also sets a lease or TTL: %j",
+    "is rejected if it also sets a lease or TTL: %j",
     (other) => {
       const command = at(1, write({ ...keeping("k", "1"), ...other }));
       expect(() => new KvStateMachine().validate(command)).toThrow(/keeps the lease .* not both/);
     },
   );
 
-  it("is admitted at the key limit", () => {
+  it("is admitted even when the store has reached its key limit", () => {
     const machine = new KvStateMachine({ keysMax: 1 });
     applyNext(machine, put("k", "1"));
     machine.validate(write(keeping("other", "1")));

@@ -37,13 +37,13 @@ describe("EventChunk", () => {
     expect(chunk.bytes).toBe(added.reduce((sum, _, at) => sum + chunk.eventBytes(at), 0));
   });
 
-  it("returns records that retain only their value's buffer", () => {
+  it("returns records that retain no buffer other than their own value's", () => {
     const chunk = new EventChunk();
     chunk.add(1, "k", over(undefined, 1), undefined, 0);
     expect(chunk.event(0).record?.memory).toBe(memory);
   });
 
-  it("fills up at its last row and finds revisions in every row", () => {
+  it("is full after its last row is written, and finds a revision in any row", () => {
     const chunk = new EventChunk();
     for (let revision = 1; revision <= chunkEvents; revision++) {
       expect(chunk.isFull).toBe(false);

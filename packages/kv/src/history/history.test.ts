@@ -79,7 +79,7 @@ describe("History", () => {
     expect(history.find(1, "none")).toBeUndefined();
   });
 
-  it("does not sweep a chunk that straddles the compaction boundary", () => {
+  it("does not free a chunk that straddles the compaction boundary", () => {
     const history = historyOf(count, pairKey);
     history.compact(chunkEvents);
     for (let i = 0; i < 50; i++) history.sweep(100);
@@ -98,7 +98,7 @@ describe("History", () => {
     expect(tombstones(history)).toEqual([count]);
   });
 
-  it("isolates a view from later compactions and writes", () => {
+  it("isolates a snapshot view from later compactions and writes", () => {
     const history = historyOf(count, pairKey);
     const view = history.view();
     history.compact(count);
@@ -122,7 +122,7 @@ describe("History", () => {
       boundary: count,
     },
     { name: "everything", kept: { events: count, bytes: 1e9 }, boundary: undefined },
-  ])("finds the compaction boundary for a limit of $name", ({ kept, boundary }) => {
+  ])("finds the compaction boundary that satisfies a limit on $name", ({ kept, boundary }) => {
     // Each pair of events takes 2 × (128 + 6) bytes, plus 10 for the deleted value.
     expect(historyOf(count, pairKey).boundaryFor(kept)).toBe(boundary);
   });

@@ -7,8 +7,8 @@ import { LeaseTable } from "./lease-table.js";
 const grant = { kind: "leaseGrant", id: 0, ttlMs: 1, session: false } as const;
 const mark = { id: 1, sequence: 2, acknowledged: 1 };
 
-describe("lease validation", () => {
-  it("accepts grants, IDs and session marks within the limits", () => {
+describe("lease command validation", () => {
+  it("accepts grants, lease IDs and session sequence numbers within the limits", () => {
     checkLeaseGrant(grant);
     checkLeaseGrant({ ...grant, id: 2 ** 52 - 1, ttlMs: LEASE_TTL_MS_MAX });
     checkLeaseGrant({ ...grant, session: true, ttlMs: 1_000 });
@@ -34,7 +34,7 @@ describe("lease validation", () => {
     expect(codeOf(run)).toBe("INVALID_REQUEST");
   });
 
-  it("enforces the lease limit, not counting the implicit leases of puts", () => {
+  it("enforces the limit on leases, not counting the implicit leases of puts with a TTL", () => {
     const table = new LeaseTable();
     table.grant(1, 10, false);
     table.grantOwn(10);

@@ -18,7 +18,7 @@ describe("applyLeaseGrant", () => {
     expect(store.leases.get(7)).toEqual(lease);
   });
 
-  it("uses the entry's index as the ID, or the next free ID", () => {
+  it("uses the log index as the lease ID, or the next free ID if that one is taken", () => {
     const store = new LeaseStoreTwin();
     for (const id of [2, 3]) store.grant(second, { id });
     store.index = 0;
@@ -26,7 +26,7 @@ describe("applyLeaseGrant", () => {
     expect(chosen.map((detail) => detail?.kind === "lease" && detail.id)).toEqual([1, 4, 5]);
   });
 
-  it("rejects an ID in use and leaves that lease unchanged", () => {
+  it("rejects an ID that is already in use and leaves the existing lease unchanged", () => {
     const store = new LeaseStoreTwin();
     store.grant(second, { id: 7 });
     const before = store.leases.get(7);
@@ -73,7 +73,7 @@ describe("applyLeaseKeepAlive", () => {
     expect(store.leases.get(id)).toBe(before);
   });
 
-  it("renews an overdue lease that has not expired yet, so that it survives the pending expiry", () => {
+  it("renews a lease that is overdue but not yet expired, so that it survives a pending expire command", () => {
     const store = new LeaseStoreTwin();
     store.grant(second, { id: 7 });
     store.put("k", 7);
@@ -151,7 +151,7 @@ describe("applyExpire", () => {
     expect(store.removals).toEqual([["k"]]);
   });
 
-  it("defers leases to the next command if keys were attached after the proposal", () => {
+  it("defers leases to the next expire command if keys were attached after this one was proposed", () => {
     const store = new LeaseStoreTwin();
     for (const id of [1, 2]) {
       store.grant(second, { id });

@@ -43,7 +43,7 @@ describe("LeaseTable", () => {
     expect(table.attachRefusal(1, ["x"])).toBeUndefined();
   });
 
-  it("lists due leases by deadline, then by ID", () => {
+  it("lists overdue leases by deadline, then by ID", () => {
     const table = new LeaseTable();
     for (const [id, ttlMs] of [
       [5, 20],
@@ -72,7 +72,7 @@ describe("LeaseTable", () => {
     expect(behind(0, all[1]?.deadlineMs ?? 0)).toEqual(all.slice(1));
   });
 
-  it("respects the key limit but always lists at least one lease", () => {
+  it("limits the listed leases by their total number of keys, but always lists at least one", () => {
     const table = new LeaseTable();
     for (const id of [1, 2, 3]) {
       table.grant(id, id, false);
@@ -92,7 +92,7 @@ describe("LeaseTable", () => {
     expect(table.keyCount(1)).toBe(5);
   });
 
-  it("never changes a view", () => {
+  it("never modifies an existing snapshot view", () => {
     const table = new LeaseTable({ nowMs: 5, ownLeases: 2 });
     table.grant(1, 10, false);
     table.grant(2, 10, true);
@@ -135,7 +135,7 @@ describe("LeaseTable", () => {
     expect([...table.grantedIds()]).toEqual([1]);
   });
 
-  it("expires many leases due within one second with bounded work per lease", () => {
+  it("does bounded work per lease when many leases expire within the same second", () => {
     let looks = 0;
     const table = new LeaseTable({ nowMs: 1_000, ownLeases: 0 });
     const count = repeats(100_000);

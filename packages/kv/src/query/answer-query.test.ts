@@ -53,7 +53,7 @@ function stepsOf(run: () => void): number {
   return workSince(before).reduce((sum, [, steps]) => sum + steps, 0);
 }
 
-describe("query cost", () => {
+describe("a range query", () => {
   const few = storeOf(1_000);
   const many = storeOf(100_000);
 
@@ -65,7 +65,7 @@ describe("query cost", () => {
     for (const store of [few, many]) expect(stepsOf(() => ask(store, query))).toBe(steps);
   });
 
-  it("finds a queue entry's predecessor with the same work for any queue length", () => {
+  it("finds the predecessor in a lock queue with the same work for any queue length", () => {
     for (const store of [few, many]) {
       const mine = store.revision - 500;
       const query = {
@@ -81,7 +81,7 @@ describe("query cost", () => {
     }
   });
 
-  it("misses no key of a revision that wrote several", () => {
+  it("returns every key from a revision that wrote several keys when sorting by revision", () => {
     const store = storeOf(100);
     for (const key of ["p/z", "p/x", "p/y"]) store.set(key, undefined, value, 0, 1);
     store.commit();
@@ -93,7 +93,7 @@ describe("query cost", () => {
     }
   });
 
-  it("does only one page's worth of work per page when the keys have since been deleted", () => {
+  it("does only one page's worth of work per page, even if the keys have since been deleted", () => {
     for (const keys of [1_000, 50_000]) {
       const store = storeOf(keys);
       const { revision } = ask(store, { limit: 10 });

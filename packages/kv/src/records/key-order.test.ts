@@ -20,7 +20,7 @@ function keysIn(rows: OrderedRows, range = everything): string[] {
 }
 
 describe("KeyOrder", () => {
-  it("keeps keys ordered across inserts and removals, in the index and in every view", () => {
+  it("keeps keys ordered across inserts and removals, in the index and in every snapshot view", () => {
     const order = new KeyOrder();
     const views: (readonly [OrderedRows, readonly string[]])[] = [];
     const there = new Set<number>();
@@ -65,7 +65,7 @@ describe("KeyOrder", () => {
     ]);
   });
 
-  it("uses few leaves for few keys, and fills leaves for sorted inserts", () => {
+  it("uses few tree leaves for few keys, and fills the leaves when keys are inserted in order", () => {
     const order = new KeyOrder();
     const sorted = Array.from({ length: 10_000 }, (_, row) => row).sort((a, b) =>
       keyOf(a) < keyOf(b) ? -1 : 1,
@@ -81,7 +81,7 @@ describe("KeyOrder", () => {
 });
 
 describe("OrderedRows.count", () => {
-  it("counts a range correctly, in the index and in every view, as branches split and merge", () => {
+  it("counts a range correctly, in the index and in every snapshot view, as branches split and merge", () => {
     const order = new KeyOrder();
     const there = new Set<number>();
     const views: (readonly [OrderedRows, Set<number>])[] = [];
@@ -105,7 +105,7 @@ describe("OrderedRows.count", () => {
     for (const [view, rows] of views) expectRows(view, rows);
   });
 
-  it("counts without visiting keys, and walks only the keys it returns", () => {
+  it("counts keys without visiting them, and visits only the keys that it returns", () => {
     const order = new KeyOrder();
     for (let row = 0; row < 10_000; row++) order.add(keyOf(row), row);
     const before = workDone();
@@ -116,7 +116,7 @@ describe("OrderedRows.count", () => {
     expect(workSince(before)).toEqual([["reading keys", 10]]);
   });
 
-  it("leaves a view unchanged when two of its leaves merge", () => {
+  it("leaves a snapshot view unchanged when two of the view's leaves merge", () => {
     const order = new KeyOrder();
     const inOrder = (row: number) => String(row).padStart(5, "0");
     const keysOf = (rows: OrderedRows): string[] => {

@@ -74,7 +74,7 @@ describe("OrderedIndex", () => {
     for (const { snapshot, expected } of kept) expect(contents(snapshot)).toEqual(expected);
   });
 
-  it("preserves an old snapshot after later ones are collected, and retains nothing for them", async () => {
+  it("preserves an old snapshot after newer ones are garbage-collected, and retains nothing for those", async () => {
     const index = new OrderedIndex();
     set(index, "k", 1);
     let first: RecordSource | undefined = index.snapshot();

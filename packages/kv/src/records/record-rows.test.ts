@@ -33,7 +33,7 @@ describe("RecordRows", () => {
     );
   });
 
-  it("keeps a view unchanged when its rows are overwritten or reused", () => {
+  it("keeps a snapshot view unchanged when its rows are overwritten or reused", () => {
     const rows = new RecordRows();
     const taken = Array.from({ length: 600 }, (_, at) => rows.add(`${at}`, record(1)));
     const first = rows.view();

@@ -45,7 +45,7 @@ function refusalOf(machine: KvStateMachine, command: Uint8Array): string | undef
   return undefined;
 }
 
-describe("a store that is out of memory quota", () => {
+describe("a store that has exhausted its memory quota", () => {
   const { machine } = machineOf(200, 200 * KIB);
 
   it.each([
@@ -85,7 +85,7 @@ describe("a store that is out of memory quota", () => {
 });
 
 describe("MemoryQuota", () => {
-  it("reports scarce at 80% and full at 100%, and accepts writes again below 95%", () => {
+  it('reports "scarce" at 80% and "full" at 100%, and accepts writes again below 95%', () => {
     const { machine, room } = machineOf(400, 2 ** 40);
     const used = machine.room!.used.totalBytes;
     const levelAt = (share: number) => {
@@ -111,7 +111,7 @@ describe("MemoryQuota", () => {
     expect(refusalOf(machine, put("new", ""))).toContain("--max-old-space-size");
   });
 
-  it("measures a restored store the same as the original", () => {
+  it("measures the same usage for a restored store as for the original", () => {
     const { machine } = machineOf(300, 2 ** 40);
     const restored = new KvStateMachine({ room: new MemoryQuota({ heapBytes: 1, totalBytes: 1 }) });
     const restoration = restored.restore();

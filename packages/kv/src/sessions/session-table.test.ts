@@ -67,7 +67,7 @@ describe("SessionTable", () => {
     expect(run(table, mark(1))).toEqual(["again", answer]);
   });
 
-  it("keeps every outcome applied out of order, not just the highest sequence", () => {
+  it("keeps the outcome of every write applied out of order, not just the highest sequence number", () => {
     const table = withSession();
     run(table, mark(3));
     expect(run(table, mark(1))).toEqual(outcome(1));
@@ -75,7 +75,7 @@ describe("SessionTable", () => {
     expect(run(table, mark(3), outcome(99))).toEqual(["again", outcome(3)]);
   });
 
-  it("drops acknowledged outcomes and rejects a retry of them", () => {
+  it("drops acknowledged outcomes and rejects retries of those writes", () => {
     const table = withSession();
     for (const sequence of [1, 2, 3, 4]) run(table, mark(sequence));
     run(table, mark(5, 3));
@@ -85,7 +85,7 @@ describe("SessionTable", () => {
     expect(table.get(1)?.acknowledged).toBe(3);
   });
 
-  it("accepts an acknowledgment that comes with a retry", () => {
+  it("accepts an acknowledgment that is piggybacked on a retry", () => {
     const table = withSession();
     for (const sequence of [1, 2]) run(table, mark(sequence));
     run(table, mark(2, 1));
@@ -116,7 +116,7 @@ describe("SessionTable", () => {
     expect([table.size, table.bytes]).toEqual([0, 0]);
   });
 
-  it("rejects only new writes at the result count limit", () => {
+  it("rejects new writes, but not retries, at the limit on stored results", () => {
     const table = withSession();
     for (let sequence = 1; sequence <= SESSION_OUTCOMES_MAX; sequence++) run(table, mark(sequence));
     const next = SESSION_OUTCOMES_MAX + 1;
@@ -140,7 +140,7 @@ describe("SessionTable", () => {
     expect(run(table, mark(2, 1, 1))).toEqual(outcome(2));
   });
 
-  it("never changes a view", () => {
+  it("never modifies an existing snapshot view", () => {
     const table = withSession();
     table.begin(2);
     for (const sequence of [1, 2, 3]) run(table, mark(sequence));

@@ -83,7 +83,7 @@ function defineProgressTests<Machine extends StateMachine>(
 function defineValidationTests<Machine extends StateMachine>(
   current: () => StateMachineSubject<Machine>,
 ): void {
-  it("validates acceptable commands without executing them", () => {
+  it("validates well-formed commands without executing them", () => {
     const { create, commands, fingerprint } = current();
     const machine = create();
     for (const command of commands) {

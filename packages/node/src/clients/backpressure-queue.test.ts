@@ -24,7 +24,7 @@ beforeEach(async () => {
   ends = [];
 });
 
-describe("Calls to a node that is at capacity", () => {
+describe("the call queue of a node at capacity", () => {
   it("admits queued calls in order as others finish, using a single timer", async () => {
     const timers = running.clock.pending;
     const names = Array.from({ length: 3_000 }, (_, at) => String(at));
@@ -114,7 +114,7 @@ describe("Calls to a node that is at capacity", () => {
     expect(ends.at(-1)).toBe("long");
   });
 
-  it("does not retry every queued call while the log is full", async () => {
+  it("does not retry all queued calls at once while the log is full", async () => {
     let refused = 0;
     const queue = createQueue({
       appendFailureCount: () => refused,
@@ -132,7 +132,7 @@ describe("Calls to a node that is at capacity", () => {
     expect(refused).toBeLessThan(15_000);
   });
 
-  it("also retries small calls once the node is under heavy load", async () => {
+  it("retries even small calls once the node is under heavy load", async () => {
     let refused = 0;
     const queue = createQueue({ appendFailureCount: () => refused, isOverloaded: () => true });
     const attempt = async () => {

@@ -28,7 +28,7 @@ describe("EmbeddedWatch", () => {
   });
 
   it.each(["read", "closed", "aborted"])(
-    "copies a large revision in slices until the watch is %s",
+    "copies a large revision incrementally until the watch is %s",
     async (end) => {
       const count = 9_000;
       await resolved(

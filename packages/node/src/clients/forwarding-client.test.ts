@@ -116,7 +116,7 @@ describe("ForwardingClient", () => {
     expect(atOld.connections()).toBe(0);
   });
 
-  it("forwards with the remaining timeout, and not at all once it has expired", async () => {
+  it("forwards a call with its remaining timeout, but not if the timeout has expired", async () => {
     const { cluster, follower } = await start();
     const { clock } = cluster;
     const local = new EmbeddedClient(follower.node);

@@ -12,7 +12,7 @@ import { AppliedConfiguration } from "./membership/applied-configuration.js";
 import { VirtualClock } from "./testing/virtual-clock.js";
 
 describe("ApplyPipeline", () => {
-  it("checks the clock early in a time slice, because even a few entries can be slow", async () => {
+  it("checks the clock early in a time slice, because applying even a few entries can be slow", async () => {
     const clock = new VirtualClock();
     const machine = slowMachine(clock, 4);
     const slices: number[] = [];

@@ -24,7 +24,7 @@ function timeAt(stampMs: number, clock = new VirtualClock()) {
 }
 
 describe("ClusterTime", () => {
-  it("returns the highest timestamp plus the time since it was received", async () => {
+  it("returns the highest timestamp plus the time elapsed since that timestamp was received", async () => {
     const { time, clock } = timeAt(0);
     await clock.advance(70);
     time.received(stamped(undefined, 100, 90), false);
@@ -48,7 +48,7 @@ describe("ClusterTime", () => {
     expect(time.nowMs()).toBe(70);
   });
 
-  it("resets to an installed snapshot only if its timestamp differs", async () => {
+  it("resets to an installed snapshot's timestamp only if it differs from the last known one", async () => {
     const clock = new VirtualClock();
     const source = { ...sourceAt(0), lastStampMs: 50 };
     const time = new ClusterTime(clock, source);
@@ -72,7 +72,7 @@ describe("ClusterTime", () => {
     expect(time.nowMs()).toBe(55);
   });
 
-  it("includes the time that the process was paused", () => {
+  it("includes the time during which the process was paused", () => {
     const { time, clock } = timeAt(50);
     clock.stall(7_000);
     expect(time.nowMs()).toBe(7_050);
@@ -98,7 +98,7 @@ describe("ClusterTime", () => {
     }
   });
 
-  it("ignores a timestamp below the highest one seen, sent by a leader whose time lagged", async () => {
+  it("ignores a timestamp below the highest one seen, as sent by a leader whose time lagged", async () => {
     const { time, clock } = timeAt(100);
     await clock.advance(10);
     time.received(stamped(99, 100), false);

@@ -86,7 +86,7 @@ describe("Driver in a three-node cluster", () => {
     expect(standing.kind === "resolved" && standing.value.map(text)).toEqual(["1"]);
   });
 
-  it("fails the writes of a deposed leader once they are overwritten", async () => {
+  it("fails a deposed leader's writes once their log entries are overwritten", async () => {
     const cluster = await startCluster({ requestTimeoutMs: 60_000 });
     const { clock } = cluster;
     const lead = cluster.leader();
@@ -109,7 +109,7 @@ describe("Driver in a three-node cluster", () => {
     expect(lead.store.get(utf8("b"))).toBeUndefined();
   });
 
-  it("times out every pending write that is never overwritten", async () => {
+  it("times out every pending write whose log entry is never overwritten", async () => {
     const cluster = await startCluster({ requestTimeoutMs: 400 });
     const lead = cluster.leader();
     if (lead === undefined) throw new Error("no leader");

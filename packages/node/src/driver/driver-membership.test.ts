@@ -100,7 +100,7 @@ async function startFollower(lines: string[] = []) {
   return { ...(await startKvNode({ transport, voters, logger })), transport, lines };
 }
 
-describe("Driver membership", () => {
+describe("Driver's membership handling", () => {
   it("registers a new member with the transport before sending to it", async () => {
     const { clock, transport } = await startFollower();
     expect(transport.reachable).toEqual([1, 2, 3, 4]);
@@ -167,7 +167,7 @@ describe("Driver membership", () => {
   });
 });
 
-it("ignores a single-member configuration that predates its own join", async () => {
+it("does not consider itself the only member based on a configuration from before it joined", async () => {
   expect((await startKvNode()).node.isOnlyMember).toBe(true);
   expect((await startKvNode({ joinedAt: 3 })).node.isOnlyMember).toBe(false);
 });
@@ -197,7 +197,7 @@ describe("Driver.changeMembership", () => {
     );
   });
 
-  it("reports an unknown outcome on a timeout after proposing, and may still take effect", async () => {
+  it("reports an unknown outcome on a timeout after proposing, as the change may still take effect", async () => {
     const { clock, node, storage } = await startLeader();
     storage.automatic = false;
     const change = follow(node.driver.changeMembership(add(2), { timeoutMs: 100 }));
@@ -208,7 +208,7 @@ describe("Driver.changeMembership", () => {
     expect(ids(node.driver.configuration)).toEqual([1, 2]);
   });
 
-  it("reports refusals from the core with their error codes", async () => {
+  it("reports refusals from the Raft core with their error codes", async () => {
     const { clock, node } = await startLeader();
     const version = 7 as LogIndex;
     const calls = [
@@ -232,7 +232,7 @@ function never(): Promise<never> {
 }
 
 describe("a removed node", () => {
-  it("transfers leadership first, so the others keep serving", async () => {
+  it("transfers leadership before stopping, so that the other nodes keep serving", async () => {
     const { clock, leader, nodes } = await startCluster();
     const old = leader();
     const id = old?.node.status().nodeId ?? 0;
@@ -279,7 +279,7 @@ describe("a removed node", () => {
     expect(node.driver.state).toBe("failed");
   });
 
-  it("contacts the members at a limited rate while it does not hear from a leader", async () => {
+  it("contacts the members at a limited rate while it hears from no leader", async () => {
     const { clock, transport } = await startFollower();
     await clock.advance(4 * electionTimeoutMs);
     transport.append([NOOP], 1);
@@ -337,7 +337,7 @@ describe("a removed node", () => {
   });
 });
 
-it("is not ready until it can vote, if it replaces a voter", async () => {
+it("a node that replaces a voter is not ready until it can vote", async () => {
   const transport = new FromLeader();
   const setup = { transport, voters: voters.slice(0, 3), joinedAt: 3 };
   const { clock, node } = await startKvNode(setup);

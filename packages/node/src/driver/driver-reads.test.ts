@@ -54,7 +54,7 @@ describe("Driver.read", () => {
     expect(seen).toEqual(Array.from({ length: 20 }, (_, at) => String(at + 1)));
   });
 
-  it("batches the linearizable reads of one event-loop iteration into one core request", async () => {
+  it("batches the linearizable reads of one event-loop iteration into one request to the Raft core", async () => {
     const { clock, node } = await startLeader();
     await clock.advance(1);
     const { steps } = node.driver.metrics();
@@ -75,7 +75,7 @@ describe("Driver.read", () => {
     expect(outcomeOf(read())).toBe("resolved");
   });
 
-  it("reads the value before checking the lease against the clock", async () => {
+  it("reads the value first and only then checks that the lease is still valid", async () => {
     const { clock, node } = await startLeader();
     const order: string[] = [];
     const nowMs = clock.nowMs.bind(clock);
@@ -133,12 +133,15 @@ describe("Driver.read", () => {
     { consistency: "lease", expected: "NOT_LEADER rejected" },
     { consistency: "linearizable", expected: "CLUSTER_UNAVAILABLE rejected" },
     { consistency: "eventual", expected: "resolved" },
-  ] as const)("handles a $consistency read without a leader: $expected", async (sample) => {
-    const { clock, node } = await startKvNode({ voters: ["a:1", "b:2", "c:3"] });
-    const read = follow(node.read([key], { consistency: sample.consistency }));
-    await clock.turn();
-    expect(outcomeOf(read())).toBe(sample.expected);
-  });
+  ] as const)(
+    "handles a read with $consistency consistency when there is no leader: $expected",
+    async (sample) => {
+      const { clock, node } = await startKvNode({ voters: ["a:1", "b:2", "c:3"] });
+      const read = follow(node.read([key], { consistency: sample.consistency }));
+      await clock.turn();
+      expect(outcomeOf(read())).toBe(sample.expected);
+    },
+  );
 
   it.each([
     { name: "an unknown consistency level", options: { consistency: "strong" as "lease" } },

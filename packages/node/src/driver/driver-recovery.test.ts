@@ -58,7 +58,7 @@ async function diskWith(changes: readonly MembershipChange[], committed: number)
 const ids = ({ members }: MembershipConfiguration) => members.map(({ id }) => id);
 
 describe("recover", () => {
-  it("applies committed membership changes and passes the rest to the core", async () => {
+  it("applies committed membership changes and passes the uncommitted ones to the Raft core", async () => {
     const disk = await diskWith([add(2), add(3)], 1);
     const { node } = await startKvNode(disk);
     expect(ids(node.driver.configuration)).toEqual([1, 2]);

@@ -72,7 +72,7 @@ async function startDeleting() {
   return { ...running, storage, store, events, deleted, before: { revision, lastApplied } };
 }
 
-describe("Driver in the middle of a large command", () => {
+describe("Driver while a large command is partly applied", () => {
   it("delays reads and watch events, and reports the status as it was before the command", async () => {
     const { clock, node, store, events, deleted, before } = await startDeleting();
     const reads = (["linearizable", "lease", "eventual"] as const).map((consistency) =>

@@ -100,7 +100,7 @@ describe("Driver.propose", () => {
   });
 });
 
-describe("Driver deadlines", () => {
+describe("Driver's deadline handling", () => {
   it("rejects a write that times out before it is proposed, with no effect", async () => {
     const { clock, node, storage } = await startLeader();
     const write = follow(node.write(put("a", "1"), { timeoutMs: 5 }));
@@ -167,7 +167,7 @@ describe("Driver deadlines", () => {
   });
 });
 
-describe("Driver limits", () => {
+describe("Driver's admission control", () => {
   it("rejects writes beyond pendingProposalsMax with RATE_LIMITED and a retry delay", async () => {
     const options = { pendingProposalsMax: 2, retryAfterMs: 70 };
     const { clock, node, storage } = await startLeader({ options });
@@ -191,7 +191,7 @@ describe("Driver limits", () => {
     expect(outcomeOf(next())).toBe("resolved");
   });
 
-  it("rejects writes beyond pendingProposalBytesMax, but never a single large write", async () => {
+  it("rejects writes beyond pendingProposalBytesMax, but admits a large write if it is the only one", async () => {
     const { clock, node, storage } = await startLeader({
       options: { pendingProposalBytesMax: 100 },
     });
@@ -239,7 +239,7 @@ describe("Driver limits", () => {
     expect(storage.durable).toHaveLength(1);
   });
 
-  it("applies many entries in slices, yielding to the event loop in between", async () => {
+  it("applies many entries in time slices, yielding to the event loop in between", async () => {
     const { clock, node, store } = await startLeader({ options: { applySliceMs: 1 } });
     const apply = store.apply.bind(store);
     store.apply = (index, command) => {

@@ -22,7 +22,7 @@ describe("HeldMessages", () => {
     expect(held.count).toBe(0);
   });
 
-  it("drops and counts messages beyond its limit", () => {
+  it("drops and counts messages beyond its capacity", () => {
     const held = new HeldMessages(2);
     held.hold(1 as BatchId, [envelope(1)]);
     held.hold(2 as BatchId, [envelope(2), envelope(3)]);

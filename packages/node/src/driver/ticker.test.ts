@@ -76,7 +76,7 @@ describe("Ticker", () => {
     expect(bench.late).toEqual([0, 50]);
   });
 
-  it("does not tick after stop", async () => {
+  it("does not tick after it is stopped", async () => {
     const bench = newTicker();
     bench.ticker.stop();
     bench.ticker.review();

@@ -6,7 +6,7 @@ describe("Waiter", () => {
   it.each([
     { name: "completed", end: (waiter: Waiter<number>) => waiter.complete(1) },
     { name: "failed", end: (waiter: Waiter<number>) => waiter.fail(new Error("no")) },
-  ])("releases its abort listener and byte count when $name", async ({ end }) => {
+  ])("releases its abort listener and its share of the byte budget when $name", async ({ end }) => {
     const gauge = new Gauge();
     const { signal } = new AbortController();
     const waiter = new Waiter<number>(gauge, 7, 1_000, String, signal);

@@ -117,7 +117,7 @@ describe("claimMemberSlot", () => {
     expect(await newcomer({}).place).toBeUndefined();
   });
 
-  it("does a dry run, then replaces the lost data directory using a new instance ID", async () => {
+  it("does a dry run, then replaces the lost data directory under a new instance ID", async () => {
     const { place, asked } = newcomer({ 3: replaced });
     expect((await place)?.identity).toMatchObject({ instanceId: drawn, joinedAt: 9 });
     expect(asked.map(({ onlyAsks, instanceId }) => [onlyAsks, instanceId])).toEqual([
@@ -133,7 +133,7 @@ describe("claimMemberSlot", () => {
     expect(asked).toEqual([]);
   });
 
-  it("joins if its ID was re-added, regardless of mayReplace", async () => {
+  it("joins if its node ID was re-added to the cluster, regardless of mayReplace", async () => {
     const { place } = newcomer({ 3: { mustJoin: true } }, { mayReplace: false });
     expect((await place)?.identity.joinedAt).toBe(9);
   });
@@ -167,7 +167,7 @@ describe("claimMemberSlot", () => {
     expect((await place)?.identity.joinedAt).toBe(9);
   });
 
-  it("keeps retrying if a permanent refusal lasts only briefly", async () => {
+  it("keeps retrying if a refusal that is marked permanent lasts only briefly", async () => {
     const { place, clock, outside } = newcomer({ 3: replaced });
     outside.refuse = () => "never";
     outside.refusedWith = CALL_STATUS.INVALID_ARGUMENT;
@@ -177,7 +177,7 @@ describe("claimMemberSlot", () => {
     expect((await place)?.identity.joinedAt).toBe(9);
   });
 
-  it("fails with the leader's reason if a permanent refusal persists", async () => {
+  it("fails with the leader's reason if a refusal that is marked permanent persists", async () => {
     const { place, clock, outside } = newcomer({ 3: replaced });
     const ended = expect(place).rejects.toMatchObject({
       code: "NODE_REPLACED",

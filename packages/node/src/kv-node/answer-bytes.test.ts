@@ -10,7 +10,7 @@ const entries = fc.array(
   { minLength: 1, maxLength: 40 },
 );
 
-it("never accepts a response that exceeds the limit once encoded", () => {
+it("never accepts a response that would exceed the size limit once encoded", () => {
   fc.assert(
     fc.property(entries, (sizes) => {
       const pairs = sizes.map(({ key, value }) => {

@@ -54,7 +54,7 @@ describe("KvNode.write with commands that depend on cluster time", () => {
         failure: [],
       }),
     },
-  ])("timestamps $name without modifying the caller's bytes", async ({ command }) => {
+  ])("adds a timestamp to $name without modifying the caller's bytes", async ({ command }) => {
     const leader = await startLeader();
     const before = command.slice();
     const fromMs = leader.node.driver.time.nowMs();
@@ -89,7 +89,7 @@ describe("KvNode.write with commands that depend on cluster time", () => {
     expect(leader.node.driver.time.newestStampMs).toBe(0);
   });
 
-  it("rejects with a retryable error until the leader has applied its no-op entry", async () => {
+  it("rejects the write with a retryable error until the leader has applied its no-op entry", async () => {
     const running = await startKvNode();
     running.storage.automatic = false;
     await running.clock.advanceUntil(() => {
@@ -108,7 +108,7 @@ describe("KvNode.write with commands that depend on cluster time", () => {
     );
   });
 
-  it("rejects immediately on a follower, so that no command is proposed without a timestamp", async () => {
+  it("rejects the write immediately on a follower, so that none is proposed without a timestamp", async () => {
     const cluster = await startCluster();
     const follower = cluster.nodes.find(({ node }) => !node.status().leaderReady) as RunningKvNode;
     const refused = settled(follower.node.write(putFor("k", "v", 1_000)));
@@ -212,7 +212,7 @@ describe("KvNode.write with a feature gate", () => {
 });
 
 describe("KvNode.write with commands that fail when applied", () => {
-  it("rejects with the matching error code from both write and writeWith", async () => {
+  it("rejects with the matching error code, and so does writeWith", async () => {
     const leader = await startLeader();
     const { node, clock } = leader;
     expect(outcomeOf(await runUntilSettled(leader, node.write(putBound("k", 9))))).toBe(
@@ -283,7 +283,7 @@ describe("KvNode.query", () => {
   });
 });
 
-describe("KvNode automatic compaction", () => {
+describe("automatic compaction in KvNode", () => {
   it("compacts history older than the retention period on all nodes", async () => {
     const cluster = await startCluster({ historyRetentionMs: 2_000 });
     const { clock, nodes } = cluster;

@@ -77,7 +77,7 @@ describe("A key with a TTL", () => {
     expect(await cluster.agreed(10_000)).toBe(true);
   });
 
-  it("survives a restart of all nodes, and does not count the downtime", async () => {
+  it("survives a restart of all nodes, and the downtime does not count against its TTL", async () => {
     const cluster = await SnapshotCluster.start();
     const { clock } = cluster;
     await resolved(clock, cluster.leader().node.write(putFor("k", "v", 10_000)));
@@ -176,7 +176,7 @@ describe("A lease", () => {
     expect(cluster.leader().store.get(utf8("lock"))).toBeUndefined();
   });
 
-  it("survives a deposed leader's expire command if it was renewed", async () => {
+  it("survives a deposed leader's expire command if it was renewed in the meantime", async () => {
     const cluster = await SnapshotCluster.start();
     const { clock } = cluster;
     const old = cluster.leader();
@@ -237,8 +237,8 @@ describe("A lease", () => {
   });
 });
 
-describe("Many TTLs that expire together", () => {
-  it("expires them within a second in size-limited commands, without blocking the event loop", async () => {
+describe("many keys whose TTLs end together", () => {
+  it("expire within a second, in size-limited commands, without blocking the event loop", async () => {
     const leader = await startLeader();
     const { clock, node, store } = leader;
     const events = watchEvents(leader);

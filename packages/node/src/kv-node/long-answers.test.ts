@@ -45,7 +45,7 @@ describe("KvNode.scan", () => {
 });
 
 describe("KvNode.query", () => {
-  it("lists thousands of leases in slices, excluding the implicit leases of TTL puts", async () => {
+  it("lists thousands of leases incrementally, excluding the implicit leases of puts with a TTL", async () => {
     const { clock, node } = await startLeader();
     const ids = Array.from({ length: 5_000 }, (_, at) => at + 1);
     await resolved(clock, Promise.all(ids.map((id) => node.write(grant(id, 60_000)))));

@@ -86,7 +86,7 @@ class Bench {
   }
 }
 
-describe("MaintenanceProposer: lease expiry", () => {
+describe("lease expiry in MaintenanceProposer", () => {
   it("expires a lease soon after its deadline and never before", async () => {
     const bench = new Bench();
     bench.store.grant(7, 1_000);
@@ -102,7 +102,7 @@ describe("MaintenanceProposer: lease expiry", () => {
     expect(bench.stamps[expire]).toBeGreaterThanOrEqual(1_000);
   });
 
-  it("expires thousands of leases in size-limited commands, with few in flight", async () => {
+  it("expires thousands of leases in size-limited commands, with only a few commands in flight", async () => {
     const bench = new Bench({ commitMs: 5 });
     const leases = 20_000;
     for (let id = 1; id <= leases; id += 1) bench.store.grant(id, 1);
@@ -174,7 +174,7 @@ describe("MaintenanceProposer: lease expiry", () => {
   });
 });
 
-describe("MaintenanceProposer: deposed leader", () => {
+describe("MaintenanceProposer on a deposed leader", () => {
   it("stops proposing when its in-flight commands complete", async () => {
     const bench = new Bench({ commitMs: 25 });
     for (let id = 1; id <= 5_000; id += 1) bench.store.grant(id, 1);
@@ -187,8 +187,8 @@ describe("MaintenanceProposer: deposed leader", () => {
   });
 });
 
-describe("MaintenanceProposer: time entries", () => {
-  it("logs the time at least once per second, but only while leases exist", async () => {
+describe("time entries from MaintenanceProposer", () => {
+  it("are written to the log at least once per second, but only while leases exist", async () => {
     const bench = new Bench();
     await bench.run(3_000);
     expect(bench.proposed).toEqual([]);
@@ -201,7 +201,7 @@ describe("MaintenanceProposer: time entries", () => {
     expect(bench.counters.timeEntries).toBe(bench.proposed.length);
   });
 
-  it("keeps at most one time entry in flight", async () => {
+  it("are limited to one in flight", async () => {
     const bench = new Bench({ commitMs: 10_000 });
     bench.store.grant(1, 1_000_000);
     await bench.run(5_000);
@@ -209,7 +209,7 @@ describe("MaintenanceProposer: time entries", () => {
   });
 });
 
-describe("MaintenanceProposer: compaction", () => {
+describe("compaction in MaintenanceProposer", () => {
   it("compacts when the store has too much history", async () => {
     const bench = new Bench();
     bench.store.wantsCompaction = 40;

@@ -4,7 +4,7 @@ import { put, utf8 } from "../driver/testing/commands.js";
 import { follow, resolved } from "../driver/testing/outcome.js";
 import { startLeader } from "../driver/testing/start-kv-node.js";
 
-it("rejects a write that was admitted before authentication was enabled but appended after", async () => {
+it("rejects a write that was admitted before authentication was enabled but appended afterward", async () => {
   const { clock, node, store } = await startLeader();
   await resolved(clock, addUsers(node.auth));
   const enabling = node.auth.change(authChange("enable"));

@@ -66,7 +66,7 @@ async function pass(ms: number): Promise<void> {
 }
 
 describe("AddressRecorder", () => {
-  it("records one address change at a time and ignores members that have not moved", async () => {
+  it("records one address change at a time and ignores members whose address is unchanged", async () => {
     announced.set(1, { address: "A:1", zone: "" });
     await pass(1_000);
     expect([asked, proposed]).toEqual([0, []]);
@@ -81,7 +81,7 @@ describe("AddressRecorder", () => {
     expect(proposed).toEqual(["1@b:1/", "2@a:2/west"]);
   });
 
-  it("waits for leadership, a recorded instance ID and a successful connection to the address", async () => {
+  it("waits for leadership, for the member's instance ID to be recorded, and for a connection to the address", async () => {
     announced.set(2, { address: "b:2", zone: "" });
     announced.set(3, { address: "b:3", zone: "" });
     unreached.add("b:2");
@@ -96,7 +96,7 @@ describe("AddressRecorder", () => {
     expect(proposed).toEqual(["2@b:2/"]);
   });
 
-  it("records the address of a single node without verifying it", async () => {
+  it("records the address in a single-node cluster without verifying it", async () => {
     members = members.slice(0, 1);
     announced.set(1, { address: "b:1", zone: "" });
     unreached.add("b:1");
@@ -104,7 +104,7 @@ describe("AddressRecorder", () => {
     expect(proposed).toEqual(["1@b:1/"]);
   });
 
-  it("holds back address records only while an older member lacks support for them", async () => {
+  it("holds back address records only while a member runs a version that does not support them", async () => {
     announced.set(1, { address: "b:1", zone: "" });
     refusal = new EngineError("VERSION_MISMATCH", "node 2 is older");
     await pass(10 * 60_000);

@@ -162,20 +162,23 @@ describe("ClusterBootstrap", () => {
   it.each([
     { name: "knows this node's lost directory", known: instance(1), takesPart: false },
     { name: "knows no directory for this node", known: undefined, takesPart: true },
-  ])("queries a caller that has log entries and $name", async ({ known, takesPart }) => {
-    const members = new Members();
-    const third = members.start(3, { isEmpty: false, term: 1, address: "moved:1" });
-    if (known !== undefined) third.applied.instances.set(1, known);
-    members.running.clear();
-    members.running.set("moved:1", third.founding);
-    members.start(2);
-    const again = members.start(1, { life: 7 }).founding;
-    await members.clock.advance(500);
-    again.greeted(third.founding.introduction);
-    await members.clock.advance(500);
-    expect(again.refusal === undefined).toBe(takesPart);
-    expect(members.expelled).toHaveLength(takesPart ? 0 : 1);
-  });
+  ])(
+    "queries a peer that calls in with a non-empty log and $name",
+    async ({ known, takesPart }) => {
+      const members = new Members();
+      const third = members.start(3, { isEmpty: false, term: 1, address: "moved:1" });
+      if (known !== undefined) third.applied.instances.set(1, known);
+      members.running.clear();
+      members.running.set("moved:1", third.founding);
+      members.start(2);
+      const again = members.start(1, { life: 7 }).founding;
+      await members.clock.advance(500);
+      again.greeted(third.founding.introduction);
+      await members.clock.advance(500);
+      expect(again.refusal === undefined).toBe(takesPart);
+      expect(members.expelled).toHaveLength(takesPart ? 0 : 1);
+    },
+  );
 
   it("stops a member whose ID is recorded for another data directory", () => {
     const members = new Members();
@@ -221,7 +224,7 @@ describe("ClusterBootstrap", () => {
     expect(members.expelled).toEqual([expect.stringMatching(/^1 NODE_REMOVED: .* log entry 11/)]);
   });
 
-  it("stops a member that can replace its lost data directory on the next startup", async () => {
+  it("stops a member that lost its data directory, so that it can be replaced on the next startup", async () => {
     const members = new Members();
     const third = members.start(3, { isEmpty: false });
     third.applied.instances.set(1, instance(1));
@@ -244,7 +247,7 @@ describe("ClusterBootstrap", () => {
     ]);
   });
 
-  it("does not record a node that must join, and makes it restart", async () => {
+  it("does not record a re-added node as an initial member, but makes it restart and join", async () => {
     const members = new Members();
     const third = members.start(3, { isEmpty: false });
     third.applied.configuration = membersOf({ 1: "promotable", 2: "active", 3: "active" });
@@ -260,7 +263,7 @@ describe("ClusterBootstrap", () => {
     expect(met).not.toContain(1);
   });
 
-  it("forgets a logged instance once its removal is applied", async () => {
+  it("forgets an instance ID seen in the log once that member's removal is applied", async () => {
     const members = new Members();
     const third = members.start(3, { isEmpty: false });
     const command = encodeSystemCommand({
@@ -293,7 +296,7 @@ describe("ClusterBootstrap", () => {
     expect(votes.abstains).toBe(4);
   });
 
-  it("recognizes a data directory from an entry that is appended but not yet applied", async () => {
+  it("recognizes a data directory from a log entry that is appended but not yet applied", async () => {
     const members = new Members();
     const third = members.start(3, { isEmpty: false }).founding;
     const command = encodeSystemCommand({
@@ -310,7 +313,7 @@ describe("ClusterBootstrap", () => {
     expect(members.expelled).toEqual([]);
   });
 
-  it("waits until a member with data has recorded this node", async () => {
+  it("waits until a member that has data has recorded this node's instance ID", async () => {
     const members = new Members();
     const third = members.start(3, { isEmpty: false });
     third.applied.hasData = true;

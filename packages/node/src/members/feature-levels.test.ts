@@ -45,7 +45,7 @@ function configurationOf(ids: readonly number[]): MembershipConfiguration {
 }
 
 describe("FeatureLevels", () => {
-  it("logs a feature level before the first entry that needs it, once all members support it", () => {
+  it("appends a feature level to the log before the first entry that needs it, once all members support it", () => {
     const { state, refusal } = leaderOfThree({ 2: 2, 3: 2 });
     expect(refusal()).toBeUndefined();
     expect(state.proposed).toEqual([{ kind: "raiseLevel", level: 2 }]);
@@ -53,7 +53,7 @@ describe("FeatureLevels", () => {
     expect(state.proposed).toHaveLength(1);
   });
 
-  it("refuses a level and names the outdated nodes and their addresses", () => {
+  it("refuses an unsupported level and names the outdated nodes and their addresses", () => {
     const { state, refusal } = leaderOfThree({ 2: 1, 3: 2 });
     expect(refusal()).toMatchObject({
       code: "VERSION_MISMATCH",
@@ -64,7 +64,7 @@ describe("FeatureLevels", () => {
     expect(state.proposed).toEqual([]);
   });
 
-  it("refuses temporarily until every node has been contacted", () => {
+  it("refuses a level temporarily until every node has been contacted", () => {
     const { state, refusal } = leaderOfThree({ 2: 2 });
     expect(refusal()).toMatchObject({
       code: "CLUSTER_UNAVAILABLE",

@@ -68,11 +68,11 @@ describe("recordedHeaders", () => {
     return read.kind === "identity" ? read.identity.recordedAt : read.reason;
   };
 
-  it("includes the applied index if the node's own instance is recorded", () => {
+  it("includes the applied index if the node's own instance ID is recorded in the log", () => {
     expect(said(peer.instanceId)).toBe(20);
   });
 
-  it("omits the applied index for a replacement or unrecorded directory", () => {
+  it("omits the applied index if the data directory is a replacement or is not recorded", () => {
     expect(said("3".repeat(32))).toBeUndefined();
     expect(said(undefined)).toBeUndefined();
   });
@@ -109,7 +109,7 @@ describe("readRemoval", () => {
 });
 
 describe("refusePeer", () => {
-  it("accepts a recorded member and one that is not recorded yet", () => {
+  it("accepts a member whether or not its instance ID is recorded yet", () => {
     expect(refusePeer(local, peer, noRecords)).toBeUndefined();
     expect(refusePeer(local, peer, knows(peer.instanceId))).toBeUndefined();
   });

@@ -42,7 +42,7 @@ function restarted({ start }: { start: DirectoryStart }, times: number, mark: st
 
 describe("IncarnationTracker", () => {
   it.each([4, 5, 67])(
-    "refuses a directory that was restored and then started %i times",
+    "refuses a data directory that was restored from an old copy and then started %i times",
     (times) => {
       const copied = shows(1, "0".repeat(16));
       const member = restarted(copied, 3, "a");
@@ -52,7 +52,7 @@ describe("IncarnationTracker", () => {
     },
   );
 
-  it("trusts an inconclusive incarnation history only until a copy of the directory has been seen", () => {
+  it("trusts an inconclusive incarnation history only until a copy of the data directory has been seen", () => {
     const copied = shows(1, "0".repeat(16));
     const member = restarted(copied, 1, "a");
     starts.met(member);
@@ -70,14 +70,14 @@ describe("IncarnationTracker", () => {
     expect(remembered.get(two)).toEqual({ instanceId: directory, count: 2, nonce: "b" });
   });
 
-  it("refuses a restored directory, even if its startup count equals the last one seen", () => {
+  it("refuses a restored data directory even if its startup count equals the last count seen", () => {
     starts.met(shows(5, "e"));
     expect(judged(shows(3, "x"))).toBe("outdated");
     expect(judged(shows(5, "x"))).toBe("outdated");
     expect(judged(shows(5, "x"), false)).toBe("outdated");
   });
 
-  it("refuses an inbound connection from a copy while the original is connected", () => {
+  it("refuses an inbound connection from a copied directory while the original is connected", () => {
     starts.met(shows(5, "e"));
     starts.isConnected = (id) => id === two;
     expect(judged(shows(6, "copy"))).toBe("contended");

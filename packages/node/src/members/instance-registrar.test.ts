@@ -6,7 +6,7 @@ import { InstanceRegistrar } from "./instance-registrar.js";
 
 const directoryOf = (id: number) => ({ nodeId: nodeId(id), instanceId: String(id).repeat(32) });
 
-it("does not record a directory seen before its node was re-added", () => {
+it("does not record a data directory that was last seen before its node was re-added", () => {
   const leader = new LeaderTracker();
   const proposed: unknown[] = [];
   const reconnected: number[] = [];

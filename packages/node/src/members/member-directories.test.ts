@@ -49,13 +49,13 @@ describe("MemberDirectories", () => {
     expect(renewed).toEqual([two]);
   });
 
-  it("reverts when another leader overwrites the addition", () => {
+  it("reverts when another leader overwrites the entry that re-added the member", () => {
     directories.logged([removal, addition]);
     directories.logged([config(11, { kind: "removeNode", nodeId: nodeId(3) })]);
     expect(directories.isFormer(two, former)).toBe(false);
   });
 
-  it("follows the applied state, so a removed member can still learn of its removal", () => {
+  it("follows the applied membership, so that a removed member can still learn of its removal", () => {
     directories.logged([removal, addition]);
     applied = {
       lastApplied: 11 as LogIndex,
@@ -71,7 +71,7 @@ describe("MemberDirectories", () => {
     expect(directories.isFormer(two, former)).toBe(false);
   });
 
-  it("does not report a node that is added for the first time", () => {
+  it("does not report a former directory for a node that is added for the first time", () => {
     applied.instance = undefined;
     directories.logged([addition]);
     expect(renewed).toEqual([]);

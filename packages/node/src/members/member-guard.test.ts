@@ -64,7 +64,7 @@ describe("MemberGuard", () => {
     expect(guardWith(state).guard.refuse(peer)).toContain("is not a recorded member");
   });
 
-  it("keeps the stream of an unrecorded leader open while it remains leader", () => {
+  it("keeps a leader's stream open while it remains leader, even if its instance ID is not recorded", () => {
     const { guard, state } = guardWith(noLeader);
     const ended: string[] = [];
     guard.track(ahead, (reason) => ended.push(reason));

@@ -8,7 +8,7 @@ function failures(addresses: PeerAddresses): number {
 }
 
 describe("PeerAddresses", () => {
-  it("rotates through the addresses, newest first, with more attempts each time", () => {
+  it("rotates through the addresses, newest first, allowing more attempts on each rotation step", () => {
     const addresses = new PeerAddresses("a:1");
     expect(failures(addresses)).toBe(Number.POSITIVE_INFINITY);
     addresses.configured("b:1");
@@ -22,7 +22,7 @@ describe("PeerAddresses", () => {
     ]);
   });
 
-  it("forgets the oldest address beyond its limit", () => {
+  it("forgets the oldest address when it holds too many", () => {
     const addresses = new PeerAddresses("a:1");
     for (const host of ["b", "c", "d"]) addresses.configured(`${host}:1`);
     const tried = Array.from({ length: 4 }, () => {

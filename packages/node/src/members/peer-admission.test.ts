@@ -81,14 +81,14 @@ describe("PeerAdmission", () => {
     }
   });
 
-  it("does not send an unknown, refused caller any headers that it could replay", () => {
+  it("sends no replayable headers when it refuses an unknown caller", () => {
     const admission = node(one, { secret: knows("sesame") });
     const seen = admission.admitCaller(said(node(two)));
     if (!("reason" in seen)) throw new Error("the peer was admitted");
     expect(admission.refusal(seen).headers).toEqual({});
   });
 
-  it("forgets unrecorded callers beyond a limit, but never a member", () => {
+  it("forgets the unrecorded callers that exceed its capacity, but never forgets a member", () => {
     const admission = node(one);
     recorded.set(two, node(two).identity.instanceId);
     admission.admitCaller(said(node(two)));
@@ -98,7 +98,7 @@ describe("PeerAdmission", () => {
     expect([2, 3, 1_999].map((id) => admission.featureLevelOf(nodeId(id)))).toEqual([3, 0, 3]);
   });
 
-  it("logs a refusal once, until the reason changes or the peer is admitted", () => {
+  it("logs a refusal only once, until the reason changes or the peer is admitted", () => {
     const admission = node(one);
     const replaced = () => recorded.set(two, "9".repeat(32));
     replaced();
@@ -112,7 +112,7 @@ describe("PeerAdmission", () => {
     expect(warned).toHaveLength(2);
   });
 
-  it("refuses calls from a removed node with a verifiable status, but accepts its responses", () => {
+  it("refuses a removed node's calls with a verifiable removal notice, but accepts its responses", () => {
     const admission = node(one);
     const removed = node(two);
     removals.set(removed.identity.instanceId, 7 as LogIndex);
@@ -126,7 +126,7 @@ describe("PeerAdmission", () => {
     expect(admission.admitAnswerer(said(removed), two, "b:1")).toHaveProperty("peer");
   });
 
-  it("refuses calls and responses from the former directory of a re-added member", () => {
+  it("refuses calls and responses from a re-added member's former data directory", () => {
     const former = node(two);
     const directory = {
       lastApplied: 20 as LogIndex,
@@ -141,7 +141,7 @@ describe("PeerAdmission", () => {
     expect(contacts).toEqual([]);
   });
 
-  it("sends a removal notice to a member's former instance when calling that member", () => {
+  it("includes a removal notice for a member's former instance when calling that member", () => {
     const told: LogIndex[] = [];
     const former = node(two, { onRemoved: (by) => told.push(by) });
     const directory = {

@@ -49,7 +49,7 @@ describe("PeerLinks", () => {
     expect(opened).toEqual(["2@a:1", "2@b:1"]);
   });
 
-  it("uses an announced address until the configured address changes", () => {
+  it("uses the address that a peer announced until the configured address changes", () => {
     links.to(two);
     links.relocate(two, "b:1");
     expect(closed).toEqual(["2@a:1"]);
@@ -80,7 +80,7 @@ describe("PeerLinks", () => {
     expect(links.to(nodeId(9))).toBeUndefined();
   });
 
-  it("keeps the link to a removed peer while it is in use", () => {
+  it("keeps the link to a removed peer while the link is in use", () => {
     links.to(two);
     links.setMembers(new Map([[three, "a:2"]]));
     expect(links.members).toEqual([three]);
@@ -91,7 +91,7 @@ describe("PeerLinks", () => {
     expect(closed).toEqual(["2@a:1"]);
   });
 
-  it("reopens the link to a removed peer, which may be an outgoing voter", () => {
+  it("reopens the link to a removed peer, since the peer may be an outgoing voter", () => {
     links.to(two);
     links.setMembers(new Map([[three, "a:2"]]));
     fireAll();
@@ -112,7 +112,7 @@ describe("PeerLinks", () => {
     expect(closed).toEqual([]);
   });
 
-  it("forgets the oldest removed peer beyond its limit", () => {
+  it("forgets the oldest removed peer when it tracks too many", () => {
     links.to(two);
     for (let id = 100; id < 165; id++) links.setMembers(new Map([[nodeId(id), `c:${id}`]]));
     expect(links.to(two)).toBeUndefined();

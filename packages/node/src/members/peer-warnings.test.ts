@@ -10,7 +10,7 @@ function setUp() {
 }
 
 describe("PeerWarnings", () => {
-  it("logs 20 lines a minute, and then reports how many it suppressed", () => {
+  it("logs at most 20 lines a minute, then reports how many lines it suppressed", () => {
     const { lines, clock, warnings } = setUp();
     for (let peer = 0; peer < 1_000; peer++) warnings.warn(peer, `refused ${peer}`);
     expect(lines).toHaveLength(20);

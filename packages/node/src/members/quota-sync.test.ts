@@ -42,7 +42,7 @@ function memberOfThree(announced: Record<number, MemorySize | undefined>) {
 }
 
 describe("QuotaSync", () => {
-  it("uses the smallest announced capacity, or its own if peers announce none", () => {
+  it("uses the smallest capacity that any member announces, or its own if peers announce none", () => {
     const announced: Record<number, MemorySize | undefined> = {};
     const { members, tick } = memberOfThree(announced);
     expect(tick()).toEqual(sizeOf(own));
@@ -88,7 +88,7 @@ describe("the memory capacity that members announce", () => {
   });
 
   it.each(["", "5", "0-7", "5-7-9", "-5-7", "5e3-7", "99999999999999999-1"])(
-    "ignores the invalid value %j and still accepts the member",
+    "is ignored if it has the invalid value %j, and the member is still accepted",
     (text) => {
       const headers = { ...identityHeaders(peer), "x-d-engine-store-room": text };
       expect(readIdentity(received(headers))).toEqual({ kind: "identity", identity: peer });

@@ -73,7 +73,7 @@ function leaderOf({ voters, ready = [], silent, replaceAfterMs = 5_000, ...more 
 }
 
 describe("SilentVoters", () => {
-  it("replaces a silent voter with a ready learner and re-adds it as a learner", async () => {
+  it("replaces a silent voter with a ready learner, and re-adds the silent node as a learner", async () => {
     const leader = leaderOf({ voters: [1, 2, 3], ready: [4], silent: { 3: 5_000 } });
     for (let look = 0; look < 5; look++) await leader.look();
     expect(leader.changes).toEqual([
@@ -84,7 +84,7 @@ describe("SilentVoters", () => {
     expect(leader.voters().map(({ id }) => id)).toEqual([1, 2, 4]);
   });
 
-  it("replaces one voter at a time, longest silence first", async () => {
+  it("replaces one voter at a time, starting with the one that has been silent longest", async () => {
     const silent = { 3: 6_000, 4: 9_000 };
     const leader = leaderOf({ voters: [1, 2, 3, 4, 5], ready: [6, 7], silent });
     await leader.look();
@@ -119,7 +119,7 @@ describe("SilentVoters", () => {
     expect(leader.changes).toEqual([]);
   });
 
-  it("logs a quorum risk once and keeps retrying", async () => {
+  it("logs once that a replacement would risk the quorum, and keeps retrying", async () => {
     const refuse = "the change would leave voters 1, 2 without a majority";
     const leader = leaderOf({ voters: [1, 2, 3], ready: [4], silent: { 3: 9_000 }, refuse });
     for (let look = 0; look < 3; look++) await leader.look();

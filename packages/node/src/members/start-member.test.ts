@@ -54,7 +54,7 @@ async function start(id: NodeId, clock: VirtualClock, network: VirtualNetwork, p
 }
 
 describe("startMember", () => {
-  it("records each member on first contact, so that no other directory can use its ID", async () => {
+  it("records each member's instance ID on first contact, so that no other directory can use its node ID", async () => {
     const clock = new VirtualClock();
     const network = new VirtualNetwork(clock);
     const members = [await start(one, clock, network), await start(two, clock, network)];
@@ -71,7 +71,7 @@ describe("startMember", () => {
     });
   });
 
-  it("records its new address once all members support address records", async () => {
+  it("records the node's new address once all members support address records", async () => {
     const clock = new VirtualClock();
     const network = new VirtualNetwork(clock);
     const place = { address: "elsewhere:1", zone: "west" };

@@ -39,7 +39,7 @@ function leading(afterMs = 1_000) {
 }
 
 describe("Succession", () => {
-  it("allows replacement after a long enough silence if a majority of the other voters responds", async () => {
+  it("allows a member to be replaced after a long enough silence if most other voters respond", async () => {
     const { clock, code } = leading();
     await clock.advance(5_000);
     expect(code({ 2: 999, 3: 10 })).toBe("CLUSTER_UNAVAILABLE");
@@ -47,7 +47,7 @@ describe("Succession", () => {
     expect(code({ 2: 1_000, 3: 301 })).toBe("QUORUM_AT_RISK");
   });
 
-  it("counts silence only from when this node became leader", async () => {
+  it("measures silence only from the time this node became leader", async () => {
     const { clock, lead, code } = leading();
     const silent = { 2: Number.POSITIVE_INFINITY, 3: 10 };
     await clock.advance(999);

@@ -97,7 +97,7 @@ function place(id: number, instanceId: string, address: string, zone = ""): Uint
   });
 }
 
-describe("member address records", () => {
+describe("a member's address record", () => {
   const machine = newMachine();
   let told = 0;
   machine.onPlaced = () => told++;
@@ -106,20 +106,20 @@ describe("member address records", () => {
   applyNext(machine, place(1, instance("a"), "new:1", "zürich"));
   applyNext(machine, place(2, instance("b"), "new:2"));
 
-  it("stores the latest address of a recorded directory and notifies immediately", () => {
+  it("stores the latest address of a recorded data directory and notifies listeners immediately", () => {
     expect(told).toBe(2);
     expect(machine.placeOf(nodeId(1))).toEqual({ address: "new:1", zone: "zürich" });
     expect(machine.placeOf(nodeId(3))).toBeUndefined();
   });
 
-  it("ignores an address from another directory or an unrecorded node", () => {
+  it("ignores an address that comes from another data directory or an unrecorded node", () => {
     applyNext(machine, place(1, instance("c"), "elsewhere:1"));
     applyNext(machine, place(3, instance("c"), "elsewhere:3"));
     expect(machine.placeOf(nodeId(1))?.address).toBe("new:1");
     expect(machine.placeOf(nodeId(3))).toBeUndefined();
   });
 
-  it("keeps an address across a snapshot and drops it when the member is removed", () => {
+  it("survives a snapshot and is dropped when the member is removed", () => {
     const restored = restoredFrom(readOut(machine.snapshot!()));
     expect(restored.placeOf(nodeId(1))).toEqual({ address: "new:1", zone: "zürich" });
     expect(restored.placeOf(nodeId(2))).toEqual({ address: "new:2", zone: "" });
@@ -128,7 +128,7 @@ describe("member address records", () => {
     expect(restored.placeOf(nodeId(2))?.address).toBe("new:2");
   });
 
-  it("rejects a snapshot with an address record but no instance record", () => {
+  it("makes a snapshot invalid if the member has no instance record", () => {
     const records = readOut(machine.snapshot!()).filter(({ key }) => key[1] !== 1);
     const error = thrownBy(() => restoredFrom(records));
     expect(isEngineError(error, "DATA_CORRUPTION"), String(error)).toBe(true);
@@ -175,8 +175,8 @@ describe("the cluster feature level", () => {
   });
 });
 
-describe("instance records and membership changes", () => {
-  it("drops the instance of a removed node and accepts a new one after it is re-added", () => {
+describe("instance tracking across membership changes", () => {
+  it("drops a removed node's instance ID and accepts a new one after the node is re-added", () => {
     const machine = newMachine();
     applyNext(machine, register(3, instance("a")));
     const removedAt = configure(machine, [1, 2]);
@@ -191,7 +191,7 @@ describe("instance records and membership changes", () => {
     expect(machine.removalOf(nodeId(2), instance("a"))).toBeUndefined();
   });
 
-  it("keeps the instances of outgoing voters until the joint configuration ends", () => {
+  it("keeps the instance IDs of outgoing voters until the joint configuration ends", () => {
     const machine = newMachine();
     applyNext(machine, register(3, instance("a")));
     configure(machine, [1], [1, 2, 3]);
@@ -200,7 +200,7 @@ describe("instance records and membership changes", () => {
     expect(machine.removalOf(nodeId(3), instance("a"))).toBe(leftAt);
   });
 
-  it("does not record a non-member or a removed directory", () => {
+  it("does not record a non-member or a removed member's data directory", () => {
     const machine = newMachine();
     applyNext(machine, register(3, instance("a")));
     configure(machine, [1, 2]);
@@ -214,7 +214,7 @@ describe("instance records and membership changes", () => {
     expect(machine.instanceOf(nodeId(3))).toBeUndefined();
   });
 
-  it("forgets the same oldest removal on every node once the limit is reached", () => {
+  it("forgets the same oldest removal on every node once the limit on removals is reached", () => {
     const machine = newMachine();
     const ids = Array.from({ length: REMOVALS_MAX + 2 }, (_, i) => i + 10);
     configure(machine, [1, ...ids]);

@@ -64,7 +64,7 @@ describe("SystemStateMachine", () => {
     expect(new SystemStateMachine(inner).snapshotRecords).toBe(7);
   });
 
-  it("keeps a node's first instance and hides the command from the store", () => {
+  it("keeps the first instance ID registered for a node and hides the command from the store", () => {
     const inner = new Counting();
     const machine = new SystemStateMachine(inner);
     machine.apply(1 as LogIndex, register(2, "a"));
@@ -75,7 +75,7 @@ describe("SystemStateMachine", () => {
     expect(machine.lastApplied).toBe(2);
   });
 
-  it("forwards all other commands", () => {
+  it("forwards all other commands to the inner state machine", () => {
     const inner = new Counting();
     const machine = new SystemStateMachine(inner);
     expect(machine.apply(1 as LogIndex, encodePut(new Slab(), bytes("k"), bytes("v")))).toBe(1);

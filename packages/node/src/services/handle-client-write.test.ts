@@ -30,7 +30,7 @@ describe("handleClientWrite", () => {
     expect(Buffer.from(command ?? []).toString("hex")).toBe("0a060a016b120176");
   });
 
-  it("passes the timeout and cancellation signal in options that survive a spread copy", async () => {
+  it("passes the timeout and cancellation signal in an options object that survives object spread", async () => {
     const node = new MapNode(1, sharedState([]));
     let copied: unknown;
     const write = node.write.bind(node);

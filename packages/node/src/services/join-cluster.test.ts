@@ -95,7 +95,7 @@ describe("joinCluster", () => {
     expect(shared.members).toHaveLength(2);
   });
 
-  it("readmits a member as a learner when its new directory replaces the outdated one", async () => {
+  it("readmits a member as a learner when its new data directory replaces an outdated one", async () => {
     const shared = sharedState(["a:1", "b:1"]);
     const records = new Records();
     records.known.set(2 as NodeId, old);
@@ -204,7 +204,7 @@ describe("joinCluster after a data directory was lost", () => {
     },
   );
 
-  it("also replaces a node that joined later and does not know its former instance id", async () => {
+  it("also replaces a non-initial member that does not know its former instance id", async () => {
     const joined = { instanceId: fresh, hasLostDirectory: true };
     const first = cluster({}, ["a:1"]);
     first.records.known.clear();

@@ -5,7 +5,7 @@ import { describe, expect, it } from "vitest";
 import { endOf } from "./call-end.js";
 
 describe("endOf", () => {
-  it("adds the OUTCOME_UNKNOWN code trailer only on our own services", () => {
+  it("adds the OUTCOME_UNKNOWN code trailer only for services that are not part of the upstream API", () => {
     const error = new EngineError("OUTCOME_UNKNOWN", "lost");
     expect(endOf(error).trailers).toEqual({});
     expect(endOf(error, true).trailers).toEqual({ [CODE_TRAILER]: "10000" });

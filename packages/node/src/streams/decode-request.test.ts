@@ -62,7 +62,7 @@ describe("decodeRequest", () => {
     expect(() => decodeRequest(schema, bytes)).toThrow(message);
   });
 
-  it("decodes a list up to its limit and drops unknown fields", () => {
+  it("decodes a repeated field up to its length limit and drops unknown fields", () => {
     const schema = proto.client.ClientReadRequestSchema;
     const lists = { itemsMax: 10_000, refusal: () => new RangeError("one too many") };
     const keys = filled(field(2, "k"), 30_000);
@@ -80,7 +80,7 @@ it("limits the number of fields in a write envelope and in a query", () => {
   expect(() => queryOf(field(1, filled(field(1), 200)))).toThrow("more than 64 fields");
 });
 
-it("does not let a watch retain the padding of its request", () => {
+it("does not let a watch retain the padding bytes of its request", () => {
   const key = Buffer.from("\x12\x03key", "latin1");
   const padding = Buffer.concat([Buffer.of(0x7a, 0x80, 0x80, 0x40), Buffer.alloc(2 ** 20)]);
   const request = decodeLastingRequest(

@@ -34,7 +34,7 @@ describe("afterRequest", () => {
     expect(open).toBe(0);
   });
 
-  it("requires exactly one request", () => {
+  it("requires exactly one request message", () => {
     call.begin(afterRequest(() => () => undefined));
     call.received(request);
     call.received(request);
@@ -49,7 +49,7 @@ describe("afterRequest", () => {
 });
 
 describe("sendBounded", () => {
-  it("fails a reader that has 64 unread messages, but never one that keeps up", () => {
+  it("throws once a reader has 64 unread messages, but never for a reader that keeps up", () => {
     const send = sendBounded(call);
     for (let at = 0; at < 1_000; at += 1) {
       send(request);

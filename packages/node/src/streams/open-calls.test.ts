@@ -18,7 +18,7 @@ function begin(more: Partial<ServedStream> = {}): RecordedCall {
 }
 
 describe("OpenCalls", () => {
-  it("rejects calls over the limit until one ends", () => {
+  it("rejects calls over the limit until an open call ends", () => {
     const [first] = [begin(), begin()];
     expect(begin().told).toEqual([expect.stringMatching(/^ended: 2 sessions .*sessionsMax/)]);
     first?.over();

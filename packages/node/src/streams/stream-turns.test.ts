@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { StreamTurns } from "./stream-turns.js";
 
-it("starts with a small slice and doubles it in each event-loop iteration", async () => {
+it("starts with a small amount of work and doubles it in each event-loop iteration", async () => {
   const turns: (() => void)[] = [];
   const work = new StreamTurns({ defer: (turn) => void turns.push(turn) });
   let done = 0;

@@ -13,8 +13,8 @@ beforeEach(() => {
   answers = new UnreadAnswers({ clock, bytesMax: 100, onEnded });
 });
 
-describe("Unread responses", () => {
-  it("ends the longest-stalled calls when the limit is exceeded", () => {
+describe("the limit on unread responses", () => {
+  it("ends the longest-stalled calls when it is exceeded", () => {
     const first = open("first", 40);
     clock.stall(500);
     open("second", 40);
@@ -31,7 +31,7 @@ describe("Unread responses", () => {
     expect(answers.bytes).toBe(70);
   });
 
-  it("does not end calls that made progress recently, and reports no capacity meanwhile", () => {
+  it("spares calls that made progress recently, and reports no free capacity in the meantime", () => {
     open("one", 60);
     open("other", 60);
     clock.stall(999);

@@ -32,7 +32,7 @@ describe("A revision with many events", () => {
     expect(new Set(lists).size).toBe(1);
   });
 
-  it("shares the event list with a watch that catches up while others have not read it yet", async () => {
+  it("shares its event list with a watch that catches up while other watches have not read it yet", async () => {
     const { clock, log, hub } = startHub();
     log.put("k");
     const first = hub.watch(prefixed("k"));
@@ -67,7 +67,7 @@ describe("A revision with many events", () => {
     expect(takeAll(closed)).toEqual([]);
   });
 
-  it("counts as only half the buffer limit, leaving space for later events", async () => {
+  it("counts as only half of a watch's buffer limit, leaving space for later events", async () => {
     const { clock, log, hub } = startHub({ watchEventsMax: 100 });
     const watch = hub.watch(prefixed("k"));
     changeMany(log, "1");
@@ -88,7 +88,7 @@ describe("A revision with many events", () => {
   });
 });
 
-describe("Unread events across all watches", () => {
+describe("the limit on unread events across all watches", () => {
   const value = "v".repeat(1_000);
 
   it("counts an event once, however many watches hold it", () => {
@@ -106,7 +106,7 @@ describe("Unread events across all watches", () => {
     expect(hub.metrics().watchUnreadBytes).toBe(0);
   });
 
-  it("ends the watch furthest behind when the limit is reached, but never because of the latest revision", () => {
+  it("ends the watch that is furthest behind, but never because of the latest revision alone", () => {
     const { log, hub } = startHub({}, 4_000);
     const far = hub.watch(oneKey("a"));
     const near = hub.watch(oneKey("b"));

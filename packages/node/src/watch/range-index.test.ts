@@ -43,7 +43,7 @@ describe("RangeIndex", () => {
     );
   });
 
-  it("examines only a few of 10,000 ranges, even if they were added in order", () => {
+  it("examines only a few of 10,000 ranges, even if they were added in sorted order", () => {
     const index = new RangeIndex<number>();
     let looks = 0;
     for (let at = 0; at < 10_000; at += 1) {

@@ -73,7 +73,7 @@ describe("A live watch", () => {
     expect(takeAll(watch)).toEqual([]);
   });
 
-  it("batches several revisions if they fit", () => {
+  it("batches several revisions if they fit in one batch", () => {
     const { log, hub } = startHub();
     const watch = hub.watch(prefixed(""));
     for (let at = 1; at <= 5; at += 1) log.put("k", String(at));
@@ -81,7 +81,7 @@ describe("A live watch", () => {
   });
 });
 
-describe("readers", () => {
+describe("event delivery to readers", () => {
   it("notifies a reader asynchronously, never while an event is being applied", async () => {
     const { clock, log, hub } = startHub();
     const watch = hub.watch(oneKey("k"));
@@ -172,7 +172,7 @@ describe("readers", () => {
   });
 });
 
-describe("progress", () => {
+describe("a progress notification", () => {
   it("is sent on request, after all events that it covers (etcd issue 15220)", () => {
     const { log, hub } = startHub();
     const watch = hub.watch(oneKey("k"));
@@ -214,7 +214,7 @@ describe("progress", () => {
     expect(takeAll(watch)).toEqual([6]);
   });
 
-  it("stays below the start revision of a watch that starts in the future", () => {
+  it("stays below the start revision of a watch that starts at a future revision", () => {
     const { log, hub } = startHub();
     log.put("k");
     const watch = hub.watch(oneKey("k", { startRevision: 10 }));
@@ -224,7 +224,7 @@ describe("progress", () => {
   });
 });
 
-describe("A watch that starts in the past", () => {
+describe("a watch that starts at a past revision", () => {
   it("replays the history and continues with live events, without gaps or duplicates", async () => {
     const { clock, log, hub } = startHub({ watchSliceEvents: 3 });
     for (let at = 1; at <= 10; at += 1) log.put("k", String(at));
@@ -255,7 +255,7 @@ describe("A watch that starts in the past", () => {
     }
   });
 
-  it("shares its replay, so that 1,000 resumed watches cost about as much as one", async () => {
+  it("shares its replay with other watches, so that 1,000 resumed watches cost about as much as one", async () => {
     const { clock, log, hub } = startHub({ watchSliceEvents: 100 });
     for (let at = 0; at < 1_000; at += 1) log.put(`k${at}`);
     const watches = Array.from({ length: 1_000 }, (_, at) =>
@@ -276,7 +276,7 @@ describe("A watch that starts in the past", () => {
     expect(far.take()).toMatchObject({ kind: "events", revision: 5 });
   });
 
-  it("pauses the replay for a slow reader instead of overflowing", async () => {
+  it("pauses the replay for a slow reader instead of overflowing its buffer", async () => {
     const { clock, log, hub } = startHub({ watchEventsMax: 10, watchSliceEvents: 3 });
     for (let at = 1; at <= 30; at += 1) log.put("k");
     const watch = hub.watch(oneKey("k", { startRevision: 1 }));
@@ -292,7 +292,7 @@ describe("A watch that starts in the past", () => {
     expect(seen + takeAll(watch).flat().length).toBe(30);
   });
 
-  it("keeps catching up instead of going live while a burst of events would overflow its buffer", async () => {
+  it("keeps reading from the history while a burst of live events would overflow its buffer", async () => {
     const { clock, log, hub } = startHub({ watchEventsMax: 10 });
     for (let at = 1; at <= 5; at += 1) log.put("k");
     const watch = hub.watch(oneKey("k", { startRevision: 1 }));
@@ -318,7 +318,7 @@ describe("A watch that starts in the past", () => {
     expect(seen).toEqual([["1 a="], ["2 a=2", "2 b=2", "2 c=2", "2 d=2", "2 e=2"], ["3 a=3"]]);
   });
 
-  it("is rejected with the oldest available revision if its start was compacted", () => {
+  it("is rejected with the oldest available revision if its start revision was compacted", () => {
     const { log, hub } = startHub();
     for (let at = 0; at < 10; at += 1) log.put("k");
     log.compact(5);
@@ -329,7 +329,7 @@ describe("A watch that starts in the past", () => {
   });
 });
 
-describe("bounds", () => {
+describe("watch limit enforcement", () => {
   it.each([
     { name: "events", options: { watchEventsMax: 3 }, fits: 3 },
     { name: "bytes", options: { watchBytesMax: 3 * 70 }, fits: 3 },
@@ -346,7 +346,7 @@ describe("bounds", () => {
     expect(takeAll(fast).flat()).toHaveLength(1);
   });
 
-  it("drops a revision that does not fit instead of splitting it", () => {
+  it("drops a revision that does not fit in the buffer instead of splitting it", () => {
     const { log, hub } = startHub({ watchEventsMax: 3 });
     const watch = hub.watch(prefixed(""));
     log.change(["a", "1"], ["b", "1"]);
@@ -361,7 +361,7 @@ describe("bounds", () => {
     expect(takeAll(watch).flat()).toHaveLength(3);
   });
 
-  it("rejects watches over the limit with a retry delay", () => {
+  it("rejects watches over the limit and suggests a retry delay", () => {
     const { hub } = startHub({ watchesMax: 2 });
     const first = hub.watch(oneKey("k"));
     hub.watch(oneKey("k"));
@@ -386,7 +386,7 @@ function takeAllUntilEnd(watch: Parameters<typeof takeAll>[0]): string[] {
   return message?.kind === "events" ? message.events.map(eventText) : [];
 }
 
-describe("A watch that needs a leader", () => {
+describe("a watch that requires a leader", () => {
   it("is ended, and cannot be reopened, once the node has had no leader for a long time", () => {
     const { log, hub } = startHub();
     const local = hub.watch(oneKey("k"));

@@ -2,7 +2,7 @@ import { EngineError } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
 import { endOf, oneKey, prefixed, startHub, takeAll } from "./testing/watched.js";
 
-describe("One stuck reader among 1,000", () => {
+describe("a hub with one stuck reader among 1,000", () => {
   it("ends only the stuck watch, while the others get every event on time", async () => {
     const { clock, log, hub } = startHub({ watchEventsMax: 100 });
     const stuck = hub.watch(prefixed("k"));
@@ -29,7 +29,7 @@ describe("One stuck reader among 1,000", () => {
   });
 });
 
-describe("10,000 watches on different keys", () => {
+describe("a hub with 10,000 watches on different keys", () => {
   it("delivers a put only to the watch on its key", () => {
     const { log, hub } = startHub();
     const watches = Array.from({ length: 10_000 }, (_, at) => hub.watch(oneKey(`k${at}`)));
@@ -56,7 +56,7 @@ describe("A watch during compaction or a snapshot install", () => {
     expect(hub.metrics()).toMatchObject({ watches: 0, watchesCompacted: 1 });
   });
 
-  it("fails when compaction overtakes it while it waits for a slow reader", async () => {
+  it("fails if compaction overtakes it while it is waiting for a slow reader", async () => {
     const { clock, log, hub } = startHub({ watchSliceEvents: 10, watchEventsMax: 20 });
     for (let at = 0; at < 100; at += 1) log.put("k");
     const watch = hub.watch(oneKey("k", { startRevision: 1 }));
@@ -67,7 +67,7 @@ describe("A watch during compaction or a snapshot install", () => {
     expect(endOf(watch)).toMatchObject({ code: "COMPACTED", oldestRevision: 60 });
   });
 
-  it("survives a compaction up to exactly its position", async () => {
+  it("survives a compaction at exactly its next revision", async () => {
     const { clock, log, hub } = startHub({ watchSliceEvents: 10 });
     for (let at = 0; at < 30; at += 1) log.put("k");
     const watch = hub.watch(oneKey("k", { startRevision: 11 }));
@@ -128,7 +128,7 @@ describe("A watch during compaction or a snapshot install", () => {
     expect(endOf(watch)).toMatchObject({ code: "PERMISSION_DENIED" });
   });
 
-  it("ends only if the installed snapshot's history starts after its position", async () => {
+  it("ends only if the installed snapshot's history starts after the watch's next revision", async () => {
     const { clock, log, hub } = startHub();
     log.put("k");
     const early = hub.watch(oneKey("k"));
@@ -153,7 +153,7 @@ describe("A watch during compaction or a snapshot install", () => {
   });
 });
 
-describe("Opening a watch in edge cases", () => {
+describe("a newly opened watch", () => {
   it("delivers the events at exactly the compaction revision (etcd issue 19179)", async () => {
     const { clock, log, hub } = startHub();
     log.put("k", "1");

@@ -2,7 +2,7 @@ import fc from "fast-check";
 import { expect, it } from "vitest";
 import { ByteQueue } from "./byte-queue.js";
 
-it("returns the bytes in order for any part sizes", () => {
+it("returns the bytes in order, whatever the chunk sizes", () => {
   const size = fc.oneof(fc.nat(9), fc.nat(20_000));
   const step = fc.record({ kind: fc.constantFrom("push", "push", "take", "unshift"), size });
   fc.assert(
@@ -25,7 +25,7 @@ it("returns the bytes in order for any part sizes", () => {
   );
 });
 
-it("copies a small part instead of retaining its socket read buffer", () => {
+it("copies a small chunk instead of retaining the whole socket read buffer", () => {
   const read = Buffer.alloc(65_536, "a");
   const queue = new ByteQueue();
   queue.push(read.subarray(0, 1));

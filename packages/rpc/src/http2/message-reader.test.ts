@@ -34,7 +34,7 @@ it.each([
   { encoding: "gzip", pack: gzipSync },
   { encoding: "deflate", pack: deflateSync },
 ])(
-  "reassembles compressed and plain messages in order from any chunking ($encoding)",
+  "reassembles compressed and uncompressed messages in order from any chunking ($encoding)",
   async ({ encoding, pack }) => {
     const message = fc.record({ text: fc.string({ maxLength: 40 }), isPacked: fc.boolean() });
     const input = fc.record({
@@ -137,7 +137,7 @@ it("decompresses one message at a time and returns no flow-control credit while 
   expect({ told, credit }).toEqual({ told: ["a", "b", "c", "end"], credit: body.length });
 });
 
-it("holds a message whose decompression finishes during a pause", async () => {
+it("holds back a message whose decompression finishes while the reader is paused", async () => {
   const { told, over, listener } = listen();
   const reader = new MessageReader(listener, 1_000, "gzip");
   reader.push(grpcFrame(gzipSync("abc"), 1), true);
@@ -166,8 +166,11 @@ it.each([
   { encoding: "identity", flag: 1, expected: "garbled" },
   { encoding: "gzip", flag: 2, expected: "garbled" },
   { encoding: "valueOf", flag: 1, expected: "unknownEncoding" },
-])("rejects the flag $flag with the encoding $encoding", ({ encoding, flag, expected }) => {
-  const { told, listener } = listen();
-  new MessageReader(listener, 100, encoding).push(grpcFrame(gzipSync("a"), flag), true);
-  expect(told).toEqual([expected]);
-});
+])(
+  "rejects the compression flag $flag with the encoding $encoding",
+  ({ encoding, flag, expected }) => {
+    const { told, listener } = listen();
+    new MessageReader(listener, 100, encoding).push(grpcFrame(gzipSync("a"), flag), true);
+    expect(told).toEqual([expected]);
+  },
+);

@@ -32,7 +32,7 @@ describe("password hashing", () => {
 });
 
 describe("Attempts", () => {
-  it("throttles only the user name that failed too often", async () => {
+  it("throttles only the user name that has too many failed logins", async () => {
     let nowMs = 0;
     const attempts = new Attempts(() => nowMs);
     const wrong = () => attempts.attempt("alice", async () => false);
@@ -69,7 +69,7 @@ describe("Attempts", () => {
     await expect(attempts.inTurn(async () => 1)).resolves.toBe(1);
   });
 
-  it("evicts the user name with the oldest failure", async () => {
+  it("evicts the user name whose last failure is oldest", async () => {
     const attempts = new Attempts(() => 0);
     const fail = (name: string) => attempts.attempt(name, async () => false);
     for (let i = 0; i < 10; i++) await fail("first");

@@ -36,7 +36,7 @@ function ports(nowMs = 1_000, clusterId = "c") {
 const alice = { user: "alice", epoch: 1, local: false };
 const unauthenticated = expect.objectContaining({ code: "UNAUTHENTICATED" });
 
-describe("login tokens", () => {
+describe("a login token", () => {
   it("identifies the user until the token expires", () => {
     const { auth } = guarded();
     let nowMs = 1_000;
@@ -49,7 +49,7 @@ describe("login tokens", () => {
     expect(() => caller.identityIn(auth)).toThrow(unauthenticated);
   });
 
-  it("rejects a cached token after the signing key or password changes", () => {
+  it("is rejected after the signing key or password changes, even if it is cached", () => {
     const { auth, change } = guarded();
     const caller = new TokenCaller(signToken(auth, alice, 500, ports()), ports());
     expect(caller.identityIn(auth)).toEqual(alice);
@@ -61,7 +61,7 @@ describe("login tokens", () => {
     expect(() => caller.identityIn(changed)).toThrow(unauthenticated);
   });
 
-  it("reports a retryable error on a node that does not know the user yet", () => {
+  it("causes a retryable error on a node that does not know the user yet", () => {
     const { auth, change } = guarded();
     change("addUser", { user: "bob" });
     const newer = change("grantRole", { user: "bob", role: "root" });
@@ -102,7 +102,7 @@ describe("login tokens", () => {
     },
     { name: "a long-lived token with a malformed name", made: () => "det.e30.e30" },
     { name: "a long-lived token with invalid JSON", made: () => "det.AAAA.e30" },
-  ])("rejects $name without echoing it in the error", ({ made }) => {
+  ])("is rejected without being echoed in the error: $name", ({ made }) => {
     const { auth } = guarded();
     const token = made(auth);
     const caller = new TokenCaller(token, ports());
@@ -123,7 +123,7 @@ function forged(token: string): string {
   return [prefix, claims, mac].join(".");
 }
 
-describe("long-lived tokens", () => {
+describe("a long-lived token", () => {
   it("stays valid across password changes until it is deleted", () => {
     const { change } = guarded();
     const { token, hash } = newLongLivedToken("alice", "ci");

@@ -4,7 +4,7 @@ import { bootstrapIdentity, parseInitialCluster } from "./initial-cluster.js";
 
 const expanded = (pattern: string) => parseInitialCluster(pattern);
 
-describe("initial cluster patterns", () => {
+describe("an initial cluster pattern", () => {
   it("uses the number in each address as the member id", () => {
     expect(expanded("d-engine-{1..3}.d-engine.svc:9081")).toEqual({
       1: "d-engine-1.d-engine.svc:9081",
@@ -18,7 +18,7 @@ describe("initial cluster patterns", () => {
     expect(expanded("localhost:908{1..2}")).toEqual({ 1: "localhost:9081", 2: "localhost:9082" });
   });
 
-  it("starts ids at 1 when addresses start at 0", () => {
+  it("starts member ids at 1 when the addresses are numbered from 0", () => {
     expect(expanded("pod-{0..2}:1")).toEqual({ 1: "pod-0:1", 2: "pod-1:1", 3: "pod-2:1" });
     expect(expanded("pod-{00..01}:1")).toEqual({ 1: "pod-00:1", 2: "pod-01:1" });
   });
@@ -50,7 +50,7 @@ describe("initial cluster patterns", () => {
     { text: "node-{01..3}:9081", says: "to the same width" },
     { text: "node-{1..3}", says: '"node-1" is not an address' },
     { text: "node-3:9081", says: "quote the pattern so that the shell does not expand its braces" },
-  ])("rejects $text", ({ text, says }) => {
+  ])("is rejected if it is $text", ({ text, says }) => {
     expect(() => expanded(text)).toThrow(says);
     expect(() => expanded(text)).toThrow(/^bad initial_cluster: /);
   });

@@ -19,7 +19,7 @@ describe("bootstrapIdentity", () => {
     expect(ids[0]).toMatch(/^[0-9a-f]{32}$/);
   });
 
-  it("generates a new instance id each time, and a different cluster id per token", () => {
+  it("generates a new instance id each time, and a different cluster id for each cluster token", () => {
     const one = start(1, three);
     const again = start(1, three);
     expect(one.instanceId).not.toBe(again.instanceId);

@@ -38,13 +38,16 @@ describe("ownNodeId", () => {
     { host: "n04.a", cluster: "n{01..03}.a:1", id: 4 },
     { host: "ip-10-0-1-12", cluster: "ip-10-0-1-{7..9}:1", id: 12 },
     { host: "db.rack-4.b", cluster: "db.rack-{1..3}.b:1", id: 4 },
-  ])("extends the pattern to match the host name $host", ({ host, cluster, id }) => {
-    expect(idAt(host, cluster)).toBe(id);
-    const settings = { nodeId: id, initialCluster: cluster };
-    const first = Object.values(parseInitialCluster(cluster));
-    expect(resolveSettings(settings).join?.endpoints).toEqual(first);
-    expect(resolveSettings({ ...settings, nodeId: id - 3 }).join).toBeUndefined();
-  });
+  ])(
+    "extends the pattern beyond its range to match the host name $host",
+    ({ host, cluster, id }) => {
+      expect(idAt(host, cluster)).toBe(id);
+      const settings = { nodeId: id, initialCluster: cluster };
+      const first = Object.values(parseInitialCluster(cluster));
+      expect(resolveSettings(settings).join?.endpoints).toEqual(first);
+      expect(resolveSettings({ ...settings, nodeId: id - 3 }).join).toBeUndefined();
+    },
+  );
 
   it.each([
     {
@@ -75,7 +78,7 @@ describe("ownNodeId", () => {
     expect(thisHost.addresses()).not.toContain("127.0.0.1");
   });
 
-  it("defaults to auto-detection only with a pattern", () => {
+  it("detects the node id automatically by default only if the cluster is given as a pattern", () => {
     vi.spyOn(thisHost, "name").mockReturnValue("b");
     expect(ownNodeId({ initialCluster: "1=a:1,2=b:1" })).toBe(1);
     expect(ownNodeId({})).toBe(1);

@@ -14,13 +14,13 @@ function request({ term = 2, after = 5, count = 2, leaderCommit = 4, round = 3 }
   return fields as unknown as AppendEntries;
 }
 
-it("encodes a request once when two followers get the same one", () => {
+it("encodes a request only once when two followers are sent the same request", () => {
   const encoder = new AppendEncoder();
   expect(encoder.encode(request())).toBe(encoder.encode(request()));
 });
 
 it.each([{ term: 3 }, { after: 6 }, { count: 1 }, { leaderCommit: 5 }, { round: 4 }])(
-  "re-encodes after the change %o without modifying the earlier bytes",
+  "re-encodes a request that differs by %o without modifying the earlier bytes",
   (change) => {
     const encoder = new AppendEncoder();
     const first = encoder.encode(request());

@@ -115,7 +115,7 @@ describe("PeerLink", () => {
     expect(answers).toEqual([appended]);
   });
 
-  it("accepts votes only from the member's recorded instance", () => {
+  it("accepts votes only from the instance ID recorded for the member", () => {
     for (const instance of ["9".repeat(32), two.instanceId]) {
       recorded = instance;
       link.send({ kind: "preVote", term: vote.campaignTerm, lastLog });
@@ -144,7 +144,7 @@ describe("PeerLink", () => {
     expect(answers).toEqual([{ ...answer, isPulse: true }]);
   });
 
-  it("keeps a connection open while bytes arrive, however late the response is", () => {
+  it("keeps a connection open as long as bytes keep arriving, however late the response is", () => {
     link.send(append);
     channel.opened[0]?.call.greeted?.(said);
     for (channel.bytesReceived = 0; nowMs < 5_000; nowMs += 500) {

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { decodeChunk } from "./snapshot-codec.js";
 
-it("rejects a chunk with too many fields, using a retryable error", () => {
+it("rejects a chunk that has too many fields with a retryable error", () => {
   const decode = () => decodeChunk(Buffer.alloc(4_000, "0801", "hex"));
   expect(decode).toThrow(RangeError);
   expect(decode).toThrow("more than 1024 fields");

@@ -25,7 +25,7 @@ const sending = (acknowledged: SnapshotSender["acknowledged"]) =>
 const ack = toBinary(storage.SnapshotAckSchema, create(storage.SnapshotAckSchema, { seq: 3 }));
 
 describe("SnapshotLearner", () => {
-  it("reads acks once sending starts, until the learner is done", async () => {
+  it("reads acknowledgments from when sending starts until the learner is done", async () => {
     expect(isPaused).toBe(true);
     const over = learner.drive(sending(({ seq }) => (seq === 3 ? "over" : "goesOn")));
     expect(isPaused).toBe(false);
@@ -34,7 +34,7 @@ describe("SnapshotLearner", () => {
     learner.stop();
   });
 
-  it("fails on a malformed ack", async () => {
+  it("fails on a malformed acknowledgment", async () => {
     const over = learner.drive(sending(() => "goesOn"));
     learner.received(Uint8Array.of(7));
     await expect(over).rejects.toThrow(/malformed snapshot ack/);

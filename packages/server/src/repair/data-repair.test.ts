@@ -34,7 +34,7 @@ beforeAll(async () => {
   samples = await makeSamples();
 });
 
-describe("corruption with valid checksums", () => {
+describe("repair of corrupt data that has valid checksums", () => {
   const faults = [...LOG_FAULTS, ...ENTRY_FAULTS, ...SNAPSHOT_FAULTS, ...FILE_FAULTS];
 
   it.each(faults.map((fault) => [fault.name, fault] as const))("finds and repairs %s", (_, fault) =>
@@ -67,7 +67,7 @@ describe("corruption with valid checksums", () => {
     }),
   );
 
-  it("reports possible data loss when a conflict precedes a snapshot", () =>
+  it("reports possible data loss when conflicting log entries precede a snapshot", () =>
     withDirectory(samples.withSnapshots, async (dataDir) => {
       await LOG_FAULTS.find(({ name }) =>
         name.includes("current term that decreases between segments"),
@@ -114,7 +114,7 @@ describe("corruption with valid checksums", () => {
     }));
 });
 
-describe("data written by a newer version", () => {
+describe("repair of data written by a newer version", () => {
   const raiseLevel = command(0xe2, 0x06, 2, 0x08, FEATURE_LEVEL + 1);
   it.each([
     {
@@ -169,7 +169,7 @@ describe("data written by a newer version", () => {
   );
 });
 
-describe("a cluster member's directory", () => {
+describe("repair of a cluster member's directory", () => {
   const members = [1, 2, 3].map(
     (id): Member => ({ id: nodeId(id), address: `n:${id}`, status: "active" }),
   );
@@ -230,7 +230,7 @@ describe("a cluster member's directory", () => {
     }));
 });
 
-describe("an undamaged directory", () => {
+describe("repair of an undamaged directory", () => {
   it("tolerates a malformed .starts file, which the next startup replaces", () =>
     withDirectory(samples.plain, async (dataDir) => {
       editJson(join(dataDir, ".starts"), { own: {} });

@@ -120,8 +120,8 @@ async function compare(dataDir: string, where: string) {
   return { remedy, keys };
 }
 
-describe("repair verdict versus a real startup", () => {
-  it("agrees on corrupted data with valid checksums", async () => {
+describe("the repair verdict", () => {
+  it("agrees with a real startup on corrupt data that has valid checksums", async () => {
     const kinds = Object.entries(mutations);
     const remedies = new Set<string>();
     for (let seed = 1; seed <= repeats(125); seed++) {
@@ -140,7 +140,7 @@ describe("repair verdict versus a real startup", () => {
     expect([...remedies]).toEqual(expect.arrayContaining(["none", "mend", "goBack", "salvage"]));
   });
 
-  it("agrees on a log that two processes wrote concurrently", async () => {
+  it("agrees with a real startup on a log that two processes wrote concurrently", async () => {
     const remedies = new Set<string>();
     for (let seed = 1; seed <= repeats(40); seed++) {
       await withDirectory(interleaved(samples.twoWriters, seededRandom(seed)), async (dataDir) => {

@@ -23,7 +23,7 @@ describe("memoryLimits", () => {
     { node: 24, flags: "--max-old-space-size=8192", limit: 320, old: 128 },
     { node: 24, worker: [4_096, 192], limit: 320, old: 128 },
   ])(
-    "computes the old generation size for %j",
+    "computes the size of V8's old generation for %j",
     ({ node, machine = 24_000, flags = "", ...heap }) => {
       const [maxOldGenerationSizeMb, maxYoungGenerationSizeMb] = heap.worker ?? [];
       const limits = memoryLimits({

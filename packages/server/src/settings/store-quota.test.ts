@@ -4,7 +4,7 @@ import { isHeapExhausted, ownQuota, quotaFor } from "./store-quota.js";
 
 const MIB = 2 ** 20;
 
-describe("store memory quota", () => {
+describe("the store's memory quota", () => {
   it.each([
     { name: "a small heap", old: 200, young: 48, machine: 24_000, gives: [102, 16_620] },
     { name: "a typical heap", old: 4_096, young: 48, machine: 24_000, gives: [3_024, 16_620] },
@@ -17,7 +17,7 @@ describe("store memory quota", () => {
       machine: 160,
       gives: [16, 20],
     },
-  ])("computes the quota for $name", ({ old, young, machine, gives }) => {
+  ])("is computed for $name", ({ old, young, machine, gives }) => {
     const room = quotaFor({
       oldBytes: old * MIB,
       youngBytes: young * MIB,
@@ -27,7 +27,7 @@ describe("store memory quota", () => {
     expect([heapBytes, totalBytes].map((bytes) => Math.floor(bytes / MIB))).toEqual(gives);
   });
 
-  it("uses storeBytesMax if it is set", () => {
+  it("is storeBytesMax if that is set", () => {
     const limits = memoryLimits();
     expect(ownQuota({ storeBytesMax: 0 })).toEqual(quotaFor(limits));
     expect(ownQuota({ storeBytesMax: 5 })).toEqual({ heapBytes: 5, totalBytes: 5 });
@@ -39,7 +39,7 @@ describe("store memory quota", () => {
     { used: 3_600, limit: 4_096, spent: false },
     { used: 3_700, limit: 4_096, spent: true },
   ])(
-    "decides whether $used of $limit MiB means that the heap is nearly exhausted",
+    "decides whether the heap is nearly exhausted when $used of $limit MiB are in use",
     ({ used, limit, spent }) => {
       expect(isHeapExhausted(used * MIB, limit * MIB)).toBe(spent);
     },

@@ -93,36 +93,39 @@ async function refusalOf(call: Promise<unknown>): Promise<string | undefined> {
 }
 
 describe("inspectSnapshot", () => {
-  it.each([1, 7, 1_000_000])("summarizes a file read in pieces of %i bytes", async (size) => {
-    const found = await inspectSnapshot(cut(file, size));
-    expect(found).toMatchObject({
-      format: 1,
-      meta,
-      bytes: file.length,
-      records: 84,
-      configuration,
-    });
-    expect(found.namespaces.map(({ namespace, records }) => [namespace, records])).toEqual([
-      [0x01, 1],
-      [0x02, 1],
-      [0x20, 1],
-      [0x21, 40],
-      [0x22, 40],
-      [0x3f, 1],
-    ]);
-    expect([...found.instances]).toEqual([[1, "ab".repeat(16)]]);
-    expect(found.store).toEqual({
-      revision: 40,
-      oldestRevision: 0,
-      keys: 40,
-      bytes: 10 * 2 + 30 * 3 + 40 * 5,
-      events: 40,
-      leases: 0,
-      sessions: 0,
-      users: 0,
-      roles: 0,
-    });
-  });
+  it.each([1, 7, 1_000_000])(
+    "summarizes a file that is read in chunks of %i bytes",
+    async (size) => {
+      const found = await inspectSnapshot(cut(file, size));
+      expect(found).toMatchObject({
+        format: 1,
+        meta,
+        bytes: file.length,
+        records: 84,
+        configuration,
+      });
+      expect(found.namespaces.map(({ namespace, records }) => [namespace, records])).toEqual([
+        [0x01, 1],
+        [0x02, 1],
+        [0x20, 1],
+        [0x21, 40],
+        [0x22, 40],
+        [0x3f, 1],
+      ]);
+      expect([...found.instances]).toEqual([[1, "ab".repeat(16)]]);
+      expect(found.store).toEqual({
+        revision: 40,
+        oldestRevision: 0,
+        keys: 40,
+        bytes: 10 * 2 + 30 * 3 + 40 * 5,
+        events: 40,
+        leases: 0,
+        sessions: 0,
+        users: 0,
+        roles: 0,
+      });
+    },
+  );
 
   it("counts a custom state machine's records without decoding them", async () => {
     const own = encodeSnapshotRecords([{ key: Uint8Array.of(0x20, 9), value: text("mine") }]);
@@ -187,7 +190,7 @@ describe("restoreBackup", () => {
     expect(await collected(restoreBackup([file], reversed))).toEqual(one);
   });
 
-  it("passes a custom state machine's records to its transform", async () => {
+  it("passes a custom state machine's records to that state machine's backup transform", async () => {
     const own = { key: Uint8Array.of(0x50), value: text("mine") };
     const bytes = joined([encodeSnapshotMeta(meta), encodeSnapshotRecords([own])]);
     let ended = false;
@@ -225,7 +228,7 @@ describe("restoreBackup", () => {
   });
 });
 
-describe("damaged snapshots", () => {
+describe("reading a damaged snapshot", () => {
   it("either succeeds or fails with a known error on any input", async () => {
     const damages = fc.array(fc.tuple(fc.nat(file.length - 1), fc.nat(255)), { maxLength: 3 });
     const bytes = fc.oneof(

@@ -74,7 +74,7 @@ describe("LocalCopy", () => {
     for (const { key, value } of success) expect(copy.read(key, "eventual")).toEqual(value);
   });
 
-  it("defers a disallowed consistency level to the engine", () => {
+  it("leaves a read with a disallowed consistency level to the engine", () => {
     const { copy, send } = pair({ defaultConsistency: "lease", allowClientOverride: false });
     send();
     expect(copy.read("k", "eventual")).toBe(ELSEWHERE);
@@ -97,7 +97,7 @@ describe("LocalCopy", () => {
     expect(store.keys).toBe(19);
   });
 
-  it("limits what is sent to a busy thread and resumes later", () => {
+  it("limits how much data is sent to a busy thread and resumes later", () => {
     const { copy, feed, put, send } = pair();
     const value = "v".repeat(1_000_000);
     let untaken = 0;
@@ -154,7 +154,7 @@ describe("LocalCopy", () => {
   });
 });
 
-describe("lease reads from a local copy", () => {
+describe("a local copy that serves lease reads", () => {
   const leaseMs = 60_000;
 
   it("serves reads only while the lease is valid and the copy has every visible write", () => {
@@ -175,7 +175,7 @@ describe("lease reads from a local copy", () => {
     expect(copy.read("k", "lease")).toEqual(bytes("2"));
   });
 
-  it("publishes the revision before the lease expiry", () => {
+  it("is sent the revision before the lease expiry time", () => {
     const publisher = new LeasePublisher(newLeaseMemory());
     const store = vi.spyOn(Atomics, "store");
     publisher.publish(1_000, 7);
@@ -185,7 +185,7 @@ describe("lease reads from a local copy", () => {
     expect(values[0]).toBe(7n);
   });
 
-  it("stops serving at the exact lease expiry, and is disabled for a single voter", () => {
+  it("stops serving exactly when the lease expires, and is disabled for a single voter", () => {
     const memory = newLeaseMemory();
     const publisher = new LeasePublisher(memory);
     const reader = new LeaseReader(memory);

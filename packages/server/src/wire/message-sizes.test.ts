@@ -53,8 +53,8 @@ function appendOf(entries: readonly Entry[]): AppendEntries {
   };
 }
 
-describe("message size limits under any valid settings", () => {
-  it("fits the largest write in a request, and in a send queue that already holds a full window", () => {
+describe("the derived message size limits", () => {
+  it("fit the largest write in a request, and in a send queue that already holds a full window", () => {
     fc.assert(
       fc.property(settings, (given) => {
         const { commandBytesMax, peerQueueBytesMax } = messageSizes(given);
@@ -65,7 +65,7 @@ describe("message size limits under any valid settings", () => {
     );
   });
 
-  it("fits a full append of small entries in a request", () => {
+  it("fit a full append of small entries in a request under any valid settings", () => {
     fc.assert(
       fc.property(settings, fc.integer({ min: 0, max: 300 }), (given, bytes) => {
         const { appendBytesMax } = messageSizes(given);
@@ -78,7 +78,7 @@ describe("message size limits under any valid settings", () => {
     );
   });
 
-  it("fits a snapshot chunk in a request", () => {
+  it("fit a snapshot chunk in a request under any valid settings", () => {
     fc.assert(
       fc.property(settings, (given) => {
         const { snapshotChunkBytes: bytes } = messageSizes(given);
@@ -92,7 +92,7 @@ describe("message size limits under any valid settings", () => {
     );
   });
 
-  it("leaves the default sizes unchanged", () => {
+  it("keep the default append and chunk sizes under the default settings", () => {
     const mebibyte = 1024 * 1024;
     const defaults = { appendBytesMax: mebibyte, snapshotChunkBytes: mebibyte / 4 };
     const others = { segmentBytes: 64 * mebibyte, inflightBytesMax: 16 * mebibyte };

@@ -204,14 +204,14 @@ beforeAll(async () => {
 
 afterAll(() => void strangerPort.close());
 
-describe("the access table", () => {
+describe("the access control table", () => {
   it("covers every method of every service", () => {
     expect([...new Set(rows.map(({ name }) => name))].sort()).toEqual(
       [...declaredMethods()].sort(),
     );
   });
 
-  it("covers every kind of session operation", () => {
+  it("covers every kind of operation on an operation stream", () => {
     const kinds = session.OperationSchema.oneofs[0]?.fields.map(({ localName }) => localName);
     expect([...SESSION_OPERATIONS.map((kind) => kind.case), "cancel"].sort()).toEqual(
       kinds?.sort(),
@@ -228,7 +228,7 @@ describe("the access table", () => {
   });
 });
 
-it("leaves an empty store's revision unchanged for an anonymous caller", async () => {
+it("an anonymous caller cannot change an empty store's revision", async () => {
   await using node = await leaderOf([await startFullNode()]);
   await enableAuth(node);
   const before = stateOf(node);

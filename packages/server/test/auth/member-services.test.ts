@@ -142,7 +142,7 @@ describe("a single node with users and no cluster secret", () => {
     await expectEnded(streams);
   });
 
-  it("rejects a member after removing it", async () => {
+  it("rejects a member once that member has been removed", async () => {
     const nodes = await startCluster(2);
     const leader = await leaderOf(nodes);
     const { identity } = nodes.find((node) => node !== leader)!.node;
@@ -163,7 +163,7 @@ describe("a single node with users and no cluster secret", () => {
     await expectRefusals(await leaderOf(nodes.filter((node) => node !== leader)), identity);
   });
 
-  it("warns when a member is added, and sends it nothing before it has joined", async () => {
+  it("warns when a member is added, and sends that member nothing until it has joined", async () => {
     const [node] = (await startCluster(1)) as [FullNode];
     await addMember(node, 2);
     await expect.poll(() => warningsOf(node)).toEqual(warned);
@@ -236,7 +236,7 @@ describe("a cluster with users and no cluster secret", () => {
     expect(leader.node.store.revision).toBe(1);
   });
 
-  it("adopts a secret when all members restart with it, and discloses no proof", async () => {
+  it("adopts a secret when all members restart with it, and reveals no proof of it in refusals", async () => {
     const before = await startCluster(3);
     await Promise.all(before.map((node) => node.stop()));
     const restarts = before.map((node) => node.restart({ clusterSecret: "0123456789abcdef" }));

@@ -54,7 +54,7 @@ async function leader(): Promise<string> {
   return end.address;
 }
 
-it("pulls a snapshot only for an admitted node with no state", async () => {
+it("pulls a snapshot only for a node that has joined the cluster and has no state yet", async () => {
   expect(beginsEmpty(await opened())).toBe(true);
   expect(beginsEmpty(await opened(0))).toBe(false);
   const storage = await opened();

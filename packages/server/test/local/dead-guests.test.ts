@@ -65,7 +65,7 @@ async function check(guests: DeadGuests): Promise<void> {
 }
 
 describe.skipIf(process.platform !== "linux")("DeadGuests", () => {
-  it("revokes only the leases of a dead guest", async () => {
+  it("revokes only the leases that belong to a dead guest process", async () => {
     await deadGuest("a", await listOf([1, 2]));
     await liveGuest("b", await listOf([3]));
     await check(deadGuests());
@@ -74,7 +74,7 @@ describe.skipIf(process.platform !== "linux")("DeadGuests", () => {
   });
 
   it.each(["EAGAIN", "EACCES", "ECONNRESET", "ENOENT"])(
-    "does not treat %s as proof of a guest's death",
+    "does not treat %s as proof that a guest process is dead",
     async (code) => {
       await liveGuest("a", await listOf([1]));
       const failing = (path: string): Socket => {
@@ -90,7 +90,7 @@ describe.skipIf(process.platform !== "linux")("DeadGuests", () => {
     },
   );
 
-  it("waits for the process to exit on platforms where a full backlog also refuses connections", async () => {
+  it("waits for the process to exit on platforms where a full listen backlog also refuses connections", async () => {
     await deadGuest("a", await listOf([1]));
     let isRunning = true;
     await check(
@@ -112,14 +112,14 @@ describe.skipIf(process.platform !== "linux")("DeadGuests", () => {
     expect(revoked).toEqual([2]);
   });
 
-  it("checks again, because a dying guest's socket may still accept the first connection", async () => {
+  it("probes a second time, because a dying guest's socket may still accept the first connection", async () => {
     const kill = await liveGuest("a", await listOf([1]));
     await check(deadGuests());
     await kill();
     await expect.poll(() => revoked).toEqual([1]);
   });
 
-  it("ignores a torn last line, which would name a different lease", async () => {
+  it("ignores a truncated last line in the lease list, since it would name a different lease", async () => {
     await deadGuest("a", `${await listOf([4711])}47`);
     await check(deadGuests());
     expect(revoked).toEqual([4711]);
@@ -129,7 +129,7 @@ describe.skipIf(process.platform !== "linux")("DeadGuests", () => {
     { isAlone: false, expected: [] },
     { isAlone: true, expected: [1, 2] },
   ])(
-    "revokes leases $expected from copied lists when isAlone is $isAlone",
+    "revokes the leases $expected from lists copied from another directory when isAlone is $isAlone",
     async ({ isAlone, expected }) => {
       await deadGuest("a", await listOf([1], { origin: "another directory" }));
       await deadGuest("b", "\n2\n");
@@ -138,7 +138,7 @@ describe.skipIf(process.platform !== "linux")("DeadGuests", () => {
     },
   );
 
-  it("revokes the leases of a 0.2.0 guest that it has seen alive", async () => {
+  it("revokes the leases of a version 0.2.0 guest that dies after having been seen alive", async () => {
     const kill = await liveGuest("a", "\n1\n");
     const guests = deadGuests();
     await check(guests);
@@ -149,7 +149,7 @@ describe.skipIf(process.platform !== "linux")("DeadGuests", () => {
 });
 
 describe.skipIf(process.platform === "win32")("Presence", () => {
-  it("rewrites its list after a failed append, so that a torn line is never completed", async () => {
+  it("rewrites its lease list after a failed append, so that a truncated line is never completed", async () => {
     let isFull = false;
     const resolve = (path: string): string => {
       if (!isFull) return path;

@@ -20,7 +20,7 @@ const file = sampleFile(1000);
 const label = labelOf(file);
 const chunkBytes = 300;
 
-describe("PeerTransport: installSnapshot", () => {
+describe("PeerTransport sending a snapshot", () => {
   it("delivers a window of chunks as one message and returns the response", async () => {
     const [one, two] = await pair();
     const message = install(0, 4);
@@ -56,7 +56,7 @@ describe("PeerTransport: installSnapshot", () => {
     expect(plain(two.received[1]!.message)).toEqual(plain(install(1, 2)));
   });
 
-  it("times out an unresponsive peer, so that the next message can be sent", async () => {
+  it("times out a call to an unresponsive peer, so that the next message can be sent", async () => {
     const timers: (() => void)[] = [];
     const setTimer = (_delayMs: number, run: () => void) => {
       timers.push(run);
@@ -131,7 +131,7 @@ describe("PeerTransport: installSnapshot", () => {
     expect(one.received[0]!.message).toEqual(answer(0, true));
   });
 
-  it("ends the call when the node asks for a chunk other than the next", async () => {
+  it("ends the call when the receiver asks for a chunk other than the next one", async () => {
     const [one, two] = await pair({ second: { installBytesMax: 700 } });
     one.transport.send({ to: nodeId(2), message: install(0, 4) });
     await two.until(() => two.received.length === 1);
@@ -150,7 +150,7 @@ describe("PeerTransport: installSnapshot", () => {
   });
 });
 
-describe("malformed InstallSnapshot calls", () => {
+describe("the InstallSnapshot handler", () => {
   const sender = { term: 3 as Term, leaderId: nodeId(1), totalChunks: 4 };
   const metadata = { label, chunkBytes };
   const first = encodeChunk(sender, chunk(0), metadata);

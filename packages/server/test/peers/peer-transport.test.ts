@@ -87,7 +87,7 @@ describe("PeerTransport", () => {
     expect(one.received).toEqual([{ from: 2, message: answer }]);
   });
 
-  it("falls back to unary ReadIndex calls, including for the first request, on an older peer", async () => {
+  it("falls back to unary ReadIndex calls for an older peer, starting with the first request", async () => {
     const one = new End(1);
     const two = new End(2);
     open.push(one, two);
@@ -101,7 +101,7 @@ describe("PeerTransport", () => {
     }
   });
 
-  it("delivers a write as large as the follower's request limit allows", async () => {
+  it("delivers the largest write that the follower's request size limit allows", async () => {
     const [one, two] = [new End(1), new End(2)];
     open.push(one, two);
     await two.listen(undefined, { requestBytesMax: 64 * 1024 * 1024 });
@@ -145,7 +145,7 @@ describe("PeerTransport", () => {
     expect(one.unreachable).toEqual([2]);
   });
 
-  it("rejects a known node id with a new data directory", async () => {
+  it("rejects a peer that uses a known node id with a new data directory", async () => {
     const [one, two] = await pair();
     two.instances.set(nodeId(1), "9".repeat(32));
     one.transport.send({ to: nodeId(2), message: append(1) });
@@ -192,7 +192,7 @@ describe("PeerTransport", () => {
         }),
     },
     { name: "sends a handshake", speak: ({ transport }) => transport.greetMembers() },
-  ])("reports the removal entry to a removed node that $name", async ({ speak }) => {
+  ])("reports the index of the removal entry to a removed node that $name", async ({ speak }) => {
     const [one, two] = await pair();
     two.removals.set("1".repeat(32), 7 as LogIndex);
     speak(one);
@@ -236,7 +236,7 @@ describe("PeerTransport", () => {
     expect(one.transport.metrics.messagesDropped).toBe(1);
   });
 
-  it("dials a member's announced address, and falls back if it is unreachable", async () => {
+  it("dials a member's announced address, and falls back to the previous one if it is unreachable", async () => {
     const [one, two] = await pair();
     one.transport.setMembers([{ id: nodeId(2), address: await droppingAddress() }]);
     expect(
@@ -335,7 +335,7 @@ describe("PeerTransport", () => {
     connection.close();
   });
 
-  it("times out a silent peer, allowing longer on some attempts", () => {
+  it("times out a silent peer, using a longer timeout on some connection attempts", () => {
     let now = 0;
     const lost: string[] = [];
     const connection = new PeerConnection({

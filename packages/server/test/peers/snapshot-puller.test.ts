@@ -18,7 +18,7 @@ const { chunkBytes, windowChunks } = STREAM_SNAPSHOT_DEFAULTS;
 const file = sampleFile(chunkBytes * (windowChunks + 4) + 77);
 
 describe("pullSnapshot", () => {
-  it("stores the leader's latest snapshot and closes it on the leader", async () => {
+  it("stores the leader's latest snapshot, and the leader closes the file afterward", async () => {
     const leader = await Leader.listen(file);
     const store = new ReceivingStore();
     expect(await pull(leader, store)).toEqual(new MemorySnapshot(file).label);
@@ -110,7 +110,7 @@ describe("pullSnapshot", () => {
     expect(String(error)).toMatch(/is not the leader.*8 attempts/);
   });
 
-  it("fails immediately against a node of another cluster", async () => {
+  it("fails immediately if the node belongs to another cluster", async () => {
     const leader = await Leader.listen(file);
     const error = await pull(leader, new ReceivingStore(), {
       identity: { ...identity, clusterId: "d".repeat(32) },

@@ -55,23 +55,23 @@ describe.skipIf(!hasOpenssl)("a certificate that members would reject", () => {
     { name: "foreign", says: /cannot be verified with tls_ca.*add its CA/ },
   ];
 
-  it.each(rejected)("rejects the $name certificate on renewal", async ({ name, says }) => {
+  it.each(rejected)("is rejected on renewal: $name", async ({ name, says }) => {
     const { security, lines, renew } = await startWith("both");
     expect(await renew(name)).toBe(false);
     expect(lines).toEqual([expect.stringMatching(says)]);
     expect(security.metrics().certificatesRefused).toBe(1);
   });
 
-  it("rejects a renewal whose key usage does not allow signing", async () => {
+  it("is rejected on renewal if its key usage does not allow signing", async () => {
     const { renew } = await startWith("both");
     expect(await renew("noSigning")).toBe(false);
   });
 
-  it.each(rejected)("only warns about the $name certificate at startup", async ({ name, says }) => {
+  it.each(rejected)("causes only a warning at startup: $name", async ({ name, says }) => {
     expect((await startWith(name)).lines).toEqual([expect.stringMatching(says)]);
   });
 
-  it("accepts a renewal if the current certificate has the same problem", async () => {
+  it("is accepted on renewal if the current certificate has the same problem", async () => {
     const { renew } = await startWith("server");
     expect(await renew("nextServer")).toBe(true);
   });
@@ -80,7 +80,7 @@ describe.skipIf(!hasOpenssl)("a certificate that members would reject", () => {
     { name: "server", settings: { tlsClientAuth: "none" } as const },
     { name: "foreign", settings: { tlsClientAuth: "none", tlsCa: "" } as const },
   ])(
-    "accepts the $name certificate if the settings do not require what it lacks",
+    "is accepted if the settings do not require what it lacks: $name",
     async ({ name, settings }) => {
       const { lines, renew } = await startWith("both", settings);
       expect(await renew(name)).toBe(true);

@@ -11,7 +11,7 @@ import { joinTransport } from "../../src/start-node.js";
 import { Authority, hasOpenssl, type Issued } from "../certificates.js";
 import { freePort } from "../free-port.js";
 
-describe.skipIf(!hasOpenssl)("outgoing TLS", () => {
+describe.skipIf(!hasOpenssl)("the log of outgoing TLS handshakes", () => {
   let directory: string;
   let authority: Authority;
   let good: Issued;
@@ -46,14 +46,14 @@ describe.skipIf(!hasOpenssl)("outgoing TLS", () => {
     return lines;
   }
 
-  it("logs once why a member's certificate was rejected", async () => {
+  it("says once why a member's certificate was rejected", async () => {
     const address = await listen(authority.issue("elsewhere", "DNS:elsewhere"));
     expect(await warningsFor(address, good)).toEqual([
       expect.stringMatching(/^TLS handshake with 127.* failed: .*does not match certificate/),
     ]);
   });
 
-  it("logs that a member may have rejected this node's certificate", async () => {
+  it("says that a member may have rejected this node's certificate", async () => {
     const serverOnly = authority.issue("server", "IP:127.0.0.1", "extendedKeyUsage=serverAuth");
     expect(await warningsFor(await listen(good), serverOnly)).toEqual([
       expect.stringContaining("may have rejected this node's certificate"),

@@ -20,7 +20,7 @@ describe("PeerSecret", () => {
   const who = { nodeId: 2, instanceId: "ab".repeat(16) };
   const secret = new PeerSecret("0123456789abcdef");
 
-  it("accepts a valid proof, which does not contain the secret", () => {
+  it("accepts a valid proof of the secret, and the proof does not contain the secret", () => {
     const shown = secret.sign({}, who);
     expect(secret.refuse(received(shown), who)).toBeUndefined();
     expect(JSON.stringify(shown)).not.toContain("0123456789abcdef");
@@ -63,7 +63,7 @@ describe("securityConflicts", () => {
   });
 });
 
-describe.skipIf(!hasOpenssl)("a node's TLS certificates", () => {
+describe.skipIf(!hasOpenssl)("a node's TLS certificate loader", () => {
   let directory: string;
   let authority: Authority;
   let node: Issued;

@@ -72,7 +72,7 @@ describe("GetClusterMetadata", () => {
     expect((await metadata()).nodes[0]?.address).toBe("node-1.example:9081");
   });
 
-  it("reports the address that the client dialed when listening on a wildcard", async () => {
+  it("reports the address that the client dialed when the node listens on a wildcard address", async () => {
     await test[Symbol.asyncDispose]();
     const port = await freePort();
     test = await startTestServer({ listen: `0.0.0.0:${port}` });

@@ -114,22 +114,22 @@ describe("Watch", () => {
   });
 });
 
-describe("invalid Watch requests", () => {
+describe("the Watch handler's request checks", () => {
   it.each([
     { name: "a request without a key", request: "", status: "INVALID_ARGUMENT" },
     { name: "malformed bytes", request: "12 05 6b", status: "INVALID_ARGUMENT" },
-  ])("rejects $name with $status", async ({ request, status }) => {
+  ])("reject $name with $status", async ({ request, status }) => {
     expect(await test.raw.stream(WATCH, hex(request)).next()).toBe(status);
   });
 
-  it("rejects watches beyond the node's limit with RESOURCE_EXHAUSTED", async () => {
+  it("reject watches beyond the node's limit with RESOURCE_EXHAUSTED", async () => {
     await restart({ watchesMax: 1 });
     const first = await open(ofK);
     expect(await test.raw.stream(WATCH, hex(ofK)).next()).toBe("RESOURCE_EXHAUSTED");
     first.cancel();
   });
 
-  it("rejects streams beyond the port's limit with RESOURCE_EXHAUSTED", async () => {
+  it("reject streams beyond the port's limit with RESOURCE_EXHAUSTED", async () => {
     await test[Symbol.asyncDispose]();
     test = await startWatchedServer({}, { limits: { watchStreamsMax: 1 } });
     const first = await open(ofK);

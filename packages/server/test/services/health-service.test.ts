@@ -34,7 +34,7 @@ describe("Health.Check", () => {
     expect((await test.raw.unary(CHECK, request(service))).body).toEqual(notServing);
   });
 
-  it("covers every Rust d-engine service and all of our own", async () => {
+  it("reports SERVING for every service, both upstream and added by this project", async () => {
     const files = Object.values(proto).flatMap((file) => Object.values(file as object));
     const names = files.filter(({ kind }) => kind === "service").map(({ typeName }) => typeName);
     expect(names.length).toBeGreaterThan(10);
@@ -80,7 +80,7 @@ describe("Health.Watch", () => {
     expect(await stream.next()).toBe("CANCELLED");
   });
 
-  it("rejects streams beyond the limit until one is canceled", async () => {
+  it("rejects streams beyond the limit until an open stream is canceled", async () => {
     await test[Symbol.asyncDispose]();
     test = await startTestServer({ limits: { streamsMax: 1 } });
     const first = test.raw.stream(WATCH, request(""));

@@ -151,7 +151,7 @@ describe("JoinCluster", () => {
     expect((await join({ instanceId: "b".repeat(32) })).joined).toMatchObject({ success: true });
   });
 
-  it("rejects the join unless the node is a ready leader", async () => {
+  it("rejects the join unless the receiving node is a leader that is ready", async () => {
     test.shared.leaderId = undefined;
     expect(await join()).toMatchObject({ status: "FAILED_PRECONDITION" });
     test.shared.leaderId = nodeId(1);

@@ -32,14 +32,14 @@ describe("HandleClientWrite", () => {
     expect(test.shared.data.get("k")).toEqual(Uint8Array.of(0x76));
   });
 
-  it("accepts a request with client_id, unknown fields and a command split in two", async () => {
+  it("accepts a request that has a client_id, unknown fields and a command split into two parts", async () => {
     // client_id 7; command { insert { key: "k" } }; field 200: 1; command { insert { value: "v" } }
     const request = hex("08 07 12 05 0a 03 0a 01 6b c0 0c 01 12 05 0a 03 12 01 76");
     expect(await errorOf(await test.raw.unary(WRITE, request))).toBe(0);
     expect(test.shared.data.get("k")).toEqual(Uint8Array.of(0x76));
   });
 
-  it("succeeds for any delete and sets existed only if the key was present", async () => {
+  it("succeeds for any delete and sets `existed` only if the key was present", async () => {
     const deleteK = hex("12 05 12 03 0a 01 6b");
     expect((await test.raw.unary(WRITE, deleteK)).body).toEqual(hex("12 02 08 01"));
     await test.raw.unary(WRITE, putKV);

@@ -33,8 +33,8 @@ afterEach(async () => {
   expect(test.bugs).toEqual([]);
 });
 
-describe("a session", () => {
-  it("starts with the node's id and flow-control window", async () => {
+describe("an operation stream", () => {
+  it("starts by sending the node's id and flow-control window", async () => {
     const { greeting } = await open();
     expect(greeting).toMatchObject({
       hello: { nodeId: 1 },
@@ -43,7 +43,7 @@ describe("a session", () => {
     });
   });
 
-  it("responds once to each operation in a message, by id", async () => {
+  it("responds once to each operation in a message, identified by its id", async () => {
     const { stream } = await open();
     stream.send(
       message(
@@ -201,7 +201,7 @@ describe("a session", () => {
     expect(await responseOf(stream)).toMatchObject({ pong: 77, results: [] });
   });
 
-  it("ends with OK after the client half-closes and gets all its results", async () => {
+  it("ends with OK after the client has half-closed and received all of its results", async () => {
     const { stream } = await open();
     stream.send(message(put(1, "k", "v")));
     stream.end();
@@ -210,7 +210,7 @@ describe("a session", () => {
   });
 });
 
-describe("cancellation", () => {
+describe("cancellation on an operation stream", () => {
   it("aborts a canceled operation and still sends a result for it", async () => {
     test.node.hangs = true;
     const { stream } = await open();
@@ -235,7 +235,7 @@ describe("cancellation", () => {
   });
 });
 
-describe("session limits", () => {
+describe("an operation stream's limits", () => {
   it.each([
     { name: "operations", operations: many(101), bound: /window of 100 operations/ },
     {
@@ -243,7 +243,7 @@ describe("session limits", () => {
       operations: [put(1, "k", "v".repeat(2_000_000)), put(2, "k", "v".repeat(2_000_000))],
       bound: /window of 4000000 bytes/,
     },
-  ])("ends only the stream that exceeds its window of $name", async (c) => {
+  ])("end only the stream that exceeds its window of $name", async (c) => {
     test.node.hangs = true;
     const other = await open();
     other.stream.send(message(put(1, "k", "v")));
@@ -258,7 +258,7 @@ describe("session limits", () => {
     expect(await resultsOf(other.stream, 1)).toMatchObject([{ kind: "write", id: 2 }]);
   });
 
-  it("frees window capacity as operations complete", async () => {
+  it("free window capacity as operations complete", async () => {
     const { stream } = await open();
     for (let round = 0; round < 3; round += 1) {
       stream.send(message(put(1, "k", "v".repeat(3_000_000))));
@@ -279,7 +279,7 @@ describe("session limits", () => {
     { name: "an operation without an id", bytes: message(put(0, "k", "v")) },
     { name: "a duplicate operation id", bytes: message(put(1, "k", "v"), put(1, "k", "v")) },
     { name: "too many operations", bytes: message(...many(101)) },
-  ])("ends the stream, with no side effects, on a message with $name", async ({ bytes }) => {
+  ])("end the stream, with no side effects, on a message with $name", async ({ bytes }) => {
     const { stream } = await open();
     stream.send(bytes);
     expect(await stream.next()).toMatch(/^(INVALID_ARGUMENT|RESOURCE_EXHAUSTED): /);
@@ -289,7 +289,7 @@ describe("session limits", () => {
     expect(await resultsOf(next.stream, 1)).toMatchObject([{ kind: "write" }]);
   });
 
-  it("rejects reuse of an id that is still pending", async () => {
+  it("reject the reuse of an operation id that is still pending", async () => {
     test.node.hangs = true;
     const { stream } = await open();
     stream.send(message(put(1, "k", "v")));
@@ -297,7 +297,7 @@ describe("session limits", () => {
     expect(await stream.next()).toMatch(/^INVALID_ARGUMENT: .*operation id 1 is already in use/);
   });
 
-  it("rejects sessions beyond the limit until one ends", async () => {
+  it("reject additional streams beyond the maximum until an open stream ends", async () => {
     const [first] = [await open(), await open(), await open()];
     const refused = connectTo();
     expect(await refused.next()).toMatch(/^RESOURCE_EXHAUSTED: 3 sessions/);
@@ -305,7 +305,7 @@ describe("session limits", () => {
     await expect.poll(async () => typeof (await connectTo().next())).toBe("object");
   });
 
-  it("sends a long scan result in chunks and lets short operations overtake it", async () => {
+  it("split a long scan result into chunks and let short operations overtake it", async () => {
     const value = new Uint8Array(100_000).fill(1);
     for (let at = 0; at < 60; at += 1) test.shared.data.set(`${10 + at}`, value);
     const { stream } = await open();
@@ -327,7 +327,7 @@ describe("session limits", () => {
     expect(putAt).toBeLessThan(results.length - 1);
   });
 
-  it("stops reading from a client that does not read its results, without losing any", async () => {
+  it("stop reading from a client that does not read its results, without losing any results", async () => {
     test.shared.data.set("big", new Uint8Array(200_000).fill(1));
     const { stream } = await open();
     stream.pause();

@@ -218,12 +218,12 @@ describe("a watch stream", () => {
   });
 });
 
-describe("misbehaving clients", () => {
+describe("a watch stream with a misbehaving client", () => {
   it.each([
     { name: "malformed bytes", sent: [Buffer.from("ffff", "hex")] },
     { name: "a request without a kind", sent: [Buffer.from("", "hex")] },
     { name: "a duplicate watch id", sent: [created(1n), created(1n)] },
-  ])("ends the stream with INVALID_ARGUMENT on $name", async ({ sent }) => {
+  ])("ends with INVALID_ARGUMENT on $name", async ({ sent }) => {
     const stream = open();
     for (const message of sent) stream.send(message);
     let next = await stream.next();
@@ -233,8 +233,8 @@ describe("misbehaving clients", () => {
   });
 });
 
-describe("a client that does not read", () => {
-  it("cancels its watches to bound memory, without affecting other streams", async () => {
+describe("a client that does not read its events", () => {
+  it("has its watches canceled to bound memory use, without affecting other streams", async () => {
     const stuck = open();
     createWatch(stuck, { id: 1n, key: bytes("k") });
     await responseOf(stuck);
@@ -319,7 +319,7 @@ function bytes(text: string): Buffer {
 }
 
 describe("watch ids", () => {
-  it("accepts ids up to 2^53 - 1 and ends only the stream that sends a larger one", async () => {
+  it("are accepted up to 2^53 - 1, and a larger one ends only the stream that sent it", async () => {
     const stream = open();
     const id = 2n ** 53n - 1n;
     createWatch(stream, { id, key: bytes("k") });
@@ -334,8 +334,8 @@ describe("watch ids", () => {
   });
 });
 
-describe("watches per connection", () => {
-  it("rejects watches beyond watchesPerConnectionMax on that connection only", async () => {
+describe("watchesPerConnectionMax", () => {
+  it("rejects additional watches only on the connection that reached the limit", async () => {
     await using few = await startWatchedServer({}, { limits: { watchesPerConnectionMax: 2 } });
     const stream = new RawStream(few.server.address, WATCH);
     streams.push(stream);

@@ -55,7 +55,7 @@ describe("inspectSnapshot on a backup", () => {
       bytes.subarray(at * size, (at + 1) * size),
     );
 
-  it.each([1, 50, 1e6])("reads the snapshot from pieces of %i bytes", async (size) => {
+  it.each([1, 50, 1e6])("reads the snapshot in chunks of %i bytes", async (size) => {
     const found = await inspectSnapshot(inPieces(readFileSync(file), size));
     expect(found).toEqual(await inspectSnapshot([snapshot()]));
   });
@@ -127,7 +127,7 @@ describe("restoreDirectory", () => {
     expect(readdirSync(folder)).toEqual(["backup"]);
   });
 
-  it("rejects a node that is not a member", async () => {
+  it("rejects a node id that is not among the members", async () => {
     const dataDir = join(folder, "data");
     const made = restoreDirectory({ file, dataDir, nodeId: 7, initialCluster });
     await expect(made).rejects.toThrow(/node 7 is not in initial_cluster/);

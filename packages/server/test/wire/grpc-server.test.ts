@@ -55,7 +55,7 @@ describe("startGrpcServer", () => {
   });
 });
 
-describe("stream messages", () => {
+describe("a streaming call", () => {
   /** Sends the messages to the handler that `serve` returns, and waits for the call to end. */
   async function send(messages: string[], serve: (call: ServedCall) => ServedStream["received"]) {
     const StreamAppendEntries = (call: ServedCall) => ({
@@ -105,8 +105,8 @@ describe("stream messages", () => {
   });
 });
 
-describe("a call's deadline and cancellation", () => {
-  it("passes the remaining time to the node and aborts its signal at the deadline", async () => {
+describe("a call's cancellation signal", () => {
+  it("aborts at the deadline, and the node is told the remaining time", async () => {
     test.node.hangs = true;
     const answer = await test.raw.unary(READ, readK, 200);
     expect(answer.status).toBe("DEADLINE_EXCEEDED");
@@ -117,19 +117,19 @@ describe("a call's deadline and cancellation", () => {
     expect(options?.signal?.reason).toMatchObject({ code: "OUTCOME_UNKNOWN" });
   });
 
-  it("accepts a deadline months ahead, as some clients send", async () => {
+  it("supports a deadline months ahead, which some clients send", async () => {
     const answer = await test.raw.unary(WRITE, putKV, 90 * 86_400_000);
     expect(answer.status).toBe("OK");
     expect(test.node.seen[0]?.options.timeoutMs).toBeGreaterThan(20 * 86_400_000);
   });
 
-  it("does not abort the signal when the call succeeds", async () => {
+  it("does not abort when the call succeeds", async () => {
     await test.raw.unary(WRITE, putKV);
     expect(test.node.seen[0]?.options.signal?.aborted).toBe(false);
   });
 });
 
-describe("misbehaving clients", () => {
+describe("a server with unusual or misbehaving clients", () => {
   it("rejects a message over 4 MiB and keeps serving", async () => {
     const answer = await test.raw.unary(WRITE, Buffer.alloc(4 * 1024 * 1024 + 1));
     expect(answer.status).toBe("RESOURCE_EXHAUSTED");
@@ -150,7 +150,7 @@ describe("misbehaving clients", () => {
     expect(test.shared.data.get("k")).toEqual(Uint8Array.of(0x76));
   });
 
-  it("returns INTERNAL for a bug and reports the details only to onBug", async () => {
+  it("returns INTERNAL for an unexpected exception and reports the details only to onBug", async () => {
     test.node.refusal = new TypeError("secret") as unknown as EngineError;
     const answer = await test.raw.unary(WRITE, putKV);
     expect(answer).toMatchObject({

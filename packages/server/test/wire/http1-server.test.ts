@@ -10,7 +10,7 @@ import { RequestTurns } from "../../src/wire/request-turns.js";
 import { freePort } from "../free-port.js";
 import { RawSocket } from "../raw-socket.js";
 
-it("yields to the event loop partway through pipelined requests, and then serves the rest", async () => {
+it("yields to the event loop partway through a batch of pipelined requests, then serves the rest", async () => {
   // Each request takes 4 ms, and a time slice ends only when the test runs the deferred callbacks.
   let nowMs = 0;
   let served = 0;

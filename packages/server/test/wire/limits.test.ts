@@ -46,8 +46,8 @@ function ownClient(): RawClient {
   return client;
 }
 
-describe("connections", () => {
-  it("closes, counts and logs connections beyond connectionsMax, keeping existing ones", async () => {
+describe("a server's connection handling", () => {
+  it("closes, counts and logs connections beyond connectionsMax, but keeps the existing ones", async () => {
     const { raw } = await serve({ connectionsMax: 2 });
     expect((await raw.unary(WRITE, putKV)).status).toBe("OK");
     const second = await rawSocket();
@@ -92,7 +92,7 @@ describe("connections", () => {
     expect((await raw.unary(WRITE, putKV)).status).toBe("OK");
   });
 
-  it("closes idle connections after connectionIdleMs, and clients reconnect", async () => {
+  it("closes idle connections after connectionIdleMs, after which clients reconnect", async () => {
     const { raw } = await serve({ connectionIdleMs: 100 });
     expect((await raw.unary(WRITE, putKV)).status).toBe("OK");
     await expect.poll(() => ports.clients.metrics().open).toBe(0);
@@ -119,8 +119,8 @@ describe("connections", () => {
   });
 });
 
-describe("calls on one connection", () => {
-  it("queues calls beyond callsPerConnectionMax in the client, and disconnects a client that ignores the limit", async () => {
+describe("a server's per-connection call handling", () => {
+  it("makes the client queue calls beyond callsPerConnectionMax, and disconnects one that does not", async () => {
     const { node, raw } = await serve({ callsPerConnectionMax: 4 });
     node.hangs = true;
     const calls = Array.from({ length: 4 }, () => raw.unary(READ, readK, 2_500));
@@ -170,7 +170,7 @@ describe("calls on one connection", () => {
   });
 });
 
-describe("slow readers", () => {
+describe("a server with slow readers", () => {
   const largeValue = Buffer.alloc(1024 * 1024, 1);
 
   it("drops a response that stays unread for slowReaderMs, without affecting other clients", async () => {
@@ -187,7 +187,7 @@ describe("slow readers", () => {
     expect((await raw.unary(READ, readK)).body?.length).toBeGreaterThan(largeValue.length);
   });
 
-  it("limits a client that advertises a huge window but reads nothing", async () => {
+  it("limits a client that advertises a huge flow-control window but reads nothing", async () => {
     const { shared, raw } = await serve({ slowReaderMs: 300, unsentBytesMax: 24 * 1024 * 1024 });
     shared.data.set("k", largeValue);
     const slow = await rawSocket();
@@ -221,8 +221,8 @@ describe("slow readers", () => {
   });
 });
 
-describe("unread responses across all connections", () => {
-  it("aborts stalled calls when more than twice unsentBytesMax is unread", async () => {
+describe("a server with unread responses on many connections", () => {
+  it("aborts stalled calls when the unread bytes exceed twice unsentBytesMax", async () => {
     const { shared, raw } = await serve({ unsentBytesMax: 2 * 1024 * 1024 });
     shared.data.set("k", Buffer.alloc(1024 * 1024, 1));
     for (let at = 0; at < 5; at += 1) {
@@ -241,7 +241,7 @@ describe("unread responses across all connections", () => {
   });
 });
 
-describe("pings", () => {
+describe("a server's ping handling", () => {
   it("closes an otherwise idle connection that exceeds idlePingsMax", async () => {
     const { raw } = await serve({ idlePingsMax: 20, slowReaderMs: 50 });
     const flood = await rawSocket();

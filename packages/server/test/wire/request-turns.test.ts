@@ -68,8 +68,8 @@ async function slowPort() {
   return { caller, turn, served, metrics, connections };
 }
 
-describe("requests that exceed one time slice", () => {
-  it("serves them in later iterations, in order and round-robin by connection", async () => {
+describe("a server with more requests than fit in one time slice", () => {
+  it("serves the rest in later event-loop iterations, in order and round-robin by connection", async () => {
     const { caller, turn, served, metrics } = await slowPort();
     const [a, b] = [await caller("a"), await caller("b")];
     a(9);
@@ -81,7 +81,7 @@ describe("requests that exceed one time slice", () => {
     expect(turn()).toEqual(["/b1", "/b2", "/a8", "/a9"]);
   });
 
-  it("stops reading a connection until its queued requests are served", async () => {
+  it("stops reading from a connection until its queued requests are served", async () => {
     const { caller, turn, served, metrics, connections } = await slowPort();
     const a = await caller("a");
     a(4);

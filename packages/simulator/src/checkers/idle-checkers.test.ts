@@ -29,7 +29,7 @@ describe("findStorm", () => {
     expect(findStorm({ ...stretch, ...change })).toContain(message);
   });
 
-  it("allows for pre-votes from broken nodes", () => {
+  it("tolerates the extra pre-vote messages that broken nodes send", () => {
     expect(findStorm({ ...stretch, broken: 1, messages: 84 })).toBeUndefined();
   });
 });

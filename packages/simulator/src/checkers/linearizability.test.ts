@@ -276,7 +276,7 @@ describe("checkHistory", () => {
     if (verdict.kind === "undecided") expect(verdict.explanation).toMatch(/\d+ of \d+ operations/);
   });
 
-  it("does not pass a history with too few completed operations", () => {
+  it("does not accept a history with too few completed operations", () => {
     const operations = history({ op: "put", value: "a", call: 0, return: 1 });
     expect(checkHistory(operations, { answeredMin: 2 }).kind).toBe("tooFew");
     expect(checkHistory(operations, { readsMin: 1 }).kind).toBe("tooFew");

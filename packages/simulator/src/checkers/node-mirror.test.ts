@@ -64,7 +64,7 @@ describe("NodeMirror.reopen with a snapshot", () => {
   };
   const hardState = { term: 1 as Term, votedFor: undefined, minElectionTimeoutMs: 0 };
 
-  it("accepts a purged log whether or not its prefix is gone", () => {
+  it("accepts a purged log whether or not its prefix has been deleted from disk", () => {
     const found = log(noops(5, 7, 1), at(4), at(5));
     expect(mirrorOfSix().reopen(found)).toMatch(/purged to 0/);
     for (const first of [1, 3, 5]) {

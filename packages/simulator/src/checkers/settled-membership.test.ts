@@ -20,7 +20,7 @@ describe("unsettledMembers", () => {
     expect(unsettledMembers(settled)).toBeUndefined();
   });
 
-  it("accepts a leader that moved while no other member can reach it", () => {
+  it("accepts a leader that changed address while no other member can reach it", () => {
     const healthy = [{ id: 1, address: "moved:1" }];
     expect(unsettledMembers({ ...settled, healthy })).toBeUndefined();
   });

@@ -199,7 +199,7 @@ function txnOf(succeeded: boolean, revision: number, change: Partial<typeof time
 }
 
 describe("txnFault", () => {
-  it("accepts matching outcomes, and refusals without effect", () => {
+  it("accepts outcomes that match the history, and refusals that had no effect", () => {
     expect(txnFault(txnOf(true, 3), entry)).toBeUndefined();
     expect(txnFault({ attempt: "a", ended: failed }, undefined)).toBeUndefined();
     const refusedThen = { ...entry, outcome: { ...entry.outcome, refusal: failed.code } };
@@ -255,7 +255,7 @@ function rangeOf(
 }
 
 describe("rangeFault", () => {
-  it("accepts a range that matches its revision", () => {
+  it("accepts a range result that matches the state at its revision", () => {
     expect(rangeFault(rangeOf(3, [["p/2", other]], { knownRevision: 3 }), past, 0)).toBeUndefined();
     expect(rangeFault(rangeOf(3, [["p/1", second]], { revision: 2 }), past, 0)).toBeUndefined();
     const old = rangeOf(2, [["p/1", second]], { consistency: "eventual", knownRevision: 3 });

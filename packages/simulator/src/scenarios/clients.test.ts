@@ -2,7 +2,7 @@ import type { NodeId } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
 import { Script } from "../testing/script.js";
 
-describe("clients under faults", () => {
+describe("a client under faults", () => {
   it("reports an unknown outcome and does not retry a compare-and-swap whose response is lost", async () => {
     const script = await Script.startCalm();
     const leader = await script.leader();

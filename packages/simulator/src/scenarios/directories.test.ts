@@ -8,45 +8,48 @@ import { Script } from "../testing/script.js";
 import { runStrangerClient } from "../workload/stranger-client.js";
 import { WorldClock } from "../world/world-clock.js";
 
-describe("a rolled-back data directory", () => {
-  it.each([0, 3])("loses no write by voting after %i restarts that no peer saw", async (unseen) => {
-    const script = await Script.startCalm();
-    const leader = await script.leader();
-    const [member, behind] = script.others(leader) as [typeof leader, typeof leader];
-    member.crash("process");
-    const copy = member.disk.copy();
-    member.start();
-    const follows = () => member.kv?.status().leaderId === leader.id;
-    await script.until("the member to return", follows);
-    const stopDropping = script.gate.drop(
-      ({ to, message }) => to === behind.id && message.kind === "appendEntries",
-    );
-    const write = script.put(leader, "x", "kept");
-    await script.until("the write", () => write.status === "ok");
-    leader.crash("process");
-    member.setBack(copy);
-    script.separate([member], [behind]);
-    for (let start = 0; start < unseen; start++) {
-      member.start();
-      await script.until("the member to start", () => member.kv !== undefined);
+describe("a member whose data directory was rolled back", () => {
+  it.each([0, 3])(
+    "loses no write by voting, even after %i restarts that no peer observed",
+    async (unseen) => {
+      const script = await Script.startCalm();
+      const leader = await script.leader();
+      const [member, behind] = script.others(leader) as [typeof leader, typeof leader];
       member.crash("process");
-    }
-    await script.advance(script.electionTimeoutMs);
-    script.cluster.network.heal();
-    member.start();
-    stopDropping();
-    // These two form a majority, and neither has the write.
-    await script.advance(10 * script.electionTimeoutMs);
-    expect(behind.kv?.status().role).not.toBe("leader");
-    leader.start();
-    const next = await script.leader();
-    const read = script.get(next, "x", "linearizable");
-    await script.until("the read", () => read.status !== "pending");
-    expect(read).toEqual({ status: "ok", value: "kept" });
-    await script.end();
-  });
+      const copy = member.disk.copy();
+      member.start();
+      const follows = () => member.kv?.status().leaderId === leader.id;
+      await script.until("the member to return", follows);
+      const stopDropping = script.gate.drop(
+        ({ to, message }) => to === behind.id && message.kind === "appendEntries",
+      );
+      const write = script.put(leader, "x", "kept");
+      await script.until("the write", () => write.status === "ok");
+      leader.crash("process");
+      member.setBack(copy);
+      script.separate([member], [behind]);
+      for (let start = 0; start < unseen; start++) {
+        member.start();
+        await script.until("the member to start", () => member.kv !== undefined);
+        member.crash("process");
+      }
+      await script.advance(script.electionTimeoutMs);
+      script.cluster.network.heal();
+      member.start();
+      stopDropping();
+      // These two form a majority, and neither has the write.
+      await script.advance(10 * script.electionTimeoutMs);
+      expect(behind.kv?.status().role).not.toBe("leader");
+      leader.start();
+      const next = await script.leader();
+      const read = script.get(next, "x", "linearizable");
+      await script.until("the read", () => read.status !== "pending");
+      expect(read).toEqual({ status: "ok", value: "kept" });
+      await script.end();
+    },
+  );
 
-  it("is accepted if no peer has seen the member since the copy was made", async () => {
+  it("is accepted if no peer has seen it since the restored copy was made", async () => {
     const script = await Script.startCalm({ replaceAfterMs: 2_000 });
     const leader = await script.leader();
     const write = script.put(leader, "x", "kept");
@@ -59,7 +62,7 @@ describe("a rolled-back data directory", () => {
     expect(member.joinedAt).toBe(0);
   });
 
-  it("is detected by the leader, even if the member has not restarted since the copy was made", async () => {
+  it("is detected by the leader, even if it has not restarted since the restored copy was made", async () => {
     const script = await Script.startCalm();
     const leader = await script.leader();
     const [member] = script.others(leader) as [typeof leader];
@@ -142,7 +145,7 @@ describe("cluster bootstrap", () => {
     await script.until("both nodes to stop", () => emptied.every(({ isSpent }) => isSpent));
   });
 
-  it("does not count a joined node that is still empty", async () => {
+  it("does not count a node that joined later and still has an empty log", async () => {
     const script = await Script.startCalm({ voters: 1, learners: 1 });
     const voter = await script.leader();
     await script.fill(voter, 1);
@@ -155,7 +158,7 @@ describe("cluster bootstrap", () => {
     expect(script.cluster.leader).toBeUndefined();
   });
 
-  it("accepts no writes until all initial members' directories are recorded", async () => {
+  it("accepts no writes until the data directories of all initial members are recorded", async () => {
     const script = await Script.withLogs([[1], [1], [1]], 1);
     const unmet = script.node(3);
     for (const node of script.others(unmet)) node.start();
@@ -167,7 +170,7 @@ describe("cluster bootstrap", () => {
 });
 
 describe("a client of another cluster", () => {
-  it("writes nothing to our cluster when its node's address leads to our leader", async () => {
+  it("writes nothing to this cluster when its own node's address now points at this cluster's leader", async () => {
     const script = await Script.startCalm({ voters: 1 });
     const { cluster } = script;
     const stranger = cluster.addStranger(await script.leader());

@@ -6,7 +6,7 @@ import { Script, type TrackedCall } from "../testing/script.js";
 const ended = ({ status }: TrackedCall) => status !== "pending";
 const smallSegments = { syncMs: 2, segmentBytes: 8 * 1024 };
 
-describe("disks under faults", () => {
+describe("a cluster under disk faults", () => {
   it("loses no acknowledged write in a power loss during heavy writing", async () => {
     const script = await Script.startCalm({ disk: { syncMs: 3, segmentBytes: 16 * 1024 } });
     const random = new Prng(51);

@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 import { repeats } from "../../../../tools/checks/thorough.js";
 import { Script, type TrackedCall } from "../testing/script.js";
 
-describe("durability under faults", () => {
+describe("a cluster under crashes and disk faults", () => {
   it.each(["process", "power"] as const)(
     "loses no acknowledged write when all nodes crash at once, repeatedly (%s)",
     async (how) => {
@@ -23,7 +23,7 @@ describe("durability under faults", () => {
     },
   );
 
-  it("truncates a torn tail without losing acknowledged writes", async () => {
+  it("truncates a torn log tail without losing acknowledged writes", async () => {
     const script = await Script.start({ disk: { syncMs: 5, segmentBytes: 64 * 1024 } });
     const torn = () => script.cluster.coverage.counts.get("torn tail cut") ?? 0;
     for (let round = 0; round < 40 && torn() === 0; round += 1) {
@@ -49,7 +49,7 @@ describe("durability under faults", () => {
     await script.end();
   });
 
-  it("overwrites an uncommitted suffix and rejects its proposals", async () => {
+  it("overwrites an uncommitted log suffix and rejects the proposals in it", async () => {
     const script = await Script.start();
     const leader = await script.leader();
     const others = script.others(leader);
@@ -83,7 +83,7 @@ describe("durability under faults", () => {
     await script.end();
   });
 
-  it("catches up a follower that restarts while its window is full", async () => {
+  it("brings a follower up to date after it restarts with a full in-flight window", async () => {
     const script = await Script.start();
     const leader = await script.leader();
     const [follower] = script.others(leader);

@@ -6,8 +6,8 @@ const minuteMs = 60_000;
 /** A light workload for long-running scenarios. */
 const unhurried = { workload: { ...quietPlan.workload, thinkMs: 200 } };
 
-describe("elections under faults", () => {
-  it("lets a long-isolated node return without a new term", async () => {
+describe("leader election under faults", () => {
+  it("lets a long-isolated node return without starting a new term", async () => {
     const raft = { ...quietPlan.raft, electionTimeoutMs: 2_000, heartbeatIntervalMs: 600 };
     const script = await Script.startCalm({ raft });
     const leader = await script.leader();
@@ -59,7 +59,7 @@ describe("elections under faults", () => {
     await script.end();
   });
 
-  it("keeps a stable leader when three nodes form a chain (Cloudflare 2020)", async () => {
+  it("keeps a stable leader when three nodes are connected in a chain (Cloudflare 2020 outage)", async () => {
     const script = await Script.start(unhurried);
     const leader = await script.leader();
     const [middle, far] = script.others(leader);
@@ -86,7 +86,7 @@ describe("elections under faults", () => {
     await script.end();
   });
 
-  it("transfers leadership in one election when the leader's syncs take five seconds", async () => {
+  it("transfers leadership in one election when the leader's disk syncs take five seconds", async () => {
     const script = await Script.start();
     const leader = await script.leader();
     const { term } = script.status(leader);
@@ -97,7 +97,7 @@ describe("elections under faults", () => {
     await script.end();
   });
 
-  it("keeps a healthy leader when a majority's syncs take five seconds", async () => {
+  it("keeps a healthy leader when disk syncs take five seconds on a majority", async () => {
     const script = await Script.start();
     const leader = await script.leader();
     const { term } = script.status(leader);

@@ -19,7 +19,7 @@ async function put(script: Script, key: string, ttlMs: number, value = "v"): Pro
   await script.until("the put", () => call.status === "ok");
 }
 
-describe("TTLs under faults", () => {
+describe("TTL expiry under faults", () => {
   it.each([
     { who: "the leader", of: (script: Script, leader: number) => [script.node(leader)] },
     { who: "a follower", of: (script: Script, leader: number) => [script.node((leader % 3) + 1)] },

@@ -16,8 +16,8 @@ async function statusOf(script: Script, call: TrackedCall): Promise<string> {
   return call.status;
 }
 
-describe("membership changes under faults", () => {
-  it("rolls back an uncommitted change with its entry, also on disk", async () => {
+describe("membership management under faults", () => {
+  it("rolls back an uncommitted change together with its log entry, including on disk", async () => {
     const script = await Script.start({ spares: 1 });
     const leader = await script.leader();
     const before = script.members(leader);
@@ -74,7 +74,7 @@ describe("membership changes under faults", () => {
   });
 
   it.each(["process", "power"] as const)(
-    "resolves a joint change whichever step its leader crashes in (%s)",
+    "resolves a joint configuration change whichever step the leader crashes in (%s)",
     async (how) => {
       for (let step = 0; step < 12; step += 12 / repeats(12)) {
         const script = await Script.startCalm({ voters: 5, seed: step + 1 });
@@ -95,7 +95,7 @@ describe("membership changes under faults", () => {
     },
   );
 
-  it("snapshots the membership as of the snapshot's entry, ignoring later changes", async () => {
+  it("stores the membership as of the snapshot's last entry, ignoring later changes", async () => {
     const script = await Script.startCalm({ ...snapshotPlan, spares: 1 });
     const leader = await script.leader();
     await script.fill(leader, 5);
@@ -116,7 +116,7 @@ describe("membership changes under faults", () => {
     await script.end();
   });
 
-  it("makes a removed leader transfer leadership and stop, and ignores a removed, isolated node", async () => {
+  it("makes a removed leader hand over and stop, and ignores a node that was removed while isolated", async () => {
     const script = await Script.startCalm({ voters: 5 });
     const leader = await script.leader();
     const [away, ...rest] = script.others(leader);
@@ -195,7 +195,7 @@ describe("membership changes under faults", () => {
     await script.end();
   });
 
-  it("requires a new directory for a voter that is re-added while it campaigns", async () => {
+  it("requires a new data directory for a voter that is removed and re-added while it campaigns", async () => {
     const script = await Script.startCalm({ ...snapshotPlan, voters: 4 });
     const leader = await script.leader();
     const [away, ...rest] = script.others(leader) as [typeof leader];
@@ -213,7 +213,7 @@ describe("membership changes under faults", () => {
     await script.end();
   });
 
-  it("ignores learners that outnumber the voters, and promotes two together", async () => {
+  it("keeps committing without learners that outnumber the voters, and promotes two learners together", async () => {
     const script = await Script.startCalm({ voters: 1, spares: 5 });
     const leader = await script.leader();
     for (const id of [2, 3, 4]) await script.join(id, "readOnly");

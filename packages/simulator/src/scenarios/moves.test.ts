@@ -31,7 +31,7 @@ describe("members that change address", () => {
     await script.end();
   });
 
-  it("are not mistaken for an address's previous owner", async () => {
+  it("are not mistaken for the previous owner of their new address", async () => {
     const script = await Script.startCalm();
     const { counters } = script.cluster.network;
     const leader = await script.leader();
@@ -48,7 +48,7 @@ describe("members that change address", () => {
     await script.end();
   });
 
-  it("are found by a follower's clients while the move cannot be recorded because a member is down", async () => {
+  it("are reachable by a follower's clients even while a down member blocks recording the new address", async () => {
     const script = await Script.startCalm();
     const [away] = script.cluster.nodes as [SimulatedNode];
     const rest = script.others(away);
@@ -125,7 +125,7 @@ describe("members that change address", () => {
     await script.end();
   });
 
-  it("readmit a member that also lost its directory", async () => {
+  it("readmit a member that has also lost its data directory", async () => {
     const script = await Script.startCalm({ replaceAfterMs: 2_000 });
     const { nodes } = script.cluster;
     const write = script.put(await script.leader(), "x", "kept");

@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 import { parcelsOf } from "../testing/message-gate.js";
 import { Script } from "../testing/script.js";
 
-describe("reads under faults", () => {
+describe("the read path under faults", () => {
   it.each(["lease", "linearizable"] as const)(
     "serves no stale %s read from a leader that was paused beyond its lease",
     async (consistency) => {
@@ -37,7 +37,7 @@ describe("reads under faults", () => {
     await script.end();
   });
 
-  it("holds reads until a new leader has committed an entry of its own term", async () => {
+  it("holds back reads until a new leader has committed an entry of its own term", async () => {
     const script = await Script.startCalm();
     const dead = await script.leader();
     const [leader] = script.others(dead);
@@ -93,7 +93,7 @@ describe("reads under faults", () => {
     await script.end();
   });
 
-  it("holds a follower read until the leader's read index is applied locally", async () => {
+  it("holds back a follower read until the leader's read index is applied locally", async () => {
     const script = await Script.start({ learners: 1 });
     const leader = await script.leader();
     const learner = script.node(4);
@@ -120,7 +120,7 @@ describe("reads under faults", () => {
     },
   );
 
-  it("keeps lease reads safe with clock rates 8% apart", async () => {
+  it("keeps lease reads safe when clock rates differ by 8%", async () => {
     const script = await Script.start();
     const leader = await script.leader();
     leader.clock.rate = 0.96;

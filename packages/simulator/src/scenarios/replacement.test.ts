@@ -65,8 +65,8 @@ describe("members that lost their directories", () => {
   });
 });
 
-describe("a directory that was lost before it was recorded", () => {
-  it("is replaced by a new one that counts as the member", async () => {
+describe("a data directory that was lost before its instance ID was recorded", () => {
+  it("is replaced by a new directory, which then counts as the member", async () => {
     const script = await Script.withLogs([[], [1], [1]], 1);
     const { nodes } = script.cluster;
     const [lost] = nodes as [SimulatedNode];

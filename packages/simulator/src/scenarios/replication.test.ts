@@ -62,7 +62,7 @@ describe("replication under faults", () => {
     await script.end();
   });
 
-  it("repairs the six logs of Figure 7 with one probe per term", async () => {
+  it("repairs the six follower logs in Figure 7 with one probe per term", async () => {
     const leaderLog = [1, 1, 1, 4, 4, 5, 5, 6, 6, 6];
     const followers = [
       leaderLog.slice(0, 9),
@@ -143,7 +143,7 @@ describe("replication under faults", () => {
     await script.end();
   });
 
-  it("does not mark replacement entries durable when a slow write of the old ones completes", async () => {
+  it("does not mark new entries durable when a slow write of the entries they replaced completes", async () => {
     const script = await Script.startCalm({ voters: 5 });
     const old = await script.leader();
     // Let the leader finish recording the members' identities.

@@ -27,7 +27,7 @@ function caughtUp(script: Script, node: SimulatedNode, leader: SimulatedNode): (
   return () => node.kv?.store.lastApplied === script.status(leader).last.index;
 }
 
-describe("snapshots under faults", () => {
+describe("snapshot handling under faults", () => {
   it("sends a snapshot, not a log with a gap, to a node that needs a purged entry", async () => {
     const { script, leader, behind } = await leaderAhead();
     const seen = script.gate.collect(parcelsOf("appendEntries", { to: behind }), { letPass: true });
@@ -145,7 +145,7 @@ describe("snapshots under faults", () => {
     await script.end();
   });
 
-  it("resets the log on startup if a snapshot became durable before the reset", async () => {
+  it("resets the log on startup if a snapshot became durable before the log reset did", async () => {
     const { script, leader, behind } = await leaderAhead();
     const { index, term } = script.status(leader).base;
     const isAhead = () =>
@@ -162,7 +162,7 @@ describe("snapshots under faults", () => {
     await script.end();
   });
 
-  it("does not, after a restart, resurrect entries that a snapshot replaced", async () => {
+  it("does not resurrect entries that a snapshot replaced, even after a restart", async () => {
     const script = await Script.startCalm(snapshotPlan);
     const leader = await script.leader();
     const others = script.others(leader);

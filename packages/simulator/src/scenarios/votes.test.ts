@@ -3,7 +3,7 @@ import { repeats } from "../../../../tools/checks/thorough.js";
 import { parcelsOf } from "../testing/message-gate.js";
 import { Script } from "../testing/script.js";
 
-describe("votes under faults", () => {
+describe("voting under faults", () => {
   it.each(["process", "power"] as const)(
     "never votes twice after crashing before the vote is synced (%s)",
     async (how) => {
@@ -78,7 +78,7 @@ describe("votes under faults", () => {
     await script.end();
   });
 
-  it("elects a leader when one node has a long log in an old term and another a short log in a high term", async () => {
+  it("elects a leader when one node has a long log from an old term and another has a short log from a newer term", async () => {
     const script = await Script.startCalm({ voters: 5 });
     const leader = await script.leader();
     const [companion, ...rest] = script.others(leader);

@@ -35,7 +35,7 @@ function truth(script: Script, from: number): string[] {
     .map(({ revision, key, record }) => `${revision} ${record === undefined ? "-" : ""}${key}`);
 }
 
-describe("watches under faults", () => {
+describe("a watch under faults", () => {
   it("delivers all events from a past revision across compaction, a snapshot and a new leader", async () => {
     const script = await Script.startCalm(snapshotPlan);
     const leader = await script.leader();
@@ -65,7 +65,7 @@ describe("watches under faults", () => {
     await script.end();
   });
 
-  it("handles start revisions before, at and after the compaction, and in the future", async () => {
+  it("handles start revisions before, at and after the compaction revision, and in the future", async () => {
     const script = await Script.startCalm();
     const leader = await script.leader();
     await script.fill(leader, 30);

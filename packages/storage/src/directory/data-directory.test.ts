@@ -37,7 +37,7 @@ describe("a data directory", () => {
     });
   });
 
-  it("treats an older identity without joinedAt as an initial member", async () => {
+  it("treats an identity file that predates joinedAt as belonging to an initial member", async () => {
     const storage = await usedDirectory();
     const { joinedAt: _, ...older } = testIdentity;
     const bytes = formatIdentity(older as typeof testIdentity, tableCrc32);
@@ -54,7 +54,7 @@ describe("a data directory", () => {
     expect((await storage.open()).opened.identity).toEqual(joined);
   });
 
-  it("detects a bit flip in any byte of the identity", async () => {
+  it("detects a bit flip in any byte of the identity file", async () => {
     const storage = await usedDirectory();
     const image = storage.disk.contentOf(identityPath);
     for (let at = 0; at < image.length; at++) {
@@ -68,7 +68,7 @@ describe("a data directory", () => {
     await storage.open();
   });
 
-  it("rejects a truncated or empty identity", async () => {
+  it("rejects a truncated or empty identity file", async () => {
     const storage = await usedDirectory();
     const image = storage.disk.contentOf(identityPath);
     for (const length of [0, 1, 20, image.length - 1]) {
@@ -101,7 +101,7 @@ describe("a data directory", () => {
     await expect(storage.open()).rejects.toMatchObject({ code: "DATA_CORRUPTION" });
   });
 
-  it("rejects a directory with unrelated files and writes nothing to it", async () => {
+  it("is rejected and left unmodified if it contains unrelated files", async () => {
     const storage = new SimulatedStorage(2);
     const { fileSystem } = storage.disk;
     await fileSystem.mkdir("/data");
@@ -114,7 +114,7 @@ describe("a data directory", () => {
     expect(await fileSystem.readdir("/data")).toEqual(["thesis.docx"]);
   });
 
-  it("accepts a fresh mount and ignores unrelated files added later", async () => {
+  it("can be a fresh mount point, and ignores unrelated files added later", async () => {
     const storage = new SimulatedStorage(3);
     const { fileSystem } = storage.disk;
     await fileSystem.mkdir("/data/lost+found");
@@ -126,7 +126,7 @@ describe("a data directory", () => {
   });
 
   it.each(["EACCES", "EROFS"] as const)(
-    "rejects an unwritable directory (%s), whether new or existing",
+    "is rejected if it is not writable (%s), whether it is new or already exists",
     async (errno) => {
       const storage = await usedDirectory();
       const fresh = new SimulatedStorage(4);
@@ -142,7 +142,7 @@ describe("a data directory", () => {
     },
   );
 
-  it("names the holder of a directory that is in use", async () => {
+  it("names the process that holds it when it is already in use", async () => {
     const storage = new SimulatedStorage(5);
     await storage.open();
     await expect(storage.open()).rejects.toMatchObject({
@@ -151,7 +151,7 @@ describe("a data directory", () => {
     });
   });
 
-  it("is unlocked after a failed start and after a kill", async () => {
+  it("is unlocked after a failed startup and after its process is killed", async () => {
     const storage = await usedDirectory();
     storage.disk.fail(({ kind }) => kind === "read", "EIO", 1);
     await expect(storage.open()).rejects.toBeInstanceOf(EngineError);
@@ -161,9 +161,9 @@ describe("a data directory", () => {
   });
 });
 
-describe("creating a data directory", () => {
+describe("a data directory that is being created", () => {
   it.each(["powerLoss", "kill"] as const)(
-    "still starts after a crash (%s) at any step",
+    "can still be opened after a crash (%s) at any step",
     async (crash) => {
       let steps = Number.POSITIVE_INFINITY;
       for (let crashAt = 1; crashAt < steps; crashAt++) {

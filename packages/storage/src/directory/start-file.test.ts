@@ -33,7 +33,7 @@ describe("the incarnation file", () => {
     expect((await started(storage)).starts.of(two)).toEqual(met);
   });
 
-  it("remembers that a member has a fork until it sees a later incarnation", async () => {
+  it("remembers that a member's directory was copied until it sees a later incarnation", async () => {
     const storage = new SimulatedStorage(1);
     const first = await started(storage);
     for (const start of [met, { ...met, hasFork: true }, met]) first.starts.remember(two, start);
@@ -54,7 +54,7 @@ describe("the incarnation file", () => {
     expect([starts.own, starts.of(two)]).toEqual([first.starts.own, met]);
   });
 
-  it("switches to the file that older versions read once another member is known", async () => {
+  it("is also written where older versions read it once another member is known", async () => {
     const storage = new SimulatedStorage(1);
     const isShared = async () =>
       (await storage.disk.fileSystem.stat("/data/.starts.json")) !== undefined;
@@ -67,7 +67,7 @@ describe("the incarnation file", () => {
     expect((await started(storage)).starts.own.count).toBe(3);
   });
 
-  it("restarts the count and logs a notice when the file is damaged", async () => {
+  it("restarts the incarnation count and logs a notice when it is damaged", async () => {
     const storage = new SimulatedStorage(1);
     await (await started(storage)).opened.close();
     storage.disk.replace(path, new TextEncoder().encode("{}"));

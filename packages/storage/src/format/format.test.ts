@@ -22,7 +22,7 @@ describe("tableCrc32", () => {
 });
 
 describe("little-endian fields", () => {
-  it("round-trips every integer up to 2^53 - 1", () => {
+  it("round-trip every integer up to 2^53 - 1", () => {
     fc.assert(
       fc.property(fc.maxSafeNat(), fc.nat(0xffff_ffff), (large, small) => {
         const bytes = new Uint8Array(14);
@@ -48,7 +48,7 @@ describe("a batch", () => {
     commitIndex: 9,
   } as const;
 
-  it("round-trips a sealed batch, zero-padded to whole sectors", () => {
+  it("round-trips with its seal, zero-padded to whole sectors", () => {
     for (const payloadBytes of [0, 1, 447, 448, 449, 1000]) {
       const bytes = new Uint8Array(2048).fill(0xee);
       const end = sealBatch(bytes, 64 + payloadBytes, stamp, crc32);
@@ -61,7 +61,7 @@ describe("a batch", () => {
     }
   });
 
-  it("detects a flip of any header bit", () => {
+  it("is rejected if any header bit is flipped", () => {
     const bytes = new Uint8Array(512);
     sealBatch(bytes, 64, stamp, crc32);
     for (let bit = 0; bit < 64 * 8; bit++) {
@@ -102,7 +102,7 @@ describe("BatchBuilder", () => {
     expect(records.changes).toMatchObject(builder.changes);
   });
 
-  it("keeps resets in order between runs", () => {
+  it("keeps log resets in order between runs of entries", () => {
     const builder = new BatchBuilder(8192, 8192);
     const base = { index: (2 ** 40) as LogIndex, term: 9 as Term };
     builder.addEntry(commandEntry(1, 1), noPrevious);
@@ -119,7 +119,7 @@ describe("BatchBuilder", () => {
     expect(records.hardState).toEqual(hardStateOf(9));
   });
 
-  it("rejects records beyond its size limit and stays unchanged", () => {
+  it("rejects records that would exceed the batch size limit and leaves the batch unchanged", () => {
     const builder = new BatchBuilder(1024, 4096);
     expect(builder.addEntry(commandEntry(1, 1, "x".repeat(2000)), noPrevious)).toBe(true);
     expect(builder.byteLength).toBeGreaterThan(1024);
@@ -167,7 +167,7 @@ describe("a segment record", () => {
 });
 
 describe("segment file names", () => {
-  it("sorts by ordinal and round-trips", () => {
+  it("sort by ordinal and round-trip", () => {
     expect(segmentName(7)).toBe("0000000000000007.log");
     expect(parseSegmentName(segmentName(7))).toEqual({ kind: "segment", ordinal: 7 });
     expect(parseSegmentName(spareName(12))).toEqual({ kind: "spare", ordinal: 12 });
@@ -175,7 +175,7 @@ describe("segment file names", () => {
   });
 
   it.each(["7.log", "0000000000000007.log.bak", "x000000000000007.log", ".log", "notes"])(
-    "treats %s as a foreign file",
+    "do not include %s, which counts as an unrelated file",
     (name) => {
       expect(parseSegmentName(name)).toEqual({ kind: "foreign" });
     },

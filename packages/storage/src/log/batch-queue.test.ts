@@ -5,7 +5,7 @@ import { SimulatedStorage } from "../testing/simulated-storage.js";
 
 const batchBytesMax = 2048;
 
-describe("a reset that does not fit in the previous batch", () => {
+describe("a log reset that does not fit in the previous batch", () => {
   // These entry sizes leave every possible amount of free space in the previous batch.
   const sizes = Array.from({ length: 160 }, (_, at) => batchBytesMax - 240 + at);
 

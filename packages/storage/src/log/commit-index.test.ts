@@ -6,7 +6,7 @@ import { SimulatedStorage } from "../testing/simulated-storage.js";
 const second = "/data/log/0000000000000002.log";
 
 describe("the stored commit index", () => {
-  it("never reaches the disk before its entries when a segment rolls in between", async () => {
+  it("never reaches the disk before the entries it covers when a new segment starts in between", async () => {
     const storage = new SimulatedStorage(5);
     const session = await storage.open();
     let writes = 0;
@@ -34,7 +34,7 @@ describe("the stored commit index", () => {
     expect(log.recovered.commitIndex).toBeLessThan(index - 1);
   });
 
-  it("never reaches the disk before its entries when a write is split", async () => {
+  it("never reaches the disk before the entries it covers when a write is split", async () => {
     const storage = new SimulatedStorage(6);
     const session = await storage.open();
     await session.persist({ entries: [commandEntry(1, 1), commandEntry(2, 1)] });

@@ -72,7 +72,7 @@ describe("a log on a failing disk", () => {
     await session.log.purge(base);
   });
 
-  it("reports a failure that happened before the listener was attached", async () => {
+  it("reports a failure that happened before the failure listener was attached", async () => {
     const opened = await new FileStorage(new SimulatedStorage(1).options()).open(openOptions());
     (opened.log as FileLog).fail(new Error("the directory is gone"));
     await settled();
@@ -106,7 +106,7 @@ describe("a log on a failing disk", () => {
     expect((await storage.open()).log.recovered.last.index).toBeLessThanOrEqual(2);
   });
 
-  it("closes even if the segment it is waiting for never arrives", async () => {
+  it("closes even if the next segment that it is waiting for is never ready", async () => {
     const renames: (() => void)[] = [];
     let isSlow = false;
     const storage = new SimulatedStorage(15, tuning, {
@@ -155,7 +155,7 @@ describe("a log on a failing disk", () => {
     expect((await storage.open()).log.recovered.last.index).toBe(2);
   });
 
-  it("rejects a read of a damaged batch with its location, and still serves other batches", async () => {
+  it("rejects a read of a damaged batch, reports its location, and still serves other batches", async () => {
     const storage = new SimulatedStorage(4, tuning);
     const session = await storage.open();
     await session.persist({ entries: commandEntries(1, 3) });
@@ -237,7 +237,7 @@ describe("a log on a full disk", () => {
     expect(session.failures).toEqual([]);
   });
 
-  it("holds back writes that do not fit in the last segment, without losing any", async () => {
+  it("holds back writes that do not fit in the last available segment, without losing any", async () => {
     const storage = new SimulatedStorage(8, tuning);
     const session = await storage.open();
     await settled();
@@ -282,7 +282,7 @@ describe("a log on a full disk", () => {
     expect(session.room).toEqual([false, true]);
   });
 
-  it("refuses to create a directory without space for a segment", async () => {
+  it("refuses to create a data directory if there is no space for a segment", async () => {
     const storage = new SimulatedStorage(11, tuning);
     storage.disk.capacityBytes = 5000;
     await expect(storage.open()).rejects.toMatchObject({
@@ -328,7 +328,7 @@ describe("LogStore.purge", () => {
     );
   });
 
-  it("bounds the number of files", async () => {
+  it("keeps the number of segment files bounded", async () => {
     const storage = new SimulatedStorage(13, { ...tuning, spareSegmentsMax: 2 });
     const session = await storage.open();
     for (let index = 1; index <= 300; index++) {
@@ -345,7 +345,7 @@ describe("LogStore.purge", () => {
 });
 
 describe("preparing a segment", () => {
-  it("zero-fills new files until purged ones can be reused, and counts both", async () => {
+  it("zero-fills new files until purged files can be reused, and counts both kinds", async () => {
     const simulated = new SimulatedStorage(15, { ...tuning, spareSegmentsMax: 2 });
     const files = new FileStorage(simulated.options());
     const session = new LogSession(await files.open(openOptions()));

@@ -263,14 +263,21 @@ describe("a log under repeated crashes", () => {
   it.each([
     { name: "power losses", powerLossShare: 1 },
     { name: "kills and power losses", powerLossShare: 0.4 },
-  ])("keeps every persisted batch and invents none: $name", async ({ powerLossShare }) => {
-    await fc.assert(
-      fc.asyncProperty(fc.integer(), fc.integer({ min: 5, max: 150 }), async (seed, operations) => {
-        const node = new CrashingNode(seed, powerLossShare);
-        for (let life = 0; life < 8; life++) await node.live(operations);
-        await node.end();
-      }),
-      { numRuns: 60, examples: pinned },
-    );
-  });
+  ])(
+    "keeps every persisted batch and recovers none that was never written: $name",
+    async ({ powerLossShare }) => {
+      await fc.assert(
+        fc.asyncProperty(
+          fc.integer(),
+          fc.integer({ min: 5, max: 150 }),
+          async (seed, operations) => {
+            const node = new CrashingNode(seed, powerLossShare);
+            for (let life = 0; life < 8; life++) await node.live(operations);
+            await node.end();
+          },
+        ),
+        { numRuns: 60, examples: pinned },
+      );
+    },
+  );
 });

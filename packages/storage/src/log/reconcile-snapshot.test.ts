@@ -69,7 +69,7 @@ describe("reconciling the log with the newest snapshot at startup", () => {
     );
   });
 
-  it("makes the reset durable before any append can follow", async () => {
+  it("makes the log reset durable before any append can follow", async () => {
     const storage = await crashedInstall(3, commandEntries(1, 20, 1), idAt(12, 2));
     await storage.open();
     storage.disk.kill();
@@ -108,7 +108,7 @@ describe("reconciling the log with the newest snapshot at startup", () => {
     expect(await session.readAll()).toHaveLength(19);
   });
 
-  it("writes the reset however full the segment is", async () => {
+  it("writes the log reset no matter how full the segment is", async () => {
     for (let count = 1; count <= 20; count++) {
       const storage = new SimulatedStorage(count, { segmentBytes: 8192, batchBytesMax: 2048 });
       const session = await storage.open();
@@ -176,7 +176,7 @@ describe("reconciling the log with the newest snapshot at startup", () => {
     expect((await again.readAll()).map(entryText)).toEqual(entries.map(entryText));
   });
 
-  it("purges the segments before a reset only when the purge reaches the reset", async () => {
+  it("purges the segments before a log reset only once the purge point reaches the reset position", async () => {
     const storage = new SimulatedStorage(9, { segmentBytes: 8192, batchBytesMax: 2048 });
     const session = await storage.open();
     for (let index = 1; index <= 60; index++) {

@@ -139,7 +139,7 @@ describe("recovery across several segments", () => {
     }
   });
 
-  it("rejects a damaged roll that is followed only by the next segment's header", async () => {
+  it("rejects a damaged end-of-segment batch even if only the next segment's header follows it", async () => {
     const storage = await rolledLog(16);
     const [last, before] = usedSegments(storage).reverse() as [string, string];
     for (const path of storage.disk.paths()) if (path > last) storage.disk.remove(path);
@@ -232,7 +232,7 @@ describe("recovery of recycled segments", () => {
     expect(nonces.size).toBeGreaterThan(20);
   });
 
-  it("does not resurrect overwritten entries near the base", async () => {
+  it("does not resurrect overwritten entries near the purge point", async () => {
     const storage = new SimulatedStorage(14, { segmentBytes: 8192, batchBytesMax: 2048 });
     let session = await storage.open();
     for (let index = 1; index <= 20; index++) {

@@ -36,7 +36,7 @@ describe("recovery of a torn tail", () => {
   it.each([
     { name: "zeros", filler: 0 },
     { name: "old bytes", filler: 0xa5 },
-  ])("discards a last batch torn at any byte, over $name", async ({ filler }) => {
+  ])("discards a last batch that is torn at any byte and followed by $name", async ({ filler }) => {
     const storage = await killedAfterTwoBatches();
     const image = storage.disk.contentOf(first);
     const last = batchOffsets(image).at(-1)!;
@@ -53,7 +53,7 @@ describe("recovery of a torn tail", () => {
     }
   });
 
-  it("ignores a batch with the right sequence number but another log's nonce", async () => {
+  it("ignores a batch that has the right sequence number but another log's nonce", async () => {
     const storage = await killedAfterTwoBatches();
     const image = storage.disk.contentOf(first).slice();
     const last = batchOffsets(image).at(-1)!;
@@ -131,7 +131,7 @@ describe("recovery of a torn tail", () => {
 });
 
 describe("recovery of a damaged log", () => {
-  it("detects a bit flip in any sealed byte and names the file and offset", async () => {
+  it("detects a bit flip in any byte of a sealed batch and names the file and offset", async () => {
     const storage = await closedAfterThreeBatches();
     const image = storage.disk.contentOf(first);
     const offsets = batchOffsets(image);
@@ -192,7 +192,7 @@ describe("recovery of a damaged log", () => {
     await expect(storage.open()).rejects.toMatchObject({ code: "DATA_CORRUPTION" });
   });
 
-  it("seals only once until the next write", async () => {
+  it("seals an idle log only once until the next write", async () => {
     const storage = new SimulatedStorage(6);
     const session = await storage.open();
     await session.persist({ entries: commandEntries(1, 4) });

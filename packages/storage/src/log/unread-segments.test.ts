@@ -29,7 +29,7 @@ async function coveredLog(
 }
 
 describe("segments kept only for followers", () => {
-  it("skips them at startup and reads them on demand", async () => {
+  it("are skipped at startup and read on demand", async () => {
     const storage = await coveredLog(80);
     const expected = commandEntries(1, 101, 1, "u".repeat(300)).map(entryText);
     const image = storage.disk.contentOf(second);
@@ -42,7 +42,7 @@ describe("segments kept only for followers", () => {
     expect((await session.readAll()).map(entryText)).toEqual(expected);
   });
 
-  it("purges a damaged segment along with all earlier ones", async () => {
+  it("are purged up to and including a damaged one", async () => {
     const storage = await coveredLog(80);
     storage.disk.flip(second, 1024);
     const session = await storage.open();
@@ -61,7 +61,7 @@ describe("segments kept only for followers", () => {
     expect(rest.at(-1)?.index).toBe(100);
   });
 
-  it("reads such a segment at startup if the term decreases across it", async () => {
+  it("are read at startup if the term decreases across one of them", async () => {
     const storage = await coveredLog(80, () => 2);
     const third = "/data/log/0000000000000003.log";
     const bytes = storage.disk.contentOf(third);
@@ -74,7 +74,7 @@ describe("segments kept only for followers", () => {
     await expect(storage.open()).rejects.toMatchObject({ code: "DATA_CORRUPTION", path: third });
   });
 
-  it("reads them at startup if no snapshot covers them or they span several terms", async () => {
+  it("are read at startup if no snapshot covers them or they span several terms", async () => {
     const bare = await coveredLog(0);
     bare.disk.flip(second, 1024);
     await expect(bare.open()).rejects.toMatchObject({ code: "DATA_CORRUPTION" });

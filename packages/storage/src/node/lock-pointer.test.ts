@@ -10,7 +10,7 @@ it("limits socket paths to 103 bytes, as macOS does", () => {
   expect(fitsSocket("ü".repeat(52))).toBe(false);
 });
 
-it("explains the fix and leaves no files when no directory supports sockets", async () => {
+it("explains the fix and leaves no files when no candidate directory supports sockets", async () => {
   const directory = await mkdtemp(join(tmpdir(), "pointer-"));
   onTestFinished(() => rm(directory, { recursive: true }));
   const refused = Object.assign(new Error("listen"), { code: "ENOTSUP" });

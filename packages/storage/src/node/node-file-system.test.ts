@@ -39,7 +39,7 @@ describe.each([
   afterEach(() => place.remove());
 
   it.each([true, false])(
-    "reads back what was written, at any position (durable %s)",
+    "reads back what was written, at any position (durable: %s)",
     async (durable) => {
       const { fileSystem, root } = place;
       const file = await fileSystem.open(`${root}/a`, { access: "create", durable });
@@ -138,7 +138,7 @@ describe("nodeFileSystem.mkdir", () => {
 });
 
 describe("nodeFileSystem", () => {
-  it("makes files readable only by their owner, because they hold every key", async () => {
+  it("makes files readable only by their owner, because they contain all stored data", async () => {
     const { root, remove } = await realPlace();
     const file = await nodeFileSystem.open(`${root}/a`, { access: "create", durable: false });
     await file.close();
@@ -154,7 +154,7 @@ it.runIf(process.platform === "linux")(
   },
 );
 
-describe("durability", () => {
+describe("durability in nodeFileSystem", () => {
   let folder: string;
 
   beforeEach(async () => {

@@ -28,7 +28,7 @@ async function open(claim: DirectoryClaim = {}) {
 }
 
 describe.skipIf(process.platform !== "linux")("OwnedDirectory", () => {
-  it("stays locked when no other process can find the holder's socket", async () => {
+  it("stays locked even when no other process can find the holder's socket", async () => {
     await open();
     // The holder sees its socket as present, and so does not restore it.
     const [socket = ""] = readdirSync(join(path, "lock")).filter((name) =>
@@ -62,7 +62,7 @@ describe.skipIf(process.platform !== "linux")("OwnedDirectory", () => {
     expect((await open()).session.log.recovered.last.index).toBe(session.persistedTo);
   });
 
-  it("creates no files in a directory that has replaced it", async () => {
+  it("creates no files in another directory that has replaced it at the same path", async () => {
     const { fileSystem } = await open();
     renameSync(path, `${path}.old`);
     mkdirSync(path);

@@ -25,7 +25,7 @@ async function pinned() {
 }
 
 describe("PinnedStore", () => {
-  it("follows a member that replaces its outdated files", async () => {
+  it("accepts a new identity while the member is replacing its outdated files", async () => {
     const { path, store, putIdentity } = await pinned();
     writeFileSync(join(path, "exchange.json"), "");
     rmSync(join(path, "identity.json"));

@@ -57,7 +57,7 @@ function damage({ disk }: SimulatedStorage, random: Random): string {
 }
 
 describe("DirectoryRepair.findings", () => {
-  it("reports the same damage as startup, and mending loses nothing", async () => {
+  it("reports the same damage as startup does, and repairing that damage loses nothing", async () => {
     const seen = { sound: 0, mended: 0, lost: 0 };
     for (let seed = 1; seed <= 80; seed++) {
       const { storage } = await written(seed);
@@ -176,7 +176,7 @@ describe("DirectoryRepair.canMend", () => {
     await repair.close();
   });
 
-  it("changes nothing if there is no space to rewrite the log", async () => {
+  it("makes mend change nothing if there is no space to rewrite the log", async () => {
     const storage = new SimulatedStorage(2);
     await damagedBelowSnapshot(storage);
     const before = storage.disk.paths();

@@ -29,8 +29,8 @@ function labelOf(content: Uint8Array, index: number, term: number): SnapshotLabe
   return { lastIncluded: idAt(index, term), checksum: hash.digest(), bytes: content.length };
 }
 
-describe("a crash at every operation", () => {
-  it("keeps the old snapshots, and possibly the new one, while creating a snapshot", async () => {
+describe("a snapshot store that crashes at any file operation", () => {
+  it("keeps the old snapshots, and possibly the new one, if it was creating a snapshot", async () => {
     const operations = await crashEverywhere({
       prepare: async (session) => {
         await session.persist({ entries: commandEntries(1, 31) });
@@ -46,7 +46,7 @@ describe("a crash at every operation", () => {
     expect(operations).toBeGreaterThan(10);
   });
 
-  it("keeps the configured number of snapshots, or one more, while replacing the oldest", async () => {
+  it("keeps the configured number of snapshots, or one more, if it was replacing the oldest", async () => {
     await crashEverywhere({
       prepare: async (session) => {
         await session.persist({ entries: commandEntries(1, 31) });
@@ -67,7 +67,7 @@ describe("a crash at every operation", () => {
     });
   });
 
-  it("keeps all or none of a snapshot being received, and resumes the transfer", async () => {
+  it("keeps all or none of a snapshot that it was receiving, and resumes the transfer", async () => {
     const label = labelOf(young, 50, 3);
     await crashEverywhere({
       prepare: async (session) => {
@@ -97,7 +97,7 @@ describe("a crash at every operation", () => {
     });
   });
 
-  it("keeps the old state or the new, never a mix, while installing a snapshot", async () => {
+  it("keeps the old state or the new state, never a mix, if it was installing a snapshot", async () => {
     const label = labelOf(young, 50, 3);
     const before = commandEntries(1, 31);
     const behind = commandEntries(51, 54, 4);

@@ -45,7 +45,7 @@ describe("a snapshot on disk", () => {
     expect(sameBytes(storage.disk.contentOf(path), content)).toBe(true);
   });
 
-  it("is rejected, naming the file, if a byte is flipped", async () => {
+  it("is rejected with an error that names the file if a byte is flipped", async () => {
     const storage = await withSnapshot(2);
     for (let at = 0; at < content.length; at += 101) {
       storage.disk.flip(path, at, 1 << (at % 8));
@@ -59,7 +59,7 @@ describe("a snapshot on disk", () => {
     }
   });
 
-  it("is rejected, naming the file, if any byte of its checksum file is flipped", async () => {
+  it("is rejected with an error that names the file if any byte of its checksum file is flipped", async () => {
     const storage = await withSnapshot(3);
     const { length } = storage.disk.contentOf(`${path}.sha256`);
     for (let at = 0; at < length; at++) {
@@ -93,7 +93,7 @@ describe("a snapshot on disk", () => {
       what: "missing its checksum",
       damage: (disk: SimulatedStorage["disk"]) => disk.remove(`${path}.sha256`),
     },
-  ])("is rejected, naming the file, when it is $what", async ({ damage }) => {
+  ])("is rejected with an error that names the file if it is $what", async ({ damage }) => {
     const storage = await withSnapshot(4);
     damage(storage.disk);
     const reading = storage.open().then((session) => contentIn(storeOf(session), idAt(20)));
@@ -130,7 +130,7 @@ describe("a snapshot on disk", () => {
     );
   });
 
-  it("is durable once startup has found it", async () => {
+  it("is made durable at startup, even if it was only in the page cache", async () => {
     for (let seed = 10; seed < 40; seed++) {
       const storage = await withSnapshot(seed);
       // The new names exist only in the page cache.
@@ -149,7 +149,7 @@ describe("a snapshot on disk", () => {
     }
   });
 
-  it("prevents initializing a directory that has lost its identity", async () => {
+  it("prevents a directory that has lost its identity file from being initialized again", async () => {
     const storage = await withSnapshot(6);
     storage.disk.remove("/data/identity.json");
     storage.disk.remove("/data/log/0000000000000001.log");
@@ -184,7 +184,7 @@ describe("receiving a snapshot", () => {
     expect(await again.commit()).toEqual(label);
   });
 
-  it("starts over if the partial file does not match its mark", async () => {
+  it("starts over if the partial file does not match its progress marker file", async () => {
     const storage = await withSnapshot(8);
     let session = await storage.open();
     const writer = await storeOf(session).receive(label);
@@ -228,7 +228,7 @@ describe("writing a large snapshot", () => {
   );
 });
 
-describe("disk failures while writing a snapshot", () => {
+describe("writing a snapshot to a failing disk", () => {
   it.each(["sync", "rename", "syncDirectory", "write"] as const)(
     "ends the attempt without other damage when a %s fails",
     async (kind) => {
@@ -273,7 +273,7 @@ describe("disk failures while writing a snapshot", () => {
     expect(await contentIn(storeOf(await reopen(storage, session)), idAt(30))).toEqual(content);
   });
 
-  it("rejects if there is still no space, keeps the newest snapshot, and recovers later", async () => {
+  it("fails if there is still no space, keeps the newest snapshot, and recovers later", async () => {
     const storage = await withSnapshot(22);
     const session = await storage.open();
     await createSnapshot(storeOf(session), idAt(25), contentOf(4, 1400));

@@ -76,7 +76,7 @@ function describeWriting({ open, restart }: ContractTools): void {
     });
   });
 
-  it("reports persistence asynchronously", async () => {
+  it("reports asynchronously that a write is durable", async () => {
     const session = await open();
     const batch = session.write({ entries: [commandEntry(1, 1)] });
     expect(session.persisted).toEqual([]);
@@ -84,7 +84,7 @@ function describeWriting({ open, restart }: ContractTools): void {
     expect(session.persisted).toEqual([1]);
   });
 
-  it("reports batches in increasing order up to the last one queued", async () => {
+  it("reports durable batches in increasing order, up to the last batch queued", async () => {
     const session = await open();
     for (let index = 1; index <= 200; index++) session.write({ entries: [commandEntry(index, 1)] });
     await session.until(200);
@@ -107,7 +107,7 @@ function describeWriting({ open, restart }: ContractTools): void {
     expect(session.persistedTo).toBe(2);
   });
 
-  it("replaces the log's suffix from a write's first index", async () => {
+  it("replaces the log's suffix, starting at a write's first index", async () => {
     const session = await open();
     await session.persist({ entries: commandEntries(1, 6, 1) });
     await session.persist({ entries: commandEntries(3, 5, 2) });
@@ -123,7 +123,7 @@ function describeWriting({ open, restart }: ContractTools): void {
     expect(await again.readAll()).toEqual(expected);
   });
 
-  it("does not resurrect an overwritten suffix whose write completes late", async () => {
+  it("does not resurrect an overwritten suffix when the write of that suffix completes late", async () => {
     const session = await open();
     session.write({ entries: commandEntries(1, 4, 1) });
     session.write({ entries: commandEntries(2, 3, 2) });
@@ -149,7 +149,7 @@ function describeWriting({ open, restart }: ContractTools): void {
     expect(await again.readAll()).toEqual(entries);
   });
 
-  it("splits a large write but reports it once", async () => {
+  it("splits a large write but reports it as durable only once", async () => {
     const session = await open();
     const entries = commandEntries(1, 501, 1, "x".repeat(100));
     await session.persist({ entries, hardState: hardStateOf(3, 1) });
@@ -171,7 +171,7 @@ function describeReading({ open }: ContractTools): void {
     expect(await session.log.read(at(5), at(7), 1e6)).toEqual(expected.slice(4, 6));
   });
 
-  it("reads from the newest queued write when it overwrites an older one", async () => {
+  it("reads from the newest queued write when that write overwrites an older one", async () => {
     const session = await open();
     await session.persist({ entries: commandEntries(1, 6, 1) });
     session.write({ entries: commandEntries(4, 6, 2) });
@@ -271,7 +271,7 @@ function describeRestarts({ open, restart, fixture, forget }: ContractTools): vo
 }
 
 function describePurging({ open, restart }: ContractTools): void {
-  it("keeps everything after the purged position, across a restart", async () => {
+  it("keeps everything after the purge point across a restart", async () => {
     const session = await open();
     for (let index = 1; index <= 300; index += 3) {
       await session.persist({
@@ -333,7 +333,7 @@ function describeLifecycle({ open, restart, fixture }: ContractTools): void {
     );
   });
 
-  it("rejects a second open while it is open", async () => {
+  it("cannot be opened a second time while it is open", async () => {
     await open();
     await expect(fixture().storage().open(openOptions())).rejects.toMatchObject({
       code: "DATA_DIR_LOCKED",

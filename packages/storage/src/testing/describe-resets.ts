@@ -13,7 +13,7 @@ export function describeResets({ open, restart, fixture, forget }: ContractTools
     return session.write({ hardState: hardStateOf(8), reset: label, entries });
   }
 
-  it("continues after an installed snapshot's position, across a restart", async () => {
+  it("continues the log after an installed snapshot's last entry, even across a restart", async () => {
     const session = await open();
     await session.persist({ entries: commandEntries(1, 30, 1) });
     await session.until(await install(session));
@@ -47,7 +47,7 @@ export function describeResets({ open, restart, fixture, forget }: ContractTools
     });
   });
 
-  it("rejects reads below a reset, whether queued or durable", async () => {
+  it("rejects reads below a log reset, whether the reset is queued or durable", async () => {
     const session = await open();
     await session.persist({ entries: commandEntries(1, 30, 1) });
     await session.cover(label.index, label.term);
@@ -65,7 +65,7 @@ export function describeResets({ open, restart, fixture, forget }: ContractTools
     }
   });
 
-  it("applies resets, appends and overwrites within one group in order", async () => {
+  it("applies the resets, appends and overwrites of one group commit in order", async () => {
     const session = await open();
     await session.cover(100, 7);
     await session.cover(200, 9);
@@ -94,7 +94,7 @@ export function describeResets({ open, restart, fixture, forget }: ContractTools
     expect((await restart()).log.recovered.last).toEqual({ index: 102, term: 8 });
   });
 
-  it("purges the entries that a reset discarded", async () => {
+  it("purges the entries that a log reset discarded", async () => {
     const session = await open();
     for (let index = 1; index <= 300; index += 3) {
       await session.persist({ entries: commandEntries(index, index + 3, 1, "p".repeat(200)) });
@@ -113,7 +113,7 @@ export function describeResets({ open, restart, fixture, forget }: ContractTools
     expect(await (await restart()).readAll()).toEqual(commandEntries(401, 404, 8));
   });
 
-  it("computes a purge point that keeps a tail", async () => {
+  it("computes a purge point that retains the requested number of bytes", async () => {
     const session = await open();
     for (let index = 1; index <= 300; index += 3) {
       await session.persist({ entries: commandEntries(index, index + 3, 1, "p".repeat(200)) });

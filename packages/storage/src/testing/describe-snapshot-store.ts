@@ -64,7 +64,7 @@ function describeCreating({ open, restart, fixture, forget }: SnapshotTools): vo
     await expect(store.open(idAt(1))).rejects.toMatchObject({ code: "INVALID_REQUEST" });
   });
 
-  it("keeps a snapshot written in chunks, across a restart", async () => {
+  it("keeps a snapshot that was written in chunks, even across a restart", async () => {
     const store = await open();
     const content = contentOf(1, 700_000);
     const writer = await store.create(idAt(10, 3));
@@ -89,7 +89,7 @@ function describeCreating({ open, restart, fixture, forget }: SnapshotTools): vo
     await expectContent(await restart(), label, new Uint8Array(0));
   });
 
-  it("reads any range, returning fewer bytes only at the end", async () => {
+  it("reads any byte range, returning fewer bytes than requested only at the end of the file", async () => {
     const store = await open();
     const content = contentOf(2, 1000);
     const label = await createSnapshot(store, idAt(5), content);
@@ -106,7 +106,7 @@ function describeCreating({ open, restart, fixture, forget }: SnapshotTools): vo
     await expect(file.read(0, 1)).rejects.toMatchObject({ code: "CLOSED" });
   });
 
-  it("leaves nothing of a local snapshot that was aborted or suspended", async () => {
+  it("leaves nothing behind when a locally created snapshot is aborted or suspended", async () => {
     const store = await open();
     for (const end of ["abort", "suspend"] as const) {
       const writer = await store.create(idAt(7));
@@ -122,7 +122,7 @@ function describeCreating({ open, restart, fixture, forget }: SnapshotTools): vo
     expect((await restart()).retained).toEqual([]);
   });
 
-  it("keeps the first snapshot at a position, because it may be open", async () => {
+  it("keeps the existing snapshot when another is created at the same index, since it may be open", async () => {
     const store = await open();
     const first = await createSnapshot(store, idAt(5), contentOf(4, 100));
     const second = await createSnapshot(store, idAt(5), contentOf(5, 200));
@@ -186,7 +186,7 @@ function describeReceiving({ open, restart, fixture, forget }: SnapshotTools): v
     await expectContent(await restart(), label, content);
   });
 
-  it("resumes a suspended transfer, across a restart", async () => {
+  it("resumes a suspended transfer, even across a restart", async () => {
     const { store, writer } = await begin();
     await writer.write(content.subarray(0, 40_000));
     await writer.suspend();
@@ -231,7 +231,7 @@ function describeReceiving({ open, restart, fixture, forget }: SnapshotTools): v
     expect((await store.receive(label)).bytes).toBe(0);
   });
 
-  it("discards a partial snapshot, and ends its writer, when a different label arrives", async () => {
+  it("discards a partial snapshot and invalidates its writer when a different snapshot arrives", async () => {
     const { store, writer } = await begin();
     await writer.write(content.subarray(0, 40_000));
     const other = { ...label, lastIncluded: idAt(60, 4) };
@@ -240,7 +240,7 @@ function describeReceiving({ open, restart, fixture, forget }: SnapshotTools): v
     expect((await store.receive(label)).bytes).toBe(0);
   });
 
-  it("lets only the newest writer continue the same transfer", async () => {
+  it("lets only the newest writer continue a transfer", async () => {
     const { store, writer } = await begin();
     await writer.write(content.subarray(0, 40_000));
     const second = await store.receive(label);

@@ -38,7 +38,7 @@ describe("simulateStateMachine", () => {
     expect(total.faults).toBeGreaterThan(30);
   });
 
-  it("passes each node's state machine and the answered commands to verify", async () => {
+  it("passes each node's state machine and the completed commands to the verify callback", async () => {
     const totals: number[] = [];
     const { answered, unknown } = await simulateStateMachine({
       ...options(() => new Sum()),
@@ -165,7 +165,7 @@ describe("simulateStateMachine", () => {
     await expect(simulateStateMachine(options(machine))).rejects.toThrow(problem);
   });
 
-  it("fails when verify throws", async () => {
+  it("fails when the verify callback throws", async () => {
     const verify = () => {
       throw new Error("the total is odd");
     };
@@ -174,7 +174,7 @@ describe("simulateStateMachine", () => {
     );
   });
 
-  it("rejects invalid load options", async () => {
+  it("rejects invalid workload options", async () => {
     const load = { callers: 0, loadMs: -1 };
     await expect(
       simulateStateMachine({ ...options(() => new Sum()), ...load }),

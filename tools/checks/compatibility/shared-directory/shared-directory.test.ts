@@ -17,199 +17,207 @@ const locked = { code: "DATA_DIR_LOCKED" };
 /** Locks have a one-hour TTL, so only the holder's death can free one this quickly. */
 const lockPassesWithinMs = 5_000;
 
-describe.each(RELEASES)("a data directory used by $version and this checkout", (release) => {
-  const checkouts = { old: "", new: root };
-  let dataDir: string;
+describe.each(RELEASES)(
+  "a data directory shared by version $version and this checkout",
+  (release) => {
+    const checkouts = { old: "", new: root };
+    let dataDir: string;
 
-  beforeAll(async () => {
-    const commit = await commitOf(release.commit, root).catch(() => undefined);
-    if (commit === undefined) return;
-    checkouts.old = (
-      await buildOf(commit, { root, folder: join(root, ".chaos", "versions") })
-    ).root;
-  }, buildTimeoutMs);
+    beforeAll(async () => {
+      const commit = await commitOf(release.commit, root).catch(() => undefined);
+      if (commit === undefined) return;
+      checkouts.old = (
+        await buildOf(commit, { root, folder: join(root, ".chaos", "versions") })
+      ).root;
+    }, buildTimeoutMs);
 
-  beforeEach((context) => {
-    const why = `this clone does not have commit ${release.commit}; run git fetch --unshallow`;
-    context.skip(checkouts.old === "", why);
-    const folder = mkdtempSync(join(tmpdir(), "d-engine-mixed-"));
-    // Registered first, so it runs after the processes are killed.
-    onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
-    dataDir = join(folder, "data");
-  });
-
-  type Version = keyof typeof checkouts;
-  const spawn = (version: Version) => AppProcess.spawn(checkouts[version]);
-  const share = async (version: Version, options: { mayHost?: boolean } = {}) => {
-    const app = await spawn(version);
-    await app.call("startShared", dataDir, options);
-    return app;
-  };
-  const embed = async (version: Version) => {
-    const app = await spawn(version);
-    await app.call("startEmbedded", dataDir);
-    return app;
-  };
-  const cli = (version: Version, ...args: string[]) => {
-    const program = join(checkouts[version], "packages", "d-engine", "bin", "d-engine.js");
-    const [command, ...rest] = args;
-    const line = [program, ...command!.split(" "), "--data-dir", dataDir, ...rest];
-    return runTool(process.execPath, line, { env: { PATH: process.env.PATH } });
-  };
-
-  describe.each([
-    ["old", "new"],
-    ["new", "old"],
-  ] as const)("%s host, %s second process", (first, second) => {
-    it("refuses a second EmbeddedEngine, even while the host is frozen, until the host dies", async () => {
-      const [host, other] = await Promise.all([embed(first), spawn(second)]);
-      await host.call("put", "key", "value");
-      await expect(other.call("startEmbedded", dataDir)).rejects.toMatchObject(locked);
-      host.signal("SIGSTOP");
-      await expect(other.call("startEmbedded", dataDir)).rejects.toMatchObject(locked);
-      host.signal("SIGCONT");
-      expect(await host.call("get", "key")).toBe("value");
-
-      await host.kill();
-      await other.call("startEmbedded", dataDir);
-      expect(await other.call("get", "key")).toBe("value");
+    beforeEach((context) => {
+      const why = `this clone does not have commit ${release.commit}; run git fetch --unshallow`;
+      context.skip(checkouts.old === "", why);
+      const folder = mkdtempSync(join(tmpdir(), "d-engine-mixed-"));
+      // Registered first, so it runs after the processes are killed.
+      onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+      dataDir = join(folder, "data");
     });
 
-    if (release.sharesDirectories || first === "new") {
-      it("refuses an EmbeddedEngine until the hosting SharedEngine closes", async () => {
-        const [host, other] = await Promise.all([share(first), spawn(second)]);
-        await host.call("put", "key", "value");
-        await expect(other.call("startEmbedded", dataDir)).rejects.toMatchObject(locked);
-        await host.close();
-        await other.call("startEmbedded", dataDir);
-        expect(await other.call("get", "key")).toBe("value");
-      });
-    }
+    type Version = keyof typeof checkouts;
+    const spawn = (version: Version) => AppProcess.spawn(checkouts[version]);
+    const share = async (version: Version, options: { mayHost?: boolean } = {}) => {
+      const app = await spawn(version);
+      await app.call("startShared", dataDir, options);
+      return app;
+    };
+    const embed = async (version: Version) => {
+      const app = await spawn(version);
+      await app.call("startEmbedded", dataDir);
+      return app;
+    };
+    const cli = (version: Version, ...args: string[]) => {
+      const program = join(checkouts[version], "packages", "d-engine", "bin", "d-engine.js");
+      const [command, ...rest] = args;
+      const line = [program, ...command!.split(" "), "--data-dir", dataDir, ...rest];
+      return runTool(process.execPath, line, { env: { PATH: process.env.PATH } });
+    };
+
+    describe.each([
+      ["old", "new"],
+      ["new", "old"],
+    ] as const)(
+      "with the %s version as the host and the %s version as the second process",
+      (first, second) => {
+        it("refuses a second EmbeddedEngine, even while the host is frozen, until the host dies", async () => {
+          const [host, other] = await Promise.all([embed(first), spawn(second)]);
+          await host.call("put", "key", "value");
+          await expect(other.call("startEmbedded", dataDir)).rejects.toMatchObject(locked);
+          host.signal("SIGSTOP");
+          await expect(other.call("startEmbedded", dataDir)).rejects.toMatchObject(locked);
+          host.signal("SIGCONT");
+          expect(await host.call("get", "key")).toBe("value");
+
+          await host.kill();
+          await other.call("startEmbedded", dataDir);
+          expect(await other.call("get", "key")).toBe("value");
+        });
+
+        if (release.sharesDirectories || first === "new") {
+          it("refuses an EmbeddedEngine until the hosting SharedEngine closes", async () => {
+            const [host, other] = await Promise.all([share(first), spawn(second)]);
+            await host.call("put", "key", "value");
+            await expect(other.call("startEmbedded", dataDir)).rejects.toMatchObject(locked);
+            await host.close();
+            await other.call("startEmbedded", dataDir);
+            expect(await other.call("get", "key")).toBe("value");
+          });
+        }
+
+        if (!release.sharesDirectories) return;
+
+        it.each([
+          ["a SharedEngine", share],
+          ["an EmbeddedEngine", embed],
+        ])("serves a guest process, and commands run with --data-dir from %s", async (_, start) => {
+          const host = await start(first);
+          const guest = await share(second);
+          await guest.call("put", "from guest", "1");
+          expect(await host.call("get", "from guest")).toBe("1");
+          expect(await cli(second, "get", "from guest")).toBe("1\n");
+          await cli(second, "put", "from command", "2");
+          expect(await guest.call("get", "from command")).toBe("2");
+          expect(JSON.parse(await cli(second, "member list", "--json"))).toMatchObject({
+            leaderId: 1,
+          });
+          const child = [process.execPath, "--print", "process.env.D_ENGINE_NAME"];
+          expect(await cli(second, "lock", "job", "--", ...child)).toBe("job\n");
+          expect(await agreedHost([host, guest])).toBe(host);
+        });
+
+        it.each(["kill", "close"] as const)(
+          "hands over to the guest process after %s, and loses no acknowledged write",
+          async (leave) => {
+            const host = await share(first);
+            const guest = await share(second);
+            expect(await agreedHost([host, guest])).toBe(host);
+            await Promise.all([host, guest].map((app) => app.call("startWriting")));
+            await moreWrites([host, guest]);
+            await host[leave]();
+            expect(await agreedHost([guest])).toBe(guest);
+            // The first version comes back, now as a guest.
+            const returned = await share(first);
+            await returned.call("startWriting");
+            await moreWrites([guest, returned]);
+            expect(await agreedHost([guest, returned])).toBe(guest);
+            await expectAllWrites([guest, returned], [host]);
+            expectOneHostAtATime([host, guest, returned], 2);
+          },
+        );
+
+        it("serves a guest process with mayHost: false, and tells it which process is the host", async () => {
+          await (await share(first)).close();
+          const host = await share(first);
+          const guest = await share(second, { mayHost: false });
+          expect(await agreedHost([host, guest])).toBe(host);
+        });
+
+        it("immediately releases the lock of a guest process that was killed", async () => {
+          const host = await share(first);
+          const guest = await share(second);
+          const token = await guest.call("lock", "job");
+          expect(await host.call("isLocked", "job")).toBe(true);
+          expect(await takeLockFrom(guest, host, "job")).toBeGreaterThan(token);
+        });
+
+        it("immediately releases a killed host's lock and keeps the lock of a live guest process", async () => {
+          const host = await share(first);
+          const [successor, bystander] = await Promise.all([
+            share(second),
+            share(first, { mayHost: false }),
+          ]);
+          await Promise.all([host.call("lock", "of host"), bystander.call("lock", "of guest")]);
+          await takeLockFrom(host, successor, "of host");
+          expect(await agreedHost([successor, bystander])).toBe(successor);
+          expect(await successor.call("isLocked", "of guest")).toBe(true);
+          // The new host also watches the guests that it has inherited.
+          await takeLockFrom(bystander, successor, "of guest");
+        });
+      },
+    );
+
+    it("can be opened by at most one of several EmbeddedEngines that start concurrently", async () => {
+      const apps = await Promise.all((["old", "new", "old", "new"] as const).map(spawn));
+      let opened = 0;
+      for (let round = 0; round < 10; round++) {
+        const outcomes = await Promise.allSettled(
+          apps.map((app) => app.call("startEmbedded", dataDir)),
+        );
+        const winners = apps.filter((_, at) => outcomes[at]!.status === "fulfilled");
+        expect(winners.length).toBeLessThanOrEqual(1);
+        for (const [at, outcome] of outcomes.entries()) {
+          if (outcome.status === "fulfilled") continue;
+          // 0.1.0 reports an I/O error if the winner cleans up during its own locking attempt, even
+          // when the winner is also 0.1.0. Later versions retry.
+          const isFirstRelease = release.version === "0.1.0" && apps[at]!.checkout !== root;
+          if (isFirstRelease && /^locking .* ENOENT/.test(outcome.reason.message)) continue;
+          expect(outcome.reason).toMatchObject(locked);
+        }
+        opened += winners.length;
+        await winners[0]?.close();
+        apps.push(apps.shift()!);
+      }
+      expect(opened).toBeGreaterThan(0);
+    });
 
     if (!release.sharesDirectories) return;
 
     it.each([
-      ["a SharedEngine", share],
-      ["an EmbeddedEngine", embed],
-    ])("serves a guest and commands with --data-dir from %s", async (_, start) => {
-      const host = await start(first);
-      const guest = await share(second);
-      await guest.call("put", "from guest", "1");
-      expect(await host.call("get", "from guest")).toBe("1");
-      expect(await cli(second, "get", "from guest")).toBe("1\n");
-      await cli(second, "put", "from command", "2");
-      expect(await guest.call("get", "from command")).toBe("2");
-      expect(JSON.parse(await cli(second, "member list", "--json"))).toMatchObject({ leaderId: 1 });
-      const child = [process.execPath, "--print", "process.env.D_ENGINE_NAME"];
-      expect(await cli(second, "lock", "job", "--", ...child)).toBe("job\n");
-      expect(await agreedHost([host, guest])).toBe(host);
-    });
-
-    it.each(["kill", "close"] as const)(
-      "hands over to the guest after %s, and loses no acknowledged write",
-      async (leave) => {
-        const host = await share(first);
-        const guest = await share(second);
-        expect(await agreedHost([host, guest])).toBe(host);
-        await Promise.all([host, guest].map((app) => app.call("startWriting")));
-        await moreWrites([host, guest]);
+      ["a short path", ""],
+      ["a path too long for a socket", "-".repeat(120)],
+    ])("has one host at a time while both versions compete for %s", async (_, suffix) => {
+      dataDir += suffix;
+      const versions = ["old", "new", "old", "new"] as const;
+      let alive = await Promise.all(versions.map(spawn));
+      await Promise.all(alive.map((app) => app.call("startShared", dataDir)));
+      await Promise.all(alive.map((app) => app.call("startWriting")));
+      const all = [...alive];
+      for (const leave of ["kill", "close", "kill", "kill", "close", "kill"] as const) {
+        const host = await agreedHost(alive);
+        await moreWrites(alive);
+        // Replace the host with the same version, so that both versions keep competing.
+        const replacement = await share(host.checkout === root ? "new" : "old");
+        await replacement.call("startWriting");
+        all.push(replacement);
         await host[leave]();
-        expect(await agreedHost([guest])).toBe(guest);
-        // The first version comes back, now as a guest.
-        const returned = await share(first);
-        await returned.call("startWriting");
-        await moreWrites([guest, returned]);
-        expect(await agreedHost([guest, returned])).toBe(guest);
-        await expectAllWrites([guest, returned], [host]);
-        expectOneHostAtATime([host, guest, returned], 2);
-      },
-    );
-
-    it("serves a guest with mayHost: false, and reports the host to it", async () => {
-      await (await share(first)).close();
-      const host = await share(first);
-      const guest = await share(second, { mayHost: false });
-      expect(await agreedHost([host, guest])).toBe(host);
-    });
-
-    it("releases a killed guest's lock immediately", async () => {
-      const host = await share(first);
-      const guest = await share(second);
-      const token = await guest.call("lock", "job");
-      expect(await host.call("isLocked", "job")).toBe(true);
-      expect(await takeLockFrom(guest, host, "job")).toBeGreaterThan(token);
-    });
-
-    it("releases a killed host's lock immediately and keeps a live guest's lock", async () => {
-      const host = await share(first);
-      const [successor, bystander] = await Promise.all([
-        share(second),
-        share(first, { mayHost: false }),
-      ]);
-      await Promise.all([host.call("lock", "of host"), bystander.call("lock", "of guest")]);
-      await takeLockFrom(host, successor, "of host");
-      expect(await agreedHost([successor, bystander])).toBe(successor);
-      expect(await successor.call("isLocked", "of guest")).toBe(true);
-      // The new host also watches the guests that it has inherited.
-      await takeLockFrom(bystander, successor, "of guest");
-    });
-  });
-
-  it("lets at most one of several concurrently starting EmbeddedEngines open it", async () => {
-    const apps = await Promise.all((["old", "new", "old", "new"] as const).map(spawn));
-    let opened = 0;
-    for (let round = 0; round < 10; round++) {
-      const outcomes = await Promise.allSettled(
-        apps.map((app) => app.call("startEmbedded", dataDir)),
-      );
-      const winners = apps.filter((_, at) => outcomes[at]!.status === "fulfilled");
-      expect(winners.length).toBeLessThanOrEqual(1);
-      for (const [at, outcome] of outcomes.entries()) {
-        if (outcome.status === "fulfilled") continue;
-        // 0.1.0 reports an I/O error if the winner cleans up during its own locking attempt, even
-        // when the winner is also 0.1.0. Later versions retry.
-        const isFirstRelease = release.version === "0.1.0" && apps[at]!.checkout !== root;
-        if (isFirstRelease && /^locking .* ENOENT/.test(outcome.reason.message)) continue;
-        expect(outcome.reason).toMatchObject(locked);
+        alive = [...alive.filter((app) => app !== host), replacement];
       }
-      opened += winners.length;
-      await winners[0]?.close();
-      apps.push(apps.shift()!);
-    }
-    expect(opened).toBeGreaterThan(0);
-  });
-
-  if (!release.sharesDirectories) return;
-
-  it.each([
-    ["a short path", ""],
-    ["a path too long for a socket", "-".repeat(120)],
-  ])("has one host at a time while both versions compete for %s", async (_, suffix) => {
-    dataDir += suffix;
-    const versions = ["old", "new", "old", "new"] as const;
-    let alive = await Promise.all(versions.map(spawn));
-    await Promise.all(alive.map((app) => app.call("startShared", dataDir)));
-    await Promise.all(alive.map((app) => app.call("startWriting")));
-    const all = [...alive];
-    for (const leave of ["kill", "close", "kill", "kill", "close", "kill"] as const) {
-      const host = await agreedHost(alive);
+      await agreedHost(alive);
       await moreWrites(alive);
-      // Replace the host with the same version, so that both versions keep competing.
-      const replacement = await share(host.checkout === root ? "new" : "old");
-      await replacement.call("startWriting");
-      all.push(replacement);
-      await host[leave]();
-      alive = [...alive.filter((app) => app !== host), replacement];
-    }
-    await agreedHost(alive);
-    await moreWrites(alive);
-    await expectAllWrites(
-      alive,
-      all.filter((app) => !alive.includes(app)),
-    );
-    expectOneHostAtATime(all, 7);
-  });
-});
+      await expectAllWrites(
+        alive,
+        all.filter((app) => !alive.includes(app)),
+      );
+      expectOneHostAtATime(all, 7);
+    });
+  },
+);
 
 /** Waits until all processes agree on which of them is the host. */
 async function agreedHost(apps: readonly AppProcess[]): Promise<AppProcess> {

@@ -130,7 +130,7 @@ function testContent(fixture: Fixture): void {
 function testRecords(fixture: Fixture): void {
   const { addresses, etcd, featureLevel, opening } = fixture.expected;
 
-  it("resumes the startup count of each directory that has one", () => {
+  it("continues the startup count in each directory that stores one", () => {
     for (const [at, count] of fixture.packedStarts.entries()) {
       if (count !== undefined) expect(fixture.starts[at]).toBe(count + 1);
     }
@@ -158,7 +158,7 @@ function testRecords(fixture: Fixture): void {
   }
 
   if (opening?.hasDeadHolders) {
-    it("opens with SharedEngine too, which frees the lock of the killed guest", async () => {
+    it("also opens with SharedEngine, which frees the lock held by the killed guest process", async () => {
       const [config] = await fixture.unpackTo(join(fixture.temporary, "shared"));
       await using engine = await packages.SharedEngine.start(config!);
       expect(engine.host?.isSelf).toBe(true);

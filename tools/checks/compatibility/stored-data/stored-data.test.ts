@@ -11,7 +11,7 @@ it("has fixtures in the current storage format (see docs/releasing.md)", () => {
   expect(RELEASES.map(({ formats }) => formats)).toContainEqual(today);
 });
 
-it.each(VERSIONS)("%s has every kind of fixture that it supports", (version) => {
+it.each(VERSIONS)("version %s has every kind of fixture that it supports", (version) => {
   const kinds = Object.entries(SCENARIOS)
     .filter(([, { since }]) => !versionsBefore(since).includes(version))
     .map(([name]) => name);

@@ -76,7 +76,7 @@ it("findMissingValues reports an export that is missing at runtime", async () =>
   ]);
 });
 
-it("findUnintended hides only listed removals and reports entries that match nothing", () => {
+it("findUnintended hides only the listed removals and reports list entries that match nothing", () => {
   const finding = (name: string) => ({
     from: "sample",
     name,

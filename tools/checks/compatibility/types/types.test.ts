@@ -6,7 +6,7 @@ import { describeFindings } from "./finding.js";
 import { DISTRIBUTIONS } from "./freeze/entries.js";
 import { findUnintended, REMOVED } from "./removed.js";
 
-it("has frozen programs of every release", () => {
+it("has frozen sample programs for every release", () => {
   const missing = (distribution: (typeof DISTRIBUTIONS)[number]) =>
     VERSIONS.filter((version) => !existsSync(frozenFolder(version, distribution)));
   expect(missing("packages")).toEqual([]);
@@ -14,7 +14,7 @@ it("has frozen programs of every release", () => {
   expect(missing("one-package")).toEqual(["0.1.0"]);
 });
 
-it("compiles and resolves the imports of programs written against every release", async () => {
+it("compiles the programs written against every release and resolves their imports", async () => {
   const findings = DISTRIBUTIONS.map(async (distribution) => {
     const where = distribution === "one-package" ? "in the root package: " : "";
     const found = await checkDistribution(distribution);

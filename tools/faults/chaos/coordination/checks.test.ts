@@ -88,7 +88,7 @@ describe("WatchChecker", () => {
     expect(checker.verdict().join("\n")).toMatch(problem);
   });
 
-  it("finds progress reported past undelivered events", () => {
+  it("finds a progress notification that skips past undelivered events", () => {
     const checker = new WatchChecker();
     feedWatch(checker, "one", 0, history);
     feedWatch(checker, "two", 0, [[put(1)]], 3);

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { runLostDirectories } from "./lost-directories.js";
 
-it("keeps every acknowledged write when directories are wiped, rolled back or cloned, or an address is reused", async () => {
+it("keeps every acknowledged write when directories are wiped, rolled back or cloned, or when an address is reused", async () => {
   const folder = mkdtempSync(join(tmpdir(), "d-engine-directories-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   mkdirSync(join(folder, "other"));

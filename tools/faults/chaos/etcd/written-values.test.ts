@@ -7,7 +7,7 @@ const put = (value: string, more: Partial<RecordedOperation>): RecordedOperation
   ...more,
 });
 
-it("finds writes that were applied twice, refused but applied, or reported at the wrong revision", () => {
+it("finds writes that were applied twice, were applied despite being refused, or reported the wrong revision", () => {
   const written = new WrittenValues((value) => value.startsWith("own"));
   written.ended(put("own 1", { rev: 1 }));
   written.ended(put("own 2", { rev: 2 }));

@@ -30,8 +30,8 @@ const run = (how: "kill" | "stop", times: number): Promise<FailoverReport> =>
   });
 
 // A short version of `npm run failover`, which forces 200 failovers and enforces the time limits.
-describe.concurrent("losing the leader under load", () => {
-  it("costs a few election timeouts and no acknowledged write after kill -9", async () => {
+describe.concurrent("a cluster that loses its leader under load", () => {
+  it("recovers from kill -9 within a few election timeouts and loses no acknowledged write", async () => {
     const report = await run("kill", 3);
     expect(report.violations, `seed ${report.seed}`).toEqual([]);
     expect(report.acknowledged).toBeGreaterThan(100);

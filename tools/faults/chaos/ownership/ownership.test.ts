@@ -8,7 +8,7 @@ it.skipIf(process.platform !== "linux").concurrent.for([
   { seed: 1, processes: 2, platform: "darwin" },
   { seed: 2, processes: 8, platform: "linux" },
 ])(
-  "keeps a single writer and every acknowledged write through all faults: $processes processes, $platform",
+  "keeps a single writer and every acknowledged write through all faults ($processes processes, $platform)",
   { timeout: 300_000 },
   async (options, { expect, onTestFinished }) => {
     const folder = mkdtempSync(join(tmpdir(), "d-engine-ownership-"));

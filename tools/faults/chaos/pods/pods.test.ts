@@ -9,7 +9,7 @@ import { runPods } from "./run-pods.js";
 const why = whyNoPods();
 
 // `npm run pods -- upgrade` also upgrades from the first release, which must be built first.
-it("survives pod replacement under load: rolling, with empty volumes, and all at once", async ({
+it("survives pod replacement under load, whether rolling, with empty volumes, or all at once", async ({
   skip,
   signal,
 }) => {

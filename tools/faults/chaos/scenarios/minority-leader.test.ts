@@ -36,7 +36,7 @@ async function putUntilAcknowledged(client: EngineClient, timeoutMs: number): Pr
 const graceMs = 10_000;
 
 describe.concurrent("a leader that lost its majority", () => {
-  it("serves no strong read after its lease expires while the followers are frozen", async () => {
+  it("serves no lease or linearizable read after its lease expires while the followers are frozen", async () => {
     await using test = await TestCluster.start();
     const { electionTimeoutMs } = test;
     await using client = connectLazily(test.addresses([test.leader]));
@@ -59,7 +59,7 @@ describe.concurrent("a leader that lost its majority", () => {
     expect(test.unexpected).toEqual([]);
   }, 180_000);
 
-  it("never serves a value older than one acknowledged by the majority", async () => {
+  it("never serves a value older than one that the majority has acknowledged", async () => {
     await using test = await TestCluster.start();
     const old = test.leader;
     await using everywhere = await connect(test.addresses());

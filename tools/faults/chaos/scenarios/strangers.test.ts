@@ -36,7 +36,7 @@ describe.concurrent("an impostor node", () => {
       ends: [],
     },
   ])(
-    "$name is rejected with a suggested fix and never counts toward quorum",
+    "is rejected with a suggested fix and never counts toward the quorum: $name",
     async ({ args, says, ends }) => {
       await using test = await TestCluster.start();
       const { leader } = test;

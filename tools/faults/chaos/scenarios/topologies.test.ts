@@ -3,7 +3,7 @@ import { connect } from "@d-engine/client";
 import { describe, expect, it } from "vitest";
 import { TestCluster } from "./test-cluster.js";
 
-describe.concurrent("leadership under broken links", () => {
+describe.concurrent("a cluster with broken network links", () => {
   it("keeps the leader when a long-partitioned node rejoins", async () => {
     await using test = await TestCluster.start();
     const { leader, followers } = test;
@@ -46,7 +46,7 @@ describe.concurrent("leadership under broken links", () => {
     expect(test.leader).toBe(leader);
   }, 180_000);
 
-  it("elects a new leader when the old one still reaches a single voter", async () => {
+  it("elects a new leader when the old one can reach only a single voter", async () => {
     await using test = await TestCluster.start(5);
     const old = test.leader;
     const [bridge, third, fourth, gone] = test.followers;
@@ -61,7 +61,7 @@ describe.concurrent("leadership under broken links", () => {
     await client.put("k", "v", { timeoutMs: 10_000 });
   }, 180_000);
 
-  it("keeps a stable leader when two nodes can reach only the third", async () => {
+  it("keeps a stable leader when two nodes can reach the third node but not each other", async () => {
     await using test = await TestCluster.start();
     const [middle, end] = test.followers;
     // The link between the leader and `end` is cut, while `middle` reaches both.

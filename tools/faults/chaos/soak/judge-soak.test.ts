@@ -68,11 +68,11 @@ describe("judgeSoak", () => {
     expect(judgeSoak(record(growth)).problems).toEqual([expect.stringMatching(problem)]);
   });
 
-  it("does not judge growth in a ten-minute run", () => {
+  it("does not evaluate growth in a run of only ten minutes", () => {
     expect(judgeSoak(record({ liveMiB: 100 }, 1 / 6))).toEqual({ problems: [], measures: [] });
   });
 
-  it("skips a process that restarted during the second half", () => {
+  it("skips a process that restarted during the second half of the run", () => {
     const lines = record({ liveMiB: 100 }).map((line) =>
       line.kind === "node" && line.node === 2 && line.atS > 2400 ? { ...line, life: 2 } : line,
     );
@@ -81,7 +81,7 @@ describe("judgeSoak", () => {
     expect(measures).toHaveLength(4 + 2);
   });
 
-  it("reports the run's own findings, and fails an interrupted run", () => {
+  it("reports problems found during the run, and fails a run that was interrupted", () => {
     const found: SoakLine = { kind: "found", atS: 5, problem: "key 7 is gone" };
     const lines = [found, ...record({}).slice(0, -1)];
     expect(judgeSoak(lines).problems).toEqual(["key 7 is gone", "the run did not finish"]);

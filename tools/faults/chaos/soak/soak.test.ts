@@ -7,7 +7,7 @@ import { runSoak } from "./run-soak.js";
 import { graphOf } from "./soak-graph.js";
 
 // A short version of `npm run soak`, which runs for hours and also checks for growth.
-it("passes a soak of a few seconds, and records and draws all measurements", async () => {
+it("passes a soak test of a few seconds, and records and plots all measurements", async () => {
   const out = mkdtempSync(join(tmpdir(), "d-engine-soak-"));
   try {
     const record = join(out, "soak.jsonl");

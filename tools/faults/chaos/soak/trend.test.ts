@@ -16,7 +16,7 @@ describe("growthOf", () => {
     expect(growth?.perHour).toBeCloseTo(0);
   });
 
-  it("excludes zero from the interval only when growth exceeds the noise", () => {
+  it("returns a confidence interval that excludes zero only when growth exceeds the noise", () => {
     const random = new Prng(7);
     const noisy = (perHour: number) =>
       growthOf(every(40, (at) => random.uniform(-1, 1) + (perHour * at) / 40))!;
@@ -33,7 +33,7 @@ describe("growthOf", () => {
 });
 
 describe("thinned", () => {
-  it("merges neighboring points by their medians, including a short last group", () => {
+  it("merges neighboring points into their median, including a shorter last group", () => {
     const points = [1, 9, 2, 3, 4].map((value, atH) => ({ atH, value }));
     expect(thinned(points, 2)).toEqual([
       { atH: 1, value: 2 },

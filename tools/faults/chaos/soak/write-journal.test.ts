@@ -9,7 +9,7 @@ function journal(keys = 2): WriteJournal {
 }
 
 describe("WriteJournal", () => {
-  it("accepts puts that are delivered before or after their response", () => {
+  it("accepts puts whose watch events arrive before or after their response", () => {
     const writes = journal();
     const [first, second] = [writes.call()!, writes.call()!];
     expect(writes.call()).toBeUndefined();
@@ -29,7 +29,7 @@ describe("WriteJournal", () => {
     expect(writes).toMatchObject({ problems: [], undelivered: 0 });
   });
 
-  it("allows a put of unknown outcome to happen at most once", () => {
+  it("allows a put with an unknown outcome to be applied at most once", () => {
     const writes = journal();
     const [one, other] = [writes.call()!, writes.call()!];
     writes.unknown(one);

@@ -14,7 +14,7 @@ const lowerLevel = [
 ];
 
 // A short version of `npm run versions -- --old REVISION`, which uses a real older build.
-it("serves with mixed feature levels, and refuses a downgrade once the higher level is used", async () => {
+it("a cluster serves with mixed feature levels, and refuses a downgrade once the higher level is in use", async () => {
   const folder = mkdtempSync(join(tmpdir(), "d-engine-versions-"));
   try {
     const report = await runVersions({

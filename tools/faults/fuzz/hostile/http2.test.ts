@@ -67,7 +67,7 @@ afterEach(async () => {
   await expect.poll(openSockets).toBeLessThanOrEqual(socketsBefore);
 });
 
-describe("bytes that are not valid HTTP/2", () => {
+describe("a node that receives invalid HTTP/2", () => {
   const random = new Prng(78);
   it.each([
     { name: "random bytes", bytes: () => random.bytes(4_096) },
@@ -140,8 +140,8 @@ describe("bytes that are not valid HTTP/2", () => {
   });
 });
 
-describe("streams that are opened and immediately reset", () => {
-  it("closes a connection that floods resets", async () => {
+describe("a node whose streams are opened and immediately reset", () => {
+  it("closes a connection that floods it with resets", async () => {
     const socket = await RawSocket.open(address);
     socket.sendPreface();
     for (let stream = 1; stream < 20_000 && !socket.socket.destroyed; stream += 2) {
@@ -169,7 +169,7 @@ describe("streams that are opened and immediately reset", () => {
   });
 });
 
-describe("malformed gRPC frames", () => {
+describe("a node that receives malformed gRPC frames", () => {
   // The upstream API reports an invalid message in its response, so the gRPC status is 0.
   const bomb = gzipSync(Buffer.alloc(64 * MiB));
   it.each([
@@ -241,7 +241,7 @@ describe("malformed gRPC frames", () => {
   });
 });
 
-describe("after all the malformed traffic", () => {
+describe("a node after all the malformed traffic", () => {
   it("has released the memory that it used", async () => {
     // The margin covers the log that the good client has written meanwhile.
     await expect.poll(() => bytesInUse() - bytesBefore).toBeLessThan(48 * MiB);

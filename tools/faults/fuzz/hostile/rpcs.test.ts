@@ -192,7 +192,7 @@ describe("a watch stream that receives malformed requests during events", () => 
 describe("an authenticated member that sends impossible values", () => {
   const absurd = Number.MAX_SAFE_INTEGER;
 
-  it("cannot push the cluster to a term that has no successor", async () => {
+  it("cannot push the cluster to a term that is too high to increment", async () => {
     const terms = () => engines.map((engine) => engine.localNode.status().term);
     const before = Math.max(...terms());
     const three = nodeId(3);
@@ -252,7 +252,7 @@ describe("an authenticated member that sends impossible values", () => {
     await allLive();
   });
 
-  it("is refused if its nonce or sequence is too large to echo", async () => {
+  it("is refused if its nonce or sequence number is too large to echo back", async () => {
     const schema = peer.ReadIndexRequestSchema;
     const largest = 2n ** 64n - 1n;
     for (const engine of engines.slice(0, 2)) {
@@ -267,7 +267,7 @@ describe("an authenticated member that sends impossible values", () => {
     await allLive();
   });
 
-  it("cannot act as another member, and neither can a client", async () => {
+  it("cannot impersonate another member, and neither can a client", async () => {
     const caller = new Caller(engines[0]!.address!);
     const lastLog = { term: 1 as Term, index: 1 as LogIndex };
     const vote = {

@@ -33,7 +33,7 @@ const calls: Readonly<Record<string, () => Promise<unknown>>> = {
   deleteToken: () => auth.deleteToken("u", "t", wrong),
 };
 
-it("covers every admin and auth method", () => {
+it("the table of calls under test covers every admin and auth method", () => {
   const methods = [admin, auth].flatMap((one) =>
     Object.getOwnPropertyNames(Object.getPrototypeOf(one)),
   );
@@ -51,7 +51,7 @@ it.each(Object.keys(calls))(
   },
 );
 
-it("lists the valid rights when the arguments of grantPermission are swapped", async () => {
+it("grantPermission lists the valid access rights when its arguments are swapped", async () => {
   const grant = auth.grantPermission as unknown as (...given: unknown[]) => Promise<void>;
   await expect(grant.call(auth, "reader", { prefix: "a" }, "read")).rejects.toThrow(
     'right must be one of "read", "write", "readwrite", got an object',

@@ -21,7 +21,7 @@ async function warningOf(act: () => void): Promise<Error> {
   return warning;
 }
 
-describe("a signal", () => {
+describe("an abort signal", () => {
   const check = declareOptions<Options>("buy", fields);
 
   it("can be shared by more than ten calls without a listener leak warning", () => {
@@ -30,7 +30,7 @@ describe("a signal", () => {
     expect(getMaxListeners(signal)).toBe(Number.POSITIVE_INFINITY);
   });
 
-  it("keeps a listener limit set by the caller", () => {
+  it("keeps the listener limit that the caller set on it", () => {
     const { signal } = new AbortController();
     setMaxListeners(3, signal);
     check({ signal });
@@ -91,7 +91,7 @@ describe("declareOptions", () => {
     );
   });
 
-  it("only warns when `map` passes an index as the options", async () => {
+  it("warns instead of throwing when Array.map passes an index as the options argument", async () => {
     const check = declareOptions<Options>("lend", fields);
     const { message } = await warningOf(() => check(3 as unknown as Options));
     expect(message).toBe("lend: options must be an object; 3 is ignored");

@@ -5,7 +5,7 @@ const prefix = { prefix: "a/" };
 const answer = { kind: "range", entries: [], count: 3, more: false, revision: 7 } as const;
 
 describe("rangeQuery", () => {
-  it("omits the selection field, which older nodes do not support, unless it is needed", () => {
+  it("omits the selection field unless it is needed, because older nodes do not support it", () => {
     expect(rangeQuery(prefix, { limit: 2, orderBy: "key" })).not.toHaveProperty("selection");
     const options = { orderBy: "createRevision", maxCreateRevision: 0 } as const;
     expect(rangeQuery(prefix, options).selection).toEqual({

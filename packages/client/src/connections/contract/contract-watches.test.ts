@@ -89,7 +89,7 @@ describe("ContractWatches", () => {
     expect(call.state).toBe("reading");
   });
 
-  it("resumes a watch only if nothing was written in the meantime", async () => {
+  it("resumes a watch only if nothing was written while it was disconnected", async () => {
     await sendHeaders(open(1, 11));
     await sendHeaders(open(2, 10));
     expect(said).toMatchObject([
@@ -123,7 +123,7 @@ describe("ContractWatches", () => {
     expect(said.at(-1)).toEqual({ kind: "progress", id: 1, revision: 0 });
   });
 
-  it("limits watches to 64 so that reads and writes still get streams", () => {
+  it("allows at most 64 watches, so that HTTP/2 streams remain for reads and writes", () => {
     for (let id = 1; id <= 65; id += 1) open(id);
     expect(calls).toHaveLength(64);
     expect(said).toMatchObject([{ id: 65, code: sessionNumberOf("RATE_LIMITED") }]);
@@ -151,7 +151,7 @@ describe("ContractWatches", () => {
     expect(calls[0]?.state).toBe("canceled");
   });
 
-  it("keeps all calls paused until the consumer resumes", async () => {
+  it("keeps existing and new watch calls paused until the consumer resumes", async () => {
     const call = open(1);
     await sendHeaders(call);
     watches.pause();

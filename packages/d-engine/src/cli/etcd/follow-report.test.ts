@@ -10,7 +10,7 @@ function arrange(isJson = false) {
 const problem = "cannot reach it: connection refused";
 
 describe("FollowReport", () => {
-  it("reports only once that it is waiting for the node, and only once that it is ready to switch over", () => {
+  it('reports each of "waiting for the node" and "ready to switch over" only once', () => {
     const { report, result } = arrange();
     report.update({ revision: undefined, isInStep: false, problem });
     report.update({ revision: undefined, isInStep: false, problem: `${problem}, again` });

@@ -29,7 +29,7 @@ const away: PolledNode = {
 };
 
 describe("statusTable", () => {
-  it("shows one row per node, with only the duration and reason for an unreachable node", () => {
+  it("shows one row per node, and only the downtime and reason for an unreachable node", () => {
     expect(statusTable([leader, late, away], 200)).toEqual([
       "node 1 leads in term 7, 2 of 3 answer",
       "NODE  ADDRESS        ROLE      VOTES  TERM  COMMIT  APPLIED  LAG  LOG      SNAPSHOT  KEYS  WATCHES  LEASES  UP     VERSION  ANSWER",

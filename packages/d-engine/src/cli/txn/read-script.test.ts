@@ -2,7 +2,7 @@ import { isEngineError } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
 import { readScript } from "./read-script.js";
 
-describe("a text script", () => {
+describe("the parser for text transaction scripts", () => {
   it("parses comparisons, then-steps and else-steps separated by blank lines", () => {
     const text = [
       "# who has it?",
@@ -39,7 +39,7 @@ describe("a text script", () => {
     ]);
   });
 
-  it("supports puts that keep the lease, in both text and JSON", () => {
+  it("supports puts that keep the key's lease, in both text and JSON scripts", () => {
     const step = { kind: "put", key: "a", value: "1", keepLease: true };
     const json = JSON.stringify({ else: [step] });
     for (const text of ["\n\nput a 1 --keep-lease", json]) {
@@ -52,7 +52,7 @@ describe("a text script", () => {
     expect(readScript("\n\nput a 1\n\n")).toMatchObject([{ part: "else" }]);
   });
 
-  it("accepts a value with a leading dash after --, and suggests -- otherwise", () => {
+  it('accepts a value with a leading dash after "--", and otherwise suggests adding "--"', () => {
     expect(readScript("\nput -- java -Xmx2g")).toMatchObject([
       { step: { key: "java", value: "-Xmx2g" } },
     ]);
@@ -105,7 +105,7 @@ describe("a text script", () => {
   });
 });
 
-describe("a JSON script", () => {
+describe("the parser for JSON transaction scripts", () => {
   it("parses a transaction in the API's format", () => {
     const script = `{
       "if": [

@@ -69,7 +69,7 @@ describe("DiskFailover", () => {
     });
   });
 
-  it("keeps leadership while most disks are slow, since an election would time out", async () => {
+  it("keeps leadership while most members' disks are slow, since an election would time out", async () => {
     const { clock, old, others, leader } = await leaderAndOthers();
     const slow = [old, others[0]!];
     for (const { storage } of slow) storage.automatic = false;

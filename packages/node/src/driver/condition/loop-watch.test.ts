@@ -20,7 +20,7 @@ describe("LoopWatch", () => {
     expect([watch.blockedMs, watch.owedMs]).toEqual([0, 0]);
   });
 
-  it("forgets a stall once the loop has run unblocked for as long, or for ten seconds at most", async () => {
+  it("forgets a stall once the loop has run unblocked for the stall's duration or ten seconds, whichever is shorter", async () => {
     expect((await afterTicks([4_000, ...free(3)])).owedMs).toBe(1_000);
     expect((await afterTicks([60_000, ...free(6)])).owedMs).toBe(4_000);
     expect((await afterTicks([60_000, ...free(10)])).owedMs).toBe(0);

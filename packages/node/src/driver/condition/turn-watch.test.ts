@@ -20,7 +20,7 @@ function newWatch() {
 }
 
 describe("TurnWatch", () => {
-  it("records the longest iteration and counts those over 50 ms", () => {
+  it("records the longest event-loop iteration and counts the iterations over 50 ms", () => {
     const { watch, tick } = newWatch();
     for (const lateMs of [3, 50, 51, 400, 60]) tick(lateMs);
     expect([watch.longestMs, watch.longTurns]).toEqual([400, 3]);

@@ -27,12 +27,12 @@ it("shows current and leaving members with their latest addresses and zones", ()
   expect(outgoingVoters).toEqual([1, 2, 3]);
 });
 
-it("returns the same configuration object if no member has moved", () => {
+it("returns the same configuration object if no member has changed address", () => {
   expect(new MemberAddresses(recordsOf({})).shown(configuration)).toBe(configuration);
   expect(new MemberAddresses(undefined).shown(configuration)).toBe(configuration);
 });
 
-it("reports a new address to clients once it is confirmed reachable, even if it is not recorded", () => {
+it("reports a new address to clients once it is known to be reachable, even before it is in the log", () => {
   const said = { 1: { address: "newer:1", zone: "" }, 2: { address: "unreached:2", zone: "" } };
   const places = new MemberAddresses(recordsOf({ 1: { address: "new:1", zone: "" } }), {
     announced: (id) => (said as Record<number, { address: string; zone: string }>)[id],

@@ -112,7 +112,7 @@ describe("MembershipChanges", () => {
     ]);
   });
 
-  it("rejects with the core's refusal and ignores unknown request IDs", async () => {
+  it("rejects with the Raft core's refusal and ignores unknown request IDs", async () => {
     const changes = new MembershipChanges();
     const requestId = 9 as RequestId;
     const change = { kind: "removeNode", nodeId: 3 as NodeId } as const;

@@ -7,7 +7,7 @@ const configuration = (index: number) =>
   ({ logId: { index }, members: [] }) as unknown as MembershipConfiguration;
 
 describe("MembershipFeed", () => {
-  it("delivers each change once, skipping listeners that subscribed after it or have unsubscribed", async () => {
+  it("delivers each change once, except to listeners that subscribed later or have unsubscribed", async () => {
     const clock = new VirtualClock();
     const feed = new MembershipFeed(clock);
     const heard: string[] = [];

@@ -3,7 +3,7 @@ import { Latencies } from "./latencies.js";
 import { LatencyHistogram } from "./latency-histogram.js";
 
 describe("Latencies", () => {
-  it("measures each batch until it is durable, even when several are reported together", () => {
+  it("measures each batch's time to durability, even when several batches are reported together", () => {
     const latencies = new Latencies();
     latencies.written(1, 0);
     latencies.written(2, 3);
@@ -39,7 +39,7 @@ describe("Latencies", () => {
 });
 
 describe("LatencyHistogram", () => {
-  it("counts a duration in the first bucket that fits, and in no bucket if it exceeds them all", () => {
+  it("counts a duration in the first bucket that fits, and in no bucket if it exceeds every bound", () => {
     const histogram = new LatencyHistogram();
     histogram.observe(0.1);
     histogram.observe(0.11, 2);

@@ -39,7 +39,7 @@ describe("ReadQueue", () => {
     expect(gauge.count).toBe(0);
   });
 
-  it("times a batch once, from its first read until it is served", () => {
+  it("records one latency per batch, from its first read until the batch is served", () => {
     const ended: [number, number][] = [];
     let nowMs = 5;
     const { queue, read } = newQueue(1, {
@@ -52,7 +52,7 @@ describe("ReadQueue", () => {
     expect(ended).toEqual([[3, 3]]);
   });
 
-  it("does not add a read to a batch that has already requested its index", () => {
+  it("does not add a read to a batch that has already requested its read index", () => {
     const { queue, served, read } = newQueue();
     read("early");
     queue.ask(id(1));
@@ -79,7 +79,7 @@ describe("ReadQueue", () => {
     expect(served).toEqual(["first", "second"]);
   });
 
-  it("holds back new requests while requestsMax are in flight", () => {
+  it("holds back new read index requests while requestsMax requests are in flight", () => {
     const { queue, read } = newQueue(1);
     read("a");
     queue.ask(id(1));

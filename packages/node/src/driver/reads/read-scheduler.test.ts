@@ -82,7 +82,7 @@ describe("ReadScheduler", () => {
     expect(gauge.count).toBe(0);
   });
 
-  it("finishes the oldest long read before continuing the others", async () => {
+  it("finishes the oldest long read before continuing the other long reads", async () => {
     const { clock, gauge, line, served } = newScheduler();
     const parts = function* (name: string) {
       for (let part = 1; part < 4; part += 1) {
@@ -139,7 +139,7 @@ describe("ReadScheduler", () => {
     expect(served).toEqual(["a"]);
   });
 
-  it("times a batch once, when its last read is served", async () => {
+  it("records one latency per batch, when the batch's last read is served", async () => {
     const { clock, line, ended, pending } = newScheduler();
     const waiters = [0, 1, 2, 3].map((at) => pending(at, 5));
     line.push({ waiters, sinceMs: clock.nowMs(), earliestMs: 1e9 });

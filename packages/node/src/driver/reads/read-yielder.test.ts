@@ -18,7 +18,7 @@ describe("ReadYielder", () => {
     expect(answers).toBeLessThanOrEqual(10_000);
   });
 
-  it("lets thousands of callers share one yield, then resets its count", async () => {
+  it("lets thousands of callers share one yield, then resets its read count", async () => {
     const pace = new ReadYielder(nodeClock);
     const answers = Array.from({ length: 30_000 }, (_, at) => pace.answer(at));
     expect((await Promise.all(answers)).at(-1)).toBe(29_999);

@@ -7,7 +7,7 @@ import { DRIVER_DEFAULTS } from "../options.js";
 import { VirtualClock } from "../testing/virtual-clock.js";
 import { Reads } from "./reads.js";
 
-it("lets a queued lease read fall back to a read index even at the pending read limit", () => {
+it("lets a queued lease read fall back to ReadIndex even when the pending read limit is reached", () => {
   const counters = new Counters();
   const clock = new VirtualClock();
   let applying = true;

@@ -39,22 +39,22 @@ function nodeWithTurns(turnMs: number, asked: number, urgency = 0) {
   return piece;
 }
 
-it("FairShare gives a busy node's other work three times as much time as it uses itself", async () => {
+it("FairShare leaves a busy node three times as much time for other work as it takes for snapshots", async () => {
   const piece = nodeWithTurns(0.01, 1);
   for (let n = 0; n < 100; n++) expect(await piece(2)).toBeCloseTo(6);
 });
 
-it("FairShare also yields to reads, which are visible only as elapsed time", async () => {
+it("FairShare also yields to reads, which it can detect only from elapsed time", async () => {
   const piece = nodeWithTurns(1, 0);
   for (let n = 0; n < 100; n++) expect(await piece(2)).toBeCloseTo(6);
 });
 
-it("FairShare counts a long iteration and disk waits toward its pause", async () => {
+it("FairShare counts a long event-loop iteration and disk waits toward its pause", async () => {
   expect(await nodeWithTurns(6, 1)(2)).toBe(6);
   expect(await nodeWithTurns(1, 1)(2, 5)).toBe(6);
 });
 
-it("FairShare stops pausing after forty pieces of work with no request in between", async () => {
+it("FairShare stops pausing after forty units of work with no request in between", async () => {
   const piece = nodeWithTurns(0.01, 0);
   for (let n = 1; n < 40; n++) expect(await piece(2)).toBeCloseTo(6);
   expect(await piece(2)).toBeCloseTo(0.01);
@@ -70,7 +70,7 @@ it("FairShare makes progress when the clock is frozen, as in a simulation", asyn
   expect(await nodeWithTurns(0, 1)(0)).toBe(0);
 });
 
-it("FairShare caps the pause after one slow piece of work", async () => {
+it("FairShare caps the pause after one slow unit of work", async () => {
   expect(await nodeWithTurns(0.01, 1)(5_000)).toBeCloseTo(100);
 });
 
@@ -78,7 +78,7 @@ it.each([
   { urgency: 1, othersMs: 6 },
   { urgency: 2, othersMs: 3 },
   { urgency: 1_000, othersMs: 2 },
-])("FairShare pauses less when the work is overdue: urgency $urgency", async (row) => {
+])("FairShare pauses less when the work is overdue (urgency $urgency)", async (row) => {
   const piece = nodeWithTurns(0.01, 1, row.urgency);
   for (let n = 0; n < 100; n++) expect(await piece(2)).toBeCloseTo(row.othersMs);
 });

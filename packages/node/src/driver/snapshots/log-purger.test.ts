@@ -21,7 +21,7 @@ import { VirtualClock } from "../testing/virtual-clock.js";
 import { LogPurger } from "./log-purger.js";
 
 describe("LogPurger", () => {
-  it("purges the entries covered by a durable snapshot, except for the tail", async () => {
+  it("purges the entries covered by a durable snapshot, except for a tail kept for followers", async () => {
     const leader = await startLeader({ options: { logTailBytes: 2_000 } });
     const { clock, storage, node } = leader;
     await fill(leader, 100);
@@ -38,7 +38,7 @@ describe("LogPurger", () => {
     await fill(leader, 10);
   });
 
-  it("lets a node restart from the snapshot and remaining log, even an empty one", async () => {
+  it("lets a node restart from the snapshot and the remaining log, even if that log is empty", async () => {
     const leader = await startLeader({ options: { logTailBytes: 0 } });
     const { clock, storage, node, store } = leader;
     await fill(leader, 100);
@@ -62,7 +62,7 @@ describe("LogPurger", () => {
     expect(text(third.store.get(utf8("key-99")))).toMatch(/^v99/);
   });
 
-  it("drops the tail at the size limit, then rejects writes until a snapshot frees space", async () => {
+  it("drops the retained tail at the log size limit, then rejects writes until a snapshot frees space", async () => {
     const options = { logTailBytes: 9_900, logBytesMax: 10_000, retryAfterMs: 5 };
     const leader = await startLeader({ options });
     const { clock, storage, node } = leader;
@@ -101,7 +101,7 @@ describe("LogPurger", () => {
     );
   });
 
-  it("does not limit the log of a node without snapshots", async () => {
+  it("does not limit the log size on a node that cannot take snapshots", async () => {
     const store = new KvStateMachine();
     Object.assign(store, { snapshot: undefined });
     const leader = await startLeader({ store, options: { logBytesMax: 1_000 } });

@@ -151,7 +151,7 @@ describe("receiving a snapshot", () => {
 });
 
 describe("sending a snapshot", () => {
-  it("continues when a newer snapshot appears, and retains the log entries it needs", async () => {
+  it("continues when a newer snapshot appears, and retains the log entries that the follower needs", async () => {
     const cluster = await SnapshotCluster.start({ snapshotBytesPerSecond: 20_000 });
     const lagging = followerOf(cluster);
     await cluster.leaveBehind(lagging);
@@ -173,7 +173,7 @@ describe("sending a snapshot", () => {
     expect(leader.storage.base.index).toBeGreaterThan(first);
   });
 
-  it("starts over when the log entries it needs can no longer be retained", async () => {
+  it("starts over when the log entries that the follower needs can no longer be retained", async () => {
     const bound = { snapshotBytesPerSecond: 20_000, logBytesMax: 30_000, logTailBytes: 2_000 };
     const cluster = await SnapshotCluster.start(bound);
     const lagging = followerOf(cluster);
@@ -270,7 +270,7 @@ describe("a snapshot taken during an uncommitted membership change", () => {
   });
 });
 
-describe("competing snapshots", () => {
+describe("a follower that receives competing snapshots", () => {
   it("replaces a crashed leader's partial snapshot with the new leader's", async () => {
     const cluster = await SnapshotCluster.start();
     const lagging = followerOf(cluster);

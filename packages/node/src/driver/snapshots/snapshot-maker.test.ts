@@ -28,7 +28,7 @@ class SlowStore extends KvStateMachine {
 }
 
 describe("SnapshotMaker", () => {
-  it("takes a snapshot every snapshotEntries entries", async () => {
+  it("takes a snapshot each time snapshotEntries entries have been applied", async () => {
     const leader = await startLeader({ options: { snapshotEntries: 50, ...keepLog } });
     const { clock, storage, node } = leader;
     await fill(leader, 45);
@@ -47,7 +47,7 @@ describe("SnapshotMaker", () => {
     expect(node.driver.metrics()).toMatchObject({ snapshotsMade: 2, snapshotsFailed: 0 });
   });
 
-  it("captures exactly the state at its index when requested in the middle of a long apply", async () => {
+  it("captures exactly the state at the snapshot's index when requested during a long apply", async () => {
     const clock = new VirtualClock();
     const slow = new SlowStore(clock);
     const leader = await startLeader({
@@ -73,7 +73,7 @@ describe("SnapshotMaker", () => {
     expect(held.stateHash()).toBe(stateFromEntries(entries, label).stateHash());
   });
 
-  it("takes a snapshot after snapshotLogBytes bytes", async () => {
+  it("takes a snapshot once the log has grown by snapshotLogBytes", async () => {
     const leader = await startLeader({ options: { snapshotLogBytes: 10_000, ...keepLog } });
     await fill(leader, 5, 1_000);
     await leader.clock.advance(100);
@@ -86,7 +86,7 @@ describe("SnapshotMaker", () => {
   it.each([
     { name: "skips a snapshot that would take", records: 100_000, made: 0 },
     { name: "takes a snapshot that would not take", records: 0, made: 1 },
-  ])("$name as long to load as the log that it replaces", async ({ records, made }) => {
+  ])("$name as long to load as the log takes to replay", async ({ records, made }) => {
     const clock = new VirtualClock();
     const store = new SlowStore(clock);
     const leader = await startLeader({ clock, store, options: keepLog });
@@ -128,7 +128,7 @@ describe("SnapshotMaker", () => {
     expect(again.node.driver.metrics().snapshotsMade).toBe(1);
   });
 
-  it("captures exactly the state at its index despite concurrent writes", async () => {
+  it("captures exactly the state at the snapshot's index despite concurrent writes", async () => {
     const leader = await startLeader({ options: keepLog });
     const { clock, storage, node } = leader;
     await fill(leader, 300, 1_000);
@@ -219,7 +219,7 @@ describe("SnapshotMaker", () => {
     await fill(leader, 1);
   });
 
-  it("aborts on close, which waits for the file to be released", async () => {
+  it("aborts a snapshot on close, and the close waits until the file is released", async () => {
     const leader = await startLeader({ options: keepLog });
     const { clock, storage, node } = leader;
     await fill(leader, 100, 1_000);
@@ -237,7 +237,7 @@ describe("SnapshotMaker", () => {
     expect(outcomeOf(await settled(node.driver.saveSnapshot()))).toBe("CLOSED rejected");
   });
 
-  it("releases the frozen state on success and on every failure", async () => {
+  it("releases the state machine's snapshot view on success and on every failure", async () => {
     const store = new KvStateMachine();
     const freeze = store.snapshot.bind(store);
     let held = 0;
@@ -264,7 +264,7 @@ describe("SnapshotMaker", () => {
     expect([frozen, held]).toEqual([4, 0]);
   });
 
-  it("rejects only the caller that aborts and finishes for the others", async () => {
+  it("rejects only the caller that aborts, and finishes the snapshot for the other callers", async () => {
     const { clock, node } = await startLeader();
     const aborting = new AbortController();
     const patient = follow(node.driver.saveSnapshot());
@@ -274,7 +274,7 @@ describe("SnapshotMaker", () => {
     expect([outcomeOf(patient()), outcomeOf(aborted())]).toEqual(["resolved", "threw"]);
   });
 
-  it("rejects if nothing is applied or the state machine does not support snapshots", async () => {
+  it("rejects a request if nothing has been applied or the state machine does not support snapshots", async () => {
     const { clock, node } = await startKvNode({ voters: ["a:1", "b:2"] });
     const early = follow(node.driver.saveSnapshot());
     const store = new KvStateMachine();

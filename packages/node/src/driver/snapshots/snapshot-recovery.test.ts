@@ -57,7 +57,7 @@ function value<T>(standing: PromiseState<T>): T {
   return standing.value;
 }
 
-describe("recover with a snapshot", () => {
+describe("recovery from a snapshot", () => {
   it("loads the snapshot, replays the later entries and reports progress", async () => {
     const { clock, storage, label } = await diskWithSnapshot();
     const store = new KvStateMachine();

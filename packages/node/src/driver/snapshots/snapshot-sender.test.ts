@@ -88,7 +88,7 @@ describe("SnapshotSender", () => {
     await sender.close();
   });
 
-  it("continues from the chunk that the peer requests, one window at a time", async () => {
+  it("continues from the chunk that the peer requests, one window of chunks at a time", async () => {
     const { clock, sender, answer, taken } = senderWith({ snapshotWindowChunks: 2 });
     sender.send(two);
     await clock.turn();
@@ -113,7 +113,7 @@ describe("SnapshotSender", () => {
     expect(clock.pending).toBe(0);
   });
 
-  it("gives a silent peer's slot to a waiting peer, then retries the silent one", async () => {
+  it("gives a silent peer's transfer slot to a waiting peer, then retries the silent peer", async () => {
     const { clock, sender, answer, taken, posted } = senderWith({ snapshotTransfersMax: 1 });
     sender.send(two);
     sender.send(three);
@@ -142,7 +142,7 @@ describe("SnapshotSender", () => {
     await sender.close();
   });
 
-  it("cancels transfers that the core no longer needs and closes their files", async () => {
+  it("cancels transfers that the Raft core no longer needs and closes their files", async () => {
     const { clock, sender, states, snapshots, leader, posted } = senderWith();
     sender.send(two);
     sender.send(three);
@@ -180,7 +180,7 @@ describe("SnapshotSender", () => {
     await sender.close();
   });
 
-  it("waits on close for a file read in progress", async () => {
+  it("waits for an in-progress file read before closing", async () => {
     const { clock, sender, answer, snapshots } = senderWith();
     sender.send(two);
     await clock.turn();

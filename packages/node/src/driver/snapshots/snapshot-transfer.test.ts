@@ -10,8 +10,8 @@ import type { Delivery } from "../testing/virtual-network.js";
 const isTransfer = ({ kind }: Message) =>
   kind === "installSnapshot" || kind === "installSnapshotResponse";
 
-describe("a snapshot sent to a follower that is far behind", () => {
-  it("catches the follower up in windows of chunks", async () => {
+describe("a snapshot transfer to a follower that is far behind", () => {
+  it("brings the follower up to date, one window of chunks at a time", async () => {
     const cluster = await SnapshotCluster.start();
     const lagging = followerOf(cluster);
     await cluster.leaveBehind(lagging);
@@ -61,7 +61,7 @@ describe("a snapshot sent to a follower that is far behind", () => {
     expect(heard).toEqual([[1, 2, 3, 4]]);
   });
 
-  it("serves reads from the old state until the new one is installed", async () => {
+  it("lets the follower serve reads from the old state until the new state is installed", async () => {
     const cluster = await SnapshotCluster.start();
     const lagging = followerOf(cluster);
     await fill(cluster.leader(), 1, 20, "old");
@@ -108,7 +108,7 @@ describe("a snapshot sent to a follower that is far behind", () => {
       ],
     },
   ];
-  it.each(troubles)("arrives when $name", async ({ disturb }) => {
+  it.each(troubles)("completes when $name", async ({ disturb }) => {
     const cluster = await SnapshotCluster.start();
     const lagging = followerOf(cluster);
     await cluster.leaveBehind(lagging);
@@ -215,7 +215,7 @@ describe("a snapshot sent to a follower that is far behind", () => {
     expect(snapshotChunksReceived).toBe(chunks - kept / 1_024);
   });
 
-  it("resumes from a new leader with the same file and a different chunk size", async () => {
+  it("resumes under a new leader that has the same file but a different chunk size", async () => {
     const cluster = await SnapshotCluster.start();
     const lagging = followerOf(cluster);
     const leads = cluster.leader().node.status().nodeId;

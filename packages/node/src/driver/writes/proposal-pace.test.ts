@@ -33,7 +33,7 @@ async function busyCluster(delayMs: number) {
 }
 
 describe("writes that arrive while earlier ones are uncommitted", () => {
-  it("batches them into one proposal after the earlier writes commit", async () => {
+  it("are batched into one proposal after the earlier writes commit", async () => {
     const { clock, node, sync, write, logged } = await busyCluster(1);
     const all = write(8);
     await clock.advance(1);
@@ -53,7 +53,7 @@ describe("writes that arrive while earlier ones are uncommitted", () => {
     expect(new Set(all.map((one) => outcomeOf(one())))).toEqual(new Set(["resolved"]));
   });
 
-  it("delays them for at most two ticks", async () => {
+  it("are delayed for at most two ticks", async () => {
     const { clock, write, logged } = await busyCluster(1);
     write(8);
     await clock.advance(1);
@@ -68,7 +68,7 @@ describe("writes that arrive while earlier ones are uncommitted", () => {
     { name: "when there are few callers", delayMs: 1, first: 7, next: 1 },
     { name: "when network latency is high", delayMs: 10, first: 8, next: 1 },
     { name: "when they fill a batch", delayMs: 1, first: 8, next: 256 },
-  ])("proposes them immediately $name", async ({ delayMs, first, next }) => {
+  ])("are proposed immediately $name", async ({ delayMs, first, next }) => {
     const { clock, write, logged } = await busyCluster(delayMs);
     write(first);
     await clock.advance(1);
@@ -78,7 +78,7 @@ describe("writes that arrive while earlier ones are uncommitted", () => {
   });
 });
 
-describe("batched writes after the earlier writes commit", () => {
+describe("a write batch whose predecessor has committed", () => {
   type Cluster = Awaited<ReturnType<typeof busyCluster>>;
 
   /** Commits eight writes, with a ninth batched behind them. */
@@ -109,7 +109,7 @@ describe("batched writes after the earlier writes commit", () => {
     return isKept;
   }
 
-  it("waits until seven eighths of the callers have written again", async () => {
+  it("waits until seven eighths of the previous batch's callers have written again", async () => {
     const cluster = await busyCluster(1);
     const { clock, node, write, logged } = cluster;
     await commitEight(cluster);
@@ -134,7 +134,7 @@ describe("batched writes after the earlier writes commit", () => {
     expect(node.driver.metrics().gatheringsExpired).toBe(1);
   });
 
-  it("rarely lingers after sixteen waits have expired, until callers write again in time", async () => {
+  it("rarely lingers after sixteen waits have timed out, until callers write again in time", async () => {
     const cluster = await busyCluster(1);
     const comeInTime = async (): Promise<void> => {
       await commitEight(cluster);
@@ -161,7 +161,7 @@ describe("batched writes after the earlier writes commit", () => {
     expect(node.driver.metrics()).toMatchObject({ pendingProposals: 0, gatheringsExpired: 0 });
   });
 
-  it("proposes the batch before transferring leadership", async () => {
+  it("is proposed before leadership is transferred", async () => {
     const cluster = await busyCluster(1);
     await commitEight(cluster);
     const { driver } = cluster.node;
@@ -170,7 +170,7 @@ describe("batched writes after the earlier writes commit", () => {
   });
 });
 
-it("requests a read index early, unless the last round had many readers", async () => {
+it("requests a read index without delay, unless the previous round had many readers", async () => {
   const { clock, leader } = await startCluster();
   const { node } = leader()!;
   const soon: (() => void)[] = [];

@@ -104,7 +104,7 @@ describe("ProposalQueue.applied", () => {
 });
 
 describe("ProposalQueue.skipped", () => {
-  it("fails writes covered by a snapshot with OUTCOME_UNKNOWN and keeps the rest", async () => {
+  it("fails writes covered by a snapshot with OUTCOME_UNKNOWN and keeps the other writes pending", async () => {
     const { queue, standings } = accepted(
       { term: 1, first: 5, count: 2 },
       { term: 1, first: 7, count: 2 },
@@ -145,7 +145,7 @@ describe("ProposalQueue.expire", () => {
     expect(queue.outcomes).toMatchObject({ proposalsExpired: 2, proposalsUnknown: 0 });
   });
 
-  it("times a batch once, from its first command to its last result", () => {
+  it("records one latency per batch, from its first command to its last result", () => {
     const ended: [number, number][] = [];
     let nowMs = 5;
     const timer = {

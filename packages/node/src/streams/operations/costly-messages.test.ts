@@ -50,8 +50,8 @@ function read(id: number, keyCount: number): SessionOperation {
   return { kind: "read", id, timeoutMs: 0, policy: 2, keys };
 }
 
-describe("A single message on an operation stream", () => {
-  it("accepts a full window of operations plus a cancellation for each, but no more", () => {
+describe("the message handler of an operation stream", () => {
+  it("accepts one message with a full window of operations and a cancellation for each, but no more", () => {
     send(8_192, (target) => ({ kind: "cancel", target }));
     expect(call.told).toEqual([]);
     send(8_193, (target) => ({ kind: "cancel", target }));
@@ -72,7 +72,7 @@ describe("A single message on an operation stream", () => {
     ]);
   });
 
-  it("authenticates the caller of a long read before passing its keys to the node", async () => {
+  it("authenticates the caller of a read with many keys before passing the keys to the node", async () => {
     vi.spyOn(node.auth, "checkUser").mockImplementation(() => {
       throw new EngineError("UNAUTHENTICATED", "no such user");
     });
@@ -83,7 +83,7 @@ describe("A single message on an operation stream", () => {
     expect(reading.mock.calls.map(([keys]) => keys)).toEqual([[]]);
   });
 
-  it("decodes only a few long reads at a time, but eventually all", async () => {
+  it("decodes only a few large reads at a time, but eventually decodes them all", async () => {
     node.hangs = true;
     send(12, (id) => read(id, 2_500));
     await clock.advance(10);

@@ -6,7 +6,7 @@ import { STREAM_DEFAULTS } from "../limits.js";
 import { NodeOperations } from "./node-operations.js";
 
 describe("NodeOperations", () => {
-  it("runs at most sessionScansMax scans at a time, but eventually all", async () => {
+  it("runs at most sessionScansMax scans at a time, but eventually runs them all", async () => {
     const node = new MapNode(1, sharedState(["a:1"]));
     const clock = new VirtualClock();
     const answered: number[] = [];

@@ -26,26 +26,29 @@ beforeEach(() => {
   call.begin(serveOperations({ node, limits: STREAM_DEFAULTS, clock, onBug, answers }));
 });
 
-describe("A client that sends many reads but does not consume the results", () => {
+describe("an operation stream whose client sends many reads but does not consume the results", () => {
   const pair = { key: Buffer.from("k"), value, createRevision: 1, modRevision: 1, version: 1 };
   const range = { kind: "range", entries: [{ ...pair, lease: 0 }], count: 1, more: false } as const;
 
-  it.each(["read", "query"] as const)("buffers a bounded amount and loses no %s", async (kind) => {
-    node.queryResult = { ...range, revision: 1 };
-    const before = workDone();
-    call.received(encodeSessionRequest({ operations: Array.from({ length: asked }, ask(kind)) }));
-    await clock.advance(50);
-    expect(answers.bytes).toBeGreaterThan(4 * value.length);
-    expect(answers.bytes).toBeLessThanOrEqual(STREAM_DEFAULTS.sessionAnswerBytesMax);
-    const encoded = workSince(before).find(([work]) => work === "encoding answers")?.[1] ?? 0;
-    expect(encoded * 1024).toBeLessThan(4 * value.length);
-    while (call.taken.length > 0) {
-      for (const taken of call.taken.splice(0)) taken();
-      await clock.advance(1);
-    }
-    expect(call.answered.sort((one, other) => one - other)).toEqual(ids);
-    expect(answers.bytes).toBe(0);
-  });
+  it.each(["read", "query"] as const)(
+    "buffers a bounded amount of data and loses no %s",
+    async (kind) => {
+      node.queryResult = { ...range, revision: 1 };
+      const before = workDone();
+      call.received(encodeSessionRequest({ operations: Array.from({ length: asked }, ask(kind)) }));
+      await clock.advance(50);
+      expect(answers.bytes).toBeGreaterThan(4 * value.length);
+      expect(answers.bytes).toBeLessThanOrEqual(STREAM_DEFAULTS.sessionAnswerBytesMax);
+      const encoded = workSince(before).find(([work]) => work === "encoding answers")?.[1] ?? 0;
+      expect(encoded * 1024).toBeLessThan(4 * value.length);
+      while (call.taken.length > 0) {
+        for (const taken of call.taken.splice(0)) taken();
+        await clock.advance(1);
+      }
+      expect(call.answered.sort((one, other) => one - other)).toEqual(ids);
+      expect(answers.bytes).toBe(0);
+    },
+  );
 
   it("still executes the client's writes", async () => {
     call.received(encodeSessionRequest({ operations: Array.from({ length: 20 }, ask("read")) }));

@@ -52,7 +52,7 @@ describe("Outbox", () => {
     expect(answered).toEqual([1, 2]);
   });
 
-  it("stops writing at its limit while the connection is stalled", async () => {
+  it("stops writing at its buffer limit while the connection is stalled", async () => {
     outbox.addLong(listOf(Array(100).fill(value)));
     expect(outbox.unreadBytes).toBeGreaterThan(100 * value.length);
     await turn();

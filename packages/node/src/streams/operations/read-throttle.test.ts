@@ -33,7 +33,7 @@ describe("Read flow control on an operation stream", () => {
     expect(served).toHaveLength(51);
   });
 
-  it("reruns reads whose results did not fit, one at a time", () => {
+  it("reruns, one at a time, the reads whose results exceeded the limit on unread bytes", () => {
     const reads = [1, 2, 3, 4].map((id) => ask(id));
     expect(reads.map((read) => answer(read, 60))).toEqual([true, false, false, false]);
     throttle.next();
@@ -65,7 +65,7 @@ describe("Read flow control on an operation stream", () => {
     expect(answer(next, 1_000)).toBe(true);
   });
 
-  it("applies the node-wide limit only to callers with unread results", () => {
+  it("applies the node-wide limit on unread bytes only to callers that have unread results", () => {
     hasRoom = false;
     const first = ask(1);
     expect(answer(first, 10)).toBe(true);

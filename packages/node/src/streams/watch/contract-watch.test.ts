@@ -20,7 +20,7 @@ describe("contractWatch", () => {
     expect(watch().isOver).toBe(false);
   });
 
-  it("encodes the messages of a large revision only as fast as they are read", async () => {
+  it("encodes the messages for a large revision only as fast as the client reads them", async () => {
     const { clock, log, watch } = serve();
     const call = watch();
     log.change(...Array.from({ length: 5_000 }, (_, at) => [`k${at}`, "v"] as const));

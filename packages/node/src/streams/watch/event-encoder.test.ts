@@ -13,7 +13,7 @@ function eventsOf(count: number, value = "v") {
 }
 
 describe("EventEncoder", () => {
-  it("encodes a list shared by several watches once, and a long list in slices", async () => {
+  it("encodes an event list shared by several watches once, and a long list incrementally", async () => {
     const clock = new VirtualClock();
     const encoder = new EventEncoder(clock);
     const events = eventsOf(5_000);
@@ -49,7 +49,7 @@ describe("EventEncoder", () => {
     expect(found[0]?.pieces.length).toBe(4);
   });
 
-  it("encodes a short list synchronously and reuses the result", () => {
+  it("encodes a short event list synchronously and reuses the result", () => {
     const encoder = new EventEncoder(new VirtualClock());
     const events = eventsOf(3);
     const encoded = encoder.encode(events, 1, () => expect.unreachable());
