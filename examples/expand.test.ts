@@ -10,7 +10,7 @@ it("examples/expand grows one node to three voters under load, and no write fail
   const { status, stdout, stderr } = spawnSync(process.execPath, args, options);
   expect({ status, stderr }).toEqual({ status: 0, stderr: "" });
   for (const id of [2, 3]) {
-    expect(stdout).toMatch(new RegExp(`node ${id} \\| downloaded 100% of the snapshot`));
+    expect(stdout).toMatch(new RegExp(`node ${id} \\| pulled 100 % of the snapshot`));
   }
   expect(stdout).toMatch(/^voters 1, 2, 3; learners none +[1-9]\d* writes, 0 failed/m);
   expect(stdout).toMatch(/no write failed\nall stopped\n$/);

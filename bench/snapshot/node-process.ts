@@ -76,7 +76,7 @@ async function start(setup: NodeSetup): Promise<NodeAnswer> {
 
 /** Parses log lines to time a joining node's first snapshot download. */
 function onLogLine(line: string): void {
-  const [, percent, bytes] = /^downloaded (\d+)% .* \((\d+) bytes\)$/.exec(line) ?? [];
+  const [, percent, bytes] = /^pulled (\d+) % .* \((\d+) bytes\)$/.exec(line) ?? [];
   if (percent === "0") pull = { bytes: Number(bytes), beganMs: performance.now(), endedMs: 0 };
   else if (percent === "100" && pull !== undefined) pull.endedMs = performance.now();
 }

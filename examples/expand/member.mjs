@@ -17,7 +17,7 @@ const logger = {
   debug: () => undefined,
   // Show only join progress. main.mjs reports membership changes.
   info: (/** @type {string} */ line) => {
-    if (/^(joined|downloaded)/.test(line)) say(line);
+    if (/^(joined|pulled)/.test(line)) say(line);
   },
   warn: say,
   error: say,

@@ -66,7 +66,7 @@ describe("failureOfStatus", () => {
   it("explains an empty UNIMPLEMENTED status from a Rust server", () => {
     expect(failureOfStatus("n:1", failed(status.UNIMPLEMENTED, "")).message).toBe(
       "n:1: UNIMPLEMENTED: the server does not implement this method; Rust servers support " +
-        "only the common contract of d-engine",
+        "only the upstream d-engine API",
     );
     expect(failureOfStatus("n:1", failed(status.UNAVAILABLE, "")).message).toBe(
       "n:1: UNAVAILABLE: ",

@@ -228,7 +228,7 @@ describe("a connection that silently drops all traffic", () => {
   });
 });
 
-/** The services in the common contract. */
+/** The services in the upstream d-engine API. */
 const known = new Set<unknown>([client.RaftClientService, cluster.ClusterManagementService]);
 
 describe("the fallback to unary calls", () => {

@@ -222,7 +222,9 @@ describe("withLock", () => {
       succeeded: false,
       results: [{ kind: "range", count: 1 }],
     });
-    expect(() => holder.lock!.txn().then({ kind: "odd" } as never)).toThrow("is none of");
+    expect(() => holder.lock!.txn().then({ kind: "odd" } as never)).toThrow(
+      "must be a put, delete, range or txn",
+    );
   });
 
   it("forwards the caller's abort to the callback and waits for the callback to finish", async () => {

@@ -157,7 +157,7 @@ describe("joining a cluster", () => {
     const second = await start(config);
     expect(second.metrics().snapshotIndex).toBe(lastIncluded.index);
     expect(lines).toContainEqual(
-      expect.stringContaining(`downloaded 100% of the snapshot at index ${lastIncluded.index}`),
+      expect.stringContaining(`pulled 100 % of the snapshot at index ${lastIncluded.index}`),
     );
     await until(() => voters(second).includes(2 as never) || voters(second).length === 1);
     const read = second.client().getString("d", { consistency: "linearizable" });

@@ -185,7 +185,7 @@ describe("KvStateMachine.validateClient", () => {
     const machine = new KvStateMachine();
     machine.validateClient(command);
     expect(machine.demandsOf(command).stamp).toBe(needs);
-    if (needs) expect(refusalOf(command)).toMatch(/needs the stamp/);
+    if (needs) expect(refusalOf(command)).toMatch(/needs the leader's timestamp/);
     expect(refusalOf(stamped(command))).toBe("admitted");
   });
 });

@@ -174,7 +174,7 @@ describe("KvStateMachine.validate", () => {
     {
       name: "a TTL in milliseconds without a timestamp",
       command: put("k", "v", 1),
-      says: /needs the stamp/,
+      says: /needs the leader's timestamp/,
     },
     {
       name: "a TTL in seconds without a timestamp",

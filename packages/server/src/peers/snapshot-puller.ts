@@ -141,6 +141,7 @@ function reporter(logger: Logger, clock: Clock): (progress: PullProgress) => voi
     saidMs = clock.nowMs();
     const percent = Math.floor((bytes / label.bytes) * 100);
     const { index } = label.lastIncluded;
-    logger.info(`downloaded ${percent}% of the snapshot at index ${index} (${label.bytes} bytes)`);
+    // Released example programs match the start of this line.
+    logger.info(`pulled ${percent} % of the snapshot at index ${index} (${label.bytes} bytes)`);
   };
 }

@@ -322,13 +322,13 @@ export const SNAPSHOT_FAULTS: readonly StoredFault[] = (
     },
     {
       name: "a snapshot whose header disagrees with its name",
-      what: /unlike its name|own head says/,
+      what: /does not match its name/,
       remedy: "mend",
       cause: (dataDir) => editSnapshot(dataDir, { head: { index: 3 } }),
     },
     {
       name: "a snapshot named after an entry beyond the log",
-      what: /unlike its name/,
+      what: /does not match its name/,
       remedy: "goBack",
       cause: (dataDir) => editSnapshot(dataDir, { name: { index: 90 } }),
     },

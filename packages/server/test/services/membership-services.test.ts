@@ -133,7 +133,7 @@ describe("JoinCluster", () => {
   it.each([
     { name: "node id 0", fields: { nodeId: 0 }, says: "node id 0" },
     { name: "a missing address", fields: { address: "" }, says: "is not an address" },
-    { name: "a voter", fields: { status: common.NodeStatus.ACTIVE }, says: "becomes a voter when" },
+    { name: "a voter", fields: { status: common.NodeStatus.ACTIVE }, says: "become a voter after" },
     { name: "an invalid instance id", fields: { instanceId: "x" }, says: "32 hexadecimal digits" },
     { name: "an unknown status", fields: { status: 9 }, says: "status 9" },
   ])("rejects $name", async ({ fields, says }) => {

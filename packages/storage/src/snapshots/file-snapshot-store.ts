@@ -110,7 +110,7 @@ export class FileSnapshotStore implements SnapshotStore {
       const path = `${this.#context.directory}/${snapshotName(lastIncluded)}`;
       throw snapshotCorruption(
         path,
-        `it ends with entry ${index} of term ${term}, unlike its name`,
+        `it ends with entry ${index} of term ${term}, which does not match its name`,
       );
     } finally {
       await snapshot.close();

@@ -59,7 +59,7 @@ async function load(setup: LoadSetup, where: string): Promise<MembershipConfigur
   const { term, index } = decoder.end().lastIncluded;
   const { lastIncluded } = file.label;
   if (term !== lastIncluded.term || index !== lastIncluded.index) {
-    const message = `${where}: the file header has term ${term} and index ${index}`;
+    const message = `${where}: its header (term ${term}, index ${index}) does not match its name`;
     throw new EngineError("DATA_CORRUPTION", message);
   }
   if (configuration === undefined) {

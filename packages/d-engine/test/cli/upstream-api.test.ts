@@ -23,6 +23,6 @@ it("the CLI works with a server that implements only the upstream d-engine API, 
   expect(await run("get", "k")).toMatchObject({ code: 3, out: "" });
   expect(await run("get", "k", "--prefix")).toMatchObject({
     out: "",
-    err: expect.stringContaining("implements only the common contract of d-engine"),
+    err: expect.stringContaining("implements only the upstream d-engine API"),
   });
 });

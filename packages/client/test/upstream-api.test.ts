@@ -56,7 +56,7 @@ describe("a client of a server that implements only the upstream d-engine API", 
       const error = await caught(call());
       expect(error, name).toMatchObject({ code: "UNIMPLEMENTED", outcome: "rejected" });
       expect(String(error), name).toContain(
-        `${server.address} implements only the common contract of d-engine, like the Rust ` +
+        `${server.address} implements only the upstream d-engine API, like the Rust ` +
           "server, and does not support transactions, ranges, leases, sessions or locks; the " +
           "request had no effect",
       );
