@@ -2,6 +2,11 @@ import { defineConfig } from "vitest/config";
 
 // Tests import workspace packages from source, so a stale build is never tested.
 const conditions = ["d-engine-source", "node", "import", "default"];
+const fromSource = {
+  resolve: { conditions },
+  ssr: { resolve: { conditions } },
+  oxc: { include: /\.[cm]?ts$/ },
+};
 const exclude = ["**/node_modules/**", "**/dist/**", ".tmp/**", ".chaos/**"];
 
 /**
@@ -58,8 +63,7 @@ export default defineConfig({
   test: {
     projects: [
       {
-        resolve: { conditions },
-        ssr: { resolve: { conditions } },
+        ...fromSource,
         test: {
           ...shared,
           name: "in-process",
@@ -71,8 +75,7 @@ export default defineConfig({
         },
       },
       ...Object.entries(oneByOne).map(([name, include], at) => ({
-        resolve: { conditions },
-        ssr: { resolve: { conditions } },
+        ...fromSource,
         test: {
           ...shared,
           name,

@@ -46,10 +46,7 @@ function shortKeyToString(key: Uint8Array, from: number, to: number): string {
   return text;
 }
 
-/**
- * Converts in chunks because arguments go on the stack. `apply` is faster with a plain array than a
- * typed array.
- */
+/** Converts in chunks to avoid a stack overflow. `apply` is faster with a plain array. */
 function longKeyToString(key: Uint8Array, from: number, to: number): string {
   let text = "";
   for (let at = from; at < to; at += argumentsMax) {

@@ -6,10 +6,7 @@ import { selectionSize, writeSelection } from "./kv-selection.js";
 import { delimitedSize, uintFieldSize } from "./wire-type.js";
 import { Writer } from "./writer.js";
 
-/**
- * Encodes a `d_engine.kv.v1.Query`. Throws `CodecError` for numbers that are not integers from 0
- * to 2^53 - 1.
- */
+/** Encodes a `d_engine.kv.v1.Query`. Throws `CodecError` if a number is out of range. */
 export function encodeKvQuery(query: KvQuery): Uint8Array {
   const size = memberSize(query);
   const selection = query.kind === "range" ? query.selection : undefined;

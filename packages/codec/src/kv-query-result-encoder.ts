@@ -5,10 +5,7 @@ import { rangeResultSize, writeRangeResult } from "./kv-range-result-encoder.js"
 import { delimitedSize, uintFieldSize, varintSize } from "./wire-type.js";
 import { checkUint64, Writer } from "./writer.js";
 
-/**
- * Encodes a `d_engine.kv.v1.QueryResult`. Throws `CodecError` for numbers that are not integers
- * from 0 to 2^53 - 1.
- */
+/** Encodes a `d_engine.kv.v1.QueryResult`. Throws `CodecError` if a number is out of range. */
 export function encodeKvQueryResult(result: KvQueryResult): Uint8Array {
   const size = memberSize(result);
   const selected = result.kind === "range" && result.selected === true;

@@ -33,8 +33,7 @@ export interface PutCommand {
    */
   readonly keepLease?: boolean;
   /**
-   * Keeps the key's current value, and fails if the key does not exist. `value` must be empty.
-   * Defaults to false.
+   * Keeps the current value; `value` must be empty. Fails if the key is missing. Default: false.
    */
   readonly keepValue?: boolean;
   /** Identifies the lease by its etcd alias instead of `lease`. */

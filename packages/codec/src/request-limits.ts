@@ -9,10 +9,7 @@ import { CodecError } from "./codec-error.js";
 /** Maximum number of request fields outside lists, including unknown and duplicate fields. */
 export const REQUEST_FIELDS_MAX = 1_024;
 
-/**
- * Additional fields allowed per list item. The largest item, an etcd range in a transaction, has
- * 15.
- */
+/** Extra fields allowed per list item. The largest item, an etcd range operation, has 15. */
 export const ITEM_FIELDS_MAX = 20;
 
 /** Thrown as soon as a decoder counts more items than a request may contain. */

@@ -1,7 +1,4 @@
 import type { EngineClient } from "@d-engine/client";
 
-/**
- * The client that the recipes (locks, elections and so on) use: any engine client, embedded or
- * remote.
- */
+/** Any engine client, embedded or remote. Locks, elections and other recipes accept it. */
 export type CoordinationClient = EngineClient;

@@ -25,10 +25,7 @@ export interface ConfigPayload {
   readonly change: MembershipChange;
 }
 
-/**
- * A member's voting status: `active` members vote, `promotable` learners may become voters, and
- * `readOnly` learners never do.
- */
+/** Only `active` members vote. `promotable` learners may become voters; `readOnly` ones never. */
 export type NodeStatus = "promotable" | "readOnly" | "active";
 
 /** A change to the cluster's membership, mirroring `d_engine.common.MembershipChange`. */

@@ -39,10 +39,7 @@ export interface LeaderRole {
   askedAllMs: number;
   /** The last round sent only to a majority (`reads/read-rounds.ts`); initially 0. */
   narrowRound: number;
-  /**
-   * The index of this term's noop. No reads are served and no entries commit until the noop
-   * commits.
-   */
+  /** The index of this term's no-op entry. Reads and commits wait until it is committed. */
   readonly noopIndex: LogIndex;
   nextHeartbeatMs: number;
   /** Total size of the entries after the commit index. */

@@ -2,10 +2,7 @@ import type { DirectoryStart } from "./ports/storage-engine.js";
 
 /** How many hexadecimal digits of each earlier incarnation's nonce are kept. */
 const digits = 6;
-/**
- * How many earlier incarnations are kept. The lineage is sent in every handshake, so it must stay
- * small.
- */
+/** How many earlier incarnations to keep. The list is sent in every handshake. */
 const startsMax = 64;
 const wellFormed = new RegExp(`^(?:[0-9a-f]{${digits}}){1,${startsMax}}$`);
 

@@ -8,10 +8,7 @@ export function nameOfThrown(error: unknown): string {
   return typeof code === "string" && /^[A-Z][A-Z0-9_]{0,63}$/.test(code) ? code : error.name;
 }
 
-/**
- * Describes the type of a value. If it is a promise, its rejection is handled so that it cannot
- * crash the process.
- */
+/** Describes a value's type. Handles a promise's rejection, so it cannot crash the process. */
 export function kindOfGiven(value: unknown): string {
   if (!(value instanceof Promise)) return value === null ? "null" : `a ${typeof value}`;
   value.catch(() => undefined);

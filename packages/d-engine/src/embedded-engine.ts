@@ -235,7 +235,7 @@ export class EmbeddedEngine extends EngineHandle<WriteOutcome> {
   }
 
   /**
-   * Resolves when the engine has stopped, to the error that stopped it, if any. For example,
+   * Resolves once the engine stops, with the error that stopped it, if any. For example,
    * `DATA_DIR_LOST` is reported within two seconds of the directory being deleted or moved. Never
    * rejects, and does not keep the process alive.
    */
@@ -253,8 +253,7 @@ export class EmbeddedEngine extends EngineHandle<WriteOutcome> {
    */
   override async close(): Promise<void> {
     await this.#admin?.close();
-    // Close the local socket before releasing the directory. Its clients reconnect to the next host
-    // process.
+    // Close the socket before releasing the directory. Clients reconnect to the next host.
     await this.#localPort?.close(this.state === "running");
     await super.close();
     await this.#closePorts();

@@ -27,7 +27,7 @@ export abstract class EngineHandle<Result> implements AsyncDisposable {
     return this.#driver.state;
   }
 
-  /** Resolves when the engine has stopped, to the error that stopped it, if any. Never rejects. */
+  /** Resolves once the engine stops, with the error that stopped it, if any. Never rejects. */
   get closed(): Promise<Error | undefined> {
     return this.#driver.closed;
   }

@@ -65,10 +65,7 @@ export interface ResolvedPort {
   readonly nodeId: number;
   readonly listen: string | undefined;
   readonly address: string;
-  /**
-   * The address at which others reach the node, or `undefined` if it is not listening on a dialable
-   * address.
-   */
+  /** The address at which others reach the node, or `undefined` if it has none. */
   readonly reachedAt: string | undefined;
   /** The address advertised to clients; `undefined` means the listen address. */
   readonly advertise: string | undefined;

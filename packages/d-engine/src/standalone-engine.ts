@@ -32,10 +32,7 @@ export class StandaloneEngine implements AsyncDisposable {
     this.dataDir = dataDir;
   }
 
-  /**
-   * Starts the engine and listens. On failure, rejects like `EmbeddedEngine.start` and leaves
-   * nothing open.
-   */
+  /** Starts the engine and listens. Fails like `EmbeddedEngine.start`, leaving nothing open. */
   static async start(given: EngineConfig): Promise<StandaloneEngine> {
     const config: EngineConfig = startConfigOf(given);
     const alone = config.listen === undefined && config.initialCluster === undefined;
@@ -44,10 +41,7 @@ export class StandaloneEngine implements AsyncDisposable {
     return new StandaloneEngine(engine, engine.address ?? "", resolve(config.dataDir));
   }
 
-  /**
-   * Starts the engine, serves until `signal` aborts, then closes. Rejects if startup fails or the
-   * node stops with an error.
-   */
+  /** Serves until `signal` aborts, then closes. Rejects if the node fails to start or crashes. */
   static async run(config: EngineConfig & { readonly signal: AbortSignal }): Promise<void> {
     const { signal } = config;
     const server = await StandaloneEngine.start(config);
@@ -59,10 +53,7 @@ export class StandaloneEngine implements AsyncDisposable {
     if (error !== undefined) throw error;
   }
 
-  /**
-   * Resolves when the node and its port have closed, to the error that stopped it, if any. Never
-   * rejects.
-   */
+  /** Resolves after shutdown, with the error that stopped the node, if any. Never rejects. */
   get closed(): Promise<Error | undefined> {
     return this.engine.closed;
   }

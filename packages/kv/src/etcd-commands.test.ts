@@ -74,7 +74,7 @@ describe("a put that keeps its key's value", () => {
 
   it("is rejected if it also has a value", () => {
     const both = write({ ...keepingValue("a"), value: bytes("new") });
-    expect(() => new KvStateMachine().validate(both)).toThrow(/keeps the value/);
+    expect(() => new KvStateMachine().validate(both)).toThrow(/both keep the key's value/);
   });
 });
 

@@ -65,10 +65,7 @@ function partsOf(store: KvStore, command: LargeCommand): InParts<WriteOutcome> {
   }
 }
 
-/**
- * Returns the outcome if the command must not run. Otherwise returns the writer's permissions, if
- * restricted.
- */
+/** Returns the outcome if the command must not run, or else the writer's permissions, if any. */
 function admit(store: KvStore, command: WriteCommand): WriteOutcome | Access | undefined {
   const { stampMs, mark } = command;
   if (stampMs !== undefined) store.leases.advance(stampMs);

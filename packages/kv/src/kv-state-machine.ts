@@ -342,10 +342,7 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
     return compactionDue(this.#store.history, this.limits);
   }
 
-  /**
-   * Returns an immutable snapshot view in microseconds. See `OrderedIndex` for the cost to later
-   * writes.
-   */
+  /** Returns an immutable view in microseconds. See `OrderedIndex` for the cost to writes. */
   view(): KvView<IndexedState> {
     return this.#inProgress?.view ?? new KvView(this.#store.snapshot(), this.lastApplied);
   }
@@ -375,10 +372,7 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
     return this.#inProgress?.view.stateHash() ?? stateHash(this.#store.present());
   }
 
-  /**
-   * The records that reads see. While a command is partly applied, these are the records from
-   * before that command.
-   */
+  /** The records that reads see, which exclude the changes of a partly applied command. */
   get #records(): RecordSource {
     return this.#inProgress === undefined
       ? this.#store.records
@@ -399,10 +393,7 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
     return outcome;
   }
 
-  /**
-   * If `bytes` is a put without options that needs no more checks, reads it into `#plainPut` and
-   * returns it.
-   */
+  /** If `bytes` is an allowed put without options, parses it into `#plainPut` and returns it. */
   #allowedPut(bytes: Uint8Array, auth: AuthState): Uint8Array | undefined {
     if (auth.enabled) return this.#namedPut.allowed(bytes, auth);
     return this.#plainPut.read(bytes) ? bytes : undefined;
@@ -414,8 +405,5 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
   }
 }
 
-/**
- * Events to sweep per command. This is more than a typical command adds, so memory is freed as fast
- * as it is allocated.
- */
+/** Events to sweep per command: more than a typical command adds, so that sweeping keeps up. */
 const sweepSteps = 64;

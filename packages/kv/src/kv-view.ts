@@ -5,10 +5,7 @@ import type { RecordVisitor } from "./records/ordered-index.js";
 import { type StateHash, stateHash } from "./state-hash.js";
 import type { StoreState } from "./store-state.js";
 
-/**
- * An immutable snapshot view of the store. It does not need to be closed, but keeps overwritten
- * data in memory.
- */
+/** An immutable view of the store. It needs no closing, but keeps overwritten data in memory. */
 export class KvView<State extends StoreState = StoreState> implements KvReader {
   readonly revision: number;
   /** Index of the last log entry reflected in the view. */

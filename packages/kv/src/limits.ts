@@ -82,10 +82,7 @@ export const KV_LIMIT_BOUNDS: {
   historyBytesMax: [1024, 2 ** 36],
 };
 
-/**
- * Merges the given limits with the defaults and freezes the result. Throws one `INVALID_REQUEST`
- * that lists every invalid field.
- */
+/** Applies defaults and freezes the limits. Throws `INVALID_REQUEST` listing all bad fields. */
 export function resolveKvLimits({ room, ...given }: Partial<KvLimits> = {}): KvLimits {
   const limits = { ...KV_LIMITS_DEFAULTS };
   const problems: string[] = [];
@@ -106,8 +103,7 @@ export function resolveKvLimits({ room, ...given }: Partial<KvLimits> = {}): KvL
   return Object.freeze({
     ...limits,
     room,
-    // The history keeps deleted values. If it were allowed to fill the quota, deleting keys would
-    // free no memory.
+    // History keeps deleted values. If it could fill the quota, deletes would free no memory.
     get historyBytesMax(): number {
       const share = Math.floor(room.reading.max.totalBytes * historyShare);
       return Math.min(limits.historyBytesMax, Math.max(bytesMin, share));

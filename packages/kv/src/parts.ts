@@ -1,7 +1,4 @@
-/**
- * Incremental work: each `next` runs one step, and the last returns the result. A step is short
- * enough not to stall the event loop.
- */
+/** Incremental work. Each `next` runs one short step, and the last returns the result. */
 export type InParts<Result> = Generator<undefined, Result, undefined>;
 
 /** Keys to change per step, about a millisecond of work. */

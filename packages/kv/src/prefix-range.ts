@@ -53,10 +53,7 @@ const boundBytesMax = KV_LIMIT_BOUNDS.keyBytesMax[1] + 1;
 export const aboveEveryByte = "\u0100";
 export const lowestByte = "\u0000";
 
-/**
- * Compares key strings (one character per byte) in byte order. Never use `localeCompare`, whose
- * result depends on the machine.
- */
+/** Compares key strings in byte order. `localeCompare` would vary between machines. */
 export function compareKeys(a: string, b: string): number {
   return a < b ? -1 : a > b ? 1 : 0;
 }

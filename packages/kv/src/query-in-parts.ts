@@ -124,10 +124,7 @@ export function* leaseListInParts({ leases }: LeaseView): InParts<KvQueryResult>
 
 type RangeAnswer = RangeResult & { readonly kind: "range" };
 
-/**
- * Reads the rest of a range after its `first` step. The result is the same as if the range were
- * read in one step.
- */
+/** Reads the rest of a range after the `first` step, with the same result as a single read. */
 function* readRemaining(
   query: SelectiveRangeQuery,
   first: RangeAnswer,

@@ -4,10 +4,7 @@ import { prefixRange } from "./prefix-range.js";
 import { type KvRecord, recordValue } from "./records/record.js";
 import type { StoreState } from "./store-state.js";
 
-/**
- * A hash of the state, as 16 hexadecimal digits. It detects accidental differences and is not
- * cryptographic.
- */
+/** A non-cryptographic state hash (16 hex digits) that detects accidental differences. */
 export type StateHash = string & { readonly brand: "StateHash" };
 
 /**

@@ -90,7 +90,7 @@ describe("generated descriptors", () => {
 
 describe("additions to the upstream protocol", () => {
   it.each(contract)(
-    "use field numbers from 100, above all upstream fields, in $path",
+    "in $path use field numbers of 100 or more, higher than any upstream field",
     ({ table }) => {
       const { ours, theirs } = readContractTable(table);
       expect(ours.filter((field) => field.number < 100)).toEqual([]);

@@ -64,10 +64,7 @@ export interface CallChannel {
    * bytes sent, it shows that a node is alive during a large transfer. Optional.
    */
   readonly bytesReceived?: number | undefined;
-  /**
-   * Makes a unary call. Calls `done` once, with the response or the failure status. Returns a
-   * function that cancels the call.
-   */
+  /** Makes a unary call and calls `done` once with the result. Returns a cancel function. */
   ask(
     call: CallStart,
     request: Uint8Array,

@@ -64,10 +64,7 @@ export interface EngineSettings
     SecuritySettings,
     PortSettings,
     PlaceSettings {
-  /**
-   * The `host:port` at which peers and clients reach this node. Recorded when the data directory is
-   * created.
-   */
+  /** The `host:port` for peers and clients. Recorded when the data directory is created. */
   readonly address: string;
   /** This node's id, 1 or greater. Recorded when the data directory is created. */
   readonly nodeId: number;
@@ -246,7 +243,7 @@ function resolveIds(value: readonly number[] | string): readonly NodeId[] {
   if (Array.isArray(ids) && ids.every((id) => /^\s*[1-9]\d{0,9}\s*$/.test(String(id)))) {
     return ids.map((id) => resolveNodeId(Number(id)));
   }
-  const message = `bad list of nodes: foundWithout must be a list of ids such as 2,3, got ${shownSetting(value)}`;
+  const message = `foundWithout must be a list of node ids, such as 2,3; got ${shownSetting(value)}`;
   throw new EngineError("INVALID_REQUEST", message);
 }
 

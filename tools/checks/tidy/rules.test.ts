@@ -294,7 +294,7 @@ describe("findLockGaps", () => {
   const lock = (packages: object) => JSON.stringify({ packages }, undefined, 1);
   const tool = { optionalDependencies: { "@tool/linux": "1.0.0", "@tool/mac": "1.0.0" } };
 
-  it("finds an optional dependency without a lock entry", () => {
+  it("finds an optional dependency that is missing from the lockfile", () => {
     const text = lock({ "": {}, "node_modules/tool": tool, "node_modules/@tool/linux": {} });
     expect(findLockGaps("package-lock.json", text)).toMatchObject([
       { line: 4, message: expect.stringContaining("lacks @tool/mac") },

@@ -52,10 +52,7 @@ export interface EngineClient extends KvOperations, AsyncDisposable {
    * has ended.
    */
   put(key: Bytes, value: Bytes, options?: PutOptions): Promise<PutResult>;
-  /**
-   * Deletes a key. Resolves to whether it existed, or to `undefined` if the server is the Rust
-   * d-engine, which does not report that.
-   */
+  /** Deletes a key. Resolves to whether it existed, or to `undefined` on a Rust server. */
   delete(key: Bytes, options?: CallOptions): Promise<boolean>;
   /**
    * Sets `key` to `value` if its current value equals `expected`. Pass `undefined` as `expected` to

@@ -18,10 +18,7 @@ export type RetryDecision =
   | { readonly kind: "giveUp" }
   | { readonly kind: "retry"; readonly delayMs: number };
 
-/**
- * The backoff doubles from this initial value up to the maximum. Jitter then picks a delay between
- * 50% and 100% of the backoff.
- */
+/** The backoff doubles from this value up to the maximum. Jitter shortens it by up to half. */
 export const RETRY_PAUSE_FIRST_MS = 20;
 export const RETRY_PAUSE_MAX_MS = 500;
 

@@ -128,10 +128,7 @@ export class Connection {
     this.#channel.renew();
   }
 
-  /**
-   * Sends the request once, and again with a new token if the node rejects it as unauthenticated.
-   * Never rejects.
-   */
+  /** Sends the request, retrying once with a new token if unauthenticated. Never rejects. */
   call(request: TransportRequest, options: TransportCallOptions): Promise<TransportAnswer> {
     this.#reconnectIfStale();
     const { credentials } = this.#options;

@@ -137,10 +137,7 @@ export class InboundStream<Message, Input = never> implements TransportStream<Me
     this.#source?.cancel();
   }
 
-  /**
-   * Resumes the source once the buffer is down to half its limits, to avoid pausing and resuming
-   * for every message.
-   */
+  /** Resumes the source once the buffer is half empty, to avoid toggling on every message. */
   #resumeIfDrained(): void {
     const isHalfEmpty =
       this.#waiting.length <= waitingMessagesMax / 2 && this.#waitingBytes <= waitingBytesMax / 2;

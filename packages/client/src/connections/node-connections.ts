@@ -124,10 +124,7 @@ export class NodeConnections implements ClientTransport {
     return this.#connections.size < endpointsMax;
   }
 
-  /**
-   * Evicts an idle connection, preferring a dead connection to an address that a member no longer
-   * uses.
-   */
+  /** Evicts an idle connection. Dead ones go first, as their address may be obsolete. */
   #evictIdle(): boolean {
     const idle = [...this.#connections].filter(([, connection]) => connection.isIdle);
     const [address, connection] = idle.find(([, { isUp }]) => !isUp) ?? idle[0] ?? [];

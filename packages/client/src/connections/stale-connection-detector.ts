@@ -1,9 +1,6 @@
 /** A connection is stale after failing for this long, which is longer than any election takes. */
 const staleAfterMs = 10_000;
-/**
- * Retries come more often than this, so a longer gap between failures means that the node served
- * requests in between.
- */
+/** Retries are more frequent than this, so a longer gap means the node served requests. */
 const gapMaxMs = 5_000;
 
 /**

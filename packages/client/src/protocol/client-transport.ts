@@ -203,10 +203,7 @@ export interface ClientTransport {
   retain(addresses: readonly string[]): void;
   /** Whether there is a connection to `address`. Optional. */
   isConnected?(address: string): boolean;
-  /**
-   * Reports that `address` failed to serve a request. If failures persist, the transport may
-   * reconnect.
-   */
+  /** Reports that `address` failed a request. Repeated failures may trigger a reconnect. */
   unserved?(address: string): void;
   /** Cancels all calls and streams and closes the connections. Idempotent. */
   close(): Promise<void>;

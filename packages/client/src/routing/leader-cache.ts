@@ -31,10 +31,7 @@ export class LeaderCache {
     this.#cursor = Math.floor(random * seeds.length);
   }
 
-  /**
-   * Reads the seed addresses from `source` on demand. Keeps the previous seeds while it returns
-   * none.
-   */
+  /** Reads seed addresses from `source` on demand. An empty result keeps the previous seeds. */
   seedsFrom(source: () => readonly string[]): void {
     const before = this.#seeds;
     this.#seeds = () => {

@@ -131,10 +131,7 @@ export class RetryingCaller {
     this.#leaderSearch.found();
   }
 
-  /**
-   * Makes calls that find no available node wait for `retryNow`, with only infrequent retries
-   * meanwhile.
-   */
+  /** Makes calls that find no node wait for `retryNow`, retrying only rarely until then. */
   expectRetry(): void {
     this.#leaderSearch.expectNotification();
   }

@@ -10,10 +10,7 @@ import type { CallContext } from "./call.js";
 import { entryOfRecord } from "./entries.js";
 import { base64, bytesOf, integerOf } from "./fields.js";
 
-/**
- * The page is updated no faster than people can read. If too many changes arrive between flushes,
- * only the newest are shown.
- */
+/** Updates the page no faster than people can read, showing only the newest changes. */
 const flushEveryMs = 250;
 const changesShown = 50;
 /** Bytes of events to take per event-loop iteration. */
@@ -49,10 +46,7 @@ class WatchedKeys {
     this.#read();
   }
 
-  /**
-   * Drains the watch one slice per event-loop iteration, so its buffer does not overflow and end
-   * it.
-   */
+  /** Drains the watch, one slice per event-loop iteration, before its buffer can overflow. */
   #read(): void {
     if (this.#readScheduled) return;
     try {

@@ -90,10 +90,7 @@ async function lead<T>(
   return { kind: "lost", failure };
 }
 
-/**
- * After a process stall, the signal may not have aborted yet. `assertHeld` aborts it if the lease
- * has expired.
- */
+/** Uses `assertHeld`, because after a process stall the signal may not have aborted yet. */
 function isLost(leadership: HeldLeadership): boolean {
   if (leadership.isResigned) return false;
   try {

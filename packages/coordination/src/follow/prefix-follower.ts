@@ -16,10 +16,7 @@ export interface RecordChange {
 export interface FollowerSetup {
   readonly ports: RecipePorts;
   readonly prefix: string;
-  /**
-   * Limits on the number of keys and the total size of keys and values. Exceeding either causes
-   * `RATE_LIMITED`.
-   */
+  /** Limits on the key count and the total bytes. Exceeding either causes `RATE_LIMITED`. */
   readonly entriesMax: number;
   readonly bytesMax: number;
   /**

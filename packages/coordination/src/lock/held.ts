@@ -27,15 +27,9 @@ export interface Held {
    * `signal` has had a chance to abort.
    */
   assertHeld(): void;
-  /**
-   * Sets a key if the hold is still valid when the write is applied. Otherwise rejects with
-   * `LOCK_LOST`.
-   */
+  /** Sets a key, or rejects with `LOCK_LOST` if the hold has ended when the write is applied. */
   put(key: Bytes, value: Bytes, options?: PutOptions): Promise<PutResult>;
-  /**
-   * Deletes a key and resolves to whether it existed. Rejects with `LOCK_LOST` if the hold has
-   * ended.
-   */
+  /** Deletes a key and resolves to whether it existed. Rejects with `LOCK_LOST` like `put`. */
   delete(key: Bytes, options?: CallOptions): Promise<boolean>;
   /**
    * Starts a transaction that takes effect only if the hold is still valid when the transaction is

@@ -94,10 +94,7 @@ export async function once<T>(
   }
 }
 
-/**
- * The abort reason used if another process stores the result while this process is waiting or
- * working.
- */
+/** The abort reason used when another process stores the result first. */
 class ResultArrived {
   readonly record: KeyRecord;
 

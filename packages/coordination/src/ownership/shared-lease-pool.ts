@@ -20,10 +20,7 @@ export class SharedLeasePool {
     this.#ttlMs = ttlMs;
   }
 
-  /**
-   * Returns a live lease with its use count incremented, granting one if needed. Rejects if the
-   * grant fails.
-   */
+  /** Acquires a reference to a live lease, granting one if needed. Rejects if the grant fails. */
   async enter(signal: AbortSignal): Promise<SharedLease> {
     for (;;) {
       const ownership = await this.#held(signal);

@@ -1,10 +1,7 @@
 import type { Lease } from "@d-engine/client";
 import type { Clock, EngineError, Timer } from "@d-engine/core";
 
-/**
- * Maximum number of locks and of withdrawal markers per lease. Both are well below the store's
- * limit on keys per lease.
- */
+/** Maximum locks and withdrawal markers per lease, well below the limit on keys per lease. */
 const usesMax = 400;
 const marksMax = 400;
 
@@ -61,7 +58,7 @@ export class SharedLease {
     return `${this.lease.id.toString(16).padStart(14, "0")}-${this.#issued.toString(36)}`;
   }
 
-  /** Counts a marker key that remains until the lease ends. */
+  /** Records that a withdrawal marker key is attached to this lease until it ends. */
   mark(): void {
     this.#marks += 1;
   }

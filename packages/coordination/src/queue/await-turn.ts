@@ -78,10 +78,7 @@ async function countAhead({ client, keys, place, signal }: Waiting): Promise<Ahe
   return isThere ? { count: ahead.length, revision } : undefined;
 }
 
-/**
- * Waits until enough of the entries ahead are deleted. Their number never grows, because new
- * entries join at the back.
- */
+/** Waits until enough entries ahead are deleted. New entries only ever join at the back. */
 async function awaitEnoughDeletions(waiting: Waiting, ahead: Ahead): Promise<"held" | "lost"> {
   const { client, keys, place, token, signal } = waiting;
   if (ahead.count < keys.limit) return "held";

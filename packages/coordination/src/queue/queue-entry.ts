@@ -12,10 +12,7 @@ import { readQueue } from "./read-queue.js";
 export interface QueueEntrySetup {
   readonly client: CoordinationClient;
   readonly keys: QueueKeys;
-  /**
-   * The caller has already called `enter` on this lease; the entry calls `leave` when it leaves the
-   * queue.
-   */
+  /** The caller has called `enter` on this lease. The entry calls `leave` when it is done. */
   readonly ownership: SharedLease;
   /** The value stored in the entry's key. */
   readonly value: Bytes;
@@ -133,8 +130,7 @@ export class QueueEntry {
         this.#inDoubt -= 1;
         return this.#joined(result);
       } catch (error) {
-        // After an abort, the request in flight may still be applied, so keep counting it in
-        // `#inDoubt`.
+        // An aborted request may still be applied, so it stays counted in `#inDoubt`.
         if (signal.aborted) throw error;
         if (isEngineError(error) && error.outcome === "rejected") {
           this.#inDoubt -= 1;

@@ -14,10 +14,7 @@ export interface RunWorkSetup {
   readonly signal: AbortSignal;
 }
 
-/**
- * Grace period for aborted work. Once it ends, the next run may start even if the work is still
- * running.
- */
+/** Grace period for aborted work. After that, the next run may start regardless. */
 const endMsMax = 10_000;
 
 /** Executes one run and resolves to its outcome. Never rejects. */

@@ -13,10 +13,7 @@ export interface ScheduleState {
   readonly isDone: boolean;
   /** The occurrences that have been started, in order. */
   readonly runs: readonly Span[];
-  /**
-   * Occurrences up to `slotMs` are skipped. `atMs` is when that was recorded, on the writer's
-   * clock.
-   */
+  /** Occurrences up to `slotMs` are skipped. `atMs` is when the writer recorded this. */
   readonly leftOut?: { readonly slotMs: number; readonly atMs: number } | undefined;
   /** The time zone and cron expression. */
   readonly plan?: string | undefined;

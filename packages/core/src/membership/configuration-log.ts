@@ -44,10 +44,7 @@ export class ConfigurationLog {
     return all.length < before;
   }
 
-  /**
-   * Drops all but the latest configuration up to `index`. They are committed, so none can be rolled
-   * back.
-   */
+  /** Drops all but the latest configuration up to `index`, which must be committed. */
   compact(index: LogIndex): void {
     const all = this.#configurations;
     while (all.length > 1 && all[1]!.logId.index <= index) all.shift();

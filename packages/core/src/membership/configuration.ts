@@ -7,10 +7,7 @@ export interface Member {
   /** The `host:port` that peers and clients connect to. */
   readonly address: string;
   readonly status: NodeStatus;
-  /**
-   * A label such as a data center name, once the member has reported it. It is not part of
-   * membership change entries.
-   */
+  /** A label such as a data center name, reported by the member outside membership changes. */
   readonly zone?: string;
 }
 

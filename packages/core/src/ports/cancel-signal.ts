@@ -1,7 +1,4 @@
-/**
- * The subset of `AbortSignal` that the driver needs. A caller with thousands of calls in flight can
- * supply a cheaper implementation.
- */
+/** The part of `AbortSignal` that the driver needs, so callers can supply a cheaper one. */
 export interface CancelSignal {
   readonly aborted: boolean;
   readonly reason: unknown;

@@ -41,7 +41,7 @@ describe("voterSetsOf", () => {
     expect(voterSetsOf(configurationOf(arranged))).toEqual(setsOf([1, 2], [2, 4]));
   });
 
-  it("lists each voter of both halves once", () => {
+  it("lists each voter in a joint configuration once", () => {
     expect(allVoters(setsOf([1, 2, 3], [3, 4]))).toEqual([1, 2, 3, 4]);
   });
 

@@ -3,10 +3,7 @@ import { beginRound, sendHeartbeat } from "../replication.js";
 import type { LeaderRole } from "../role.js";
 import type { RaftState } from "../state.js";
 
-/**
- * After this fraction of a heartbeat interval, a round goes to all peers again, so the fastest
- * majority can change.
- */
+/** After this fraction of a heartbeat interval, ask all peers again to find the fastest. */
 const narrowRoundFraction = 0.1;
 
 /**
@@ -31,10 +28,7 @@ export function beginFollowingRound(node: RaftState, leader: LeaderRole, confirm
   }
 }
 
-/**
- * Whether reads are waiting for a majority-only round, whose voters may stall. If so, the next tick
- * sends a round to all peers.
- */
+/** Whether reads are waiting on a majority-only round. If so, the next tick asks all peers. */
 export function awaitsNarrowRound({ narrowRound, rounds, reads }: LeaderRole): boolean {
   return narrowRound === rounds.current && reads.newestRound !== 0;
 }

@@ -32,10 +32,7 @@ export function sleep(
   });
 }
 
-/**
- * Settles like `promise`, or rejects with `signal.reason` as soon as the signal aborts. The work
- * behind the promise is not canceled.
- */
+/** Like `promise`, but rejects with `signal.reason` on abort. Does not cancel the work. */
 export function abortable<T>(promise: Promise<T>, signal: CancelSignal | undefined): Promise<T> {
   if (signal === undefined) return promise;
   return new Promise((resolve, reject) => {

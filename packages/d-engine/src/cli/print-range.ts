@@ -11,10 +11,7 @@ export interface PrintRangeOptions extends ReadCommandOptions, KeyOptions, Range
   readonly json: boolean;
 }
 
-/**
- * Prints a key range as of one revision, either one page at a time or as a single JSON object. An
- * empty range is not an error.
- */
+/** Prints a range at one revision, in pages or as one JSON object. The range may be empty. */
 export async function printRange(
   client: Pick<KvOperations, "range" | "pages">,
   key: string,

@@ -101,10 +101,7 @@ async function waitForLeader(server: StandaloneEngine, signal: AbortSignal): Pro
   }
 }
 
-/**
- * How long the process waits, after the node stops, for a stalled reader to consume its remaining
- * output.
- */
+/** How long to wait at exit for a stalled reader to consume the remaining output. */
 const flushTimeoutMs = 5_000;
 
 /** The abort reason for a stop signal that arrives during startup. */

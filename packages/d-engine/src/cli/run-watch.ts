@@ -80,8 +80,7 @@ async function printEvents(
     left -= events.length;
     if (left <= 0) return;
     progress.markPrinted();
-    // Apply backpressure. If the watch falls behind, the node cancels it or catches it up from
-    // history.
+    // Apply backpressure. The node cancels a lagging watch or catches it up from history.
     await io.flushed();
   }
 }

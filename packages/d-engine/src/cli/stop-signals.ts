@@ -3,10 +3,7 @@ const SIGNALS = { SIGINT: 2, SIGTERM: 15 } as const;
 
 type StopSignal = keyof typeof SIGNALS;
 
-/**
- * One Ctrl-C can arrive twice, from the terminal and forwarded by npm. Signals within this interval
- * count as one.
- */
+/** Signals within this interval count as one: both the terminal and npm deliver a Ctrl-C. */
 export const samePressMs = 500;
 
 /**

@@ -2,10 +2,7 @@ import type { CliIo } from "./cli-io.js";
 import { EXIT, type ExitCode } from "./exit-codes.js";
 import { onStopSignal } from "./stop-signals.js";
 
-/**
- * Runs `work` until SIGINT, SIGTERM or a closed stdout, all of which count as success (exit code
- * 0).
- */
+/** Runs `work` until SIGINT, SIGTERM or a closed stdout, all of which exit with code 0. */
 export async function untilStopped(
   io: CliIo,
   work: (signal: AbortSignal) => Promise<ExitCode>,

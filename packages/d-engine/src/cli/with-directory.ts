@@ -19,8 +19,7 @@ export async function withDirectory<Result>(
   dataDir: string,
   use: (endpoint: string, lost: AbortSignal) => Promise<Result>,
 ): Promise<Result> {
-  // Open a separate directory handle, so that the endpoint stays valid if the client outlives the
-  // `HostElection`.
+  // Use a separate handle, because the client may outlive the `HostElection`.
   const directory = await openStoreDirectory(dataDir);
   const lost = new AbortController();
   let election: HostElection | undefined;
@@ -36,10 +35,7 @@ export async function withDirectory<Result>(
   }
 }
 
-/**
- * Opens a handle to a directory that holds a store, without opening the store. The caller must
- * close the handle.
- */
+/** Opens a store's directory without opening the store. The caller must close the handle. */
 export async function openStoreDirectory(dataDir: string): Promise<GuestDirectory> {
   const identity = join(dataDir, IDENTITY_NAME);
   const found = await stat(identity).catch((error: unknown) => {

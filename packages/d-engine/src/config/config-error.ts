@@ -42,10 +42,7 @@ function problemText({ key, value, source, problem, fix }: ConfigProblem): strin
   return oneLine(`${what} (${source}) ${problem}: ${fix}`);
 }
 
-/**
- * Replaces control characters, which file and variable names may contain, so that the text stays on
- * one line.
- */
+/** Replaces control characters, such as newlines in file names, to keep the text on one line. */
 export function oneLine(text: string): string {
   return text.replace(/[\p{Control}\p{Bidi_Control}]/gu, "?");
 }

@@ -260,8 +260,7 @@ export class HostElection implements SharedSurroundings {
 
   /** Connects as a guest and never hosts, for a process with `mayHost: false`. */
   async #visitOnly(directory: GuestDirectory | undefined): Promise<void> {
-    // The lock's holder record does not prove that the host is alive: a killed host leaves its
-    // record behind.
+    // A holder record does not prove that the host is alive; a killed host leaves it behind.
     const holder = directory && (await lockHolder(directory.lockDirectory, directory.system));
     if (directory !== undefined && holder !== undefined) await this.#visit(directory);
     if (this.#hasServed) return await this.#pause(retryMs);
@@ -279,8 +278,7 @@ export class HostElection implements SharedSurroundings {
     this.#hiddenSinceMs = undefined;
     if (exit.kind === "lost" && this.#hasServed)
       throw new EngineError("DATA_DIR_LOST", exit.message);
-    // The lock ensures that only one process takes over, but staggering the attempts avoids wasted
-    // work.
+    // The lock allows only one takeover, but staggering the attempts avoids wasted work.
     const { isTemporary } = this.#config;
     await this.#pause(
       isTemporary ? temporaryDelayMs : (await this.#joined.rank()) * takeoverStaggerMs,

@@ -7,10 +7,7 @@ import type { EngineConfig } from "../embedded-engine.js";
  */
 const sharedSegmentBytes = 16 * 1024 * 1024;
 
-/**
- * Returns the host process's settings, with small log segments unless the configured limits allow
- * large entries.
- */
+/** Returns the host's settings, with small log segments unless the limits allow large entries. */
 export function hostSettings<Config extends EngineConfig>(config: Config): Config {
   const { segmentBytes, requestBytesMax, keyBytesMax, valueBytesMax } = config;
   const isGiven = (segmentBytes ?? requestBytesMax ?? keyBytesMax ?? valueBytesMax) !== undefined;

@@ -27,10 +27,7 @@ export class JoinedDirectory {
     return this.#directory;
   }
 
-  /**
-   * Opens and pins the directory if it exists. Throws `DATA_DIR_LOST` if a previously pinned
-   * directory is gone.
-   */
+  /** Opens and pins the directory if it exists. Throws `DATA_DIR_LOST` if it has disappeared. */
   async find(): Promise<GuestDirectory | undefined> {
     this.#directory ??= await this.#deps.openDirectory(this.path);
     this.#directory?.assertUnchanged();
@@ -99,8 +96,7 @@ export class JoinedDirectory {
     this.#timer = this.#deps.clock.setTimer(DIRECTORY_CHECK_MS, () => {
       if (this.#isClosed || this.isLost()) return;
       this.#schedule();
-      // This fails until the host restores the lock directory. Until then, leases rely on their
-      // TTL.
+      // Fails until the host restores the lock directory. Leases rely on their TTL meanwhile.
       this.#presence?.restore().catch(() => undefined);
     });
   }

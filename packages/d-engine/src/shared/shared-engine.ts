@@ -140,7 +140,7 @@ export class SharedEngine implements AsyncDisposable {
   }
 
   /**
-   * Resolves when the engine is closed in this process, to the error that stopped it, if any. For
+   * Resolves when the engine closes in this process, with the error that stopped it, if any. For
    * example, `DATA_DIR_LOST` is reported within two seconds of the directory being deleted or
    * moved. Never rejects.
    */

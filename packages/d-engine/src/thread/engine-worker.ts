@@ -15,7 +15,7 @@ const parent = parentPort;
 const { config, localReads, port, unreadLines } = workerData as WorkerStart;
 const post = (message: WorkerMessage): void => parent.postMessage(message);
 
-/** Resolves when the engine has stopped, to the error that stopped it, if any. Never rejects. */
+/** Resolves once the engine stops, with the error that stopped it, if any. Never rejects. */
 async function runEngine(): Promise<Error | undefined> {
   try {
     const logger = unreadLines === undefined ? undefined : new LineSender(parent, unreadLines);

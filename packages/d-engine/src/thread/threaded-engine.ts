@@ -100,10 +100,7 @@ export class ThreadedEngine implements AsyncDisposable {
     return this.#leaseEnd.bind(new ThreadClient(this.#link));
   }
 
-  /**
-   * The state of the engine: `running` until `close` is called, the disk fails, or an error ends
-   * the thread.
-   */
+  /** `running` until `close` is called, the disk fails, or an error ends the thread. */
   get state(): NodeState {
     return this.#state;
   }

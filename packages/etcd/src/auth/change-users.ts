@@ -122,8 +122,7 @@ function serveChange(etcd: EtcdNode, kind: UsersChange["change"], read: Read): S
     if (shouldApply(verdict())) {
       const changing = setup.users.change(change, password, { caller, signal, timeoutMs });
       await changing.catch((error: unknown) => {
-        // A concurrent change was applied first. Return the error that etcd would give in the new
-        // state.
+        // A concurrent change won. Return the error that etcd would give in the new state.
         if (!isEngineError(error, "INVALID_REQUEST") || shouldApply(verdict())) throw error;
       });
     }

@@ -19,10 +19,7 @@ import { nameOf } from "./change-users.js";
 type Caller = UnaryRequest["caller"];
 type ReadHandler = (state: AuthState, request: Uint8Array, caller: Caller) => Uint8Array;
 
-/**
- * Handlers that read users and roles. Root can see all of them; other users can see only themselves
- * and their own roles.
- */
+/** Handlers that read users and roles. Users other than root see only their own. */
 export function serveUserViews(etcd: EtcdNode): Readonly<Record<string, ServeUnary>> {
   const { auth } = etcd.node;
   const checkRoot = (caller: Caller): void => auth.checkRoot(caller, "see all users and roles");

@@ -119,10 +119,7 @@ function* leafEntries(page: Buffer): Generator<BoltEntry> {
   }
 }
 
-/**
- * Returns the page from this element onward, because an element's offsets are relative to the
- * element itself.
- */
+/** Returns the page from this element onward, because its offsets are relative to itself. */
 function elementAt(page: Buffer, index: number): Buffer {
   const element = page.subarray(PAGE_HEAD_BYTES + ELEMENT_BYTES * index);
   if (element.length < ELEMENT_BYTES) throw corrupt("has a page with more entries than fit");

@@ -91,10 +91,7 @@ export function serveMemberUpdate(etcd: EtcdNode): ServeUnary {
 const movesItself =
   "start the member with its new address: the cluster finds it there, and records that by itself";
 
-/**
- * Checks that the caller may change the membership. Must run before any information about the
- * members is revealed.
- */
+/** Checks that the caller may change the membership. Call before revealing any members. */
 function checkMayChange({ node }: EtcdNode, { caller }: Pick<UnaryRequest, "caller">): void {
   node.auth.checkRoot(caller, "change the members");
 }

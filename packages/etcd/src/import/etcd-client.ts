@@ -155,10 +155,7 @@ export class EtcdClient {
     for (const channel of this.#channels.values()) channel.close();
   }
 
-  /**
-   * Switches to the next endpoint. Concurrent calls that fail on the same endpoint cause only one
-   * switch.
-   */
+  /** Switches to the next endpoint. Concurrent failures on one endpoint switch only once. */
   #failOver(at: number): void {
     if (this.#at === at) this.#at += 1;
   }

@@ -105,10 +105,7 @@ function checkLeases(
   }
 }
 
-/**
- * Returns the compaction revision. After a compaction, it may be higher than the revision of every
- * remaining key.
- */
+/** Returns the compaction revision, which may be higher than that of every remaining key. */
 function compactedAt(reader: BoltReader): number {
   const marks = [...reader.entries("meta")].filter(({ key }) =>
     /^(?:scheduled|finished)CompactRev$/.test(key.toString("latin1")),

@@ -44,8 +44,7 @@ export class LeaseMirror {
         await this.#renew([...leases.map(({ ID }) => ID), ...this.#due()]);
         isBegun = true;
       } catch (error) {
-        // The follower reports connection problems, and the renewal is retried before any lease
-        // expires.
+        // The follower reports connection problems, and renewal is retried before leases expire.
         if (!isEngineError(error)) throw error;
       }
       await bell.wait(renewCheckMs);

@@ -13,10 +13,7 @@ export interface Revision {
   readonly changes: readonly Change[];
 }
 
-/**
- * Reading from etcd pauses once this many bytes of changes are buffered. etcd may compact unread
- * changes meanwhile.
- */
+/** Reading pauses once this many bytes are buffered. etcd may compact unread changes meanwhile. */
 const waitingBytesMax = 256 * 1024 * 1024;
 const pauseMs = 500;
 

@@ -23,10 +23,7 @@ export interface GatewaySetup {
   readonly pages: Readonly<Record<string, Page>>;
   readonly inTurns: InTurns;
   readonly onBug: BugListener;
-  /**
-   * Rejects with etcd's error if the method requires authentication and the caller is not
-   * authenticated.
-   */
+  /** Rejects with etcd's error if the method requires a login and the caller has none. */
   checkCaller(
     method: DescMethod,
     call: Pick<UnaryRequest, "caller" | "signal" | "timeoutMs">,
@@ -98,10 +95,7 @@ async function answerOnce(
   call.answer(200, "application/json", await setup.inTurns(jsonInParts(method.output, body)));
 }
 
-/**
- * Converts a request body to protobuf. A body larger than `uncheckedBytesMax` requires an
- * authenticated caller.
- */
+/** Converts a request body to protobuf. Bodies over `uncheckedBytesMax` require a login. */
 async function requestsOf(
   setup: GatewaySetup,
   { body, caller, signal }: HttpCall,

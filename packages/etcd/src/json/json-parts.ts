@@ -6,19 +6,13 @@ import { KeyValueSchema, toJson } from "@d-engine/proto/etcd";
 /** Characters to write between two yields. */
 const JSON_PART_LENGTH = 128 * 1024;
 
-/**
- * Maximum size of a message that the generated code converts in one step. A transaction can fit
- * 1,000 results in this size.
- */
+/** The largest message to convert in one step. It can hold 1,000 transaction results. */
 export const JSON_WHOLE_BYTES_MAX = 8 * 1024;
 
 /** Runs incremental work, yielding to the event loop between steps. */
 export type InTurns = <Result>(parts: InParts<Result>) => Promise<Result>;
 
-/**
- * Converts an encoded message to JSON incrementally. A response may list 100,000 keys, and the
- * generated code is slow for each.
- */
+/** Converts a message to JSON incrementally, because a response may list 100,000 keys. */
 export function* jsonInParts(schema: DescMessage, bytes: Uint8Array): InParts<Buffer> {
   const json = new JsonParts();
   yield* json.write(schema, bytes);

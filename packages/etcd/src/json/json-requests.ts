@@ -22,10 +22,7 @@ const valuesMax = 30 * KV_LIMIT_BOUNDS.txnOperationsMax[1];
 /** Maximum number of values parsed in one step. Only lists of messages may have more. */
 const pieceValuesMax = REQUEST_FIELDS_MAX;
 
-/**
- * Number of values to convert between yields (a few milliseconds of work). Every 256 bytes of input
- * count as one value.
- */
+/** Values to convert between yields (a few milliseconds). Every 256 bytes count as one value. */
 const partValues = 2_000;
 const partBytes = 256 * partValues;
 
@@ -159,10 +156,7 @@ function* convert(schema: DescMessage, text: string): InParts<Uint8Array> {
   return toBinary(schema, fromJson(schema, json, { ignoreUnknownFields: true }));
 }
 
-/**
- * Limits string lengths in all but `bytes` fields, because parsing a million digits as a 64-bit
- * integer takes seconds.
- */
+/** Limits the length of non-`bytes` strings. Parsing a million-digit integer takes seconds. */
 function checkStrings(schema: DescMessage, json: Json): void {
   if (typeof json !== "object" || json === null) return;
   for (const [name, value] of Object.entries(json)) {

@@ -131,10 +131,7 @@ export class JsonStream extends CarriedCall {
     }
   }
 
-  /**
-   * Aborts the response. A line may be missing, so the response must neither continue nor appear
-   * complete.
-   */
+  /** Aborts the response, which may be missing a line and so must not appear complete. */
   #break(error: unknown): void {
     this.#isBroken = true;
     this.#setup.onBug(error, this.path);

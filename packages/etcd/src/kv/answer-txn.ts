@@ -81,10 +81,7 @@ function rangesIn(request: TxnRequest, { succeeded, results }: TxnResult): Range
   });
 }
 
-/**
- * Estimates a response's cost in key-value pairs. Stops counting once the cost fills one time
- * slice.
- */
+/** Estimates a response's cost in key-value pairs, up to the size of one time slice. */
 function workOf(
   store: ReadSource,
   request: TxnRequest,
@@ -110,10 +107,7 @@ function workOf(
   return work;
 }
 
-/**
- * Estimates how many pairs a range request examines. With sorting or filtering, it examines the
- * whole range regardless of the limit.
- */
+/** Estimates how many pairs a request examines. Sorting or filtering scans the whole range. */
 function pairsOf(store: ReadSource, request: RangeRequest): number {
   const { query } = readingOf(request);
   if (query.rangeEnd === undefined) return 1;

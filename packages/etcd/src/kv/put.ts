@@ -7,10 +7,7 @@ import { type EtcdNode, readRevokedError } from "../etcd-node.js";
 import { leaseNamed } from "../lease/lease-ids.js";
 import { checkReader } from "./spans.js";
 
-/**
- * Serves Put. Most requests have only a key and a value. Those are already in the log's encoding,
- * so they are not decoded at all.
- */
+/** Serves Put. A request with only a key and a value is copied to the log without decoding. */
 export function servePut(etcd: EtcdNode): ServeUnary {
   const plain = new PlainPut();
   const done = ({ revision }: WriteOutcome): Answer => ({ body: etcd.done(revision) });

@@ -40,10 +40,7 @@ export function sortTargetOf({ sortTarget }: Pick<RangeRequest, "sortTarget">): 
   return sortTargets[sortTarget] ?? "key";
 }
 
-/**
- * Returns the sort and filter options, or `undefined` for unfiltered key order. A revision bound of
- * 0 means no bound.
- */
+/** Returns the sort and filter options, if any. A revision bound of 0 means no bound. */
 function selectionOf(request: RangeRequest): RangeSelection | undefined {
   const { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = request;
   const bounds = { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision };

@@ -9,10 +9,7 @@ import { type PlainRange, plainRangeOf } from "./plain-range.js";
 import { checkRange } from "./range-query.js";
 import { type RangeFound, type RangeReading, readingOf } from "./read-range.js";
 
-/**
- * Serves Range. A large read is spread over several event-loop iterations and uses a consistent
- * snapshot view.
- */
+/** Serves Range. Large reads use a snapshot view and yield to the event loop. */
 export function serveRange(etcd: EtcdNode): ServeUnary {
   const { node, answerBytesMax } = etcd;
   return async (bytes, call) => {
@@ -66,10 +63,7 @@ export function isCut({ more, entries }: RangeFound, { limit }: SelectiveRangeQu
   return more && (limit === 0 || entries.length < limit);
 }
 
-/**
- * Whether the first pair alone is too large. A query always returns its first pair, regardless of
- * size.
- */
+/** Whether the first pair alone is too large. Queries return it regardless of size. */
 function exceeds(first: KvPair | undefined, bytesMax: number): boolean {
   return first !== undefined && first.key.length + first.value.length > bytesMax;
 }

@@ -14,10 +14,7 @@ export function spanOf({
 
 const toLast = new Uint8Array(0);
 
-/**
- * @throws EngineError `PERMISSION_DENIED` or `UNAUTHENTICATED` unless the caller may read every
- *   span
- */
+/** @throws EngineError `PERMISSION_DENIED` or `UNAUTHENTICATED` if any span is off limits */
 export function checkReader(
   { store }: Pick<KvNode, "store">,
   caller: Caller,

@@ -17,10 +17,7 @@ import type { KvAnswer, Pairs, RangeAnswer, TxnAnswer } from "../wire/kv-answers
 import { isCut, tooLarge } from "./range.js";
 import { type RangeFound, readingOf } from "./read-range.js";
 
-/**
- * The cost of building one operation's response, expressed as the number of key-value pairs that
- * take equally long to encode.
- */
+/** Building one operation's response costs as much as encoding this many key-value pairs. */
 export const OPERATION_PAIRS = 4;
 
 /** The state after a transaction. */

@@ -51,10 +51,7 @@ export function spansRead({ compares, success, failure }: TxnCommand): readonly 
   return [...compares, ...ranges];
 }
 
-/**
- * Returns the key ranges whose previous values are requested. The log entry does not record those
- * requests.
- */
+/** Returns the ranges whose previous values are requested, which the log does not record. */
 export function spansShown({ success, failure }: TxnRequest): readonly KeySpan[] {
   return [...success, ...failure].flatMap(({ request }) => {
     if (request.case === "requestTxn") return spansShown(request.value);
@@ -125,10 +122,7 @@ function* operationsOf(branch: readonly RequestOp[], isLarge: boolean): InParts<
   return operations;
 }
 
-/**
- * Converts one operation. For a range read, the log records only which keys are read; the
- * responding node builds the results.
- */
+/** Converts one operation. Only a read's keys are logged; the responding node builds results. */
 function operationOf(request: RequestOp["request"]): TxnOperation {
   switch (request.case) {
     case "requestRange":

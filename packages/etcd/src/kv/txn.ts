@@ -76,8 +76,7 @@ async function read(
     checkReader(etcd.node, bounds.caller, spansRead(command));
     const first = planInParts(store, command).next();
     if (first.done === true) return answerTxn(etcd, store, request, resultOf(store, first.value));
-    // The compares examine many keys, so restart on a snapshot view that later writes cannot
-    // change.
+    // The compares examine many keys, so restart on an immutable snapshot view.
     const { revision, leases, history } = store;
     const held = { revision, leases, records: etcd.node.store.view().state.records };
     return async () => {

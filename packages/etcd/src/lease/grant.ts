@@ -8,10 +8,7 @@ import { refusal } from "../errors.js";
 import type { EtcdNode } from "../etcd-node.js";
 import { leaseNamed } from "./lease-ids.js";
 
-/**
- * TTL limits in seconds. A TTL below the minimum is raised to it, as in etcd. A TTL above our
- * maximum is capped.
- */
+/** TTL limits in seconds. Shorter TTLs are rounded up, as in etcd, and longer ones are capped. */
 const ttlMin = 2n;
 const ttlMax = 10n * 365n * 24n * 3_600n;
 const ttlRefused = 9_000_000_000n;

@@ -67,10 +67,7 @@ export class Queue {
     this.span = { key: this.#prefix, rangeEnd: Buffer.concat([name, Buffer.from("0")]) };
   }
 
-  /**
-   * Joins the queue, or reuses the lease's existing entry. @throws StatusError the same errors as a
-   * put
-   */
+  /** Joins the queue or reuses the lease's entry. @throws StatusError as a put does */
   async enter(givenLease: bigint, value: Uint8Array): Promise<QueueEntry> {
     const lease = givenLease === 0n ? await this.#newLease() : givenLease;
     const key = Buffer.concat([this.#prefix, Buffer.from(lease.toString(16))]);

@@ -31,10 +31,7 @@ export function serveAlarm(etcd: EtcdNode): ServeUnary {
   };
 }
 
-/**
- * Defragment is a no-op, because files are always replaced in full and memory is freed
- * automatically.
- */
+/** Defragment is a no-op: files are replaced whole, and memory is freed automatically. */
 export function serveDefragment(etcd: EtcdNode): ServeUnary {
   return (_request, { caller }) => {
     etcd.node.auth.checkRoot(caller, "defragment");

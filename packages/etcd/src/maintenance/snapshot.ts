@@ -10,10 +10,7 @@ import { STORAGE_VERSION } from "../version.js";
 
 /** The same chunk size as etcd's. */
 const blobBytes = 32 * 1024;
-/**
- * Maximum number of concurrent snapshots. Each one pins a view of the state, which forces later
- * writes to copy the data they change.
- */
+/** Maximum concurrent snapshots. Each pins a view, so later writes must copy what they change. */
 const snapshotsMax = 4;
 /** Time budget per event-loop iteration. */
 const turnMs = 5;

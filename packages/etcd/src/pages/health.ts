@@ -20,10 +20,7 @@ const checks: Readonly<Record<string, Check>> = {
   },
 };
 
-/**
- * etcd's health endpoints for kubeadm and load balancers: `/health`, and `/livez` and `/readyz`
- * with a subpath for each check.
- */
+/** etcd's `/health`, `/livez` and `/readyz`. The last two have a subpath for each check. */
 export function healthPages(node: KvNode): Readonly<Record<string, Page>> {
   const pages: Record<string, Page> = { "/health": (query) => health(node, query) };
   const groups = { "/livez": ["serializable_read"], "/readyz": Object.keys(checks) };

@@ -51,10 +51,7 @@ function* keyElements(view: KvView, { keys, order }: WrittenKeys): Generator<Lea
   }
 }
 
-/**
- * A key as etcd stores it: a `KeyValue` under its mod revision. One instance is reused for all
- * keys.
- */
+/** A key as etcd stores it: a `KeyValue` under its mod revision. Reused for all keys. */
 class KeyElement implements LeafElement {
   readonly keyBytes = revisionKeyBytes;
   valueBytes = 0;

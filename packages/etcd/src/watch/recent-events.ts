@@ -3,10 +3,7 @@ import { encodeEvent } from "./watch-answers.js";
 
 /** The cache is cleared when it reaches this size. */
 const eventsMax = 256;
-/**
- * Maximum size of a cached event. Larger events take longer to copy into each response than to
- * encode.
- */
+/** Maximum size of a cached event. Larger events are faster to encode than to copy. */
 const eventBytesMax = 4_096;
 
 /** Caches encoded events for all watches. Watches with the same options share the same objects. */

@@ -4,10 +4,7 @@ import type { LocalWatch } from "@d-engine/node";
 const spanMs = 20;
 /** Number of responses per time window after which pacing starts. */
 const answersMax = 100;
-/**
- * The time window grows with the number of busy watches, but at most by this factor, which caps the
- * event delay.
- */
+/** The window grows with the number of busy watches, up to this factor, which caps the delay. */
 const spansMax = 3;
 
 type Paced = Pick<LocalWatch, "onReadable">;

@@ -77,10 +77,7 @@ class EtcdWatches implements ServedStream, WatchHost {
     );
   }
 
-  /**
-   * Pauses the stream until the store is initialized. Otherwise requests would pile up while there
-   * is no leader to initialize it.
-   */
+  /** Pauses until the store is initialized, so that requests do not pile up without a leader. */
   #pausedUntil(begun: Promise<unknown> | undefined): Promise<unknown> | undefined {
     if (begun === undefined) return undefined;
     this.#call.setPaused(true);
@@ -239,10 +236,7 @@ function isLogInMissing(error: unknown): boolean {
   return isEngineError(error, "UNAUTHENTICATED");
 }
 
-/**
- * Builds the error for an expired login. On this status, clients reconnect, log in again and resume
- * all their watches.
- */
+/** The error for an expired login. It makes clients log in again and resume their watches. */
 function loginEnded(): StatusError {
   return new StatusError("UNAVAILABLE", "etcdserver: the login has ended");
 }

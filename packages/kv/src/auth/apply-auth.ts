@@ -146,10 +146,7 @@ function addRole(auth: AuthState, { role: name, etcd }: AuthCommand): Changed {
   return withRole(auth, { name, permissions: [] });
 }
 
-/**
- * Deletes a role and revokes it from all users, so a new role with the same name must be granted
- * again.
- */
+/** Deletes a role and revokes it from all users, so that recreating it grants nothing. */
 function deleteRole(auth: AuthState, name: string): Changed {
   const users = [...auth.users].map(([userName, user]) => {
     const roles = user.roles.filter((role) => role !== name);

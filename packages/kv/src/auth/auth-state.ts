@@ -8,10 +8,7 @@ export const ROOT_ROLE = "root";
 
 export interface AuthUser {
   readonly name: string;
-  /**
-   * The auth revision at which the user was created or the password was last set. Earlier logins
-   * are invalid.
-   */
+  /** The auth revision at which the password was last set. Earlier logins are invalid. */
   readonly epoch: number;
   /** The password hash; empty if the user only has tokens. */
   readonly password: Uint8Array;
@@ -78,10 +75,7 @@ export class AuthState implements AuthContents {
     return access;
   }
 
-  /**
-   * Returns an identity's permissions, or the reason it is unauthenticated. Authentication must be
-   * enabled.
-   */
+  /** Returns an identity's permissions, or why it is unauthenticated. Requires auth enabled. */
   accessFor(identity: Identity | undefined): Access | WriteRefusal {
     if (identity === undefined) return NOBODY;
     if (identity.local) return LOCAL_ACCESS;

@@ -81,10 +81,7 @@ export function readDenialOf(access: Access, range: KeyRange): WriteRefusal | un
   return read(access, range);
 }
 
-/**
- * Authorizes one operation. `checked` holds the leases already checked, because each check visits
- * all of a lease's keys.
- */
+/** Authorizes one operation. `checked` avoids rechecking a lease, which visits all its keys. */
 function operation(
   store: LeaseOwnership,
   one: TxnOperation,
@@ -143,10 +140,7 @@ function write(access: Access, range: KeyRange): WriteRefusal | undefined {
   return access.mayWrite(range) ? undefined : deniedKeys(access, "write", range);
 }
 
-/**
- * Using a lease requires write access to its keys, because revoking it deletes them and renewing it
- * keeps them alive.
- */
+/** Using a lease requires write access to its keys, since it controls when they are deleted. */
 function lease(
   { leases, sessions }: LeaseOwnership,
   id: number,

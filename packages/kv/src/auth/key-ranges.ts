@@ -1,9 +1,6 @@
 import { type KeyRange, lowestByte } from "../prefix-range.js";
 
-/**
- * An immutable set of key ranges. Adjacent and overlapping ranges are merged, so each check looks
- * at only one range.
- */
+/** An immutable set of key ranges, merged so that each check looks at only one range. */
 export class KeyRanges {
   readonly #ranges: readonly KeyRange[];
 

@@ -22,10 +22,7 @@ export class NamedPut {
     this.#plainPut = plainPut;
   }
 
-  /**
-   * If `bytes` is an authorized put without options, parses it with `PlainPut` and returns a view
-   * of the put's bytes.
-   */
+  /** If `bytes` is an authorized put without options, parses it and returns the put's bytes. */
   allowed(bytes: Uint8Array, auth: AuthState): Uint8Array | undefined {
     const end = endOfFirst(bytes);
     const isNamed =
@@ -52,10 +49,7 @@ export class NamedPut {
   }
 }
 
-/**
- * Returns `undefined` if the identity is unauthenticated or malformed; the general path then
- * reports the error.
- */
+/** Returns `undefined` for an invalid identity; the slow path then reports the error. */
 function accessOf(identity: Uint8Array, auth: AuthState): Access | undefined {
   try {
     const found = auth.accessFor(decodeIdentity(identity));

@@ -8,10 +8,7 @@ interface Change extends RankedKey {
   readonly isPut: boolean;
   /** The end of a range delete; `undefined` for a single key. */
   readonly end: RankedKey | undefined;
-  /**
-   * Identifies the enclosing operation in the branch being checked, by the index of its first
-   * change.
-   */
+  /** Identifies the enclosing operation in the branch by the index of its first change. */
   owner: number;
 }
 

@@ -15,11 +15,11 @@ export function checkPut(put: PutCommand, limits: KvLimits): void {
   const { lease = 0, leaseAlias, ttlMs } = put;
   const isBound = lease !== 0 || leaseAlias !== undefined;
   if (put.keepLease === true && (isBound || ttlMs !== 0)) {
-    refuse("a put either keeps the lease of its key or sets a new lease or time to live, not both");
+    refuse("a put cannot both keep the key's lease and set a new lease or TTL");
   }
   if (isBound) checkNamedLease(lease, leaseAlias);
   if (put.keepValue === true && put.value.length > 0) {
-    refuse("a put either keeps the value of its key or sets a new one, not both");
+    refuse("a put cannot both keep the key's value and set a new one");
   }
   if (ttlMs === 0) return;
   checkTtl(ttlMs);

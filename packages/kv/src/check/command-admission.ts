@@ -73,15 +73,12 @@ export class CommandAdmission {
     const { keysMax } = this.#limits;
     throw new EngineError(
       "RATE_LIMITED",
-      `the store holds ${store.records.size} keys, keysMax = ${keysMax}; delete some before adding others`,
+      `key limit reached: the store has ${store.records.size} keys (keysMax = ${keysMax}); delete keys before adding more`,
     );
   }
 }
 
-/**
- * Rejects leader-only commands. Otherwise a client could advance cluster time or impersonate a
- * user.
- */
+/** Rejects leader-only commands, so clients cannot advance cluster time or impersonate users. */
 function checkClientCommand({ kind, stampMs, identity }: WriteCommand): void {
   if (identity !== undefined) {
     refuse("only the leader may set the user of a command; send a token with the request");

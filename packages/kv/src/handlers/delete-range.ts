@@ -41,10 +41,7 @@ export function* removeSpan(store: KvStore, span: KeySpan): InParts<number> {
   }
 }
 
-/**
- * Collects the keys for one step up front, because the index must not change while it is being
- * traversed.
- */
+/** Collects one step's keys up front, because the index must not change during traversal. */
 function firstKeys({ records }: KvStore, range: KeyRange): readonly string[] {
   const keys: string[] = [];
   records.walk(range, (key) => keys.push(key) < PART_KEYS);

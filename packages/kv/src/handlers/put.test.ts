@@ -79,7 +79,7 @@ describe("a put that keeps its key's lease", () => {
     "is rejected if it also sets a lease or TTL: %j",
     (other) => {
       const command = at(1, write({ ...keeping("k", "1"), ...other }));
-      expect(() => new KvStateMachine().validate(command)).toThrow(/keeps the lease .* not both/);
+      expect(() => new KvStateMachine().validate(command)).toThrow(/both keep the key's lease/);
     },
   );
 

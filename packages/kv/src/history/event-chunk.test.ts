@@ -37,7 +37,7 @@ describe("EventChunk", () => {
     expect(chunk.bytes).toBe(added.reduce((sum, _, at) => sum + chunk.eventBytes(at), 0));
   });
 
-  it("returns records that retain no buffer other than their own value's", () => {
+  it("returns records that each retain only their own value buffer", () => {
     const chunk = new EventChunk();
     chunk.add(1, "k", over(undefined, 1), undefined, 0);
     expect(chunk.event(0).record?.memory).toBe(memory);

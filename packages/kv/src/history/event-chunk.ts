@@ -186,14 +186,8 @@ const referencesPerEvent = 3;
  */
 const numbersPerEvent = 8;
 
-/**
- * Events per chunk: few enough to drop or search a chunk cheaply, and enough to keep the chunk list
- * short.
- */
+/** Events per chunk: small enough to search cheaply, large enough to keep the list short. */
 export const chunkEvents = 1024;
 
-/**
- * Bytes retained per chunk: large compared with a chunk's arrays, and small compared with the
- * history limit.
- */
+/** Bytes per chunk: large relative to a chunk's arrays, small relative to the history limit. */
 export const chunkBytes = 1_048_576;

@@ -16,10 +16,7 @@ export class EventLog {
   #last: EventChunk | undefined;
   #events = 0;
   #bytes = 0;
-  /**
-   * Caches the size of the events that `sizeFrom` last excluded, since it is called with the same
-   * revision every few writes.
-   */
+  /** Caches the size that `sizeFrom` last excluded, since calls often repeat a revision. */
   #excluded: (EventsSize & { readonly revision: number }) | undefined;
   /** Key indexes of revisions with many events, used by `find`. */
   readonly #indexes = new Map<number, RevisionIndex>();

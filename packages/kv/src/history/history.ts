@@ -65,10 +65,7 @@ export class History implements HistoryEvents {
     return this.#oldestEventRevision;
   }
 
-  /**
-   * The oldest revision from which the events are complete. The initial revision, created by
-   * `begin`, has no events.
-   */
+  /** The oldest revision from which events are complete. The initial revision has none. */
   get wholeSince(): number {
     return this.#oldestRevision === 0 ? 1 : this.#oldestEventRevision;
   }
@@ -110,10 +107,7 @@ export class History implements HistoryEvents {
     }
   }
 
-  /**
-   * Size of the readable history. After a complete sweep, `heldBytes` exceeds it by about one chunk
-   * at most.
-   */
+  /** Size of the readable history. After a sweep, `heldBytes` is at most a chunk larger. */
   get size(): HistorySize {
     return this.#log.sizeFrom(this.#oldestEventRevision);
   }
@@ -159,10 +153,7 @@ export class History implements HistoryEvents {
     return this.#tombstones.get(key);
   }
 
-  /**
-   * Lazily yields a range's tombstones in ascending or descending key order. No events may be added
-   * during the iteration.
-   */
+  /** Lazily yields a range's tombstones in key order. Do not add events while iterating. */
   *tombstones({ from, to }: KeyRange, descending: boolean): Generator<Tombstone> {
     const tombstones = this.#tombstones;
     const all = descending
@@ -240,10 +231,7 @@ class PageCounts {
   }
 }
 
-/**
- * Maximum number of cached counts, one per paginating client. Beyond it, the oldest count is
- * evicted and recomputed on demand.
- */
+/** Maximum number of cached counts, one per paginating client. The oldest is evicted first. */
 const countsMax = 256;
 
 function nameOf(revision: number, { from, to }: KeyRange): string {

@@ -25,7 +25,7 @@ export interface KvEvent {
 /** Called with each event in order. Return `false` to stop. */
 export type EventVisitor = (event: KvEvent) => boolean;
 
-/** The bytes that only the history retains for an event: its key and its previous value. */
+/** The extra bytes that an event keeps in memory: its key and its previous value. */
 export function eventBytes(keyBytes: number, previousBytes: number): number {
   return eventAllowance + keyBytes + previousBytes;
 }

@@ -34,10 +34,7 @@ export class PastRecords implements RecordReader {
     return deletedRevision === undefined ? undefined : this.#before(key, deletedRevision);
   }
 
-  /**
-   * Derives the past key count from the current count and later events. Cached, because every page
-   * of a range needs it.
-   */
+  /** Derives the past key count from later events. Cached, because every page needs it. */
   count(range: KeyRange): number {
     const { counts } = this.#history;
     const known = counts.find(this.#revision, range);

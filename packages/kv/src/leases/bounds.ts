@@ -1,13 +1,7 @@
-/**
- * Ten years. A longer TTL is probably a unit mistake, and adding this much to cluster time cannot
- * overflow.
- */
+/** Ten years. A longer TTL is probably a unit mistake, and could overflow cluster time. */
 export const LEASE_TTL_MS_MAX = 10 * 365 * 24 * 3_600_000;
 
-/**
- * Minimum session TTL. With a shorter one, a busy client's session could expire between
- * keep-alives.
- */
+/** Minimum session TTL. A shorter session could expire between a busy client's keep-alives. */
 export const SESSION_TTL_MS_MIN = 1_000;
 
 /**
@@ -16,16 +10,10 @@ export const SESSION_TTL_MS_MIN = 1_000;
  */
 export const LEASE_KEYS_MAX = 1_000;
 
-/**
- * Upper bound for a lease's custom key limit. With more keys, expiring the lease would take too
- * long.
- */
+/** Upper bound for a lease's key limit. Expiring a larger lease would take too long. */
 export const LEASE_KEYS_MOST = 10_000;
 
-/**
- * Maximum number of aliases kept for ended leases. Limited because compaction drops them all in one
- * event-loop iteration.
- */
+/** Maximum aliases kept for ended leases, since compaction drops them all without yielding. */
 export const ENDED_ALIASES_MAX = 20_000;
 
 /** Limits for one `expire` command, so that it does not hold up later commands for long. */

@@ -27,10 +27,7 @@ export class LeaseKeys {
     return true;
   }
 
-  /**
-   * Returns the keys in byte order, because their insertion order differs on a replica that was
-   * restored from a snapshot.
-   */
+  /** Returns the keys in byte order, because insertion order can differ between replicas. */
   sorted(id: number): string[] {
     const keys = this.#keys.get(id);
     if (keys === undefined) return [];

@@ -55,10 +55,7 @@ export class LeaseTable {
   #ownLeases: number;
   #ownCount = 0;
 
-  /**
-   * Creates an empty table. When restoring a snapshot, pass the keys of the leases that are about
-   * to be added.
-   */
+  /** Creates an empty table. When restoring a snapshot, pass the keys of its leases. */
   constructor(
     clock: LeaseClock = { nowMs: 0, ownLeases: 0 },
     keys = new LeaseKeys(),

@@ -34,10 +34,7 @@ export function isAlias(alias: bigint): boolean {
   return alias < 0n || alias >= BigInt(OWN_LEASE_IDS_FROM);
 }
 
-/**
- * Returns the lease ID that clients see. It is 0 for an implicit lease, since clients see only the
- * key's TTL.
- */
+/** Returns the lease ID that clients see, which is 0 for the implicit lease of a TTL key. */
 export function visibleLease(id: number): number {
   return id < OWN_LEASE_IDS_FROM ? id : 0;
 }

@@ -1,9 +1,6 @@
 import { invariant } from "@d-engine/core";
 
-/**
- * Builds a snapshot record key: a namespace byte, then each number as 8 big-endian bytes, so that
- * byte order matches numeric order.
- */
+/** Builds a record key that sorts numerically: a namespace byte, then big-endian uint64s. */
 export function numberedKey(namespace: number, ...numbers: readonly number[]): Uint8Array {
   const key = new Uint8Array(1 + 8 * numbers.length);
   const view = new DataView(key.buffer);

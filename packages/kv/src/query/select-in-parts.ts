@@ -18,10 +18,7 @@ export const QUERY_PART_KEYS = 1_000;
 /** Pairs to merge per step. */
 const mergedPerPart = 10 * QUERY_PART_KEYS;
 
-/**
- * The records of one revision. Call `records` again in each step, because they are derived from the
- * current records.
- */
+/** The records of one revision. Call `records` again in each step, as the store may change. */
 export interface RecordsInParts {
   readonly revision: number;
   records(): RecordReader;

@@ -1,17 +1,11 @@
 import type { RecordVisitor } from "./ordered-index.js";
 import type { KvRecord } from "./record.js";
 
-/**
- * Describes another state, such as a past revision, as a difference from the current state, in
- * visiting order.
- */
+/** Another state, such as a past revision, expressed as a diff from the current state. */
 export interface MergedRecords {
   /** Visits the current records. */
   readonly present: (visit: RecordVisitor) => void;
-  /**
-   * Maps a current record to the key's record in the other state, or to `undefined` if the key is
-   * absent there.
-   */
+  /** Returns the key's record in the other state, or `undefined` if it is absent there. */
   readonly instead: (key: string, record: KvRecord) => KvRecord | undefined;
   /** Keys that are absent now but may exist in the other state. Never overlaps the current keys. */
   readonly gone: Iterator<Gone, void>;
@@ -24,10 +18,7 @@ export interface Gone {
   readonly record: () => KvRecord | undefined;
 }
 
-/**
- * Merges the current and deleted keys in order until `visit` stops. Returns the number of deleted
- * keys examined.
- */
+/** Visits current and deleted keys in order. Returns the number of deleted keys examined. */
 export function visitMerged(merged: MergedRecords, visit: RecordVisitor): number {
   const { present, instead, isBefore } = merged;
   let gone = merged.gone.next().value;

@@ -60,10 +60,7 @@ export class OrderedIndex implements IndexedRecords {
     return this.#map.get(key);
   }
 
-  /**
-   * Returns the stored instance of the key string, so that callers do not retain a separate copy
-   * per write.
-   */
+  /** Returns the interned key string, so that callers do not retain a copy per write. */
   keyAt(row: Row): string {
     return this.#rows.key(row);
   }

@@ -2,10 +2,7 @@ import type { KvRecord } from "./record.js";
 
 /** One page of rows, with keys and record fields stored in parallel arrays. */
 export class RecordPage {
-  /**
-   * The number of snapshot views that existed when the page was created. Views taken later share
-   * the page.
-   */
+  /** The number of snapshot views when the page was created. Later views share the page. */
   readonly epoch: number;
   readonly #keys: string[];
   readonly #memories: ArrayBufferLike[];
@@ -89,10 +86,7 @@ export class RecordPage {
   }
 }
 
-/**
- * Log2 of the rows per page. Pages are small enough to copy cheaply, and large enough to keep the
- * page list short.
- */
+/** Log2 of the rows per page: small enough to copy cheaply, large enough for a short list. */
 export const pageBits = 8;
 export const pageRows = 1 << pageBits;
 

@@ -24,10 +24,7 @@ export class RecordsWithin implements RecordReader {
     for (const { key, previous } of later) this.#before.set(key, previous);
   }
 
-  /**
-   * Advances to a later operation, which also sees `events`. A revision changes each key at most
-   * once.
-   */
+  /** Advances to a later operation that also sees `events`. Each key changes at most once. */
   advance(events: Iterable<KvEvent>): void {
     for (const { key } of events) this.#before.delete(key);
     this.#allGone = this.#allGone?.filter((key) => this.#before.has(key));

@@ -9,10 +9,7 @@ import { leafFor, RowLeaf } from "./row-leaf.js";
  * or more.
  */
 export class RowBranch {
-  /**
-   * The number of snapshot views that existed when the branch was created. Views taken later share
-   * the branch.
-   */
+  /** The number of snapshot views when the branch was created. Later views share it. */
   readonly epoch: number;
   /** Total number of rows in all leaves. */
   size = 0;
@@ -155,10 +152,7 @@ export class RowBranch {
   }
 }
 
-/**
- * Leaves per branch: few enough to copy cheaply, and enough for a few hundred branches to hold ten
- * million rows.
- */
+/** Leaves per branch. Copies stay cheap, and a few hundred branches hold ten million rows. */
 const branchLeaves = 256;
 
 /** Returns the index of the last branch that starts at or before `key`, or 0 if there is none. */

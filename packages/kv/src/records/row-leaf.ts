@@ -2,10 +2,7 @@ import type { Row } from "./record-rows.js";
 
 /** A sorted run of rows. */
 export class RowLeaf {
-  /**
-   * The number of snapshot views that existed when the leaf was created. Views taken later share
-   * the leaf.
-   */
+  /** The number of snapshot views when the leaf was created. Later views share the leaf. */
   readonly epoch: number;
   /** The first key, cached because searches read it most often. */
   first: string;
@@ -93,10 +90,7 @@ export class RowLeaf {
   }
 }
 
-/**
- * Rows per leaf: few enough that shifting half of them is cheap, and enough to keep the leaf list
- * short.
- */
+/** Rows per leaf: small enough to shift cheaply, large enough to keep the leaf list short. */
 const leafRows = 256;
 
 /** Returns the index of the last leaf that starts at or before `key`, or 0 if there is none. */

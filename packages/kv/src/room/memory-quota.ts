@@ -86,10 +86,7 @@ export class MemoryQuota {
     this.#updateLevel();
   }
 
-  /**
-   * Throws `DISK_FULL`. Clients do not retry it, because only deleting keys or operator action can
-   * resolve it.
-   */
+  /** Throws `DISK_FULL`. Clients do not retry, since only deletes or an operator can fix it. */
   refuse(): never {
     this.#refused++;
     throw new EngineError("DISK_FULL", `${this.toString()}; deletes and reads still work`);
@@ -130,10 +127,7 @@ const fullUntil = 0.95;
 const scarceFrom = 0.8;
 const scarceUntil = 0.75;
 
-/**
- * A change this small is negligible compared with the memory that a node keeps free, so it triggers
- * no new measurement.
- */
+/** Changes smaller than this are negligible next to the reserve, and trigger no measurement. */
 const nearChanges = 64;
 const nearBytes = 256 * 1024;
 

@@ -1,10 +1,7 @@
 import { decodeCommandResult, encodeCommandResult } from "@d-engine/codec";
 import type { WriteOutcome, WriteRefusal } from "../write-outcome.js";
 
-/**
- * An immutable outcome stored for retries. `detail` is kept encoded, so that it retains only its
- * own bytes and has a known size.
- */
+/** An outcome stored for retries. `detail` stays encoded, so that its memory use is known. */
 export interface StoredOutcome {
   readonly succeeded: boolean;
   readonly revision: number;

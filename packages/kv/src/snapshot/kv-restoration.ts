@@ -14,10 +14,7 @@ import { HistoryRestoration } from "./history-restoration.js";
 import type { StoredRecord } from "./store-codec.js";
 import { KvSnapshotReader } from "./store-reader.js";
 
-/**
- * Builds a new store from a snapshot while the live store stays in use. Each record costs an insert
- * and a copy.
- */
+/** Builds a new store from a snapshot, copying each record, while the live store keeps serving. */
 export class KvRestoration implements StateRestoration {
   readonly #install: (store: KvStore, lastApplied: LogIndex) => void;
   readonly #reader = new KvSnapshotReader();
@@ -39,10 +36,7 @@ export class KvRestoration implements StateRestoration {
     this.#install = install;
   }
 
-  /**
-   * @throws EngineError `VERSION_MISMATCH` for data from a newer version, `DATA_CORRUPTION` for any
-   *   other invalid data
-   */
+  /** @throws EngineError `VERSION_MISMATCH` for newer data, `DATA_CORRUPTION` for invalid data */
   add(record: SnapshotRecord): void {
     this.#checkUnfinished();
     const part = this.#reader.read(record);

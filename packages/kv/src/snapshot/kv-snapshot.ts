@@ -16,10 +16,7 @@ import {
   writeStoredRecord,
 } from "./store-codec.js";
 
-/**
- * Maximum size of the revision bitmap (2 MiB). If the history is longer, revisions this far apart
- * share a bit.
- */
+/** Maximum size of the revision bitmap (2 MiB). Revisions this far apart share a bit. */
 const bitsMax = 2 ** 24;
 
 /**
@@ -33,10 +30,7 @@ export class KvSnapshot implements StateSnapshot {
   #view: KvView | undefined;
   #step: "state" | "records" | "events" | "leases" | "end" | "done" = "state";
   #lastKey = "";
-  /**
-   * Revisions that wrote a current record. Most events belong to other revisions and need no
-   * lookup.
-   */
+  /** Revisions that wrote a current record. Events of other revisions need no lookup. */
   readonly #present: RevisionMarks;
   /** Position of the next event. */
   #revision = 0;
@@ -160,10 +154,7 @@ class RecordBatch {
     this.add(keyBytes, writer.finish());
   }
 
-  /**
-   * Adds an event, omitting values that are stored elsewhere. `kept` means the key still has the
-   * event's value.
-   */
+  /** Adds an event, omitting values stored elsewhere. `kept` means its value is still current. */
   addEvent(event: KvEvent, place: number, kept: boolean, oldestEventRevision: number): void {
     const { key, record, previous, revision } = event;
     const isSaid = previous !== undefined && previous.modRevision >= oldestEventRevision;

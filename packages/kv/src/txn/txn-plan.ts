@@ -31,10 +31,7 @@ export function planTxn(store: CompareSource, txn: TxnCommand): TxnPlan {
   return runToCompletion(planInParts(store, txn));
 }
 
-/**
- * Like `planTxn`, but incremental, because range compares may examine every key. `store` must not
- * change between steps.
- */
+/** An incremental `planTxn`, for large range compares. `store` must not change between steps. */
 export function* planInParts(
   store: CompareSource,
   txn: TxnCommand,

@@ -12,10 +12,7 @@ import type { ProcessRef } from "./process-ref.js";
 export interface BackpressureQueueSetup {
   readonly clock: Clock;
   readonly keepAlive: ProcessRef;
-  /**
-   * Number of calls that the node rejected up front for lack of capacity. Callers detect a new
-   * rejection by an increase.
-   */
+  /** The number of calls rejected for lack of capacity. Callers watch it for increases. */
   readonly rejectedCount: () => number;
   /** Count of calls that the node accepted but then could not append to its log. */
   readonly appendFailureCount: () => number;
@@ -34,10 +31,7 @@ export interface BackpressureQueueSetup {
 
 /** Maximum number of calls admitted per event-loop iteration. */
 const sliceCalls = 512;
-/**
- * Initial polling delay, which then doubles. Polling is needed because calls that bypassed the
- * queue do not report when they finish.
- */
+/** Initial polling delay, which doubles. Calls that bypass the queue do not report completion. */
 const initialDelayMs = 2;
 /** Calls of at least this size are always tracked to completion, which costs an extra promise. */
 const trackedBytesMin = 4 * 1024;

@@ -67,8 +67,7 @@ export class ForwardingClient extends EncodingClient {
     const { node } = this.#setup;
     if (this.#leadsAlone) return this.#local.write(command, finish, options);
     try {
-      // Reject invalid commands before forwarding. Only the leader can validate commands that need
-      // a timestamp.
+      // Validate before forwarding. Commands that need a timestamp are left to the leader.
       if (!node.driver.leads && !node.store.demandsOf(command).stamp) node.store.validate(command);
     } catch (error) {
       return Promise.reject(error);

@@ -181,10 +181,7 @@ export class CoreLoop<Result> {
     return this.#pipeline.isWithinEntry;
   }
 
-  /**
-   * Whether another thread serves reads under an expiring lease. Only ticks can detect a system
-   * suspend.
-   */
+  /** Whether another thread serves lease reads, which needs ticks to detect a system suspend. */
   get leaseIsWatched(): boolean {
     const { lease, node } = this.#setup;
     return lease?.isFollowed === true && Number.isFinite(node.leaseUntilMs);
@@ -262,10 +259,7 @@ export class CoreLoop<Result> {
     log.write({ batch, hardState, reset, entries, commitIndex: node.commitIndex });
   }
 
-  /**
-   * Passes the commit index to the log, so that when it goes idle or closes, it can record that its
-   * last entries are committed.
-   */
+  /** Passes the commit index to the log, which records it when it goes idle or closes. */
   #reportCommit(commitIndex: LogIndex): void {
     this.#reportedCommit = commitIndex;
     this.#setup.log.committed?.(commitIndex);

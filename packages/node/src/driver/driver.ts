@@ -256,8 +256,7 @@ export class Driver<Result> {
   get isOnlyMember(): boolean {
     const { logId, members } = this.#parts.membership.applied.current;
     const { nodeId, joinedAt } = this.identity;
-    // A configuration from before this node joined may list an earlier node with the same ID as its
-    // only member.
+    // A configuration from before this node joined may list an earlier node with this ID.
     return logId.index >= joinedAt && members.length === 1 && members[0]?.id === nodeId;
   }
 
@@ -267,10 +266,7 @@ export class Driver<Result> {
     return places.recorded(node.configuration).members;
   }
 
-  /**
-   * Whether this node is the leader and has applied its no-op entry, so that it may timestamp
-   * commands and expire leases.
-   */
+  /** Whether this node is leader and has applied its no-op, so it may timestamp commands. */
   get leads(): boolean {
     return this.leader.current?.leaderId === this.identity.nodeId;
   }

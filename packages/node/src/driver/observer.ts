@@ -1,9 +1,6 @@
 import type { RoleChange, SnapshotLabel } from "@d-engine/core";
 
-/**
- * Receives infrequent node events for external monitoring. Methods are called synchronously and
- * must not throw or block.
- */
+/** Receives infrequent node events for monitoring. Methods must not throw or block. */
 export interface DriverObserver {
   roleChanged(change: RoleChange): void;
   /** Called when a local snapshot has become durable. */

@@ -6,10 +6,7 @@ export interface DriverOptions {
   readonly requestTimeoutMs: number;
   /** How long `close` waits for pending calls before failing them. */
   readonly closeTimeoutMs: number;
-  /**
-   * Maximum number of pending writes, queued or in the log. Further writes fail with
-   * `RATE_LIMITED`.
-   */
+  /** Maximum pending writes, queued or in the log. Further writes fail with `RATE_LIMITED`. */
   readonly pendingProposalsMax: number;
   /** Maximum total size of pending writes. Further writes fail with `RATE_LIMITED`. */
   readonly pendingProposalBytesMax: number;
@@ -54,10 +51,7 @@ export interface DriverOptions {
   readonly snapshotTransfersMax: number;
   /** Total snapshot bandwidth to all peers, in bytes per second. 0 means unlimited. */
   readonly snapshotBytesPerSecond: number;
-  /**
-   * If the wall and monotonic clocks diverge by this much within one tick, leader leases are
-   * invalidated.
-   */
+  /** Leader leases are invalidated if wall and monotonic time diverge this much in one tick. */
   readonly clockJumpMs: number;
   /**
    * How long the leader keeps overwritten and deleted values for historical reads and watches,

@@ -57,10 +57,7 @@ export interface RequestsSetup<Result> extends AdmissionControlSetup {
   readonly applying: () => boolean;
   readonly leaderHint: () => LeaderHint | undefined;
   readonly clocks: ClockWatch;
-  /**
-   * Called when a call starts waiting for an event-loop iteration or a tick rather than for the
-   * core.
-   */
+  /** Called when a call starts waiting for the event loop or a tick rather than the core. */
   readonly joined: () => void;
 }
 
@@ -86,10 +83,7 @@ export class Requests<Result> {
   readonly #changes = new MembershipChanges();
   #lastRequestId = 0;
   #flushScheduled = false;
-  /**
-   * True if the last read batch was large, so the next should collect a whole event-loop
-   * iteration's reads.
-   */
+  /** True after a large read batch, so the next one collects a full event-loop iteration. */
   #hasManyReaders = false;
   readonly #flushTurn = (): void => {
     this.#flushScheduled = false;
@@ -237,10 +231,7 @@ export class Requests<Result> {
     this.#askForReads();
   }
 
-  /**
-   * Called after each core step, which may have committed the entries that queued writes are
-   * waiting for.
-   */
+  /** Called after each core step, which may commit entries that queued writes are waiting for. */
   stepped(): void {
     if (this.#linger.isOn && !this.#mayLinger()) this.#scheduleFlush();
   }

@@ -59,15 +59,9 @@ export interface MemberSlotSetup {
 
 const pauseFirstMs = 100;
 const pauseMaxMs = 2_000;
-/**
- * Grace period before a refusal is final. While an unresponsive voter is being replaced, it is
- * briefly not a member.
- */
+/** Grace period before a refusal is final. A voter being replaced is briefly not a member. */
 const refusedForMs = 5_000;
-/**
- * Timeout of one join attempt, long enough for a live leader to change the membership or ask for a
- * retry.
- */
+/** Timeout of one join attempt, long enough for a live leader to change the membership. */
 const attemptMs = 12_000;
 
 /**
@@ -160,8 +154,7 @@ async function attemptToClaim(
     joinAs: "promotable",
     instanceId: pending ?? instanceId,
     replaces,
-    // A member may already have recorded this same empty directory, in which case no directory was
-    // lost.
+    // If a member has already recorded this same empty directory, nothing was lost.
     hasLostDirectory: replaces !== instanceId,
     onlyAsks: pending === undefined,
     cluster: { id: clusterId },

@@ -112,10 +112,7 @@ export async function attemptToJoin(options: Joining, deadlineMs: number): Promi
   return { kind: "again", why: [...new Set(reasons)].join("; ") };
 }
 
-/**
- * Join options plus the cluster ID learned so far, which prevents following a leader of another
- * cluster.
- */
+/** Join options plus the cluster ID learned so far, to avoid following a foreign leader. */
 export type Joining = Omit<JoinOptions, "timeoutMs" | "clusterId"> &
   Pick<CallNodeOptions, "cluster"> & { readonly onlyAsks?: boolean };
 

@@ -19,10 +19,7 @@ export class Expiry {
   readonly #time: ClusterTime;
   readonly #propose: ProposeMaintenance;
   #inFlight = 0;
-  /**
-   * The last lease whose expiry has been proposed. Leases stay in the store until their expire
-   * command is applied.
-   */
+  /** The last lease whose expiry was proposed. It stays in the store until that is applied. */
   #after: LeaseDeadline | undefined;
   /** True if a proposal failed or may be lost. Later leases wait, to preserve the order. */
   #failed = false;

@@ -79,8 +79,7 @@ export class KvIntake {
 
   /** Adds the caller's identity, so that permissions are checked again at apply time. */
   #admitAs(command: Uint8Array, caller: Caller | undefined, demands: CommandDemands): KvProposal {
-    // A restored backup may have authentication enabled before the auth feature level has been
-    // recorded.
+    // A restored backup may have auth enabled before the auth feature level is recorded.
     this.#checkLevel(levelOf(demands) ?? AUTH_LEVEL);
     const { auth } = this.#store;
     if (!auth.enabled) return this.#stampedIf(demands.stamp, command);

@@ -218,10 +218,7 @@ export class KvNode implements LocalNode {
     return this.#watches.metrics();
   }
 
-  /**
-   * Like `write`, but resolves with the result of `finish`. Rejects if the state machine refuses
-   * the command when applying it.
-   */
+  /** Like `write`, but resolves with the result of `finish`, and rejects on a refusal. */
   writeWith<T>(
     command: Uint8Array,
     finish: (outcome: WriteOutcome) => T,

@@ -106,10 +106,7 @@ export interface LocalMembership {
  */
 export interface LocalNode {
   status(): LocalNodeStatus;
-  /**
-   * Returns the health status that all health endpoints report. Also works after the node has
-   * stopped.
-   */
+  /** Returns the status for all health endpoints. Also works after the node has stopped. */
   health(): Health;
   readonly identity: NodeIdentity;
   readonly membership: LocalMembership;
@@ -117,10 +114,7 @@ export interface LocalNode {
   leaderHint(): LeaderHint | undefined;
   /** Validates, appends and applies an encoded `WriteCommand`, taking ownership of its bytes. */
   write(command: Uint8Array, options?: WriteRequestOptions): Promise<WriteOutcome>;
-  /**
-   * Reads keys at one revision. The values are views into the store, so copy them before handing
-   * them to users.
-   */
+  /** Reads keys at one revision. Values are views into the store; copy them for users. */
   read(
     keys: readonly Uint8Array[],
     options?: ReadRequestOptions,

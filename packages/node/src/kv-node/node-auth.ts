@@ -14,10 +14,7 @@ export interface NodeAuth {
   readonly state: AuthState;
   /** @throws EngineError `UNAUTHENTICATED` or `PERMISSION_DENIED` unless the caller is root */
   checkRoot(caller: Caller | undefined, what: string): void;
-  /**
-   * @throws EngineError `UNAUTHENTICATED` if authentication is required and the caller is not a
-   *   known user
-   */
+  /** @throws EngineError `UNAUTHENTICATED` if auth is enabled and the caller is unknown */
   checkUser(caller: Caller | undefined): void;
   /** Resolves with the new state once the change is applied on this node. Rejects like a write. */
   change(command: AuthCommand, options?: AuthOptions): Promise<AuthState>;

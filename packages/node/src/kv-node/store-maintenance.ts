@@ -5,10 +5,7 @@ import { Expiry } from "./expiry.js";
 import type { HistoryAge } from "./history-age.js";
 import type { MaintenanceCommand, ProposeMaintenance, TimedStore } from "./timed-store.js";
 
-/**
- * Interval between log entries that record the cluster time. It limits how much cluster time a
- * leader change can lose.
- */
+/** How often cluster time is logged, which limits how much of it a leader change can lose. */
 const timeEntryEveryMs = 500;
 /** Delay after a failed proposal, since the cause, such as a full disk, tends to persist. */
 const retryDelayMs = 100;
@@ -65,8 +62,7 @@ export class StoreMaintenance {
   #compact(): void {
     const { store, age, time, allowed } = this.#setup;
     const revision = Math.max(store.compactionDue() ?? 0, age.retired);
-    // Only compaction checks the feature level, because leases cannot exist until all members
-    // support them.
+    // Only compaction checks the feature level; leases exist only if all members support them.
     if (revision <= store.oldestRevision || !allowed()) return;
     const command: CompactCommand = { kind: "compact", revision };
     this.#start(command, time.nowMs());

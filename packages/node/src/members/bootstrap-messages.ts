@@ -38,10 +38,7 @@ export function notAllRecorded(unrecorded: readonly Member[]): string {
   return `the cluster is bootstrapping, and its leader has not heard from ${listed} yet: start the missing members, or ${advice}`;
 }
 
-/**
- * Explains why an empty node is still waiting. `missing` holds the reason for each member that has
- * not confirmed.
- */
+/** Explains why an empty node is waiting. `missing` has a reason for each unconfirmed member. */
 export function waitingFor(
   members: readonly Member[],
   missing: ReadonlyMap<NodeId, string>,

@@ -56,10 +56,7 @@ const checkEveryMs = 5;
 export class ClusterBootstrap implements BootstrapGate {
   /** Called for an acceptable peer whose data directory is not recorded in the log yet. */
   onUnknown: ((peer: Introduction) => void) | undefined;
-  /**
-   * Called for a member that presents its newest incarnation, whether or not its directory is
-   * recorded yet.
-   */
+  /** Called when a member presents its newest incarnation, even if its directory is unrecorded. */
   onMember: ((peer: Introduction) => void) | undefined;
   /** Returns the address of this node's leader, for members that cannot find it. */
   leaderAddress: () => string | undefined = () => undefined;

@@ -18,15 +18,9 @@ export interface PeerIdentity extends Partial<Place> {
   readonly nodeId: NodeId;
   /** 32 hexadecimal digits, generated randomly for each new data directory. */
   readonly instanceId: string;
-  /**
-   * The feature level that this build supports. An entry type is used only once all members support
-   * it.
-   */
+  /** This build's feature level. An entry type is used only once all members support it. */
   readonly featureLevel: number;
-  /**
-   * The incarnation of the node's data directory, which changes on each startup. Older versions do
-   * not send it.
-   */
+  /** The data directory's incarnation, which changes on each startup. Older versions omit it. */
   readonly start?: DirectoryStart | undefined;
   /** The memory available to the node's store. Older versions do not send it. */
   readonly room?: MemorySize | undefined;
@@ -113,10 +107,7 @@ export interface InstanceDirectory {
   instanceOf(id: NodeId): string | undefined;
   /** Returns the index of the entry that removed this directory, if any. */
   removalOf?(id: NodeId, instanceId: string): LogIndex | undefined;
-  /**
-   * Whether a member used this data directory before it was removed and re-added. @defaultValue
-   * false
-   */
+  /** Whether a member used this directory before it was re-added. @defaultValue false */
   isFormer?(id: NodeId, instanceId: string): boolean;
   /** Returns the instance ID that a node had when it was last removed. @defaultValue none */
   formerInstanceOf?(id: NodeId): string | undefined;
@@ -151,10 +142,7 @@ export function formerHeaders(
   return by === undefined ? own : { ...own, [formerKey]: `${by}-${former}` };
 }
 
-/**
- * Returns the index of the entry that removed this data directory, if the caller's headers report
- * one.
- */
+/** Returns the index of the entry that removed this directory, if the headers report one. */
 export function readOwnRemoval(
   headers: ReceivedHeaders,
   { instanceId }: Pick<PeerIdentity, "instanceId">,
@@ -178,10 +166,7 @@ export function removedReason({ nodeId: id }: Pick<PeerIdentity, "nodeId">, by: 
   );
 }
 
-/**
- * The refusal message for a process that still runs on a former data directory after its node was
- * re-added.
- */
+/** The error for a process still running on its old directory after its node was re-added. */
 export function formerReason({ nodeId: id }: Pick<PeerIdentity, "nodeId">): string {
   return (
     `node ${id} was removed from the cluster and re-added with a new data directory, but ` +
@@ -196,18 +181,12 @@ export function removalHeaders(own: CallHeaders, by: LogIndex): CallHeaders {
   return { ...own, [removedByKey]: String(by) };
 }
 
-/**
- * Response headers for a node with a copied or restored directory: the sender's identity and the
- * outdated incarnation.
- */
+/** Response headers that tell a copied or restored node which incarnation is outdated. */
 export function outdatedHeaders(own: CallHeaders, start: DirectoryStart): CallHeaders {
   return { ...own, [outdatedKey]: textOfStart(start) };
 }
 
-/**
- * Whether `peer` reports this node's incarnation as outdated. The report is verified as in
- * `readRemoval`.
- */
+/** Whether `peer` reports this node's incarnation as outdated. Verified as in `readRemoval`. */
 export function readOutdated(
   headers: ReceivedHeaders,
   local: PeerIdentity,

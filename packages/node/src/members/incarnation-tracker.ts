@@ -33,10 +33,7 @@ export class IncarnationTracker {
     return this.#records?.own;
   }
 
-  /**
-   * Marks a member's directory as missing acknowledged entries. The mark applies to all later
-   * incarnations too.
-   */
+  /** Marks a member's directory, and its later incarnations, as missing acknowledged entries. */
   lost(id: NodeId): void {
     const known = this.#records?.of(id);
     if (known !== undefined) this.#lost.add(known.instanceId);

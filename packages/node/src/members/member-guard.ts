@@ -8,10 +8,7 @@ export interface GuardedNode {
   members(): readonly { readonly id: NodeId }[];
   /** Whether no other node can change the log, so this node's records cannot be stale. */
   isOnlyMember(): boolean;
-  /**
-   * Returns this node if it is a ready leader, or else a leader that it has heard from within an
-   * election timeout.
-   */
+  /** Returns this node if it is a ready leader, or one heard from within an election timeout. */
   liveLeader(): NodeId | undefined;
 }
 
@@ -105,8 +102,7 @@ export class MemberGuard {
     const node = this.#node;
     if (node === undefined) return false;
     const leader = node.liveLeader();
-    // This node may have no record of the leader if it is catching up or the leader has just
-    // removed itself.
+    // The leader may be unrecorded if this node is catching up or the leader removed itself.
     if (leader !== undefined) return leader === peer.nodeId && this.#hasStream(peer);
     if (node.isOnlyMember()) return false;
     if ((peer.recordedAt ?? 0) > directory.lastApplied) return true;

@@ -41,10 +41,7 @@ export interface MemberSearchSetup {
   readonly random: Random;
 }
 
-/**
- * How many election timeouts the search at startup lasts. After that, silence from the leader
- * triggers further searches.
- */
+/** How many election timeouts the startup search lasts. Leader silence triggers later ones. */
 const firstSearchTimeouts = 5;
 
 /**

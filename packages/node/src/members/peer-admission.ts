@@ -55,19 +55,13 @@ export interface PeerAdmissionOptions {
   /** Called when a calling member reports that entry `by` removed this node's directory. */
   readonly onRemoved?: ((by: LogIndex) => void) | undefined;
   readonly logger: Logger;
-  /**
-   * Monotonic clock for rate-limiting log messages about refused peers. @defaultValue the limit is
-   * never reset
-   */
+  /** Monotonic clock for rate-limiting refusal logs. @defaultValue the limit never resets */
   readonly nowMs?: (() => number) | undefined;
   /** Counts refused peers. */
   readonly metrics: { peersRefused: number };
 }
 
-/**
- * Maximum number of peers to remember. Without a cluster secret or authentication, callers can
- * claim any node ID.
- */
+/** Maximum peers to remember. Without a cluster secret or auth, callers can claim any ID. */
 const peersMax = 1_024;
 
 /**
@@ -191,10 +185,7 @@ export class PeerAdmission {
     return this.#verifyIncarnation(peer, isCaller);
   }
 
-  /**
-   * A removed directory passes this check, so that a later check can refuse it and report the index
-   * of its removal.
-   */
+  /** Lets a removed directory pass, so that a later check can report its removal index. */
   #refuseUnrecorded(peer: PeerIdentity): string | undefined {
     const removedBy = this.#options.directory.removalOf?.(peer.nodeId, peer.instanceId);
     return removedBy === undefined ? this.guard?.refuse(peer) : undefined;
@@ -212,10 +203,7 @@ export class PeerAdmission {
     return refused;
   }
 
-  /**
-   * Updates the peer's address only for inbound calls, since a peer that responded has already been
-   * reached.
-   */
+  /** Updates the peer's address. Outbound calls skip this, as the peer was already reached. */
   #admitInbound(peer: PeerIdentity): Admission {
     if (peer.address !== undefined) this.#options.relocate?.(peer.nodeId, peer.address);
     return this.#admit(peer);

@@ -1,9 +1,6 @@
 import type { CallHeaders, ReceivedHeaders } from "@d-engine/rpc";
 
-/**
- * The identity fields covered by a proof of the cluster secret. A joining node knows only these
- * fields.
- */
+/** The identity fields that a cluster-secret proof covers. A joining node knows only these. */
 export interface Proven {
   readonly nodeId: number;
   readonly instanceId: string;

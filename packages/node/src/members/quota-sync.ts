@@ -6,10 +6,7 @@ export interface QuotaSyncSetup {
   readonly store: KvStateMachine;
   /** The current configuration. */
   readonly configuration: () => MembershipConfiguration;
-  /**
-   * Returns a member's last announced capacity, or `undefined` if it has not been seen or runs an
-   * older version.
-   */
+  /** Returns a member's last announced capacity, if any. Older versions announce none. */
   readonly announced: (id: NodeId) => MemorySize | undefined;
   readonly clock: Clock;
   readonly logger: Logger;

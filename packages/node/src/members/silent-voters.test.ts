@@ -123,6 +123,6 @@ describe("SilentVoters", () => {
     const refuse = "the change would leave voters 1, 2 without a majority";
     const leader = leaderOf({ voters: [1, 2, 3], ready: [4], silent: { 3: 9_000 }, refuse });
     for (let look = 0; look < 3; look++) await leader.look();
-    expect(leader.lines).toEqual([`cannot replace a silent member yet: ${refuse}`]);
+    expect(leader.lines).toEqual([`cannot replace an unresponsive member yet: ${refuse}`]);
   });
 });

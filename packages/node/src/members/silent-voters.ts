@@ -104,7 +104,7 @@ export class SilentVoters {
       if (!isEngineError(error)) throw error;
       if (error.message === this.#refusal) return;
       this.#refusal = error.message;
-      logger.info(`cannot replace a silent member yet: ${error.message}`);
+      logger.info(`cannot replace an unresponsive member yet: ${error.message}`);
     } finally {
       this.#isBusy = false;
     }

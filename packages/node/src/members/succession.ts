@@ -15,10 +15,7 @@ export interface SuccessionSetup {
 
 type Seen = Pick<LocalNodeStatus, "configuration" | "commitIndex" | "peers">;
 
-/**
- * Decides, on the leader, when an empty directory may replace a lost one
- * (rule: member-replacement).
- */
+/** Decides when an empty directory may replace a lost one (rule: member-replacement). */
 export class Succession {
   readonly #setup: SuccessionSetup;
 
@@ -53,8 +50,8 @@ export class Succession {
     const silent = voters.filter((voter) => silenceOf(voter.id) > electionTimeoutMs);
     if (2 * silent.length < voters.length) return undefined;
     const message =
-      `without node ${id}, no majority of the voters is responding: start node ` +
-      `${silent.map((voter) => voter.id).join(", ")} first`;
+      `replacing node ${id} would leave too few responsive voters for a quorum; ` +
+      `start these nodes first: ${silent.map((voter) => voter.id).join(", ")}`;
     return new EngineError("QUORUM_AT_RISK", message);
   }
 }

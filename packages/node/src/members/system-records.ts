@@ -53,8 +53,7 @@ export function systemRecords(registry: InstanceRegistry): readonly SnapshotReco
     key: keyOf(kinds.removal, id),
     value: recordValue(instanceId, index),
   }));
-  // Address records are safe to write, since a cluster has them only if all its members can read
-  // them.
+  // Address records exist only if all members can read them, so they are safe to write.
   const places = registry.places.map(([id, place]) => ({
     key: keyOf(kinds.place, id),
     value: placeValue(place),

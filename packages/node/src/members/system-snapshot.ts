@@ -14,10 +14,7 @@ import { readSystemRecord, systemRecords } from "./system-records.js";
 /** A snapshot of the system records, followed by the inner state machine's records unchanged. */
 export class SystemSnapshot implements StateSnapshot {
   readonly #inner: StateSnapshot;
-  /**
-   * The system records. Copying them up front is cheap: there are a few per member and a bounded
-   * number of removals.
-   */
+  /** The system records, copied up front because their number is small and bounded. */
   readonly #own: SnapshotRecord[];
 
   constructor(registry: InstanceRegistry, inner: StateSnapshot) {

@@ -58,10 +58,7 @@ const STATUSES: Readonly<Record<NodeStatus, common.NodeStatus>> = {
   active: common.NodeStatus.ACTIVE,
 };
 
-/**
- * A node knows who the leader and the voters are, but it cannot tell whether any other node is a
- * candidate.
- */
+/** A node knows the leader and the voters, but not whether another node is a candidate. */
 function roleOf(member: Member, status: LocalNodeStatus): common.NodeRole {
   if (member.id === status.leaderId) return common.NodeRole.LEADER;
   if (member.status !== "active") return common.NodeRole.LEARNER;

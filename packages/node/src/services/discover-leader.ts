@@ -6,7 +6,7 @@ import { decodeRequest } from "../streams/decode-request.js";
 import type { ServeUnary } from "../streams/served-call.js";
 import { addressOf, type OwnAddress, usableLeader } from "./cluster-view.js";
 
-/** Returns the leader, or fails with UNAVAILABLE if this node knows of none that is ready. */
+/** Returns the leader, or fails with UNAVAILABLE if no ready leader is known. */
 export function discoverLeader(node: LocalNode, ownAddress: OwnAddress): ServeUnary {
   return (bytes, { authority, greet }) => {
     decodeRequest(cluster.LeaderDiscoveryRequestSchema, bytes);

@@ -40,10 +40,7 @@ export function updateClusterConf(node: LocalNode, admin: AdminNode): ServeUnary
   };
 }
 
-/**
- * Rust d-engine callers send their own term. A stale term means that their leader information is
- * outdated.
- */
+/** Rust callers send their own term. A stale term means their leader hint is outdated. */
 function checkTerm(term: number, node: LocalNode): void {
   const { term: present } = node.status();
   if (term === 0 || term >= present) return;

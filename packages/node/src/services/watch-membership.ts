@@ -6,10 +6,7 @@ import { decodeRequest } from "../streams/decode-request.js";
 import { afterRequest, sendBounded } from "../streams/one-request.js";
 import type { ServeStream } from "../streams/served-call.js";
 
-/**
- * Streams the committed membership from a node in any role: first the current membership, then each
- * change in order.
- */
+/** Streams the committed membership, then each change in order. Works in any role. */
 export function watchMembership({ membership, auth }: LocalNode): ServeStream {
   return afterRequest((bytes, call) => {
     auth.checkUser(call.caller);

@@ -34,10 +34,7 @@ export function endOf(error: unknown, ownCodes = false): ServedEnd {
   return { code, details: detailsOf(error), trailers: trailersOf(error, ownCodes) };
 }
 
-/**
- * Maximum length of an error message. Errors may quote a request, and clients drop a response whose
- * trailers exceed 8 KiB.
- */
+/** Maximum error message length. Clients drop a response whose trailers exceed 8 KiB. */
 const detailsLengthMax = 800;
 
 /** Cuts out the middle of a long message, so that the advice at its end is kept. */

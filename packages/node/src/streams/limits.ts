@@ -32,10 +32,7 @@ export interface StreamLimits {
   readonly watchStreamsMax: number;
   /** Maximum number of watches per connection, across all its streams. */
   readonly watchesPerConnectionMax: number;
-  /**
-   * Once this many bytes are unsent, a watch stream pauses and leaves events in its watches'
-   * buffers.
-   */
+  /** A watch stream pauses at this many unsent bytes, leaving events in the watch buffers. */
   readonly watchUnsentBytesMax: number;
 }
 

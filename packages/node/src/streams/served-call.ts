@@ -79,10 +79,7 @@ export interface ServedCall extends ServedRequest {
 export interface ServedStream {
   received(message: Uint8Array): void;
   inputEnded(): void;
-  /**
-   * Called exactly once when the call ends, whichever side ended it. No other method is called
-   * afterward.
-   */
+  /** Called exactly once when either side ends the call. No other method is called afterward. */
   closed(): void;
   /** Finishes accepted work before shutdown. Without this method, the call is ended immediately. */
   drain?(): void;

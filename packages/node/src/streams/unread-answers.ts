@@ -45,10 +45,7 @@ export class UnreadAnswers {
     return this.#endedCalls;
   }
 
-  /**
-   * Whether callers with unread responses may receive further responses. Ends stalled calls if
-   * necessary.
-   */
+  /** Whether callers with unread responses may receive more. Ends stalled calls if necessary. */
   get hasRoom(): boolean {
     if (this.#bytes >= this.#setup.bytesMax) this.#evictStalled();
     return this.#bytes < this.#setup.bytesMax;

@@ -12,10 +12,7 @@ export interface CatchUpSetup {
   readonly sliceEvents: number;
   readonly unread: UnreadEvents;
   readonly wake: (watch: HubWatch) => void;
-  /**
-   * Called when a watch has received the whole history, so that the hub can switch it to live
-   * events.
-   */
+  /** Called when a watch has received the whole history and can switch to live events. */
   readonly caughtUp: (watch: HubWatch) => void;
   /** Called when the next revision that a watch needs has been compacted. */
   readonly compacted: (watch: HubWatch) => void;

@@ -48,10 +48,7 @@ export class HubWatch implements LocalWatch {
   readonly #buffer: WatchBuffer;
   readonly #form: EventForm;
   #takenEvents = 0;
-  /**
-   * The kind of progress message that is pending. `asked` is always sent; `news` is sent only if
-   * the revision advanced.
-   */
+  /** The pending progress message. `asked` is always sent, `news` only if the revision rose. */
   #progressDue: "asked" | "news" | undefined;
   #waiting: Waiting | undefined;
   #iterated = false;

@@ -17,10 +17,7 @@ export class SharedEventBatch {
   readonly bytes: number;
   /** Number of watches that have unread events from this batch. */
   holders = 0;
-  /**
-   * Source of the events not loaded yet. Cleared once all are loaded, because it retains a history
-   * chunk.
-   */
+  /** Source of the events not loaded yet. Cleared when done, to release its history chunk. */
   #source: RevisionSource | undefined;
   readonly #events: KvEvent[] = [];
   #isOrdered: boolean | undefined;

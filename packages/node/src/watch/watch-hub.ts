@@ -253,10 +253,7 @@ export class WatchHub implements WatchOwner {
     this.#overflowed.push(watch);
   }
 
-  /**
-   * Ends the watches furthest behind. The latest revision alone never causes a watch to be ended,
-   * however large it is.
-   */
+  /** Ends the watches furthest behind. The latest revision alone never ends a watch. */
   #evictSlowest(): void {
     const behind = [...this.#watches]
       .map((watch) => ({ watch, oldest: watch.oldestUnread ?? this.#revision }))

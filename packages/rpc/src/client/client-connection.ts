@@ -139,8 +139,7 @@ export class ClientConnection extends Http2Connection {
   }
 
   protected broken(stream: Http2Stream, code: number): void {
-    // After a complete response, RST_STREAM with NO_ERROR only stops the request and is not a
-    // failure.
+    // After a complete response, RST_STREAM with NO_ERROR is not a failure.
     if (stream.isReceived && code === H2_CODE.noError) stream.complete();
     else stream.break({ code, isUntouched: code === H2_CODE.refusedStream });
   }

@@ -54,10 +54,7 @@ function dialPlain(place: NetConnectOpts): DialedSocket {
   return { socket, plain: socket, readyEvent: "connect" };
 }
 
-/**
- * Uses `dns.promises.lookup`, as the gRPC library does, since some programs patch it to redirect
- * host names.
- */
+/** Uses `dns.promises.lookup` like the gRPC library, since some programs patch it. */
 const lookup: LookupFunction = (name, options, done) => {
   dns.promises.lookup(name, options).then(
     (found) => {

@@ -2,10 +2,7 @@
 export interface MissingConnection {
   /** True if an attempt has failed, false if one is still pending. */
   readonly hasFailed: boolean;
-  /**
-   * True if the peer accepted a TCP connection. Refers to the pending attempt if no attempt has
-   * failed.
-   */
+  /** True if the peer accepted the TCP connection of the last failed or pending attempt. */
   readonly wasTaken: boolean;
   /** The gRPC status message of the call that could not connect. */
   readonly details: string;

@@ -28,10 +28,7 @@ interface BufferedMessage {
 
 /** The longest timeout that both peers support. */
 const timeoutMsMax = Math.floor(timerMsMax / 1_000) * 1_000;
-/**
- * Maximum number of sent bytes to keep for a retry until the server responds. Larger calls are not
- * retried.
- */
+/** Maximum sent bytes to keep for a retry. Larger calls are not retried. */
 const keptBytesMax = 4 * 1024 * 1024;
 
 /** One outgoing gRPC call, including any time spent waiting for a connection. */
@@ -147,8 +144,7 @@ export class OutgoingCall implements StreamListener {
       this.#start.greeted?.(headers);
       return;
     }
-    // These headers are either trailers or the start of a non-gRPC response, whose body (often
-    // HTML) we cancel.
+    // These are either trailers or the start of a non-gRPC response, whose body we cancel.
     this.#finish(endOfHeaders(headers), isLast ? undefined : H2_CODE.cancel);
   }
 

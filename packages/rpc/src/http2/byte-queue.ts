@@ -1,7 +1,4 @@
-/**
- * Parts shorter than this are copied, since a view would retain its whole read buffer (up to 64
- * KiB).
- */
+/** Shorter parts are copied, since a view would retain its read buffer (up to 64 KiB). */
 const viewBytesMin = 8 * 1024;
 const copyBlockBytesMax = 2 * viewBytesMin;
 

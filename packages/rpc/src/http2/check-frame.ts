@@ -2,10 +2,7 @@ import { ConnectionFault, protocolFault, sizeFault } from "./connection-fault.js
 import { FLAG, FRAME, H2_CODE, WINDOW_BYTES_MAX } from "./frame-types.js";
 import { withoutPadding } from "./padding.js";
 
-/**
- * Maximum entries per SETTINGS frame. Each entry may affect every stream, and only six settings are
- * defined.
- */
+/** Maximum entries per SETTINGS frame. Each may affect every stream, and only six exist. */
 const settingsMax = 32;
 
 /**

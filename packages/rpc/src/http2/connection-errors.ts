@@ -1,7 +1,4 @@
-/**
- * Minimum interval between warnings, so that a server that keeps triggering the same bug cannot
- * flood stderr.
- */
+/** Minimum interval between warnings, so that a recurring bug cannot flood stderr. */
 const warnEveryMs = 10_000;
 let count = 0;
 let warnedMs = Number.NEGATIVE_INFINITY;

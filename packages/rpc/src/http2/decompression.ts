@@ -14,10 +14,7 @@ export const ACCEPTED_ENCODINGS: readonly string[] = ["identity", ...DECOMPRESSO
 /** Starts one decompression, and calls `done` when it finishes or is skipped. */
 type Job = (done: () => void) => void;
 
-/**
- * Maximum concurrent decompressions. The thread pool has four threads; the log needs one, and
- * password checks another.
- */
+/** Maximum concurrent decompressions. The log and password checks need the other two threads. */
 const runningMax = 2;
 /** Each stream queues at most one job, so the connection and call limits bound these queues. */
 const queues = new Map<object, Job[]>();

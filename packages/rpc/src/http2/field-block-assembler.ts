@@ -9,10 +9,7 @@ export interface FieldBlock {
   readonly isLast: boolean;
 }
 
-/**
- * Headroom for an encoded field block that is larger than its decoded headers. Most blocks are
- * smaller.
- */
+/** Headroom for the rare encoded field block that is larger than its decoded headers. */
 const overheadBytes = 4_096;
 const framesMax = 64;
 

@@ -15,10 +15,7 @@ const pieceCopiedBytesMax = 2_048;
 /** Initial and maximum slab size. Each new slab is twice as large as the last. */
 const slabBytesMin = pieceCopiedBytesMax;
 const slabBytesMax = 32 * 1024;
-/**
- * When the socket's backlog exceeds this size, data stays queued in its streams, where it is
- * accounted for.
- */
+/** Above this socket backlog, data stays queued in its streams, where it is accounted for. */
 const socketBytesMax = 256 * 1024;
 /** How long a deferred frame waits to piggyback on another write. */
 const deferMs = 10;

@@ -71,8 +71,7 @@ export class HpackDecoder<Headers extends HeaderList = HeaderList> {
       if (listBytes <= this.#listBytesMax) fields.push(field);
       else if (field.name === "content-type") lateContentType = field;
     }
-    // Keep `content-type` even beyond the limit, because it determines the format of the error
-    // response.
+    // Keep `content-type` even beyond the limit, since it determines the error format.
     if (lateContentType !== undefined) fields.push(lateContentType);
     const headers = this.#listOf(fields, listBytes > this.#listBytesMax);
     if (hasChangedTable) this.#blocks.clear();

@@ -35,10 +35,7 @@ export interface StreamOwner {
   sendHeaders(stream: Http2Stream, fields: HeaderFields, isLast: boolean): void;
   /** Schedules the stream's queued data, subject to flow control. */
   wantsToSend(stream: Http2Stream): void;
-  /**
-   * Reserves send-window credit for one frame of `bytes`. Returns false if it cannot be sent right
-   * now.
-   */
+  /** Reserves send-window credit for one frame. Returns false if it cannot be sent now. */
   takesAtOnce(stream: Http2Stream, bytes: number): boolean;
   /** Reports that `bytes` of the stream's received data have been consumed. */
   hasRead(stream: Http2Stream, bytes: number): void;
@@ -197,7 +194,7 @@ export class Http2Stream {
     this.owner.hasRead(this, bytes);
   }
 
-  /** The number of pieces waiting for flow-control credit or for the socket. */
+  /** The number of chunks waiting for flow-control credit or for the socket to drain. */
   get queuedPieces(): number {
     return this.#queue.length;
   }

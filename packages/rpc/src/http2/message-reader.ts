@@ -52,10 +52,7 @@ export class MessageReader {
   #isCompressed = false;
   /** Bytes for which flow-control credit has not been returned yet. */
   #uncredited = 0;
-  /**
-   * Backlogged messages delivered since the last yield. Not reset by pauses, which may end in a
-   * microtask.
-   */
+  /** Messages delivered since the last yield. A pause does not reset it, as it may not yield. */
   #sliceCount = 0;
   #isUnary = false;
   #isPaused = false;
@@ -118,10 +115,7 @@ export class MessageReader {
     this.#deliver(false);
   }
 
-  /**
-   * Ends the body. Unlike `push`, this reports the end even while paused, once all messages have
-   * been delivered.
-   */
+  /** Ends the body. Once all messages are delivered, the end is reported even while paused. */
   close(): void {
     this.#hasEnded = true;
     this.#isClosed = true;
@@ -249,10 +243,7 @@ export class MessageReader {
   }
 }
 
-/**
- * Matches the wording of the gRPC library's error, from which clients conclude that the call had no
- * effect.
- */
+/** Matches the gRPC library's wording, which tells clients that the call had no effect. */
 function tooLarge(size: string, bytesMax: number): string {
   return `Received message larger than max (${size} vs ${bytesMax})`;
 }

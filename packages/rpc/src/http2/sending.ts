@@ -23,10 +23,7 @@ export class Sending {
     this.pump();
   }
 
-  /**
-   * Reserves send-window credit for one frame of `bytes`, if available and no other stream is
-   * waiting.
-   */
+  /** Reserves send-window credit for one frame, if available and no other stream is waiting. */
   takesAtOnce(stream: Http2Stream, bytes: number): boolean {
     if (bytes > this.#frameLimitOf(stream)) return false;
     if (this.#waiting.size > 0 || this.#writer.isFull) return false;

@@ -58,10 +58,7 @@ export class ConnectionMonitor {
     this.#checkIntervalMs = Math.min(checkIntervalMs, bounds.slowReaderMs, bounds.slowRequestMs);
   }
 
-  /**
-   * Checks all connections. Returns true if a deadline or WINDOW_UPDATE requires another sweep
-   * soon.
-   */
+  /** Checks all connections. Returns true if a deadline or WINDOW_UPDATE is due soon. */
   sweep(connections: Iterable<ServerConnection>): boolean {
     const nowMs = performance.now();
     let isUrgent = false;
@@ -153,10 +150,7 @@ export class ConnectionMonitor {
     );
   }
 
-  /**
-   * Counts pings only while no DATA is being sent, because active clients ping to measure bandwidth
-   * and latency.
-   */
+  /** Counts pings only while no DATA flows, because active clients ping to measure bandwidth. */
   #idlePings(connection: ServerConnection, seen: MonitorState, nowMs: number): number {
     if (nowMs - seen.pingsSinceMs >= pingWindowMs) {
       seen.pingsSinceMs = nowMs;

@@ -52,10 +52,7 @@ const repeated: ReadonlySet<string> = new Set([
 const empty = Buffer.alloc(0);
 /** Socket reads smaller than this do not indicate a large message. */
 const largeReadBytes = 1_024;
-/**
- * Maximum frames per socket read that get peer priority. This is limited because any client can
- * claim to be a peer.
- */
+/** Frames per socket read that get peer priority. Limited, as any client can claim it. */
 const priorityFramesMax = 256;
 
 /** The server side of an HTTP/2 connection. */

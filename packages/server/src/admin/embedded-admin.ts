@@ -198,10 +198,7 @@ export class EmbeddedAdmin implements ClusterAdmin {
     );
   }
 
-  /**
-   * Runs the call locally. If it fails with `NOT_LEADER`, it had no effect and is retried via the
-   * peers.
-   */
+  /** Runs the call locally. On `NOT_LEADER`, which has no effect, retries via the peers. */
   async #atLeader<T>(
     here: () => Promise<T>,
     there: (admin: ClusterAdmin) => Promise<T>,

@@ -16,10 +16,7 @@ export class Callers {
     this.#ports = ports;
   }
 
-  /**
-   * Returns the caller without verifying its token. Verification happens when the call is served,
-   * if auth is enabled.
-   */
+  /** Returns the caller. Its token is verified later, when the call is served. */
   of(headers: ReceivedHeaders): Caller {
     const [header] = headers.get("authorization");
     const text = header?.toString();

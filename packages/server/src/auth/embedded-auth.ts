@@ -62,10 +62,7 @@ class EmbeddedAuthPort implements AuthPort {
     return Promise.resolve();
   }
 
-  /**
-   * Retries a rejected change via the peers. This is rare enough that opening a connection per call
-   * is fine.
-   */
+  /** Retries a rejected change via the peers. This is rare, so it opens its own connection. */
   async #forward(
     request: AuthRequest,
     options: CallOptions,

@@ -6,10 +6,7 @@ import type { Attempts } from "./attempts.js";
 import { PASSWORD_BYTES_MAX, passwordMatches } from "./password.js";
 import { signToken, type TokenPorts } from "./token.js";
 
-/**
- * Login token lifetime: long enough that renewals are rare, short enough to limit the use of a
- * stolen token.
- */
+/** Login token lifetime. It balances the cost of renewals against the risk of a stolen token. */
 export const TOKEN_LIFETIME_MS = 3_600_000;
 
 /** The dependencies and settings needed to issue tokens. */

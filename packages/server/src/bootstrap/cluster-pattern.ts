@@ -1,9 +1,6 @@
 import { parseHostPort } from "@d-engine/rpc";
 
-/**
- * Maximum number of initial members. This is generous, given that every member connects to all the
- * others.
- */
+/** Maximum initial members. This is generous, since each member connects to all the others. */
 export const INITIAL_MEMBERS_MAX = 99;
 
 /** Whether the value lists the initial members as a range in braces, such as `node-{1..3}:9081`. */

@@ -25,8 +25,7 @@ export function settingsThatDisagree(given: GivenIdentity, stored: NodeIdentity)
       );
     }
   }
-  // If both are set, `join` was derived from a pattern because this node's id is outside its range,
-  // so do not warn.
+  // If both are set, `join` was derived from a pattern that excludes this id, so do not warn.
   if (given.join !== undefined && given.initialCluster === undefined) {
     lines.push(
       "join is only used to discover members: this data directory already belongs to node " +

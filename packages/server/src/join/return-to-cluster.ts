@@ -36,8 +36,7 @@ export async function returnWithNewDirectory(
   const others = members.filter(({ id }) => id !== nodeId);
   if (own === undefined) throw new EngineError("NODE_REPLACED", objection);
   logger.warn(`${objection}; rejoining the cluster with a new data directory`);
-  // The pending instance id is kept until the new directory is installed, so that a retry after a
-  // crash reuses it.
+  // Keep the pending instance id until the directory is installed, for retries after a crash.
   const instanceId = await pendingInstanceId(files.directory, files.fileSystem);
   const joined = await new ProcessRef().during(
     joinCluster({

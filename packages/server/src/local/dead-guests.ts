@@ -37,10 +37,7 @@ const recheckDelaysMs = [10, 50, 250, 1_000, 5_000];
 export class DeadGuests {
   readonly #setup: DeadGuestsSetup;
   readonly #system: LocalSystem;
-  /**
-   * Guest processes whose socket has accepted a connection. An entry is dropped when its socket
-   * file is gone.
-   */
+  /** Guests whose socket has accepted a connection. Dropped when the socket file is gone. */
   readonly #seenAlive = new Set<string>();
   #own: ListHeader | undefined;
   #checking: Promise<void> | undefined;
@@ -119,10 +116,7 @@ export class DeadGuests {
     }
   }
 
-  /**
-   * Checks the pid after an inconclusive socket probe. Returns `undefined` if that check is
-   * inconclusive too.
-   */
+  /** Checks the pid after an inconclusive socket probe. Returns `undefined` if still unsure. */
   async #hasExited(guest: string, list: LeaseList, own: ListHeader): Promise<boolean | undefined> {
     if (list.pid === undefined) return undefined;
     if (list.pidNamespace === own.pidNamespace) return !processExists(list.pid, this.#system);

@@ -9,10 +9,7 @@ import {
 } from "@d-engine/storage/internal";
 import { type GuestLink, guestLink } from "./guest-link.js";
 
-/**
- * One process's handle on a shared data directory. It stays valid when another process becomes the
- * host.
- */
+/** One process's handle on a shared data directory. It stays valid across host changes. */
 export interface GuestDirectory {
   readonly ref: DirectoryRef;
   readonly lockDirectory: string;

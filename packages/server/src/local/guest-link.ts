@@ -30,10 +30,7 @@ export async function openGuestLink(lockDirectory: string): Promise<GuestLink> {
 /** An address at which no socket can exist, so connecting always fails. */
 const nowhere = "unix:/dev/null/lost";
 
-/**
- * Clients connect to the host process's socket in `lockDirectory` only while `assertUnchanged` does
- * not throw.
- */
+/** Connects clients to the host's socket in `lockDirectory`, unless `assertUnchanged` throws. */
 export function guestLink(lockDirectory: string, assertUnchanged: () => void): GuestLink {
   const endpoint = `unix:${lockDirectory}/${HOST_SOCKET_NAME}`;
   const placeOf = (address: string): string => {

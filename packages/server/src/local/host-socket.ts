@@ -2,10 +2,7 @@ import type { Server } from "node:net";
 import { type LocalSystem, localSystem, NamedSocket } from "@d-engine/storage";
 import { HOST_SOCKET_NAME } from "@d-engine/storage/internal";
 
-/**
- * The socket on which the host process serves guest processes. Only the lock holder may create or
- * remove it.
- */
+/** The socket on which the host serves guests. Only the lock holder may create or remove it. */
 export class HostSocket {
   readonly #lockDirectory: string;
   readonly #system: LocalSystem;
@@ -41,10 +38,7 @@ export class HostSocket {
     await this.#system.files.chmod(this.#socket.pathOf(HOST_SOCKET_NAME), 0o600);
   }
 
-  /**
-   * Unlinks the socket. Requires the directory lock: without it, the path may belong to the next
-   * host process.
-   */
+  /** Unlinks the socket. Requires the directory lock, or the path may be the next host's. */
   async removeName(): Promise<void> {
     // If this fails, the next lock holder removes the stale socket.
     await this.#socket.removeName().catch(() => undefined);

@@ -9,10 +9,7 @@ import { LocalPort } from "./local-port.js";
 
 /** The socket through which other processes reach an engine that has a data directory open. */
 export interface OpenLocalPort {
-  /**
-   * Drains calls and never rejects. `isLocked` says whether this process still holds the directory
-   * lock.
-   */
+  /** Drains calls and never rejects. `isLocked` is true while we hold the directory lock. */
   close(isLocked: boolean): Promise<void>;
 }
 
@@ -49,7 +46,7 @@ export async function openLocalPort(
       logger.error(`${method} failed because of a bug in d-engine`, { error }),
   });
   await port.listen().catch((error: unknown) => {
-    logger.warn("other processes cannot share this data directory right now", { error });
+    logger.warn("failed to open the local socket; other processes cannot connect", { error });
   });
   monitor?.addRepair(() => port.listen());
   guests.look();

@@ -60,10 +60,7 @@ export class Presence {
     return dead.filter((isGone) => !isGone).length;
   }
 
-  /**
-   * Ties a lease to this process. Synchronous, so that the lease is in the file before anything
-   * uses it.
-   */
+  /** Ties a lease to this process. Synchronous, so the lease is recorded before it is used. */
   hold(lease: number): void {
     this.#leases.add(lease);
     const lines = this.#lines;

@@ -145,10 +145,7 @@ export class SharedClient extends EncodingClient {
     return this.#either((client) => client.getLeaderId(options));
   }
 
-  /**
-   * Uses the socket even in the host process, so that a watch resumes on the next host process
-   * without a gap.
-   */
+  /** Uses the socket even in the host, so that a watch resumes on the next host without a gap. */
   watch(selection: KeySelection, options?: WatchOptions): Watch {
     this.#checkOpen();
     const { hosted } = this.#engine;
@@ -176,8 +173,7 @@ export class SharedClient extends EncodingClient {
 
   override async grantLease(ttlMs: number, options: GrantOptions = {}): Promise<Lease> {
     const lease = await super.grantLease(ttlMs, options);
-    // A caller-chosen lease id could belong to another client by the time this process's death is
-    // detected.
+    // A caller-chosen id could be reused by another client before our death is detected.
     const isOwn = options.id === undefined || options.id === 0;
     if (isOwn && options.keepAlive !== false) this.#engine.hold(lease.id, lease.lost);
     return lease;
@@ -209,10 +205,7 @@ export class SharedClient extends EncodingClient {
     return this.#route(call, () => call(this.#guest));
   }
 
-  /**
-   * Calls the local engine if this process is the host, or the next host process if that engine has
-   * closed.
-   */
+  /** Calls the local engine if this process is the host, or the next host once it has closed. */
   async #route<T>(
     here: (host: AbstractKvClient) => Promise<T>,
     elsewhere: () => Promise<T>,

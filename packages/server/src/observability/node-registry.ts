@@ -75,10 +75,7 @@ export class NodeRegistry {
 
 let processRegistry: Registry | undefined;
 
-/**
- * One lazily created registry for all nodes in the process, because its event-loop and GC observers
- * live as long as the process does.
- */
+/** One registry for all nodes, because its event-loop and GC observers cannot be removed. */
 function processMetrics(): Registry {
   if (processRegistry === undefined) {
     processRegistry = new Registry();

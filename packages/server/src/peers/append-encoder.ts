@@ -4,10 +4,7 @@ import type { AppendEntries } from "@d-engine/core";
 /** Encodes a leader's AppendEntries requests. Up-to-date followers share one encoding. */
 export class AppendEncoder {
   readonly #slab = new Slab();
-  /**
-   * The last encoded request. It is cached until the next request, so for one heartbeat interval at
-   * most.
-   */
+  /** The last encoded request, cached until the next one (one heartbeat interval at most). */
   #last: { readonly request: AppendEntries; readonly bytes: Uint8Array } | undefined;
 
   /** The returned bytes are shared and must not be modified. */
@@ -19,10 +16,7 @@ export class AppendEncoder {
   }
 }
 
-/**
- * A leader only appends during its term, so the same index and length imply the same entries (Raft
- * §5.3).
- */
+/** Within a term, the same index and length imply the same entries (Raft §5.3). */
 function isSame(one: AppendEntries, other: AppendEntries): boolean {
   return (
     one.term === other.term &&

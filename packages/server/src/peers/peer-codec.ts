@@ -165,10 +165,7 @@ function asked(request: LogPosition) {
   return { term: term(Number(request.term)), lastLog };
 }
 
-/**
- * Rejects ids that cannot be echoed exactly, since encoding the response would otherwise crash the
- * node.
- */
+/** Rejects ids that cannot be echoed exactly, since encoding the response would throw. */
 function readId({ nonce, sequence }: { readonly nonce: bigint; readonly sequence: bigint }) {
   const id = { nonce: Number(nonce), sequence: Number(sequence) };
   if (Number.isSafeInteger(id.nonce) && Number.isSafeInteger(id.sequence)) return id;

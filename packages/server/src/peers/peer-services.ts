@@ -29,10 +29,7 @@ import { STREAM_SNAPSHOT_DEFAULTS, streamSnapshot } from "./stream-snapshot-call
 /** Describes how a unary RPC's request reaches the node and how its response is sent back. */
 interface UnaryRule {
   readonly decode: (bytes: Uint8Array) => Addressed<Message>;
-  /**
-   * Whether to accept calls from a removed member, since a removed leader must still be able to
-   * transfer leadership.
-   */
+  /** Whether a removed member may call, as a removed leader does to transfer leadership. */
   readonly fromRemoved?: boolean;
   /** The response to wait for. If `undefined`, the call returns an empty response immediately. */
   readonly answer?: AnswerRule;

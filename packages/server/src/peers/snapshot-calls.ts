@@ -98,8 +98,7 @@ export class SnapshotCalls {
     const { setTimer, answerTimeoutMs } = this.#options;
     const before = this.#calls?.bytesReceived;
     this.#answerTimer = setTimer(answerTimeoutMs, () => {
-      // On a slow link the last chunks may still be in transit. Keep waiting while the peer sends
-      // data.
+      // The last chunks may still be in transit, so keep waiting while the peer sends data.
       if (this.#calls?.bytesReceived !== before) this.#awaitAnswer(call);
       else call.cancel();
     });

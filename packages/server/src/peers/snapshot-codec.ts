@@ -67,10 +67,7 @@ export function encodeChunk(
   return toBinary(storage.SnapshotChunkSchema, frame);
 }
 
-/**
- * Never throws an `EngineError`, because that would prevent the snapshot download from being
- * retried.
- */
+/** Never throws an `EngineError`, which would prevent the download from being retried. */
 function readChunk(bytes: Uint8Array): storage.SnapshotChunk {
   try {
     return decodeRequest(storage.SnapshotChunkSchema, bytes);

@@ -99,8 +99,7 @@ export class SnapshotSender {
       default:
         throw new RangeError(`unknown snapshot ack status ${status}`);
     }
-    // Start only if there is work; otherwise `#pump` would end synchronously and leave `#pumping`
-    // set forever.
+    // Without work, `#pump` would end synchronously and leave `#pumping` set forever.
     if (this.#canSend) this.#pumping ??= this.#pump();
     return "goesOn";
   }
@@ -142,8 +141,7 @@ export class SnapshotSender {
   }
 
   async #sendNext(): Promise<void> {
-    // Claim the sequence number before any await, because the receiver may request another position
-    // in the meantime.
+    // Claim the sequence number before any await, as the receiver may seek in the meantime.
     const sequence = this.#next++;
     const { chunkBytes } = this.#options;
     const { label } = this.#file;

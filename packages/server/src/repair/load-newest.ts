@@ -6,10 +6,7 @@ import { type LoadedState, loadState } from "./load-state.js";
 
 /** The latest state in a directory that a node could start from. */
 export interface NewestState {
-  /**
-   * The state, which includes all entries in a single-node cluster and only committed entries
-   * otherwise.
-   */
+  /** Includes all entries in a single-node cluster, and only committed entries otherwise. */
   readonly state: LoadedState;
   readonly isAlone: boolean;
   /** True for a custom state machine, in which case `state` holds only the membership. */

@@ -35,10 +35,7 @@ export interface RepairReport {
   readonly readable: readonly { readonly first: LogIndex; readonly last: LogId }[];
   /** The index of the last entry known to be committed, and therefore acknowledged. */
   readonly commitIndex: LogIndex;
-  /**
-   * The state that `salvage` saves and `goBack` restores, or `undefined` if there is no damage or
-   * nothing is left.
-   */
+  /** The state that `salvage` saves and `goBack` restores. Unset if undamaged or empty. */
   readonly state: ReadableContent | undefined;
   /** The entries missing from `state`, or `undefined` if none are lost. */
   readonly lost: LostEntries | undefined;

@@ -99,8 +99,7 @@ export class NodeSecurity {
    */
   reload(): Promise<void> {
     if (this.#server === undefined || this.#closed) return Promise.resolve();
-    // Run one reload at a time, so that on a slow disk reloads neither pile up nor finish out of
-    // order.
+    // Run one reload at a time, so that reloads neither pile up nor finish out of order.
     this.#reloading ??= this.#reload(this.#server).finally(() => {
       this.#reloading = undefined;
     });
@@ -114,8 +113,7 @@ export class NodeSecurity {
       const material = await readTlsFiles(this.#settings, Date.now());
       const problems = await certificateProblems(this.#settings, material);
       if (this.#closed) return;
-      // A problem that the current certificate also has is evidently harmless and must not block
-      // renewal.
+      // A problem that the current certificate also has must not block renewal.
       const added = problems.find(({ kind }) => !this.#problems.some((old) => old.kind === kind));
       if (added !== undefined) throw new EngineError("INVALID_REQUEST", added.message);
       server.replace(material);

@@ -20,10 +20,7 @@ export interface MemoryFacts {
   readonly nodeMajor: number;
   /** NODE_OPTIONS, then the command line, which overrides it. */
   readonly flags: string;
-  /**
-   * The worker's resource limits, empty on the main thread. Flags override these limits but are not
-   * reflected in them.
-   */
+  /** The worker's resource limits, empty on the main thread. Flags silently override them. */
   readonly worker: ResourceLimits;
 }
 
@@ -83,10 +80,7 @@ function youngGenerationBytes(semiSpaceBytes: number): number {
   return 3 * 2 ** Math.ceil(Math.log2(Math.max(MIB, semiSpaceBytes)));
 }
 
-/**
- * The default depends on machine memory, not old-generation size, and is four times larger in
- * versions after Node.js 22.
- */
+/** The default depends only on machine memory, and is four times larger after Node.js 22. */
 function defaultSemiSpaceBytes({ machineBytes, nodeMajor }: MemoryFacts): number {
   if (machineBytes <= 512 * MIB) return MIB;
   return Math.min(16 * MIB, machineBytes / 256) * (nodeMajor > 22 ? 4 : 1);

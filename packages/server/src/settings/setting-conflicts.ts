@@ -29,10 +29,7 @@ export function settingConflicts(
   ];
 }
 
-/**
- * Checks that the largest command fits in a log segment. One that did not would crash the node
- * instead of being rejected.
- */
+/** Checks that the largest command fits in a log segment. If not, it would crash the node. */
 export function segmentConflicts(
   { keyBytesMax, valueBytesMax }: KvLimits,
   { segmentBytes }: StorageSettings,

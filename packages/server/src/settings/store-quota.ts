@@ -24,10 +24,7 @@ const heapReserveBytes = 64 * MIB;
 const machineReserveBytes = 208 * MIB;
 /** Minimum additional reserve for the young generation. */
 const youngReserveBytesMin = 48 * MIB;
-/**
- * The store's share of memory. The rest is headroom for garbage, data pinned by a snapshot, and
- * startup.
- */
+/** The store's share of memory. The rest is for garbage, snapshots in progress and startup. */
 const heapShare = 0.75;
 const machineShare = 0.7;
 /** The store's minimum shares, for a process with less memory than the reserves. */
@@ -51,10 +48,7 @@ export function quotaFor({ oldBytes, youngBytes, machineBytes }: MemoryLimits): 
   return { heapBytes: Math.floor(heapBytes), totalBytes: Math.floor(totalBytes) };
 }
 
-/**
- * Returns this node's store quota. `copies` is the number of threads that each hold a full copy of
- * the data.
- */
+/** Returns this node's store quota. `copies` is the number of threads that hold the data. */
 export function ownQuota({ storeBytesMax }: RoomSettings, copies = 1): MemorySize {
   if (storeBytesMax !== 0) return { heapBytes: storeBytesMax, totalBytes: storeBytesMax };
   // Each thread has its own heap, but they all share the machine's memory.

@@ -117,10 +117,7 @@ export async function makeFilled(
   }
 }
 
-/**
- * Mixes the backup's checksum into the cluster token, so that the cluster id differs from the
- * original's.
- */
+/** Mixes the backup's checksum into the token, so that the restored cluster gets a new id. */
 export function identityOf(
   options: Omit<RestoreDirectoryOptions, "file" | "dataDir">,
   checksum: string,

@@ -77,8 +77,7 @@ export class CopyFeed {
       position = { kind: "filling", view: store.view(), after: undefined };
     }
     if (position.kind === "filling") position = filled(changes, position);
-    // If the history was compacted while the snapshot view was being sent, the next message starts
-    // over.
+    // If history was compacted while the view was being sent, the next message starts over.
     if (position.kind === "following" && position.revision + 1 >= store.oldestEventRevision) {
       position = followed(changes, position, store);
     }

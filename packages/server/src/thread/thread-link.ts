@@ -23,10 +23,7 @@ import type {
 const callsMax = 100_000;
 const callBytesMax = 64 * 1024 * 1024;
 const retryAfterMs = 100;
-/**
- * Acknowledge updates to the local copy after this many bytes, well below the engine's limit on
- * unacknowledged bytes.
- */
+/** Acknowledge updates after this many bytes, well below the limit on unacknowledged bytes. */
 const ackEveryBytes = 512 * 1024;
 
 export interface ThreadCallOptions extends ThreadRequestOptions {

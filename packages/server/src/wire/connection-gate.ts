@@ -50,10 +50,7 @@ export class ConnectionGate {
     this.#warn = throttledLog(setup.nowMs, setup.onNotice);
   }
 
-  /**
-   * Counts the socket until it closes. Returns false if a limit is exceeded; the caller must then
-   * close the socket.
-   */
+  /** Counts the socket until it closes. Returns false if the caller must close it (over limit). */
   admit(socket: Socket): boolean {
     const address = socket.remoteAddress ?? "";
     const ofAddress = this.#byAddress.get(address) ?? 0;

@@ -119,10 +119,7 @@ export interface GrpcServerOptions extends ServingOptions {
   readonly advertise?: string;
 }
 
-/**
- * A node's gRPC server: the Rust d-engine's services, our own and `grpc.health.v1`, all on one
- * port.
- */
+/** A node's gRPC server: d-engine's services, our own and `grpc.health.v1` on one port. */
 export interface GrpcServer extends AsyncDisposable {
   /** The bound `host:port`. */
   readonly address: string;
@@ -255,10 +252,7 @@ function snapshotSource(options: ServingOptions): SnapshotSource | undefined {
   };
 }
 
-/**
- * Returns a predicate that matches client-streaming methods. Unknown methods fail fast, so they do
- * not match.
- */
+/** Returns a predicate that matches client-streaming methods. Unknown methods do not match. */
 function openEnded(services: readonly ServedService[]): (path: string) => boolean {
   const methods = services
     .flatMap(({ service }) => service.methods)

@@ -33,7 +33,7 @@ describe("parseHistory", () => {
     {
       name: "a completed operation without a return time",
       line: good.replace('"return":2,', ""),
-      message: /needs "return"/,
+      message: /no "return" field/,
     },
     {
       name: "a return time before the call time",

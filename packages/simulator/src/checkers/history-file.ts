@@ -57,7 +57,8 @@ function parseLine(line: string, number: number): HistoryOperation {
   }
   const call = instant(line, "call") ?? fail('"call" must be a non-negative number');
   const end = instant(line, "return");
-  if (status === "ok" && end === undefined) return fail('a completed operation needs "return"');
+  if (status === "ok" && end === undefined)
+    return fail('completed operation has no "return" field');
   if (end !== undefined && end < call) return fail(`"return" ${end} is before "call" ${call}`);
   return {
     client: text("client") ?? fail(`"client" is missing`),

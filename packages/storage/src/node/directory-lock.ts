@@ -22,7 +22,7 @@ export interface LockOptions {
   /** False if the directory is known not to support sockets. */
   readonly takesSockets?: boolean;
   readonly system?: LocalSystem;
-  /** Tries to take the directory's kernel lock. If omitted, only the socket protocol is used. */
+  /** Tries to take the directory's kernel lock. If omitted, only the socket-based lock is used. */
   readonly takeKernelLock?: (() => Promise<KernelLock | "held">) | undefined;
   /** Marks the holder as short-lived, like a CLI command. Called when an engine wants the lock. */
   readonly onYield?: (() => void) | undefined;

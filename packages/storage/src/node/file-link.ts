@@ -49,7 +49,7 @@ export class FileLink {
     return this.check();
   }
 
-  /** Returns `undefined` if the path still leads to the file, or if that cannot be determined. */
+  /** Reports whether the file was deleted or replaced. `undefined` means intact or unknown. */
   check(): LinkBreak | undefined {
     try {
       if (idOf(statSync(this.#path, asBigInt)) === this.id) return undefined;

@@ -16,9 +16,9 @@ export interface KernelLock {
 type Attempt<T> = T | "held" | "unsupported";
 
 /**
- * Locks the data directory itself, so that the lock depends neither on any file in it nor on its
- * holder responding. Node.js has no `flock`, and a native add-on cannot be bundled, so this uses
- * what the system offers:
+ * Takes a kernel lock on the data directory itself, which holds even if files are deleted or the
+ * holder hangs. Node.js has no `flock`, and a native add-on cannot be bundled, so this uses what
+ * the system offers:
  *
  * - macOS and the BSDs lock a file as it is opened, with `O_EXLOCK`.
  * - Elsewhere, the `flock` program locks a descriptor that it inherits. The lock belongs to the
@@ -26,7 +26,7 @@ type Attempt<T> = T | "held" | "unsupported";
  * - Linux also has abstract sockets. They work without the `flock` program, which distroless images
  *   lack, but exclude only processes in the same network namespace.
  *
- * If none of these works, the returned lock has no effect and only the socket protocol applies.
+ * If none of these works, the returned lock is a no-op and only the socket-based lock applies.
  * Rejects if the process is out of descriptors.
  */
 export async function takeKernelLock(directory: PinnedDirectory): Promise<KernelLock | "held"> {

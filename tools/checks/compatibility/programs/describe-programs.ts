@@ -16,8 +16,8 @@ const timeoutMs = 600_000;
 const runsAll = process.env.ALL_RELEASED === "1";
 
 /**
- * Declares the tests of a release's programs. They skip those that `tools/checks/readme.test.ts`,
- * `examples/*.test.ts` or the tests of an earlier release already run word for word.
+ * Defines a test for each of a release's programs. A program is skipped if an identical one is run
+ * by `tools/checks/readme.test.ts`, `examples/*.test.ts` or an earlier release's tests.
  */
 export function describePrograms(version: string): void {
   const releases = readReleases(corrections);

@@ -150,7 +150,7 @@ export abstract class AbstractKvClient implements EngineClient, KvPort, WritePor
     if (query === undefined) {
       throw new EngineError(
         "INVALID_REQUEST",
-        "a count cannot be read in pages; use range with countOnly",
+        "countOnly cannot be used with pages(); use range() instead",
       );
     }
     if ((options.orderBy ?? "key") !== "key") {

@@ -201,8 +201,7 @@ export class Lease implements AsyncDisposable {
 
   #renewed(sentMs: number): void {
     if (this.#lost.signal.aborted) return;
-    // The response may have been delayed by a process stall. A lease that expired meanwhile stays
-    // lost.
+    // A lease that expired while this response was delayed stays lost.
     this.#deadlineMs = this.#deadlineOf(sentMs);
     if (!this.isHeld) {
       this.#lose(this.#expired());

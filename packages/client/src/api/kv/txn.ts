@@ -70,8 +70,7 @@ export class Txn {
 
   #with(parts: TxnParts): Txn {
     const next = new Txn(this.#port, { ...this.#parts, ...parts });
-    // Validate early, so that errors point at the caller and awaiting a builder gives a useful
-    // error.
+    // Validate early, so that errors point at the caller.
     txnCommand(parts);
     return next;
   }

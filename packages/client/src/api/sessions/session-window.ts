@@ -5,10 +5,7 @@ import { type Clock, EngineError } from "@d-engine/core";
  * (rule: exactly-once-sessions).
  */
 export const sessionWindowMax = 1_024;
-/**
- * Maximum number of writes waiting for a sequence number. Further writes are rejected with
- * `RATE_LIMITED`.
- */
+/** Maximum writes waiting for a sequence number. More are rejected with `RATE_LIMITED`. */
 export const sessionWaitingMax = 10_000;
 
 /** Limits how long a write waits for a sequence number. */

@@ -101,10 +101,7 @@ export class OperationCall {
     return this.#answerBytes > 0;
   }
 
-  /**
-   * Extends the deadline to `untilMs` while a response is arriving. Returns false if no time is
-   * left.
-   */
+  /** Extends the deadline to `untilMs` while a response arrives. False if no time is left. */
   extendDeadline(untilMs: number): boolean {
     const { timeoutMs, arrivalTimeoutMs = timeoutMs } = this.#options;
     this.#latestMs ??= this.deadlineMs + arrivalTimeoutMs - timeoutMs;

@@ -185,10 +185,7 @@ export class OperationStream {
     else this.#streams.rotateIfDue(this.#lastCallMs);
   }
 
-  /**
-   * Dequeues as many calls as fit in the next message, the flow-control window and the current
-   * HTTP/2 request.
-   */
+  /** Dequeues as many calls as the message size, flow-control window and stream allow. */
   #nextBatch(stream: RequestStream): SessionOperation[] {
     const { operationsMax, operationBytesMax, messageBytesMax } = stream.window;
     const callBytesMax = Math.min(messageBytesMax, stream.capacity);
@@ -220,10 +217,7 @@ export class OperationStream {
     return operations;
   }
 
-  /**
-   * Sends an oversized call as a unary request, so that if a proxy rejects it, no other call is
-   * affected.
-   */
+  /** Sends an oversized call separately, so that a proxy rejecting it affects no other call. */
   #sendAlone(call: OperationCall): void {
     call.fallBackToUnary(this.#setup.clock.nowMs());
     if (!call.isWrite) return;
@@ -313,10 +307,7 @@ export class OperationStream {
     this.#schedule();
   }
 
-  /**
-   * Handles a handshake timeout. The node's hello may just be stuck behind another call's large
-   * message.
-   */
+  /** Handles a handshake timeout. The hello may just be queued behind a large message. */
   #missHello(): void {
     const { clock, options } = this.#setup;
     this.#hellosMissed += 1;

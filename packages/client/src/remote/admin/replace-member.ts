@@ -17,10 +17,7 @@ export interface ReplacingAdmin
   readonly clock: Clock;
 }
 
-/**
- * A member that is silent for this long is considered down. Live members respond several times a
- * second.
- */
+/** A member silent for this long is considered down. Live ones respond several times a second. */
 const silentMs = 2_000;
 /** An idle leader ticks four times a second, so its peer status can be this stale. */
 const stalenessMs = 500;
@@ -69,10 +66,7 @@ export async function replaceMember(
   }
 }
 
-/**
- * Re-adds the member once other membership changes finish. The leader may first promote a waiting
- * learner.
- */
+/** Re-adds the member after other changes, such as a learner's promotion, have finished. */
 async function addAgain(
   admin: ReplacingAdmin,
   member: NewMember,

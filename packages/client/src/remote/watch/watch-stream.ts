@@ -27,10 +27,7 @@ export interface WatchStreamSetup {
   readonly onTick?: (() => void) | undefined;
 }
 
-/**
- * The stream moves to another node after this much silence. A progress request is sent at the
- * halfway point.
- */
+/** After this much silence, switch to another node. Progress is requested halfway through. */
 const silenceTimeoutMs = 10_000;
 /** Delay before recreating a watch that the node canceled for buffer overflow. */
 const overflowPauseMs = 100;

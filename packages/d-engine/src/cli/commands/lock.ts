@@ -62,10 +62,7 @@ export function addElectCommand(program: Command, io: CliIo, finish: Finish): vo
     );
 }
 
-/**
- * Ignores the default value of `--kill-after`. Unless the user sets it, the delay depends on why
- * the command is stopped.
- */
+/** Drops the default `--kill-after`, so that the delay can depend on the reason for stopping. */
 function given(command: Command, options: HeldCommandOptions): HeldCommandOptions {
   const { killAfter: _, ...rest } = options;
   return command.getOptionValueSource("killAfter") === "default" ? rest : options;

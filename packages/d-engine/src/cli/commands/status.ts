@@ -49,10 +49,7 @@ export function addStatusCommand(program: Command, io: CliIo, finish: Finish): v
     );
 }
 
-/**
- * Unlike other commands, `status` never starts a temporary engine on a data directory; it only
- * queries a running engine.
- */
+/** Unlike other commands, `status` never starts a temporary engine on a data directory. */
 async function withStatusEndpoints(
   options: StatusOptions,
   use: (options: StatusOptions) => Promise<ExitCode>,

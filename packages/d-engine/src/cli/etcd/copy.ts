@@ -86,10 +86,7 @@ export async function copyRunning(
   }
 }
 
-/**
- * Rejects a live import into a multi-member cluster, because each member would copy a different
- * revision.
- */
+/** Rejects a live import into several members, as each would copy a different revision. */
 function refuseSeveral(initialCluster: string | undefined): void {
   if (initialCluster === undefined) return;
   if (Object.keys(parseInitialCluster(initialCluster)).length === 1) return;

@@ -104,8 +104,7 @@ export class HeldCommand implements SignalTarget {
 
   #whyLost(): string {
     try {
-      // After this process was suspended, `assertHeld` detects a lost lock before the abort signal
-      // fires.
+      // After a suspend, `assertHeld` detects a lost lock before the abort signal fires.
       this.#held.assertHeld();
     } catch (error) {
       return error instanceof Error ? error.message : String(error);

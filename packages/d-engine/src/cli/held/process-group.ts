@@ -81,10 +81,7 @@ function signalGroup(id: number, signal: NodeJS.Signals | 0): boolean {
   }
 }
 
-/**
- * Whether only zombies remain in the process group. In a container without an init process, they
- * are never reaped.
- */
+/** Whether only zombies remain in the group. Containers without an init never reap them. */
 function isDeadGroup(id: number): boolean {
   if (process.platform !== "linux") return false;
   const states = processIds().flatMap((pid) => {

@@ -11,10 +11,7 @@ const clearBelow = `${ESC}J`;
 /** Redraws lines in place on a terminal. */
 export class LiveScreen {
   readonly #io: CliIo;
-  /**
-   * Leaves the alternate screen. Also runs on `exit`, in case a second Ctrl-C ends the process
-   * immediately.
-   */
+  /** Leaves the alternate screen. Also runs on `exit`, in case of a second Ctrl-C. */
   readonly #leave = (): void => this.#io.out(leave);
 
   constructor(io: CliIo) {

@@ -59,10 +59,7 @@ export function statusTable(nodes: readonly PolledNode[], width: number): readon
   return [summary(nodes, answering), ...head, ...lines].map((text) => cut(text.trimEnd(), width));
 }
 
-/**
- * Builds the summary line. A node counts as leader only if it reports so itself; if two nodes do,
- * the higher term wins.
- */
+/** Builds the summary line. The leader is the node that claims the role in the highest term. */
 function summary(nodes: readonly PolledNode[], answering: readonly Answering[]): string {
   const [leader] = answering
     .filter(({ report }) => report.role === "leader" && report.leaderReady)

@@ -11,10 +11,7 @@ import { clusterWarnings, jsonWarnings } from "./cluster-warnings.js";
 import { LiveScreen } from "./live-screen.js";
 import { statusTable } from "./status-table.js";
 
-/**
- * The minimum poll timeout. Nodes that time out are shown as unreachable, so that they do not hold
- * up the refresh.
- */
+/** The minimum poll timeout. Slower nodes show as unreachable and do not delay the refresh. */
 const pollTimeoutMsMin = 1_000;
 
 export interface WatchStatusOptions extends RemoteOptions {

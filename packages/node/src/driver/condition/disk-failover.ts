@@ -22,10 +22,7 @@ export interface DiskFailoverSetup {
 
 /** A disk counts as stalled when a write takes this many election timeouts. */
 const slowTimeouts = 3;
-/**
- * Election timeouts to wait between transfer attempts, so that leadership does not bounce between
- * nodes with bad disks.
- */
+/** Election timeouts between transfers, so leadership does not bounce between bad disks. */
 const backoffTimeouts = 10;
 
 /**

@@ -29,10 +29,7 @@ export class LeaderSilence {
     this.#heardMs = this.#sinceMs;
   }
 
-  /**
-   * Time since this node last heard from a leader, or 0 on a leader. Learners have no election
-   * timeout.
-   */
+  /** Time since this node, voter or learner, last heard from a leader. 0 on the leader. */
   get leaderMs(): number {
     return this.#setup.clock.nowMs() - this.#heardMs;
   }

@@ -13,10 +13,7 @@ export interface LeadershipSetup {
   readonly observer?: DriverObserver | undefined;
 }
 
-/**
- * Reports leader changes to the tracker and the logger. A leader is reported only once it can
- * serve.
- */
+/** Reports a new leader to the tracker and the logger once that leader can serve. */
 export class Leadership {
   readonly #node: RaftNode;
   readonly #tracker: LeaderTracker;
@@ -24,10 +21,7 @@ export class Leadership {
   readonly #log: RoleLog;
   /** The most recent leader, kept even while there is none. */
   #lastLeader: LeaderInfo | undefined;
-  /**
-   * True while this node is the leader but has not applied its no-op entry. Rechecked after each
-   * step.
-   */
+  /** True while this node is leader but has not applied its no-op. Rechecked on each step. */
   #becomingReady = false;
 
   constructor(tracker: LeaderTracker, setup: LeadershipSetup) {
@@ -57,10 +51,7 @@ export class Leadership {
     this.#tracker.update(leader);
   }
 
-  /**
-   * Returns the known leader. This node counts as the leader only once it has applied its no-op
-   * entry.
-   */
+  /** Returns the known leader. This node qualifies only after applying its no-op entry. */
   #usable(): LeaderInfo | undefined {
     const { leaderId, term } = this.#node;
     if (leaderId === undefined) return undefined;

@@ -1,10 +1,7 @@
 import type { Logger } from "@d-engine/core";
 import { isEngineError, type NodeId, type PeerStatus, type RaftStatus } from "@d-engine/core";
 
-/**
- * Tries to transfer leadership. A failure is only logged, since the other voters can hold an
- * election.
- */
+/** Tries to transfer leadership. Failures are only logged, since an election will follow. */
 export async function handOver(
   node: { transferLeadership(target: NodeId): Promise<void> },
   successor: NodeId,

@@ -99,10 +99,7 @@ export class MembershipChanges {
     });
   }
 
-  /**
-   * Removes expired and aborted changes. The core replies synchronously, so all of them have been
-   * proposed.
-   */
+  /** Removes expired and aborted changes. All have been proposed, as the core is synchronous. */
   expire(nowMs: number): void {
     if (this.#proposed.length === 0) return;
     expireWaiters(

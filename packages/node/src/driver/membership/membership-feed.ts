@@ -4,10 +4,7 @@ export type MembershipListener = (configuration: MembershipConfiguration) => voi
 
 interface PendingChange {
   readonly configuration: MembershipConfiguration;
-  /**
-   * The listeners at publish time. Anyone who subscribes later already sees this configuration as
-   * current.
-   */
+  /** The listeners at publish time. Later subscribers already see this configuration. */
   readonly listeners: readonly MembershipListener[];
 }
 

@@ -16,10 +16,7 @@ export interface MembershipSetup {
   readonly configuration: MembershipConfiguration;
   readonly clock: Clock;
   readonly logger: Logger;
-  /**
-   * How long a removed leader may try to transfer leadership. After that, an election is just as
-   * fast.
-   */
+  /** How long a removed leader may try to transfer leadership before an election takes over. */
   readonly electionTimeoutMs: number;
 }
 
@@ -56,10 +53,7 @@ export class Membership {
     if (error !== undefined) this.#removal ??= { error, byMs: clock.nowMs() };
   }
 
-  /**
-   * Returns the removal error once the node must stop. A leader first gets time to transfer
-   * leadership.
-   */
+  /** Returns the removal error once the node must stop. A leader may first hand over. */
   mustEnd(isLeader: boolean): EngineError | undefined {
     if (this.#removal === undefined) return undefined;
     const { error, byMs } = this.#removal;

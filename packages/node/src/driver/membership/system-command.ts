@@ -48,10 +48,7 @@ export function isSystemCommand(command: Uint8Array): boolean {
 /** No protobuf message begins with this byte. */
 const opaqueMark = 0x00;
 
-/**
- * Adds a prefix to a custom state machine's command, which may contain any bytes, so that it is
- * never mistaken for a system command.
- */
+/** Prefixes a custom state machine's command, so it is never mistaken for a system command. */
 export function wrapOpaque(command: Uint8Array): Uint8Array {
   const marked = new Uint8Array(command.length + 1);
   marked[0] = opaqueMark;

@@ -21,10 +21,7 @@ export interface WaitTimer {
   ended(tookMs: number, count: number): void;
 }
 
-/**
- * Records one timestamp per batch rather than per call, so measuring a thousand callers costs no
- * more than measuring one.
- */
+/** Records one timestamp per batch, so that the cost does not grow with the number of callers. */
 export class Latencies {
   readonly write = new LatencyHistogram();
   readonly read = new LatencyHistogram();

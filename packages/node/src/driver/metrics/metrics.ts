@@ -62,10 +62,7 @@ export class Counters {
   snapshotSendFailures = 0;
   snapshotChunksSent = 0;
   snapshotBytesSent = 0;
-  /**
-   * Probes that ask a peer which snapshot chunk it needs next, sent at the start of a transfer and
-   * after each timeout.
-   */
+  /** Probes asking a peer for its next snapshot chunk, sent at the start and after timeouts. */
   snapshotQuestions = 0;
   /** Snapshots received from other nodes and installed. */
   snapshotsInstalled = 0;

@@ -32,10 +32,7 @@ export class ReadQueue {
   readonly #asked = new Map<RequestId, ReadBatch>();
   #confirmed: ReadBatch[] = [];
 
-  /**
-   * `requestsMax` limits the read-index requests in flight to the core. Later reads are batched
-   * meanwhile.
-   */
+  /** `requestsMax` limits read-index requests in flight. Later reads wait and are batched. */
   constructor(requestsMax: number, gauge: Gauge, line: ReadScheduler, nowMs: () => number) {
     this.#requestsMax = requestsMax;
     this.#gauge = gauge;

@@ -2,10 +2,7 @@ import type { Clock } from "@d-engine/core";
 
 /** Number of reads between yields. Serving that many from memory takes a few milliseconds. */
 const answersMax = 10_000;
-/**
- * The read count at which the yield is scheduled. One callback costs next to nothing over so many
- * reads.
- */
+/** The read count at which to schedule the yield, high enough to make its cost negligible. */
 const askAt = answersMax / 2;
 
 /**

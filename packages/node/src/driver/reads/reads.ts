@@ -185,10 +185,7 @@ export class Reads {
     return this.#join(() => value, this.#callWithin(timeoutMs, signal));
   }
 
-  /**
-   * Queues a local read. A lease read falls back to a linearizable read if there is no valid lease
-   * when it runs.
-   */
+  /** Queues a local read. Without a valid lease, a lease read becomes a linearizable read. */
   #wait<T>(level: LocalLevel, serve: Serve<T>, call: ReadCall): Promise<T> {
     const { counters } = this.#setup;
     return this.#join(() => {
@@ -207,10 +204,7 @@ export class Reads {
     }, call);
   }
 
-  /**
-   * A leader may have been deposed during a system suspend, and its monotonic clock would not show
-   * the gap.
-   */
+  /** A system suspend can depose a leader without showing on its monotonic clock. */
   #leaseHolds(): boolean {
     const { node, clock, clocks } = this.#setup;
     const nowMs = clock.nowMs();

@@ -151,10 +151,7 @@ async function readTail<Result>(
   return tail;
 }
 
-/**
- * Validates the uncommitted tail of the log, since a node acts on membership and system entries
- * before they commit.
- */
+/** Validates the uncommitted tail, since membership and system entries apply before commit. */
 function checkTail(log: RecoveryLog, start: MembershipConfiguration, tail: readonly Entry[]): void {
   const configuration = new AppliedConfiguration(start);
   for (const entry of tail) {
@@ -204,9 +201,6 @@ function noEntries(after: LogIndex, last: LogIndex): string {
   return `the log should contain entries up to ${last}, but the entry after ${after} is missing`;
 }
 
-/**
- * The size of a replay chunk, small enough that applying one does not block the event loop for
- * long.
- */
+/** The size of a replay chunk, small enough not to block the event loop for long. */
 const chunkBytes = 1024 * 1024;
 const progressEveryMs = 250;

@@ -46,10 +46,7 @@ export class FairShare {
     this.#markMs = nowMs;
   }
 
-  /**
-   * Resolves once other work has had its share of time since `end`, or after one yield if the node
-   * is idle.
-   */
+  /** Resolves once other work has had its share of time, or after one yield if the node is idle. */
   async turn(): Promise<void> {
     const beganMs = this.#clock.nowMs();
     await new Promise<void>((resolve) => this.#clock.defer(resolve));
@@ -74,10 +71,7 @@ export class FairShare {
 const othersPart = 3;
 /** Caps the pause, so that a single slow piece of work does not cause a long one. */
 const pauseMaxMs = 100;
-/**
- * A yield shorter than this means the event loop is idle. An idle iteration takes a few
- * microseconds.
- */
+/** A yield shorter than this means the event loop is idle. Idle yields take microseconds. */
 const idleTurnMs = 0.1;
 /**
  * The node counts as idle after this many pieces without a request: about 250 ms, including pauses.

@@ -83,10 +83,7 @@ export class IncomingSnapshot {
     return this.#complete;
   }
 
-  /**
-   * Whether the label describes the same snapshot bytes as this transfer, regardless of sender and
-   * chunk size.
-   */
+  /** Whether the label describes the same snapshot, regardless of sender and chunk size. */
   isOf({ lastIncluded, checksum, bytes }: SnapshotLabel): boolean {
     const { label } = this;
     if (lastIncluded.index !== label.lastIncluded.index) return false;

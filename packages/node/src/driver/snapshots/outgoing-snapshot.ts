@@ -168,10 +168,7 @@ export class OutgoingSnapshot {
     }
   }
 
-  /**
-   * Shrinks the chunk window under a low bandwidth limit, so that one burst does not use up the
-   * budget.
-   */
+  /** Shrinks the window under a low bandwidth limit, so one burst cannot use up the budget. */
   get #windowChunks(): number {
     const { options, bucket } = this.#setup;
     const fitting = Math.floor(bucket.capacity / options.snapshotChunkBytes);

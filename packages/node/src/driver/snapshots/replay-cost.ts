@@ -57,10 +57,7 @@ export class ReplayCost implements Applied {
 type ReplayBounds = Pick<DriverOptions, "snapshotLogBytes" | "snapshotEntries">;
 
 const NOTHING: Applied = { bytes: 0, entries: 0, applyMs: 0 };
-/**
- * The replay time limit: half of the startup time budget, since the log keeps growing while the
- * snapshot is written.
- */
+/** Replay gets half of the startup budget, since the log keeps growing during a snapshot. */
 const replayMsMax = 1_500;
 const readEntryMs = 0.001;
 /** Time to load one record. Loading a million keys takes four to five seconds. */

@@ -285,10 +285,7 @@ function closing(): EngineError {
 }
 
 const configurationKey = new Uint8Array([SNAPSHOT_NAMESPACE.configuration]);
-/**
- * The size of one piece: well under a millisecond of work, yet large enough for efficient disk
- * writes.
- */
+/** Bytes per step: well under a millisecond of work, yet enough for efficient disk writes. */
 const pieceBytes = 64 * 1024;
 
 /** A promise with exposed `resolve` and `reject`. It never causes an unhandled rejection. */

@@ -72,10 +72,7 @@ export class SnapshotReceiver {
     return true;
   }
 
-  /**
-   * Discards a transfer once the local log has caught up with its snapshot. Call after each step of
-   * the core.
-   */
+  /** Discards a transfer once the log has caught up with it. Call after each core step. */
   check(): void {
     const incoming = this.#incoming;
     if (incoming === undefined || this.#built !== undefined) return;

@@ -57,10 +57,7 @@ export class SnapshotSender {
     return this.#count(({ outgoing }) => outgoing !== undefined);
   }
 
-  /**
-   * Handles the core's request to send a snapshot. Replies with `snapshotSent` unless the transfer
-   * is canceled first.
-   */
+  /** Starts a transfer for the core, and replies with `snapshotSent` unless it is canceled. */
   send(peer: NodeId): void {
     const { term } = this.#setup.node;
     // An existing transfer for this term also satisfies this request.

@@ -1,10 +1,7 @@
 import type { RaftNode } from "@d-engine/core";
 import type { Latencies } from "../metrics/latencies.js";
 
-/**
- * With fewer calls in flight than this, there are few callers and each would notice a batching
- * delay.
- */
+/** With fewer calls in flight than this, each caller would notice a batching delay. */
 const busyCalls = 8;
 /** A commit that takes longer than this many local disk writes is dominated by the network. */
 const nearSyncs = 2;

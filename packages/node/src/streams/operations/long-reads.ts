@@ -1,10 +1,7 @@
 import type { Clock } from "@d-engine/core";
 import { Fifo } from "../../driver/fifo.js";
 
-/**
- * The limit on decoded keys: about 1 MB of views, small enough to be garbage-collected in the young
- * generation.
- */
+/** The limit on decoded keys: about 1 MB of views, which fits in the young generation. */
 const decodedKeysMax = 8_192;
 
 /**

@@ -34,15 +34,9 @@ export interface OperationStreamSetup {
 
 /** Maximum number of keys and operations processed per event-loop iteration. */
 const turnCostMax = 16_384;
-/**
- * Time limit per event-loop iteration. Costly operations, such as transactions, reach it before the
- * count limit.
- */
+/** Time limit per event-loop iteration. Transactions can reach it before the count limit. */
 const turnMsMax = 10;
-/**
- * Amount of work between two clock reads. Reading the clock for every operation would slow down
- * simple puts.
- */
+/** Work between clock reads. Reading the clock for every operation would slow down puts. */
 const clockEveryCost = 64;
 
 type Operation = DecodedSessionOperation | SessionLongRead;
@@ -103,10 +97,7 @@ class OperationStream implements ServedStream {
     });
   }
 
-  /**
-   * Sends the hello message with the flow-control limits. Throws `CLOSED` if the node is not
-   * serving.
-   */
+  /** Sends the hello with the flow-control limits. Throws `CLOSED` if the node is not serving. */
   greet(): void {
     const { node, limits } = this.#setup;
     const greeting = encodeSessionResponse({

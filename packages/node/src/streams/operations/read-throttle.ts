@@ -86,10 +86,7 @@ export class ReadThrottle {
     this.#expectedBytes -= read.expectedBytes;
   }
 
-  /**
-   * Whether a result of this size fits. If not, the caller must drop it, and the read runs again
-   * later.
-   */
+  /** Whether a result of this size fits. If not, the caller drops it and the read is retried. */
   admits(read: PendingRead, bytes: number): boolean {
     this.ended(read);
     this.#recentMaxBytes = Math.max(bytes, this.#recentMaxBytes - this.#recentMaxBytes / 8);

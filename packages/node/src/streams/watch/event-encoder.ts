@@ -78,10 +78,7 @@ class LongEncoding implements EncodedEvents {
   holders = 0;
   isDone = false;
   readonly #revision: number;
-  /**
-   * The events to encode. Cleared when done, because this object is cached with the list as its key
-   * and must not keep the list alive.
-   */
+  /** The events to encode. Cleared when done, because the list is this object's cache key. */
   #events: readonly KvEvent[];
   #next = 0;
 

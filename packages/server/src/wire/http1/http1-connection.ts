@@ -228,8 +228,7 @@ export class Http1Connection extends Duplex {
     if (this.destroyed || this.writableEnded) return;
     // The time that a request spent waiting for earlier ones does not count against its sender.
     if (this.#receivingSinceMs !== undefined) this.#receivingSinceMs = this.#activeMs;
-    // Responses can complete without an event-loop iteration, so pipelined requests would otherwise
-    // never yield.
+    // Responses can complete synchronously, so pipelined requests might otherwise never yield.
     const { turns } = this.#setup;
     if (this.#requests.length === 0) this.#parse(this.#unparsed !== undefined && turns.isBusy);
     else if (turns.isBusy) turns.wait(() => this.#servePipelined());

@@ -40,8 +40,7 @@ export class Http1Server {
   }
 
   serve(socket: Socket): void {
-    // HTTP/1.1 has no ping. Without TCP keepalive, a watch would outlive a client whose machine has
-    // gone down.
+    // HTTP/1.1 has no ping. Without TCP keepalive, a watch could outlive a dead client.
     socket.setKeepAlive(true, this.#setup.keepaliveIntervalMs);
     const connection = new Http1Connection(socket, this.#setup);
     this.#connections.set(connection.name, connection);

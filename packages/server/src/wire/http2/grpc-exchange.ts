@@ -224,10 +224,7 @@ export class GrpcExchange implements StreamListener, MessageListener, HeldReques
 
 const none: CallHeaders = {};
 
-/**
- * Appends headers. If there are none to add, returns `fields` itself, so that its cached encoding
- * is reused.
- */
+/** Appends headers. With none to add, returns `fields` itself to reuse its cached encoding. */
 function withMore(fields: HeaderFields, more: CallHeaders): HeaderFields {
   if (more === none) return fields;
   const added = Object.entries(more);

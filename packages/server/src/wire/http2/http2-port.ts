@@ -81,10 +81,7 @@ export class Http2Port {
     this.#http1 = http1;
   }
 
-  /**
-   * Resolves to the bound port, or rejects with the OS error. Serves plaintext if `tls` is
-   * undefined.
-   */
+  /** Resolves to the bound port, or rejects with the OS error. Without `tls`, uses plaintext. */
   async listen({ host, port }: HostPort, tls: ListenerTls | undefined): Promise<number> {
     const server = tls
       ? this.#secureServer(tls)
