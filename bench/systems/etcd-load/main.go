@@ -134,14 +134,14 @@ func (l *loader) runOpen(asked request) figures {
 		return started.Add(time.Duration(float64(n) / asked.PerSecond * float64(time.Second)))
 	}
 	room := make(chan struct{}, inFlightMax)
-	var underWay sync.WaitGroup
+	var inFlight sync.WaitGroup
 	begun := 0
 	for ; begun < count && time.Now().Before(until); begun++ {
 		time.Sleep(time.Until(intended(begun)))
 		room <- struct{}{}
-		underWay.Add(1)
+		inFlight.Add(1)
 		go func(n int) {
-			defer underWay.Done()
+			defer inFlight.Done()
 			l.operate(l.stores[n%len(l.stores)], asked.Operation)
 			all[n] = time.Since(intended(n)).Seconds() * 1000
 			<-room
@@ -150,7 +150,7 @@ func (l *loader) runOpen(asked request) figures {
 	for n := begun; n < count; n++ {
 		all[n] = time.Since(intended(n)).Seconds() * 1000
 	}
-	underWay.Wait()
+	inFlight.Wait()
 	elapsed := math.Max(asked.DurationMs/1000, time.Since(started).Seconds())
 	return summarize(all, begun, elapsed)
 }
