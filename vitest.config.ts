@@ -24,6 +24,7 @@ const oneByOne = {
   /** Nodes and clients that use real sockets, processes or timeouts. */
   nodes: [
     "packages/{rpc,client,server,d-engine}/test/**/*.test.ts",
+    "packages/server/src/repair/data-repair.test.ts",
     "tools/build/npm-start.test.ts",
   ],
   /**
@@ -82,7 +83,7 @@ export default defineConfig({
           include,
           exclude,
           // Run two files at once in groups that mostly wait on processes, responses and installs.
-          maxWorkers: name === "nodes" || name === "docs" ? 2 : 1,
+          maxWorkers: name === "faults" ? 1 : 2,
           // Concurrent tests each have their own cluster and mostly wait for elections.
           maxConcurrency: name === "faults" ? 2 : 3,
           sequence: { groupOrder: at + 1 },
