@@ -21,7 +21,7 @@ const oneByOne = {
     "tools/checks/compatibility/surface/nodes.test.ts",
     "examples/three-nodes.test.ts",
   ],
-  /** Nodes and clients that use real sockets, processes or timeouts. */
+  /** Nodes and clients that use real sockets, processes or timeouts, and the slow repair tests. */
   nodes: [
     "packages/{rpc,client,server,d-engine}/test/**/*.test.ts",
     "packages/server/src/repair/data-repair.test.ts",
