@@ -35,7 +35,7 @@ import {
   findRegistryHosts,
   findStarExports,
 } from "./tidy/text-rules.js";
-import { findBareTimers, findStaleExemptions } from "./tidy/timers.js";
+import { findBareTimers, findFakeableTimers, findStaleExemptions } from "./tidy/timers.js";
 
 const files = readSources();
 const manifests = readManifests();
@@ -59,6 +59,10 @@ describe("the sources of this checkout", () => {
   it("use Clock for delays, because it supports longer delays than setTimeout", () => {
     expectNone(files.flatMap(findBareTimers));
     expect(findStaleExemptions(byPath)).toEqual([]);
+  });
+
+  it("use no timer that fake timers would stop", () => {
+    expectNone(files.flatMap(findFakeableTimers));
   });
 
   it("open connections only in the allowed folders, and define each size limit once", () => {

@@ -1,5 +1,5 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { EngineError } from "@d-engine/core";
+import { EngineError, realTime } from "@d-engine/core";
 import { parseHostPort } from "@d-engine/rpc";
 import {
   type AdminSite,
@@ -43,7 +43,7 @@ export class Console implements AdminSite {
   readonly #overview: Overview;
   readonly #calls: ReadonlyMap<string, Call>;
   readonly #callers: Callers;
-  readonly #budget = new CallBudget(() => performance.now());
+  readonly #budget = new CallBudget(() => realTime.nowMs());
   readonly #names: ReadonlySet<string>;
   readonly #streams = new Set<EventStream>();
 
@@ -54,7 +54,7 @@ export class Console implements AdminSite {
     this.#assets = assets;
     this.#overview = new Overview(started);
     this.#calls = callsOf(this.#overview);
-    this.#callers = new Callers({ clusterId: identity.clusterId, nowMs: () => Date.now() });
+    this.#callers = new Callers({ clusterId: identity.clusterId, nowMs: () => realTime.wallMs() });
     const { members } = started.node.status().configuration;
     const own = members.filter(({ id }) => id === identity.nodeId).map(({ address }) => address);
     this.#names = new Set([listen, ...own].map(hostName));

@@ -1,10 +1,11 @@
 /** Internals for this repository's packages, tests and tools. Applications must not use them. */
 export { LOCK_NAME, LOG_NAME } from "./directory/data-directory.js";
-export { IDENTITY_NAME } from "./directory/identity-file.js";
+export { IDENTITY_NAME, readIdentity } from "./directory/identity-file.js";
 export { removeTree } from "./directory/remove-tree.js";
 export { LONE_STARTS_NAME, STARTS_NAME } from "./directory/start-file.js";
 export type { FileHandle, FileSystem, OpenFileOptions } from "./file-system.js";
 export { readDataRecords } from "./log/data-records.js";
+export { LogCounters } from "./log/log-counters.js";
 export { parseSegmentName } from "./log/segment-name.js";
 export { atExit, bestEffort } from "./node/at-exit.js";
 export { lockDirectory } from "./node/directory-lock.js";

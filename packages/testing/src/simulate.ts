@@ -14,8 +14,9 @@ export interface SimulateOptions extends SimulationOptions {
   /**
    * Makes the global timers, `AbortSignal.timeout`, `Date`, `performance.now` and `Math.random` use
    * virtual time and the seed inside the simulation. Use this for code that does not accept a clock
-   * as a parameter. Code that started earlier, or that bypasses the globals (through `node:timers`,
-   * for example), still gets the real ones. Only one such simulation can run at a time.
+   * as a parameter. It covers `node:timers` and `node:timers/promises` too. Code that started
+   * earlier, or that has copied a function into a variable, still gets the real ones. Only one such
+   * simulation can run at a time.
    * @defaultValue false
    */
   readonly virtualGlobals?: boolean;

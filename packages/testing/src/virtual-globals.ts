@@ -1,6 +1,10 @@
 import { AsyncLocalStorage, AsyncResource } from "node:async_hooks";
+import { syncBuiltinESMExports } from "node:module";
+import timers from "node:timers";
+import timerPromises from "node:timers/promises";
 import { EngineError, type Random, type Timer } from "@d-engine/core";
 import type { SimulatedClock } from "./simulated-clock.js";
+import { delayOf, virtualTimerPromises } from "./virtual-timer-promises.js";
 
 type Callback = (...args: unknown[]) => void;
 
@@ -59,9 +63,9 @@ const simulated = new AsyncLocalStorage<true>();
 let installed = false;
 
 /**
- * Runs `simulation` with virtual timers, `Date`, `performance.now` and `Math.random`, then restores
- * the originals. Other code in the process keeps the real ones; otherwise a keep-alive timer or the
- * test runner could change the outcome of a seed.
+ * Runs `simulation` with virtual timers (including those of `node:timers`), `Date`,
+ * `performance.now` and `Math.random`, then restores the originals. Other code in the process keeps
+ * the real ones; otherwise a keep-alive timer or the test runner could change the outcome of a seed.
  *
  * Rejects with `INVALID_REQUEST` if another simulation has already replaced the globals.
  */
@@ -77,19 +81,24 @@ export async function withVirtualGlobals<T>(
     );
   }
   installed = true;
+  const { functions, scheduler } = virtualTimerPromises(clock);
   const undo = [
-    ...Object.entries(virtualTimers(clock)).map(([name, value]) =>
-      replaceFunction(globalThis, name, value),
-    ),
+    ...replaceAll(globalThis, virtualTimers(clock)),
+    ...replaceAll(timers, virtualTimers(clock)),
+    ...replaceAll(timerPromises, functions),
+    ...replaceAll(timerPromises.scheduler, scheduler),
     replace(globalThis, "Date", virtualDate(clock)),
     replaceFunction(AbortSignal, "timeout", (delayMs: number) => clock.abortAfter(delayMs)),
     replaceFunction(performance, "now", () => clock.nowMs()),
     replaceFunction(Math, "random", () => random.next()),
   ];
+  // Update the bindings of modules that have already imported these functions by name.
+  syncBuiltinESMExports();
   try {
     return await simulated.run(true, simulation);
   } finally {
     for (const step of undo.reverse()) step();
+    syncBuiltinESMExports();
     installed = false;
   }
 }
@@ -121,12 +130,6 @@ function virtualTimers(clock: SimulatedClock): Record<string, AnyFunction> {
   };
 }
 
-/** Like Node.js, uses 1 ms for a delay that is invalid or out of range. */
-function delayOf(delayMs: number | undefined): number {
-  const number = Number(delayMs);
-  return number >= 1 && number <= delayMsMax ? number : 1;
-}
-
 function virtualDate(clock: SimulatedClock): DateConstructor {
   const RealDate = Date;
   const now = (): number => (simulated.getStore() ? Math.floor(clock.wallMs()) : RealDate.now());
@@ -136,6 +139,10 @@ function virtualDate(clock: SimulatedClock): DateConstructor {
     apply: () => new RealDate(now()).toString(),
     get: (target, name, receiver) => (name === "now" ? now : Reflect.get(target, name, receiver)),
   });
+}
+
+function replaceAll(object: object, virtual: Record<string, AnyFunction>): (() => void)[] {
+  return Object.entries(virtual).map(([name, value]) => replaceFunction(object, name, value));
 }
 
 /** Replaces a function for code inside the simulation only. */
@@ -155,5 +162,3 @@ function replace(object: object, name: string, value: unknown): () => void {
     else Object.defineProperty(object, name, before);
   };
 }
-
-const delayMsMax = 2 ** 31 - 1;

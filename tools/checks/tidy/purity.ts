@@ -5,13 +5,16 @@ import { matches, type SourceFile, type Violation } from "./source.js";
  * the language's built-ins and ways to bypass those settings.
  */
 const impure =
-  /\b(?:Date|performance|setTimeout|setInterval|setImmediate|queueMicrotask|process|Intl|globalThis|localeCompare|toLocale\w*)\b|\bMath\.random\b|\beval\(|\bdeclare\s+(?:const|let|var|function|class|global)\b/g;
+  /\b(?:Date|performance|setTimeout|setInterval|setImmediate|queueMicrotask|process|Intl|globalThis|localeCompare|toLocale\w*)\b|\brealTime\.|\bMath\.random\b|\beval\(|\bdeclare\s+(?:const|let|var|function|class|global)\b/g;
 
 /** `node` may use byte buffers and platform types, but must take time from an injected clock. */
 const impureInNode =
-  /\b(?:Date|performance|setTimeout|setInterval|setImmediate|process)\b|\bMath\.random\b/g;
+  /\b(?:Date|performance|setTimeout|setInterval|setImmediate|queueMicrotask|process|realTime)\b|\bMath\.random\b/g;
 
 const purePackages = /^packages\/(?:core|codec|kv)\/src\//;
+/** Shared by the packages that do I/O, which have no other dependency in common. */
+export const realTimeFile = "packages/core/src/timing/real-time.ts";
+
 const node = /^packages\/node\/src\//;
 
 /**
@@ -19,6 +22,7 @@ const node = /^packages\/node\/src\//;
  */
 export function findImpurity(file: SourceFile): Violation[] {
   if (/\.test\.ts$|\/testing\//.test(file.path)) return []; // test code may be impure
+  if (file.path === realTimeFile) return [];
   const isNode = node.test(file.path);
   if (!isNode && !purePackages.test(file.path)) return [];
   const platform = file.imports

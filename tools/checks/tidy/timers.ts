@@ -1,7 +1,9 @@
+import { realTimeFile } from "./purity.js";
 import { matches, type SourceFile, type Violation } from "./source.js";
 
 /** The files that may call `setTimeout` directly, and why that is safe. */
 const exemptFiles: Readonly<Record<string, string>> = {
+  [realTimeFile]: "only captures the function",
   "packages/rpc/src/http2/timers.ts": "splits long delays into parts",
   "packages/client/src/api/system-clock.ts": "the client's clock, which splits long delays",
   "packages/storage/src/node/node-clock.ts": "the node's clock, which splits long delays",
@@ -20,8 +22,22 @@ export function findBareTimers(file: SourceFile): Violation[] {
     return [];
   if (/\.test\.ts$|\/testing\/|^packages\/testing\//.test(file.path)) return [];
   const message = "a bare timer cannot wait more than 2^31 ms: use a clock's setTimer";
-  const pattern = /(?<!\.)\bsetTimeout\b|\bAbortSignal\.timeout\b/g;
+  const pattern = /(?:(?<!\.)|(?<=realTime\.))\bsetTimeout\b|\bAbortSignal\.timeout\b/g;
   return matches(file, "code", pattern, () => message);
+}
+
+/** The code that runs in a user's process, next to that user's tests. */
+const library =
+  /^packages\/(?:rpc|client|coordination|storage|server|etcd|console|d-engine)\/src\//;
+/** Code that has a process or thread of its own, or passes times to a library. */
+const ownTimers = /\/cli\/|\/engine-worker\.ts$|\/legacy\/grpc-calls\.ts$|\.test\.ts$|\/testing\//;
+
+/** Finds uses of the timers and clocks that fake timers replace. */
+export function findFakeableTimers(file: SourceFile): Violation[] {
+  if (!library.test(file.path) || ownTimers.test(file.path)) return [];
+  const pattern =
+    /(?<![.\w])(?:(?:set|clear)(?:Timeout|Interval|Immediate)|queueMicrotask|process\.(?:nextTick|hrtime)|(?:performance|Date)\.now)\b(?=[(.])|\bnew Date\(\)/g;
+  return matches(file, "code", pattern, (name) => `fake timers replace ${name}: use realTime`);
 }
 
 /** Finds exempt files that no longer call `setTimeout`. */

@@ -1,20 +1,21 @@
-import { type Clock, type Random, startLongTimer, type Timer } from "@d-engine/core";
+import { type Clock, type Random, realTime, startLongTimer, type Timer } from "@d-engine/core";
 
 /**
  * The real clock. Its timers support arbitrarily long delays and keep the process alive.
  * @internal
  */
 export const systemClock: Clock = {
-  nowMs: () => performance.now(),
-  wallMs: () => Date.now(),
+  nowMs: realTime.nowMs,
+  wallMs: realTime.wallMs,
+  dateShiftMs: realTime.dateShiftMs,
   setTimer: (delayMs, callback) => startLongTimer(delayMs, callback, startTimer),
-  defer: (callback) => void setImmediate(callback),
-  soon: (callback) => process.nextTick(callback),
+  defer: (callback) => void realTime.setImmediate(callback),
+  soon: (callback) => realTime.nextTick(callback),
 };
 
 function startTimer(delayMs: number, callback: () => void): Timer {
-  const timer = setTimeout(callback, delayMs);
-  return { cancel: () => clearTimeout(timer) };
+  const timer = realTime.setTimeout(callback, delayMs);
+  return { cancel: () => realTime.clearTimeout(timer) };
 }
 
 export const systemRandom: Random = { next: () => Math.random() };

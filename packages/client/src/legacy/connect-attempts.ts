@@ -1,4 +1,5 @@
 import { isIPv6, type Socket, SocketAddress } from "node:net";
+import { realTime } from "@d-engine/core";
 import type { ChannelOptions, experimental } from "@grpc/grpc-js";
 import loadGrpcJs from "#load-grpc-js";
 
@@ -66,7 +67,7 @@ export class ConnectAttempts {
     const attempt = new AbortController();
     this.#attempts.set(place, attempt);
     // Abort asynchronously: a socket ignores an abort that happens before `connect`.
-    if (this.#isOver) queueMicrotask(() => attempt.abort());
+    if (this.#isOver) realTime.queueMicrotask(() => attempt.abort());
     return attempt.signal;
   }
 }

@@ -1,6 +1,7 @@
 import { spanOf } from "@d-engine/client/internal";
 import { keyToString } from "@d-engine/codec";
 import { readSchedules, schedulesRoot } from "@d-engine/coordination/internal";
+import { realTime } from "@d-engine/core";
 import type { SchedulesAnswer } from "../api-types.js";
 import type { Fields } from "../http/read-json.js";
 import { type CallContext, queryLocal } from "./call.js";
@@ -17,7 +18,7 @@ export async function listSchedules(_: Fields, context: CallContext): Promise<Sc
   const pairs = entries.map(({ key, value, modRevision }) => {
     return { key: keyToString(key), value, modRevision };
   });
-  const schedules = readSchedules(pairs, Date.now()).map((standing) => ({
+  const schedules = readSchedules(pairs, realTime.wallMs()).map((standing) => ({
     name: standing.name,
     cron: standing.cron ?? null,
     timezone: standing.timezone ?? null,

@@ -1,3 +1,4 @@
+import { realTime } from "@d-engine/core";
 import { logIn, TOKEN_LIFETIME_MS } from "@d-engine/server";
 import type { LoginAnswer, SessionAnswer } from "../api-types.js";
 import type { Fields } from "../http/read-json.js";
@@ -24,7 +25,7 @@ export async function readSession(_: Fields, context: CallContext): Promise<Sess
 /** Exchanges a password for a token, using the same code as `AuthService.Authenticate`. */
 export async function openSession(fields: Fields, context: CallContext): Promise<LoginAnswer> {
   const { node, attempts } = context.started;
-  const tokens = { clusterId: node.identity.clusterId, nowMs: () => Date.now() };
+  const tokens = { clusterId: node.identity.clusterId, nowMs: () => realTime.wallMs() };
   const authentication = { attempts, tokens, tokenLifetimeMs: TOKEN_LIFETIME_MS };
   const given = { user: textOf(fields, "user"), password: textOf(fields, "password") };
   const { token } = await logIn(node, authentication, given, { timeoutMs: timeoutOf(context) });

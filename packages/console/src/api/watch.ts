@@ -1,5 +1,6 @@
 import { spanOf } from "@d-engine/client/internal";
 import { stringToKey } from "@d-engine/codec";
+import { type RealTimer, realTime } from "@d-engine/core";
 import type { KvEvent } from "@d-engine/kv";
 import type { LocalWatch } from "@d-engine/server";
 import type { ChangeEntry, ChangesEvent } from "../api-types.js";
@@ -30,7 +31,7 @@ export function watchKeys(
 class WatchedKeys {
   readonly #watch: LocalWatch;
   readonly #stream: EventStream;
-  readonly #timer: NodeJS.Timeout;
+  readonly #timer: RealTimer;
   #events: KvEvent[] = [];
   #skipped = 0;
   #revision: number;
@@ -40,7 +41,7 @@ class WatchedKeys {
     this.#watch = watch;
     this.#stream = stream;
     this.#revision = watch.revision;
-    this.#timer = setInterval(() => this.#flush(), flushEveryMs).unref();
+    this.#timer = realTime.setInterval(() => this.#flush(), flushEveryMs).unref();
     watch.onReadable = () => this.#read();
     stream.over.addEventListener("abort", () => this.#end(), { once: true });
     this.#read();
@@ -55,7 +56,7 @@ class WatchedKeys {
       this.#revision = message.revision;
       if (message.kind === "events") this.#keep(message.events);
       this.#readScheduled = true;
-      setImmediate(() => {
+      realTime.setImmediate(() => {
         this.#readScheduled = false;
         if (!this.#stream.over.aborted) this.#read();
       });
@@ -86,7 +87,7 @@ class WatchedKeys {
   }
 
   #end(): void {
-    clearInterval(this.#timer);
+    realTime.clearInterval(this.#timer);
     this.#watch.close();
   }
 }

@@ -1,5 +1,5 @@
 import { type ClusterAdmin, connectAdmin, type NodeReport } from "@d-engine/client";
-import { isEngineError } from "@d-engine/core";
+import { isEngineError, type RealTimer, realTime } from "@d-engine/core";
 import type { StartedKvNode } from "@d-engine/server";
 
 const everyMs = 1_000;
@@ -24,7 +24,7 @@ interface Member {
 export class OtherMembers {
   readonly #started: StartedKvNode;
   readonly #members = new Map<number, Member>();
-  #timer: NodeJS.Timeout | undefined;
+  #timer: RealTimer | undefined;
   #watchers = 0;
 
   constructor(started: StartedKvNode) {
@@ -41,7 +41,7 @@ export class OtherMembers {
     this.#watchers += 1;
     if (this.#watchers === 1) {
       this.#poll();
-      this.#timer = setInterval(() => this.#poll(), everyMs).unref();
+      this.#timer = realTime.setInterval(() => this.#poll(), everyMs).unref();
     }
     let ended = false;
     return () => {
@@ -53,7 +53,7 @@ export class OtherMembers {
   }
 
   close(): void {
-    clearInterval(this.#timer);
+    realTime.clearInterval(this.#timer);
     for (const { admin } of this.#members.values()) void admin.close();
     this.#members.clear();
   }

@@ -1,4 +1,5 @@
 import { type IntervalHistogram, monitorEventLoopDelay } from "node:perf_hooks";
+import { type RealTimer, realTime } from "@d-engine/core";
 import { type NodeReading, readNode, type StartedKvNode } from "@d-engine/server";
 import type { Sample } from "../api-types.js";
 import { percentileBetween } from "./percentile.js";
@@ -16,16 +17,16 @@ export class Sampler {
   readonly #listeners = new Set<(sample: Sample) => void>();
   readonly #samples: Sample[] = [];
   readonly #loop: IntervalHistogram = monitorEventLoopDelay({ resolution: loopResolutionMs });
-  readonly #timer: NodeJS.Timeout;
+  readonly #timer: RealTimer;
   #before: NodeReading;
   #beforeMs: number;
 
   constructor(started: StartedKvNode) {
     this.#started = started;
-    this.#beforeMs = performance.now();
+    this.#beforeMs = realTime.nowMs();
     this.#before = readNode(started, this.#beforeMs);
     this.#loop.enable();
-    this.#timer = setInterval(() => this.#measure(), everyMs).unref();
+    this.#timer = realTime.setInterval(() => this.#measure(), everyMs).unref();
   }
 
   /** The stored samples, oldest first. */
@@ -40,13 +41,13 @@ export class Sampler {
   }
 
   close(): void {
-    clearInterval(this.#timer);
+    realTime.clearInterval(this.#timer);
     this.#loop.disable();
     this.#listeners.clear();
   }
 
   #measure(): void {
-    const nowMs = performance.now();
+    const nowMs = realTime.nowMs();
     const reading = readNode(this.#started, nowMs);
     const sample = this.#sampleOf(this.#before, reading, (nowMs - this.#beforeMs) / 1_000);
     this.#before = reading;
@@ -65,7 +66,7 @@ export class Sampler {
     const { rss, heapUsed } = process.memoryUsage();
     const lags = raft.peers.map(({ matchIndex }) => Math.max(0, raft.last.index - matchIndex));
     return {
-      at: Math.round(Date.now() / 1_000),
+      at: Math.round(realTime.wallMs() / 1_000),
       writes: perSecond((reading) => reading.driver.proposals),
       applied: perSecond((reading) => reading.driver.entriesApplied),
       reads: perSecond(

@@ -1,4 +1,5 @@
 import type { ServerResponse } from "node:http";
+import { type RealTimer, realTime } from "@d-engine/core";
 import { beginEvents } from "./answer.js";
 
 /**
@@ -13,7 +14,7 @@ const checkEveryMs = 15_000;
  */
 export class EventStream {
   readonly #response: ServerResponse;
-  readonly #timer: NodeJS.Timeout;
+  readonly #timer: RealTimer;
   readonly #over = new AbortController();
   #isFull = false;
   /** True if the client has read nothing since the last check. */
@@ -28,7 +29,7 @@ export class EventStream {
     });
     response.on("close", () => this.#end());
     response.on("error", () => this.#end());
-    this.#timer = setInterval(() => this.#checkClient(), checkEveryMs).unref();
+    this.#timer = realTime.setInterval(() => this.#checkClient(), checkEveryMs).unref();
   }
 
   /** Aborts when the stream closes. */
@@ -61,7 +62,7 @@ export class EventStream {
   }
 
   #end(): void {
-    clearInterval(this.#timer);
+    realTime.clearInterval(this.#timer);
     this.#over.abort();
   }
 }

@@ -2,8 +2,10 @@
 export interface Clock {
   /** Monotonic time in fractional milliseconds. */
   nowMs(): number;
-  /** Unix time in milliseconds. Only for display and detecting clock jumps, never for decisions. */
+  /** Unix time in milliseconds. It may jump, so it must never decide who holds a lease or leads. */
   wallMs(): number;
+  /** How far fake timers have moved the program's `Date` ahead of `wallMs`. 0 if omitted. */
+  dateShiftMs?(): number;
   /** Calls back once after `delayMs`, as a separate event-loop task. */
   setTimer(delayMs: number, callback: () => void): Timer;
   /** Calls back once, right after the current event-loop iteration and the work it queued. */

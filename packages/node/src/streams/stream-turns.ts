@@ -30,7 +30,8 @@ export class StreamTurns {
     if (this.#scheduled) return;
     this.#scheduled = true;
     this.#sliceSteps = firstStepsMax;
-    queueMicrotask(this.#slice);
+    // Fake timers can replace `queueMicrotask`, but not promises.
+    void Promise.resolve().then(this.#slice);
   }
 
   readonly #slice = (): void => {

@@ -1,4 +1,5 @@
 import type { Socket } from "node:net";
+import { realTime } from "@d-engine/core";
 import { FRAME, H2_CODE, SETTING } from "../http2/frame-types.js";
 import type { HeaderFields } from "../http2/header-encoder.js";
 import { HeaderList } from "../http2/header-list.js";
@@ -59,7 +60,7 @@ export class ClientConnection extends Http2Connection {
   /** Opens a stream with these headers. */
   open(fields: HeaderFields, listener: StreamListener): Http2Stream {
     const windows = { send: this.sending.streamWindow, receive: WINDOW_BYTES };
-    const begun = { nowMs: performance.now(), mustComplete: false };
+    const begun = { nowMs: realTime.nowMs(), mustComplete: false };
     const stream = new Http2Stream(this, this.#nextStream, windows, begun);
     this.#nextStream += 2;
     stream.listener = listener;

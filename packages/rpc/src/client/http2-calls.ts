@@ -1,4 +1,5 @@
 import type { Socket } from "node:net";
+import { realTime } from "@d-engine/core";
 import { CALL_STATUS } from "../call-status.js";
 import type { CallChannel, CallEnd, CallListener, CallStart, OpenCall } from "../call-types.js";
 import { localStatus } from "./call-result.js";
@@ -120,7 +121,7 @@ export class Http2Calls implements CallChannel, CallOwner {
   again(call: OutgoingCall): void {
     this.#waiting.add(call);
     // Always report the failure asynchronously.
-    if (this.#isClosed) queueMicrotask(() => this.#failWaiting("the client is closed"));
+    if (this.#isClosed) realTime.queueMicrotask(() => this.#failWaiting("the client is closed"));
     else if (this.isUp) this.#startWaitingCalls();
     else this.#begin();
   }

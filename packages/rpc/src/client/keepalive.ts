@@ -1,3 +1,4 @@
+import { realTime } from "@d-engine/core";
 import type { ClientConnection } from "./client-connection.js";
 
 /** Keepalive and idle settings for a connection. @internal */
@@ -15,19 +16,19 @@ export class Keepalive {
   readonly #connection: ClientConnection;
   readonly #options: KeepaliveOptions;
   #pingedMs: number | undefined;
-  #busyMs = performance.now();
+  #busyMs = realTime.nowMs();
 
   constructor(connection: ClientConnection, options: KeepaliveOptions) {
     this.#connection = connection;
     this.#options = options;
     const { keepaliveMs, keepaliveTimeoutMs, idleMs = keepaliveMs } = options;
     const everyMs = Math.min(keepaliveMs, keepaliveTimeoutMs, idleMs);
-    const timer = setInterval(() => this.#check(), everyMs).unref();
-    connection.socket.once("close", () => clearInterval(timer));
+    const timer = realTime.setInterval(() => this.#check(), everyMs).unref();
+    connection.socket.once("close", () => realTime.clearInterval(timer));
   }
 
   #check(): void {
-    const nowMs = performance.now();
+    const nowMs = realTime.nowMs();
     const { keepaliveMs, keepaliveTimeoutMs, idleMs } = this.#options;
     const connection = this.#connection;
     if (connection.streams.size > 0) this.#busyMs = nowMs;

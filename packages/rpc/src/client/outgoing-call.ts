@@ -1,4 +1,4 @@
-import { type Timer, timerMsMax } from "@d-engine/core";
+import { realTime, type Timer, timerMsMax } from "@d-engine/core";
 import { CALL_STATUS } from "../call-status.js";
 import type { CallEnd, CallListener, CallStart } from "../call-types.js";
 import { H2_CODE } from "../http2/frame-types.js";
@@ -59,7 +59,7 @@ export class OutgoingCall implements StreamListener {
     this.#deadlineMs =
       timeoutMs === undefined
         ? Number.POSITIVE_INFINITY
-        : performance.now() + Math.min(timeoutMs, timeoutMsMax);
+        : realTime.nowMs() + Math.min(timeoutMs, timeoutMsMax);
     if (timeoutMs !== undefined) {
       const waitMs = Math.max(0, Math.min(timeoutMs, timeoutMsMax));
       this.#timer = startTimer(waitMs, () => this.expired());
@@ -121,7 +121,7 @@ export class OutgoingCall implements StreamListener {
     const end = localStatus("CANCELLED", "the call was canceled");
     this.#release(H2_CODE.cancel);
     this.#reader?.stop();
-    queueMicrotask(() => this.#listener.ended(end));
+    realTime.queueMicrotask(() => this.#listener.ended(end));
   }
 
   setPaused(isPaused: boolean): void {
@@ -176,7 +176,7 @@ export class OutgoingCall implements StreamListener {
       ["content-type", "application/grpc"],
     ];
     if (this.#deadlineMs < Number.POSITIVE_INFINITY) {
-      fields.push(["grpc-timeout", timeoutText(this.#deadlineMs - performance.now())]);
+      fields.push(["grpc-timeout", timeoutText(this.#deadlineMs - realTime.nowMs())]);
     }
     for (const name in headers) fields.push([name, headers[name] as string]);
     return fields;

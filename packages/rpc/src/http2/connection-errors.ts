@@ -1,3 +1,5 @@
+import { realTime } from "@d-engine/core";
+
 /** Minimum interval between warnings, so that a recurring bug cannot flood stderr. */
 const warnEveryMs = 10_000;
 let count = 0;
@@ -6,7 +8,7 @@ let warnedMs = Number.NEGATIVE_INFINITY;
 /** Counts an unexpected exception that closed an outgoing connection, and emits a warning. */
 export function reportConnectionError(error: unknown): void {
   count += 1;
-  const nowMs = performance.now();
+  const nowMs = realTime.nowMs();
   if (nowMs - warnedMs < warnEveryMs) return;
   warnedMs = nowMs;
   process.emitWarning(`closed a connection because of a bug in d-engine (${count} so far)`, {

@@ -1,4 +1,5 @@
 import { gunzip, inflate } from "node:zlib";
+import { realTime } from "@d-engine/core";
 
 type Decompress = typeof gunzip;
 
@@ -42,5 +43,5 @@ function startJobs(): void {
 function finished(): void {
   running -= 1;
   // Defer, because a long queue of canceled jobs would overflow the stack.
-  queueMicrotask(startJobs);
+  realTime.queueMicrotask(startJobs);
 }

@@ -1,6 +1,8 @@
 import type { Socket } from "node:net";
 import { PassThrough } from "node:stream";
 import { setImmediate as turn } from "node:timers/promises";
+import { realTime } from "@d-engine/core";
+import { createClock } from "@sinonjs/fake-timers";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { FRAME } from "./frame-types.js";
 import { FrameWriter } from "./frame-writer.js";
@@ -44,8 +46,9 @@ it("sends a deferred frame with the next write, or alone after a delay", async (
   const written: number[] = [];
   socket.on("data", (chunk: Buffer) => written.push(chunk.length));
   const writer = new FrameWriter(socket as unknown as Socket);
-  vi.useFakeTimers({ toFake: ["setTimeout"] });
-  onTestFinished(() => void vi.useRealTimers());
+  const fake = createClock();
+  const timers = vi.spyOn(realTime, "setTimeout").mockImplementation(fake.setTimeout as never);
+  onTestFinished(() => timers.mockRestore());
   const turns = () => turn().then(() => turn());
   writer.frameAlong(FRAME.ping, 1, 0, Buffer.alloc(8));
   await turns();
@@ -54,7 +57,7 @@ it("sends a deferred frame with the next write, or alone after a delay", async (
   await turns();
   expect(written).toEqual([17 + 13]);
   writer.frameAlong(FRAME.ping, 1, 0, Buffer.alloc(8));
-  vi.runAllTimers();
+  fake.runAll();
   await turns();
   expect(written).toEqual([17 + 13, 17]);
 });

@@ -1,5 +1,5 @@
 import type { Socket } from "node:net";
-import type { Timer } from "@d-engine/core";
+import { realTime, type Timer } from "@d-engine/core";
 import {
   FLAG,
   FRAME,
@@ -79,7 +79,7 @@ export class FrameWriter {
     if (this.#flushesSoon) return;
     this.#flushesSoon = true;
     this.#isScheduled = true;
-    process.nextTick(this.#flush);
+    realTime.nextTick(this.#flush);
   }
 
   /** Calls `write`, then flushes all pending frames immediately. */
@@ -196,6 +196,6 @@ export class FrameWriter {
 
   #schedule(): void {
     this.#isScheduled = true;
-    setImmediate(this.#flush);
+    realTime.setImmediate(this.#flush);
   }
 }

@@ -1,5 +1,5 @@
 import type { Socket } from "node:net";
-import type { Timer } from "@d-engine/core";
+import { realTime, type Timer } from "@d-engine/core";
 import { checkFrame } from "./check-frame.js";
 import { reportConnectionError } from "./connection-errors.js";
 import { ConnectionFault, protocolFault, windowFault } from "./connection-fault.js";
@@ -71,7 +71,7 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
   /** True once we have stopped reading. Sent data may still be in transit. */
   protected isEnding = false;
   /** When bytes were last received. */
-  heardMs = performance.now();
+  heardMs = realTime.nowMs();
   /** PING frames received since the monitor last reset this counter. */
   pings = 0;
 
@@ -270,7 +270,7 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
   }
 
   #received(chunk: Buffer): void {
-    this.heardMs = performance.now();
+    this.heardMs = realTime.nowMs();
     // Inlined `guard`, to avoid allocating a closure per read.
     try {
       if (!this.isEnding) this.arrived(chunk);

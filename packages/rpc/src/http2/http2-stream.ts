@@ -1,3 +1,4 @@
+import { realTime } from "@d-engine/core";
 import { FLAG, FRAME, H2_CODE, type H2Code } from "./frame-types.js";
 import type { FrameWriter } from "./frame-writer.js";
 import type { HeaderFields } from "./header-encoder.js";
@@ -126,7 +127,7 @@ export class Http2Stream {
     for (const piece of pieces) length += piece.length;
     if (this.#queue.length === 0) {
       if (this.#trySendNow(pieces, length, taken)) return;
-      this.movedMs = performance.now();
+      this.movedMs = realTime.nowMs();
     }
     const prefix = Buffer.alloc(MESSAGE_PREFIX_BYTES);
     prefix.writeUInt32BE(length, 1);
@@ -137,7 +138,7 @@ export class Http2Stream {
   sendBody(part: Uint8Array, taken?: () => void, isLast = false): void {
     if (this.isOver || this.#isEnding) return;
     this.#isEnding = isLast;
-    if (this.#queue.length === 0) this.movedMs = performance.now();
+    if (this.#queue.length === 0) this.movedMs = realTime.nowMs();
     this.#enqueue([part], taken);
   }
 

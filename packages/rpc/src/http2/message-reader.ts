@@ -1,4 +1,5 @@
 import { constants } from "node:buffer";
+import { realTime } from "@d-engine/core";
 import { ByteQueue } from "./byte-queue.js";
 import { ACCEPTED_ENCODINGS, DECOMPRESSORS, queueDecompression } from "./decompression.js";
 
@@ -98,7 +99,7 @@ export class MessageReader {
     this.#isPaused = isPaused;
     if (!resumes || this.#isBusy) return;
     this.#isBusy = true;
-    queueMicrotask(() => this.#continue());
+    realTime.queueMicrotask(() => this.#continue());
   }
 
   /** Accepts the next part of the body. `isLast` marks the end. */
@@ -146,7 +147,7 @@ export class MessageReader {
       if (isBacklog && this.#sliceCount++ === sliceMessages) {
         this.#sliceCount = 0;
         this.#isBusy = true;
-        setImmediate(() => this.#continue());
+        realTime.setImmediate(() => this.#continue());
       } else if (!this.#isCompressed) this.#listener.message(this.#take());
       else if (this.#awaitsEnd()) break;
       else this.#decompress();

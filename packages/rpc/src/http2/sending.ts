@@ -1,3 +1,4 @@
+import { realTime } from "@d-engine/core";
 import { windowFault } from "./connection-fault.js";
 import { FRAME_PAYLOAD_BYTES, WINDOW_BYTES_DEFAULT, WINDOW_BYTES_MAX } from "./frame-types.js";
 import type { FrameWriter } from "./frame-writer.js";
@@ -59,7 +60,7 @@ export class Sending {
 
   pump(): void {
     if (this.#waiting.size === 0) return;
-    const nowMs = performance.now();
+    const nowMs = realTime.nowMs();
     // A stream with more data is re-added at the end of the set, where the loop visits it again.
     for (const stream of this.#waiting) {
       if (this.#window <= 0 || this.#writer.isFull) return;

@@ -1,3 +1,4 @@
+import { realTime } from "@d-engine/core";
 import { H2_CODE } from "../http2/frame-types.js";
 import type { Http2Stream } from "../http2/http2-stream.js";
 import { WINDOW_BYTES } from "../http2/windows.js";
@@ -60,7 +61,7 @@ export class ConnectionMonitor {
 
   /** Checks all connections. Returns true if a deadline or WINDOW_UPDATE is due soon. */
   sweep(connections: Iterable<ServerConnection>): boolean {
-    const nowMs = performance.now();
+    const nowMs = realTime.nowMs();
     let isUrgent = false;
     for (const connection of [...connections]) {
       connection.guard(() => {

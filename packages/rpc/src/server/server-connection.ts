@@ -1,5 +1,5 @@
 import type { Socket } from "node:net";
-import { TokenBucket } from "@d-engine/core";
+import { realTime, TokenBucket } from "@d-engine/core";
 import { ConnectionFault } from "../http2/connection-fault.js";
 import { FRAME, H2_CODE, type H2Code, SETTING } from "../http2/frame-types.js";
 import { Http2Connection } from "../http2/http2-connection.js";
@@ -150,7 +150,7 @@ export class ServerConnection extends Http2Connection<RequestHeaders> {
   #readLater(frames: Buffer, turns: RequestScheduler): void {
     const read = (): void => {
       // Time spent waiting for our scheduler must not count as peer silence.
-      this.heardMs = performance.now();
+      this.heardMs = realTime.nowMs();
       const rest = this.readFrames(frames, this.#mustWait);
       if (rest === undefined) this.socket.resume();
       else this.#readLater(rest, turns);

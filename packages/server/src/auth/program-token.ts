@@ -1,3 +1,4 @@
+import { realTime } from "@d-engine/core";
 import type { AuthState } from "@d-engine/kv";
 import type { LocalNode } from "@d-engine/node";
 import { LOCAL_IDENTITY } from "@d-engine/node";
@@ -18,7 +19,7 @@ export class ProgramToken {
   current(): string | undefined {
     const { state } = this.#node.auth;
     if (!state.enabled) return undefined;
-    const nowMs = Date.now();
+    const nowMs = realTime.wallMs();
     if (this.#made?.of !== state || nowMs >= this.#made.untilMs) {
       const ports = { clusterId: this.#node.identity.clusterId, nowMs: () => nowMs };
       const token = signToken(state, LOCAL_IDENTITY, lifetimeMs, ports);

@@ -14,12 +14,13 @@ const staleMs = 120_000;
  * starts a refresh, so that a hung file system never blocks the caller.
  */
 export class DiskSpace {
-  readonly #directory: string;
+  readonly #directory: string | undefined;
   readonly #nowMs: () => number;
   #latest: (DiskSpaceReading & { readonly atMs: number }) | undefined;
   #refreshing = false;
 
-  constructor(directory: string, nowMs: () => number) {
+  /** Without a directory, there are no readings. */
+  constructor(directory: string | undefined, nowMs: () => number) {
     this.#directory = directory;
     this.#nowMs = nowMs;
     void this.look();
@@ -34,7 +35,7 @@ export class DiskSpace {
 
   /** Refreshes the reading; never rejects. Does nothing if a refresh is already in flight. */
   async look(): Promise<void> {
-    if (this.#refreshing) return;
+    if (this.#refreshing || this.#directory === undefined) return;
     this.#refreshing = true;
     try {
       const { bavail, blocks, bsize } = await statfs(this.#directory);

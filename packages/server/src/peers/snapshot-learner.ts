@@ -1,3 +1,4 @@
+import { type RealTimer, realTime } from "@d-engine/core";
 import { decodeRequest, type ServedCall, type ServedStream } from "@d-engine/node";
 import { storage } from "@d-engine/proto";
 import type { SnapshotSender } from "./snapshot-sender.js";
@@ -10,7 +11,7 @@ export class SnapshotLearner implements ServedStream {
   #resolve!: () => void;
   #reject!: (reason: unknown) => void;
   #sending: SnapshotSender | undefined;
-  #silence: NodeJS.Timeout | undefined;
+  #silence: RealTimer | undefined;
   #isGone = false;
   /** Rejects the pending `send` call, whose chunk has not been flushed yet. */
   #rejectSend: (reason: unknown) => void = () => undefined;
@@ -31,7 +32,7 @@ export class SnapshotLearner implements ServedStream {
   drive(sending: SnapshotSender): Promise<void> {
     this.#sending = sending;
     const tooLong = new Error(`the learner has been silent for ${this.#silenceMs} ms`);
-    this.#silence = setTimeout(() => this.#reject(tooLong), this.#silenceMs).unref();
+    this.#silence = realTime.setTimeout(() => this.#reject(tooLong), this.#silenceMs).unref();
     if (!this.#isGone) this.#call.setPaused(false);
     return this.#over;
   }
@@ -47,7 +48,7 @@ export class SnapshotLearner implements ServedStream {
 
   /** Stops the silence timer and rejects any pending send. */
   stop(): void {
-    clearTimeout(this.#silence);
+    realTime.clearTimeout(this.#silence);
     this.#rejectSend(new Error("the snapshot transfer has stopped"));
   }
 

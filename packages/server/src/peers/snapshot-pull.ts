@@ -1,4 +1,4 @@
-import type { SnapshotLabel, SnapshotStore } from "@d-engine/core";
+import { realTime, type SnapshotLabel, type SnapshotStore } from "@d-engine/core";
 import type { PeerProof } from "@d-engine/node";
 import {
   identityHeaders,
@@ -63,7 +63,7 @@ export async function pullOnce(attempt: PullAttempt): Promise<SnapshotLabel> {
     },
   });
   const cancel = (): void => reader.call.cancel();
-  const silence = setTimeout(cancel, silenceMs).unref();
+  const silence = realTime.setTimeout(cancel, silenceMs).unref();
   signal?.addEventListener("abort", cancel, { once: true });
   try {
     return await receive(reader, attempt, () => silence.refresh());
@@ -71,7 +71,7 @@ export async function pullOnce(attempt: PullAttempt): Promise<SnapshotLabel> {
     throw stranger === undefined ? error : new Error(stranger, { cause: error });
   } finally {
     signal?.removeEventListener("abort", cancel);
-    clearTimeout(silence);
+    realTime.clearTimeout(silence);
     cancel();
     calls.close();
   }

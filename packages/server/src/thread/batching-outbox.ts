@@ -1,3 +1,5 @@
+import { realTime } from "@d-engine/core";
+
 /** The sending half of a `MessagePort`. */
 export interface SendingPort {
   postMessage(message: unknown): void;
@@ -33,6 +35,6 @@ export class BatchingOutbox<Message> {
     if (this.#isDue) return;
     this.#isDue = true;
     // Runs after the callbacks of already settled promises, and before any I/O or timers.
-    process.nextTick(this.#flush);
+    realTime.nextTick(this.#flush);
   }
 }

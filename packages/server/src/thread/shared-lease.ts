@@ -1,3 +1,5 @@
+import { realTime } from "@d-engine/core";
+
 /** The leader lease state that the engine's thread shares with the caller's thread. */
 export interface LeaseMemory {
   /** [0] is the lease expiry, in microseconds of `process.hrtime`; [1] is the applied revision. */
@@ -15,7 +17,7 @@ export function newLeaseMemory(): LeaseMemory {
  */
 
 function hrtimeUs(): number {
-  return Number(process.hrtime.bigint()) / 1_000;
+  return Number(realTime.hrtimeNs()) / 1_000;
 }
 
 /** Runs in the node's thread and publishes the lease expiry and the applied revision. */
@@ -26,7 +28,7 @@ export class LeasePublisher {
   constructor({ words }: LeaseMemory) {
     this.#words = words;
     const commonUs = hrtimeUs();
-    this.#offsetUs = commonUs - performance.now() * 1_000;
+    this.#offsetUs = commonUs - realTime.nowMs() * 1_000;
   }
 
   /**
@@ -55,7 +57,7 @@ export class LeaseReader {
 
   constructor({ words }: LeaseMemory) {
     this.#words = words;
-    const ownUs = performance.now() * 1_000;
+    const ownUs = realTime.nowMs() * 1_000;
     this.#offsetUs = hrtimeUs() - ownUs;
   }
 
@@ -67,7 +69,7 @@ export class LeaseReader {
    */
   holds(revision: number): boolean {
     const untilUs = Number(Atomics.load(this.#words, 0));
-    if (performance.now() * 1_000 + this.#offsetUs >= untilUs) return false;
+    if (realTime.nowMs() * 1_000 + this.#offsetUs >= untilUs) return false;
     return Number(Atomics.load(this.#words, 1)) <= revision;
   }
 }

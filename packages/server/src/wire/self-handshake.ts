@@ -1,6 +1,7 @@
 import { once } from "node:events";
 import { Duplex } from "node:stream";
 import { connect, createServer, type TLSSocket } from "node:tls";
+import { realTime } from "@d-engine/core";
 import type { TlsMaterial } from "../security/tls-files.js";
 
 /**
@@ -41,7 +42,7 @@ function connectedPair(): readonly [Duplex, Duplex] {
     new Duplex({
       read: () => undefined,
       write: (chunk, _encoding, done) => {
-        queueMicrotask(() => {
+        realTime.queueMicrotask(() => {
           other().push(chunk);
           done();
         });

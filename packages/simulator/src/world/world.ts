@@ -1,6 +1,4 @@
-// Import the real timer, so that fake global timers in a test cannot freeze the simulation.
-import { setImmediate } from "node:timers";
-import { stepsDone } from "@d-engine/core";
+import { realTime, stepsDone } from "@d-engine/core";
 import { EventQueue, type ScheduledEvent } from "./event-queue.js";
 import { Trace } from "./trace.js";
 
@@ -95,7 +93,7 @@ export class World {
     this.#stopped = false;
     return new Promise((resolve, reject) => {
       // Microtasks can be drained from a Node.js callback, but not from inside another microtask.
-      setImmediate(() => {
+      realTime.setImmediate(() => {
         try {
           resolve(this.#runEvents(untilMs, done));
         } catch (error) {

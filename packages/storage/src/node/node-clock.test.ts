@@ -1,26 +1,28 @@
-import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { realTime } from "@d-engine/core";
+import { createClock } from "@sinonjs/fake-timers";
+import { afterEach, expect, test, vi } from "vitest";
 import { systemClock } from "../../../client/src/api/system-clock.js";
 import { nodeClock } from "./node-clock.js";
 
 const dayMs = 86_400_000;
 
-beforeEach(() => void vi.useFakeTimers());
-afterEach(() => void vi.useRealTimers());
+afterEach(() => void vi.restoreAllMocks());
 
 test.each([
   ["a node", nodeClock],
   ["a client", systemClock],
 ])("supports timers of several months on the clock of %s", (_whose, clock) => {
+  const fake = createClock();
+  vi.spyOn(realTime, "setTimeout").mockImplementation(fake.setTimeout as never);
   const callback = vi.fn();
   clock.setTimer(60 * dayMs, callback);
-  vi.advanceTimersByTime(60 * dayMs - 1);
+  fake.tick(60 * dayMs - 1);
   expect(callback).not.toHaveBeenCalled();
-  vi.advanceTimersByTime(1);
+  fake.tick(1);
   expect(callback).toHaveBeenCalledOnce();
 });
 
 test("keeps a node's clock monotonic when the system time is set back", () => {
-  vi.useRealTimers();
   const startMs = nodeClock.nowMs();
   vi.spyOn(Date, "now").mockReturnValue(0);
   const nowMs = nodeClock.nowMs();

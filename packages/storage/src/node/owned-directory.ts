@@ -69,6 +69,11 @@ export class OwnedDirectory {
     return this.#pinned?.directory.system ?? localSystem;
   }
 
+  /** Returns a path that reaches `path` in the pinned directory, even if that has been moved. */
+  resolve(path: string): string {
+    return this.#pinned?.directory.resolve(path) ?? path;
+  }
+
   get realPath(): string {
     return this.#pinned?.directory.realPath ?? this.path;
   }

@@ -1,6 +1,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import { Duplex } from "node:stream";
+import { realTime } from "@d-engine/core";
 import type { PortEvents } from "../port-events.js";
 import type { PortMetrics } from "../port-metrics.js";
 import type { RequestTurns } from "../request-turns.js";
@@ -58,7 +59,7 @@ export class Http1Connection extends Duplex {
   #receivingSinceMs: number | undefined;
   #isInHeaders = false;
   /** When the connection last accepted a write, or became idle. */
-  #activeMs = performance.now();
+  #activeMs = realTime.nowMs();
 
   constructor(socket: Socket, setup: Http1ConnectionSetup) {
     super();
@@ -93,7 +94,7 @@ export class Http1Connection extends Duplex {
   opened(request: IncomingMessage, response: ServerResponse): void {
     this.#newest = request;
     this.#isInHeaders = false;
-    this.#receivingSinceMs ??= performance.now();
+    this.#receivingSinceMs ??= realTime.nowMs();
     this.#requests.push([request, response]);
     if (this.#requests.length === 1) this.#serveNext();
   }
@@ -161,7 +162,7 @@ export class Http1Connection extends Duplex {
   }
 
   #writeFrom(pieces: readonly Buffer[], from: number, done: () => void): void {
-    this.#activeMs = performance.now();
+    this.#activeMs = realTime.nowMs();
     if (from === pieces.length) return this.guard(done);
     let next = from;
     this.#socket.cork();
@@ -193,7 +194,7 @@ export class Http1Connection extends Duplex {
   #feed(unparsed: Buffer): void {
     this.#unparsed = unparsed.length > parseBytes ? unparsed.subarray(parseBytes) : undefined;
     if (this.#receivingSinceMs === undefined) {
-      this.#receivingSinceMs = performance.now();
+      this.#receivingSinceMs = realTime.nowMs();
       this.#isInHeaders = true;
     }
     this.guard(() => {
@@ -222,7 +223,7 @@ export class Http1Connection extends Duplex {
 
   #served(): void {
     this.#requests.shift();
-    this.#activeMs = performance.now();
+    this.#activeMs = realTime.nowMs();
     if (this.#isClosing) this.end();
     // Skip the queued requests: their responses cannot be sent, so they must not take effect.
     if (this.destroyed || this.writableEnded) return;

@@ -1,6 +1,6 @@
 import { createServer, type Server } from "node:http";
 import type { Socket } from "node:net";
-import type { Timer } from "@d-engine/core";
+import { realTime, type Timer } from "@d-engine/core";
 import { nodeClock } from "@d-engine/storage";
 import { PLAIN_TEXT, tooLarge } from "../http-exchange.js";
 import { Http1Connection, type Http1ConnectionSetup } from "./http1-connection.js";
@@ -75,7 +75,7 @@ export class Http1Server {
     const limitsMs = [handshakeTimeoutMs, slowReaderMs, slowRequestMs, connectionIdleMs];
     this.#timer ??= nodeClock.setTimer(Math.min(sweepEveryMs, ...limitsMs), () => {
       this.#timer = undefined;
-      const nowMs = performance.now();
+      const nowMs = realTime.nowMs();
       for (const connection of this.#connections.values()) connection.sweep(nowMs);
       if (this.#connections.size > 0) this.#sweepLater();
     });

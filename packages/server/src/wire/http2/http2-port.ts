@@ -1,6 +1,6 @@
 import { createServer, type Server, type Socket } from "node:net";
 import { createServer as createTlsServer, type TLSSocket } from "node:tls";
-import type { Timer } from "@d-engine/core";
+import { realTime, type Timer } from "@d-engine/core";
 import type { HostPort } from "@d-engine/rpc";
 import { type ConnectionLimits, ConnectionMonitor, ServerConnection } from "@d-engine/rpc/http2";
 import { nodeClock } from "@d-engine/storage";
@@ -157,7 +157,7 @@ export class Http2Port {
     server.prependListener("connection", (socket: Socket) => {
       this.#rawSockets.add(socket);
       socket.once("close", () => this.#rawSockets.delete(socket));
-      if (this.#isClosing || !gate.admit(socket)) process.nextTick(() => socket.destroy());
+      if (this.#isClosing || !gate.admit(socket)) realTime.nextTick(() => socket.destroy());
     });
     server.on("tlsClientError", (error: NodeJS.ErrnoException, socket) => {
       if (error.code === "ERR_TLS_HANDSHAKE_TIMEOUT") metrics.handshakes += 1;
@@ -208,7 +208,7 @@ export class Http2Port {
     });
     const handshake = nodeClock.setTimer(handshakeTimeoutMs, () => {
       // If the event loop was blocked, read any pending data before declaring a timeout.
-      setImmediate(() => {
+      realTime.setImmediate(() => {
         if (connection.settingsAcked || socket.destroyed) return;
         metrics.handshakes += 1;
         connection.destroy();
