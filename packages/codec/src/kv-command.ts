@@ -40,7 +40,8 @@ export type CompareResult = "equal" | "greater" | "less" | "notEqual";
  * A condition that every key in the span must satisfy. All numeric fields of a missing key are 0.
  */
 export interface Compare extends KeySpan {
-  readonly target: CompareTarget;
+  /** A field of each key, or `count` for the number of keys in the span. */
+  readonly target: CompareTarget | "count";
   readonly result: CompareResult;
   /** The operand for every target except `value`. */
   readonly number: number;

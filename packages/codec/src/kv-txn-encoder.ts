@@ -11,7 +11,6 @@ import {
 import type {
   Compare,
   CompareResult,
-  CompareTarget,
   DeleteRangeCommand,
   TxnCommand,
   TxnOperation,
@@ -55,12 +54,13 @@ export function writeDeleteRange(writer: Writer, range: DeleteRangeCommand): voi
 }
 
 /** Compare targets, indexed by their `Compare.Target` value. */
-export const compareTargets: readonly CompareTarget[] = [
+export const compareTargets: readonly Compare["target"][] = [
   "version",
   "createRevision",
   "modRevision",
   "value",
   "lease",
+  "count",
 ];
 
 /** Compare operators, indexed by their `Compare.Result` value. */

@@ -38,6 +38,8 @@ export interface PutCommand {
   readonly keepValue?: boolean;
   /** Identifies the lease by its etcd alias instead of `lease`. */
   readonly leaseAlias?: bigint;
+  /** Expiry as a positive Unix time in milliseconds. Excludes a lease, a TTL and `keepLease`. */
+  readonly expiresAtMs?: number;
 }
 
 /** The former name of a put with a lease. Encoders treat it as a put. */
@@ -75,7 +77,7 @@ export function encodePut(
 
 export function encodePutCommand(slab: Slab, put: PutCommand): Uint8Array {
   const usesEtcdOptions = put.keepValue === true || put.leaseAlias !== undefined;
-  if (usesEtcdOptions) return encodeWithLease(slab, put);
+  if (usesEtcdOptions || put.expiresAtMs !== undefined) return encodeWithLease(slab, put);
   return encodePut(slab, put.key, put.value, put.ttlMs, put.lease || undefined, put.keepLease);
 }
 
@@ -127,7 +129,8 @@ export function putSize(put: PutFields): number {
     uintFieldSize(put.ttlMs) +
     flagSize(put.keepLease === true) +
     flagSize(put.keepValue === true) +
-    aliasSize(put.leaseAlias)
+    aliasSize(put.leaseAlias) +
+    uintFieldSize(put.expiresAtMs ?? 0)
   );
 }
 
@@ -139,6 +142,7 @@ export function writePut(writer: Writer, put: PutFields): void {
   writeFlag(writer, 0x28, put.keepLease === true);
   writeFlag(writer, 0x30, put.keepValue === true);
   writeAlias(writer, 0x39, put.leaseAlias);
+  writer.uint64Field(0x40, put.expiresAtMs ?? 0, "Put.expires_at_ms");
 }
 
 export function newPut(): Draft<PutCommand> {
@@ -156,8 +160,15 @@ export function readPut(reader: Reader, put: Draft<PutCommand>): void {
     else if (tag === 0x28) readKept(reader, put, "keepLease");
     else if (tag === 0x30) readKept(reader, put, "keepValue");
     else if (tag === 0x39) readAlias(reader, put, "leaseAlias");
-    else refuseUnknownField(reader, "Put", tag, tag >>> 3 <= 7);
+    else if (tag === 0x40) readExpiry(reader, put);
+    else refuseUnknownField(reader, "Put", tag, tag >>> 3 <= 8);
   }
+}
+
+function readExpiry(reader: Reader, put: Draft<PutCommand>): void {
+  const expiresAtMs = reader.uint64("Put.expires_at_ms");
+  if (expiresAtMs === 0) delete put.expiresAtMs;
+  else put.expiresAtMs = expiresAtMs;
 }
 
 /** Treats an explicit `false`, which no encoder writes, as an omitted field. */

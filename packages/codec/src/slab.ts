@@ -7,13 +7,13 @@
  */
 export class Slab {
   private readonly chunkBytes: number;
-  private chunk: ArrayBuffer;
-  private position = 0;
+  /** Starts out full, so that an unused slab costs no chunk. */
+  private chunk = noChunk;
+  private position = 1;
 
   /** Allocations of at least a quarter of `chunkBytes` get their own array. */
   constructor(chunkBytes: number = defaultChunkBytes) {
     this.chunkBytes = chunkBytes;
-    this.chunk = new ArrayBuffer(chunkBytes);
   }
 
   /** Returns `count` zeroed bytes, which the caller owns. */
@@ -44,3 +44,4 @@ export class Slab {
 }
 
 const defaultChunkBytes = 8192;
+const noChunk = new ArrayBuffer(0);

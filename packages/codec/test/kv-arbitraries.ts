@@ -35,6 +35,7 @@ export const put = fc.record(
     keepLease: fc.constant(true),
     keepValue: fc.constant(true),
     leaseAlias: alias,
+    expiresAtMs: uint64.filter((ms) => ms > 0),
   },
   { requiredKeys: ["kind", "key", "value", "lease", "ttlMs"] },
 );
@@ -65,7 +66,7 @@ const selection: fc.Arbitrary<RangeSelection> = fc.record(
 
 const compare: fc.Arbitrary<Compare> = fc.record(
   {
-    target: fc.constantFrom("version", "createRevision", "modRevision", "value", "lease"),
+    target: fc.constantFrom("version", "createRevision", "modRevision", "value", "lease", "count"),
     result: fc.constantFrom("equal", "greater", "less", "notEqual"),
     key: bytes,
     rangeEnd,

@@ -131,7 +131,7 @@ const bytesOf = (hex: string) => Uint8Array.from(Buffer.from(hex.replaceAll(" ",
 describe("a command from a newer version", () => {
   it.each([
     { name: "an operation", hex: "620101", field: "Command .* has field 12" },
-    { name: "a put field", hex: "1205 0a016b 4001", field: "Put .* has field 8" },
+    { name: "a put field", hex: "1205 0a016b 4801", field: "Put .* has field 9" },
     { name: "a time field", hex: "4a02 0801", field: "Time .* has field 1" },
     { name: "a begin field", hex: "5a02 0801", field: "Begin .* has field 1" },
     {
@@ -140,7 +140,7 @@ describe("a command from a newer version", () => {
       field: "Range .* 8",
     },
     { name: "a transaction operation", hex: "0a04 1202 2a00", field: "TxnOperation .* 5" },
-    { name: "a compare target", hex: "0a04 0a02 0805", field: "Compare has target 5" },
+    { name: "a compare target", hex: "0a04 0a02 0806", field: "Compare has target 6" },
     { name: "an auth change kind", hex: "5202 080e", field: "AuthChange has kind 14" },
     { name: "an access right", hex: "5204 0801 3003", field: "AuthChange has right 3" },
     { name: "a compare result", hex: "0a04 0a02 1004", field: "Compare has result 4" },

@@ -5,7 +5,6 @@ import {
   type CommandResult,
   type Compare,
   type CompareResult,
-  type CompareTarget,
   type KvCommand,
   type KvPair,
   type KvQuery,
@@ -159,7 +158,7 @@ function expectedTxn(txn: kv.Txn): TxnCommand {
 
 function expectedCompare(compare: kv.Compare): Compare {
   const { key, rangeEnd, number, value, alias } = compare;
-  const target = nameOf<CompareTarget>(compareTargets, compare.target);
+  const target = nameOf<Compare["target"]>(compareTargets, compare.target);
   const result = nameOf<CompareResult>(compareResults, compare.result);
   const others = alias === undefined ? {} : { alias };
   return { target, result, key, rangeEnd, number: Number(number), value, ...others };
@@ -187,11 +186,12 @@ function expectedOperation({ operation }: kv.TxnOperation): TxnOperation {
 }
 
 function expectedPut({ key, value, lease, ttlMs, ...others }: kv.Put): PutCommand {
-  const { keepLease, keepValue, leaseAlias } = others;
+  const { keepLease, keepValue, leaseAlias, expiresAtMs } = others;
   const put: PutCommand = { kind: "put", key, value, lease: Number(lease), ttlMs: Number(ttlMs) };
   return {
     ...{ ...put, ...(keepLease && { keepLease }), ...(keepValue && { keepValue }) },
     ...(leaseAlias !== 0n && { leaseAlias }),
+    ...(expiresAtMs !== 0n && { expiresAtMs: Number(expiresAtMs) }),
   };
 }
 

@@ -53,6 +53,7 @@ export const compareTargets = {
   modRevision: kv.Compare_Target.MOD_REVISION,
   value: kv.Compare_Target.VALUE,
   lease: kv.Compare_Target.LEASE,
+  count: kv.Compare_Target.COUNT,
 } as const;
 
 export const compareResults = {

@@ -16,6 +16,8 @@ import type { Role, Transfer } from "./role.js";
 
 /** Cache limit for entries that every member already has. Enough for a few hundred puts. */
 const newestBytesMax = 1024 * 1024;
+/** The same for a leader without peers. A node that joins gets older entries from the disk. */
+const aloneBytesMax = 16 * 1024;
 
 /** A node's settings and recovered state at startup. */
 export interface RaftNodeSetup {
@@ -358,7 +360,9 @@ export class RaftState {
         if (matchIndex < replicatedIndex) replicatedIndex = matchIndex;
       }
     }
-    this.log.evict(replicatedIndex, Math.min(newestBytesMax, logCacheBytes));
+    const isAlone = role.kind === "leader" && role.progress.size === 0;
+    const keptBytes = isAlone ? aloneBytesMax : newestBytesMax;
+    this.log.evict(replicatedIndex, Math.min(keptBytes, logCacheBytes));
     if (replicatedIndex < evictable) this.log.evict(evictable, logCacheBytes);
   }
 

@@ -1,6 +1,6 @@
-import { encodeKvWrite, Slab } from "@d-engine/codec";
+import { encodeKvWrite, Slab, type TxnCommand } from "@d-engine/codec";
 import { EngineError, isEngineError } from "@d-engine/core";
-import type { InParts, ReadSource, WriteOutcome } from "@d-engine/kv";
+import { type InParts, type ReadSource, rangesOf, type WriteOutcome } from "@d-engine/kv";
 import {
   type CallPassing,
   type KvNode,
@@ -153,20 +153,25 @@ export class EtcdNode {
     }
   }
 
-  /** Calls `serve` once the state meets the requested consistency. */
+  /** Calls `serve` once the state meets the requested consistency for what `command` reads. */
   async read<T>(
     isSerializable: boolean,
     bounds: CallOptions,
     serve: (store: ReadSource) => T,
+    command?: TxnCommand,
   ): Promise<T> {
     const begun = this.begun(bounds);
     if (begun !== undefined) await begun;
     const consistency = isSerializable ? "eventual" : "linearizable";
     const { timeoutMs } = bounds;
-    return await this.node.readWith(({ readSource }) => serve(readSource), {
-      consistency,
-      timeoutMs,
-    });
+    return await this.node.readWith(
+      ({ readSource }) => serve(readSource),
+      {
+        consistency,
+        timeoutMs,
+      },
+      command && (() => rangesOf(command)),
+    );
   }
 }
 

@@ -13,8 +13,9 @@ export { revisionRefusal } from "./history/revision-refusals.js";
 export type { KvEntry, KvReader, KvScan } from "./kv-reader.js";
 export { KvStateMachine } from "./kv-state-machine.js";
 export { KvView } from "./kv-view.js";
-export { LEASE_KEYS_MOST } from "./leases/bounds.js";
+export { EXPIRE_LEASES_MAX, LEASE_KEYS_MOST } from "./leases/bounds.js";
 export { isAlias, visibleLease } from "./leases/lease.js";
+export { rangesOf } from "./leases/overdue-keys.js";
 export type { KvBounds, KvLimits } from "./limits.js";
 export { KV_LIMIT_BOUNDS, KV_LIMITS_DEFAULTS, resolveKvLimits } from "./limits.js";
 export {
@@ -25,7 +26,7 @@ export {
 } from "./parts.js";
 export { PlainPut } from "./plain-put.js";
 export type { KeyRange } from "./prefix-range.js";
-export { prefixRange, shortBound, shortSpan, spanRange } from "./prefix-range.js";
+export { lowestByte, prefixRange, shortBound, shortSpan, spanRange } from "./prefix-range.js";
 export { answerRange } from "./query/answer-query.js";
 export { pairOf } from "./query/read-range.js";
 export { readRecords } from "./query/select-range.js";

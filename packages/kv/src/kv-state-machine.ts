@@ -26,10 +26,13 @@ import { compacted } from "./history/revision-refusals.js";
 import { type KvReader, type KvScan, readMulti, readPrefix, readValue } from "./kv-reader.js";
 import { KvStore } from "./kv-store.js";
 import { KvView } from "./kv-view.js";
+import { EXPIRE_LEASES_MAX } from "./leases/bounds.js";
+import { OWN_LEASE_IDS_FROM } from "./leases/lease.js";
+import { overdueKeys, rangesOf } from "./leases/overdue-keys.js";
 import { type KvLimits, resolveKvLimits } from "./limits.js";
 import type { InParts } from "./parts.js";
 import { PlainPut } from "./plain-put.js";
-import { spanRange } from "./prefix-range.js";
+import { type KeyRange, spanRange } from "./prefix-range.js";
 import { answerQuery, recordsAt } from "./query/answer-query.js";
 import { QUERY_PART_KEYS } from "./query/select-in-parts.js";
 import { leaseListInParts, type RangeSource, rangeInParts } from "./query-in-parts.js";
@@ -130,6 +133,11 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
   /** The cluster time at which the next lease expires; `undefined` if there are no leases. */
   get nextDeadlineMs(): number | undefined {
     return this.#store.leases.nextDeadlineMs;
+  }
+
+  /** The Unix time in milliseconds at which the next key with `expiresAtMs` expires, if any. */
+  get nextWallDeadlineMs(): number | undefined {
+    return this.#store.leases.nextWallDeadlineMs;
   }
 
   /** The oldest readable revision; 0 if nothing has been compacted. */
@@ -332,6 +340,48 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
    */
   expiredAt(nowMs: number, after?: LeaseDeadline): ExpireCommand | undefined {
     return this.#store.leases.expiredAt(nowMs, undefined, undefined, after);
+  }
+
+  /** Like `expiredAt`, for the keys whose wall-clock deadline is at or before `wallMs`. */
+  expiredByWallClock(wallMs: number, after?: LeaseDeadline): ExpireCommand | undefined {
+    const leases: LeaseDeadline[] = [];
+    for (const due of this.#store.leases.dueByWallClock(wallMs, after)) {
+      if (leases.push(due) === EXPIRE_LEASES_MAX) break;
+    }
+    return leases.length === 0 ? undefined : { kind: "expire", leases };
+  }
+
+  /** Whether reads may see keys with a wall-clock deadline. Cheap enough to call for every read. */
+  get mayHaveWallDeadlines(): boolean {
+    return this.#store.leases.wallClockCount > 0 || this.#inProgress !== undefined;
+  }
+
+  /**
+   * Finds the keys in `ranges` whose wall-clock deadline is at or before `wallMs`. Returns
+   * `undefined` if there are too many to examine.
+   */
+  overdueKeys(ranges: () => Iterable<KeyRange>, wallMs: number): LeaseDeadline[] | undefined {
+    const before = this.#inProgress?.view.state;
+    if (before === undefined) {
+      const { records, leases: table } = this.#store;
+      if (wallMs < (table.nextWallDeadlineMs ?? Number.POSITIVE_INFINITY)) return [];
+      return overdueKeys({ records, leaseOf: (id) => table.get(id), table }, ranges(), wallMs);
+    }
+    if (wallMs < (before.leases.nextWallDeadlineMs ?? Number.POSITIVE_INFINITY)) return [];
+    const leaseOf = (id: number) => before.leases.get?.(id);
+    return overdueKeys({ records: before.records, leaseOf, table: undefined }, ranges(), wallMs);
+  }
+
+  /** Returns the key ranges that a proposed command may read or change. */
+  rangesOf(bytes: Uint8Array): Iterable<KeyRange> {
+    return rangesOf(decodeProposed(bytes, this.limits));
+  }
+
+  /** Whether the lease with this ID has a wall-clock deadline, or no longer exists. */
+  mayExpireByWallClock(lease: number): boolean {
+    if (lease < OWN_LEASE_IDS_FROM) return false;
+    const found = this.#store.leases.get(lease);
+    return found === undefined || found.wallClock === true;
   }
 
   /**

@@ -358,19 +358,24 @@ function operationsTaken(
 function holds(state: State, compare: Compare, aliases: FullTwin["aliases"]): boolean {
   const to = compare.rangeEnd === undefined ? undefined : text(compare.rangeEnd);
   const found: (FullRecord | undefined)[] = inRange(state, text(compare.key), to);
+  const { target, alias } = compare;
+  if (target === "count") return fits(found.length, compare.number, compare.result);
   if (found.length === 0) found.push(undefined);
   return found.every((record) => {
-    const { target, alias } = compare;
     if (target === "value" && record === undefined) return false;
     const isOfEtcd = target === "lease" && alias !== undefined;
     const number = record?.[target] ?? 0;
     const named = record === undefined ? 0n : aliases.get(record)!;
     const held = target === "value" ? record!.value : isOfEtcd ? named : number;
     const given = target === "value" ? text(compare.value) : isOfEtcd ? alias : compare.number;
-    if (compare.result === "equal") return held === given;
-    if (compare.result === "notEqual") return held !== given;
-    return compare.result === "greater" ? held > given : held < given;
+    return fits(held, given, compare.result);
   });
+}
+
+function fits<T>(held: T, given: T, result: Compare["result"]): boolean {
+  if (result === "equal") return held === given;
+  if (result === "notEqual") return held !== given;
+  return result === "greater" ? held > given : held < given;
 }
 
 function inRange(state: State, from: string, to: string | undefined): FullRecord[] {

@@ -23,6 +23,7 @@ export * as auth from "./gen/d_engine/auth/v1/auth_pb.js";
 export * as kvCommand from "./gen/d_engine/kv/v1/command_pb.js";
 export * as kvService from "./gen/d_engine/kv/v1/kv_pb.js";
 export * as kv from "./gen/d_engine/kv/v1/snapshot_pb.js";
+export * as local from "./gen/d_engine/local/v1/local_pb.js";
 export * as peer from "./gen/d_engine/peer/v1/peer_pb.js";
 export * as session from "./gen/d_engine/session/v1/session_pb.js";
 export * as systemSnapshot from "./gen/d_engine/system/v1/snapshot_pb.js";

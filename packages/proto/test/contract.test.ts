@@ -13,6 +13,7 @@ import {
   kv,
   kvCommand,
   kvService,
+  local,
   peer,
   replication,
   session,
@@ -53,6 +54,11 @@ const beyondContract: readonly ContractFile[] = [
   { table: "etcd-election", path: "etcd/election", descriptor: file_etcd_election },
   { table: "etcd-lock", path: "etcd/lock", descriptor: file_etcd_lock },
   { table: "health", path: "grpc/health/v1/health", descriptor: health.file_grpc_health_v1_health },
+  {
+    table: "local",
+    path: "d_engine/local/v1/local",
+    descriptor: local.file_d_engine_local_v1_local,
+  },
   { table: "peer", path: "d_engine/peer/v1/peer", descriptor: peer.file_d_engine_peer_v1_peer },
   {
     table: "session",

@@ -72,19 +72,24 @@ async function read(
   command: TxnCommand,
   bounds: CallOptions,
 ): Promise<Uint8Array> {
-  const answering = await etcd.read(isSerializable(request), bounds, (store): PendingResponse => {
-    checkReader(etcd.node, bounds.caller, spansRead(command));
-    const first = planInParts(store, command).next();
-    if (first.done === true) return answerTxn(etcd, store, request, resultOf(store, first.value));
-    // The compares examine many keys, so restart on an immutable snapshot view.
-    const { revision, leases, history } = store;
-    const held = { revision, leases, records: etcd.node.store.view().state.records };
-    return async () => {
-      const plan = await etcd.inTurns(planInParts({ ...held, history: noEvents }, command));
-      const result = resultOf({ ...held, history }, plan);
-      return await answerInParts(etcd, { ...held, events: undefined }, request, result);
-    };
-  });
+  const answering = await etcd.read(
+    isSerializable(request),
+    bounds,
+    (store): PendingResponse => {
+      checkReader(etcd.node, bounds.caller, spansRead(command));
+      const first = planInParts(store, command).next();
+      if (first.done === true) return answerTxn(etcd, store, request, resultOf(store, first.value));
+      // The compares examine many keys, so restart on an immutable snapshot view.
+      const { revision, leases, history } = store;
+      const held = { revision, leases, records: etcd.node.store.view().state.records };
+      return async () => {
+        const plan = await etcd.inTurns(planInParts({ ...held, history: noEvents }, command));
+        const result = resultOf({ ...held, history }, plan);
+        return await answerInParts(etcd, { ...held, events: undefined }, request, result);
+      };
+    },
+    command,
+  );
   return answering instanceof Uint8Array ? answering : await answering();
 }
 

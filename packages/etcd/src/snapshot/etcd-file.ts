@@ -1,4 +1,5 @@
 import { stringToKey, Writer } from "@d-engine/codec";
+import { realTime } from "@d-engine/core";
 import { type AuthState, type KvRecord, type KvView, ROOT_ROLE, recordValue } from "@d-engine/kv";
 import { create, toBinary } from "@d-engine/proto";
 import { StoredRoleSchema, StoredUserSchema } from "@d-engine/proto/etcd";
@@ -21,7 +22,10 @@ import { orderOfWrites, type WrittenKeys } from "./order-of-writes.js";
  * Incrementally plans an etcd database file for a state: all keys with their metadata, the leases,
  * and the users without passwords. History is not included.
  */
-export function* planEtcdFile(view: KvView): Generator<undefined, BoltFile, undefined> {
+export function* planEtcdFile(
+  view: KvView,
+  wallMs = realTime.wallMs(),
+): Generator<undefined, BoltFile, undefined> {
   const written = yield* orderOfWrites(view);
   return yield* BoltFile.plan([
     ...["alarm", "auth"].map(emptyBucket),
@@ -29,7 +33,7 @@ export function* planEtcdFile(view: KvView): Generator<undefined, BoltFile, unde
     { name: "authUsers", elements: () => userElements(view.state.auth) },
     emptyBucket("cluster"),
     { name: "key", elements: () => keyElements(view, written) },
-    { name: "lease", elements: () => leaseElements(view) },
+    { name: "lease", elements: () => leaseElements(view, wallMs) },
     ...["members", "members_removed"].map(emptyBucket),
     { name: "meta", elements: () => metaElements(view.revision) },
   ]);
@@ -74,12 +78,15 @@ class KeyElement implements LeafElement {
   }
 }
 
-/** Includes the implicit leases of puts with a TTL, so that those keys expire in etcd too. */
-function* leaseElements({ state }: KvView): Generator<LeafElement> {
-  const leases = Array.from(state.leases.leases(), ({ id, ttlMs, alias }) => ({
-    number: BigInt.asUintN(64, alias ?? BigInt(id)),
-    ttlMs,
-  }));
+/** Includes the implicit leases of puts with an expiry, so that those keys expire in etcd too. */
+function* leaseElements({ state }: KvView, wallMs: number): Generator<LeafElement> {
+  const leases = Array.from(
+    state.leases.leases(),
+    ({ id, ttlMs, deadlineMs, alias, wallClock }) => ({
+      number: BigInt.asUintN(64, alias ?? BigInt(id)),
+      ttlMs: wallClock ? Math.max(1, deadlineMs - wallMs) : ttlMs,
+    }),
+  );
   // Sort in byte order, which differs from ID order only for aliased leases.
   leases.sort((a, b) => (a.number < b.number ? -1 : 1));
   for (const { number, ttlMs } of leases) {

@@ -21,6 +21,9 @@ export function checkPut(put: PutCommand, limits: KvLimits): void {
   if (put.keepValue === true && put.value.length > 0) {
     refuse("a put cannot both keep the key's value and set a new one");
   }
+  if (put.expiresAtMs !== undefined && (isBound || ttlMs !== 0 || put.keepLease === true)) {
+    refuse("a put with an expiry time cannot also have a lease or TTL, or keep the key's lease");
+  }
   if (ttlMs === 0) return;
   checkTtl(ttlMs);
   if (isBound) refuse("a put can have a lease or a time to live, not both");

@@ -1,4 +1,4 @@
-import { keyToString, type TxnOperation, type WriteCommand } from "@d-engine/codec";
+import type { WriteCommand } from "@d-engine/codec";
 import { EngineError } from "@d-engine/core";
 import type { Access } from "../auth/access.js";
 import { denialOf } from "../auth/authorize.js";
@@ -6,11 +6,15 @@ import type { KvStore } from "../kv-store.js";
 import { checkLeaseLimit } from "../leases/check-lease.js";
 import type { KvLimits } from "../limits.js";
 import { PlainPut } from "../plain-put.js";
+import { keysCreated, mayGrow, putGrows, reserveFor } from "../room/growth.js";
 import { checkCommand } from "./check-command.js";
 import { checkPlainPut } from "./check-put.js";
 import { refuse } from "./check-sizes.js";
 import { decodeProposed } from "./decode-command.js";
 import { type CommandDemands, demandsOf, NO_DEMANDS } from "./demands.js";
+
+/** The number of keys beyond `keysMax` that the reserve allows. */
+const reserveKeys = 2_000;
 
 /** Decides which commands enter the log. Runs before a command is proposed, never on apply. */
 export class CommandAdmission {
@@ -43,6 +47,7 @@ export class CommandAdmission {
   /**
    * Throws `INVALID_REQUEST` if a size limit is exceeded, `RATE_LIMITED` at the key or lease limit,
    * and `DISK_FULL` if the command would grow a store that is out of memory quota.
+   * Commands that help to drain a full store may use a reserve (rule: full-store-reserve).
    */
   check(bytes: Uint8Array, store: KvStore): void {
     const { room } = this.#limits;
@@ -59,13 +64,16 @@ export class CommandAdmission {
     const command = decodeProposed(bytes, this.#limits);
     checkCommand(command, this.#limits);
     if (command.kind === "leaseGrant") checkLeaseLimit(store.leases, this.#limits.leasesMax);
-    if (this.#hasAllKeys(store))
+    if (hasRoom && !this.#hasAllKeys(store)) return;
+    const reserve = reserveFor(command, store);
+    if (this.#hasAllKeys(store, reserve * reserveKeys)) {
       for (const key of keysCreated(command)) this.#checkKeys(store, key);
-    if (!hasRoom && mayGrow(command, store)) room?.refuse();
+    }
+    if (!hasRoom && mayGrow(command, store) && !room?.hasReserve(store, reserve)) room?.refuse();
   }
 
-  #hasAllKeys({ records }: KvStore): boolean {
-    return records.size >= this.#limits.keysMax;
+  #hasAllKeys({ records }: KvStore, extraKeys = 0): boolean {
+    return records.size >= this.#limits.keysMax + extraKeys;
   }
 
   #checkKeys(store: KvStore, key: string): void {
@@ -87,52 +95,4 @@ function checkClientCommand({ kind, stampMs, identity }: WriteCommand): void {
   if (kind === "auth") refuse("users and roles must be changed through the AuthService");
   if (kind !== "expire" && kind !== "time") return;
   refuse(`a command of kind ${kind} can only be proposed by the leader`);
-}
-
-/**
- * Returns the keys that a command may create, one character per byte, for checking the key limit.
- */
-function keysCreated(command: WriteCommand | TxnOperation): string[] {
-  switch (command.kind) {
-    case "put":
-      // A put that keeps the existing lease or value never creates a key.
-      if (command.keepLease === true || command.keepValue === true) return [];
-      return [keyToString(command.key)];
-    case "compareAndSwap":
-      return [keyToString(command.key)];
-    case "txn":
-      return [...command.success, ...command.failure].flatMap(keysCreated);
-    default:
-      return [];
-  }
-}
-
-/**
- * Whether a command may grow the store. Replacing a value with one of equal or smaller size does
- * not count: the old value moves to the history, which has its own limits.
- */
-function mayGrow(command: WriteCommand | TxnOperation, store: KvStore): boolean {
-  switch (command.kind) {
-    case "put": {
-      const { key, value, ttlMs, lease = 0, leaseAlias } = command;
-      const isBound = ttlMs !== 0 || lease !== 0 || leaseAlias !== undefined;
-      return putGrows(store, keyToString(key), value.length, isBound);
-    }
-    case "compareAndSwap":
-      return putGrows(store, keyToString(command.key), command.value.length, false);
-    case "txn":
-      return [...command.success, ...command.failure].some((part) => mayGrow(part, store));
-    case "leaseGrant":
-      return true;
-    default:
-      return false;
-  }
-}
-
-/** Whether a put may grow the store. Attaching a lease to a key that had none counts as growth. */
-function putGrows(store: KvStore, key: string, valueBytes: number, isBound: boolean): boolean {
-  const row = store.find(key);
-  if (row === undefined) return true;
-  const { from, to, lease } = store.recordAt(row);
-  return valueBytes > to - from || (isBound && lease === 0);
 }

@@ -9,6 +9,8 @@ export interface CommandDemands {
   readonly keepLease: boolean;
   /** All members must support the features added for the etcd API. */
   readonly etcd: boolean;
+  /** All members must support wall-clock expiry and count compares. Omitted if false. */
+  readonly expiryOrCount?: true;
 }
 
 export const NO_DEMANDS: CommandDemands = Object.freeze({
@@ -22,7 +24,13 @@ export function demandsOf(command: WriteCommand): CommandDemands {
     stamp: needsStamp(command),
     keepLease: hasPart(command, (part) => part.kind === "put" && part.keepLease === true),
     etcd: hasPart(command, needsEtcdSupport),
+    ...(hasPart(command, usesExpiryOrCount) && { expiryOrCount: true }),
   };
+}
+
+function usesExpiryOrCount(part: WriteCommand | TxnOperation): boolean {
+  if (part.kind === "put") return part.expiresAtMs !== undefined;
+  return part.kind === "txn" && part.compares.some(({ target }) => target === "count");
 }
 
 function needsEtcdSupport(part: WriteCommand | TxnOperation): boolean {

@@ -45,20 +45,24 @@ export function keepRefusal(store: KvStore, put: PutCommand): WriteRefusal | und
 }
 
 /**
- * Sets a key and returns whether it existed. The caller commits the revision. With a TTL, the key
- * gets its own lease. Otherwise it keeps its lease if the put says so, or gets the put's lease,
+ * Sets a key and returns whether it existed. The caller commits the revision. With an expiry, the
+ * key gets its own lease. Otherwise it keeps its lease if the put says so, or gets the put's lease,
  * which must exist. A put with no lease clears the key's lease.
  */
 export function setKey(store: KvStore, put: PutCommand): boolean {
-  const { value, ttlMs } = put;
+  const { value } = put;
   const key = keyToString(put.key);
   const row = store.find(key);
-  const { leases } = store;
-  const bound =
-    ttlMs === 0 ? leases.idOf(put.lease ?? 0, put.leaseAlias) : leases.grantOwn(ttlMs).id;
+  const bound = leaseFor(store, put);
   const held = row === undefined ? undefined : store.recordAt(row);
   const kept = held !== undefined && put.keepLease === true ? held.lease : bound;
   const content = held !== undefined && put.keepValue === true ? recordValue(held) : value;
   store.set(key, row, content, 0, content.length, kept);
   return row !== undefined;
+}
+
+function leaseFor({ leases }: KvStore, put: PutCommand): number {
+  if (put.expiresAtMs !== undefined) return leases.grantUntil(put.expiresAtMs).id;
+  if (put.ttlMs !== 0) return leases.grantOwn(put.ttlMs).id;
+  return leases.idOf(put.lease ?? 0, put.leaseAlias);
 }

@@ -7,7 +7,8 @@ import { endLeases, type LeaseStore } from "./lease-store.js";
 /**
  * Expires the listed leases whose deadline is unchanged and has passed, deleting all their keys in
  * one revision. A lease renewed since the command was proposed, perhaps by an earlier leader,
- * survives. No lease expires early, whatever the leader's clock said (rule: cluster-time).
+ * survives. No lease expires early, whatever the leader's clock said (rule: cluster-time). Only for
+ * a wall-clock deadline does the leader's word count (rule: wall-clock-expiry).
  *
  * More keys may have been attached since the command was proposed, so leases that would exceed the
  * per-command key limit are left for the next command.
@@ -18,7 +19,8 @@ export function* expireInParts(store: LeaseStore, command: ExpireCommand): InPar
   let keys = 0;
   for (const { id, deadlineMs } of command.leases) {
     const lease = leases.get(id);
-    if (lease?.deadlineMs !== deadlineMs || deadlineMs > leases.nowMs) continue;
+    if (lease?.deadlineMs !== deadlineMs) continue;
+    if (deadlineMs > leases.nowMs && !lease.wallClock) continue;
     keys += leases.keyCount(id);
     if (keys > EXPIRE_KEYS_MAX && ended.size > 0) break;
     ended.add(id);

@@ -17,6 +17,7 @@ export interface StoredLease {
   readonly session: boolean;
   readonly alias?: bigint;
   readonly keysMax?: number;
+  readonly wallClock?: true;
 }
 
 const firstTag = 0x08;
@@ -24,6 +25,7 @@ const secondTag = 0x10;
 const thirdTag = 0x18;
 const aliasTag = 0x21;
 const keysMaxTag = 0x28;
+const wallClockTag = 0x30;
 const endedAliasTag = 0x09;
 
 /** Encodes a `LeaseState`. The result is empty if both fields are 0. */
@@ -49,14 +51,15 @@ export function readLeaseState(reader: Reader): LeaseClock {
 
 /** Encodes a `LeaseRecord`. */
 export function encodeLease(lease: StoredLease): Uint8Array {
-  const { ttlMs, deadlineMs, session, alias, keysMax = 0 } = lease;
-  const size = numberSize(ttlMs) + numberSize(deadlineMs) + (session ? 2 : 0);
+  const { ttlMs, deadlineMs, session, alias, keysMax = 0, wallClock } = lease;
+  const size = numberSize(ttlMs) + numberSize(deadlineMs) + (session ? 2 : 0) + (wallClock ? 2 : 0);
   const writer = new Writer(new Uint8Array(size + aliasSize(alias) + numberSize(keysMax)));
   writer.uint64Field(firstTag, ttlMs, "LeaseRecord.ttl_ms");
   writer.uint64Field(secondTag, deadlineMs, "LeaseRecord.deadline_ms");
   writer.uint64Field(thirdTag, session ? 1 : 0, "LeaseRecord.session");
   writeAlias(writer, aliasTag, alias);
   writer.uint64Field(keysMaxTag, keysMax, "LeaseRecord.keys_max");
+  writer.uint64Field(wallClockTag, wallClock ? 1 : 0, "LeaseRecord.wall_clock");
   return writer.finish();
 }
 
@@ -67,6 +70,7 @@ export function readLease(reader: Reader): StoredLease {
   let session = false;
   let alias = 0n;
   let keysMax = 0;
+  let wallClock = false;
   while (reader.hasMore()) {
     const tag = reader.tag("LeaseRecord");
     if (tag === firstTag) ttlMs = reader.uint64("LeaseRecord.ttl_ms");
@@ -74,10 +78,11 @@ export function readLease(reader: Reader): StoredLease {
     else if (tag === thirdTag) session = reader.uint64("LeaseRecord.session") !== 0;
     else if (tag === aliasTag) alias = reader.signed64("LeaseRecord.alias");
     else if (tag === keysMaxTag) keysMax = reader.uint64("LeaseRecord.keys_max");
-    else refuseUnknownField(reader, "LeaseRecord", tag, tag >>> 3 <= 5);
+    else if (tag === wallClockTag) wallClock = reader.uint64("LeaseRecord.wall_clock") !== 0;
+    else refuseUnknownField(reader, "LeaseRecord", tag, tag >>> 3 <= 6);
   }
   const others = { ...(alias !== 0n && { alias }), ...(keysMax !== 0 && { keysMax }) };
-  return { ttlMs, deadlineMs, session, ...others };
+  return { ttlMs, deadlineMs, session, ...others, ...(wallClock && { wallClock }) };
 }
 
 /** Encodes an `EndedLease`. */

@@ -73,12 +73,13 @@ export class LeaseSnapshotReader {
     const lease: Lease = { id, ...readLease(reader), own };
     const { nowMs, ownLeases } = this.#clock;
     const { ttlMs, deadlineMs, session, alias } = lease;
+    const hasValidDeadline = lease.wallClock
+      ? own && ttlMs === 0 && deadlineMs > 0
+      : ttlMs > 0 && deadlineMs >= ttlMs && deadlineMs - ttlMs <= nowMs;
     const isSound =
       id > 0 &&
       (alias === undefined || (isAlias(alias) && !own)) &&
-      ttlMs > 0 &&
-      deadlineMs >= ttlMs &&
-      deadlineMs - ttlMs <= nowMs &&
+      hasValidDeadline &&
       (!own || (!session && id - OWN_LEASE_IDS_FROM < ownLeases));
     if (!isSound) {
       corruptLeases(

@@ -31,6 +31,8 @@ export interface LeaseView {
   endedLeases?(): Iterable<EndedLease>;
   /** Returns a live lease's alias, if it has one. */
   aliasOf?(id: number): bigint | undefined;
+  get?(id: number): Lease | undefined;
+  readonly nextWallDeadlineMs?: number | undefined;
 }
 
 /**
@@ -43,12 +45,13 @@ export interface LeaseView {
  * writes copy only the nodes they touch. Keys and the deadline order are derived and are not part
  * of a view.
  *
- * Invariant: both trees hold the same leases. An implicit (`own`) lease has exactly one key, except
- * between `grantOwn` and `attach`.
+ * Invariant: each lease is in the deadline tree of its clock. An implicit (`own`) lease has exactly
+ * one key, except between its grant and `attach`.
  */
 export class LeaseTable {
   readonly #byId = new BTree<number, Lease>(undefined, compareIds);
   readonly #byDeadline = new BTree<LeaseDeadline, undefined>(undefined, compareDeadlines);
+  readonly #byWallDeadline = new BTree<LeaseDeadline, undefined>(undefined, compareDeadlines);
   readonly #keys: LeaseKeys;
   readonly #aliases: LeaseAliases;
   #nowMs: number;
@@ -80,6 +83,11 @@ export class LeaseTable {
   /** The number of leases granted to clients. */
   get grantedCount(): number {
     return this.#byId.size - this.#ownCount;
+  }
+
+  /** The number of keys that expire at a wall-clock time. */
+  get wallClockCount(): number {
+    return this.#byWallDeadline.size;
   }
 
   /** Advances the clock to a command's timestamp. An older timestamp is ignored. */
@@ -144,10 +152,18 @@ export class LeaseTable {
     return lease;
   }
 
+  /** Like `grantOwn`, for a put that expires at a Unix time. */
+  grantUntil(deadlineMs: number): Lease {
+    const id = OWN_LEASE_IDS_FROM + this.#ownLeases++;
+    const lease: Lease = { id, ttlMs: 0, deadlineMs, session: false, own: true, wallClock: true };
+    this.add(lease);
+    return lease;
+  }
+
   /** Adds a lease unchanged, as when restoring a snapshot. */
   add(lease: Lease): void {
     invariant(this.#byId.set(lease.id, lease), () => `lease ${lease.id} was added twice`);
-    this.#byDeadline.set(lease, undefined);
+    this.#deadlinesOf(lease).set(lease, undefined);
     if (lease.own) this.#ownCount++;
     if (lease.alias !== undefined) this.#aliases.add(lease.alias, lease.id);
   }
@@ -167,7 +183,7 @@ export class LeaseTable {
     invariant(lease !== undefined, () => `removing lease ${id}, which does not exist`);
     invariant(this.keyCount(id) === 0, () => `removing lease ${id}, which has keys`);
     this.#byId.delete(id);
-    this.#byDeadline.delete(lease);
+    this.#deadlinesOf(lease).delete(lease);
     if (lease.own) this.#ownCount--;
     const { alias } = lease;
     if (alias !== undefined) this.#aliases.end({ revision, id, alias });
@@ -228,6 +244,19 @@ export class LeaseTable {
     return this.#byDeadline.minKey()?.deadlineMs;
   }
 
+  /** The earliest wall-clock deadline, in Unix milliseconds, if there is one. */
+  get nextWallDeadlineMs(): number | undefined {
+    return this.#byWallDeadline.minKey()?.deadlineMs;
+  }
+
+  /** Yields the wall-clock deadlines up to `wallMs` in order, starting after `after`. */
+  *dueByWallClock(wallMs: number, after?: LeaseDeadline): Generator<LeaseDeadline> {
+    for (const { id, deadlineMs } of this.#byWallDeadline.keys(after)) {
+      if (deadlineMs > wallMs) return;
+      if (id !== after?.id) yield { id, deadlineMs };
+    }
+  }
+
   /**
    * Builds the command that expires the leases due at `nowMs`, in (deadline, ID) order. It lists as
    * many leases as the limits allow, and always at least one, even if that lease has too many keys.
@@ -260,7 +289,13 @@ export class LeaseTable {
       leases: () => tree.values(),
       endedLeases,
       aliasOf: (id) => tree.get(id)?.alias,
+      get: (id) => tree.get(id),
+      nextWallDeadlineMs: this.nextWallDeadlineMs,
     };
+  }
+
+  #deadlinesOf(lease: Lease): BTree<LeaseDeadline, undefined> {
+    return lease.wallClock ? this.#byWallDeadline : this.#byDeadline;
   }
 
   #deadline(ttlMs: number): number {

@@ -22,6 +22,8 @@ export interface LeaseOptions {
   readonly alias?: bigint;
   /** The lease's key limit, if it differs from `LEASE_KEYS_MAX`. */
   readonly keysMax?: number;
+  /** Set for the implicit lease of a put with `expiresAtMs`, whose deadline is a Unix time. */
+  readonly wallClock?: true;
 }
 
 /** The first ID of the implicit leases. Client lease IDs are below it. */

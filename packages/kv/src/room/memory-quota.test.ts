@@ -19,6 +19,21 @@ const grant = (session: boolean) => stamped({ kind: "leaseGrant", id: 0, ttlMs: 
 
 const KIB = 1024;
 
+const leased = (key: string, size: number, lease = 1) =>
+  encodeKvWrite(slab, putOf(key, "v".repeat(size), { lease }));
+const move = (from: string, to: string, size: number, ...others: string[]) =>
+  encodeKvWrite(slab, {
+    kind: "txn",
+    compares: [],
+    success: [
+      ...[from, ...others].map(
+        (key) => ({ kind: "deleteRange", key: bytes(key), rangeEnd: undefined }) as const,
+      ),
+      putOf(to, "v".repeat(size)),
+    ],
+    failure: [],
+  });
+
 /** Builds a machine with `keys` keys of 1 KiB each and the given memory quota. */
 function machineOf(keys: number, totalBytes: number, heapBytes = totalBytes) {
   const room = new MemoryQuota({ heapBytes, totalBytes });
@@ -53,13 +68,11 @@ describe("a store that has exhausted its memory quota", () => {
     { name: "a longer value", command: put("key1", "v".repeat(KIB + 1)) },
     { name: "a swap that may create a key", command: cas("new", undefined, "") },
     { name: "a transaction that puts a new key in either branch", command: txnOf("new", "") },
-    { name: "a lease", command: grant(false) },
-    { name: "a session", command: grant(true) },
     { name: "a key with a time to live", command: stamped(putOf("new", "", { ttlMs: 9 })) },
-    {
-      name: "adding a time to live to an existing key",
-      command: stamped(putOf("key1", "", { ttlMs: 9 })),
-    },
+    { name: "a large key under a lease", command: leased("new", 5 * KIB) },
+    { name: "a move that adds more than it frees", command: move("key1", "new", 2 * KIB) },
+    { name: "a move that frees one key twice", command: move("key1", "new", 2 * KIB, "key1") },
+    { name: "a move from a missing key", command: move("missing", "new", 0) },
   ])("rejects $name with DISK_FULL and says how to free space", ({ command }) => {
     expect(refusalOf(machine, command)).toMatch(/delete keys, or give .* store_bytes_max/);
   });
@@ -68,12 +81,33 @@ describe("a store that has exhausted its memory quota", () => {
     { name: "a delete", command: del("key1") },
     { name: "an overwrite of the same size", command: put("key1", "w".repeat(KIB)) },
     { name: "a transaction that does not grow the store", command: txnOf("key1", "") },
+    { name: "a lease", command: grant(false) },
+    { name: "a session", command: grant(true) },
+    { name: "a lock", command: leased("_coordination/lock/a/queue/1", 10) },
+    { name: "a move that frees as much as it adds", command: move("key1", "new1", KIB) },
     { name: "a compaction", command: encodeKvWrite(slab, { kind: "compact", revision: 9 }) },
     { name: "a keep-alive", command: stamped({ kind: "leaseKeepAlive", id: 1 }) },
     { name: "a revoke", command: encodeKvWrite(slab, { kind: "leaseRevoke", id: 1 }) },
     { name: "an expiry", command: stamped({ kind: "expire", leases: [] }) },
   ])("accepts $name", ({ command }) => {
     expect(refusalOf(machine, command)).toBeUndefined();
+  });
+
+  it("bounds the reserve, and keeps half of it for leases and locks", () => {
+    const { machine } = machineOf(200, 200 * KIB);
+    applyNext(machine, stamped({ kind: "leaseGrant", id: 7, ttlMs: 5_000, session: false }));
+    const fill = (prefix: string): number => {
+      let keys = 0;
+      for (; keys < 1_000 && !refusalOf(machine, leased(prefix + keys, 4_000, 7)); keys++) {
+        applyNext(machine, leased(prefix + keys, 4_000, 7));
+      }
+      return keys * 4_000;
+    };
+    for (const prefix of ["presence/", "_coordination/lock/"]) {
+      expect(fill(prefix) / (512 * KIB)).toBeCloseTo(0.95, 1);
+    }
+    expect(refusalOf(machine, grant(false))).toBeDefined();
+    expect(refusalOf(machine, del("key1"))).toBeUndefined();
   });
 
   it("still applies a command that a member with a larger quota admitted", () => {

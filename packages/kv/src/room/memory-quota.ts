@@ -1,6 +1,6 @@
 import { EngineError } from "@d-engine/core";
 import type { KvStore } from "../kv-store.js";
-import { type MemorySize, memoryOf } from "./store-memory.js";
+import { liveBytesOf, type MemorySize, memoryOf } from "./store-memory.js";
 
 /**
  * - `ample`: there is enough free memory.
@@ -36,6 +36,8 @@ export class MemoryQuota {
   #level: RoomLevel = "ample";
   #refused = 0;
   #seen = neverSeen;
+  /** The live bytes at the first use of the reserve since the store became full. */
+  #reserveFrom: number | undefined;
 
   constructor(own: MemorySize) {
     this.own = own;
@@ -86,6 +88,16 @@ export class MemoryQuota {
     this.#updateLevel();
   }
 
+  /** Whether a full store has used less than `fraction` of its reserve. */
+  hasReserve(store: KvStore, fraction: number): boolean {
+    if (fraction === 0) return false;
+    const liveBytes = liveBytesOf(store);
+    // Writes that were in flight when the store filled up may have overshot the quota.
+    this.#reserveFrom ??= liveBytes;
+    const reserveBytes = Math.max(reserveBytesMin, this.#max.totalBytes * reserveShare);
+    return liveBytes - this.#reserveFrom < reserveBytes * fraction;
+  }
+
   /** Throws `DISK_FULL`. Clients do not retry, since only deletes or an operator can fix it. */
   refuse(): never {
     this.#refused++;
@@ -118,10 +130,14 @@ export class MemoryQuota {
     const staysScarce = this.#level !== "ample" && share > scarceUntil;
     if (share >= 1 || staysFull) this.#level = "full";
     else this.#level = share >= scarceFrom || staysScarce ? "scarce" : "ample";
+    if (this.#level !== "full") this.#reserveFrom = undefined;
   }
 }
 
 const neverSeen = { revision: Number.NEGATIVE_INFINITY, bytes: 0, leases: 0 };
+
+const reserveShare = 0.01;
+const reserveBytesMin = 1024 * 1024;
 
 const fullUntil = 0.95;
 const scarceFrom = 0.8;

@@ -50,3 +50,13 @@ const cost = {
   /** A user or role with a typical handful of permissions. */
   authHeap: 4096,
 } as const;
+
+/** The memory that a key takes in addition to its bytes and its value. */
+export const KEY_OVERHEAD_BYTES = cost.keyHeap + cost.keyOutside;
+
+/** Like `memoryOf`, but without the history and stored session results, which limit themselves. */
+export function liveBytesOf({ records, leases, bytes }: KvStore): number {
+  return (
+    records.size * KEY_OVERHEAD_BYTES + bytes + leases.size * (cost.leaseHeap + cost.leaseOutside)
+  );
+}

@@ -1,4 +1,4 @@
-import type { Compare, CompareResult, CompareTarget } from "@d-engine/codec";
+import type { Compare, CompareResult } from "@d-engine/codec";
 import { keyToString } from "@d-engine/codec";
 import { assertNever } from "@d-engine/core";
 import { compareBytes } from "../compare-bytes.js";
@@ -34,6 +34,9 @@ export function* compareHolds(
   work: CompareWork = { keys: 0 },
 ): InParts<boolean> {
   const { records } = source;
+  if (compare.target === "count") {
+    return satisfies(records.count(spanRange(compare)) - compare.number, compare.result);
+  }
   if (compare.rangeEnd === undefined) {
     return recordHolds(source, records.get(keyToString(compare.key)), compare);
   }
@@ -132,7 +135,10 @@ function recordHolds(
   );
 }
 
-function numberOf(record: KvRecord | undefined, target: Exclude<CompareTarget, "value">): number {
+function numberOf(
+  record: KvRecord | undefined,
+  target: Exclude<Compare["target"], "value">,
+): number {
   if (record === undefined) return 0;
   switch (target) {
     case "version":
@@ -143,6 +149,8 @@ function numberOf(record: KvRecord | undefined, target: Exclude<CompareTarget, "
       return record.modRevision;
     case "lease":
       return visibleLease(record.lease);
+    case "count":
+      return 1;
     default:
       return assertNever(target);
   }

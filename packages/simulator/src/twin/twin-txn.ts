@@ -33,6 +33,7 @@ export function planTwinTxn(state: TwinState, txn: TxnCommand): TwinTxnPlan {
 /** Whether the compare holds for every key in the span. An empty span acts as a missing key. */
 function holds(state: TwinState, compare: Compare): boolean {
   const found = [...state.records].filter(([key]) => inSpan(key, compare));
+  if (compare.target === "count") return fits(found.length - compare.number, compare.result);
   if (found.length === 0) return holdsOf(state, undefined, compare);
   return found.every(([, record]) => holdsOf(state, record, compare));
 }
@@ -53,6 +54,7 @@ function holdsOf(state: TwinState, record: TwinRecord | undefined, compare: Comp
     createRevision: record?.createRevision ?? 0,
     modRevision: record?.modRevision ?? 0,
     lease: shownLease(record?.lease ?? 0),
+    count: record === undefined ? 0 : 1,
   };
   return fits(numbers[target] - compare.number, result);
 }

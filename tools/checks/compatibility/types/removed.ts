@@ -33,6 +33,13 @@ export const REMOVED: readonly Removal[] = [
     changedIn: "0.2.0",
     reason: "plans have new kinds of faults, which an exhaustive switch must handle",
   },
+  {
+    from: "@d-engine/codec",
+    name: "Compare.target",
+    changedIn: "0.3.0",
+    reason:
+      "a comparison can now count the keys of a range, which an exhaustive switch must handle",
+  },
 ];
 
 /** Returns the unlisted findings, plus the listed removals that match no finding. */
