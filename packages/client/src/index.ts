@@ -19,6 +19,7 @@ export type {
   SnapshotInfo,
   SnapshotOptions,
 } from "./api/admin/cluster-admin.js";
+export { type AsText, asText } from "./api/as-text.js";
 export type {
   Bytes,
   CallOptions,

@@ -25,21 +25,29 @@ export { nearest } from "./api/arguments/nearest.js";
 export { shownArgument } from "./api/arguments/shown-argument.js";
 export { type ChangeSource, Changes } from "./api/changes.js";
 export { CALL_CHECKS, type ClusterView, READ_CHECKS } from "./api/client-types.js";
-export { spanOf } from "./api/key-selection.js";
+export { afterPrefix, compareBytes, isKeys, spanOf } from "./api/key-selection.js";
 export { AbstractKvClient } from "./api/kv/abstract-kv-client.js";
 export { CLIENT_CALLS } from "./api/kv/client-calls.js";
 export { checkPut, EncodingClient } from "./api/kv/encoding-client.js";
 export type { KvOutcome, KvWriteOutcome } from "./api/kv/kv-port.js";
+export { isLease, leaseIdOf } from "./api/kv/lease.js";
 export { LeaseTime } from "./api/kv/lease-time.js";
 export type { RangeShape } from "./api/kv/range.js";
 export { RELEASE_TIMEOUT_MS } from "./api/kv/release.js";
+export { expiresAtOf, isTime } from "./api/kv/ttl.js";
 export type { TxnParts } from "./api/kv/txn-steps.js";
+export { RecipeScope } from "./api/recipe-scope.js";
 export { endsWhileAnswered } from "./api/sessions/ends-while-answered.js";
 export { openSession } from "./api/sessions/open-session.js";
 export { systemClock } from "./api/system-clock.js";
 export { toBytes, toText } from "./api/to-bytes.js";
+export { restacked, traced, withCaller } from "./api/traced.js";
 export { strangeCharacter, userPem, userSecret, userText } from "./api/user-text.js";
-export { resolveConnectOptions } from "./connections/connect-options.js";
+export { WATCH_CHECKS } from "./api/watch-types.js";
+export {
+  type ResolvedConnectOptions,
+  resolveConnectOptions,
+} from "./connections/connect-options.js";
 export { nodeChannel, socketPorts } from "./connections/default-ports.js";
 export { InboundStream } from "./connections/inbound-stream.js";
 export { CLUSTER_HEADER, FOR_CLUSTER_HEADER, withinCluster } from "./connections/known-cluster.js";
@@ -67,6 +75,7 @@ export {
   sessionNumberOf,
   WIRE_ERRORS,
 } from "./protocol/wire-errors.js";
+export { AdminCaller } from "./remote/admin/admin-caller.js";
 export { additionOf, checkedId, promotionOf, removalOf } from "./remote/admin/admin-messages.js";
 export { sealedBackup } from "./remote/admin/backup.js";
 export { connectAuthPort } from "./remote/admin/remote-auth.js";

@@ -138,7 +138,7 @@ describe("a lease", () => {
     answered?.();
     await clock.advance(5_000);
     expect(lease.isHeld).toBe(false);
-    expect(client.commands).toHaveLength(commands);
+    expect(client.commands.slice(commands)).toEqual([{ kind: "leaseRevoke", id: lease.id }]);
   });
 
   it("ignores a renewal whose response was delayed by a process stall", async () => {
@@ -198,5 +198,59 @@ describe("a lease", () => {
     await clock.turn();
     expect(refused()).toMatchObject({ code: "INVALID_REQUEST" });
     expect(client.commands).toEqual([]);
+  });
+});
+
+describe("a lease whose renewal gets no response", () => {
+  beforeEach(() => {
+    client.answer = ({ kind }) =>
+      kind === "leaseKeepAlive" ? pauseFor(60_000) : Promise.resolve();
+  });
+
+  it("is revoked once its TTL is over, and not before", async () => {
+    const lease = await client.grantLease(1_000);
+    await clock.advance(990);
+    expect([lease.lost.aborted, kinds()]).toEqual([true, ["leaseGrant", "leaseKeepAlive"]]);
+    await clock.advance(20);
+    expect(kinds().at(-1)).toBe("leaseRevoke");
+  });
+
+  it("is not revoked if the caller chose its id, which may have a new owner", async () => {
+    await client.grantLease(1_000, { id: 7 });
+    await clock.advance(5_000);
+    expect(kinds()).not.toContain("leaseRevoke");
+  });
+
+  it("is not revoked after the client has closed", async () => {
+    await client.grantLease(1_000);
+    await clock.advance(950);
+    await client.close();
+    await clock.advance(5_000);
+    expect(kinds()).not.toContain("leaseRevoke");
+  });
+
+  it("stops trying to revoke after three TTLs", async () => {
+    await client.grantLease(1_000);
+    client.answer = () => Promise.reject(new EngineError("CLUSTER_UNAVAILABLE", "down"));
+    await clock.advance(4_100);
+    const sent = kinds();
+    expect(sent.filter((kind) => kind === "leaseRevoke").length).toBeGreaterThan(10);
+    await clock.advance(10_000);
+    expect(kinds()).toEqual(sent);
+  });
+
+  it("lasts longer by exactly the time that cluster time stood still since its grant", async () => {
+    await clock.advance(5_000);
+    const lease = await client.grantLease(1_000);
+    await clock.advance(800);
+    // This pause began before the grant, and is reported twice.
+    lease.extendByPause(2_000, 300);
+    lease.extendByPause(2_000, 300);
+    await clock.advance(570);
+    expect(lease.isHeld).toBe(true);
+    await clock.advance(20);
+    expect(lease.isHeld).toBe(false);
+    lease.extendByPause(500, 0);
+    expect(lease.isHeld).toBe(false);
   });
 });

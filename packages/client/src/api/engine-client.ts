@@ -25,13 +25,22 @@ export interface PutOptions extends CallOptions {
    */
   readonly ttlMs?: number;
   /**
+   * Deletes the key at this wall-clock time: a `Date`, or milliseconds since 1970. Unlike `ttlMs`,
+   * this counts time in which the engine is not running. Once the time has passed, no read of the
+   * current state returns the key. The engine's clock decides, so a wrong clock deletes the key
+   * early or late; use a lease for locks. Cannot be combined with `ttlMs`, `lease` or `keepLease`.
+   * Rejects with `VERSION_MISMATCH` if any cluster member is too old to support this option.
+   * @defaultValue no expiry
+   */
+  readonly expiresAt?: Date | number;
+  /**
    * The lease, or lease id, to attach the key to. If a `Lease` may have expired, the put is
    * rejected before it is sent.
    * @defaultValue none
    */
   readonly lease?: Lease | number;
   /**
-   * Updates only the value and keeps the key's current lease or remaining TTL. Cannot be combined
+   * Updates only the value and keeps the key's current lease or expiry. Cannot be combined
    * with `lease` or `ttlMs`. Rejects with `KEY_NOT_FOUND` if the key does not exist, and with
    * `VERSION_MISMATCH` if any cluster member is too old to support this option.
    * @defaultValue false

@@ -6,7 +6,7 @@ import {
   type KvQueryResult,
 } from "@d-engine/codec";
 import { type Clock, checkTimeout, EngineError, type NodeId, type Random } from "@d-engine/core";
-import { Changes } from "../api/changes.js";
+import { Changes, type ChangesOptions } from "../api/changes.js";
 import type {
   Bytes,
   CallOptions,
@@ -26,7 +26,9 @@ import type { KvWriteOutcome } from "../api/kv/kv-port.js";
 import type { ClientSession } from "../api/sessions/client-session.js";
 import { openSession } from "../api/sessions/open-session.js";
 import type { SessionOptions } from "../api/sessions/session-options.js";
+import { systemClock } from "../api/system-clock.js";
 import { toBytes } from "../api/to-bytes.js";
+import { traced } from "../api/traced.js";
 import type { Watch, WatchOptions } from "../api/watch-types.js";
 import type { ResolvedConnectOptions } from "../connections/connect-options.js";
 import type { ClientTransport, WriteAnswer } from "../protocol/client-transport.js";
@@ -44,6 +46,8 @@ export interface ClientPorts {
   readonly transport: ClientTransport;
   readonly clock: Clock;
   readonly random: Random;
+  /** Overrides the limit on the client's open watches. */
+  readonly watchesMax?: number;
 }
 
 /**
@@ -81,7 +85,7 @@ export class RemoteClient extends EncodingClient implements EngineClient {
     this.#caller = new RetryingCaller({ ...options, ...ports, cache: this.#cache, onCall });
     const revisionNow = (): Promise<number> => this.#revisionNow();
     const watching = { cache: this.#cache, timeoutMs, onTick, revisionNow };
-    this.#watches = new ClientWatches({ ...ports, ...watching });
+    this.#watches = new ClientWatches({ ...ports, ...watching }, ports.watchesMax);
   }
 
   /**
@@ -114,6 +118,11 @@ export class RemoteClient extends EncodingClient implements EngineClient {
     this.#caller.expectRetry();
   }
 
+  /** Simulated clients stand for separate processes, so only real ones count as alike. @internal */
+  override get storeKey(): unknown {
+    return this.clock === systemClock ? this.#options.endpoints.join() : this;
+  }
+
   /** Takes the endpoints from `source` instead of the list given at construction. @internal */
   endpointsFrom(source: () => readonly string[]): this {
     this.#cache.seedsFrom(source);
@@ -129,12 +138,15 @@ export class RemoteClient extends EncodingClient implements EngineClient {
     const consistency = checkConsistency(options?.consistency);
     // Copy the keys, because the caller may modify them while the call is in flight.
     const wanted = keys.map((key) => this.slab.copy(toBytes(key, "key")));
-    const values = await this.#caller.run<"read">(
-      {
-        kind: "read",
-        route: routeOf(consistency),
-        request: { kind: "read", keys: wanted, consistency },
-      },
+    const values = await traced(
+      this.#caller.run<"read">(
+        {
+          kind: "read",
+          route: routeOf(consistency),
+          request: { kind: "read", keys: wanted, consistency },
+        },
+        options,
+      ),
       options,
     );
     return [...values];
@@ -144,12 +156,15 @@ export class RemoteClient extends EncodingClient implements EngineClient {
     CLIENT_CALLS.scanPrefix(options);
     const consistency = checkConsistency(options?.consistency);
     const wanted = this.slab.copy(toBytes(prefix, "prefix"));
-    return await this.#caller.run<"scan">(
-      {
-        kind: "read",
-        route: routeOf(consistency),
-        request: { kind: "scan", prefix: wanted, consistency },
-      },
+    return await traced(
+      this.#caller.run<"scan">(
+        {
+          kind: "read",
+          route: routeOf(consistency),
+          request: { kind: "scan", prefix: wanted, consistency },
+        },
+        options,
+      ),
       options,
     );
   }
@@ -202,10 +217,24 @@ export class RemoteClient extends EncodingClient implements EngineClient {
     return this.#watches.watch(selection, options ?? {});
   }
 
+  /** Like `watch`, for one of several clients that share this connection. @internal */
+  watchFor(owner: object, selection: KeySelection, options?: WatchOptions): Watch {
+    CLIENT_CALLS.watch(options);
+    return this.#watches.watch(selection, options ?? {}, owner);
+  }
+
+  /** Ends the watches that `watchFor` has opened for `owner`. @internal */
+  endWatchesOf(owner: object): void {
+    this.#watches.closeOwnedBy(owner);
+  }
+
   /** Returns the members, leader and configuration version, all from a single response. */
   async clusterView(options?: CallOptions): Promise<ClusterView> {
-    const view = await this.#caller.run<"metadata">(
-      { kind: "read", route: "leader", request: { kind: "metadata" } },
+    const view = await traced(
+      this.#caller.run<"metadata">(
+        { kind: "read", route: "leader", request: { kind: "metadata" } },
+        options,
+      ),
       options,
     );
     this.#learn(view);
@@ -214,6 +243,15 @@ export class RemoteClient extends EncodingClient implements EngineClient {
 
   watchMembership(
     options: WatchMembershipOptions = {},
+  ): AsyncIterableIterator<MembershipSnapshot, undefined> {
+    return this.watchMembershipUntil(this.#closing.signal, options);
+  }
+
+  /** Like `watchMembership`, but the stream ends when `closing` aborts. @internal */
+  watchMembershipUntil(
+    closing: AbortSignal,
+    options: WatchMembershipOptions = {},
+    keepAlive?: ChangesOptions["keepAlive"],
   ): AsyncIterableIterator<MembershipSnapshot, undefined> {
     this.#checkOpen();
     CLIENT_CALLS.watchMembership(options);
@@ -225,10 +263,11 @@ export class RemoteClient extends EncodingClient implements EngineClient {
       onChange: () => this.#refreshQuietly(),
     });
     const { signal } = options;
-    return new Changes(source, { signal, closing: this.#closing.signal }) as AsyncIterableIterator<
-      MembershipSnapshot,
-      undefined
-    >;
+    return new Changes(source, {
+      signal,
+      closing: AbortSignal.any([closing, this.#closing.signal]),
+      keepAlive,
+    }) as AsyncIterableIterator<MembershipSnapshot, undefined>;
   }
 
   close(): Promise<void> {

@@ -15,10 +15,12 @@ import {
 } from "../client-types.js";
 import type { EngineClient, PutOptions } from "../engine-client.js";
 import { type KeySelection, spanOf } from "../key-selection.js";
+import type { RecipeScope } from "../recipe-scope.js";
 import type { ClientSession } from "../sessions/client-session.js";
 import type { SessionOptions } from "../sessions/session-options.js";
 import { systemClock } from "../system-clock.js";
 import { toBytes, toText } from "../to-bytes.js";
+import { traced } from "../traced.js";
 import type { Watch, WatchOptions } from "../watch-types.js";
 import type { KvOutcome, KvPort, KvWriteOutcome, WritePort } from "./kv-port.js";
 import {
@@ -104,6 +106,49 @@ export abstract class AbstractKvClient implements EngineClient, KvPort, WritePor
   protected readonly sessions = new Set<{ abandon(): void }>();
   readonly #leases = new Set<Lease>();
   #engine: FailingEngine | undefined;
+  #scope: RecipeScope | undefined;
+  #sharesLeases = false;
+  #leasesMax = leasesMax;
+  #closeListeners: Set<() => void> | undefined;
+
+  /** The scope of the engine that this client belongs to, if it is in this process. @internal */
+  get recipeScope(): RecipeScope | undefined {
+    return this.#scope;
+  }
+
+  /** Equal for all clients in this process that are known to use the same store. @internal */
+  get storeKey(): unknown {
+    return this.#scope?.engine ?? this;
+  }
+
+  /** The client that grants the leases of this client's recipes. @internal */
+  get leaseOwner(): AbstractKvClient {
+    return this.#sharesLeases && this.#scope !== undefined ? this.#scope.leaseOwner : this;
+  }
+
+  /** @internal */
+  joinScope(scope: RecipeScope | undefined, sharesLeases: boolean): void {
+    this.#scope = scope;
+    this.#sharesLeases = sharesLeases;
+  }
+
+  /** Lifts the limit on open leases, for a client that grants them on behalf of others. @internal */
+  withoutLeaseLimit(): this {
+    this.#leasesMax = Number.POSITIVE_INFINITY;
+    return this;
+  }
+
+  /** Calls `listener` when the client closes. Returns a function that unsubscribes. @internal */
+  onClose(listener: () => void): () => void {
+    this.#closeListeners ??= new Set();
+    this.#closeListeners.add(listener);
+    return () => this.#closeListeners?.delete(listener);
+  }
+
+  /** @internal */
+  get dateShiftMs(): number {
+    return this.clock.dateShiftMs?.() ?? 0;
+  }
 
   async get(key: Bytes, options?: ReadOptions): Promise<Uint8Array | undefined> {
     const values = await this.getMulti([key], options);
@@ -140,7 +185,7 @@ export abstract class AbstractKvClient implements EngineClient, KvPort, WritePor
     checkRange(given);
     const options = given ?? {};
     const query = rangeQuery(selection, options);
-    return toRangeResult(query, await this.query(query, options));
+    return toRangeResult(query, await traced(this.query(query, options), options));
   }
 
   async *pages(selection: KeySelection, given?: RangeOptions): AsyncGenerator<KeyRange, undefined> {
@@ -158,7 +203,7 @@ export abstract class AbstractKvClient implements EngineClient, KvPort, WritePor
       throw new EngineError("INVALID_REQUEST", message);
     }
     while (query !== undefined) {
-      const page = toRangeResult(query, await this.query(query, options));
+      const page = toRangeResult(query, await traced(this.query(query, options), options));
       yield page;
       query = nextPage(query, page);
     }
@@ -193,7 +238,7 @@ export abstract class AbstractKvClient implements EngineClient, KvPort, WritePor
       const what = `ttlMs must be a positive integer, got ${ttlMs}`;
       throw new EngineError("INVALID_REQUEST", what);
     }
-    if (this.#leases.size >= leasesMax) {
+    if (this.#leases.size >= this.#leasesMax) {
       const what = `this client already has ${leasesMax} open leases; revoke some first`;
       throw new EngineError("RATE_LIMITED", what);
     }
@@ -214,6 +259,7 @@ export abstract class AbstractKvClient implements EngineClient, KvPort, WritePor
       ttlMs: detail.ttlMs,
       sentMs,
       keepAlive,
+      hasUniqueId: id === 0,
       onEnd: (ended) => {
         this.#leases.delete(ended);
         forgetEngine?.();
@@ -230,13 +276,14 @@ export abstract class AbstractKvClient implements EngineClient, KvPort, WritePor
 
   async leases(options?: ReadOptions): Promise<readonly number[]> {
     checkLeases(options);
-    const result = await this.query({ kind: "leaseList" }, options);
+    const result = await traced(this.query({ kind: "leaseList" }, options), options);
     if (result.kind === "leases") return result.ids;
     throw new EngineError("INVALID_RESPONSE", "unexpected response type for a lease list request");
   }
 
-  /** Stops renewing all leases and sessions. Call this when the client closes. */
-  protected endLeases(): void {
+  /** Stops renewing all leases and sessions. Call this when the client closes. @internal */
+  endLeases(): void {
+    for (const listener of [...(this.#closeListeners ?? [])]) listener();
     for (const session of [...this.sessions]) session.abandon();
     for (const lease of [...this.#leases]) {
       lease.end(

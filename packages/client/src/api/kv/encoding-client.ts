@@ -14,20 +14,25 @@ import { isBoolean, isNumber } from "../arguments/checks.js";
 import { declareOptions } from "../arguments/declare-call.js";
 import { type Bytes, CALL_CHECKS, type CallOptions, type PutResult } from "../client-types.js";
 import type { PutOptions } from "../engine-client.js";
+import { traced } from "../traced.js";
 import { AbstractKvClient } from "./abstract-kv-client.js";
 import type { KvOutcome, KvWriteOutcome } from "./kv-port.js";
 import { isLease, leaseIdOf } from "./lease.js";
-import { checkKeepLease, checkTtl } from "./ttl.js";
+import { checkKeepLease, checkTtl, expiresAtOf, isTime } from "./ttl.js";
 
 /** Checks the options of `put` for all clients. @internal */
 export const checkPut = declareOptions<PutOptions>("put", {
   ...CALL_CHECKS,
   ttlMs: isNumber,
+  expiresAt: isTime,
   lease: isLease,
   keepLease: isBoolean,
 });
 const checkDelete = declareOptions<CallOptions>("delete", CALL_CHECKS);
 const checkCompareAndSwap = declareOptions<CallOptions>("compareAndSwap", CALL_CHECKS);
+
+/** Shared, or the log would retain a whole chunk for each command of a short-lived client. */
+const commands = new Slab();
 
 /**
  * Base class for clients that send writes as bytes. Each write is encoded once, synchronously, so
@@ -35,7 +40,7 @@ const checkCompareAndSwap = declareOptions<CallOptions>("compareAndSwap", CALL_C
  * @internal
  */
 export abstract class EncodingClient extends AbstractKvClient {
-  protected readonly slab = new Slab();
+  protected readonly slab = commands;
 
   /**
    * Executes an encoded `WriteCommand` and resolves to `finish(outcome)`. The bytes must not be
@@ -57,11 +62,22 @@ export abstract class EncodingClient extends AbstractKvClient {
       const ttlMs = checkTtl(options?.ttlMs);
       const keepLease = options !== undefined && checkKeepLease(options);
       const lease = options?.lease === undefined ? undefined : leaseIdOf(options.lease, ttlMs);
-      command = encodePut(this.slab, keyBytes, valueBytes, ttlMs, lease, keepLease);
+      const expiresAtMs =
+        options?.expiresAt === undefined ? undefined : expiresAtOf(options, this.dateShiftMs);
+      command =
+        expiresAtMs === undefined
+          ? encodePut(this.slab, keyBytes, valueBytes, ttlMs, lease, keepLease)
+          : encodeKvWrite(this.slab, {
+              kind: "put",
+              key: keyBytes,
+              value: valueBytes,
+              ttlMs: 0,
+              expiresAtMs,
+            });
     } catch (error) {
       return Promise.reject(encodingFailure(error));
     }
-    return this.write(command, putResult, options);
+    return traced(this.write(command, putResult, options), options);
   }
 
   /** See `EngineClient.delete`. */
@@ -116,7 +132,7 @@ export abstract class EncodingClient extends AbstractKvClient {
     } catch (error) {
       return Promise.reject(encodingFailure(error));
     }
-    return this.write(command, finish, options);
+    return traced(this.write(command, finish, options), options);
   }
 }
 

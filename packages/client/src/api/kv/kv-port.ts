@@ -18,6 +18,8 @@ export interface KvWriteOutcome extends KvOutcome {
 
 /** The low-level command and query interface that the typed operations are built on. @internal */
 export interface KvPort {
+  /** See `Clock.dateShiftMs`. */
+  readonly dateShiftMs?: number;
   /** Executes a command as a write. Its bytes must not be modified until the call settles. */
   execute(command: KvCommand, options?: CallOptions): Promise<KvOutcome>;
   /** Runs a query on one node. Byte arrays in the result may be views into the response. */

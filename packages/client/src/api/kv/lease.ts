@@ -2,6 +2,7 @@ import { type Clock, EngineError, isEngineError, type Timer } from "@d-engine/co
 import { checkOf, isBoolean, isNumber } from "../arguments/checks.js";
 import { declareOptions } from "../arguments/declare-call.js";
 import { CALL_CHECKS, type CallOptions, READ_CHECKS, type ReadOptions } from "../client-types.js";
+import { restacked, traced } from "../traced.js";
 import type { KvPort } from "./kv-port.js";
 import { LeaseTime } from "./lease-time.js";
 import { RELEASE_TIMEOUT_MS } from "./release.js";
@@ -62,6 +63,8 @@ const warningFraction = 0.02;
 const renewFraction = 1 / 3;
 /** A failed renewal is retried after this fraction of the TTL. */
 const retryFraction = 1 / 20;
+/** For how many TTLs a client tries to revoke a lease that it has given up. */
+const revokeTtls = 3;
 
 export interface LeaseSetup {
   readonly port: KvPort;
@@ -71,7 +74,9 @@ export interface LeaseSetup {
   /** When the grant request was sent, according to `LeaseTime`. */
   readonly sentMs: number;
   readonly keepAlive: boolean;
-  /** Called once the client stops renewing the lease. */
+  /** Whether the store chose the id, which is then never reused. */
+  readonly hasUniqueId?: boolean;
+  /** Called once the client has nothing more to send for the lease. */
   readonly onEnd: (lease: Lease) => void;
 }
 
@@ -98,6 +103,11 @@ export class Lease implements AsyncDisposable {
   #deadlineMs: number;
   #endTimer: Timer | undefined;
   #renewTimer: Timer | undefined;
+  /** The later of when the last successful renewal was sent and the last counted pause ended. */
+  #countedUntilMs: number;
+  /** Whether a renewal without a response may still reach the cluster. */
+  #isRenewalInDoubt = false;
+  #revokeTimer: Timer | undefined;
 
   constructor(setup: LeaseSetup) {
     this.#setup = setup;
@@ -105,6 +115,7 @@ export class Lease implements AsyncDisposable {
     this.ttlMs = setup.ttlMs;
     this.#time = LeaseTime.of(setup.clock);
     this.#deadlineMs = this.#deadlineOf(setup.sentMs);
+    this.#countedUntilMs = setup.sentMs;
     this.#forgetWake = this.#time.onWake(() => this.#onWake());
     this.#scheduleExpiry();
     if (setup.keepAlive) this.#renewAfter(this.ttlMs * renewFraction);
@@ -126,8 +137,8 @@ export class Lease implements AsyncDisposable {
   /** Throws `LEASE_NOT_FOUND` if the lease may have expired, even before `lost` fires. */
   assertHeld(): void {
     if (this.isHeld) return;
-    this.#lose(this.#expired());
-    throw this.#lost.signal.reason;
+    this.#expire();
+    throw restacked(this.#lost.signal.reason);
   }
 
   /** Fetches the lease's status from the cluster, or `undefined` if the lease has ended. */
@@ -156,19 +167,39 @@ export class Lease implements AsyncDisposable {
 
   /** Stops renewing the lease and lets it expire. */
   end(reason: EngineError): void {
+    const isRevokePending = this.#revokeTimer !== undefined;
+    this.#revokeTimer?.cancel();
+    this.#revokeTimer = undefined;
+    if (isRevokePending) this.#setup.onEnd(this);
     this.#lose(reason);
+  }
+
+  /**
+   * Moves the deadline back by a period in which cluster time is known to have stood still
+   * (rule: takeover-pause). A lease that is already lost stays lost.
+   * @internal
+   */
+  extendByPause(startedAgoMs: number, endedAgoMs: number): void {
+    if (!this.isHeld) return;
+    const nowMs = this.#time.nowMs();
+    const endMs = nowMs - endedAgoMs;
+    const pauseMs = endMs - Math.max(nowMs - startedAgoMs, this.#countedUntilMs);
+    if (pauseMs <= 0) return;
+    this.#countedUntilMs = endMs;
+    this.#deadlineMs += pauseMs;
+    this.#scheduleExpiry();
   }
 
   #scheduleExpiry(): void {
     this.#endTimer?.cancel();
     const warnedMs = this.#deadlineMs - this.ttlMs * warningFraction;
     const delayMs = Math.max(0, warnedMs - this.#time.nowMs());
-    this.#endTimer = this.#setup.clock.setTimer(delayMs, () => this.#lose(this.#expired()));
+    this.#endTimer = this.#setup.clock.setTimer(delayMs, () => this.#expire());
   }
 
   /** Handles a resume from system suspend, during which the lease's timers did not advance. */
   #onWake(): void {
-    if (!this.isHeld) this.#lose(this.#expired());
+    if (!this.isHeld) this.#expire();
     if (this.#lost.signal.aborted) return;
     this.#scheduleExpiry();
     if (this.#renewTimer === undefined) return;
@@ -183,13 +214,14 @@ export class Lease implements AsyncDisposable {
   async #renew(): Promise<void> {
     this.#renewTimer = undefined;
     // After a process stall, this may run before the expiry timer fires.
-    if (!this.isHeld) this.#lose(this.#expired());
+    if (!this.isHeld) this.#expire();
     if (this.#lost.signal.aborted) return;
     const { port } = this.#setup;
     const sentMs = this.#time.nowMs();
     // Time out after one renewal interval, because a retry may reach a healthier node.
     const timeoutMs = Math.max(1, this.ttlMs * renewFraction);
     const signal = this.#lost.signal;
+    this.#isRenewalInDoubt = true;
     try {
       await port.execute({ kind: "leaseKeepAlive", id: this.id }, { timeoutMs, signal });
       this.#renewed(sentMs);
@@ -203,13 +235,49 @@ export class Lease implements AsyncDisposable {
     if (this.#lost.signal.aborted) return;
     // A lease that expired while this response was delayed stays lost.
     this.#deadlineMs = this.#deadlineOf(sentMs);
+    this.#countedUntilMs = sentMs;
     if (!this.isHeld) {
-      this.#lose(this.#expired());
+      this.#expire();
       return;
     }
+    this.#isRenewalInDoubt = false;
     this.#scheduleExpiry();
     const nextMs = sentMs + this.ttlMs * renewFraction - this.#time.nowMs();
     this.#renewAfter(Math.max(0, nextMs));
+  }
+
+  /**
+   * Gives up a lease that was not renewed in time. A late renewal could still extend it by a whole
+   * TTL with nobody holding it, so it is revoked when it would have expired without that renewal.
+   * Revoking it sooner would cut short the time that its work has to stop.
+   */
+  #expire(): void {
+    if (this.#lost.signal.aborted) return;
+    if (this.#isRenewalInDoubt && this.#setup.hasUniqueId) {
+      const expiryMs = this.#deadlineMs + this.ttlMs * safetyFraction;
+      this.#revokeAt(expiryMs, Math.max(expiryMs, this.#time.nowMs()) + revokeTtls * this.ttlMs);
+    }
+    this.#lose(this.#expired());
+  }
+
+  #revokeAt(atMs: number, untilMs: number): void {
+    const { port, clock } = this.#setup;
+    const attempt = async (): Promise<void> => {
+      const timeoutMs = Math.max(1, this.ttlMs * renewFraction);
+      const isOver = await port.execute({ kind: "leaseRevoke", id: this.id }, { timeoutMs }).then(
+        () => true,
+        (error: unknown) =>
+          isEngineError(error, "LEASE_NOT_FOUND") || isEngineError(error, "CLOSED"),
+      );
+      if (this.#revokeTimer === undefined) return;
+      const nextMs = this.#time.nowMs() + this.ttlMs * retryFraction;
+      if (isOver || nextMs > untilMs) this.end(this.#expired());
+      else this.#revokeAt(nextMs, untilMs);
+    };
+    this.#revokeTimer = clock.setTimer(
+      Math.max(0, atMs - this.#time.nowMs()),
+      () => void attempt(),
+    );
   }
 
   #lose(reason: EngineError): void {
@@ -217,7 +285,7 @@ export class Lease implements AsyncDisposable {
     this.#endTimer?.cancel();
     this.#renewTimer?.cancel();
     this.#forgetWake();
-    this.#setup.onEnd(this);
+    if (this.#revokeTimer === undefined) this.#setup.onEnd(this);
     this.#lost.abort(reason);
   }
 
@@ -264,7 +332,7 @@ export async function timeToLive(
     const what = `lease id must be a positive integer, got ${id}`;
     throw new EngineError("INVALID_REQUEST", what);
   }
-  const result = await port.query({ kind: "leaseTimeToLive", id, keys }, options);
+  const result = await traced(port.query({ kind: "leaseTimeToLive", id, keys }, options), options);
   if (result.kind !== "lease") {
     throw new EngineError("INVALID_RESPONSE", "unexpected response type for a lease TTL request");
   }

@@ -1,11 +1,4 @@
-import type {
-  Compare,
-  CompareResult,
-  CompareTarget,
-  TxnCommand,
-  TxnOperation,
-  TxnResult,
-} from "@d-engine/codec";
+import type { Compare, CompareResult, TxnCommand, TxnOperation, TxnResult } from "@d-engine/codec";
 import { assertNever, EngineError } from "@d-engine/core";
 import { isAnything, isBoolean, isNumber } from "../arguments/checks.js";
 import { declareOptions } from "../arguments/declare-call.js";
@@ -13,7 +6,7 @@ import type { Bytes } from "../client-types.js";
 import { type KeySelection, spanOf } from "../key-selection.js";
 import { toBytes } from "../to-bytes.js";
 import { type KeyRange, keyRangeOf, type RangeShape, rangeQuery, SHAPE_CHECKS } from "./range.js";
-import { checkKeepLease, checkTtl } from "./ttl.js";
+import { checkKeepLease, checkTtl, expiresAtOf, isTime } from "./ttl.js";
 
 /** A comparison in a transaction condition. A plain value tests for equality. */
 export type Test<Value> =
@@ -25,7 +18,7 @@ export type Test<Value> =
 
 /**
  * A condition on one key, or on every key in a selection. For a missing key, all numeric fields are
- * 0 and every value comparison fails.
+ * 0 and every value comparison fails. `count` tests the number of selected keys instead.
  */
 export type TxnCondition = { readonly key: KeySelection } & (
   | { readonly exists: boolean }
@@ -34,6 +27,7 @@ export type TxnCondition = { readonly key: KeySelection } & (
   | { readonly createRevision: Test<number> }
   | { readonly modRevision: Test<number> }
   | { readonly lease: Test<number> }
+  | { readonly count: Test<number> }
 );
 
 /** One operation of a transaction. */
@@ -46,6 +40,8 @@ export type TxnStep =
       readonly lease?: number;
       /** The key's TTL in milliseconds. Cannot be combined with `lease`. */
       readonly ttlMs?: number;
+      /** The wall-clock time at which the key expires. See `PutOptions.expiresAt`. */
+      readonly expiresAt?: Date | number;
       /**
        * Keeps the key's current lease or TTL. Cannot be combined with `lease` or `ttlMs`. If the
        * key does not exist, the whole transaction fails with `KEY_NOT_FOUND`, so guard the put with
@@ -65,6 +61,7 @@ const checkPutStep = declareOptions<StepOf<"put">>("a put in a transaction", {
   value: isAnything,
   lease: isNumber,
   ttlMs: isNumber,
+  expiresAt: isTime,
   keepLease: isBoolean,
 });
 const checkRangeStep = declareOptions<StepOf<"range">>("a range in a transaction", {
@@ -95,12 +92,13 @@ export interface TxnBranch {
 }
 
 /** @throws EngineError `INVALID_REQUEST` for the first invalid condition or step */
-export function txnCommand(parts: TxnParts): TxnCommand {
+export function txnCommand(parts: TxnParts, dateShiftMs = 0): TxnCommand {
+  const convert = (step: TxnStep, at: number) => operationOf(step, at, dateShiftMs);
   return {
     kind: "txn",
     compares: (parts.if ?? []).map(compareOf),
-    success: (parts.then ?? []).map(operationOf),
-    failure: (parts.else ?? []).map(operationOf),
+    success: (parts.then ?? []).map(convert),
+    failure: (parts.else ?? []).map(convert),
   };
 }
 
@@ -125,7 +123,7 @@ export function txnBranchOf({ succeeded, results }: TxnResult): TxnBranch {
 }
 
 const noValue = new Uint8Array(0);
-const targets = ["value", "version", "createRevision", "modRevision", "lease"] as const;
+const targets = ["value", "version", "createRevision", "modRevision", "lease", "count"] as const;
 
 function compareOf(condition: TxnCondition, at: number): Compare {
   const where = `condition ${at + 1}`;
@@ -149,7 +147,7 @@ function compareOf(condition: TxnCondition, at: number): Compare {
 const results: readonly CompareResult[] = ["equal", "notEqual", "greater", "less"];
 
 function operandOf(
-  target: CompareTarget,
+  target: Compare["target"],
   test: unknown,
   where: string,
 ): Pick<Compare, "result" | "number" | "value"> {
@@ -167,11 +165,12 @@ function operandOf(
   throw invalidTxn(where, `must compare ${target} with a non-negative integer, got ${operand}`);
 }
 
-function operationOf(step: TxnStep, at: number): TxnOperation {
+function operationOf(step: TxnStep, at: number, dateShiftMs: number): TxnOperation {
   switch (step?.kind) {
     case "put": {
       checkPutStep(step);
       const { key, value, lease = 0 } = step;
+      const expiresAtMs = expiresAtOf(step, dateShiftMs);
       return {
         kind: "put",
         key: copyOf(key, "key"),
@@ -179,6 +178,7 @@ function operationOf(step: TxnStep, at: number): TxnOperation {
         lease,
         ttlMs: checkTtl(step.ttlMs) ?? 0,
         ...(checkKeepLease(step) && { keepLease: true }),
+        ...(expiresAtMs !== undefined && { expiresAtMs }),
       };
     }
     case "delete":
@@ -187,7 +187,7 @@ function operationOf(step: TxnStep, at: number): TxnOperation {
       checkRangeStep(step);
       return rangeQuery(step.keys, { ...step, revision: undefined } as RangeShape);
     case "txn":
-      return txnCommand(step);
+      return txnCommand(step, dateShiftMs);
     default:
       // Awaiting a builder also ends up here, because `await` calls `then` with callbacks.
       throw invalidTxn(

@@ -61,7 +61,8 @@ export class Txn {
   /** Runs the transaction as one write. Resolves once it is durable on a majority and applied. */
   async commit(options?: CallOptions): Promise<TxnResult> {
     checkCommit(options);
-    const { revision, detail } = await this.#port.execute(txnCommand(this.#parts), options);
+    const command = txnCommand(this.#parts, this.#port.dateShiftMs);
+    const { revision, detail } = await this.#port.execute(command, options);
     if (detail?.kind === "txn") return { ...txnBranchOf(detail), revision };
     throw new EngineError("INVALID_RESPONSE", "transaction response has no result", {
       outcome: "unknown",
@@ -71,7 +72,7 @@ export class Txn {
   #with(parts: TxnParts): Txn {
     const next = new Txn(this.#port, { ...this.#parts, ...parts });
     // Validate early, so that errors point at the caller.
-    txnCommand(parts);
+    txnCommand(parts, this.#port.dateShiftMs);
     return next;
   }
 }

@@ -24,7 +24,7 @@ import type { KvWriteOutcome } from "../kv/kv-port.js";
 import { RELEASE_TIMEOUT_MS } from "../kv/release.js";
 import type { Watch, WatchOptions } from "../watch-types.js";
 import { endsWhileAnswered } from "./ends-while-answered.js";
-import { repeat } from "./repeat.js";
+import { type RepeatOptions, repeat } from "./repeat.js";
 import { SessionKeeper, sessionExpired } from "./session-keeper.js";
 import type { SessionOptions } from "./session-options.js";
 import { SessionWindow } from "./session-window.js";
@@ -77,6 +77,7 @@ export class ClientSession extends EncodingClient implements EngineClient {
     this.#setup = setup;
     this.#client = client;
     ClientSession.endLeasesWith(this, client);
+    this.joinScope(client.recipeScope, false);
     this.id = id;
     this.ttlMs = ttlMs;
     this.clock = clock;
@@ -111,10 +112,10 @@ export class ClientSession extends EncodingClient implements EngineClient {
   async write<T>(
     command: Uint8Array,
     finish: (outcome: KvWriteOutcome) => T,
-    options: CallOptions = {},
+    options: CallOptions & Pick<RepeatOptions, "extraMs"> = {},
   ): Promise<T> {
     this.#checkOpen();
-    const { signal } = options;
+    const { signal, extraMs } = options;
     signal?.throwIfAborted();
     const timeoutMs = checkTimeout(options.timeoutMs ?? this.ttlMs);
     const deadlineMs = this.clock.nowMs() + timeoutMs;
@@ -128,7 +129,9 @@ export class ClientSession extends EncodingClient implements EngineClient {
           const ended = count === 0 ? signal : AbortSignal.any(signal ? [signal, over] : [over]);
           return this.#attempt(command, sequence, ms, ended);
         };
-        return finish(await repeat(attempt, { clock: this.clock, deadlineMs, signal, over }));
+        return finish(
+          await repeat(attempt, { clock: this.clock, deadlineMs, extraMs, signal, over }),
+        );
       } finally {
         // The write is complete or abandoned. Once a later write acknowledges its sequence number,
         // delayed duplicates are rejected.

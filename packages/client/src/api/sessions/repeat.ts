@@ -13,6 +13,8 @@ export interface RepeatOptions {
   readonly signal: AbortSignal | undefined;
   /** Stops further retries when aborted. */
   readonly over?: AbortSignal;
+  /** Returns how far the deadline has been pushed back so far. */
+  readonly extraMs?: (() => number) | undefined;
 }
 
 /**
@@ -44,11 +46,12 @@ const retryableWhenInDoubt: ReadonlySet<EngineErrorCode> = new Set([
  */
 export async function repeat<T>(
   attempt: (timeoutMs: number, count: number) => Promise<T>,
-  { clock, deadlineMs, signal, over }: RepeatOptions,
+  { clock, deadlineMs, extraMs, signal, over }: RepeatOptions,
 ): Promise<T> {
+  const leftMs = (): number => deadlineMs + (extraMs?.() ?? 0) - clock.nowMs();
   let inDoubt = false;
   for (let count = 0; ; count += 1) {
-    const remainingMs = Math.max(1, deadlineMs - clock.nowMs());
+    const remainingMs = Math.max(1, leftMs());
     const timeoutMs = Math.min(remainingMs, attemptTimeoutMs * doublings(count));
     try {
       return await attempt(timeoutMs, count);
@@ -62,7 +65,7 @@ export async function repeat<T>(
         error.retryAfterMs ?? 0,
         Math.min(RETRY_PAUSE_MAX_MS, RETRY_PAUSE_FIRST_MS * doublings(count)),
       );
-      if (!isRetryable || over?.aborted || clock.nowMs() + pauseMs >= deadlineMs) {
+      if (!isRetryable || over?.aborted || pauseMs >= leftMs()) {
         throw inDoubt ? unknownAfter(error, count + 1) : error;
       }
       await sleep(clock, pauseMs, { signal });

@@ -28,27 +28,31 @@ export class ClientWatches implements WatchHost {
   readonly #streams: (WatchStream | undefined)[] = [];
   /** The stream that carries each watch, or its retry timer while it is backing off. */
   readonly #assignments = new Map<RemoteWatch, WatchStream | Timer>();
+  readonly #owners = new WeakMap<RemoteWatch, object>();
+  readonly #watchesMax: number;
   #closed = false;
 
-  constructor(setup: Omit<WatchStreamSetup, "onRefused">) {
+  constructor(setup: Omit<WatchStreamSetup, "onRefused">, max = watchesMax) {
     this.#setup = setup;
+    this.#watchesMax = max;
   }
 
   /**
    * @throws EngineError `CLOSED`, `INVALID_REQUEST` for invalid arguments, or `RATE_LIMITED` if
    *   `watchesMax` watches are already open
    */
-  watch(selection: KeySelection, options: WatchOptions = {}): Watch {
+  watch(selection: KeySelection, options: WatchOptions = {}, owner?: object): Watch {
     if (this.#closed) throw new EngineError("CLOSED", "the client is closed");
     options.signal?.throwIfAborted();
     const span = spanOf(selection);
     checkFrom(options.fromRevision);
     checkWatchTimeout(options.timeoutMs);
-    if (this.#assignments.size >= watchesMax) {
-      const message = `this client already has ${watchesMax} open watches; close some first`;
+    if (this.#assignments.size >= this.#watchesMax) {
+      const message = `this client already has ${this.#watchesMax} open watches; close some first`;
       throw new EngineError("RATE_LIMITED", message);
     }
     const watch = new RemoteWatch(span, options, this);
+    if (owner !== undefined) this.#owners.set(watch, owner);
     const inUse = this.#streams.findIndex((stream) => stream?.isEmpty === false);
     this.#carry(watch, Math.max(0, inUse));
     return watch;
@@ -59,6 +63,13 @@ export class ClientWatches implements WatchHost {
     this.#closed = true;
     for (const stream of this.#streams) stream?.close();
     for (const watch of [...this.#assignments.keys()]) watch.fail(undefined);
+  }
+
+  /** Ends the watches that were opened with this `owner`. */
+  closeOwnedBy(owner: object): void {
+    for (const watch of [...this.#assignments.keys()]) {
+      if (this.#owners.get(watch) === owner) watch.fail(undefined);
+    }
   }
 
   park(watch: RemoteWatch): void {

@@ -1,5 +1,6 @@
 import type { KeySpan } from "@d-engine/codec";
 import { EngineError } from "@d-engine/core";
+import { traced } from "../../api/traced.js";
 import type { Watch, WatchBatch, WatchOptions } from "../../api/watch-types.js";
 import { waitingBytesMax } from "../../connections/inbound-stream.js";
 import { leftOut, type WatchInput, type WatchOutput } from "../../protocol/watch-messages.js";
@@ -116,7 +117,7 @@ export class RemoteWatch implements Watch {
 
   ready(): Promise<number> {
     this.#isAwaited = true;
-    return this.#ready;
+    return traced(this.#ready, this.#options);
   }
 
   [Symbol.asyncIterator](): this {

@@ -1,0 +1,84 @@
+import { type Clock, EngineError } from "@d-engine/core";
+import type { AbstractKvClient } from "./kv/abstract-kv-client.js";
+
+/**
+ * What the locks, leaders and schedules of one engine have in common, whichever of its clients they
+ * use: a supply of leases, and an orderly stop when the engine closes.
+ * @internal
+ */
+export class RecipeScope {
+  /** Identifies the engine. Several scopes may share one engine. */
+  readonly engine: object;
+  readonly #newClient: () => AbstractKvClient;
+  readonly #listeners = new Set<(reason: EngineError) => void>();
+  #leaseOwner: AbstractKvClient | undefined;
+  #running = 0;
+  #onIdle: (() => void) | undefined;
+  #reason: EngineError | undefined;
+  #stopped: Promise<void> | undefined;
+
+  constructor(newClient: () => AbstractKvClient, engine?: object) {
+    this.#newClient = newClient;
+    this.engine = engine ?? this;
+  }
+
+  /** Makes the recipes of `client` part of this scope, and returns the client. */
+  bind<Client extends AbstractKvClient>(client: Client): Client {
+    client.joinScope(this, true);
+    return client;
+  }
+
+  /** The client that grants the recipes' leases, so that a lease can outlive a short-lived client. */
+  get leaseOwner(): AbstractKvClient {
+    this.#leaseOwner ??= this.#newClient().withoutLeaseLimit();
+    return this.#leaseOwner;
+  }
+
+  /** Why recipes must stop, once `stop` has been called. */
+  get stopReason(): EngineError | undefined {
+    return this.#reason;
+  }
+
+  /** Calls `listener` when `stop` is called, unless it already was. Returns how to unsubscribe. */
+  onStop(listener: (reason: EngineError) => void): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
+  }
+
+  /** Makes `stop` wait for `work`. The engine still serves calls meanwhile. */
+  async running<T>(work: () => Promise<T>): Promise<T> {
+    this.#running += 1;
+    try {
+      return await work();
+    } finally {
+      this.#running -= 1;
+      if (this.#running === 0) this.#onIdle?.();
+    }
+  }
+
+  /**
+   * Asks all recipes to stop and waits up to `timeoutMs` for running work. Whatever is still held
+   * then is no longer renewed, but not released either, because its work may still be going on.
+   * Returns `undefined` if there is nothing to wait for. Never rejects.
+   */
+  stop(clock: Clock, timeoutMs: number): Promise<void> | undefined {
+    if (this.#reason !== undefined) return this.#stopped;
+    const reason = new EngineError("CLOSED", "the engine is closing");
+    this.#reason = reason;
+    for (const listener of [...this.#listeners]) listener(reason);
+    const abandon = (): void => this.#leaseOwner?.endLeases();
+    if (this.#running === 0) return void abandon();
+    const keepAlive = clock.keepProcess?.();
+    this.#stopped = new Promise((resolve) => {
+      const timer = clock.setTimer(timeoutMs, () => this.#onIdle?.());
+      this.#onIdle = () => {
+        this.#onIdle = undefined;
+        timer.cancel();
+        keepAlive?.cancel();
+        abandon();
+        resolve();
+      };
+    });
+    return this.#stopped;
+  }
+}
