@@ -2,6 +2,8 @@
  * The logic of a cluster member, with the network, disk, clock and randomness behind interfaces.
  * The server and the simulator run the same code.
  */
+
+export { BackpressureQueue, QUEUE_LIMITS } from "./clients/backpressure-queue.js";
 export { EmbeddedClient } from "./clients/embedded-client.js";
 export { ForwardingClient, mayBeForwarded } from "./clients/forwarding-client.js";
 export { ForwardingNode } from "./clients/forwarding-node.js";

@@ -29,6 +29,9 @@ export interface BackpressureQueueSetup {
   readonly bytesMax: number;
 }
 
+/** Limits for each of a client's two queues (reads and writes). */
+export const QUEUE_LIMITS = { callsMax: 1_000_000, bytesMax: 512 * 1024 * 1024 } as const;
+
 /** Maximum number of calls admitted per event-loop iteration. */
 const sliceCalls = 512;
 /** Initial polling delay, which doubles. Calls that bypass the queue do not report completion. */

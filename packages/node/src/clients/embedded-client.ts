@@ -20,13 +20,15 @@ import {
   keyArgument,
   openSession,
   spanOf,
+  traced,
 } from "@d-engine/client/internal";
 import { type KvQuery, type KvQueryResult, keyToString, Slab } from "@d-engine/codec";
 import { type Clock, EngineError, type NodeId } from "@d-engine/core";
-import type { KvStateMachine, WriteOutcome } from "@d-engine/kv";
+import { type KvStateMachine, lowestByte, type WriteOutcome } from "@d-engine/kv";
 import type { KvNode } from "../kv-node/kv-node.js";
 import { membershipSource } from "../kv-node/membership-source.js";
-import { BackpressureQueue } from "./backpressure-queue.js";
+import type { Ranges } from "../kv-node/wall-clock-expiry.js";
+import { BackpressureQueue, QUEUE_LIMITS } from "./backpressure-queue.js";
 import { EmbeddedWatch, type EmbeddedWatchOwner } from "./embedded-watch.js";
 import { LongTasks } from "./long-tasks.js";
 import { ProcessRef } from "./process-ref.js";
@@ -68,7 +70,7 @@ export class EmbeddedClient extends EncodingClient {
       appendFailureCount: () => counters.proposalsRefused,
       timeoutMs: options.requestTimeoutMs,
       retryAfterMs: options.retryAfterMs,
-      ...queueLimits,
+      ...QUEUE_LIMITS,
     };
     this.#writes = new BackpressureQueue({
       ...line,
@@ -97,32 +99,51 @@ export class EmbeddedClient extends EncodingClient {
   }
 
   override get(key: Bytes, options?: ReadOptions): Promise<Uint8Array | undefined> {
-    return this.#read(options, () => {
+    let stored: string;
+    try {
+      this.#checkOpen();
       CLIENT_CALLS.get(options);
-      const stored = this.#storedKey(key);
-      return (store) => this.#copy(store.getByString(stored));
-    });
+      stored = this.#storedKey(key);
+    } catch (error) {
+      return Promise.reject(error);
+    }
+    const node = this.#node;
+    if (node.isEventual(options)) {
+      return this.#read(() => this.#copy(node.unexpiredValue(stored)), options, undefined);
+    }
+    const ranges = () => [{ from: stored, to: stored + lowestByte }];
+    return this.#read((store) => this.#copy(store.getByString(stored)), options, ranges);
   }
 
   /**
-   * Reads without waiting. Returns `undefined` for a lease read if there is no valid leader lease.
+   * Reads without waiting. Returns `undefined` if the key has expired but is still stored, and for
+   * a lease read if there is no valid leader lease.
    */
   getAtOnce(key: Bytes, level: "eventual" | "lease"): Promise<Uint8Array | undefined> | undefined {
     try {
       this.#checkOpen();
-      return this.#node.driver.readAtOnce(level, () => this.#valueOf(key));
+      const node = this.#node;
+      const stored = this.#storedKey(key);
+      if (node.hasExpired(stored)) return undefined;
+      return node.driver.readAtOnce(level, () => this.#copy(node.store.getByString(stored)));
     } catch (error) {
       return Promise.reject(error);
     }
   }
 
   getMulti(keys: readonly Bytes[], options?: ReadOptions): Promise<(Uint8Array | undefined)[]> {
-    return this.#read(options, () => {
+    let owned: Uint8Array[];
+    try {
+      this.#checkOpen();
       CLIENT_CALLS.keys({ keys });
       CLIENT_CALLS.getMulti(options);
-      const owned = keys.map((key) => this.#ownKey(key));
-      return (store) => store.getMulti(owned).map((value) => this.#copy(value));
-    });
+      owned = keys.map((key) => this.#ownKey(key));
+    } catch (error) {
+      return Promise.reject(error);
+    }
+    const node = this.#node;
+    const serve = () => node.valuesOf(owned, options).map((value) => this.#copy(value));
+    return this.#read(serve, options, () => node.rangesToAwait(owned, options));
   }
 
   async scanPrefix(prefix: Bytes, options?: ReadOptions): Promise<ScanResult> {
@@ -131,7 +152,7 @@ export class EmbeddedClient extends EncodingClient {
     const owned = this.#copies.copy(keyArgument.of(prefix, "prefix"));
     const take = (key: Uint8Array, value: Uint8Array) => ({ key, value: this.#copies.copy(value) });
     const scan = (bounds: CallOptions | undefined) => this.#node.scanWith(owned, take, bounds);
-    return await this.#reads.run(scan, 0, options);
+    return await traced(this.#reads.run(scan, 0, options), options);
   }
 
   /**
@@ -141,7 +162,7 @@ export class EmbeddedClient extends EncodingClient {
   getLocal(key: Bytes): Uint8Array | undefined {
     this.#checkOpen();
     this.#node.driver.checkServing();
-    return this.#valueOf(key);
+    return this.#copy(this.#node.unexpiredValue(this.#storedKey(key)));
   }
 
   openSession(options?: SessionOptions): Promise<ClientSession> {
@@ -201,19 +222,13 @@ export class EmbeddedClient extends EncodingClient {
     await this.#node.driver.settled();
   }
 
-  /** `prepare` validates the arguments now and returns the function that serves the read later. */
   #read<T>(
+    serve: (store: KvStateMachine) => T,
     options: ReadOptions | undefined,
-    prepare: () => (store: KvStateMachine) => T,
+    ranges: Ranges | undefined,
   ): Promise<T> {
-    let serve: (store: KvStateMachine) => T;
-    try {
-      this.#checkOpen();
-      serve = prepare();
-    } catch (error) {
-      return Promise.reject(error);
-    }
-    return this.#reads.run((bounds) => this.#node.readWith(serve, bounds), 0, options);
+    const read = (bounds: ReadOptions | undefined) => this.#node.readWith(serve, bounds, ranges);
+    return traced(this.#reads.run(read, 0, options), options);
   }
 
   /**
@@ -225,10 +240,6 @@ export class EmbeddedClient extends EncodingClient {
     if (key.length > this.#node.store.limits.keyBytesMax) return false;
     for (let at = 0; at < key.length; at++) if (key.charCodeAt(at) > 0x7f) return false;
     return true;
-  }
-
-  #valueOf(key: Bytes): Uint8Array | undefined {
-    return this.#copy(this.#node.store.getByString(this.#storedKey(key)));
   }
 
   /** Converts `key` to the store's string form, which the caller cannot modify later. */
@@ -254,9 +265,6 @@ export class EmbeddedClient extends EncodingClient {
     if (this.#closed) throw closedError();
   }
 }
-
-/** Limits for each of the client's two backpressure queues (reads and writes). */
-const queueLimits = { callsMax: 1_000_000, bytesMax: 512 * 1024 * 1024 };
 
 function closedError(): EngineError {
   return new EngineError("CLOSED", "this client is closed");

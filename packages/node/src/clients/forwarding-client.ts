@@ -32,6 +32,8 @@ export interface ForwardingClientSetup {
   readonly timeoutMs: number;
   /** Creates a client for the other members. Called once, on first use. */
   readonly connectPeers: () => EncodingClient;
+  /** Whether other clients use the same client for the other members, so that it must stay open. */
+  readonly sharesPeers?: boolean;
 }
 
 /**
@@ -45,6 +47,7 @@ export class ForwardingClient extends EncodingClient {
   readonly #local: EmbeddedClient;
   readonly #copies = new Slab();
   #remote: EncodingClient | undefined;
+  #forwarded: Set<Promise<unknown>> | undefined;
   #closed = false;
 
   constructor(setup: ForwardingClientSetup) {
@@ -144,7 +147,8 @@ export class ForwardingClient extends EncodingClient {
     this.#closed = true;
     this.endLeases();
     await this.#local.close();
-    await this.#remote?.close();
+    if (this.#setup.sharesPeers) await Promise.allSettled(this.#forwarded ?? []);
+    else await this.#remote?.close();
   }
 
   /** True for a single-node cluster, the common fast case, where nothing can be forwarded. */
@@ -181,7 +185,7 @@ export class ForwardingClient extends EncodingClient {
     // If the client or node is closed, let the local call report the error.
     if (driver.leads || this.#closed || !driver.serving) return this.#localFirst(options, call);
     const { timeoutMs } = this.#setup;
-    return call(this.#others, { ...options, timeoutMs: options?.timeoutMs ?? timeoutMs });
+    return this.#forward(call, { ...options, timeoutMs: options?.timeoutMs ?? timeoutMs });
   }
 
   /**
@@ -195,13 +199,17 @@ export class ForwardingClient extends EncodingClient {
       if (this.#closed || !mayBeForwarded(error)) throw error;
       const remainingMs = deadlineMs - clock.nowMs();
       if (remainingMs < 1) throw error;
-      return call(this.#others, { ...options, timeoutMs: remainingMs });
+      return this.#forward(call, { ...options, timeoutMs: remainingMs });
     });
   }
 
-  get #others(): EncodingClient {
+  #forward<T>(call: Call<T>, options: CallOptions): Promise<T> {
     this.#remote ??= this.#setup.connectPeers();
-    return this.#remote;
+    const answer = call(this.#remote, options);
+    if (!this.#setup.sharesPeers) return answer;
+    this.#forwarded ??= new Set();
+    this.#forwarded.add(answer);
+    return answer.finally(() => this.#forwarded?.delete(answer));
   }
 }
 

@@ -15,8 +15,8 @@ const expiriesInFlightMax = 16;
  * even if they are lost, duplicated or sent by a stale leader (rule: cluster-time).
  */
 export class Expiry {
-  readonly #store: TimedStore;
-  readonly #time: ClusterTime;
+  readonly #store: Pick<TimedStore, "expiredAt">;
+  readonly #time: Pick<ClusterTime, "nowMs">;
   readonly #propose: ProposeMaintenance;
   #inFlight = 0;
   /** The last lease whose expiry was proposed. It stays in the store until that is applied. */
@@ -25,7 +25,11 @@ export class Expiry {
   #failed = false;
   #ended = false;
 
-  constructor(store: TimedStore, time: ClusterTime, propose: ProposeMaintenance) {
+  constructor(
+    store: Pick<TimedStore, "expiredAt">,
+    time: Pick<ClusterTime, "nowMs">,
+    propose: ProposeMaintenance,
+  ) {
     this.#store = store;
     this.#time = time;
     this.#propose = propose;

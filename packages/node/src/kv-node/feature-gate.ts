@@ -9,14 +9,16 @@ import type { EngineError } from "@d-engine/core";
  * - 4: puts that keep their key's lease
  * - 5: member addresses
  * - 6: commands used only by the etcd API
+ * - 7: wall-clock expiry and count compares
  */
 export const KV_COMMANDS_LEVEL = 2;
 export const AUTH_LEVEL = 3;
 export const KEEP_LEASE_LEVEL = 4;
 export const PLACES_LEVEL = 5;
 export const ETCD_LEVEL = 6;
+export const EXPIRY_LEVEL = 7;
 
-export const FEATURE_LEVEL = 6;
+export const FEATURE_LEVEL = 7;
 
 /** Checks whether all members support a feature level. */
 export interface FeatureGate {

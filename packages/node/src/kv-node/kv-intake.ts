@@ -7,6 +7,7 @@ import { accessOf, type Caller, identityOf, throwDenial } from "./caller.js";
 import {
   AUTH_LEVEL,
   ETCD_LEVEL,
+  EXPIRY_LEVEL,
   type FeatureGate,
   KEEP_LEASE_LEVEL,
   KV_COMMANDS_LEVEL,
@@ -56,7 +57,7 @@ export class KvIntake {
     if (auth.enabled) {
       // Check leadership first (a follower may not know the token), then authenticate the caller,
       // and only then decode the command.
-      this.#checkLeads();
+      this.checkLeads();
       const access = accessOf(auth, caller);
       return this.#admitAs(command, caller, this.#store.admitClient(command, access));
     }
@@ -64,14 +65,14 @@ export class KvIntake {
     if (isPlain && command[0] !== insertTag) return undefined;
     const demands = this.#store.admitClient(command);
     if (isPlain && !demands.stamp) return undefined;
-    this.#checkLeads();
+    this.checkLeads();
     this.#checkLevel(levelOf(demands) ?? KV_COMMANDS_LEVEL);
     return this.#stampedIf(demands.stamp, command);
   }
 
   /** Like `admit`, but for changes to users and roles. Only nodes create these commands. */
   admitAuth(command: Uint8Array, caller: Caller | undefined): KvProposal {
-    this.#checkLeads();
+    this.checkLeads();
     const access = accessOf(this.#store.auth, caller);
     if (access !== undefined) throwDenial(this.#store.denialOf(command, access));
     return this.#admitAs(command, caller, this.#store.demandsOf(command));
@@ -108,7 +109,7 @@ export class KvIntake {
    * core, which runs later: the node may be the leader by then, and would propose a command without
    * a timestamp.
    */
-  #checkLeads(): void {
+  checkLeads(): void {
     const driver = this.#driver;
     driver.checkServing();
     if (driver.leads) return;
@@ -124,7 +125,8 @@ export class KvIntake {
 }
 
 /** Returns the feature level that the command's newer options require, if it uses any. */
-function levelOf({ etcd, keepLease }: CommandDemands): number | undefined {
+function levelOf({ expiryOrCount, etcd, keepLease }: CommandDemands): number | undefined {
+  if (expiryOrCount) return EXPIRY_LEVEL;
   if (etcd) return ETCD_LEVEL;
   return keepLease ? KEEP_LEASE_LEVEL : undefined;
 }

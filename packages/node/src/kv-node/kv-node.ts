@@ -12,7 +12,9 @@ import {
 } from "@d-engine/codec";
 import { EngineError, invariant, type LeaderHint, type NodeIdentity } from "@d-engine/core";
 import {
+  type KeyRange,
   type KvStateMachine,
+  lowestByte,
   prefixRange,
   readDenialOf,
   shortBound,
@@ -44,6 +46,7 @@ import { type Scanned, scanAll } from "./long-answers.js";
 import { MaintenanceProposer } from "./maintenance-proposer.js";
 import { type NodeAuth, StoreAuth } from "./node-auth.js";
 import type { MaintenanceCommand } from "./timed-store.js";
+import { type Ranges, WallClockExpiry } from "./wall-clock-expiry.js";
 
 /** The part of `MemberGuard` that tracks whether authentication is enabled. */
 export interface AuthGuard {
@@ -59,6 +62,7 @@ export class KvNode implements LocalNode {
   readonly membership: LocalMembership;
   readonly auth: NodeAuth;
   readonly #intake: KvIntake;
+  readonly #wallClock: WallClockExpiry;
   readonly #maintenanceSlab = new Slab();
   readonly #watches: WatchHub;
   readonly #startedMs: number;
@@ -82,24 +86,7 @@ export class KvNode implements LocalNode {
     this.#guard = guard;
     this.#startedMs = driver.time.clock.nowMs();
     this.#intake = new KvIntake(driver, store, features);
-    const maintenance = new MaintenanceProposer({
-      store,
-      time: driver.time,
-      clock: driver.time.clock,
-      counters: driver.counters,
-      leadsIn: () => (driver.leads ? driver.leader.current?.term : undefined),
-      allowed: () => {
-        if (driver.skipsMaintenance) return false;
-        const level = store.auth.enabled ? AUTH_LEVEL : KV_COMMANDS_LEVEL;
-        return features.refusal(level) === undefined;
-      },
-      propose: (command, stampMs) => this.#proposeMaintenance(command, stampMs),
-      historyRetentionMs: driver.options.historyRetentionMs,
-    });
-    driver.ticks.subscribe(
-      () => maintenance.tick(),
-      () => maintenance.dueMs,
-    );
+    this.#wallClock = this.#startMaintenance(features);
     this.#watches = new WatchHub({
       source: store,
       clock: driver.time.clock,
@@ -123,6 +110,44 @@ export class KvNode implements LocalNode {
       subscribe: (listener) => driver.subscribeMembership(listener),
       change: (change, options) => driver.changeMembership(change, options),
     };
+  }
+
+  #startMaintenance(features: FeatureGate): WallClockExpiry {
+    const { driver, store } = this;
+    const { time, counters, options } = driver;
+    const maintenance = new MaintenanceProposer({
+      store,
+      time,
+      clock: time.clock,
+      counters,
+      leadsIn: () => (driver.leads ? driver.leader.current?.term : undefined),
+      allowed: () => {
+        if (driver.skipsMaintenance) return false;
+        const level = store.auth.enabled ? AUTH_LEVEL : KV_COMMANDS_LEVEL;
+        return features.refusal(level) === undefined;
+      },
+      propose: (command, stampMs) => this.#proposeMaintenance(command, stampMs),
+      historyRetentionMs: options.historyRetentionMs,
+    });
+    const wallClock = new WallClockExpiry({
+      store,
+      clock: time.clock,
+      leads: () => driver.leads,
+      checkLeads: () => this.#intake.checkLeads(),
+      checkServing: () => driver.checkServing(),
+      propose: (command) => maintenance.propose(command, time.nowMs()),
+      rateLimited: () => {
+        counters.rateLimited += 1;
+        return options.retryAfterMs;
+      },
+    });
+    for (const task of [maintenance, wallClock]) {
+      driver.ticks.subscribe(
+        () => task.tick(),
+        () => task.dueMs,
+      );
+    }
+    return wallClock;
   }
 
   get identity(): NodeIdentity {
@@ -178,15 +203,19 @@ export class KvNode implements LocalNode {
     keys: readonly Uint8Array[],
     options?: ReadRequestOptions,
   ): Promise<readonly (Uint8Array | undefined)[]> {
-    return this.#readQueued((store) => {
-      for (const key of keys) this.checkKey(key);
-      const access = accessOf(store.auth, options?.caller);
-      if (access !== undefined) {
-        for (const key of keys)
-          throwDenial(readDenialOf(access, spanRange({ key, rangeEnd: undefined })));
-      }
-      return store.getMulti(keys);
-    }, options);
+    return this.#readQueued(
+      (store) => {
+        for (const key of keys) this.checkKey(key);
+        const access = accessOf(store.auth, options?.caller);
+        if (access !== undefined) {
+          for (const key of keys)
+            throwDenial(readDenialOf(access, spanRange({ key, rangeEnd: undefined })));
+        }
+        return this.valuesOf(keys, options);
+      },
+      options,
+      () => this.rangesToAwait(keys, options),
+    );
   }
 
   scan(prefix: Uint8Array, options?: ScanRequestOptions): Promise<Scanned<KeyValue>> {
@@ -200,11 +229,16 @@ export class KvNode implements LocalNode {
     options?: ScanRequestOptions,
   ): Promise<Scanned<Entry>> {
     const prefix = shortBound(givenPrefix);
-    return this.#readQueued((store) => {
-      const access = accessOf(store.auth, options?.caller);
-      if (access !== undefined) throwDenial(readDenialOf(access, prefixRange(keyToString(prefix))));
-      return scanAll(store, { prefix, take, bytesMax: options?.bytesMax });
-    }, options);
+    return this.#readQueued(
+      (store) => {
+        const access = accessOf(store.auth, options?.caller);
+        if (access !== undefined)
+          throwDenial(readDenialOf(access, prefixRange(keyToString(prefix))));
+        return scanAll(store, { prefix, take, bytesMax: options?.bytesMax });
+      },
+      options,
+      () => [prefixRange(keyToString(prefix))],
+    );
   }
 
   watch(spec: WatchSpec, options?: WatchRequestOptions): LocalWatch {
@@ -227,6 +261,7 @@ export class KvNode implements LocalNode {
     let proposal: ReturnType<KvIntake["admit"]>;
     try {
       proposal = this.#intake.admit(command, options?.caller);
+      if (this.store.mayHaveWallDeadlines) this.#wallClock.removeBefore(command);
     } catch (error) {
       return Promise.reject(error);
     }
@@ -269,28 +304,96 @@ export class KvNode implements LocalNode {
     if (decoded.kind === "range") decoded = shortSpan(decoded);
     const bytesMax = options?.bytesMax ?? queryBytesDefault;
     const { time } = this.driver;
-    return this.#readQueued((store) => {
-      const access = accessOf(store.auth, options?.caller);
-      if (access !== undefined) throwDenial(store.queryDenialOf(decoded, access));
-      const answer = store.queryInParts(decoded, bytesMax, time.nowMs());
-      return "kind" in answer ? answer : new LongRead(answer);
-    }, options);
+    return this.#readQueued(
+      (store) => {
+        const access = accessOf(store.auth, options?.caller);
+        if (access !== undefined) throwDenial(store.queryDenialOf(decoded, access));
+        const answer = store.queryInParts(decoded, bytesMax, time.nowMs());
+        return "kind" in answer ? answer : new LongRead(answer);
+        // A past revision shows the keys that it had, whether or not they have expired since.
+      },
+      options,
+      () => (decoded.kind === "range" && decoded.revision === 0 ? [spanRange(decoded)] : []),
+    );
   }
 
   /**
-   * Calls `serve` once the store satisfies the requested consistency level, and resolves with its
-   * result. An `eventual` read is served before this method returns.
+   * Calls `serve` once the store satisfies the requested consistency level and `ranges` have no
+   * expired keys, and resolves with its result. Unless it must wait for such a key, an `eventual`
+   * read is served before this method returns.
    */
-  readWith<T>(serve: (store: KvStateMachine) => T, options?: ReadRequestOptions): Promise<T> {
-    return this.driver.read(() => serve(this.store), options);
+  readWith<T>(
+    serve: (store: KvStateMachine) => T,
+    options?: ReadRequestOptions,
+    ranges?: Ranges,
+  ): Promise<T> {
+    return this.driver.read(() => this.#serve(serve, options, ranges), options);
   }
 
   /** Like `readWith`, but queued, so that a burst of reads cannot block the event loop. */
   #readQueued<T>(
     serve: (store: KvStateMachine) => T | LongRead<T>,
     options: ReadRequestOptions | undefined,
+    ranges: Ranges,
   ): Promise<T> {
-    return this.driver.readInTurn(() => serve(this.store), options);
+    return this.driver.readInTurn(() => this.#serve(serve, options, ranges), options);
+  }
+
+  #serve<T>(
+    serve: (store: KvStateMachine) => T | LongRead<T>,
+    options: ReadRequestOptions | undefined,
+    ranges: Ranges | undefined,
+  ): T | LongRead<T> {
+    const { store, driver } = this;
+    if (ranges === undefined || !store.mayHaveWallDeadlines) return serve(store);
+    const { clock } = driver.time;
+    const wallMs = clock.wallMs();
+    if (!this.#wallClock.isOverdue(ranges, wallMs)) return serve(store);
+    const deadlineMs = clock.nowMs() + (options?.timeoutMs ?? driver.options.requestTimeoutMs);
+    const readLater = async (): Promise<T> => {
+      await this.#wallClock.removed(ranges, wallMs, { deadlineMs, signal: options?.signal });
+      const timeoutMs = Math.max(1, deadlineMs - clock.nowMs());
+      return await driver.readInTurn(() => serve(store), { ...options, timeoutMs });
+    };
+    // The driver may discard this result, so nothing starts until the read's promise adopts it.
+    // biome-ignore lint/suspicious/noThenProperty: a deliberately lazy promise
+    const lazy: PromiseLike<T> = { then: (resolve, reject) => readLater().then(resolve, reject) };
+    return lazy as T;
+  }
+
+  /**
+   * Returns the value of `key` (one character per byte) unless it has expired. Only for `eventual`
+   * reads, which must work without a leader and so cannot wait for the key's removal.
+   */
+  unexpiredValue(key: string): Uint8Array | undefined {
+    return this.hasExpired(key) ? undefined : this.store.getByString(key);
+  }
+
+  /** Whether `key` (one character per byte) is still stored although its `expiresAt` has passed. */
+  hasExpired(key: string): boolean {
+    if (!this.store.mayHaveWallDeadlines) return false;
+    const ranges = () => [{ from: key, to: key + lowestByte }];
+    return this.#wallClock.isOverdue(ranges, this.driver.time.clock.wallMs());
+  }
+
+  /** Reads the values of `keys`. Use `rangesToAwait` for the ranges of the read. */
+  valuesOf(
+    keys: readonly Uint8Array[],
+    options: ReadRequestOptions | undefined,
+  ): (Uint8Array | undefined)[] {
+    const { store } = this;
+    if (!store.mayHaveWallDeadlines || !this.isEventual(options)) return store.getMulti(keys);
+    return keys.map((key) => this.unexpiredValue(keyToString(key)));
+  }
+
+  /** Returns the ranges that a read of `keys` must find free of expired keys. */
+  rangesToAwait(keys: readonly Uint8Array[], options: ReadRequestOptions | undefined): KeyRange[] {
+    if (this.isEventual(options)) return [];
+    return keys.map((key) => spanRange({ key, rangeEnd: undefined }));
+  }
+
+  isEventual(options: ReadRequestOptions | undefined): boolean {
+    return (options?.consistency ?? this.driver.options.defaultConsistency) === "eventual";
   }
 
   /** Throws `INVALID_REQUEST` if the key is empty or too long. */

@@ -54,12 +54,13 @@ export class MaintenanceProposer {
     this.#term = term;
     this.#maintenance?.end();
     const propose = (command: MaintenanceCommand, stampMs: number) =>
-      this.#propose(command, stampMs);
+      this.propose(command, stampMs);
     const parts = { ...this.#setup, age: this.#age, propose };
     this.#maintenance = term === undefined ? undefined : new StoreMaintenance(parts);
   }
 
-  async #propose(command: MaintenanceCommand, stampMs: number): Promise<void> {
+  /** Proposes a maintenance command and counts its outcome. */
+  async propose(command: MaintenanceCommand, stampMs: number): Promise<void> {
     const { counters, propose } = this.#setup;
     try {
       await propose(command, stampMs);

@@ -55,7 +55,8 @@ export class StoreMaintenance {
   #writeTime(): void {
     const { store, time } = this.#setup;
     const nowMs = time.nowMs();
-    if (store.leaseCount === 0 || nowMs - time.newestStampMs < timeEntryEveryMs) return;
+    if (store.nextDeadlineMs === undefined) return;
+    if (nowMs - time.newestStampMs < timeEntryEveryMs) return;
     this.#start({ kind: "time" }, nowMs);
   }
 
