@@ -36,6 +36,20 @@ export type { OnceOptions } from "./once/once.js";
 export { once } from "./once/once.js";
 export type { OnlyOneOptions } from "./only-one/only-one.js";
 export { onlyOne } from "./only-one/only-one.js";
+export type {
+  RecordEntry,
+  RecordEvent,
+  RecordList,
+  RecordSelection,
+  Records,
+  RecordsOptions,
+  RecordWatch,
+  RecordWatchOptions,
+  TransactionRecords,
+  UpdateOptions,
+} from "./records/record-types.js";
+export { records } from "./records/records.js";
+export type { StandardSchema, Validation, ValidationIssue } from "./records/standard-schema.js";
 export type { RegistrationState } from "./registry/registration.js";
 export { Registration } from "./registry/registration.js";
 export type { RegisterOptions, Services } from "./registry/registry.js";
@@ -46,3 +60,11 @@ export type { ScheduledRun } from "./schedule/scheduled-run.js";
 export type { Schedule } from "./schedule/scheduler.js";
 export type { Permit, Semaphore } from "./semaphore/semaphore.js";
 export { semaphore } from "./semaphore/semaphore.js";
+export type { TransactOptions } from "./transact/transact.js";
+export { transact } from "./transact/transact.js";
+export type {
+  Transaction,
+  TransactionPutOptions,
+  TransactionRange,
+  TransactionRangeOptions,
+} from "./transact/transaction.js";

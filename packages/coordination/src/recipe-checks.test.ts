@@ -24,6 +24,8 @@ const calls: Readonly<Record<string, () => unknown>> = {
   schedule: () => recipes.schedule(client, "n", "0 3 * * *", work, wrong),
   semaphore: () => recipes.semaphore(client, "n", 2).withPermit(work, wrong),
   barrier: () => recipes.barrier(client, "n", 2).wait(wrong),
+  transact: () => recipes.transact(client, work, wrong),
+  records: () => recipes.records(client, "p/").update("k", work, wrong),
   counter: () => recipes.counter(client, "n").get(wrong),
 };
 

@@ -1,4 +1,4 @@
-import { AbstractKvClient } from "@d-engine/client/internal";
+import { AbstractKvClient, type RecipeScope } from "@d-engine/client/internal";
 import type { Clock } from "@d-engine/core";
 import type { CoordinationClient } from "./coordination-client.js";
 
@@ -11,4 +11,29 @@ export interface RecipePorts {
 /** Uses the client's clock, so that locks and the client's leases agree on the time. */
 export function portsOf(client: CoordinationClient): RecipePorts {
   return { client, clock: AbstractKvClient.clockOf(client) };
+}
+
+/**
+ * Returns the internals that our own clients have. Avoids `instanceof`, because a development server
+ * may load a second copy of this package next to the one that made the client.
+ */
+export function internalsOf(
+  client: CoordinationClient,
+): Partial<Pick<AbstractKvClient, "recipeScope" | "leaseOwner" | "storeKey" | "onClose">> {
+  return client as Partial<AbstractKvClient>;
+}
+
+/** The scope of the engine that `client` belongs to, unless the client is remote. */
+export function scopeOf(client: CoordinationClient): RecipeScope | undefined {
+  return internalsOf(client).recipeScope;
+}
+
+/** Runs `work`. If the engine of `client` closes meanwhile, it first waits for `work` to end. */
+export function runningOn<T>(client: CoordinationClient, work: () => Promise<T>): Promise<T> {
+  return scopeOf(client)?.running(work) ?? work();
+}
+
+/** Returns the time that `Date.now()` shows the program, which follows fake timers. */
+export function dateMsOf(clock: Clock): number {
+  return clock.wallMs() + (clock.dateShiftMs?.() ?? 0);
 }

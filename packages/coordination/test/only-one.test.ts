@@ -120,3 +120,60 @@ describe("onlyOne", () => {
     );
   });
 });
+
+describe("onlyOne on an interval", () => {
+  /** Calls the job of each client every 6 s, the clients 2 s apart. Returns who ran it when. */
+  async function runsOf(rounds: number, isUp = (_at: number, _round: number) => true) {
+    const runs: [number, number][] = [];
+    const startMs = bed.clock.nowMs();
+    const calls = [a, b, c].map((client, at) => {
+      const work = () => void runs.push([at, Math.round((bed.clock.nowMs() - startMs) / 1_000)]);
+      return onlyOne(client, "job", work, { everyMs: 6_000 });
+    });
+    for (let round = 0; round < rounds; round++) {
+      for (const [at, call] of calls.entries()) {
+        if (isUp(at, round)) void call();
+        // The last gap is short, as when a timer fires a little early.
+        await bed.clock.advance(at === 2 ? 1_995 : 2_000);
+      }
+    }
+    return runs;
+  }
+
+  it("runs once per interval however the processes are staggered", async () => {
+    expect(await runsOf(4)).toEqual([
+      [0, 0],
+      [0, 6],
+      [0, 12],
+      [0, 18],
+    ]);
+  });
+
+  it("moves to another process when the one that ran it stops", async () => {
+    expect(await runsOf(3, (at, round) => at > 0 || round === 0)).toEqual([
+      [0, 0],
+      [1, 8],
+      [1, 14],
+    ]);
+  });
+});
+
+it("onlyOne counts time in which cluster time stood still", async () => {
+  const { runs, runA, runB } = jobs();
+  void runA();
+  await bed.clock.advance(100);
+  bed.clock.setWall(31_000);
+  void runB();
+  void runA();
+  await bed.clock.advance(100);
+  expect(runs).toHaveLength(2);
+});
+
+it("onlyOne respects a claim of version 0.2.0, which has no end time", async () => {
+  const { runs, runA } = jobs();
+  void b.put("_coordination/only-one/x%2F%C3%A4/claim", "12-1", { ttlMs: 30_000 });
+  await bed.clock.advance(100);
+  void runA();
+  await bed.clock.advance(100);
+  expect(runs).toEqual([]);
+});

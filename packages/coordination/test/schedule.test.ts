@@ -369,3 +369,44 @@ describe("schedule", () => {
     );
   });
 });
+
+describe("a run that is in progress when its schedule closes", () => {
+  type Work = (signal: AbortSignal, pause: () => Promise<void>) => Promise<unknown>;
+  const aborted = (signal: AbortSignal) =>
+    new Promise((resolve) => signal.addEventListener("abort", resolve));
+  const works: [string, Work, number][] = [
+    ["ignores the signal", (_, pause) => pause(), 1],
+    [
+      "checked the signal only before the abort",
+      async (signal, pause) => [signal.aborted, await pause()],
+      1,
+    ],
+    ["sees the abort and returns", async (signal, pause) => [await pause(), signal.aborted], 2],
+    ["waits on the signal", (signal, pause) => Promise.race([aborted(signal), pause()]), 2],
+    [
+      "waits on a derived signal",
+      (signal, pause) => Promise.race([aborted(AbortSignal.any([signal])), pause()]),
+      2,
+    ],
+    ["throws", (_, pause) => pause().then(() => Promise.reject(new Error("cut off"))), 2],
+  ];
+
+  it.each(works)("is repeated only if it may be unfinished: one that %s", async (_, work, runs) => {
+    let count = 0;
+    const open = (client: BedClient) => {
+      const pause = () => new Promise<void>((resolve) => client.clock.setTimer(3_000, resolve));
+      const counted = ({ signal }: ScheduledRun) => {
+        count += 1;
+        return work(signal, pause);
+      };
+      return schedule(client, "job", "0 * * * *", counted, { missed: "run" });
+    };
+    const old = open(clients[0]!);
+    await bed.clock.advanceUntil(() => count === 1, 61 * minute);
+    void old.close();
+    await bed.clock.advance(5_000);
+    open(clients[1]!);
+    await bed.clock.advance(20_000);
+    expect(count).toBe(runs);
+  });
+});

@@ -15,6 +15,7 @@ import type { SharedLease } from "../ownership/shared-lease.js";
 import { leasePoolOf } from "../ownership/shared-lease-pool.js";
 import { recipeChecks } from "../recipe-checks.js";
 import { recipePrefix } from "../recipe-keys.js";
+import { scopeOf } from "../recipe-ports.js";
 import { followParties } from "./parties.js";
 
 /** Options for `Barrier.wait`. */
@@ -78,7 +79,12 @@ export class Barrier {
     checkWait(options);
     const clock = AbstractKvClient.clockOf(this.#client);
     const ownerships = leasePoolOf(this.#client, options.ttlMs);
-    const bounds = new WaitBounds(clock, options, `${this.#what} did not open`);
+    const bounds = new WaitBounds(
+      clock,
+      options,
+      `${this.#what} did not open`,
+      scopeOf(this.#client),
+    );
     const backoff = retryBackoff(clock);
     try {
       for (;;) {
@@ -94,6 +100,8 @@ export class Barrier {
         }
         await sleep(clock, backoff.nextMs(), { signal: bounds.signal });
       }
+    } catch (error) {
+      throw bounds.trace(error);
     } finally {
       bounds.release();
     }
@@ -160,7 +168,7 @@ export class Barrier {
   }
 
   async #leave(key: string, ownership: SharedLease): Promise<void> {
-    ownership.enter();
+    ownership.enter(this.#client);
     await this.#client.delete(key).catch(() => ownership.retire());
     ownership.leave();
   }

@@ -1,9 +1,10 @@
-import type { Bytes, TxnResult } from "@d-engine/client";
+import type { Bytes, KeyRecord, TxnResult } from "@d-engine/client";
 import { AbstractKvClient } from "@d-engine/client/internal";
 import { EngineError, isEngineError, sleep } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
 import { isPassing } from "../internal/passing-errors.js";
 import { retryBackoff } from "../internal/retry-backoff.js";
+import { dateMsOf, internalsOf } from "../recipe-ports.js";
 
 /** The lease is never renewed; only its ID is needed. */
 const leaseMs = 1_000;
@@ -14,8 +15,10 @@ const timeoutMsDefault = 30_000;
 const attemptMsMax = 5_000;
 
 export interface ClaimOptions {
-  /** How long the key stays claimed, measured from the call in cluster time. */
+  /** How long the key stays claimed, measured from the call in real time. */
   readonly ttlMs: number;
+  /** Remembers the caller's last claim, which its next one may replace at any time. */
+  readonly own?: { value?: string } | undefined;
   /**
    * How long to retry while the cluster is unavailable. A claim that is confirmed later than this
    * does not count.
@@ -27,7 +30,9 @@ export interface ClaimOptions {
 /**
  * Returns whether this call is the first to claim `key`. The key stays claimed for `ttlMs`, even if
  * the claimant dies. Attempts whose response is lost are retried. The value identifies the
- * claimant, so a retry recognizes its own claim.
+ * claimant, so a retry recognizes its own claim. It also holds the time at which the claim ends,
+ * because the key's TTL stands still while the engine is stopped. Callers compare that time with
+ * their own clocks, so the cluster's wall clock plays no part.
  *
  * Rejects with the error that prevented the claim. If an attempt may still be applied, the outcome
  * is unknown, and the key may end up claimed without any caller getting `true`.
@@ -35,26 +40,35 @@ export interface ClaimOptions {
 export async function claim(
   client: CoordinationClient,
   key: Bytes,
-  { ttlMs, timeoutMs = timeoutMsDefault }: ClaimOptions,
+  { ttlMs, own, timeoutMs = timeoutMsDefault }: ClaimOptions,
 ): Promise<boolean> {
   const clock = AbstractKvClient.clockOf(client);
   const backoff = retryBackoff(clock);
   const calledMs = clock.nowMs();
+  const dateMs = Math.floor(dateMsOf(clock));
   let id: string | undefined;
+  /** The revision of the ended claim to replace, or 0 if the key is expected to be free. */
+  let modRevision = 0;
   /** The error from an earlier attempt that may still be applied. */
   let unknown: EngineError | undefined;
   for (;;) {
     try {
-      id ??= await newClaimant(client);
+      id ??= `${await newClaimant(internalsOf(client).leaseOwner ?? client)} ${dateMs + ttlMs}`;
       const sinceMs = clock.nowMs() - calledMs;
       const restMs = Math.max(1, Math.ceil(ttlMs - sinceMs));
       const result = await client
         .txn()
-        .if({ key, exists: false })
+        .if({ key, modRevision: { less: modRevision + 1 } })
         .then({ kind: "put", key, value: id, ttlMs: restMs })
         .else({ kind: "range", keys: key })
         .commit({ timeoutMs: Math.min(attemptMsMax, Math.max(1, timeoutMs - sinceMs)) });
-      if (!result.succeeded && claimantOf(result) !== id) return false;
+      const found = result.succeeded ? undefined : claimIn(result);
+      if (found !== undefined && found.value !== id) {
+        if (dateMs < found.untilMs && found.value !== own?.value) return false;
+        modRevision = found.modRevision;
+        continue;
+      }
+      if (own !== undefined) own.value = id;
       if (clock.nowMs() - calledMs <= timeoutMs) return true;
       throw new EngineError(
         "OUTCOME_UNKNOWN",
@@ -71,10 +85,16 @@ export async function claim(
   }
 }
 
-function claimantOf({ results }: TxnResult): string | undefined {
-  const [found] = results;
-  const value = found?.kind === "range" ? found.entries[0]?.value : undefined;
-  return value && new TextDecoder().decode(value);
+/** Claims of version 0.2.0 have no end time, and last until their TTL ends. */
+function claimIn({ results: [found] }: TxnResult) {
+  const record: KeyRecord | undefined = found?.kind === "range" ? found.entries[0] : undefined;
+  const value = new TextDecoder().decode(record?.value);
+  const untilMs = Number(value.split(" ")[1] ?? Number.POSITIVE_INFINITY);
+  return {
+    value,
+    untilMs: Number.isNaN(untilMs) ? Number.POSITIVE_INFINITY : untilMs,
+    modRevision: record?.modRevision ?? 0,
+  };
 }
 
 interface Claimant {
@@ -86,7 +106,7 @@ const ofClient = new WeakMap<CoordinationClient, Claimant>();
 
 /**
  * Returns a cluster-wide unique ID, based on a lease ID because those are never reused. A random ID
- * would work too, but would make simulations nondeterministic. Costs one request per client.
+ * would work too, but would make simulations nondeterministic. Costs one request per engine.
  */
 async function newClaimant(client: CoordinationClient): Promise<string> {
   let claimant = ofClient.get(client);

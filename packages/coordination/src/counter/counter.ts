@@ -5,6 +5,7 @@ import {
   declareCall,
   declareOptions,
   endsWhileAnswered,
+  traced,
 } from "@d-engine/client/internal";
 import { EngineError } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
@@ -93,10 +94,11 @@ export class Counter implements AsyncDisposable {
       const message = `${pendingMax} additions to ${this.#what} are already queued`;
       throw new EngineError("RATE_LIMITED", message, { retryAfterMs: 100 });
     }
-    return await new Promise<number>((resolve, reject) => {
+    const added = new Promise<number>((resolve, reject) => {
       this.#pending.push({ by, resolve, reject });
       if (!this.#isBusy) void this.#work();
     });
+    return await traced(added);
   }
 
   /**

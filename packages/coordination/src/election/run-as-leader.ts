@@ -1,9 +1,18 @@
-import { AbstractKvClient, declareCall, isFunction, isOptions } from "@d-engine/client/internal";
-import { sleep } from "@d-engine/core";
+import {
+  AbstractKvClient,
+  declareCall,
+  isBoolean,
+  isFunction,
+  isOptions,
+  withCaller,
+} from "@d-engine/client/internal";
+import { isEngineError, sleep } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
 import { isPassing } from "../internal/passing-errors.js";
 import { retryBackoff } from "../internal/retry-backoff.js";
+import { registerCopy } from "../internal/running-copies.js";
 import { recipeChecks } from "../recipe-checks.js";
+import { runningOn, scopeOf } from "../recipe-ports.js";
 import { campaign, ELECT_CHECKS, type ElectOptions } from "./elect.js";
 import type { HeldLeadership, Leadership } from "./leadership.js";
 
@@ -21,13 +30,19 @@ export interface LeadershipLoss {
 export interface RunAsLeaderOptions extends Omit<ElectOptions, "timeoutMs"> {
   /** Called if leadership was lost while the work was running, once the work has finished. */
   readonly onLost?: (loss: LeadershipLoss) => void;
+  /**
+   * Whether to stop other `runAsLeader` calls with this name in this process, such as the one that a
+   * development server left running when it reloaded the module. They resolve to `undefined`.
+   * @defaultValue false, which warns about such calls
+   */
+  readonly replace?: boolean;
 }
 
 const { timeoutMs: _, ...standing } = ELECT_CHECKS;
 const checkRunAsLeader = declareCall("runAsLeader", {
   ...recipeChecks,
   work: isFunction,
-  options: isOptions<RunAsLeaderOptions>({ ...standing, onLost: isFunction }),
+  options: isOptions<RunAsLeaderOptions>({ ...standing, onLost: isFunction, replace: isBoolean }),
 });
 
 /**
@@ -41,6 +56,10 @@ const checkRunAsLeader = declareCall("runAsLeader", {
  * Resolves or rejects with the outcome of `work`, unless leadership was lost. If `options.signal`
  * aborts while the process is waiting, the call rejects with the signal's reason. If it aborts
  * while `work` is running, the abort is forwarded to `work`, whose outcome is returned.
+ *
+ * Closing the engine is a normal end. The signal aborts, `engine.close()` waits for `work`, and
+ * leadership passes on at once. The call then resolves to the result of `work`, or to `undefined`
+ * if this process was waiting or `work` rejected because of the abort.
  *
  * @example
  * await runAsLeader(
@@ -60,13 +79,50 @@ export async function runAsLeader<T>(
   options: RunAsLeaderOptions = {},
 ): Promise<T> {
   checkRunAsLeader({ client, name, work, options });
-  for (;;) {
-    const leadership = await campaignAgain(client, name, options);
-    const tenure = await lead(leadership, work);
-    if (tenure.kind === "ended") return tenure.result;
-    const { token, signal } = leadership;
-    options.onLost?.({ name, token, reason: signal.reason, failure: tenure.failure });
+  const closing = scopeOf(client)?.stopReason;
+  if (closing !== undefined) throw withCaller(closing);
+  const { signal: given, replace = false, onLost, ...rest } = options;
+  const ended = new AbortController();
+  let stopReason: unknown;
+  const stop = (reason: unknown): void => {
+    stopReason ??= reason;
+    ended.abort(reason);
+  };
+  const forward = (): void => ended.abort(given?.reason);
+  if (given?.aborted) forward();
+  else given?.addEventListener("abort", forward, { once: true });
+  const forget = registerCopy({
+    client,
+    what: `runAsLeader ${JSON.stringify(name)}`,
+    replace,
+    stop,
+  });
+  try {
+    return await runningOn(client, async () => {
+      for (;;) {
+        const leadership = await campaignAgain(client, name, { ...rest, signal: ended.signal });
+        const tenure = await lead(leadership, work);
+        if (tenure.kind === "ended") return tenure.result;
+        if (stopReason !== undefined) throw stopReason;
+        const { token, signal } = leadership;
+        onLost?.({ name, token, reason: signal.reason, failure: tenure.failure });
+      }
+    });
+  } catch (error) {
+    // The released signature promises a `T`, which work that runs until shutdown does not have.
+    if (stopReason !== undefined && isCausedBy(error, stopReason)) return undefined as T;
+    throw error;
+  } finally {
+    forget();
+    given?.removeEventListener("abort", forward);
   }
+}
+
+/** Whether `error` is how work usually reacts to an abort, or to an engine that has closed. */
+function isCausedBy(error: unknown, reason: unknown): boolean {
+  if (error === reason || isEngineError(error, "CLOSED")) return true;
+  const { name, cause } = Object(error) as Partial<Error>;
+  return name === "AbortError" || cause === reason;
 }
 
 type Tenure<T> =

@@ -27,6 +27,11 @@ export interface FollowerSetup {
   readonly onLiveChange: (isLive: boolean) => void;
   /** Called when the follower stops because of an error. */
   readonly onFailure: (error: unknown) => void;
+  /**
+   * Called when the node has no capacity for the watch. The follower then rereads the keys after
+   * each pause. Without this callback, it emits a warning and only retries the watch.
+   */
+  readonly onNoWatch?: (error: EngineError) => void;
 }
 
 /** Keys per page. */
@@ -47,6 +52,8 @@ export class PrefixFollower {
   /** Revision of the current records, or `undefined` before the first read. */
   #revision: number | undefined;
   #mustRead = true;
+  /** Whether the lack of a watch has been reported since the last watch was established. */
+  #hasReported = false;
 
   constructor(setup: FollowerSetup) {
     this.#setup = setup;
@@ -56,6 +63,11 @@ export class PrefixFollower {
 
   get records(): ReadonlyMap<string, KeyRecord> {
     return this.#records;
+  }
+
+  /** The total size of the keys and values. */
+  get bytes(): number {
+    return this.#bytes;
   }
 
   get revision(): number | undefined {
@@ -81,9 +93,20 @@ export class PrefixFollower {
         this.#setup.onLiveChange(false);
         if (isEngineError(error, "COMPACTED")) this.#mustRead = true;
         else if (!isPassing(error)) return this.#fail(error);
+        else if (!this.#mustRead && isEngineError(error, "RATE_LIMITED")) this.#lacksWatch(error);
         await this.#pause();
       }
     }
+  }
+
+  #lacksWatch(error: EngineError): void {
+    const { prefix, onNoWatch } = this.#setup;
+    this.#mustRead = onNoWatch !== undefined;
+    if (this.#hasReported) return;
+    this.#hasReported = true;
+    const message = `cannot follow the keys under ${prefix} for now: ${error.message}`;
+    if (onNoWatch === undefined) process.emitWarning(message, { code: "D_ENGINE_WATCH" });
+    else onNoWatch(error);
   }
 
   /**
@@ -171,6 +194,7 @@ export class PrefixFollower {
   }
 
   #setLive(isLive: boolean): void {
+    this.#hasReported = false;
     if (!this.#isClosed) this.#setup.onLiveChange(isLive);
   }
 

@@ -11,7 +11,7 @@ export function retryBackoff(clock: Clock): Backoff {
  * Returns a pseudorandom number in [0, 1). It differs between processes, whose clocks differ by
  * fractions of a millisecond, but is deterministic with a test clock.
  */
-function spread(seed: number): number {
+export function spread(seed: number): number {
   const scattered = Math.sin(seed * 12.9898) * 43_758.5453;
   return scattered - Math.floor(scattered);
 }

@@ -1,3 +1,4 @@
+import { type RecipeScope, withCaller } from "@d-engine/client/internal";
 import { type Clock, checkTimeout, EngineError, sleep } from "@d-engine/core";
 
 /** Returns whether `promise` settles within `delayMs`. The promise must never reject. */
@@ -21,15 +22,17 @@ export interface WaitOptions {
 }
 
 /**
- * Aborts a wait on the caller's signal, on timeout, or when `end` is called. Keeps the process
- * alive until `release` is called.
+ * Aborts a wait on the caller's signal, on timeout, when the engine of `scope` closes, or when `end`
+ * is called. Keeps the process alive until `release` is called.
  */
 export class WaitBounds {
   readonly #controller = new AbortController();
   readonly #release: () => void;
+  readonly #given: AbortSignal | undefined;
 
   /** @throws EngineError `INVALID_REQUEST` if `timeoutMs` is not a valid duration */
-  constructor(clock: Clock, { signal, timeoutMs }: WaitOptions, what: string) {
+  constructor(clock: Clock, { signal, timeoutMs }: WaitOptions, what: string, scope?: RecipeScope) {
+    this.#given = signal;
     const onAbort = (): void => this.end(signal?.reason);
     const timer =
       timeoutMs === undefined
@@ -40,7 +43,9 @@ export class WaitBounds {
     if (signal?.aborted) onAbort();
     else signal?.addEventListener("abort", onAbort, { once: true });
     const kept = clock.keepProcess?.();
+    const forgetStop = scope?.onStop((reason) => this.end(reason));
     this.#release = () => {
+      forgetStop?.();
       kept?.cancel();
       timer?.cancel();
       signal?.removeEventListener("abort", onAbort);
@@ -53,6 +58,11 @@ export class WaitBounds {
 
   end(reason: unknown): void {
     this.#controller.abort(reason);
+  }
+
+  /** Adds the waiting caller to the stack of an error, unless it is the caller's own reason. */
+  trace(error: unknown): unknown {
+    return error === this.#given?.reason ? error : withCaller(error);
   }
 
   release(): void {

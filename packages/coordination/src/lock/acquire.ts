@@ -11,6 +11,7 @@ import { settlesWithin, WaitBounds } from "../internal/waiting.js";
 import { leasePoolOf } from "../ownership/shared-lease-pool.js";
 import { QueueEntry } from "../queue/queue-entry.js";
 import type { QueueKeys } from "../queue/queue-keys.js";
+import { runningOn, scopeOf } from "../recipe-ports.js";
 import { Hold } from "./hold.js";
 
 /** How long a canceled waiter waits for its queue entry to be removed. */
@@ -57,7 +58,12 @@ export async function acquire(acquisition: Acquisition): Promise<Hold | undefine
   const { client, name, keys, value, mode, options } = acquisition;
   const clock = AbstractKvClient.clockOf(client);
   const ownerships = leasePoolOf(client, options.ttlMs);
-  const bounds = new WaitBounds(clock, options, `${keys.what} could not be acquired`);
+  const bounds = new WaitBounds(
+    clock,
+    options,
+    `${keys.what} could not be acquired`,
+    scopeOf(client),
+  );
   try {
     for (;;) {
       bounds.signal.throwIfAborted();
@@ -72,6 +78,8 @@ export async function acquire(acquisition: Acquisition): Promise<Hold | undefine
       }
       void place.leave();
     }
+  } catch (error) {
+    throw bounds.trace(error);
   } finally {
     bounds.release();
   }
@@ -89,14 +97,21 @@ async function takeOrLeave(clock: Clock, place: QueueEntry, signal: AbortSignal)
 }
 
 /**
- * Runs `work` and then releases the hold. The result is returned only if the hold was never lost.
+ * Waits for a hold, runs `work` and releases the hold. The result is returned only if the hold was
+ * never lost.
  */
-export async function whileHeld<T>(hold: Hold, work: (hold: Hold) => Promise<T> | T): Promise<T> {
-  try {
-    const result = await work(hold);
-    if (!hold.isReleased) hold.assertHeld();
-    return result;
-  } finally {
-    await hold.release();
-  }
+export function whileHeld<T>(
+  acquisition: Acquisition & { readonly mode: "wait" },
+  work: (hold: Hold) => Promise<T> | T,
+): Promise<T> {
+  return runningOn(acquisition.client, async () => {
+    const hold = await acquire(acquisition);
+    try {
+      const result = await work(hold);
+      if (!hold.isReleased) hold.assertHeld();
+      return result;
+    } finally {
+      await hold.release();
+    }
+  });
 }

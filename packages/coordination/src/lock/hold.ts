@@ -1,9 +1,10 @@
 import type { Bytes, CallOptions, PutOptions, PutResult, Txn, TxnResult } from "@d-engine/client";
-import { checkPut, type TxnParts } from "@d-engine/client/internal";
+import { checkPut, restacked, type TxnParts } from "@d-engine/client/internal";
 import { EngineError } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
 import type { QueueEntry } from "../queue/queue-entry.js";
 import type { QueueKeys } from "../queue/queue-keys.js";
+import { scopeOf } from "../recipe-ports.js";
 import type { Lock } from "./held.js";
 import { HeldTxn, type TxnGuard } from "./held-txn.js";
 
@@ -29,7 +30,7 @@ export class Hold implements Lock, TxnGuard {
   #released: Promise<void> | undefined;
 
   constructor(setup: HoldSetup) {
-    const { name, place, signal } = setup;
+    const { client, name, place, signal } = setup;
     this.#setup = setup;
     this.name = name;
     this.token = place.token;
@@ -40,7 +41,9 @@ export class Hold implements Lock, TxnGuard {
     const forgetLost = ownership.onLost(() => {
       this.#end(this.#lost("was not renewed in time", ownership.lease.lost.reason));
     });
+    const forgetStop = scopeOf(client)?.onStop((reason) => this.#controller.abort(reason));
     this.#forget = () => {
+      forgetStop?.();
       forgetLost();
       signal?.removeEventListener("abort", onAbort);
     };
@@ -63,16 +66,17 @@ export class Hold implements Lock, TxnGuard {
     if (this.isHeld) return;
     // After a stall, the lease's timer may not have fired yet, so expire the lease here.
     this.#setup.place.ownership.expireIfDue();
-    throw this.#ended;
+    throw restacked(this.#ended);
   }
 
   async put(key: Bytes, value: Bytes, options: PutOptions = {}): Promise<PutResult> {
     checkPut(options);
-    const { lease, ttlMs, keepLease, ...bounds } = options;
+    const { lease, ttlMs, expiresAt, keepLease, ...bounds } = options;
     if (typeof lease === "object") lease.assertHeld();
     const ends = {
       ...(lease === undefined ? {} : { lease: typeof lease === "object" ? lease.id : lease }),
       ...(ttlMs === undefined ? {} : { ttlMs }),
+      ...(expiresAt === undefined ? {} : { expiresAt }),
       ...(keepLease === undefined ? {} : { keepLease }),
     };
     const step = { kind: "put", key, value, ...ends } as const;

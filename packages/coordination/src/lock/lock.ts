@@ -40,8 +40,7 @@ export async function withLock<T>(
 ): Promise<T> {
   checkWithLock({ client, name, work, options });
   const keys = new QueueKeys("lock", name, 1);
-  const hold = await acquire({ client, name, keys, value: "", mode: "wait", options });
-  return await whileHeld(hold, work);
+  return await whileHeld({ client, name, keys, value: "", mode: "wait", options }, work);
 }
 
 /**

@@ -1,5 +1,5 @@
 import type { CallOptions, KeyRecord } from "@d-engine/client";
-import { toBytes, toText } from "@d-engine/client/internal";
+import { restacked, toBytes, toText } from "@d-engine/client/internal";
 import { abortable, EngineError, isEngineError } from "@d-engine/core";
 import { PrefixFollower, type RecordChange } from "../follow/prefix-follower.js";
 import { WaitBounds } from "../internal/waiting.js";
@@ -15,6 +15,7 @@ import {
   type MapWriteOptions,
   positive,
 } from "./map-options.js";
+import { MapWriter } from "./map-writer.js";
 
 /**
  * The state of a map: `loading` until the first read completes, `live` while it follows the store,
@@ -60,6 +61,7 @@ export class LiveMap<T> implements AsyncDisposable {
   readonly #codec: Codec;
   readonly #prefixBytes: number;
   readonly #follower: PrefixFollower;
+  readonly #writer: MapWriter;
   readonly #shown = new Map<string, Shown<T>>();
   readonly #invalid = new Map<string, InvalidEntry>();
   readonly #waits = new Set<Wait>();
@@ -81,15 +83,21 @@ export class LiveMap<T> implements AsyncDisposable {
     this.#options = options;
     this.#codec = options.codec ?? jsonCodec;
     this.#prefixBytes = bytes.length;
+    const limits = {
+      entriesMax: positive("entriesMax", options.entriesMax, MAP_DEFAULTS.entriesMax),
+      bytesMax: positive("bytesMax", options.bytesMax, MAP_DEFAULTS.bytesMax),
+    };
     this.#follower = new PrefixFollower({
       ports,
       prefix,
-      entriesMax: positive("entriesMax", options.entriesMax, MAP_DEFAULTS.entriesMax),
-      bytesMax: positive("bytesMax", options.bytesMax, MAP_DEFAULTS.bytesMax),
+      ...limits,
       onChanges: (changes, revision) => this.#applyChanges(changes, revision),
       onLiveChange: (isLive) => this.#setLive(isLive),
       onFailure: (error) => this.#finish("failed", error),
     });
+    const isLive = (): boolean => this.#state === "live";
+    const { client } = ports;
+    this.#writer = new MapWriter({ client, prefix, follower: this.#follower, isLive, ...limits });
     options.signal?.addEventListener("abort", this.#onAbort, { once: true });
   }
 
@@ -168,27 +176,32 @@ export class LiveMap<T> implements AsyncDisposable {
    * Writes a value to the cluster and resolves to the revision of the write. If it rejects with
    * `outcome` `unknown` or with the reason of `signal`, the value may still have been written.
    *
-   * @throws EngineError `INVALID_REQUEST` if the check or the codec rejects the value
+   * @throws EngineError `INVALID_REQUEST` if the check or the codec rejects the value,
+   *   `RATE_LIMITED` if the map has no room for it
    */
   async set(key: string, value: T, options: MapSetOptions = {}): Promise<number> {
     MAP_CALLS.set(options);
     this.#assertOpen();
     const { visible = true, ...rest } = options;
     const startMs = this.#ports.clock.nowMs();
-    const { revision } = await this.#ports.client.put(this.#full(key), this.#encode(value), rest);
+    const revision = await this.#writer.put(this.#full(key), this.#encode(value), rest);
     if (visible) await this.#awaitVisible(() => this.#revision >= revision, options, startMs);
     return revision;
   }
 
-  /** Deletes a key from the cluster and resolves to whether it existed. Rejects like `set`. */
+  /**
+   * Deletes a key from the cluster and resolves to whether it existed. Rejects like `set`. It also
+   * works on a failed map, so that you can make room and then open a new one.
+   */
   async delete(key: string, options: MapWriteOptions = {}): Promise<boolean> {
     MAP_CALLS.delete(options);
-    this.#assertOpen();
+    const hasFailed = this.#state === "failed";
+    if (!hasFailed) this.#assertOpen();
     const { visible = true, ...rest } = options;
     const startMs = this.#ports.clock.nowMs();
     const step = { kind: "delete", keys: this.#full(key) } as const;
     const { revision, results } = await this.#ports.client.txn().then(step).commit(rest);
-    if (visible) {
+    if (visible && !hasFailed) {
       // If another client already deleted the key, no event arrives for this revision.
       const isShown = () => this.#revision >= revision || !this.#shown.has(key);
       await this.#awaitVisible(isShown, options, startMs);
@@ -329,6 +342,8 @@ export class LiveMap<T> implements AsyncDisposable {
     });
     try {
       await abortable(shown, bounds.signal);
+    } catch (error) {
+      throw error === this.#end?.error ? restacked(error) : bounds.trace(error);
     } finally {
       release?.();
       bounds.release();
@@ -350,9 +365,14 @@ export class LiveMap<T> implements AsyncDisposable {
     try {
       await this.#wait(isShown, bounds);
     } catch (cause) {
-      if (!isEngineError(cause, "WAIT_TIMEOUT")) throw cause;
-      const what = `the value was written, but the map of ${this.prefix} did not show it in time`;
-      throw new EngineError("OUTCOME_UNKNOWN", what, { cause });
+      if (!isEngineError(cause) || cause === signal?.reason) throw cause;
+      const what = `the change was written, but the map of ${this.prefix} did not show it`;
+      const isLate = cause.code === "WAIT_TIMEOUT";
+      const message = isLate ? `${what} in time` : `${what}: ${cause.message}`;
+      throw new EngineError(isLate ? "OUTCOME_UNKNOWN" : cause.code, message, {
+        cause,
+        outcome: "unknown",
+      });
     }
   }
 
@@ -393,7 +413,7 @@ export class LiveMap<T> implements AsyncDisposable {
   }
 
   #assertOpen(): void {
-    if (this.#end !== undefined) throw this.#endError();
+    if (this.#end !== undefined) throw restacked(this.#endError());
   }
 
   #endError(): unknown {

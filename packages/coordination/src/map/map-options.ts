@@ -7,6 +7,7 @@ import {
   isNumber,
   isOptions,
   isSignal,
+  isTime,
 } from "@d-engine/client/internal";
 import { EngineError } from "@d-engine/core";
 import { isCheck, isCodec } from "../recipe-checks.js";
@@ -29,14 +30,14 @@ export interface MapOptions<T> {
    */
   readonly onInvalid?: (entry: InvalidEntry) => void;
   /**
-   * Maximum number of keys under the prefix. If there are more, the map fails with `RATE_LIMITED`
-   * rather than show a misleading subset.
+   * Maximum number of keys under the prefix. `set` refuses to add more. If other writes do, the map
+   * fails with `RATE_LIMITED` rather than show a misleading subset.
    * @defaultValue 10000
    */
   readonly entriesMax?: number;
   /**
-   * Maximum total size of all keys and values, in bytes. If it is exceeded, the map fails with
-   * `RATE_LIMITED`.
+   * Maximum total size of all keys and values, in bytes. `set` refuses a value that does not fit
+   * next to those that this map shows. If the limit is exceeded anyway, the map fails.
    * @defaultValue 67108864 (64 MiB)
    */
   readonly bytesMax?: number;
@@ -64,7 +65,7 @@ export interface MapWriteOptions extends CallOptions {
 }
 
 /** Options for `set`. */
-export type MapSetOptions = MapWriteOptions & Pick<PutOptions, "ttlMs">;
+export type MapSetOptions = MapWriteOptions & Pick<PutOptions, "ttlMs" | "expiresAt">;
 
 const writeChecks = { ...CALL_CHECKS, visible: isBoolean };
 /** Option validators for the map's methods. */
@@ -72,7 +73,7 @@ export const MAP_CALLS = {
   ready: declareOptions<CallOptions>("ready", CALL_CHECKS),
   at: declareOptions<CallOptions>("at", CALL_CHECKS),
   delete: declareOptions<MapWriteOptions>("delete", writeChecks),
-  set: declareOptions<MapSetOptions>("set", { ...writeChecks, ttlMs: isNumber }),
+  set: declareOptions<MapSetOptions>("set", { ...writeChecks, ttlMs: isNumber, expiresAt: isTime }),
 } as const;
 
 /** A stored entry that the map could not decode or validate. */

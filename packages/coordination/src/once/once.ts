@@ -10,6 +10,7 @@ import { type Check, type Codec, checked, jsonCodec } from "../map/codec.js";
 import { QueueKeys } from "../queue/queue-keys.js";
 import { isCheck, isCodec, recipeChecks } from "../recipe-checks.js";
 import { recipePrefix } from "../recipe-keys.js";
+import { runningOn } from "../recipe-ports.js";
 
 /** Options for `once`. */
 export interface OnceOptions<T> extends AcquireOptions {
@@ -53,6 +54,15 @@ export async function once<T>(
   options: OnceOptions<T> = {},
 ): Promise<T> {
   checkOnce({ client, name, work, options });
+  return await runningOn(client, () => runOnce(client, name, work, options));
+}
+
+async function runOnce<T>(
+  client: CoordinationClient,
+  name: string,
+  work: (lock: Lock) => Promise<T> | T,
+  options: OnceOptions<T>,
+): Promise<T> {
   const { codec = jsonCodec, check, signal } = options;
   const key = `${recipePrefix("once", name)}result`;
   const decode = ({ value }: KeyRecord): T => checked(check, codec.decode(value));

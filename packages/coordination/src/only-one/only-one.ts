@@ -4,7 +4,7 @@ import type { CoordinationClient } from "../coordination-client.js";
 import { positive } from "../map/map-options.js";
 import { recipeChecks } from "../recipe-checks.js";
 import { recipePrefix } from "../recipe-keys.js";
-import { portsOf } from "../recipe-ports.js";
+import { portsOf, runningOn, scopeOf } from "../recipe-ports.js";
 import { RunReports } from "../schedule/run-reports.js";
 
 const withinMsDefault = 30_000;
@@ -19,6 +19,12 @@ export interface OnlyOneOptions {
    */
   readonly withinMs?: number;
   /**
+   * The interval at which each process calls the function, in milliseconds. The work then runs once
+   * per interval, however the processes are staggered, and `withinMs` is ignored.
+   * @defaultValue the timer's interval, if you pass the function itself to `setInterval`
+   */
+  readonly everyMs?: number;
+  /**
    * Called if the cluster cannot decide which call is first within half of `withinMs`. The work is
    * then not run.
    * @defaultValue emits a process warning with the name, at most once a minute
@@ -29,20 +35,26 @@ export interface OnlyOneOptions {
 const checkOnlyOne = declareCall("onlyOne", {
   ...recipeChecks,
   work: isFunction,
-  options: isOptions<OnlyOneOptions>({ withinMs: isNumber, onError: isFunction }),
+  options: isOptions<OnlyOneOptions>({
+    withinMs: isNumber,
+    everyMs: isNumber,
+    onError: isFunction,
+  }),
 });
 
 /**
  * Wraps `work` in a function that any scheduler can call in every process. Among all calls with
  * this name within `withinMs`, the first runs the work and the others resolve to `undefined`. The
- * wrapper forwards its arguments to `work` and returns its result or error.
+ * wrapper forwards its arguments to `work` and returns its result or error. With `setInterval`, the
+ * work runs once per interval. Both count real time, including time in which no process ran.
  *
  * Each run starts at most once, even if it fails or its process dies. Runs can overlap: to prevent
  * that, take a lock inside `work` or use `schedule`.
  *
  * @example
  * const cleanUp = onlyOne(client, "cleanup", () => deleteOldFiles(), { withinMs: 30_000 });
- * new Cron("0 3 * * *", cleanUp); // or setInterval, cron, node-schedule, @nestjs/schedule …
+ * new Cron("0 3 * * *", cleanUp); // or cron, node-schedule, @nestjs/schedule …
+ * setInterval(onlyOne(client, "report", () => sendReport()), 60_000);
  */
 export function onlyOne<Given extends readonly unknown[], Result>(
   client: CoordinationClient,
@@ -58,19 +70,55 @@ export function onlyOne<Given extends readonly unknown[], Result>(
   const reports = new RunReports({ clock, what, onError: options.onError, onMissed: undefined });
   const warnIfTooFrequent =
     options.withinMs === undefined ? frequentCallWarning(what) : () => undefined;
-  return async (...given) => {
-    warnIfTooFrequent(clock.nowMs());
-    let isFirst: boolean;
+  const everyMs =
+    options.everyMs === undefined ? undefined : positive("everyMs", options.everyMs, 0);
+  const own = {};
+  let wonMs = Number.NEGATIVE_INFINITY;
+  const isFirst = async (intervalMs: number | undefined): Promise<boolean> => {
+    const calledMs = clock.nowMs();
+    if (intervalMs === undefined) warnIfTooFrequent(calledMs);
+    // On an interval, a claim shuts the others out for a whole period. Its owner may renew it a
+    // little sooner, since a timer is never exactly on time.
+    const ttlMs = intervalMs ?? withinMs;
+    if (intervalMs !== undefined && calledMs - wonMs < intervalMs * renewShare) return false;
     try {
       // Without this timeout, a slow claim could succeed after the winning claim has expired, and
       // the work would run twice.
-      isFirst = await claim(client, key, { ttlMs: withinMs, timeoutMs: withinMs / 2 });
+      const bounds = {
+        ttlMs,
+        timeoutMs: ttlMs / 2,
+        own: intervalMs === undefined ? undefined : own,
+      };
+      if (!(await claim(client, key, bounds))) return false;
+      wonMs = calledMs;
+      return true;
     } catch (error) {
       reports.failed("claiming the run", error);
-      return undefined;
+      return false;
     }
-    return isFirst ? await work(...given) : undefined;
   };
+  return async function (this: unknown, ...given) {
+    // A timer may keep firing while the process shuts down.
+    if (scopeOf(client)?.stopReason !== undefined) return undefined;
+    return await runningOn(client, async () => {
+      return (await isFirst(everyMs ?? intervalOf(this, options.withinMs)))
+        ? await work(...given)
+        : undefined;
+    });
+  };
+}
+
+/** After this share of the interval, the process that ran last may run again. */
+const renewShare = 0.9;
+
+/**
+ * Returns the interval of the timer that made the call. Node.js calls back with the timer as `this`,
+ * but has no public way to read its interval. An explicit `withinMs` that is longer still applies.
+ */
+function intervalOf(timer: unknown, withinMs = 0): number | undefined {
+  const repeat: unknown = Reflect.get(Object(timer), "_repeat");
+  if (typeof repeat !== "number") return undefined;
+  return withinMs > repeat ? undefined : Math.ceil(repeat);
 }
 
 /** Warns once if the interval between calls is shorter than the default `withinMs`. */

@@ -1,6 +1,8 @@
+import type { Lease } from "@d-engine/client";
 import { AbstractKvClient } from "@d-engine/client/internal";
-import { abortable, EngineError } from "@d-engine/core";
+import { abortable, type Clock, EngineError } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
+import { internalsOf } from "../recipe-ports.js";
 import { SharedLease } from "./shared-lease.js";
 
 /** Default time in milliseconds after which a dead process's holds pass to the next waiter. */
@@ -13,19 +15,35 @@ const ttlMsMax = 24 * 3_600_000;
 export class SharedLeasePool {
   readonly #client: CoordinationClient;
   readonly #ttlMs: number;
-  #current: Promise<SharedLease> | undefined;
+  /** The idle leases of all clients of the engine, so that a client per request needs no grant. */
+  readonly #idle: Set<SharedLease>;
+  #current: SharedLease | undefined;
+  #granting: Promise<void> | undefined;
 
-  constructor(client: CoordinationClient, ttlMs: number) {
+  constructor(client: CoordinationClient, ttlMs: number, idle = new Set<SharedLease>()) {
     this.#client = client;
     this.#ttlMs = ttlMs;
+    this.#idle = idle;
   }
 
   /** Acquires a reference to a live lease, granting one if needed. Rejects if the grant fails. */
   async enter(signal: AbortSignal): Promise<SharedLease> {
     for (;;) {
-      const ownership = await this.#held(signal);
+      signal.throwIfAborted();
+      const [ownership] = this.#current?.isOpenTo(this.#client) ? [this.#current] : this.#idle;
+      this.#current = undefined;
+      if (ownership === undefined) {
+        // Do not pass the caller's signal, because other callers share this grant.
+        this.#granting ??= this.#grant().finally(() => {
+          this.#granting = undefined;
+        });
+        await abortable(this.#granting, signal);
+        continue;
+      }
+      this.#idle.delete(ownership);
       if (ownership.hasRoom) {
-        ownership.enter();
+        this.#current = ownership;
+        ownership.enter(this.#client);
         return ownership;
       }
       // The lease is full, or expired while the process was suspended. Retire it to get a new one.
@@ -33,26 +51,25 @@ export class SharedLeasePool {
     }
   }
 
-  #held(signal: AbortSignal): Promise<SharedLease> {
-    if (this.#current === undefined) {
-      // Do not pass the caller's signal, because other callers share this grant.
-      const granted: Promise<SharedLease> = this.#grant(() => this.#forget(granted));
-      this.#current = granted;
-      granted.catch(() => this.#forget(granted));
-    }
-    return abortable(this.#current, signal);
-  }
-
-  async #grant(onRetired: () => void): Promise<SharedLease> {
-    const lease = await this.#client.grantLease(this.#ttlMs);
-    return new SharedLease({ lease, clock: AbstractKvClient.clockOf(this.#client), onRetired });
-  }
-
-  #forget(granted: Promise<SharedLease>): void {
-    if (this.#current === granted) this.#current = undefined;
+  async #grant(): Promise<void> {
+    const owner = internalsOf(this.#client).leaseOwner ?? this.#client;
+    const lease = await owner.grantLease(this.#ttlMs);
+    const granted = newSharedLease(lease, AbstractKvClient.clockOf(owner), this.#idle);
+    this.#current ??= granted;
   }
 }
 
+/** Not a method, because the callbacks would keep the pool and its client alive. */
+function newSharedLease(lease: Lease, clock: Clock, idle: Set<SharedLease>): SharedLease {
+  return new SharedLease({
+    lease,
+    clock,
+    onIdle: (ownership) => idle.add(ownership),
+    onRetired: (ownership) => idle.delete(ownership),
+  });
+}
+
+const idleOfOwner = new WeakMap<CoordinationClient, Map<number, Set<SharedLease>>>();
 const ofClient = new WeakMap<CoordinationClient, Map<number, SharedLeasePool>>();
 
 /**
@@ -67,9 +84,22 @@ export function leasePoolOf(client: CoordinationClient, ttlMs = TTL_MS_DEFAULT):
       `ttlMs must be an integer from ${ttlMsMin} to ${ttlMsMax}, got ${ttlMs}`,
     );
   }
-  const byTtl = ofClient.get(client) ?? new Map<number, SharedLeasePool>();
-  ofClient.set(client, byTtl);
-  const ownerships = byTtl.get(ttlMs) ?? new SharedLeasePool(client, ttlMs);
-  byTtl.set(ttlMs, ownerships);
-  return ownerships;
+  return entryOf(ofClient, client, ttlMs, () => {
+    const owner = internalsOf(client).leaseOwner ?? client;
+    const idle = entryOf(idleOfOwner, owner, ttlMs, () => new Set<SharedLease>());
+    return new SharedLeasePool(client, ttlMs, idle);
+  });
+}
+
+function entryOf<Entry>(
+  byClient: WeakMap<CoordinationClient, Map<number, Entry>>,
+  client: CoordinationClient,
+  ttlMs: number,
+  create: () => Entry,
+): Entry {
+  const byTtl = byClient.get(client) ?? new Map<number, Entry>();
+  byClient.set(client, byTtl);
+  const entry = byTtl.get(ttlMs) ?? create();
+  byTtl.set(ttlMs, entry);
+  return entry;
 }

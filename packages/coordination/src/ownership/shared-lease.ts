@@ -1,5 +1,8 @@
 import type { Lease } from "@d-engine/client";
-import type { Clock, EngineError, Timer } from "@d-engine/core";
+import { type Clock, EngineError, type Timer } from "@d-engine/core";
+import type { CoordinationClient } from "../coordination-client.js";
+import { internalsOf } from "../recipe-ports.js";
+import { processLabel } from "./process-label.js";
 
 /** Maximum locks and withdrawal markers per lease, well below the limit on keys per lease. */
 const usesMax = 400;
@@ -10,17 +13,22 @@ export interface SharedLeaseSetup {
   readonly clock: Clock;
   /** Called when the lease stops accepting new locks. */
   readonly onRetired: (ownership: SharedLease) => void;
+  /** Called when the last lock has left, unless the lease is retired. */
+  readonly onIdle: (ownership: SharedLease) => void;
 }
 
 /**
  * A lease shared by several of a client's locks, which are therefore renewed together and lost
- * together. It is revoked after being idle for one TTL.
+ * together. While it is idle, any client of the same engine may take it over. It is revoked after
+ * being idle for one TTL.
  */
 export class SharedLease {
   readonly lease: Lease;
   readonly #setup: SharedLeaseSetup;
   readonly #lostListeners = new Set<() => void>();
   #uses = 0;
+  #user: CoordinationClient | undefined;
+  #forgetUser: (() => void) | undefined;
   #marks = 0;
   #issued = 0;
   #isRetired = false;
@@ -39,23 +47,40 @@ export class SharedLease {
     return !this.#isRetired && this.lease.isHeld && this.#uses < usesMax && this.#marks < marksMax;
   }
 
-  /** Increments the use count. Call `leave` to decrement it. */
-  enter(): void {
+  /** Whether the lease is idle or in use by `client`. */
+  isOpenTo(client: CoordinationClient): boolean {
+    return this.#uses === 0 || this.#user === client;
+  }
+
+  /** Increments the use count. Call `leave` to decrement it. The lease must be open to `client`. */
+  enter(client: CoordinationClient): void {
     this.#uses += 1;
+    if (this.#uses > 1) return;
     this.#idleTimer?.cancel();
+    this.#user = client;
+    this.#forgetUser = internalsOf(client).onClose?.(() => {
+      const message = `lease ${this.lease.id} is no longer renewed because its client was closed`;
+      this.end(new EngineError("CLOSED", message));
+    });
   }
 
   leave(): void {
     this.#uses -= 1;
-    if (this.#uses > 0 || this.lease.lost.aborted) return;
+    if (this.#uses > 0) return;
+    this.#forgetUser?.();
+    this.#forgetUser = undefined;
+    this.#user = undefined;
+    if (this.lease.lost.aborted) return;
     if (this.#isRetired) this.#revoke();
     else this.#awaitUse();
   }
 
-  /** Returns a cluster-wide unique ID. Lease IDs are never reused. */
+  /** Returns a cluster-wide unique ID that names this process. Lease IDs are never reused. */
   newId(): string {
     this.#issued += 1;
-    return `${this.lease.id.toString(16).padStart(14, "0")}-${this.#issued.toString(36)}`;
+    const id = `${this.lease.id.toString(16).padStart(14, "0")}-${this.#issued.toString(36)}`;
+    // Only real clocks have a date shift. A simulation must not depend on where it runs.
+    return this.#setup.clock.dateShiftMs === undefined ? id : id + processLabel();
   }
 
   /** Records that a withdrawal marker key is attached to this lease until it ends. */
@@ -73,7 +98,8 @@ export class SharedLease {
 
   /** Ends the lease because the cluster reported that it is gone. */
   end(reason: EngineError): void {
-    this.lease.end(reason);
+    // A lease that was given up must still be revoked, which `end` would cancel.
+    if (!this.lease.lost.aborted) this.lease.end(reason);
   }
 
   /** Expires the lease if its deadline has passed, even if its timer has not fired yet. */
@@ -106,6 +132,7 @@ export class SharedLease {
 
   #awaitUse(): void {
     this.#idleTimer = this.#setup.clock.setTimer(this.lease.ttlMs, () => this.retire());
+    this.#setup.onIdle(this);
   }
 
   #revoke(): void {

@@ -1,12 +1,17 @@
 import type { Bytes, CallOptions, KeyRecord } from "@d-engine/client";
-import { CALL_CHECKS, declareOptions, RELEASE_TIMEOUT_MS } from "@d-engine/client/internal";
+import {
+  CALL_CHECKS,
+  declareOptions,
+  RELEASE_TIMEOUT_MS,
+  restacked,
+} from "@d-engine/client/internal";
 import { abortable, type Backoff, EngineError, isEngineError, sleep } from "@d-engine/core";
 import { isPassing } from "../internal/passing-errors.js";
 import { retryBackoff } from "../internal/retry-backoff.js";
 import { WaitBounds } from "../internal/waiting.js";
 import type { SharedLease } from "../ownership/shared-lease.js";
 import type { SharedLeasePool } from "../ownership/shared-lease-pool.js";
-import type { RecipePorts } from "../recipe-ports.js";
+import { type RecipePorts, runningOn, scopeOf } from "../recipe-ports.js";
 
 const checkReady = declareOptions<CallOptions>("ready", CALL_CHECKS);
 const checkUpdate = declareOptions<CallOptions>("update", CALL_CHECKS);
@@ -50,7 +55,9 @@ export class Registration<T> implements AsyncDisposable {
   constructor(setup: RegistrationSetup) {
     this.#setup = setup;
     this.#value = setup.value;
-    this.#done = this.#run();
+    const { client } = setup.ports;
+    const forgetStop = scopeOf(client)?.onStop((reason) => this.#end("closed", reason));
+    this.#done = runningOn(client, () => this.#run()).finally(forgetStop);
   }
 
   /** The current state. */
@@ -80,7 +87,13 @@ export class Registration<T> implements AsyncDisposable {
     this.#version += 1;
     const version = this.#version;
     this.#renew.abort();
-    await this.#wait(version, options);
+    try {
+      await this.#wait(version, options);
+    } catch (error) {
+      if (!isEngineError(error) || error === options.signal?.reason) throw error;
+      // The value may have been written, or may still be.
+      throw new EngineError(error.code, error.message, { cause: error, outcome: "unknown" });
+    }
   }
 
   /**
@@ -230,6 +243,8 @@ export class Registration<T> implements AsyncDisposable {
     });
     try {
       await abortable(announced, AbortSignal.any([bounds.signal, this.#ended.signal]));
+    } catch (error) {
+      throw error === this.#ended.signal.reason ? restacked(error) : bounds.trace(error);
     } finally {
       if (wait !== undefined) this.#waits.delete(wait);
       bounds.release();

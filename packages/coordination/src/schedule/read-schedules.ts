@@ -1,4 +1,5 @@
 import { isEngineError } from "@d-engine/core";
+import { type ProcessInfo, processOf } from "../ownership/process-label.js";
 import { recipesRoot } from "../recipe-keys.js";
 import { type CronTimes, cronTimes } from "./cron-times.js";
 import { nextOpen } from "./decide.js";
@@ -18,6 +19,10 @@ export interface ScheduleStanding {
   readonly timezone: string | undefined;
   /** `stopped` means the process exited mid-run. `never` means nothing has run yet. */
   readonly state: "running" | "done" | "failed" | "timed out" | "stopped" | "never";
+  /** Why the last finished run failed or timed out. */
+  readonly error?: string;
+  /** The process that is running the job, if it names itself. */
+  readonly process?: ProcessInfo;
   /** Scheduled time of the last run, in milliseconds since the epoch. */
   readonly latestMs: number | undefined;
   /** The most recent scheduled time that was skipped. */
@@ -33,14 +38,19 @@ interface Pair {
 
 /** Parses the keys under `schedulesRoot`, ignoring any that a schedule did not write. */
 export function readSchedules(pairs: readonly Pair[], nowMs: number): ScheduleStanding[] {
-  const running = new Set(pairs.map(({ key }) => key).filter((key) => key.endsWith("/run")));
+  const running = new Map(
+    pairs.filter(({ key }) => key.endsWith("/run")).map((one) => [one.key, one.value]),
+  );
   return pairs.flatMap((pair) => {
     const [, escaped] = /^([^/]+)\/record$/.exec(pair.key.slice(schedulesRoot.length)) ?? [];
     if (escaped === undefined) return [];
     try {
       const record = decodeRecord(escaped, pair);
-      const isRunning = running.has(`${schedulesRoot}${escaped}/run`);
-      return [statusOf(decodeURIComponent(escaped), record, isRunning, nowMs)];
+      const runner = running.get(`${schedulesRoot}${escaped}/run`);
+      const status = statusOf(decodeURIComponent(escaped), record, runner !== undefined, nowMs);
+      const process = runner && processOf(new TextDecoder().decode(runner));
+      const { error } = record;
+      return [{ ...status, ...(process && { process }), ...(error !== undefined && { error }) }];
     } catch (error) {
       // Any client can write keys that look like ours.
       if (error instanceof URIError || isEngineError(error)) return [];

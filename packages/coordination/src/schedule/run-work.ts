@@ -1,5 +1,7 @@
+import { inspect } from "node:util";
 import { type Clock, sleep } from "@d-engine/core";
 import type { RunReports } from "./run-reports.js";
+import { RunSignal } from "./run-signal.js";
 import type { RunOutcome } from "./schedule-record.js";
 import type { ScheduledRun } from "./scheduled-run.js";
 
@@ -17,23 +19,41 @@ export interface RunWorkSetup {
 /** Grace period for aborted work. After that, the next run may start regardless. */
 const endMsMax = 10_000;
 
-/** Executes one run and resolves to its outcome. Never rejects. */
+/** How much of an error's text the schedule's record keeps. */
+const errorCharsMax = 300;
+
+export interface RunResult {
+  readonly outcome: RunOutcome;
+  /** Why the run failed or timed out. */
+  readonly error: string | undefined;
+  /** Whether the abort of its signal may have cut the work short. */
+  readonly isInterrupted: boolean;
+}
+
+/** Executes one run and resolves to its result. Never rejects. */
 export async function runWork(
   run: Omit<ScheduledRun, "signal">,
   { clock, work, timeoutMs, holdsUpAfterMs, reports, signal: outer }: RunWorkSetup,
-): Promise<RunOutcome> {
+): Promise<RunResult> {
   const during = `the run for ${run.at.toISOString()}`;
-  const late = new AbortController();
-  const signal = AbortSignal.any([outer, late.signal]);
-  let outcome: RunOutcome = "done";
+  const own = new RunSignal();
+  const forward = (): void => own.abort(outer.reason);
+  if (outer.aborted) forward();
+  else outer.addEventListener("abort", forward, { once: true });
+  let result: RunResult = { outcome: "done", error: undefined, isInterrupted: false };
   const worked = (async () => {
     try {
-      await work({ ...run, signal });
+      await work({ ...run, signal: own.signal });
+      result = { ...result, isInterrupted: own.wasNoticed };
     } catch (error) {
       // An error thrown after an abort does not count as a failure.
-      if (signal.aborted) return;
-      outcome = "failed";
-      reports.failed(during, error);
+      if (own.isAborted) result = { ...result, isInterrupted: true };
+      else {
+        result = { outcome: "failed", error: textOf(error), isInterrupted: false };
+        reports.failed(during, error);
+      }
+    } finally {
+      outer.removeEventListener("abort", forward);
     }
   })();
   const heldUp = clock.setTimer(holdsUpAfterMs, () => {
@@ -41,12 +61,17 @@ export async function runWork(
   });
   const ended = await endsWithin(clock, worked, timeoutMs);
   heldUp.cancel();
-  if (ended) return outcome;
-  late.abort(reports.late(`${during} took longer than ${timeoutMs} ms and was asked to stop`));
+  if (ended) return result;
+  own.abort(reports.late(`${during} took longer than ${timeoutMs} ms and was asked to stop`));
   if (!(await endsWithin(clock, worked, endMsMax))) {
     reports.late(`${during} did not stop; other processes may start the next run now`);
   }
-  return "timed out";
+  return { outcome: "timed out", error: `took longer than ${timeoutMs} ms`, isInterrupted: true };
+}
+
+function textOf(error: unknown): string {
+  const text = error instanceof Error ? `${error.name}: ${error.message}` : inspect(error);
+  return text.length <= errorCharsMax ? text : `${text.slice(0, errorCharsMax)}…`;
 }
 
 /** No caller awaits this, so the timer must not keep the process alive. */

@@ -19,6 +19,8 @@ export interface ScheduleState {
   readonly plan?: string | undefined;
   /** Outcome of the last finished run. */
   readonly outcome?: RunOutcome | undefined;
+  /** Why that run failed or timed out. */
+  readonly error?: string | undefined;
 }
 
 export interface ScheduleRecord extends ScheduleState {
@@ -30,12 +32,13 @@ export interface ScheduleRecord extends ScheduleState {
  * other fields as JSON.
  */
 export function encodeRecord({ slotMs, isDone, ...rest }: ScheduleState): string {
-  const { runs, leftOut, plan, outcome } = rest;
+  const { runs, leftOut, plan, outcome, error } = rest;
   const more = {
     runs: runs.map(({ fromMs, toMs }) => [fromMs, toMs]),
     leftOut: leftOut && [leftOut.slotMs, leftOut.atMs],
     plan,
     outcome,
+    error,
   };
   return `${slotMs} ${isDone ? "done" : "begun"} ${JSON.stringify(more)}`;
 }
@@ -57,7 +60,13 @@ export function decodeRecord(
   throw new EngineError("INVALID_REQUEST", `${message}; delete the key to start over`);
 }
 
-type Written = Partial<{ runs: unknown; leftOut: unknown; plan: unknown; outcome: unknown }>;
+type Written = Partial<{
+  runs: unknown;
+  leftOut: unknown;
+  plan: unknown;
+  outcome: unknown;
+  error: unknown;
+}>;
 
 function moreOf(text: string): Omit<ScheduleState, "slotMs" | "isDone"> | undefined {
   let written: Written;
@@ -66,13 +75,14 @@ function moreOf(text: string): Omit<ScheduleState, "slotMs" | "isDone"> | undefi
   } catch {
     return undefined;
   }
-  const { runs, leftOut, plan, outcome } = written;
+  const { runs, leftOut, plan, outcome, error } = written;
   if (!Array.isArray(runs) || !runs.every(isPair)) return undefined;
   return {
     runs: runs.map(([fromMs, toMs]) => ({ fromMs, toMs })),
     leftOut: isPair(leftOut) ? { slotMs: leftOut[0], atMs: leftOut[1] } : undefined,
     plan: typeof plan === "string" ? plan : undefined,
     outcome: outcome === "failed" || outcome === "timed out" ? outcome : "done",
+    ...(typeof error === "string" && { error }),
   };
 }
 

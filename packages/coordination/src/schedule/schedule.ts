@@ -1,5 +1,6 @@
 import {
   declareCall,
+  isBoolean,
   isFunction,
   isNumber,
   isOneOf,
@@ -53,7 +54,8 @@ export interface ScheduleOptions {
   readonly timeoutMs?: number;
   /**
    * Called when the work rejects, when a run exceeds `timeoutMs` or delays the next run by more
-   * than `graceMs` (`WAIT_TIMEOUT`), and when a cluster error stops the schedule.
+   * than `graceMs` (`WAIT_TIMEOUT`), when the node has no capacity for the schedule's watch
+   * (`RATE_LIMITED`), and when a cluster error stops the schedule.
    * @defaultValue emits a process warning with the schedule's name, at most once a minute
    */
   readonly onError?: (error: unknown) => void;
@@ -66,6 +68,12 @@ export interface ScheduleOptions {
   readonly onMissed?: (at: Date) => void;
   /** Closes the schedule when aborted, like `close`. */
   readonly signal?: AbortSignal;
+  /**
+   * Whether to close other schedules with this name in this process, such as the one that a
+   * development server left running when it reloaded the module.
+   * @defaultValue false, which warns about such schedules
+   */
+  readonly replace?: boolean;
 }
 
 const checkSchedule = declareCall("schedule", {
@@ -81,6 +89,7 @@ const checkSchedule = declareCall("schedule", {
     onError: isFunction,
     onMissed: isFunction,
     signal: isSignal,
+    replace: isBoolean,
   }),
 });
 
@@ -97,6 +106,9 @@ const checkSchedule = declareCall("schedule", {
  *
  * `run.signal` aborts before another process can start the next run (see `Held` for the
  * exceptions). Send `run.token` to other systems so that they can reject stale runs.
+ *
+ * Closing the schedule or its engine aborts the signal and waits for the run. The run counts as
+ * finished unless the work saw the abort, or was waiting on the signal when it came.
  *
  * @example
  * await using nightly = schedule(client, "cleanup", "0 3 * * *", async ({ signal, token }) => {
@@ -129,6 +141,7 @@ export function schedule(
     work,
     reports: new RunReports({ clock: ports.clock, what, onError, onMissed }),
     signal,
+    replace: options.replace ?? false,
   });
 }
 

@@ -2,8 +2,9 @@ import { EngineError, isEngineError, sleep } from "@d-engine/core";
 import { PrefixFollower } from "../follow/prefix-follower.js";
 import { isPassing } from "../internal/passing-errors.js";
 import { retryBackoff } from "../internal/retry-backoff.js";
+import { registerCopy } from "../internal/running-copies.js";
 import type { SharedLeasePool } from "../ownership/shared-lease-pool.js";
-import type { RecipePorts } from "../recipe-ports.js";
+import { dateMsOf, type RecipePorts, runningOn, scopeOf } from "../recipe-ports.js";
 import type { CronTimes } from "./cron-times.js";
 import { decide, nextOpen } from "./decide.js";
 import { type Claim, RunKeys } from "./run-keys.js";
@@ -37,6 +38,7 @@ export interface SchedulerSetup {
   readonly work: (run: ScheduledRun) => Promise<unknown> | unknown;
   readonly reports: RunReports;
   readonly signal: AbortSignal | undefined;
+  readonly replace: boolean;
 }
 
 /** How often to recheck the wall clock, in case it is adjusted. */
@@ -51,6 +53,7 @@ export class Scheduler implements Schedule {
   readonly #ended = new AbortController();
   readonly #keys: RunKeys;
   readonly #done: Promise<void>;
+  readonly #forgetCopy: () => void;
   #wake: (() => void) | undefined;
   /** The latest record and when this process first saw it. */
   #seen: { readonly record: ScheduleRecord; readonly sinceMs: number } | undefined;
@@ -73,14 +76,20 @@ export class Scheduler implements Schedule {
       onChanges: () => this.#wake?.(),
       onLiveChange: () => undefined,
       onFailure: (error) => this.#fail(error),
+      onNoWatch: (error) => setup.reports.failed("watching (runs may start late)", error),
     });
     signal?.addEventListener("abort", this.#onAbort, { once: true });
-    this.#done = this.#run();
+    const { client } = ports;
+    const stop = (reason: unknown): void => this.#end(reason);
+    this.#forgetCopy = registerCopy({ client, what: setup.what, replace: setup.replace, stop });
+    const closing = scopeOf(client)?.stopReason;
+    if (closing !== undefined) stop(closing);
+    this.#done = runningOn(client, () => this.#run());
   }
 
   get next(): Date | undefined {
     const { times, ports } = this.#setup;
-    const ms = nextOpen(this.#seen?.record.runs ?? [], times, ports.clock.wallMs());
+    const ms = nextOpen(this.#seen?.record.runs ?? [], times, dateMsOf(ports.clock));
     return ms === undefined ? undefined : new Date(ms);
   }
 
@@ -120,7 +129,7 @@ export class Scheduler implements Schedule {
     const { revision, records } = this.#follower;
     const { seenRevision } = this.#keys;
     if (revision === undefined || revision < seenRevision) return await this.#idle(undefined);
-    const nowMs = this.#setup.ports.clock.wallMs();
+    const nowMs = dateMsOf(this.#setup.ports.clock);
     const record = this.#readRecord();
     const isRunning = records.has(this.#keys.run);
     const decision = decide({
@@ -170,7 +179,7 @@ export class Scheduler implements Schedule {
   async #idle(untilMs: number | undefined): Promise<void> {
     const { clock } = this.#setup.ports;
     const { signal } = this.#ended;
-    const forMs = untilMs === undefined ? pollMsMax : untilMs - clock.wallMs();
+    const forMs = untilMs === undefined ? pollMsMax : untilMs - dateMsOf(clock);
     const over = new AbortController();
     const onEnd = (): void => over.abort();
     signal.addEventListener("abort", onEnd, { once: true });
@@ -203,7 +212,7 @@ export class Scheduler implements Schedule {
 
   async #claim(record: ScheduleRecord, slotMs: number, isLate: boolean): Promise<void> {
     const { plan, times, ports } = this.#setup;
-    const runs = withRun(record.runs, slotMs, times, ports.clock.wallMs());
+    const runs = withRun(record.runs, slotMs, times, dateMsOf(ports.clock));
     const state = { ...record, slotMs, isDone: false, runs, plan };
     const claim = await this.#keys.claim(record.modRevision, state);
     if (claim === undefined) return;
@@ -216,8 +225,8 @@ export class Scheduler implements Schedule {
     const { state, token, ownership } = claim;
     const over = new AbortController();
     const forget = ownership.onLost(() => over.abort(ownership.lease.lost.reason));
-    const nowMs = ports.clock.wallMs();
-    const outcome = await runWork(
+    const nowMs = dateMsOf(ports.clock);
+    const { outcome, error, isInterrupted } = await runWork(
       { at: new Date(state.slotMs), isLate, token },
       {
         clock: ports.clock,
@@ -229,12 +238,12 @@ export class Scheduler implements Schedule {
       },
     );
     forget();
-    // A run interrupted by `close` does not count as finished.
-    const isDone = !this.#ended.signal.aborted;
+    // A run that `close` has cut short does not count as finished.
+    const isDone = !(isInterrupted && this.#ended.signal.aborted);
     try {
-      await this.#keys.finish(claim, { ...state, isDone, outcome });
-    } catch (error) {
-      reports.failed("recording the end of a run", error);
+      await this.#keys.finish(claim, { ...state, isDone, outcome, error });
+    } catch (failure) {
+      reports.failed("recording the end of a run", failure);
     }
   }
 
@@ -248,6 +257,7 @@ export class Scheduler implements Schedule {
   #end(reason: unknown): void {
     if (this.#ended.signal.aborted) return;
     this.#setup.signal?.removeEventListener("abort", this.#onAbort);
+    this.#forgetCopy();
     this.#ended.abort(reason);
     this.#follower.close();
   }

@@ -45,8 +45,7 @@ export function semaphore(client: CoordinationClient, name: string, limit: numbe
     limit,
     async withPermit(work, options = {}) {
       checkWithPermit({ work, options });
-      const hold = await acquire({ client, name, keys, value: "", mode: "wait", options });
-      return await whileHeld(hold, work);
+      return await whileHeld({ client, name, keys, value: "", mode: "wait", options }, work);
     },
     async tryAcquire(options = {}) {
       checkTryAcquire({ options });

@@ -1,0 +1,103 @@
+import type { Bytes, PutOptions } from "@d-engine/client";
+import { toBytes } from "@d-engine/client/internal";
+import { EngineError, isEngineError } from "@d-engine/core";
+import type { CoordinationClient } from "../coordination-client.js";
+import { keyString, type PrefixFollower } from "../follow/prefix-follower.js";
+
+export interface MapWriterSetup {
+  readonly client: CoordinationClient;
+  readonly prefix: string;
+  readonly follower: Pick<PrefixFollower, "records" | "bytes">;
+  readonly entriesMax: number;
+  readonly bytesMax: number;
+  readonly isLive: () => boolean;
+}
+
+/**
+ * How many keys other processes may add before this one sees them. Further than this from the limit,
+ * a plain put is enough. It is cheaper, and every server supports it.
+ */
+const unseenKeysMax = 2_000;
+
+/** Writes a map's values, and refuses those that would break the map in every process. */
+export class MapWriter {
+  readonly #setup: MapWriterSetup;
+  #pendingKeys = 0;
+  #pendingBytes = 0;
+
+  constructor(setup: MapWriterSetup) {
+    this.#setup = setup;
+  }
+
+  /**
+   * Resolves to the revision of the write.
+   *
+   * @throws EngineError `RATE_LIMITED` if the map is full; nothing is written then
+   */
+  async put(key: string, value: Bytes, options: Omit<PutOptions, "lease">): Promise<number> {
+    const { client, follower, entriesMax, bytesMax, isLive } = this.#setup;
+    const keyBytes = toBytes(key, "key");
+    const known = follower.records.get(keyString(keyBytes));
+    const bytes = toBytes(value, "value").length - (known?.value.length ?? -keyBytes.length);
+    const added = Math.max(0, bytes);
+    if (added > 0 && follower.bytes + this.#pendingBytes + added > bytesMax) {
+      throw this.#full(`bytesMax = ${bytesMax}`);
+    }
+    const room = entriesMax - follower.records.size - this.#pendingKeys;
+    this.#pendingKeys += 1;
+    this.#pendingBytes += added;
+    try {
+      const revision =
+        room > unseenKeysMax && isLive() ? undefined : await this.#putIfRoom(key, value, options);
+      if (revision !== undefined) return revision;
+      if (known === undefined && room <= 0) throw this.#full(`entriesMax = ${entriesMax}`);
+      return (await client.put(key, value, options)).revision;
+    } finally {
+      this.#pendingKeys -= 1;
+      this.#pendingBytes -= added;
+    }
+  }
+
+  /** Lets the store count the keys. Resolves to `undefined` if it is too old for that. */
+  async #putIfRoom(
+    key: string,
+    value: Bytes,
+    { ttlMs, expiresAt, ...bounds }: Omit<PutOptions, "lease">,
+  ): Promise<number | undefined> {
+    const { client, prefix, entriesMax } = this.#setup;
+    const ends = {
+      ...(ttlMs !== undefined && { ttlMs }),
+      ...(expiresAt !== undefined && { expiresAt }),
+    };
+    const put = { kind: "put", key, value, ...ends } as const;
+    const result = await client
+      .txn()
+      .if({ key: { prefix }, count: { less: entriesMax } })
+      .then(put)
+      // biome-ignore lint/suspicious/noThenProperty: `then` is the transaction's success branch
+      .else({ kind: "txn", if: [{ key, exists: true }], then: [put] })
+      .commit(bounds)
+      .catch((error: unknown) => {
+        // If the put itself is at fault, the plain put reports that again.
+        if (isEngineError(error) && unsupported.has(error.code)) return undefined;
+        throw error;
+      });
+    if (result === undefined) return undefined;
+    const [inner] = result.results;
+    if (result.succeeded || (inner?.kind === "txn" && inner.succeeded)) return result.revision;
+    throw this.#full(`entriesMax = ${entriesMax}`);
+  }
+
+  #full(limit: string): EngineError {
+    const what = `the map of ${this.#setup.prefix} is full (${limit}), so the value was not written`;
+    return new EngineError("RATE_LIMITED", `${what}; delete keys, or raise the limit everywhere`);
+  }
+}
+
+/** How older servers refuse a count condition, and any server a user who may not read the keys. */
+const unsupported: ReadonlySet<string> = new Set([
+  "VERSION_MISMATCH",
+  "INVALID_REQUEST",
+  "UNIMPLEMENTED",
+  "PERMISSION_DENIED",
+]);

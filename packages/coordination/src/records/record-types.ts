@@ -1,0 +1,134 @@
+import type {
+  CallOptions,
+  PutOptions,
+  PutResult,
+  ReadOptions,
+  WatchOptions,
+} from "@d-engine/client";
+import type { InvalidEntry } from "../map/map-options.js";
+import type { TransactOptions } from "../transact/transact.js";
+import type { Transaction, TransactionPutOptions } from "../transact/transaction.js";
+import type { StandardSchema } from "./standard-schema.js";
+
+/** Options for `records`. */
+export interface RecordsOptions<Output, Input = Output> {
+  /** Validates every record that is written or read, and gives the records their type. */
+  readonly schema?: StandardSchema<Input, Output>;
+  /**
+   * Makes `list` and `watch` skip stored values that are not JSON or fail the schema, and reports
+   * them here.
+   * @defaultValue such a value makes the call fail with `INVALID_REQUEST`
+   */
+  readonly onInvalid?: (entry: InvalidEntry) => void;
+}
+
+/** A record and its key, without the prefix. */
+export interface RecordEntry<T> {
+  readonly key: string;
+  readonly value: T;
+}
+
+/** Selects the records of a `list`. */
+export interface RecordSelection {
+  /** Only keys that start with this. */
+  readonly prefix?: string;
+  /** Only keys that sort after this one. Pass the last key of a page to get the next page. */
+  readonly after?: string;
+  /** The maximum number of records. @defaultValue all */
+  readonly limit?: number;
+}
+
+/** The result of `list`: records in key order, all read at one revision. */
+export interface RecordList<T> {
+  readonly entries: readonly RecordEntry<T>[];
+  /** Watch from `revision + 1` to get every later change. */
+  readonly revision: number;
+}
+
+/** A change to a record. */
+export type RecordEvent<T> =
+  | { readonly kind: "put"; readonly key: string; readonly value: T; readonly revision: number }
+  | { readonly kind: "delete"; readonly key: string; readonly revision: number };
+
+/** Options for `Records.watch`. */
+export interface RecordWatchOptions extends Omit<WatchOptions, "previous"> {
+  /** Only keys that start with this. */
+  readonly prefix?: string;
+}
+
+/** Yields each change once and in order. It ends and fails like a `Watch`. */
+export interface RecordWatch<T> extends AsyncIterableIterator<RecordEvent<T>, undefined> {
+  /** Resolves once every later write is certain to be reported. See `Watch.ready`. */
+  ready(): Promise<number>;
+}
+
+/** Options for `update`. Without `ttlMs`, `expiresAt` or `lease`, a record keeps its expiry. */
+export interface UpdateOptions extends TransactOptions, TransactionPutOptions {}
+
+/**
+ * The JSON records under a key prefix. `Input` differs from `Output` only if the schema transforms
+ * values; the input is what is stored.
+ *
+ * Methods reject like those of the client, and with `INVALID_REQUEST` for a value that fails the
+ * schema or that JSON cannot hold, such as `NaN` or a `Map`.
+ */
+export interface Records<Output, Input = Output> {
+  readonly prefix: string;
+  /** Returns a record, or `undefined` if there is none. */
+  get(key: string, options?: ReadOptions): Promise<Output | undefined>;
+  /** Creates or replaces a record. */
+  put(key: string, value: Input, options?: PutOptions): Promise<PutResult>;
+  /** Deletes a record. Resolves to whether it existed. */
+  delete(key: string, options?: CallOptions): Promise<boolean>;
+  /** Reads all records, or the selected ones. */
+  list(options?: RecordSelection & ReadOptions): Promise<RecordList<Output>>;
+  /**
+   * Reports changes by any process.
+   *
+   * @example
+   * for await (const event of users.watch()) console.log(event.kind, event.key);
+   */
+  watch(options?: RecordWatchOptions): RecordWatch<Output>;
+  /**
+   * Atomically replaces a record with the result of `change`, and resolves to the new record.
+   * `change` gets `undefined` if there is no record, and may return `undefined` to leave it so. It
+   * runs again if another process changes the record meanwhile, so it must have no side effects. If
+   * it throws, nothing is written. Rejects like `transact`.
+   *
+   * @example
+   * await users.update("ann", (user) => user && { ...user, logins: user.logins + 1 });
+   */
+  update(
+    key: string,
+    change: (current: Output | undefined) => Input | Promise<Input>,
+    options?: UpdateOptions,
+  ): Promise<Output>;
+  update(
+    key: string,
+    change: (current: Output | undefined) => Input | undefined | Promise<Input | undefined>,
+    options?: UpdateOptions,
+  ): Promise<Output | undefined>;
+  /**
+   * Returns a view of the records inside a transaction.
+   *
+   * @example
+   * await transact(client, async (tx) => {
+   *   const user = await users.in(tx).get("ann");
+   *   if (user !== undefined) await archive.in(tx).put("ann", user);
+   *   users.in(tx).delete("ann");
+   * });
+   */
+  in(tx: Transaction): TransactionRecords<Output, Input>;
+}
+
+/** The records under a prefix, as one transaction sees them. */
+export interface TransactionRecords<Output, Input = Output> {
+  /** Returns a record, or `undefined` if there is none. */
+  get(key: string): Promise<Output | undefined>;
+  /** Reads all records, or the selected ones, in key order. */
+  list(selection?: RecordSelection): Promise<Pick<RecordList<Output>, "entries">>;
+  /** Sets a record when the transaction commits. Await it if the schema is asynchronous. */
+  put(key: string, value: Input, options?: TransactionPutOptions): void | Promise<void>;
+  /** Deletes a record when the transaction commits. */
+  delete(key: string): void;
+}

@@ -1,0 +1,54 @@
+import { abortable } from "@d-engine/core";
+import type { CoordinationClient } from "../coordination-client.js";
+import { WaitBounds, type WaitOptions } from "../internal/waiting.js";
+import { internalsOf, portsOf } from "../recipe-ports.js";
+
+/** The end of the last update of each key. A key is listed only while it has updates. */
+const turnsOf = new WeakMap<CoordinationClient, Map<string, Promise<void>>>();
+
+/**
+ * Runs this process's updates of one key in order, so that they do not conflict with each other.
+ * The wait is bounded by `options`.
+ */
+export async function inTurn<T>(
+  client: CoordinationClient,
+  key: string,
+  options: WaitOptions,
+  update: () => Promise<T>,
+): Promise<T> {
+  const owner = internalsOf(client).leaseOwner ?? client;
+  const turns = turnsOf.get(owner) ?? new Map<string, Promise<void>>();
+  turnsOf.set(owner, turns);
+  const before = turns.get(key);
+  let endTurn = (): void => undefined;
+  const own = new Promise<void>((resolve) => {
+    endTurn = resolve;
+  });
+  // An update that stops waiting must not let the next one overtake those before it.
+  const last = before === undefined ? own : before.then(() => own);
+  turns.set(key, last);
+  void last.then(() => turns.get(key) === last && turns.delete(key));
+  try {
+    if (before !== undefined) await awaitTurn(client, before, key, options);
+    return await update();
+  } finally {
+    endTurn();
+  }
+}
+
+async function awaitTurn(
+  client: CoordinationClient,
+  before: Promise<void>,
+  key: string,
+  options: WaitOptions,
+): Promise<void> {
+  const what = `earlier updates of ${JSON.stringify(key)} in this process did not finish`;
+  const bounds = new WaitBounds(portsOf(client).clock, options, what);
+  try {
+    await abortable(before, bounds.signal);
+  } catch (error) {
+    throw bounds.trace(error);
+  } finally {
+    bounds.release();
+  }
+}

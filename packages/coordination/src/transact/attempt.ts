@@ -1,0 +1,221 @@
+import type { Bytes, CallOptions, KeySelection, KeyValue, TxnStep } from "@d-engine/client";
+import {
+  checkOf,
+  declareCall,
+  isBoolean,
+  isBytes,
+  isKeys,
+  isLease,
+  isNumber,
+  isOptions,
+  isTime,
+  leaseIdOf,
+  toBytes,
+  toText,
+} from "@d-engine/client/internal";
+import { EngineError } from "@d-engine/core";
+import type { CoordinationClient } from "../coordination-client.js";
+import {
+  after,
+  bytesOf,
+  contains,
+  nameOf,
+  type Span,
+  selectionOf,
+  spanOfSelection,
+} from "./key-spans.js";
+import { SnapshotReads } from "./snapshot-reads.js";
+import type {
+  Transaction,
+  TransactionPutOptions,
+  TransactionRange,
+  TransactionRangeOptions,
+} from "./transaction.js";
+
+export const isLimit = checkOf("a positive integer", (value) => {
+  return Number.isSafeInteger(value) && Number(value) >= 1;
+});
+export const LIFETIME_CHECKS = {
+  ttlMs: isNumber,
+  expiresAt: isTime,
+  lease: isLease,
+  keepLease: isBoolean,
+} as const;
+
+const checkGet = declareCall("tx.get", { key: isBytes });
+const checkDelete = declareCall("tx.delete", { key: isBytes });
+const checkDeleteRange = declareCall("tx.deleteRange", { selection: isKeys });
+const checkScanPrefix = declareCall("tx.scanPrefix", { prefix: isBytes });
+const checkRange = declareCall("tx.range", {
+  selection: isKeys,
+  options: isOptions<TransactionRangeOptions>({ limit: isLimit }),
+});
+const checkPut = declareCall("tx.put", {
+  key: isBytes,
+  value: isBytes,
+  options: isOptions<TransactionPutOptions>(LIFETIME_CHECKS),
+});
+
+type PutStep = Omit<Extract<TxnStep, { readonly kind: "put" }>, "value"> & {
+  readonly value: Uint8Array;
+};
+
+/** One run of a transaction's function: its reads, and the writes that it has buffered. */
+export class Attempt implements Transaction {
+  readonly #client: CoordinationClient;
+  readonly #bounds: () => CallOptions;
+  readonly #reads: SnapshotReads;
+  /** The last write to each key; `undefined` for a delete. They override `#cleared`. */
+  readonly #writes = new Map<string, PutStep | undefined>();
+  readonly #cleared: Span[] = [];
+  #isOver = false;
+
+  constructor(client: CoordinationClient, bounds: () => CallOptions) {
+    this.#client = client;
+    this.#bounds = bounds;
+    this.#reads = new SnapshotReads(client, bounds);
+  }
+
+  /** Whether the attempt must start over, whatever its function did. */
+  get isStale(): boolean {
+    return this.#reads.isStale;
+  }
+
+  async get(key: Bytes): Promise<Uint8Array | undefined> {
+    this.#checkOpen();
+    checkGet({ key });
+    const name = nameOf(key);
+    if (this.#isWritten(name)) return this.#writes.get(name)?.value.slice();
+    const record = await this.#reads.get(name);
+    return record && new Uint8Array(record.value);
+  }
+
+  async getString(key: Bytes): Promise<string | undefined> {
+    const value = await this.get(key);
+    return value && toText(value, "the value");
+  }
+
+  async range(
+    selection: KeySelection,
+    options?: TransactionRangeOptions,
+  ): Promise<TransactionRange> {
+    this.#checkOpen();
+    checkRange({ selection, options });
+    const limit = options?.limit ?? Number.POSITIVE_INFINITY;
+    const span = spanOfSelection(selection);
+    const own = [...this.#writes].filter(([name]) => contains(span, name));
+    const cleared = this.#cleared.filter(({ from, to }) => from < span.to && span.from < to);
+    // Read enough keys to make up for those that this attempt has deleted.
+    const wanted = cleared.length > 0 ? Number.POSITIVE_INFINITY : limit + own.length;
+    const merged = new Map<string, KeyValue>();
+    for (const { key, value } of await this.#reads.range(span, wanted)) {
+      const name = nameOf(key);
+      if (!cleared.some((one) => contains(one, name))) merged.set(name, { key, value });
+    }
+    for (const [name, put] of own) {
+      if (put === undefined) merged.delete(name);
+      else merged.set(name, { key: bytesOf(name), value: put.value.slice() });
+    }
+    const names = [...merged.keys()].sort().slice(0, limit);
+    return { entries: names.map((name) => merged.get(name)!) };
+  }
+
+  async scanPrefix(prefix: Bytes): Promise<TransactionRange> {
+    checkScanPrefix({ prefix });
+    return await this.range({ prefix });
+  }
+
+  put(key: Bytes, value: Bytes, options?: TransactionPutOptions): void {
+    this.#checkOpen();
+    checkPut({ key, value, options });
+    const name = nameOf(key);
+    const step: PutStep = {
+      kind: "put",
+      key: bytesOf(name),
+      value: new Uint8Array(toBytes(value, "value")),
+      ...this.#lifetimeOf(name, options ?? {}),
+    };
+    // Validate now, so that an error points at this call.
+    this.#client.txn().then(step);
+    this.#writes.set(name, step);
+  }
+
+  delete(key: Bytes): void {
+    this.#checkOpen();
+    checkDelete({ key });
+    this.#writes.set(nameOf(key), undefined);
+  }
+
+  deleteRange(selection: KeySelection): void {
+    this.#checkOpen();
+    checkDeleteRange({ selection });
+    const span = spanOfSelection(selection);
+    for (const name of this.#writes.keys()) if (contains(span, name)) this.#writes.delete(name);
+    this.#cleared.push(span);
+  }
+
+  end(): void {
+    this.#isOver = true;
+  }
+
+  /** Applies the writes if nothing that was read has changed. Resolves to whether it did. */
+  async commit(): Promise<boolean> {
+    const steps = [
+      ...this.#cleared.flatMap((span) => this.#deletesAround(span)),
+      ...[...this.#writes].map(
+        ([name, put]): TxnStep => put ?? { kind: "delete", keys: bytesOf(name) },
+      ),
+    ];
+    if (steps.length === 0) return true;
+    const txn = this.#client
+      .txn()
+      .if(...this.#reads.conditions)
+      .then(...steps);
+    return (await txn.commit(this.#bounds())).succeeded;
+  }
+
+  /** The store sees only the last put of a key, so `keepLease` must carry over an earlier one. */
+  #lifetimeOf(
+    name: string,
+    options: TransactionPutOptions,
+  ): Omit<PutStep, "kind" | "key" | "value"> {
+    const { lease, ttlMs, expiresAt, keepLease } = options;
+    if (keepLease && this.#isWritten(name)) {
+      const earlier = this.#writes.get(name);
+      if (earlier === undefined) {
+        throw new EngineError(
+          "KEY_NOT_FOUND",
+          "tx.put: keepLease is set, but this transaction has deleted the key",
+        );
+      }
+      const { kind: _kind, key: _key, value: _value, ...lifetime } = earlier;
+      return lifetime;
+    }
+    return {
+      ...(lease !== undefined && { lease: leaseIdOf(lease, ttlMs) }),
+      ...(ttlMs !== undefined && { ttlMs }),
+      ...(expiresAt !== undefined && { expiresAt }),
+      ...(keepLease !== undefined && { keepLease }),
+    };
+  }
+
+  /** A transaction may change a key only once, so a range delete must leave out later writes. */
+  #deletesAround(span: Span): TxnStep[] {
+    const gaps = [...this.#writes.keys()].filter((name) => contains(span, name)).sort();
+    const starts = [span.from, ...gaps.map(after)];
+    return [...gaps, span.to]
+      .map((to, at) => ({ from: starts[at]!, to }))
+      .filter(({ from, to }) => from < to)
+      .map((part) => ({ kind: "delete", keys: selectionOf(part) }));
+  }
+
+  #isWritten(name: string): boolean {
+    return this.#writes.has(name) || this.#cleared.some((span) => contains(span, name));
+  }
+
+  #checkOpen(): void {
+    if (!this.#isOver) return;
+    const message = "the transaction is over; await every call on tx before its function returns";
+    throw new EngineError("INVALID_REQUEST", message);
+  }
+}

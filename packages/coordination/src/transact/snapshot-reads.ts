@@ -1,0 +1,114 @@
+import type {
+  CallOptions,
+  KeyRange,
+  KeyRecord,
+  KeySelection,
+  TxnCondition,
+} from "@d-engine/client";
+import { EngineError, isEngineError } from "@d-engine/core";
+import type { CoordinationClient } from "../coordination-client.js";
+import { after, bytesOf, contains, nameOf, type Span, selectionOf } from "./key-spans.js";
+
+type Page = Pick<KeyRange, "entries" | "count" | "more">;
+
+const emptyPage: Page = { entries: [], count: 0, more: false };
+
+/**
+ * Reads keys at one revision, that of the first read, and turns them into the conditions under which
+ * a commit is serializable. The function therefore never sees an inconsistent state, and an attempt
+ * that only reads or that throws needs no commit.
+ */
+export class SnapshotReads {
+  /** Set when the snapshot can no longer be read. The attempt must start over. */
+  isStale = false;
+  readonly #client: CoordinationClient;
+  readonly #bounds: () => CallOptions;
+  readonly #keys = new Map<string, KeyRecord | undefined>();
+  readonly #spans: { readonly span: Span; readonly count: number }[] = [];
+  #first: Promise<KeyRange> | undefined;
+  #revision = 0;
+
+  constructor(client: CoordinationClient, bounds: () => CallOptions) {
+    this.#client = client;
+    this.#bounds = bounds;
+  }
+
+  async get(name: string): Promise<KeyRecord | undefined> {
+    if (!this.#keys.has(name)) this.#keys.set(name, (await this.#read(bytesOf(name))).entries[0]);
+    return this.#keys.get(name);
+  }
+
+  /** Reads a span, up to `limit` keys. */
+  async range(span: Span, limit: number): Promise<readonly KeyRecord[]> {
+    let entries: readonly KeyRecord[] = [];
+    let rest = span;
+    for (let more = true; more && entries.length < limit && rest.from < rest.to; ) {
+      const left = limit - entries.length;
+      const page = await this.#read(selectionOf(rest), Number.isFinite(left) ? left : undefined);
+      entries = entries.concat(page.entries);
+      more = page.more;
+      const last = entries.at(-1);
+      if (last !== undefined) rest = { from: after(nameOf(last.key)), to: span.to };
+    }
+    const seen = entries.length < limit ? span : { from: span.from, to: rest.from };
+    this.#spans.push({ span: seen, count: entries.length });
+    return entries;
+  }
+
+  /**
+   * The conditions that hold if nothing that was read has changed. A condition on revisions notices
+   * new and changed keys in a range, and the count notices deleted ones.
+   */
+  get conditions(): TxnCondition[] {
+    const spans = new Map(this.#spans.map((one) => [JSON.stringify(one.span), one]));
+    const ofSpans = [...spans.values()].flatMap(({ span, count }): TxnCondition[] => {
+      const key = selectionOf(span);
+      return [
+        { key, modRevision: { less: this.#revision + 1 } },
+        { key, count },
+      ];
+    });
+    const ofKeys = [...this.#keys]
+      .filter(([name]) => !this.#spans.some(({ span }) => contains(span, name)))
+      .map(([name, record]) => ({ key: bytesOf(name), modRevision: record?.modRevision ?? 0 }));
+    return [...ofKeys, ...ofSpans];
+  }
+
+  async #read(keys: KeySelection, limit?: number): Promise<Page> {
+    const shape = limit === undefined ? {} : { limit };
+    const readNow = () =>
+      this.#client.range(keys, { ...shape, ...this.#bounds(), consistency: "linearizable" });
+    if (this.#first === undefined) {
+      this.#first = readNow();
+      try {
+        const page = await this.#first;
+        this.#revision = page.revision;
+        return page;
+      } catch (error) {
+        this.#first = undefined;
+        throw error;
+      }
+    }
+    const { revision } = await this.#first;
+    // Read the present first: a past revision would show keys that have expired in the meantime.
+    const now = await readNow();
+    const [record] = now.entries;
+    const isOldKey =
+      keys instanceof Uint8Array && record !== undefined && record.modRevision <= revision;
+    if (now.revision === revision || isOldKey) return now;
+    if (revision === 0) return emptyPage;
+    const past = await this.#client
+      .range(keys, { ...shape, ...this.#bounds(), consistency: "linearizable", revision })
+      .catch((error: unknown) => {
+        throw isEngineError(error, "COMPACTED") ? this.#stale(error) : error;
+      });
+    if (past.count > now.count) throw this.#stale(undefined);
+    return past;
+  }
+
+  #stale(cause: unknown): EngineError {
+    this.isStale = true;
+    const message = "the store has changed under this attempt; transact runs the function again";
+    return new EngineError("COMPACTED", message, { cause });
+  }
+}

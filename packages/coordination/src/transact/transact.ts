@@ -1,0 +1,116 @@
+import type { CallOptions } from "@d-engine/client";
+import {
+  AbstractKvClient,
+  CALL_CHECKS,
+  declareCall,
+  isFunction,
+  isOptions,
+} from "@d-engine/client/internal";
+import { checkTimeout, EngineError, sleep } from "@d-engine/core";
+import type { CoordinationClient } from "../coordination-client.js";
+import { spread } from "../internal/retry-backoff.js";
+import { isClient } from "../recipe-checks.js";
+import { runningOn } from "../recipe-ports.js";
+import { Attempt } from "./attempt.js";
+import type { Transaction } from "./transaction.js";
+
+/** Options for `transact`. */
+export interface TransactOptions extends CallOptions {
+  /**
+   * How long to keep retrying after conflicts, in milliseconds.
+   * @defaultValue 30000
+   */
+  readonly timeoutMs?: number;
+}
+
+const checkTransact = declareCall("transact", {
+  client: isClient,
+  work: isFunction,
+  options: isOptions<TransactOptions>(CALL_CHECKS),
+});
+
+export const TRANSACT_TIMEOUT_MS = 30_000;
+/** The delay after a conflict is random, up to a ceiling that doubles between these two. */
+const ceilingMs = { first: 2, max: 500 };
+
+/**
+ * Runs `work` as a serializable transaction and resolves to its result. Its writes are committed
+ * atomically if nothing that it read has changed, including ranges and missing keys. Otherwise
+ * `work` runs again after a short, random delay, so it must have no other side effects. If `work`
+ * throws, nothing is written.
+ *
+ * A transaction may read up to `txnOperationsMax` keys (128 by default; a range of any size counts
+ * as two) and write as many. It is never retried if its commit may have taken effect. With a
+ * `SharedEngine` or a session that happens only if the engine stays unreachable.
+ *
+ * @example
+ * await transact(client, async (tx) => {
+ *   const [from, to] = await Promise.all([tx.getString("cents/ann"), tx.getString("cents/bob")]);
+ *   if (Number(from ?? 0) < 500) throw new Error("not enough money");
+ *   tx.put("cents/ann", String(Number(from) - 500));
+ *   tx.put("cents/bob", String(Number(to ?? 0) + 500));
+ * });
+ * @throws EngineError `WAIT_TIMEOUT` if every attempt conflicted, which leaves nothing written;
+ *   `OUTCOME_UNKNOWN` if the commit got no response; or any error of a read or of `work`
+ */
+export async function transact<T>(
+  client: CoordinationClient,
+  work: (tx: Transaction) => Promise<T> | T,
+  options: TransactOptions = {},
+): Promise<T> {
+  checkTransact({ client, work, options });
+  const { signal, timeoutMs: given } = options ?? {};
+  const timeoutMs = checkTimeout(given ?? TRANSACT_TIMEOUT_MS);
+  const clock = AbstractKvClient.clockOf(client);
+  const deadlineMs = clock.nowMs() + timeoutMs;
+  // Without an explicit timeout, each call has the client's usual one.
+  const bounds = (): CallOptions => ({
+    ...(signal && { signal }),
+    ...(given !== undefined && { timeoutMs: Math.max(1, deadlineMs - clock.nowMs()) }),
+  });
+  return await runningOn(client, async () => {
+    for (let attempts = 1; ; attempts++) {
+      signal?.throwIfAborted();
+      const done = await runAttempt(new Attempt(client, bounds), work);
+      if (done !== undefined) return done.result;
+      const ceiling = Math.min(ceilingMs.max, ceilingMs.first * 2 ** (attempts - 1));
+      const delayMs = ceiling * spread(clock.nowMs() + conflictsOf(client));
+      if (clock.nowMs() + delayMs >= deadlineMs) throw tooManyConflicts(attempts, timeoutMs);
+      await sleep(clock, delayMs, { signal });
+    }
+  });
+}
+
+/** Resolves to `undefined` after a conflict. */
+async function runAttempt<T>(
+  attempt: Attempt,
+  work: (tx: Transaction) => Promise<T> | T,
+): Promise<{ readonly result: T } | undefined> {
+  let result: T;
+  try {
+    result = await work(attempt);
+  } catch (error) {
+    if (attempt.isStale) return undefined;
+    throw error;
+  } finally {
+    attempt.end();
+  }
+  return !attempt.isStale && (await attempt.commit()) ? { result } : undefined;
+}
+
+const conflicts = new WeakMap<CoordinationClient, number>();
+
+/** Counts a conflict. The count separates the delays of calls that fail at the same instant. */
+function conflictsOf(client: CoordinationClient): number {
+  const count = (conflicts.get(client) ?? 0) + 1;
+  conflicts.set(client, count);
+  return count;
+}
+
+function tooManyConflicts(attempts: number, timeoutMs: number): EngineError {
+  const what = `the transaction conflicted with other writes in all ${attempts} attempts within ${timeoutMs} ms`;
+  return new EngineError(
+    "WAIT_TIMEOUT",
+    `${what}; read fewer keys, take a lock, or raise timeoutMs`,
+  );
+}
