@@ -41,7 +41,7 @@ async function wait(name, call) {
 
 /** Methods that are synchronous, or only called by other methods. */
 const skipped = new Set(
-  "constructor client txn metrics serveThread getLocal getAtOnce assertHeld end endLeases elected abandon has keys entries write query execute carry putWithLease stop endpointsFrom retryNow expectRetry".split(
+  "constructor client txn metrics serveThread getLocal getAtOnce assertHeld end endLeases elected abandon has keys entries write query execute carry putWithLease stop endpointsFrom retryNow expectRetry joinScope withoutLeaseLimit onClose extendByPause control watchFor endWatchesOf watchMembershipUntil".split(
     " ",
   ),
 );
@@ -169,6 +169,8 @@ const ofRecipes = {
       close,
     }),
   once: (c) => recipes.once(c, "o", () => 1),
+  transact: (c) => recipes.transact(c, async (tx) => tx.put("t", `${await tx.getString("a")}`)),
+  records: (c) => recipes.records(c, "r/").update("k", () => 1),
   onlyOne: (c) => recipes.onlyOne(c, "i", () => 1)(),
   semaphore: (c) =>
     all("semaphore", recipes.semaphore(c, "s", 1), {
@@ -206,7 +208,7 @@ function listFunctions() {
     if (/^[a-z]/.test(name) && typeof value === "function" && !known.has(name)) unlisted.push(name);
   }
   const started =
-    "isEngineError loadConfig connectAdmin connectAuth inspectSnapshot restoreDirectory verifyBackup";
+    "asText isEngineError loadConfig connectAdmin connectAuth inspectSnapshot restoreDirectory verifyBackup";
   for (const [name, value] of Object.entries(engines)) {
     const isListed = started.split(" ").includes(name) || /^[A-Z]/.test(name);
     if (typeof value === "function" && !isListed) unlisted.push(name);
@@ -216,6 +218,7 @@ function listFunctions() {
 /** @type {Calls} */
 const ofEngine = {
   waitReady: (e) => e.waitReady(),
+  metrics: (e) => e.metrics(),
   leaderChangeNotifier: (e) => e.leaderChangeNotifier(),
   watchMembership: (e) => e.watchMembership(),
 };
@@ -240,10 +243,8 @@ if (kind === "remote") {
     engine = await start();
   });
   await all("client", engine.client(), { ...ofClient, ...ofRecipes, close });
-  if (kind === "embedded") {
-    await all("admin", engine.admin, ofAdmin);
-    await all("auth", engine.auth, ofAuth);
-  }
+  await all("admin", engine.admin, ofAdmin);
+  await all("auth", engine.auth, ofAuth);
   await all("engine", engine, { ...ofEngine, close });
   // An open engine with no pending call must not keep the process alive.
   const left = await start();

@@ -1,5 +1,7 @@
 import type { MessagePort } from "node:worker_threads";
 import type { AuthAdmin, ClusterAdmin } from "@d-engine/client";
+import { declareCall, isObject, optional, RecipeScope, traced } from "@d-engine/client/internal";
+import { EngineError } from "@d-engine/core";
 import {
   type AdminServer,
   EmbeddedAdmin,
@@ -9,10 +11,13 @@ import {
   type GrpcServer,
   guardedHooks,
   type LocalNode,
+  membershipSource,
   nodeClient,
+  nodeClock,
   type OpenLocalPort,
   openLocalPort,
   ProcessRef,
+  type ResolvedSettings,
   resolveSettings,
   type StartedKvNode,
   type StartHooks,
@@ -22,11 +27,19 @@ import {
   type ThreadWelcome,
   type WriteOutcome,
 } from "@d-engine/server";
-import { type DirectoryClaim, EngineFailure } from "@d-engine/server/internal";
+import {
+  type ControlPort,
+  ControlServer,
+  type DirectoryClaim,
+  EngineFailure,
+  startMemoryNode,
+} from "@d-engine/server/internal";
 import { CustomEngine, type CustomEngineParts } from "./custom-engine.js";
+import type { Engine } from "./engine.js";
 import { EngineHandle } from "./engine-handle.js";
+import { limitsOf } from "./limits-in-force.js";
 import { ETCD_LIMITS, openAdminPort, openPort, type PortConfig, resolvePort } from "./node-port.js";
-import { startConfigOf } from "./start-config.js";
+import { type StartArgument, startConfigOf } from "./start-config.js";
 
 /** The data directory and the settings. Only `dataDir` is required. */
 export interface EngineConfig extends Omit<EngineSettingsInput, "address">, PortConfig, StartHooks {
@@ -51,22 +64,43 @@ export interface ClaimingConfig extends EngineConfig {
  * const client = engine.client();
  * await client.put("config/rate", "100");
  */
-export class EmbeddedEngine extends EngineHandle<WriteOutcome> {
+export class EmbeddedEngine extends EngineHandle<WriteOutcome> implements Engine {
   readonly #started: StartedKvNode;
   readonly #server: GrpcServer | undefined;
   readonly #adminServer: AdminServer | undefined;
   #localPort: OpenLocalPort | undefined;
   readonly #timeoutMs: number;
   readonly #failure = new EngineFailure();
+  readonly #closeTimeoutMs: number;
+  readonly #recipes = new RecipeScope(() => this.#newClient());
+  readonly #control: ControlServer;
   #admin: ClusterAdmin | undefined;
   #auth: AuthAdmin | undefined;
 
-  private constructor(started: StartedKvNode, ports: OpenPorts, timeoutMs: number) {
+  private constructor(
+    started: StartedKvNode,
+    ports: OpenPorts,
+    { driver }: ResolvedSettings,
+    given: object,
+  ) {
     super(started.node.driver);
     this.#started = started;
     this.#server = ports.server;
     this.#adminServer = ports.adminServer;
-    this.#timeoutMs = timeoutMs;
+    this.#timeoutMs = driver.requestTimeoutMs;
+    this.#closeTimeoutMs = driver.closeTimeoutMs;
+    const status = () => ({
+      identity: { nodeId: this.identity.nodeId, clusterId: this.identity.clusterId },
+      leader: this.leaderInfo,
+      membership: membershipSource(started.node.driver).current,
+      address: this.address,
+      adminAddress: this.adminAddress,
+      limits: limitsOf(given),
+    });
+    this.#control = new ControlServer(
+      { admin: () => this.admin, auth: () => this.auth, metrics: () => this.metrics(), status },
+      nodeClock,
+    );
     // Close the ports after a failure, so that the node does not appear healthy.
     void super.closed.then((error) => {
       this.#failure.report(error);
@@ -90,17 +124,40 @@ export class EmbeddedEngine extends EngineHandle<WriteOutcome> {
    * await using engine = await EmbeddedEngine.start({ dataDir: "./data", nodeId: 1, initialCluster });
    */
   static start(
-    config: string | EngineConfig,
+    config: StartArgument<EngineConfig>,
     settings?: Omit<EngineConfig, "dataDir">,
   ): Promise<EmbeddedEngine> {
-    return new ProcessRef().during(EmbeddedEngine.#start(config, settings));
+    const start = async () =>
+      await EmbeddedEngine.#start(startConfigOf<EngineConfig>(config, settings));
+    return traced(new ProcessRef().during(start()));
   }
 
-  static async #start(
-    config: string | EngineConfig,
-    settingsBeside: Omit<EngineConfig, "dataDir"> | undefined,
+  /**
+   * Starts an empty engine that keeps everything in memory, for tests. It behaves like any other
+   * single node, but touches no disk, and its data is gone when it closes.
+   *
+   * @throws EngineError `INVALID_REQUEST` for invalid settings, including `dataDir`, `join` and
+   *   `initialCluster`
+   * @example
+   * await using engine = await EmbeddedEngine.startInMemory();
+   * await engine.client().put("greeting", "hello");
+   */
+  static async startInMemory(
+    settings: Omit<EngineConfig, "dataDir"> = {},
   ): Promise<EmbeddedEngine> {
-    const given: ClaimingConfig = startConfigOf(config, settingsBeside);
+    checkStartInMemory({ settings });
+    const unfit = ["dataDir", "join", "initialCluster"].find((name) => {
+      return Reflect.get(settings ?? {}, name) !== undefined;
+    });
+    if (unfit !== undefined) {
+      const why = "an in-memory engine is a single node without a directory";
+      throw new EngineError("INVALID_REQUEST", `startInMemory: ${unfit} must not be set; ${why}`);
+    }
+    return await traced(new ProcessRef().during(EmbeddedEngine.#start({ ...settings })));
+  }
+
+  /** Without `dataDir`, the engine is in memory. */
+  static async #start(given: Partial<ClaimingConfig>): Promise<EmbeddedEngine> {
     const {
       dataDir,
       logger: givenLogger,
@@ -121,7 +178,9 @@ export class EmbeddedEngine extends EngineHandle<WriteOutcome> {
     const hooks = { logger: givenLogger, onProgress: givenOnProgress };
     const { logger, onProgress } = guardedHooks(hooks);
     const surroundings = { logger, onProgress, signal, reachedAt, claim, storeCopies };
-    const started = await startKvNode(dataDir, settings, surroundings);
+    const started = await (dataDir === undefined
+      ? startMemoryNode(settings, surroundings)
+      : startKvNode(dataDir, settings, surroundings));
     let adminServer: AdminServer | undefined;
     try {
       const { snapshotBytesPerSecond, requestTimeoutMs } = settings.driver;
@@ -131,9 +190,10 @@ export class EmbeddedEngine extends EngineHandle<WriteOutcome> {
         listen === undefined
           ? undefined
           : await openPort(started, listen, { advertise, etcd }, logger, snapshotBytesPerSecond);
-      const engine = new EmbeddedEngine(started, { server, adminServer }, requestTimeoutMs);
+      const engine = new EmbeddedEngine(started, { server, adminServer }, settings, limits);
       if (started.node.isOnlyMember) await engine.elected(settings.raft.electionTimeoutMs);
-      engine.#localPort = await openLocalPort(dataDir, started, requestTimeoutMs);
+      if (dataDir === undefined) return engine;
+      engine.#localPort = await openLocalPort(dataDir, started, requestTimeoutMs, engine.control);
       return engine;
     } catch (error) {
       await adminServer?.close();
@@ -156,9 +216,16 @@ export class EmbeddedEngine extends EngineHandle<WriteOutcome> {
 
   /**
    * Returns a client that works on any node and forwards calls to the leader when necessary.
-   * Closing it does not close the engine.
+   * Clients are cheap and need not be closed. Closing one does not close the engine.
    */
   client(): ForwardingClient {
+    return this.#recipes.bind(this.#newClient());
+  }
+
+  /** Runs the admin, auth and metrics calls of other threads and processes. @internal */
+  readonly control: ControlPort = (request, signal) => this.#control.call(request, signal);
+
+  #newClient(): ForwardingClient {
     const { node, security } = this.#started;
     return this.#failure.bind(nodeClient(node, security, this.#timeoutMs));
   }
@@ -221,7 +288,7 @@ export class EmbeddedEngine extends EngineHandle<WriteOutcome> {
   }
 
   /**
-   * Serves clients in another thread of this process until the engine stops. @internal
+   * Serves clients in another thread of this process until the engine stops.
    * @internal
    */
   serveThread(
@@ -231,7 +298,8 @@ export class EmbeddedEngine extends EngineHandle<WriteOutcome> {
     const { node, lease } = this.#started;
     const close = (): void => void this.close();
     const client = this.client();
-    return new ThreadServer({ node, lease, client, port, close, ...options }).welcome;
+    return new ThreadServer({ node, lease, client, port, close, control: this.control, ...options })
+      .welcome;
   }
 
   /**
@@ -247,11 +315,14 @@ export class EmbeddedEngine extends EngineHandle<WriteOutcome> {
   }
 
   /**
-   * Transfers leadership, gives in-flight calls up to `closeTimeoutMs` to finish, closes the port
-   * and releases the data directory. Later calls reject with `CLOSED`. Safe to call more than once.
-   * Never rejects; `closed` reports any error.
+   * Stops the recipes that use this engine (see `Engine.close`), transfers leadership, gives
+   * in-flight calls up to `closeTimeoutMs` to finish, closes the port and releases the data
+   * directory. Later calls reject with `CLOSED`. Safe to call more than once. Never rejects;
+   * `closed` reports any error.
    */
   override async close(): Promise<void> {
+    const stopping = this.#recipes.stop(nodeClock, this.#closeTimeoutMs);
+    if (stopping !== undefined) await stopping;
     await this.#admin?.close();
     // Close the socket before releasing the directory. Clients reconnect to the next host.
     await this.#localPort?.close(this.state === "running");
@@ -261,12 +332,15 @@ export class EmbeddedEngine extends EngineHandle<WriteOutcome> {
 
   async #closePorts(): Promise<void> {
     await Promise.all([
+      this.#control.close(),
       this.#server?.close(),
       this.#adminServer?.close(),
       this.#localPort?.close(false),
     ]);
   }
 }
+
+const checkStartInMemory = declareCall("startInMemory", { settings: optional(isObject) });
 
 /** Fills in unset limits with the defaults that etcd clients expect. */
 function withLimits<Settings extends object>(settings: Settings): Settings {
@@ -296,7 +370,7 @@ function keptAlive<T extends object>(target: T, keepAlive: ProcessRef): T {
         call = (...args) => {
           const result: unknown = Reflect.apply(value, target, args);
           // A stream returns itself as its iterator, so return the proxy instead.
-          return result === target ? proxy : during(result, keepAlive);
+          return result === target ? proxy : during(result, keepAlive, args);
         };
         kept.set(value, call);
       }
@@ -306,8 +380,8 @@ function keptAlive<T extends object>(target: T, keepAlive: ProcessRef): T {
   return proxy;
 }
 
-function during(result: unknown, keepAlive: ProcessRef): unknown {
-  if (result instanceof Promise) return keepAlive.during(result);
+function during(result: unknown, keepAlive: ProcessRef, args: readonly unknown[]): unknown {
+  if (result instanceof Promise) return traced(keepAlive.during(result), Object(args.at(-1)));
   const isStream = typeof result === "object" && result !== null && Symbol.asyncIterator in result;
   return isStream ? keptAlive(result, keepAlive) : result;
 }

@@ -1,5 +1,5 @@
 import type { LeaderInfo, MembershipSnapshot } from "@d-engine/client";
-import { Changes } from "@d-engine/client/internal";
+import { type ChangeSource, Changes } from "@d-engine/client/internal";
 import { isEngineError, type NodeIdentity } from "@d-engine/core";
 import {
   type Driver,
@@ -40,6 +40,11 @@ export abstract class EngineHandle<Result> implements AsyncDisposable {
   /** The current leader as known to this node, or `undefined` if it knows of none. */
   get leaderInfo(): LeaderInfo | undefined {
     return this.#driver.leader.current;
+  }
+
+  /** @internal */
+  get leaderChanges(): ChangeSource<LeaderInfo | undefined> {
+    return this.#driver.leader;
   }
 
   /** Whether this node is the leader. This may have changed by the time you act on it. */

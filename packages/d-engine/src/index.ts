@@ -49,7 +49,7 @@ export type {
   WatchEvent,
   WatchOptions,
 } from "@d-engine/client";
-export { connectAdmin, connectAuth } from "@d-engine/client";
+export { type AsText, asText, connectAdmin, connectAuth } from "@d-engine/client";
 export type { ConsoleLevel } from "@d-engine/console";
 export type {
   EngineErrorCode,
@@ -83,6 +83,7 @@ export type { CustomEngineConfig, CustomEngineParts } from "./custom-engine.js";
 export { CustomEngine } from "./custom-engine.js";
 export type { EngineConfig } from "./embedded-engine.js";
 export { EmbeddedEngine } from "./embedded-engine.js";
+export type { Engine } from "./engine.js";
 export type { HostInfo } from "./shared/host-source.js";
 export type { SharedConfig } from "./shared/shared-engine.js";
 export { SharedEngine } from "./shared/shared-engine.js";

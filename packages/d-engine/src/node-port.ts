@@ -1,6 +1,7 @@
 import { isIP } from "node:net";
 import { EngineError } from "@d-engine/client";
 import { Console, type ConsoleLevel } from "@d-engine/console";
+import { realTime } from "@d-engine/core";
 import type { EtcdApi, EtcdSetup } from "@d-engine/etcd";
 import { parseHostPort } from "@d-engine/rpc";
 import {
@@ -148,7 +149,7 @@ export async function openAdminPort(
       started,
       listen,
       site,
-      nowMs: () => performance.now(),
+      nowMs: realTime.nowMs,
       onBug: (error, path) =>
         logger.error(`request for ${path} failed because of a bug in d-engine`, { error }),
     });

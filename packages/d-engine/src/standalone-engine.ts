@@ -2,7 +2,7 @@ import { resolve } from "node:path";
 import type { MembershipSnapshot } from "@d-engine/client";
 import { ENGINE_DEFAULTS } from "@d-engine/server";
 import { EmbeddedEngine, type EngineConfig } from "./embedded-engine.js";
-import { startConfigOf } from "./start-config.js";
+import { type StartArgument, startConfigOf } from "./start-config.js";
 
 /**
  * The settings of an `EmbeddedEngine`, with a numeric `nodeId`. A standalone engine always listens.
@@ -33,8 +33,8 @@ export class StandaloneEngine implements AsyncDisposable {
   }
 
   /** Starts the engine and listens. Fails like `EmbeddedEngine.start`, leaving nothing open. */
-  static async start(given: EngineConfig): Promise<StandaloneEngine> {
-    const config: EngineConfig = startConfigOf(given);
+  static async start(given: StartArgument<EngineConfig>): Promise<StandaloneEngine> {
+    const config: EngineConfig = startConfigOf<EngineConfig>(given);
     const alone = config.listen === undefined && config.initialCluster === undefined;
     const listening = alone ? { ...config, listen: ENGINE_DEFAULTS.address } : config;
     const engine = await EmbeddedEngine.start(listening);

@@ -16,11 +16,17 @@ export {
 } from "@d-engine/storage/internal";
 export { Callers } from "./auth/callers.js";
 export { thisHost } from "./bootstrap/own-member.js";
+export type { ControlPort, ControlRequest, EngineStatus } from "./control/control-calls.js";
+export { adminOver, authOver } from "./control/control-client.js";
+export { ControlServer } from "./control/control-server.js";
+export { callHost } from "./control/control-service.js";
 export { EngineFailure } from "./engine-failure.js";
 export { DeadGuests } from "./local/dead-guests.js";
 export type { GuestDirectory } from "./local/guest-directory.js";
 export { openGuestDirectory } from "./local/guest-directory.js";
+export { HostConnection } from "./local/host-connection.js";
 export { HostSocket } from "./local/host-socket.js";
+export { followStartup } from "./local/startup-marker.js";
 export { HISTOGRAMS, METRICS } from "./observability/metric-table.js";
 export { METRIC_PREFIX } from "./observability/node-registry.js";
 export {
@@ -47,4 +53,5 @@ export {
 } from "./peers/snapshot-codec.js";
 export { PeerSecret } from "./security/peer-secret.js";
 export { sameHeapLimits } from "./settings/memory-limits.js";
+export { startMemoryNode } from "./start-kv-node.js";
 export { usableListenAddress } from "./wire/listen-address.js";

@@ -1,6 +1,5 @@
 import { connectLazily, type RemoteClient } from "@d-engine/client";
-import type { KvNode } from "@d-engine/node";
-import { EmbeddedClient, ForwardingClient } from "@d-engine/node";
+import { EmbeddedClient, ForwardingClient, type KvNode, QUEUE_LIMITS } from "@d-engine/node";
 import { nodeClock } from "@d-engine/storage";
 import { ProgramToken } from "./auth/program-token.js";
 import type { NodeSecurity } from "./security/node-security.js";
@@ -16,8 +15,21 @@ export function nodeClient(
     local: new EmbeddedClient(node),
     clock: nodeClock,
     timeoutMs,
-    connectPeers: () => peersOf(node, security.clientTls),
+    connectPeers: () => sharedPeersOf(node, security.clientTls),
+    sharesPeers: true,
   });
+}
+
+const peerClients = new WeakMap<KvNode, RemoteClient>();
+
+/** All clients of a node forward through one set of connections, which closes with the node. */
+function sharedPeersOf(node: KvNode, tls: NodeSecurity["clientTls"]): RemoteClient {
+  const known = peerClients.get(node);
+  if (known !== undefined) return known;
+  const peers = peersOf(node, tls);
+  peerClients.set(node, peers);
+  void node.driver.closed.then(() => peers.close());
+  return peers;
 }
 
 function peersOf(node: KvNode, tls: NodeSecurity["clientTls"]): RemoteClient {
@@ -31,5 +43,6 @@ function peersOf(node: KvNode, tls: NodeSecurity["clientTls"]): RemoteClient {
     clusterId: node.identity.clusterId,
     token: () => token.current(),
     tls,
+    callsInFlightMax: QUEUE_LIMITS.callsMax,
   }).endpointsFrom(others);
 }

@@ -1,11 +1,12 @@
 import { EngineError, type Logger, type RecoveryProgress, silentLogger } from "@d-engine/core";
 import { KvStateMachine, MemoryQuota } from "@d-engine/kv";
 import { KvNode, kvStamps, type LeaseFeed, type Member, QuotaSync } from "@d-engine/node";
-import { type LogCounters, nodeClock, nodeFileStorage } from "@d-engine/storage";
-import { naming, OwnedDirectory } from "@d-engine/storage/internal";
+import { MemoryStorage, nodeClock, nodeFileStorage } from "@d-engine/storage";
+import { LOCK_NAME, LogCounters, naming, OwnedDirectory } from "@d-engine/storage/internal";
 import { Attempts } from "./auth/attempts.js";
 import { forgetPendingJoin, pendingInstanceId } from "./join/pending-join.js";
 import { returnWithNewDirectory } from "./join/return-to-cluster.js";
+import { StartupMarker } from "./local/startup-marker.js";
 import { DiskSpace } from "./observability/disk-space.js";
 import type { ResolvedSettings } from "./options.js";
 import type { PeerTransport } from "./peers/peer-transport.js";
@@ -13,7 +14,13 @@ import type { NodeSecurity } from "./security/node-security.js";
 import { settingAdvice } from "./settings/setting-conflicts.js";
 import { ownQuota, watchHeap } from "./settings/store-quota.js";
 import { keepingStoredFiles } from "./settings/stored-files.js";
-import { givenAddresses, joinTransport, type StartSurroundings, startNode } from "./start-node.js";
+import {
+  givenAddresses,
+  joinTransport,
+  type StartNodeSetup,
+  type StartSurroundings,
+  startNode,
+} from "./start-node.js";
 import { type NodePorts, nodePorts, requestMemoryBytes } from "./wire/node-ports.js";
 
 /** A running key-value node and its components. */
@@ -94,13 +101,48 @@ async function openKvNode(
   hooks: StartSurroundings,
 ): Promise<StartedKvNode> {
   const { path: directory, fileSystem } = owned;
+  const storage = nodeFileStorage(directory, { ...settings.storage, clock: nodeClock, fileSystem });
+  const joinInstanceId = (): Promise<string> => pendingInstanceId(directory, fileSystem);
+  // Only a node without peers can promise that cluster time stands still while it starts.
+  const isAlone = [hooks.reachedAt, settings.initialCluster, settings.join].every(
+    (one) => one === undefined,
+  );
+  const marker = isAlone
+    ? new StartupMarker(owned.resolve(`${directory}/${LOCK_NAME}`))
+    : undefined;
+  const onProgress = (progress: RecoveryProgress): void => {
+    marker?.advance();
+    hooks.onProgress?.(progress);
+  };
+  const files = { storage, joinInstanceId, directory, fileSystem };
+  const started = await assembleKvNode(files, settings, { ...hooks, onProgress });
+  marker?.remove();
+  if (started.node.identity.joinedAt > 0) await forgetPendingJoin(directory, fileSystem);
+  const diskSpace = new DiskSpace(owned.realPath, nodeClock.nowMs);
+  return { ...started, diskSpace, logCounters: storage.logCounters, directory: owned };
+}
+
+/** Starts a key-value node that keeps its log and snapshots in memory, and has no directory. */
+export async function startMemoryNode(
+  settings: ResolvedSettings,
+  hooks: StartSurroundings,
+): Promise<StartedKvNode> {
+  const storage = new MemoryStorage(nodeClock, { snapshotsKept: 1 });
+  const started = await assembleKvNode({ storage }, settings, hooks);
+  const diskSpace = new DiskSpace(undefined, nodeClock.nowMs);
+  return { ...started, diskSpace, logCounters: new LogCounters() };
+}
+
+async function assembleKvNode(
+  files: Pick<StartNodeSetup<unknown>, "storage" | "joinInstanceId" | "directory" | "fileSystem">,
+  settings: ResolvedSettings,
+  hooks: StartSurroundings,
+): Promise<Omit<StartedKvNode, "diskSpace" | "logCounters">> {
   const logger = hooks.logger ?? silentLogger;
   for (const line of settingAdvice(settings.limits, settings.ports)) logger.warn(line);
   const room = new MemoryQuota(ownQuota(settings.room, hooks.storeCopies));
   const store = new KvStateMachine({ ...settings.limits, room });
   store.appliesInParts = true;
-  const storage = nodeFileStorage(directory, { ...settings.storage, clock: nodeClock, fileSystem });
-  const joinInstanceId = (): Promise<string> => pendingInstanceId(directory, fileSystem);
   const stamps = kvStamps(store);
   const checkHeap = watchHeap((line) => logger.error(line));
   const onProgress = (progress: RecoveryProgress): void => {
@@ -109,11 +151,9 @@ async function openKvNode(
   };
   const isAuthEnabled = (): boolean => store.auth.enabled;
   const machine = { stateMachine: store, stamps, room: room.own, isAuthEnabled };
-  const files = { storage, joinInstanceId, directory, fileSystem };
   const started = await startNode({ ...hooks, ...machine, ...files, onProgress, settings });
   const { driver, peers, security, instances, founding, search } = started;
   const { features, diagnostics, lease } = started;
-  if (driver.identity.joinedAt > 0) await forgetPendingJoin(directory, fileSystem);
   const node = new KvNode(driver, store, features, settings.watch, peers.admission.guard);
   syncQuota({ node, peers, logger });
   const nowMs = (): number => nodeClock.nowMs();
@@ -124,11 +164,9 @@ async function openKvNode(
       settings.driver.pendingProposalBytesMax,
     ),
   });
-  const diskSpace = new DiskSpace(owned.realPath, nowMs);
   const attempts = new Attempts(nowMs);
-  const { logCounters } = storage;
   const running = { node, lease, attempts, peers, security, instances, founding, search };
-  return { ...running, ports, logger, diskSpace, logCounters, directory: owned };
+  return { ...running, ports, logger };
 }
 
 function syncQuota({

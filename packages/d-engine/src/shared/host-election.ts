@@ -1,5 +1,5 @@
 import { resolve } from "node:path";
-import type { RemoteClient } from "@d-engine/client";
+import type { Lease } from "@d-engine/client";
 import type { AbstractKvClient } from "@d-engine/client/internal";
 import { EngineError, isEngineError, type Logger, silentLogger, sleep } from "@d-engine/core";
 import {
@@ -16,6 +16,7 @@ import {
   errnoOf,
   type GuestDirectory,
   type HolderExit,
+  HostConnection,
   storageError,
 } from "@d-engine/server/internal";
 import type { EmbeddedEngine } from "../embedded-engine.js";
@@ -88,8 +89,9 @@ export class HostElection implements SharedSurroundings {
   #silent: SilentHost | undefined;
   /** When this process first found the directory locked by an unreachable process. */
   #hiddenSinceMs: number | undefined;
-  /** The connections of open clients. */
-  readonly #guests = new Set<RemoteClient>();
+  /** The connection that all clients share, opened for the first one. */
+  #connection: HostConnection | undefined;
+  readonly #leases = new Set<Lease>();
 
   private constructor(config: HostElectionConfig, deps: ElectionDeps) {
     this.#config = config;
@@ -146,10 +148,39 @@ export class HostElection implements SharedSurroundings {
     return directory.link;
   }
 
-  client(): SharedClient {
-    const guest = this.link.client(this.#config.requestTimeoutMs ?? 5_000);
-    this.#guests.add(guest);
-    return this.#failure.bind(new SharedClient(this, guest, () => this.#guests.delete(guest)));
+  /** The error for calls that are made after the engine has closed or failed. */
+  get closedError(): EngineError {
+    return this.failure ?? new EngineError("CLOSED", "the engine is closed");
+  }
+
+  get directory(): GuestDirectory | undefined {
+    return this.#joined.current;
+  }
+
+  /** Returns a new client. `explain` adds context to the errors of its calls. */
+  client(explain?: (error: EngineError) => EngineError): SharedClient {
+    if (this.#connection === undefined) {
+      const timeoutMs = this.#config.requestTimeoutMs ?? 5_000;
+      this.#connection = new HostConnection(this.link.client(timeoutMs), timeoutMs);
+    }
+    return this.#failure.bind(new SharedClient(this, this.#connection, undefined, explain));
+  }
+
+  granted(lease: Lease): void {
+    if (lease.lost.aborted) return;
+    this.#leases.add(lease);
+    lease.lost.addEventListener("abort", () => this.#leases.delete(lease), { once: true });
+  }
+
+  /**
+   * Gives calls more time, because a new host was loading the store from `fromMs` to `toMs`. Leases
+   * get it too if `isTimeStopped`.
+   */
+  paused(fromMs: number, toMs: number, isTimeStopped: boolean): void {
+    this.#connection?.paused(toMs - fromMs);
+    if (!isTimeStopped) return;
+    const nowMs = this.#deps.clock.nowMs();
+    for (const lease of this.#leases) lease.extendByPause(nowMs - fromMs, nowMs - toMs);
   }
 
   hold(lease: number, lost: AbortSignal): void {
@@ -220,7 +251,7 @@ export class HostElection implements SharedSurroundings {
     };
     // Hold back retries of pending calls, because they would slow down the engine startup that the
     // calls are waiting for.
-    for (const guest of this.#guests) guest.expectRetry();
+    this.#connection?.client.expectRetry();
     try {
       const given = { ...config, dataDir: this.#joined.path, claim };
       return await this.#host(await this.#deps.startEngine(given, hosting.signal), hosting.signal);
@@ -299,6 +330,7 @@ export class HostElection implements SharedSurroundings {
       const { pid, machine, sinceMs } = holder ?? {};
       this.host.become(
         holder && { pid: pid!, machine: machine!, sinceMs: sinceMs!, isSelf: false },
+        true,
       );
     });
     try {
@@ -348,7 +380,7 @@ export class HostElection implements SharedSurroundings {
     }
     this.#hasServed = true;
     this.#onServed?.();
-    for (const guest of this.#guests) guest.retryNow();
+    this.#connection?.client.retryNow();
   }
 
   /** Ends leases and calls immediately. The directory is released after `#run` returns. */
@@ -361,10 +393,11 @@ export class HostElection implements SharedSurroundings {
   }
 
   async #leave(): Promise<void> {
-    // Close the clients, or their watches would keep looking for another host forever.
-    const closed = [...this.#guests].map((guest) => guest.close());
-    for (const guest of this.#guests) guest.retryNow();
-    await Promise.all(closed);
+    // Close the connection, or its watches would keep looking for another host forever.
+    const client = this.#connection?.client;
+    const closed = client?.close();
+    client?.retryNow();
+    await closed;
     await this.#joined.close();
   }
 

@@ -20,6 +20,8 @@ export interface HostInfo {
 export class HostSource implements ChangeSource<HostInfo | undefined> {
   readonly #listeners = new Set<() => void>();
   current: HostInfo | undefined;
+  /** Whether a host is serving. `current` may still be `undefined` if it has no holder record. */
+  isPresent = false;
   ended = false;
 
   subscribe(listener: () => void): () => void {
@@ -27,14 +29,16 @@ export class HostSource implements ChangeSource<HostInfo | undefined> {
     return () => this.#listeners.delete(listener);
   }
 
-  become(host: HostInfo | undefined): void {
-    if (this.ended || this.current === host) return;
+  become(host: HostInfo | undefined, isPresent = host !== undefined): void {
+    if (this.ended || (this.current === host && this.isPresent === isPresent)) return;
     this.current = host;
+    this.isPresent = isPresent;
     this.#notify();
   }
 
   end(): void {
     this.current = undefined;
+    this.isPresent = false;
     this.ended = true;
     this.#notify();
   }

@@ -1,17 +1,34 @@
 import { MessageChannel } from "node:worker_threads";
-import type { LeaderInfo, MembershipSnapshot } from "@d-engine/client";
-import { type ChangeSource, Changes } from "@d-engine/client/internal";
+import type { AuthAdmin, ClusterAdmin, LeaderInfo, MembershipSnapshot } from "@d-engine/client";
+import {
+  type ChangeSource,
+  Changes,
+  RecipeScope,
+  traced,
+  withCaller,
+} from "@d-engine/client/internal";
 import { EngineError, type NodeIdentity } from "@d-engine/core";
 import {
+  type DriverMetrics,
+  ENGINE_DEFAULTS,
   guardedLogger,
   type NodeState,
+  nodeClock,
   ProcessRef,
   ThreadClient,
   ThreadLink,
 } from "@d-engine/server";
-import { atExit, EngineFailure, removeHolderSync } from "@d-engine/server/internal";
+import {
+  adminOver,
+  atExit,
+  authOver,
+  type ControlPort,
+  EngineFailure,
+  removeHolderSync,
+} from "@d-engine/server/internal";
 import type { EngineConfig } from "../embedded-engine.js";
-import { startConfigOf } from "../start-config.js";
+import type { Engine } from "../engine.js";
+import { type StartArgument, startConfigOf } from "../start-config.js";
 import { type WaitReadyOptions, waitReady } from "../wait-ready.js";
 import { EngineThread } from "./engine-thread.js";
 import type { StartedWorker } from "./worker-messages.js";
@@ -38,17 +55,32 @@ export interface ThreadedConfig extends Omit<EngineConfig, "onProgress"> {
  * const client = engine.client();
  * await client.put("config/rate", "100");
  */
-export class ThreadedEngine implements AsyncDisposable {
+export class ThreadedEngine implements Engine {
   readonly #started: StartedWorker;
   readonly #link: ThreadLink;
   readonly #keepAlive = new ProcessRef();
   readonly #leaseEnd = new EngineFailure();
   /** Resolves when the thread has exited, to the error that ended it, if any. Never rejects. */
   readonly closed: Promise<Error | undefined>;
+  /** Runs admin, auth and metrics calls in the engine's thread. @internal */
+  readonly control: ControlPort = (request, signal) =>
+    this.#link.call({ kind: "control", ...request }, { signal });
+  /** Manages the cluster: its members, its leader, and backups. See `EmbeddedEngine.admin`. */
+  readonly admin: ClusterAdmin = adminOver(this.control);
+  /** Manages users and roles. See `EmbeddedEngine.auth`. */
+  readonly auth: AuthAdmin = authOver(this.control);
+  readonly #recipes = new RecipeScope(() => this.#newClient());
+  readonly #closeTimeoutMs: number;
   #state: NodeState = "running";
   #failure: Error | undefined;
 
-  private constructor(thread: EngineThread, started: StartedWorker, link: ThreadLink) {
+  private constructor(
+    thread: EngineThread,
+    started: StartedWorker,
+    link: ThreadLink,
+    closeTimeoutMs: number,
+  ) {
+    this.#closeTimeoutMs = closeTimeoutMs;
     this.#started = started;
     this.#link = link;
     const { lockSocket } = started;
@@ -71,10 +103,10 @@ export class ThreadedEngine implements AsyncDisposable {
    *   settings cannot be cloned
    */
   static async start(
-    config: string | ThreadedConfig,
+    config: StartArgument<ThreadedConfig>,
     beside?: Omit<ThreadedConfig, "dataDir">,
   ): Promise<ThreadedEngine> {
-    const given: ThreadedConfig = startConfigOf(config, beside);
+    const given = startConfigOf<ThreadedConfig>(config, beside);
     const { logger, signal, localReads = true, ...settings } = given;
     signal?.throwIfAborted();
     const { port1, port2 } = new MessageChannel();
@@ -87,16 +119,33 @@ export class ThreadedEngine implements AsyncDisposable {
     const started = await thread.started;
     signal?.removeEventListener("abort", onAbort);
     if (started !== undefined) {
-      return new ThreadedEngine(thread, started, new ThreadLink(port1, started.welcome));
+      const { closeTimeoutMs = ENGINE_DEFAULTS.closeTimeoutMs } = settings;
+      return new ThreadedEngine(
+        thread,
+        started,
+        new ThreadLink(port1, started.welcome),
+        closeTimeoutMs,
+      );
     }
     port1.close();
     const failure = await thread.ended;
     signal?.throwIfAborted();
-    throw failure ?? new EngineError("CLOSED", "the engine's thread exited during startup");
+    throw withCaller(
+      failure ?? new EngineError("CLOSED", "the engine's thread exited during startup"),
+    );
   }
 
-  /** Returns a client of this engine. Closing it does not close the engine. */
+  /** Returns a client. Clients are cheap and need not be closed. See `Engine.client`. */
   client(): ThreadClient {
+    return this.#recipes.bind(this.#newClient());
+  }
+
+  /** Fetches the engine's counters since startup and its current queue lengths. */
+  async metrics(): Promise<DriverMetrics> {
+    return (await traced(this.control({ method: "metrics", args: [] }))) as DriverMetrics;
+  }
+
+  #newClient(): ThreadClient {
     return this.#leaseEnd.bind(new ThreadClient(this.#link));
   }
 
@@ -122,7 +171,7 @@ export class ThreadedEngine implements AsyncDisposable {
 
   /** The current leader as known to this thread, or `undefined` if it knows of none. */
   get leaderInfo(): LeaderInfo | undefined {
-    return this.#leader.current;
+    return this.leaderChanges.current;
   }
 
   /** Whether this node is the leader. This may have changed by the time you act on it. */
@@ -145,7 +194,7 @@ export class ThreadedEngine implements AsyncDisposable {
 
   /** Yields the current leader, then each change. See `EmbeddedEngine.leaderChangeNotifier`. */
   leaderChangeNotifier(): AsyncIterableIterator<LeaderInfo | undefined> {
-    return new Changes(this.#leader, { keepAlive: this.#keepAlive });
+    return new Changes(this.leaderChanges, { keepAlive: this.#keepAlive });
   }
 
   /** Yields the current members, then each change. See `EmbeddedEngine.watchMembership`. */
@@ -156,6 +205,8 @@ export class ThreadedEngine implements AsyncDisposable {
 
   /** Closes the engine like `EmbeddedEngine.close`, and ends its thread. */
   async close(): Promise<void> {
+    const stopping = this.#recipes.stop(nodeClock, this.#closeTimeoutMs);
+    if (stopping !== undefined) await stopping;
     if (this.#state === "running") {
       this.#state = "closing";
       this.#link.close();
@@ -173,7 +224,8 @@ export class ThreadedEngine implements AsyncDisposable {
     return this.close();
   }
 
-  get #leader(): ChangeSource<LeaderInfo | undefined> {
+  /** @internal */
+  get leaderChanges(): ChangeSource<LeaderInfo | undefined> {
     return this.#link.statusSource(({ leader }) => leader);
   }
 }

@@ -1,10 +1,12 @@
-import type { LocalSystem } from "@d-engine/storage";
+import type { NodeIdentity } from "@d-engine/core";
+import { type LocalSystem, nodeFileSystem, tableCrc32 } from "@d-engine/storage";
 import {
   type DirectoryRef,
   errnoOf,
   LOCK_NAME,
   PinnedDirectory,
   PinnedStore,
+  readIdentity,
   storageError,
 } from "@d-engine/storage/internal";
 import { type GuestLink, guestLink } from "./guest-link.js";
@@ -21,6 +23,8 @@ export interface GuestDirectory {
    * Records the identity of the store currently in the directory, unless one is already recorded.
    */
   pinStore(): void;
+  /** Reads the identity of the store, or returns `undefined` if there is none yet. */
+  identity(): Promise<NodeIdentity | undefined>;
   /** Throws `DATA_DIR_LOST` if the directory or the store has been deleted, moved or replaced. */
   assertUnchanged(): void;
   close(): void;
@@ -53,6 +57,7 @@ export async function openGuestDirectory(path: string): Promise<GuestDirectory |
     pinStore: () => {
       store ??= new PinnedStore(directory);
     },
+    identity: () => readIdentity(nodeFileSystem, path, tableCrc32),
     assertUnchanged,
     close: () => {
       store?.close();

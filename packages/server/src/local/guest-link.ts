@@ -1,9 +1,11 @@
 import { resolve } from "node:path";
 import { type ClusterAdmin, connectAdmin, type RemoteClient } from "@d-engine/client";
 import {
+  AdminCaller,
   type ClientPorts,
   connectLazilyOver,
   NodeConnections,
+  type ResolvedConnectOptions,
   resolveConnectOptions,
   socketPorts,
 } from "@d-engine/client/internal";
@@ -12,12 +14,16 @@ import { socketPlace } from "@d-engine/rpc/http2";
 import { nodeClock } from "@d-engine/storage";
 import { HOST_SOCKET_NAME, PinnedDirectory } from "@d-engine/storage/internal";
 
+const int32Max = 2 ** 31 - 1;
+
 /** A connection to the engine that has a data directory open, in this process or another. */
 export interface GuestLink {
   /** `unix:PATH`, valid while the link is open. */
   readonly endpoint: string;
   client(timeoutMs: number): RemoteClient;
   admin(): ClusterAdmin;
+  /** Opens a connection for control requests. The caller must close it. @internal */
+  controlCaller?(): AdminCaller;
   close(): Promise<void>;
 }
 
@@ -43,15 +49,28 @@ export function guestLink(lockDirectory: string, assertUnchanged: () => void): G
     }
     return socketPlace(address);
   };
+  const portsOf = (resolved: ResolvedConnectOptions) => ({
+    ...socketPorts(endpoint, { ...resolved, placeOf }),
+    // These timers do not keep the process alive; awaited calls do.
+    clock: nodeClock,
+  });
   return {
     endpoint,
+    controlCaller: () => {
+      const resolved = resolveConnectOptions([endpoint]);
+      return new AdminCaller(resolved, portsOf(resolved));
+    },
     client: (timeoutMs) => {
-      const options = { timeoutMs };
+      // `HostConnection` and the node limit the calls, watches and responses, as in the host itself.
+      const options = { timeoutMs, callsInFlightMax: 1_000_000, answerBytesMax: int32Max };
       const resolved = resolveConnectOptions([endpoint], options);
-      // These timers do not keep the process alive; awaited calls do.
-      const ports = { ...socketPorts(endpoint, { ...resolved, placeOf }), clock: nodeClock };
+      const ports = portsOf(resolved);
       const transport = new NodeConnections(resolved, ports);
-      const surroundings: ClientPorts = { ...ports, transport };
+      const surroundings: ClientPorts = {
+        ...ports,
+        transport,
+        watchesMax: Number.POSITIVE_INFINITY,
+      };
       return connectLazilyOver(surroundings, [endpoint], options);
     },
     admin: () => connectAdmin([endpoint]),

@@ -1,6 +1,8 @@
 import { createServer, type Socket } from "node:net";
 import { PROGRAM } from "@d-engine/node";
 import type { LocalSystem } from "@d-engine/storage";
+import type { ControlPort } from "../control/control-calls.js";
+import { controlService } from "../control/control-service.js";
 import { type ServingOptions, serveNode } from "../wire/grpc-server.js";
 import type { NodePorts } from "../wire/node-ports.js";
 import { HostSocket } from "./host-socket.js";
@@ -10,6 +12,7 @@ export interface LocalPortOptions extends Omit<ServingOptions, "callers" | "secu
   /** The lock directory of a data directory that this process has locked. */
   readonly lockDirectory: string;
   readonly system: LocalSystem;
+  readonly control?: ControlPort | undefined;
   /** Called before a new connection is served. */
   readonly onConnection: () => void;
   /** Called when a guest process's connection closes, whether or not the process has exited. */
@@ -89,11 +92,14 @@ export class LocalPort {
   }
 
   #serve(): ReturnType<typeof serveNode> {
-    const { ports } = this.#options;
+    const { ports, control } = this.#options;
     const options: ServingOptions = {
       ...this.#options,
       ports: { ...ports, clients: ports.guests },
       callers: { of: () => PROGRAM },
+      // One connection carries all of a process's clients, so only the node's own limits apply.
+      limits: { watchesPerConnectionMax: Number.POSITIVE_INFINITY },
+      ...(control && { other: () => ({ services: [controlService(control)] }) }),
     };
     return serveNode(options, (authority) => authority);
   }

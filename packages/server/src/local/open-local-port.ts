@@ -2,6 +2,7 @@ import { resolve } from "node:path";
 import { ForwardingNode } from "@d-engine/node";
 import { localSystem, nodeClock } from "@d-engine/storage";
 import { LOCK_NAME } from "@d-engine/storage/internal";
+import type { ControlPort } from "../control/control-calls.js";
 import { nodeClient } from "../node-client.js";
 import type { StartedKvNode } from "../start-kv-node.js";
 import { DeadGuests } from "./dead-guests.js";
@@ -21,6 +22,7 @@ export async function openLocalPort(
   dataDir: string,
   { node, security, logger, directory, ports }: StartedKvNode,
   timeoutMs: number,
+  control?: ControlPort,
 ): Promise<OpenLocalPort | undefined> {
   // Windows lacks Unix sockets, so a second process cannot share the directory.
   if (process.platform === "win32") return undefined;
@@ -38,6 +40,7 @@ export async function openLocalPort(
     ports,
     lockDirectory,
     system,
+    control,
     // Lease lists from version 0.2.0 do not record which directory they came from, so we must see
     // their owners while they are alive.
     onConnection: () => monitor?.guestConnected() && guests.look(),

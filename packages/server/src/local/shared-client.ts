@@ -21,6 +21,8 @@ import {
   type KvOutcome,
   type KvWriteOutcome,
   openSession,
+  traced,
+  withCaller,
 } from "@d-engine/client/internal";
 import {
   encodeKvWrite,
@@ -29,9 +31,10 @@ import {
   type KvQueryResult,
   type LeasePutCommand,
 } from "@d-engine/codec";
-import { EngineError, isEngineError, type NodeId, type Timer } from "@d-engine/core";
+import { EngineError, isEngineError, type NodeId } from "@d-engine/core";
 import { nodeClock } from "@d-engine/storage";
 import { ProcessRef } from "../process-ref.js";
+import { HostConnection } from "./host-connection.js";
 
 /** The state of a shared engine that its clients depend on. */
 export interface SharedSurroundings {
@@ -43,14 +46,13 @@ export interface SharedSurroundings {
   readonly exactlyOnce: boolean;
   /** Ties a lease to this process until `lost` aborts. */
   hold(lease: number, lost: AbortSignal): void;
+  /** Called with each new lease. */
+  granted?(lease: Lease): void;
   /** Called when a request has waited unusually long for the host process. */
   doubt?(): void;
 }
 
 const slowCallMs = 2_000;
-
-/** An idle write session closes after this long, because keeping it alive costs extra writes. */
-const sessionIdleMs = 1_000;
 
 /**
  * The client of a shared engine. It calls the engine directly while this process is the host.
@@ -59,25 +61,33 @@ const sessionIdleMs = 1_000;
 export class SharedClient extends EncodingClient {
   protected readonly clock = nodeClock;
   readonly #engine: SharedSurroundings;
-  readonly #guest: RemoteClient;
+  readonly #connection: HostConnection;
+  /** Closes what only this client uses. */
+  readonly #release: () => Promise<void>;
+  /** Adds context to an error, such as whose settings caused it. */
+  readonly #explain: (error: EngineError) => EngineError;
   readonly #processRef = new ProcessRef();
-  #session: Promise<ClientSession> | undefined;
-  #writes = 0;
-  #idle: Timer | undefined;
+  #closing: AbortController | undefined;
+  #calls = 0;
+  #onIdle: (() => void) | undefined;
   #closed: Promise<void> | undefined;
 
-  readonly #onClosed: () => void;
-
-  /** Takes ownership of `guest`. */
+  /** Takes ownership of `guest`, unless it is a connection that several clients share. */
   constructor(
     place: SharedSurroundings,
-    guest: RemoteClient,
+    guest: RemoteClient | HostConnection,
     onClosed: () => void = () => undefined,
+    explain: (error: EngineError) => EngineError = (error) => error,
   ) {
     super();
-    this.#onClosed = onClosed;
+    this.#explain = explain;
     this.#engine = place;
-    this.#guest = guest;
+    const connection = guest instanceof HostConnection ? guest : new HostConnection(guest);
+    this.#connection = connection;
+    this.#release = async () => {
+      if (connection !== guest) await connection.close();
+      onClosed();
+    };
   }
 
   /** @internal */
@@ -86,25 +96,27 @@ export class SharedClient extends EncodingClient {
     finish: (outcome: KvWriteOutcome) => T,
     options?: CallOptions,
   ): Promise<T> {
+    const connection = this.#connection;
     return finish(
       await this.#route(
         (host) => host.carry(command, options),
         () =>
           this.#engine.exactlyOnce
-            ? this.#once((session) => session.write(command, asIs, options))
-            : this.#guest.carry(command, options),
+            ? connection.writeOnce(command, options)
+            : connection.write(command, options),
       ),
     );
   }
 
   /**
-   * Bypasses this client's session, because the session that sends the command tags and retries it.
+   * Bypasses the shared session and its queue. The sender retries the command itself, and a lease
+   * renewal must not wait behind a burst of writes.
    * @internal
    */
   override carry(command: Uint8Array, options?: CallOptions): Promise<KvWriteOutcome> {
     return this.#route(
       (host) => host.carry(command, options),
-      () => this.#guest.carry(command, options),
+      () => this.#connection.client.carry(command, options),
     );
   }
 
@@ -121,28 +133,28 @@ export class SharedClient extends EncodingClient {
   }
 
   override get(key: Bytes, options?: ReadOptions): Promise<Uint8Array | undefined> {
-    return this.#either((client) => client.get(key, options));
+    return this.#read((client, rest) => client.get(key, rest), options);
   }
 
   getMulti(keys: readonly Bytes[], options?: ReadOptions): Promise<(Uint8Array | undefined)[]> {
-    return this.#either((client) => client.getMulti(keys, options));
+    return this.#read((client, rest) => client.getMulti(keys, rest), options);
   }
 
   scanPrefix(prefix: Bytes, options?: ReadOptions): Promise<ScanResult> {
-    return this.#either((client) => client.scanPrefix(prefix, options));
+    return this.#read((client, rest) => client.scanPrefix(prefix, rest), options);
   }
 
   /** @internal */
   query(query: KvQuery, options?: ReadOptions): Promise<KvQueryResult> {
-    return this.#either((client) => client.query(query, options));
+    return this.#read((client, rest) => client.query(query, rest), options);
   }
 
   listMembers(options?: CallOptions): Promise<readonly MemberInfo[]> {
-    return this.#either((client) => client.listMembers(options));
+    return this.#read((client, rest) => client.listMembers(rest), options);
   }
 
   getLeaderId(options?: CallOptions): Promise<NodeId | undefined> {
-    return this.#either((client) => client.getLeaderId(options));
+    return this.#read((client, rest) => client.getLeaderId(rest), options);
   }
 
   /** Uses the socket even in the host, so that a watch resumes on the next host without a gap. */
@@ -151,7 +163,7 @@ export class SharedClient extends EncodingClient {
     const { hosted } = this.#engine;
     // Windows lacks Unix sockets, so no other process can become the host.
     if (process.platform === "win32" && hosted) return hosted.watch(selection, options);
-    const watch = this.#guest.watch(selection, options);
+    const watch = this.#connection.client.watchFor(this, selection, options);
     const next = watch.next.bind(watch);
     watch.next = () =>
       this.#processRef.during(next()).then(
@@ -159,7 +171,9 @@ export class SharedClient extends EncodingClient {
           if (result.done && this.#engine.failure !== undefined) throw this.#engine.failure;
           return result;
         },
-        (error: unknown) => Promise.reject(this.#withFailure(error)),
+        (error: unknown) => {
+          throw error === options?.signal?.reason ? error : withCaller(this.#explained(error));
+        },
       );
     return watch;
   }
@@ -168,7 +182,9 @@ export class SharedClient extends EncodingClient {
     options?: WatchMembershipOptions,
   ): AsyncIterableIterator<MembershipSnapshot, undefined> {
     this.#checkOpen();
-    return this.#guest.watchMembership(options);
+    this.#closing ??= new AbortController();
+    const { client } = this.#connection;
+    return client.watchMembershipUntil(this.#closing.signal, options, this.#processRef);
   }
 
   override async grantLease(ttlMs: number, options: GrantOptions = {}): Promise<Lease> {
@@ -176,6 +192,7 @@ export class SharedClient extends EncodingClient {
     // A caller-chosen id could be reused by another client before our death is detected.
     const isOwn = options.id === undefined || options.id === 0;
     if (isOwn && options.keepAlive !== false) this.#engine.hold(lease.id, lease.lost);
+    this.#engine.granted?.(lease);
     return lease;
   }
 
@@ -194,15 +211,29 @@ export class SharedClient extends EncodingClient {
 
   async #close(): Promise<void> {
     this.endLeases();
-    this.#idle?.cancel();
-    const session = await this.#session?.catch(() => undefined);
-    await session?.close();
-    await this.#guest.close();
-    this.#onClosed();
+    this.#closing?.abort();
+    this.#connection.client.endWatchesOf(this);
+    if (this.#calls > 0) {
+      await new Promise<void>((resolve) => {
+        this.#onIdle = resolve;
+      });
+    }
+    await this.#release();
   }
 
-  #either<T>(call: (client: AbstractKvClient) => Promise<T>): Promise<T> {
-    return this.#route(call, () => call(this.#guest));
+  #read<T, Options extends CallOptions>(
+    call: (client: AbstractKvClient, options: Options | undefined) => Promise<T>,
+    options: Options | undefined,
+  ): Promise<T> {
+    const connection = this.#connection;
+    return this.#route(
+      (host) => call(host, options),
+      () =>
+        traced(
+          connection.read((rest) => call(connection.client, rest), options),
+          options,
+        ),
+    );
   }
 
   /** Calls the local engine if this process is the host, or the next host once it has closed. */
@@ -212,18 +243,22 @@ export class SharedClient extends EncodingClient {
   ): Promise<T> {
     this.#checkOpen();
     const release = this.#processRef.hold();
+    this.#calls += 1;
     try {
       const { hosted } = this.#engine;
       if (hosted === undefined) return await this.#callHost(elsewhere);
       try {
         return await here(hosted);
       } catch (error) {
-        const isLeft = isEngineError(error, "CLOSED") && error.outcome === "rejected";
-        if (!isLeft || this.#engine.isClosed) throw error;
+        if (!isEngineError(error)) throw error;
+        const isLeft = error.code === "CLOSED" && error.outcome === "rejected";
+        if (!isLeft || this.#engine.isClosed) throw this.#explain(error);
         return await this.#callHost(elsewhere);
       }
     } finally {
       release();
+      this.#calls -= 1;
+      if (this.#calls === 0) this.#onIdle?.();
     }
   }
 
@@ -232,54 +267,17 @@ export class SharedClient extends EncodingClient {
     try {
       return await elsewhere();
     } catch (error) {
-      throw this.#withFailure(error);
+      throw this.#explained(error);
     } finally {
       waiting.cancel();
     }
   }
 
-  /**
-   * Runs a write in a session, so that it is applied exactly once even if the host process changes.
-   */
-  async #once<T>(write: (session: ClientSession) => Promise<T>): Promise<T> {
-    this.#writes += 1;
-    this.#idle?.cancel();
-    this.#idle = undefined;
-    try {
-      const session = await this.#openSession();
-      if (!session.expired.aborted) return await write(session);
-      this.#session = undefined;
-      return await write(await this.#openSession());
-    } finally {
-      this.#writes -= 1;
-      if (this.#writes === 0 && this.#closed === undefined) this.#endSessionLater();
-    }
-  }
-
-  #openSession(): Promise<ClientSession> {
-    if (this.#session === undefined) {
-      const opening = this.#guest.openSession();
-      this.#session = opening;
-      opening.catch(() => {
-        if (this.#session === opening) this.#session = undefined;
-      });
-    }
-    return this.#session;
-  }
-
-  #endSessionLater(): void {
-    this.#idle = this.clock.setTimer(sessionIdleMs, () => {
-      const idle = this.#session;
-      this.#session = undefined;
-      // If closing fails, the session simply expires.
-      void idle?.then((session) => session.close()).catch(() => undefined);
-    });
-  }
-
-  /** Adds the engine's failure to an interrupted call's error, preserving its outcome. */
-  #withFailure(error: unknown): unknown {
+  /** Adds what the engine knows about the cause of an error, preserving its outcome. */
+  #explained(error: unknown): unknown {
     const { failure } = this.#engine;
-    if (failure === undefined || !isEngineError(error)) return error;
+    if (!isEngineError(error)) return error;
+    if (failure === undefined) return this.#explain(error);
     if (error.outcome === "rejected") return failure;
     const message = `the engine stopped before the write was acknowledged: ${failure.message}`;
     return new EngineError("OUTCOME_UNKNOWN", message, { cause: failure });
@@ -289,8 +287,4 @@ export class SharedClient extends EncodingClient {
     if (this.#closed === undefined && !this.#engine.isClosed) return;
     throw this.#engine.failure ?? new EngineError("CLOSED", "the client is closed");
   }
-}
-
-function asIs(outcome: KvWriteOutcome): KvWriteOutcome {
-  return outcome;
 }

@@ -1,6 +1,6 @@
 import { stat } from "node:fs/promises";
 import type { ClientTls } from "@d-engine/client";
-import { EngineError, type Logger } from "@d-engine/core";
+import { EngineError, type Logger, type RealTimer, realTime } from "@d-engine/core";
 import { PeerWarnings } from "@d-engine/node";
 import { type TlsContext, tlsContextOf } from "@d-engine/rpc/http2";
 import { type CertificateProblem, certificateProblems } from "./certificate-problems.js";
@@ -39,7 +39,7 @@ export class NodeSecurity {
   #loggedProblem: string | undefined;
   #expiresMs = Number.POSITIVE_INFINITY;
   #warnedMs = Number.NEGATIVE_INFINITY;
-  #timer: NodeJS.Timeout | undefined;
+  #timer: RealTimer | undefined;
   #reloading: Promise<void> | undefined;
   #refused = 0;
   #closed = false;
@@ -53,21 +53,21 @@ export class NodeSecurity {
     this.#settings = settings;
     this.#logger = logger;
     this.#seen = seen;
-    this.handshakeWarnings = new PeerWarnings(logger, () => performance.now());
+    this.handshakeWarnings = new PeerWarnings(logger, () => realTime.nowMs());
     this.secret =
       settings.clusterSecret === "" ? undefined : new PeerSecret(settings.clusterSecret);
     if (material === undefined) return;
     this.#server = new ServerTls(settings, material);
     this.#use(material);
     this.clientTls = () => this.#tls;
-    this.#timer = setInterval(() => void this.#poll(), pollEveryMs).unref();
+    this.#timer = realTime.setInterval(() => void this.#poll(), pollEveryMs).unref();
   }
 
   /** @throws EngineError `INVALID_REQUEST` if the TLS files are unusable */
   static async open(settings: SecuritySettings, logger: Logger): Promise<NodeSecurity> {
     if (settings.tlsCert === "") return new NodeSecurity(settings, logger, "", undefined);
     const seen = await stampOf(settings);
-    const material = await readTlsFiles(settings, Date.now());
+    const material = await readTlsFiles(settings, realTime.wallMs());
     const problems = await certificateProblems(settings, material);
     const security = new NodeSecurity(settings, logger, seen, material);
     // Only warn: there is no older certificate to fall back on, and this one may be good enough,
@@ -110,7 +110,7 @@ export class NodeSecurity {
     const seen = await stampOf(this.#settings);
     if (seen === this.#seen) return;
     try {
-      const material = await readTlsFiles(this.#settings, Date.now());
+      const material = await readTlsFiles(this.#settings, realTime.wallMs());
       const problems = await certificateProblems(this.#settings, material);
       if (this.#closed) return;
       // A problem that the current certificate also has must not block renewal.
@@ -140,7 +140,7 @@ export class NodeSecurity {
   /** Stops watching the files. Idempotent. */
   close(): void {
     this.#closed = true;
-    clearInterval(this.#timer);
+    realTime.clearInterval(this.#timer);
   }
 
   #use({ cert, key, ca, expiresMs }: TlsMaterial): void {
@@ -158,7 +158,7 @@ export class NodeSecurity {
 
   #warnOfExpiry(): void {
     const expiresMs = this.#expiresMs;
-    const nowMs = Date.now();
+    const nowMs = realTime.wallMs();
     if (expiresMs - nowMs > warnBeforeMs || nowMs - this.#warnedMs < warnEveryMs) return;
     this.#warnedMs = nowMs;
     const when = new Date(expiresMs).toISOString();

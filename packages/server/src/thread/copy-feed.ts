@@ -1,5 +1,5 @@
 import { type KvRecord, type KvStateMachine, type KvView, recordValue } from "@d-engine/kv";
-import type { CopyMessage } from "./thread-messages.js";
+import { type CopyMessage, DELETED, NOT_COPIED } from "./thread-messages.js";
 
 /** Target size of one message. A larger revision is still sent whole. */
 const copiedBytesMax = 256 * 1024;
@@ -58,7 +58,7 @@ export class CopyFeed {
   take(): CopyMessage | undefined {
     const applied = this.#store.revision;
     if (!this.hasMore && applied === this.#reportedRevision) return undefined;
-    const changes = new Changes();
+    const changes = new Changes(this.#store);
     if (this.hasMore) this.#collect(changes);
     const position = this.#position;
     const revision = position.kind === "filling" ? undefined : position.revision;
@@ -119,13 +119,22 @@ class Changes {
   readonly #lengths: number[] = [];
   readonly #values: Uint8Array[] = [];
   #valueBytes = 0;
+  readonly #store: KvStateMachine;
   bytes = 0;
+
+  constructor(store: KvStateMachine) {
+    this.#store = store;
+  }
 
   add(key: string, record: KvRecord | undefined): void {
     this.#keys.push(key);
     this.bytes += changeBytes + key.length;
     if (record === undefined) {
-      this.#lengths.push(-1);
+      this.#lengths.push(DELETED);
+      return;
+    }
+    if (this.#store.mayExpireByWallClock(record.lease)) {
+      this.#lengths.push(NOT_COPIED);
       return;
     }
     const value = recordValue(record);

@@ -2,7 +2,7 @@ import type { Bytes, Consistency } from "@d-engine/client";
 import { keyArgument } from "@d-engine/client/internal";
 import { keyToString } from "@d-engine/codec";
 import { LeaseReader } from "./shared-lease.js";
-import type { CopyMessage, LocalReads } from "./thread-messages.js";
+import { type CopyMessage, DELETED, type LocalReads, NOT_COPIED } from "./thread-messages.js";
 
 /** Marks a read that the local copy cannot serve, so it must go to the engine. */
 export const ELSEWHERE = Symbol("elsewhere");
@@ -22,7 +22,7 @@ const safeKeyBytes = 255;
 export class LocalCopy {
   readonly #options: LocalReads;
   readonly #lease: LeaseReader;
-  readonly #values = new Map<string, Uint8Array>();
+  readonly #values = new Map<string, Uint8Array | typeof ELSEWHERE>();
   /** The copy's revision, or `undefined` while it is not up to date. */
   #revision: number | undefined;
 
@@ -35,14 +35,14 @@ export class LocalCopy {
     if (isNew) this.#values.clear();
     let from = 0;
     for (const [at, key] of keys.entries()) {
-      const length = lengths[at] ?? -1;
-      if (length < 0) {
-        this.#values.delete(key);
-        continue;
+      const length = lengths[at] ?? DELETED;
+      if (length === DELETED) this.#values.delete(key);
+      else if (length === NOT_COPIED) this.#values.set(key, ELSEWHERE);
+      else {
+        // Copy the value, because a subarray would keep the whole message in memory.
+        this.#values.set(key, values.slice(from, from + length));
+        from += length;
       }
-      // Copy the value, because a subarray would keep the whole message in memory.
-      this.#values.set(key, values.slice(from, from + length));
-      from += length;
     }
     this.#revision = revision === applied ? revision : undefined;
   }

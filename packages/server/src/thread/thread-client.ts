@@ -19,6 +19,7 @@ import {
   type KvWriteOutcome,
   openSession,
   toBytes,
+  traced,
 } from "@d-engine/client/internal";
 import type { KvQuery, KvQueryResult } from "@d-engine/codec";
 import { type Clock, EngineError, type NodeId } from "@d-engine/core";
@@ -77,12 +78,15 @@ export class ThreadClient extends EncodingClient {
     CLIENT_CALLS.keys({ keys });
     CLIENT_CALLS.getMulti(options);
     const wanted = keys.map((key) => toBytes(key, "key"));
-    return await this.#call({ kind: "read", keys: wanted }, options);
+    return await traced(this.#call({ kind: "read", keys: wanted }, options), options);
   }
 
   async scanPrefix(prefix: Bytes, options?: ReadOptions): Promise<ScanResult> {
     CLIENT_CALLS.scanPrefix(options);
-    return await this.#call({ kind: "scan", prefix: toBytes(prefix, "prefix") }, options);
+    return await traced(
+      this.#call({ kind: "scan", prefix: toBytes(prefix, "prefix") }, options),
+      options,
+    );
   }
 
   query(query: KvQuery, options?: ReadOptions): Promise<KvQueryResult> {

@@ -5,6 +5,7 @@ import { Slab } from "@d-engine/codec";
 import { assertNever, EngineError, isEngineError } from "@d-engine/core";
 import { ReadYielder } from "@d-engine/node";
 import { nodeClock } from "@d-engine/storage";
+import { effectOf } from "../control/control-calls.js";
 import { BatchingOutbox } from "./batching-outbox.js";
 import { ELSEWHERE, LocalCopy } from "./local-copy.js";
 import { receivedError, sendable, sendableCommand } from "./sendable.js";
@@ -102,7 +103,9 @@ export class ThreadLink {
       if (onAbort !== undefined) signal?.addEventListener("abort", onAbort, { once: true });
       const isWrite = request.kind === "write";
       if (this.#calls.size === 0) this.#port.ref();
-      this.#calls.set(id, { isWrite, bytes, signal, onAbort, resolve, reject });
+      const changes =
+        isWrite || (request.kind === "control" && effectOf(request.method) === "write");
+      this.#calls.set(id, { isWrite: changes, bytes, signal, onAbort, resolve, reject });
       this.#bytes += bytes;
       const cancelable = signal !== undefined;
       this.#outbox.add({

@@ -11,6 +11,7 @@ import type {
 import type { KvWriteOutcome } from "@d-engine/client/internal";
 import type { KvQuery, KvQueryResult } from "@d-engine/codec";
 import type { EngineError, NodeId } from "@d-engine/core";
+import type { ControlRequest } from "../control/control-calls.js";
 import type { LeaseMemory } from "./shared-lease.js";
 
 /*
@@ -26,6 +27,7 @@ export type ThreadRequest =
   | { readonly kind: "query"; readonly query: KvQuery }
   | { readonly kind: "members" }
   | { readonly kind: "leaderId" }
+  | ({ readonly kind: "control" } & ControlRequest)
   /** Starts a watch with an id chosen by the caller. */
   | {
       readonly kind: "watch";
@@ -45,6 +47,7 @@ export interface ThreadResults {
   readonly query: KvQueryResult;
   readonly members: readonly MemberInfo[];
   readonly leaderId: NodeId | undefined;
+  readonly control: unknown;
   /** The revision after which the watch starts. */
   readonly watch: number;
   readonly next: { readonly batch: WatchBatch | undefined; readonly revision: number };
@@ -93,6 +96,10 @@ export interface LocalReads {
   readonly lease: LeaseMemory;
 }
 
+export const DELETED = -1;
+/** Marks a key with `expiresAt`. The copy may lag, so only the engine can tell if it has expired. */
+export const NOT_COPIED = -2;
+
 /** An update to the local copy. It precedes any message that reflects its changes. */
 export interface CopyMessage {
   readonly kind: "copy";
@@ -100,7 +107,7 @@ export interface CopyMessage {
   readonly isNew: boolean;
   /** The changed keys, as strings with one character per byte. */
   readonly keys: readonly string[];
-  /** The length of each value; the values are concatenated in `values`. -1 marks a deleted key. */
+  /** The length of each value, `DELETED` or `NOT_COPIED`. `values` concatenates the values. */
   readonly lengths: readonly number[];
   readonly values: Uint8Array;
   /** The size to acknowledge for flow control. */

@@ -1,9 +1,10 @@
 import type { MessagePort } from "node:worker_threads";
 import type { Watch } from "@d-engine/client";
 import { Slab } from "@d-engine/codec";
-import { assertNever } from "@d-engine/core";
+import { assertNever, EngineError, type RealTimer, realTime } from "@d-engine/core";
 import type { ForwardingClient, KvNode, LeaseFeed } from "@d-engine/node";
 import { membershipSnapshotOf } from "@d-engine/node";
+import type { ControlPort } from "../control/control-calls.js";
 import { BatchingOutbox } from "./batching-outbox.js";
 import { CopyFeed } from "./copy-feed.js";
 import { sendable, sentError } from "./sendable.js";
@@ -27,6 +28,7 @@ export interface ThreadServerSetup {
   /** Whether callers get a local copy of the applied keys, to read without messaging. */
   readonly localReads: boolean;
   readonly lease: LeaseFeed;
+  readonly control?: ControlPort;
   /** Closes the engine. */
   readonly close: () => void;
   /** Interval between progress reports for a watch without events, in milliseconds. */
@@ -46,7 +48,7 @@ export class ThreadServer {
   readonly #cancelable = new Map<number, AbortController>();
   readonly #watches = new Map<number, ServedWatch>();
   readonly #commands = new Slab();
-  readonly #progress: NodeJS.Timeout;
+  readonly #progress: RealTimer;
   readonly #copy: CopyFeed | undefined;
   readonly #leaseMemory = newLeaseMemory();
   /** Whether the other thread has sent anything since the last progress report. */
@@ -61,8 +63,8 @@ export class ThreadServer {
     const sendStatus = (): void => this.#outbox.add({ kind: "status", status: this.#status });
     leader.subscribe(sendStatus);
     node.membership.subscribe(sendStatus);
-    this.#progress = setInterval(() => this.#reportProgress(), progressMs).unref();
-    void node.driver.closed.then(() => clearInterval(this.#progress));
+    this.#progress = realTime.setInterval(() => this.#reportProgress(), progressMs).unref();
+    void node.driver.closed.then(() => realTime.clearInterval(this.#progress));
     if (setup.localReads) this.#publishLease();
     port.on("message", (messages: readonly CallerMessage[]) => {
       this.#isResponsive = true;
@@ -102,7 +104,7 @@ export class ThreadServer {
   #changesOfCopy(): CopyMessage | undefined {
     const message = this.#copy?.take();
     // Send the rest in later iterations, so that the node can do other work.
-    if (this.#copy?.hasMore) setImmediate(() => this.#wakeCopy());
+    if (this.#copy?.hasMore) realTime.setImmediate(() => this.#wakeCopy());
     return message;
   }
 
@@ -146,7 +148,7 @@ export class ThreadServer {
   }
 
   #execute(call: Call): Promise<ThreadResults[ThreadRequestKind]> {
-    const { client } = this.#setup;
+    const { client, control } = this.#setup;
     const { request } = call;
     const options = { ...call.bounds, ...this.#signalOf(call) };
     switch (request.kind) {
@@ -163,6 +165,10 @@ export class ThreadServer {
         return client.listMembers(options);
       case "leaderId":
         return client.getLeaderId(options);
+      case "control":
+        if (control === undefined)
+          throw new EngineError("UNIMPLEMENTED", "this engine has no admin");
+        return control(request, options.signal);
       case "watch":
         return this.#watch(request);
       case "next":
@@ -224,5 +230,6 @@ interface ServedWatch {
 
 /** Whether the result is a write outcome that contains no byte arrays, as most results are. */
 function hasNoBytes(result: ThreadResults[ThreadRequestKind]): boolean {
-  return typeof result === "object" && "succeeded" in result && result.detail === undefined;
+  if (typeof result !== "object" || result === null || !("succeeded" in result)) return false;
+  return Reflect.get(result, "detail") === undefined;
 }

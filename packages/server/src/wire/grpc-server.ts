@@ -1,4 +1,4 @@
-import { EngineError } from "@d-engine/core";
+import { EngineError, realTime } from "@d-engine/core";
 import type {
   AdminNode,
   BugListener,
@@ -106,7 +106,7 @@ export interface MemberParts {
 export interface OtherApi {
   readonly services: readonly ServedService[];
   /** Serves non-gRPC requests over HTTP/1.1 and HTTP/2. */
-  readonly http: ServeHttp;
+  readonly http?: ServeHttp;
 }
 
 export interface GrpcServerOptions extends ServingOptions {
@@ -148,12 +148,12 @@ export function serveNode(
   ownAddress: OwnAddress,
 ): { readonly server: Http2Port; close(): Promise<void> } {
   const limits: GrpcLimits = { ...GRPC_LIMITS, ...options.ports?.settings, ...options.limits };
-  const nowMs = (): number => performance.now();
+  const nowMs = (): number => realTime.nowMs();
   const ports = completePorts(options.ports, limits, nowMs);
   const { metrics, answers } = ports;
   const onBug = options.onBug ?? warnOfBug;
   const { clusterId } = options.node.identity;
-  const tokens = { clusterId, nowMs: () => Date.now() };
+  const tokens = { clusterId, nowMs: () => realTime.wallMs() };
   const callers = options.callers ?? new Callers(tokens);
   const attempts = options.attempts ?? new Attempts(nowMs);
   const tokenLifetimeMs = options.tokenLifetimeMs ?? TOKEN_LIFETIME_MS;

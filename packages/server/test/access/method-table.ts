@@ -48,13 +48,14 @@ function row<Method extends DescMethod>(
   return { method, name, right, request: toBinary(method.input, create(method.input, request)) };
 }
 
-/** Every method that the proto files declare. */
+/** Every method that the proto files declare, except those for the socket in the data directory. */
 export function declaredMethods(): readonly string[] {
   const exported = [...Object.values(proto), etcd].flatMap((file): unknown[] =>
     typeof file === "object" ? Object.values(file) : [],
   );
   return exported
     .filter((one): one is proto.DescService => (one as { kind?: unknown }).kind === "service")
+    .filter((service) => service !== proto.local.ControlService)
     .flatMap(({ typeName, methods }) => methods.map(({ name }) => `${typeName}/${name}`));
 }
 

@@ -35,7 +35,8 @@ describe("Health.Check", () => {
   });
 
   it("reports SERVING for every service, both upstream and added by this project", async () => {
-    const files = Object.values(proto).flatMap((file) => Object.values(file as object));
+    const { local: _socketOnly, ...served } = proto;
+    const files = Object.values(served).flatMap((file) => Object.values(file as object));
     const names = files.filter(({ kind }) => kind === "service").map(({ typeName }) => typeName);
     expect(names.length).toBeGreaterThan(10);
     for (const name of names) {

@@ -213,6 +213,7 @@ export function modelDeps(process: ModelProcess, log: ModelLog): ElectionDeps {
         system: process.system,
         link: { client } as unknown as GuestDirectory["link"],
         pinStore: () => undefined,
+        identity: () => Promise.resolve(undefined),
         assertUnchanged: () => undefined,
         close: () => undefined,
       };

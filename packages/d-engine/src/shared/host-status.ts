@@ -1,0 +1,205 @@
+import type { LeaderInfo } from "@d-engine/client";
+import type { AdminCaller, ChangeSource } from "@d-engine/client/internal";
+import { isEngineError, type LogIndex, sleep, type Term } from "@d-engine/core";
+import { nodeClock, ProcessRef } from "@d-engine/server";
+import { type ControlPort, callHost, type EngineStatus } from "@d-engine/server/internal";
+import type { HostElection } from "./host-election.js";
+
+/** How often a guest asks for the leader of a cluster. */
+const clusterPollMs = 500;
+/** How often it asks a single node that listens, and so may grow into a cluster. */
+const alonePollMs = 5_000;
+
+/**
+ * Reaches the engine of whichever process is the host, and keeps a copy of its status for the
+ * properties that cannot wait. A node that does not listen stays its own leader, so it is asked
+ * only once.
+ */
+export class HostStatus {
+  readonly #election: HostElection;
+  readonly #timeoutMs: number;
+  readonly #listeners = new Set<() => void>();
+  readonly #keepAlive = new ProcessRef();
+  #status: EngineStatus | undefined;
+  #isCurrent = false;
+  #following: AbortController | undefined;
+  #caller: AdminCaller | undefined;
+  #users = 0;
+
+  private constructor(election: HostElection, timeoutMs: number) {
+    this.#election = election;
+    this.#timeoutMs = timeoutMs;
+    election.host.subscribe(() => this.#followHost());
+    this.#followHost();
+  }
+
+  /** Resolves once a host has reported its status. Rejects if the election closes first. */
+  static async open(election: HostElection, timeoutMs: number): Promise<HostStatus> {
+    const status = new HostStatus(election, timeoutMs);
+    await status.#keepAlive.during(
+      new Promise<void>((resolve) => {
+        const forget = status.#subscribe(() => {
+          if (status.#status === undefined && !election.host.ended) return;
+          forget();
+          resolve();
+        });
+        status.#notify();
+      }),
+    );
+    if (status.#status === undefined) throw (await election.closed) ?? election.closedError;
+    return status;
+  }
+
+  /** The status that a host reported last. */
+  get last(): EngineStatus {
+    return this.#status!;
+  }
+
+  /** The node's leader, or `undefined` if it knows of none or no process is the host. */
+  readonly leader: ChangeSource<LeaderInfo | undefined> = leaderSource(
+    () => (this.#isCurrent ? this.#status?.leader : undefined),
+    () => this.#election.host.ended,
+    (listener) => this.#subscribe(listener),
+  );
+
+  /** Sends a control request to the host, and waits for the next host if there is none. */
+  readonly control: ControlPort = (request, signal) => {
+    return this.#keepAlive.during(this.#call(request, signal));
+  };
+
+  async #call(...[request, signal]: Parameters<ControlPort>): Promise<unknown> {
+    const { engine, isClosed, closedError } = this.#election;
+    if (isClosed) throw closedError;
+    if (engine !== undefined) return await engine.control(request, signal);
+    const release = this.#useCaller();
+    try {
+      return await callHost(this.#caller!, request, { signal, timeoutMs: this.#timeoutMs });
+    } finally {
+      release();
+    }
+  }
+
+  /** Keeps the control connection open until the returned function is called. */
+  #useCaller(): () => void {
+    this.#caller ??= this.#election.link.controlCaller?.();
+    this.#users += 1;
+    return () => {
+      this.#users -= 1;
+      if (this.#users > 0) return;
+      this.#caller?.close();
+      this.#caller = undefined;
+    };
+  }
+
+  #followHost(): void {
+    const { host } = this.#election;
+    // Only the flag has changed, not the host.
+    if (host.current?.isSilent) return;
+    this.#following?.abort();
+    this.#following = undefined;
+    if (!host.isPresent) {
+      this.#isCurrent = false;
+      this.#notify();
+      return;
+    }
+    this.#following = new AbortController();
+    void this.#follow(this.#following.signal);
+  }
+
+  async #follow(signal: AbortSignal): Promise<void> {
+    const { engine } = this.#election;
+    const changes = engine?.leaderChanges.subscribe(() => {
+      if (this.#status !== undefined) this.#update({ ...this.#status, leader: engine.leaderInfo });
+    });
+    signal.addEventListener("abort", () => changes?.(), { once: true });
+    const release = engine === undefined ? this.#useCaller() : undefined;
+    while (!signal.aborted) {
+      // A host that does not respond is asked again, and its exit ends this loop.
+      const status = await this.#fetch(signal).catch(() => undefined);
+      if (signal.aborted) break;
+      if (status !== undefined)
+        this.#update(engine ? { ...status, leader: engine.leaderInfo } : status);
+      const pollMs = status === undefined ? clusterPollMs : pollMsOf(status);
+      if (pollMs === undefined || (engine !== undefined && status !== undefined)) break;
+      await sleep(nodeClock, pollMs, { signal, ref: false }).catch(() => undefined);
+    }
+    release?.();
+  }
+
+  async #fetch(signal: AbortSignal): Promise<EngineStatus> {
+    try {
+      return (await this.#call({ method: "status", args: [] }, signal)) as EngineStatus;
+    } catch (error) {
+      if (!isEngineError(error, "UNIMPLEMENTED")) throw error;
+      return await this.#fetchFromOlderHost(signal);
+    }
+  }
+
+  /** Version 0.2.0 has no control service. Its node may listen, but does not say where. */
+  async #fetchFromOlderHost(signal: AbortSignal): Promise<EngineStatus> {
+    await using admin = this.#election.link.admin();
+    const { leaderId, term } = await admin.status({ signal });
+    const { nodeId, clusterId } = (await this.#election.directory!.identity())!;
+    const { members } = await admin.members({ signal });
+    const ids = members.map(({ id }) => id);
+    return {
+      identity: { nodeId, clusterId },
+      leader: leaderId === undefined ? undefined : { leaderId, term: term as Term },
+      membership: { members: ids, learners: [], committedIndex: 0 as LogIndex },
+      address: undefined,
+      adminAddress: undefined,
+      limits: {},
+    };
+  }
+
+  #update(status: EngineStatus): void {
+    this.#status = status;
+    this.#isCurrent = true;
+    this.#notify();
+  }
+
+  #subscribe(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
+  }
+
+  #notify(): void {
+    for (const listener of [...this.#listeners]) listener();
+  }
+}
+
+/** Whether the node has no peers and cannot get any. */
+export function isIsolated({ membership, address }: EngineStatus): boolean {
+  return address === undefined && membership.members.length + membership.learners.length === 1;
+}
+
+function pollMsOf(status: EngineStatus): number | undefined {
+  const { leader, membership } = status;
+  if (leader === undefined || membership.members.length > 1) return clusterPollMs;
+  return isIsolated(status) ? undefined : alonePollMs;
+}
+
+/** Notifies its listeners only when the leader or its term has changed, or the source ends. */
+function leaderSource(
+  read: () => LeaderInfo | undefined,
+  hasEnded: () => boolean,
+  subscribe: (listener: () => void) => () => void,
+): ChangeSource<LeaderInfo | undefined> {
+  return {
+    get current() {
+      return read();
+    },
+    get ended() {
+      return hasEnded();
+    },
+    subscribe(listener) {
+      let last = read();
+      return subscribe(() => {
+        const leader = read();
+        const isSame = leader?.leaderId === last?.leaderId && leader?.term === last?.term;
+        last = leader;
+        if (!isSame || hasEnded()) listener();
+      });
+    },
+  };
+}

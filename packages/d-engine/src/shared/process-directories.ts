@@ -1,0 +1,92 @@
+import { realpath } from "node:fs/promises";
+import { resolve } from "node:path";
+import { ENGINE_DEFAULTS } from "@d-engine/server";
+import { followStartup } from "@d-engine/server/internal";
+import { HostElection } from "./host-election.js";
+import { HostStatus, isIsolated } from "./host-status.js";
+import type { SharedConfig } from "./shared-engine.js";
+
+/** This process's part in a shared directory. */
+interface OpenDirectory {
+  readonly election: HostElection;
+  readonly status: HostStatus;
+}
+
+/** One `SharedEngine`'s use of a directory. The directory closes when the last user leaves. */
+export interface DirectoryUse extends OpenDirectory {
+  readonly leave: () => Promise<void>;
+}
+
+interface Entry {
+  readonly opening: Promise<OpenDirectory>;
+  opened?: OpenDirectory;
+  users: number;
+  isOver: boolean;
+}
+
+/** Opens a directory, or joins the engine that this process already has for it. */
+export async function useDirectory(config: SharedConfig): Promise<DirectoryUse> {
+  const name = await realpath(config.dataDir).catch(() => resolve(config.dataDir));
+  const known = directoriesOfProcess().get(name);
+  // The directory may have been replaced a moment ago.
+  const isUsable = known !== undefined && !known.opened?.election.isLost() && !known.isOver;
+  const entry = isUsable ? known : newEntry(name, config);
+  entry.users += 1;
+  const opened = await entry.opening;
+  const leave = async (): Promise<void> => {
+    entry.users -= 1;
+    if (entry.users > 0) return;
+    entry.isOver = true;
+    await opened.election.close();
+  };
+  return { ...opened, leave };
+}
+
+function newEntry(name: string, config: SharedConfig): Entry {
+  const entries = directoriesOfProcess();
+  const entry: Entry = { opening: open(config), users: 0, isOver: false };
+  entries.set(name, entry);
+  const end = (): void => {
+    entry.isOver = true;
+    if (entries.get(name) === entry) entries.delete(name);
+  };
+  entry.opening.then((opened) => {
+    entry.opened = opened;
+    return opened.election.closed.then(end);
+  }, end);
+  return entry;
+}
+
+async function open(config: SharedConfig): Promise<OpenDirectory> {
+  const election = await HostElection.open(config);
+  const { requestTimeoutMs = ENGINE_DEFAULTS.requestTimeoutMs } = config;
+  const status = await HostStatus.open(election, requestTimeoutMs);
+  followTakeovers(election, status);
+  return { election, status };
+}
+
+/** While there is no host, passes the progress of the next one on to calls and leases. */
+function followTakeovers(election: HostElection, status: HostStatus): void {
+  let takeover: AbortController | undefined;
+  election.host.subscribe(() => {
+    const { host, directory } = election;
+    takeover?.abort();
+    if (host.isPresent || host.ended || directory === undefined) return;
+    takeover = new AbortController();
+    const isTimeStopped = isIsolated(status.last);
+    void followStartup(directory.lockDirectory, directory.system, takeover.signal, (fromMs, toMs) =>
+      election.paused(fromMs, toMs, isTimeStopped),
+    );
+  });
+}
+
+/**
+ * Shared by all copies of this module in the process. The key names the layout of an entry, so a
+ * copy of version 0.2.0 keeps its own map and takes part like another process.
+ */
+function directoriesOfProcess(): Map<string, Entry> {
+  const key = Symbol.for("d-engine.shared.2");
+  const shared = globalThis as { [key]?: Map<string, Entry> };
+  shared[key] ??= new Map();
+  return shared[key];
+}
