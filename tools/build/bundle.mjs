@@ -38,7 +38,7 @@ export async function bundlePackages() {
         sourcemap: true,
         comments: false,
         entryFileNames: "[name].js",
-        chunkFileNames: "shared-[hash].js",
+        chunkFileNames: "shared-[name].js",
       },
     });
   }

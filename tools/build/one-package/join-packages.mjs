@@ -3,9 +3,17 @@
  * installs use. The result has no dependencies. It is CommonJS, so every Node.js version, test
  * runner and bundler can both `import` and `require` it and get the same classes.
  */
-import { cpSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
 import { createRequire, isBuiltin } from "node:module";
-import { dirname, join } from "node:path";
+import { dirname, join, relative, sep } from "node:path";
 import { fileURLToPath } from "node:url";
 import { entriesOf, packageName, peersOf, typesOf } from "./manifests.mjs";
 
@@ -62,10 +70,27 @@ async function joinModules(isForeign) {
       entryFileNames: "[name].cjs",
       // Chunks get their own folder. When a module computes a path, Next.js parses every sibling
       // file as code, and its build fails on type declarations.
-      chunkFileNames: "shared/[hash].cjs",
+      chunkFileNames: ({ moduleIds }) => `shared/${chunkName(moduleIds)}.cjs`,
     },
   });
   return output.flatMap((file) => (file.type === "chunk" ? Object.keys(file.modules) : []));
+}
+
+/**
+ * Names a chunk after its largest module of ours, so that a stack trace says where it is.
+ * @param {readonly string[]} modules
+ */
+function chunkName(modules) {
+  const files = modules.filter((path) => existsSync(path));
+  const own = files.filter((path) => path.startsWith(packages) && !path.includes("node_modules"));
+  const [largest] = (own.length > 0 ? own : files).sort(
+    (a, b) => statSync(b).size - statSync(a).size,
+  );
+  if (largest === undefined) return "runtime";
+  if (own.length === 0) return "libraries";
+  const [name, , ...file] = relative(packages, largest).split(sep);
+  const part = file.join("-").replace(/^shared-|\.c?js$/g, "");
+  return part === "index" ? name : `${name}-${part}`;
 }
 
 /** Bundles the etcd package, which `load-etcd.ts` imports by a computed name. */
