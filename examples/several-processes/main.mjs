@@ -5,6 +5,7 @@
  *     node examples/several-processes/main.mjs [DIRECTORY]
  */
 import cluster from "node:cluster";
+import { once } from "node:events";
 import { SharedEngine } from "d-engine";
 import { runAsLeader } from "d-engine/coordination";
 
@@ -22,22 +23,11 @@ if (cluster.isPrimary) {
   for (const name of ["1", "2", "3"]) cluster.fork({ WORKER_NAME: name });
 } else {
   const engine = await SharedEngine.start(directory); // every process opens the same directory
-  const closing = new AbortController();
-  process.once("SIGTERM", () => closing.abort());
-  try {
-    await runAsLeader(
-      engine.client(),
-      "reports",
-      async ({ signal }) => {
-        process.send?.(process.env.WORKER_NAME);
-        await new Promise((resolve) => signal.addEventListener("abort", resolve));
-      },
-      { signal: closing.signal },
-    );
-  } catch (error) {
-    if (!closing.signal.aborted) throw error;
-  } finally {
-    await engine.close();
-    cluster.worker?.disconnect();
-  }
+  process.once("SIGTERM", () => engine.close());
+  await runAsLeader(engine.client(), "reports", async ({ signal }) => {
+    process.send?.(process.env.WORKER_NAME);
+    await once(signal, "abort");
+  });
+  await engine.close();
+  cluster.worker?.disconnect();
 }
