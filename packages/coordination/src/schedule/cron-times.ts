@@ -1,5 +1,6 @@
 import { EngineError } from "@d-engine/client";
 import { Cron } from "croner";
+import { unambiguous } from "./cron-dialects.js";
 
 /** The times that match a cron expression, in Unix milliseconds. They are whole seconds. */
 export interface CronTimes {
@@ -10,15 +11,15 @@ export interface CronTimes {
 }
 
 /**
- * Parses a cron expression with five fields, or six with seconds first. At daylight saving
- * transitions, a fixed time that is skipped fires right after the gap, and one that is repeated
- * fires once. Intervals follow local time.
+ * Parses a cron expression with five fields, six with seconds first, or the six of AWS. At daylight
+ * saving transitions, a fixed time that is skipped fires right after the gap, and one that is
+ * repeated fires once. Intervals follow local time.
  *
  * @throws EngineError `INVALID_REQUEST` if the expression or time zone is invalid, or the
- *   expression does not recur
+ *   expression is ambiguous or does not recur
  */
 export function cronTimes(expression: string, timezone: string): CronTimes {
-  const times = parsed(expression, timezone);
+  const times = parsed(expression, timezone ?? "UTC");
   return {
     latest(atMs) {
       // `previousRuns` excludes the given time, so start from the next second.
@@ -35,8 +36,16 @@ function parsed(expression: string, timezone: string): Cron {
   if (typeof expression !== "string") {
     throw refused(expression, timezone, "it must be a string");
   }
+  // croner would use each machine's own time zone.
+  if (!timezone) {
+    throw refused(expression, timezone, 'the time zone must be a name such as "Europe/Berlin"');
+  }
   try {
-    const cron = new Cron(expression, { timezone, paused: true, mode: "5-or-6-parts" });
+    const cron = new Cron(unambiguous(expression), {
+      timezone,
+      paused: true,
+      mode: "5-or-6-parts",
+    });
     // The parser also accepts a single date, which is not a recurring schedule.
     if (cron.nextRuns(2, new Date(0)).length === 2) return cron;
   } catch (cause) {
@@ -48,7 +57,7 @@ function parsed(expression: string, timezone: string): Cron {
 function refused(expression: unknown, timezone: string, why: string, cause?: unknown): EngineError {
   return new EngineError(
     "INVALID_REQUEST",
-    `no times match the cron expression ${JSON.stringify(expression)} in ${timezone}: ${why}`,
+    `cannot use the cron expression ${JSON.stringify(expression)} in ${timezone || '""'}: ${why}`,
     { cause },
   );
 }
