@@ -1,0 +1,31 @@
+import { EngineError } from "@d-engine/core";
+import { describe, expect, it } from "vitest";
+import { StoreBed } from "../../coordination/test/bed/index.js";
+import { centuryMs, fakeDate } from "../test/differential.js";
+import { ExpiringWrites, type Expiry } from "./expiry.js";
+
+describe("ExpiringWrites", () => {
+  it("uses TTLs after a version mismatch, and tries expiresAt again later", async () => {
+    fakeDate();
+    const bed = new StoreBed();
+    const writes = new ExpiringWrites(bed.client());
+    const sent: Expiry[] = [];
+    const write = async (expiry: Expiry) => {
+      if (sent.push(expiry) === 1) throw new EngineError("VERSION_MISMATCH", "too old");
+    };
+    const endsMs = Date.now() + 999.5;
+    await writes.until(endsMs, write);
+    await writes.until(Date.now() + centuryMs, write);
+    bed.clock.stall(10_000);
+    await writes.until(endsMs, write);
+    const expiresAt = new Date(Date.now() + 1_000);
+    expect(sent).toEqual([{ expiresAt }, { ttlMs: 1_000 }, {}, { expiresAt }]);
+  });
+
+  it("does not repeat a write whose outcome is unknown", async () => {
+    const errors = [new EngineError("OUTCOME_UNKNOWN", "no response"), new Error("sent twice")];
+    const writes = new ExpiringWrites(new StoreBed().client());
+    const written = writes.until(Date.now(), () => Promise.reject(errors.shift()));
+    await expect(written).rejects.toThrow("no response");
+  });
+});
