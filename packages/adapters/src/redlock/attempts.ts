@@ -1,24 +1,26 @@
 import type { EngineClient } from "@d-engine/client";
 import { AbstractKvClient, LeaseTime } from "@d-engine/client/internal";
 import { isPassing } from "@d-engine/coordination/internal";
-import { sleep } from "@d-engine/core";
+import { isEngineError, sleep } from "@d-engine/core";
 import { ExecutionError, type ExecutionStats, ResourceLockedError } from "./errors.js";
 import type { Settings } from "./settings.js";
 
 /** The result of one transaction. */
 export interface Applied {
-  /** Number of resources that the transaction applied to. */
-  readonly count: number;
+  /** Whether the transaction applied to the resources. It applies to all of them or to none. */
+  readonly succeeded: boolean;
   readonly revision: number;
 }
 
 export interface Operation {
   readonly client: EngineClient;
   readonly settings: Settings;
-  /** Total number of resources. */
-  readonly wanted: number;
-  /** Must be idempotent. */
-  readonly attempt: () => Promise<Applied>;
+  /** Must be idempotent. `isInDoubt` is true if an earlier attempt may have been applied. */
+  readonly attempt: (isInDoubt: boolean) => Promise<Applied>;
+  /** An attempt fails if its response takes this long, because the lock has expired by then. */
+  readonly validMs?: number | undefined;
+  /** Called before the operation rejects, if one of its attempts may have been applied. */
+  readonly undo?: () => Promise<unknown>;
   /** Whether to retry when another lock holds the resources. */
   readonly mayBecomeFree: boolean;
   /** Stops further retries. */
@@ -35,39 +37,58 @@ export interface Success extends Applied {
 
 /** Retries an operation as often as the settings allow, then rejects with an `ExecutionError`. */
 export async function repeat(operation: Operation): Promise<Success> {
-  const { client, settings, wanted, attempt, mayBecomeFree, signal = never, onError } = operation;
+  const { client, settings, attempt, mayBecomeFree, signal = never, onError } = operation;
   const { retryCount, retryDelay, retryJitter } = settings;
+  const attemptsMax = retryCount === -1 ? Number.POSITIVE_INFINITY : retryCount + 1;
   const clock = AbstractKvClient.clockOf(client);
+  const time = LeaseTime.of(clock);
   const attempts: Promise<ExecutionStats>[] = [];
+  /** The failure of the latest attempt that may have been applied. */
+  let inDoubt: Error | undefined;
   for (;;) {
-    const sentMs = LeaseTime.of(clock).nowMs();
+    const sentMs = time.nowMs();
     let failure: Error;
     try {
-      const applied = await attempt();
-      if (applied.count === wanted) {
-        attempts.push(Promise.resolve(statsOf(client, undefined)));
-        return { ...applied, attempts, sentMs };
-      }
-      failure = new ResourceLockedError(
-        `the operation applied to ${applied.count} of ${wanted} resources`,
-      );
+      const applied = await attempt(inDoubt !== undefined);
+      checkApplied(applied, time.nowMs() - sentMs, operation);
+      attempts.push(Promise.resolve(statsOf(client, undefined)));
+      return { ...applied, attempts, sentMs };
     } catch (error) {
       failure = error instanceof Error ? error : new Error(String(error));
     }
     attempts.push(Promise.resolve(statsOf(client, failure)));
     onError(failure);
+    const isLate = failure instanceof LateResponseError;
+    if (isLate || (isEngineError(failure) && failure.outcome === "unknown")) inDoubt = failure;
     const isLocked = failure instanceof ResourceLockedError;
-    const isRetryable = isLocked ? mayBecomeFree : isPassing(failure);
-    const isLast = retryCount !== -1 && attempts.length > retryCount;
-    if (isLast || !isRetryable || signal.aborted) {
-      const what = isLocked ? "the resources are locked" : failure.message;
-      throw new ExecutionError(`failed after ${attempts.length} attempts: ${what}`, attempts, {
-        cause: failure,
-      });
+    const isRetryable = isLocked ? mayBecomeFree : isLate || isPassing(failure);
+    if (!(isRetryable && attempts.length < attemptsMax) || signal.aborted) {
+      if (inDoubt !== undefined) await operation.undo?.().catch(onError);
+      // A rejected attempt must not hide that an earlier one may still take effect.
+      const cause = isLocked ? failure : (inDoubt ?? failure);
+      const message = `failed after ${attempts.length} attempts: ${cause.message}`;
+      throw new ExecutionError(message, attempts, { cause });
     }
     const delayMs = Math.max(0, retryDelay + (Math.random() * 2 - 1) * retryJitter);
     await sleep(clock, delayMs, { signal }).catch(() => undefined);
   }
+}
+
+/** The lock was granted, but had expired when the response arrived. */
+class LateResponseError extends Error {}
+
+function checkApplied({ succeeded }: Applied, tookMs: number, operation: Operation): void {
+  const { mayBecomeFree, validMs = Number.POSITIVE_INFINITY } = operation;
+  if (!succeeded) {
+    throw new ResourceLockedError(
+      mayBecomeFree ? "the resources are locked" : "the lock has expired or was released",
+    );
+  }
+  if (tookMs < validMs) return;
+  throw new LateResponseError(
+    `the response took ${Math.round(tookMs)} ms, but the lock was valid for only ${validMs} ms; ` +
+      "use a longer duration",
+  );
 }
 
 const never = new AbortController().signal;

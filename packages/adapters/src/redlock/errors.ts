@@ -18,7 +18,10 @@ export class ResourceLockedError extends Error {
   override readonly name = "ResourceLockedError";
 }
 
-/** All attempts to acquire, extend or release a lock failed. `cause` is the last error. */
+/**
+ * All attempts to acquire, extend or release a lock failed. `cause` is a `ResourceLockedError` if
+ * the cluster refused because of who holds the resources, and any other error if it failed.
+ */
 export class ExecutionError extends Error {
   override readonly name = "ExecutionError";
   readonly attempts: readonly Promise<ExecutionStats>[];

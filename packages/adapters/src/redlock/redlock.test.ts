@@ -1,5 +1,8 @@
+import fc from "fast-check";
 import { beforeEach, describe, expect, it } from "vitest";
 import { type BedClient, follow, StoreBed } from "../../../coordination/test/bed/index.js";
+import { centuryMs, expectSameResults, minuteMs, operation } from "../../test/differential.js";
+import { RedlockModel } from "../../test/redlock-model.js";
 import { ExecutionError, Redlock, ResourceLockedError } from "./index.js";
 
 let bed: StoreBed;
@@ -196,6 +199,7 @@ describe("Redlock", () => {
   });
 
   it.each([
+    { name: "a duration of 0", call: () => redlock.acquire(["a"], 0) },
     { name: "a fractional duration", call: () => redlock.acquire(["a"], 1.5) },
     {
       name: "a duration too short for automatic extension",
@@ -205,5 +209,118 @@ describe("Redlock", () => {
   ])("rejects $name", async ({ call }) => {
     await expect(call()).rejects.toMatchObject({ code: "INVALID_REQUEST" });
     expect(a.calls).toEqual([]);
+  });
+});
+
+describe("Redlock after a late or lost response", () => {
+  it("never starts a routine on a lock that has expired", async () => {
+    a.fate = () => ({ thereMs: 1, backMs: 1_800 });
+    let hasStarted = false;
+    const used = follow(redlock.using(["x"], 700, once, () => (hasStarted = true)));
+    await bed.clock.advance(1_000);
+    const taken = (await within(10, other.acquire(["x"], 60_000))).value!;
+    await bed.clock.advance(5_000);
+    expect([hasStarted, storedValue("x")]).toEqual([false, taken.value]);
+    expect(used.error).toBeInstanceOf(ExecutionError);
+    expect(String(used.error)).toContain("the lock was valid for only 691 ms");
+  });
+
+  it("acquires the lock again, and then starts the routine", async () => {
+    a.fate = () => ({ thereMs: 1, backMs: a.calls.length === 1 ? 1_800 : 1 });
+    const used = await within(
+      3_000,
+      redlock.using(["x"], 700, (signal) => [signal.aborted, bed.keys()]),
+    );
+    expect(used.value).toEqual([false, ["redlock/x"]]);
+  });
+
+  it("frees the resources when it gives up", async () => {
+    a.fate = () => ({ thereMs: 1, backMs: a.calls.length === 1 ? undefined : 1 });
+    const { error } = await within(6_000, redlock.acquire(["x"], 60_000, once));
+    expect([error, bed.keys()]).toMatchObject([{ cause: { outcome: "unknown" } }, []]);
+  });
+
+  it("reports the unknown outcome even if a later attempt is rejected", async () => {
+    a.fate = () => ({ thereMs: 1, backMs: undefined });
+    const acquired = follow(redlock.acquire(["x"], 60_000));
+    await a.close();
+    await bed.clock.advance(6_000);
+    expect(acquired.error).toMatchObject({
+      attempts: { length: 2 },
+      cause: { outcome: "unknown" },
+    });
+  });
+});
+
+describe("Redlock and a model of redlock 5", () => {
+  interface Subject {
+    readonly redlock: Pick<RedlockModel, "acquire">;
+    readonly locks: Awaited<ReturnType<RedlockModel["acquire"]>>[];
+  }
+
+  /** Waits for a call, and tells success, "busy" and any other failure apart as redlock's users do. */
+  async function outcomeOf(call: Promise<unknown> | undefined, countsAttempts = false) {
+    const error = (await within(100, Promise.resolve(call))).error as ExecutionError | undefined;
+    if (error?.name !== "ExecutionError" || !countsAttempts) return error?.name;
+    const stats = await Promise.all(error.attempts);
+    return stats.map(({ votesAgainst }) => [...votesAgainst.values()].map(({ name }) => name));
+  }
+
+  it("give the same results", async () => {
+    const seats = Array.from({ length: 128 }, (_, at) => `seat/${at}`);
+    const resources = fc.constantFrom(["a"], ["a", "b"], ["b", "a/b"], [""], [], seats);
+    const duration = fc.constantFrom(0.75 * minuteMs, 5.25 * minuteMs, centuryMs);
+    const retryCount = fc.constantFrom(undefined, null, 0, 1.5, 2, -2, Number.NaN);
+    const driftFactor = fc.constantFrom(undefined, null, 0, 0.1);
+    await expectSameResults<Subject, object>({
+      settings: fc.record({
+        retryCount,
+        driftFactor,
+        retryDelay: fc.constantFrom(0, -1, 0.5),
+        retryJitter: fc.constant(0),
+      }),
+      create: (settings) => {
+        bed = new StoreBed();
+        const model = new RedlockModel(() => bed.clock.wallMs(), settings);
+        return [
+          { redlock: new Redlock([bed.client()], settings), locks: [] },
+          { redlock: model, locks: [] },
+        ];
+      },
+      wait: (ms) => {
+        bed.clock.stall(ms);
+        return bed.clock.advance(50);
+      },
+      operations: [
+        operation("acquire", [resources, duration], async ({ redlock, locks }, resources, ms) => {
+          const startMs = bed.clock.wallMs();
+          const acquired = redlock.acquire(resources, ms).then((lock) => locks.unshift(lock));
+          return (await outcomeOf(acquired, true)) ?? locks[0]!.expiration - startMs;
+        }),
+        operation("extend", [fc.nat(2), duration], ({ locks }, at, ms) =>
+          outcomeOf(locks[at]?.extend(ms).then((lock) => locks.unshift(lock))),
+        ),
+        operation("release", [fc.nat(2)], ({ locks }, at) => outcomeOf(locks[at]?.release())),
+      ],
+    });
+  });
+
+  it("does not call an expired lock busy", async () => {
+    const lock = (await within(10, redlock.acquire(["a"], 100))).value!;
+    await bed.clock.advance(200);
+    expect(String((await within(10, lock.release())).error)).toContain("the lock has expired");
+  });
+
+  it("gives the expiration on the clock that fake timers show", async () => {
+    Object.assign(a.clock, { dateShiftMs: () => -bed.clock.wallMs() });
+    expect((await within(10, redlock.acquire(["a"], 1_000))).value?.expiration).toBe(986);
+  });
+
+  it.each([
+    { driftFactor: Number.NaN },
+    { retryDelay: Number.POSITIVE_INFINITY },
+    { retryCount: "3" },
+  ])("rejects %o at startup", (settings) => {
+    expect(() => new Redlock(a, settings as object)).toThrow(`${Object.keys(settings)} must be a`);
   });
 });

@@ -1,5 +1,5 @@
 import { EventEmitter } from "node:events";
-import type { EngineClient, TxnResult, TxnStep } from "@d-engine/client";
+import type { EngineClient, TxnStep } from "@d-engine/client";
 import {
   AbstractKvClient,
   declareCall,
@@ -7,18 +7,21 @@ import {
   isFunction,
   isOptions,
   LeaseTime,
+  shownArgument,
 } from "@d-engine/client/internal";
-import { isClient } from "@d-engine/coordination/internal";
-import { EngineError, isEngineError } from "@d-engine/core";
+import { dateMsOf, isClient } from "@d-engine/coordination/internal";
+import { EngineError } from "@d-engine/core";
+import { ttlOf } from "../expiry.js";
 import { type Applied, type Operation, repeat, type Success } from "./attempts.js";
 import { ExecutionError, type ExecutionResult } from "./errors.js";
 import { Lock } from "./lock.js";
-import { SETTING_CHECKS, SETTING_DEFAULTS, type Settings } from "./settings.js";
+import { SETTING_CHECKS, SETTING_DEFAULTS, type Settings, withSettings } from "./settings.js";
 import { type RedlockAbortSignal, whileExtended } from "./while-extended.js";
 
 const settingsCheck = isOptions<Settings>(SETTING_CHECKS);
 const checkNew = declareCall("new Redlock", { client: isClient, settings: settingsCheck });
 const checkAcquire = declareCall("acquire", { resources: isArray, settings: settingsCheck });
+const checkExtend = declareCall("extend", { settings: settingsCheck });
 const checkUsing = declareCall("using", {
   resources: isArray,
   settings: settingsCheck,
@@ -27,8 +30,8 @@ const checkUsing = declareCall("using", {
 
 /** Key prefix for all resources. */
 const prefix = "redlock/";
-/** The longest TTL that the cluster accepts: ten years. */
-const ttlMsMax = 10 * 365 * 24 * 3_600_000;
+/** How long a failed `acquire` waits for the removal of keys that it may have written. */
+const undoTimeoutMs = 1_000;
 
 type Routine<Result> = (signal: RedlockAbortSignal) => Promise<Result> | Result;
 
@@ -58,7 +61,7 @@ export class Redlock extends EventEmitter {
     }
     checkNew({ client: first, settings });
     this.#client = first;
-    this.settings = Object.freeze({ ...SETTING_DEFAULTS, ...settings });
+    this.settings = Object.freeze(withSettings(SETTING_DEFAULTS, settings));
     // As in redlock, an error event without a listener must not crash the process.
     this.on("error", () => undefined);
   }
@@ -73,23 +76,7 @@ export class Redlock extends EventEmitter {
     settings: Partial<Settings> = {},
   ): Promise<Lock> {
     checkAcquire({ resources, settings });
-    const keys = keysOf(resources);
-    // Use `Math.random`, which a simulation can replace.
-    const value = Array.from({ length: 3 }, () => Math.random().toString(36).slice(2)).join("");
-    const puts = putsOf(keys, value, duration);
-    const attempt = this.#client
-      .txn()
-      .if(...keys.map((key) => ({ key, exists: false })))
-      .then(...puts)
-      // We may already hold the keys from an attempt whose response was lost.
-      // biome-ignore lint/suspicious/noThenProperty: `then` is the transaction's success branch
-      .else({ kind: "txn", if: keys.map((key) => ({ key, value })), then: puts });
-    const success = await this.#repeat(settings, keys, {
-      mayBecomeFree: true,
-      attempt: async () => appliedOf(await attempt.commit(), keys.length),
-    });
-    const token = success.revision;
-    return this.#lock({ resources, value, token }, duration, success, settings);
+    return await this.#acquire(resources, duration, withSettings(this.settings, settings));
   }
 
   /**
@@ -101,20 +88,18 @@ export class Redlock extends EventEmitter {
     duration: number,
     settings: Partial<Settings> & { readonly signal?: AbortSignal } = {},
   ): Promise<Lock> {
-    const { signal, ...given } = settings;
+    const { signal, ...overrides } = settings ?? {};
+    checkExtend({ settings: overrides });
+    const given = withSettings(this.settings, overrides);
     if (existing.expiration === 0 || this.#nowMs() >= existing.untilMs) {
       throw new ExecutionError("cannot extend an expired lock", []);
     }
     const { resources, value } = existing;
-    const keys = keysOf(resources);
-    const attempt = this.#client
-      .txn()
-      .if(...keys.map((key) => ({ key, value })))
-      .then(...putsOf(keys, value, duration));
-    const success = await this.#repeat(given, keys, {
+    const renew = this.#ifHeld(resources, value, putsOf(resources, value, duration));
+    const success = await this.#repeat(given, {
       mayBecomeFree: false,
       signal,
-      attempt: async () => appliedOf(await attempt.commit(), keys.length),
+      attempt: () => renew.commit(),
     });
     existing.expiration = 0;
     return this.#lock(existing, duration, success, given);
@@ -125,32 +110,24 @@ export class Redlock extends EventEmitter {
    * @throws ExecutionError if the lock had already expired, so others may have held the resources
    */
   async release(lock: Lock, settings: Partial<Settings> = {}): Promise<ExecutionResult> {
-    const keys = keysOf(lock.resources);
-    const { value } = lock;
+    const { resources, value } = lock;
     const isHeld = this.#nowMs() < lock.untilMs;
     lock.expiration = 0;
-    const release = this.#client
-      .txn()
-      .if(...keys.map((key) => ({ key, value })))
-      .then(...keys.map((key) => ({ kind: "delete", keys: key }) as const));
-    /** Whether an attempt whose response was lost may have released the lock. */
-    let mayBeReleased = false;
-    const attempt = async (): Promise<Applied> => {
-      try {
-        const applied = appliedOf(await release.commit(), keys.length);
-        return mayBeReleased ? { ...applied, count: keys.length } : applied;
-      } catch (error) {
-        mayBeReleased ||= isHeld && isEngineError(error) && error.outcome === "unknown";
-        throw error;
-      }
+    const release = this.#ifHeld(resources, value, deletesOf(resources));
+    const attempt = async (isInDoubt: boolean): Promise<Applied> => {
+      const { succeeded, revision } = await release.commit();
+      // An attempt whose response was lost may have released the lock.
+      return { succeeded: succeeded || (isHeld && isInDoubt), revision };
     };
-    const { attempts } = await this.#repeat(settings, keys, { mayBecomeFree: false, attempt });
+    const given = withSettings(this.settings, settings);
+    const { attempts } = await this.#repeat(given, { mayBecomeFree: false, attempt });
     return { attempts };
   }
 
   /**
    * Runs `routine` while holding a lock on the resources, and extends the lock until the routine
-   * finishes. If the lock is lost, the signal aborts and `signal.error` holds the reason.
+   * finishes. If the lock is lost, the signal aborts and `signal.error` holds the reason. A lock
+   * that expires before the cluster's response arrives counts as a failed attempt.
    * @throws ExecutionError if the lock could not be acquired, or was lost before the routine
    *   finished
    */
@@ -175,13 +152,14 @@ export class Redlock extends EventEmitter {
     const settings = isShort ? {} : settingsOrRoutine;
     const routine = isShort ? settingsOrRoutine : optionalRoutine;
     checkUsing({ resources, settings, routine });
-    const { automaticExtensionThreshold: earlyMs } = { ...this.settings, ...settings };
+    const given = withSettings(this.settings, settings);
+    const earlyMs = given.automaticExtensionThreshold;
     if (earlyMs > duration - 100) {
       const what = `duration (${duration} ms) must exceed automaticExtensionThreshold (${earlyMs} ms) by at least 100 ms`;
       throw new EngineError("INVALID_REQUEST", what);
     }
     const clock = AbstractKvClient.clockOf(this.#client);
-    const lock = await this.acquire(resources, duration, settings);
+    const lock = await this.#acquire(resources, duration, given, validMsOf(duration, given));
     return await whileExtended({ clock, lock, duration, earlyMs }, routine as Routine<Result>);
   }
 
@@ -194,16 +172,52 @@ export class Redlock extends EventEmitter {
     return LeaseTime.of(AbstractKvClient.clockOf(this.#client)).nowMs();
   }
 
+  async #acquire(
+    resources: readonly string[],
+    duration: number,
+    settings: Settings,
+    validMs?: number,
+  ): Promise<Lock> {
+    // Use `Math.random`, which a simulation can replace.
+    const value = Array.from({ length: 3 }, () => Math.random().toString(36).slice(2)).join("");
+    const puts = putsOf(resources, value, duration);
+    const take = this.#client
+      .txn()
+      .if(...keysOf(resources).map((key) => ({ key, exists: false })))
+      .then(...puts);
+    const success = await this.#repeat(settings, {
+      mayBecomeFree: true,
+      validMs,
+      attempt: async (isInDoubt) => {
+        const taken = await take.commit();
+        if (taken.succeeded || !isInDoubt) return taken;
+        // We may already hold the keys from an attempt whose response was lost or late.
+        return await this.#ifHeld(resources, value, puts).commit();
+      },
+      undo: () => {
+        const release = this.#ifHeld(resources, value, deletesOf(resources));
+        return release.commit({ timeoutMs: undoTimeoutMs });
+      },
+    });
+    return this.#lock({ resources, value, token: success.revision }, duration, success, settings);
+  }
+
+  /** Builds a transaction that applies `steps` if the lock with this value holds the resources. */
+  #ifHeld(resources: readonly string[], value: string, steps: readonly TxnStep[]) {
+    return this.#client
+      .txn()
+      .if(...keysOf(resources).map((key) => ({ key, value })))
+      .then(...steps);
+  }
+
   #repeat(
-    settings: Partial<Settings>,
-    { length: wanted }: readonly string[],
-    operation: Pick<Operation, "attempt" | "mayBecomeFree" | "signal">,
+    settings: Settings,
+    operation: Omit<Operation, "client" | "settings" | "onError">,
   ): Promise<Success> {
     return repeat({
       ...operation,
       client: this.#client,
-      settings: { ...this.settings, ...settings },
-      wanted,
+      settings,
       onError: (error) => this.emit("error", error),
     });
   }
@@ -212,31 +226,37 @@ export class Redlock extends EventEmitter {
     parts: Pick<Lock, "resources" | "value" | "token">,
     duration: number,
     { attempts, sentMs }: Success,
-    settings: Partial<Settings>,
+    settings: Settings,
   ): Lock {
-    const { driftFactor } = { ...this.settings, ...settings };
-    const clock = AbstractKvClient.clockOf(this.#client);
-    const untilMs = sentMs + duration - Math.round(driftFactor * duration) - 2;
-    const expiration = clock.wallMs() + untilMs - this.#nowMs();
+    const untilMs = sentMs + validMsOf(duration, settings);
+    const dateMs = dateMsOf(AbstractKvClient.clockOf(this.#client));
+    const expiration = Math.floor(dateMs + untilMs - this.#nowMs());
     const { resources, value, token } = parts;
     return new Lock({ redlock: this, resources, value, token, attempts, expiration, untilMs });
   }
+}
+
+/** How long the holder may rely on a lock, counted from when it sent the request. */
+function validMsOf(duration: number, { driftFactor }: Settings): number {
+  return duration - Math.round(driftFactor * duration) - 2;
 }
 
 function keysOf(resources: readonly string[]): string[] {
   return [...new Set(resources)].map((resource) => prefix + resource);
 }
 
-function putsOf(keys: readonly string[], value: string, duration: number): TxnStep[] {
-  if (!Number.isInteger(duration) || duration < 1) {
+function putsOf(resources: readonly string[], value: string, duration: number): TxnStep[] {
+  if (!Number.isInteger(duration)) {
     const what = "Duration must be an integer value in milliseconds."; // same message as redlock
     throw new EngineError("INVALID_REQUEST", what);
   }
-  const ttlMs = Math.min(duration, ttlMsMax);
-  return keys.map((key) => ({ kind: "put", key, value, ttlMs }));
+  if (duration < 1) {
+    const what = `duration must be at least 1 ms, got ${shownArgument(duration)}`;
+    throw new EngineError("INVALID_REQUEST", what);
+  }
+  return keysOf(resources).map((key) => ({ kind: "put", key, value, ...ttlOf(duration) }));
 }
 
-function appliedOf({ succeeded, results, revision }: TxnResult, wanted: number): Applied {
-  const isOurs = succeeded || results.some((one) => one.kind === "txn" && one.succeeded);
-  return { count: isOurs ? wanted : 0, revision };
+function deletesOf(resources: readonly string[]): TxnStep[] {
+  return keysOf(resources).map((key) => ({ kind: "delete", keys: key }));
 }

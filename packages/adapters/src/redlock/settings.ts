@@ -1,4 +1,4 @@
-import { type FieldChecks, isNumber } from "@d-engine/client/internal";
+import { checkOf, type FieldChecks, isNumber } from "@d-engine/client/internal";
 
 /** Redlock's settings, with the same defaults. */
 export interface Settings {
@@ -31,12 +31,14 @@ export interface Settings {
   readonly automaticExtensionThreshold: number;
 }
 
+const isFiniteNumber = checkOf("a finite number", Number.isFinite);
+
 export const SETTING_CHECKS: FieldChecks<Settings> = {
-  driftFactor: isNumber,
+  driftFactor: isFiniteNumber,
   retryCount: isNumber,
-  retryDelay: isNumber,
-  retryJitter: isNumber,
-  automaticExtensionThreshold: isNumber,
+  retryDelay: isFiniteNumber,
+  retryJitter: isFiniteNumber,
+  automaticExtensionThreshold: isFiniteNumber,
 };
 
 export const SETTING_DEFAULTS: Settings = Object.freeze({
@@ -46,3 +48,9 @@ export const SETTING_DEFAULTS: Settings = Object.freeze({
   retryJitter: 100,
   automaticExtensionThreshold: 500,
 });
+
+/** Returns `base` with the settings in `given`, except those that are `undefined` or `null`. */
+export function withSettings(base: Settings, given: Partial<Settings> | undefined): Settings {
+  const defined = Object.entries(given ?? {}).filter(([, value]) => (value ?? null) !== null);
+  return { ...base, ...Object.fromEntries(defined) };
+}
