@@ -1,48 +1,59 @@
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import type { EngineClient } from "@d-engine/client";
+import type { EngineClient, TxnStep } from "@d-engine/client";
+import { EngineError } from "@d-engine/core";
+import { afterAll } from "vitest";
 import { EmbeddedEngine } from "../../d-engine/src/index.js";
 
 export interface TestEngine {
-  /** Usable once `start` has resolved. */
   readonly client: EngineClient;
-  start(): Promise<void>;
-  close(): Promise<void>;
+  /** Acts like a client of a 0.2.0 cluster, which rejects `expiresAt`. */
+  readonly oldClient: EngineClient;
   /** Returns the keys under a prefix, with the prefix stripped. */
   keys(prefix: string): Promise<string[]>;
+  /** Returns a prefix that does not overlap with any other from this function. */
+  newPrefix(): string;
 }
 
-/** Creates a single-node engine in a temporary directory that is removed on close. */
-export function testEngine(): TestEngine {
-  const directory = mkdtempSync(join(tmpdir(), "adapters-"));
-  let engine: EmbeddedEngine | undefined;
-  const running = (): EmbeddedEngine => {
-    if (engine === undefined) throw new Error("the engine was not started");
-    return engine;
-  };
-  // Test suites create their stores before the engine starts, so resolve the client lazily.
-  const client = new Proxy({} as EngineClient, {
-    has: (_, name) => name === "txn",
-    get: (_, name) => {
-      const target = running().client();
-      const value: unknown = Reflect.get(target, name);
-      return typeof value === "function" ? value.bind(target) : value;
-    },
-  });
+/** Starts an in-memory engine that closes after the tests of the calling file. */
+export async function testEngine(): Promise<TestEngine> {
+  const engine = await EmbeddedEngine.startInMemory();
+  afterAll(() => engine.close());
+  const client = engine.client();
+  let prefixes = 0;
   return {
     client,
-    async start() {
-      engine = await EmbeddedEngine.start(directory);
-      await engine.waitReady();
-    },
-    async close() {
-      await engine?.close();
-      rmSync(directory, { recursive: true });
-    },
+    oldClient: withoutExpiresAt(engine.client()),
     async keys(prefix) {
       const { entries } = await client.range({ prefix });
       return entries.map(({ key }) => new TextDecoder().decode(key).slice(prefix.length));
     },
+    newPrefix: () => `test-${++prefixes}/`,
   };
+}
+
+function withoutExpiresAt(client: EngineClient): EngineClient {
+  const check = (options: object = {}): void => {
+    if ("expiresAt" in options) throw new EngineError("VERSION_MISMATCH", "unknown field");
+  };
+  const put: EngineClient["put"] = async (key, value, options) => {
+    check(options);
+    return await client.put(key, value, options);
+  };
+  const txn: EngineClient["txn"] = () => {
+    const real = client.txn();
+    const then = real.then.bind(real) as (...steps: TxnStep[]) => unknown;
+    return Object.assign(real, {
+      // biome-ignore lint/suspicious/noThenProperty: `then` is the transaction's success branch
+      then: (...steps: TxnStep[]) => {
+        for (const step of steps) check(step);
+        return then(...steps);
+      },
+    });
+  };
+  const replaced = new Map<unknown, unknown>(Object.entries({ put, txn }));
+  return new Proxy(client, {
+    get: (target, name) => {
+      const value: unknown = Reflect.get(target, name);
+      return replaced.get(name) ?? (typeof value === "function" ? value.bind(target) : value);
+    },
+  });
 }

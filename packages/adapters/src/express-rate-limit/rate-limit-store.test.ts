@@ -1,18 +1,25 @@
-import { rateLimit } from "express-rate-limit";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { MemoryStore, rateLimit } from "express-rate-limit";
+import fc from "fast-check";
+import { afterAll, describe, expect, it } from "vitest";
 import { StoreBed } from "../../../coordination/test/bed/index.js";
+import { EmbeddedEngine } from "../../../d-engine/src/index.js";
+import {
+  centuryMs,
+  collectWarnings,
+  expectSameResults,
+  fakeDate,
+  minuteMs,
+  oddNames,
+  operation,
+} from "../../test/differential.js";
 import { type Middleware, TestApps } from "../../test/test-apps.js";
 import { testEngine } from "../../test/test-engine.js";
 import { rateLimitStore } from "./index.js";
 
-const engine = testEngine();
+const engine = await testEngine();
 const { client } = engine;
 const apps = new TestApps();
-beforeAll(() => engine.start());
-afterAll(() => {
-  apps.close();
-  return engine.close();
-});
+afterAll(() => apps.close());
 
 function storeOf(prefix: string, windowMs = 60_000) {
   const store = rateLimitStore(client, { prefix });
@@ -46,11 +53,13 @@ describe("rateLimitStore", () => {
   });
 
   it("resets the count one window after the first hit, regardless of later hits", async () => {
+    const advanceDate = fakeDate();
     const bed = new StoreBed();
     const bedClient = bed.client();
     const store = rateLimitStore(bedClient, { prefix: "time/" });
     store.init({ windowMs: 1_000 });
     const hitAfter = async (ms: number) => {
+      advanceDate(ms);
       await bed.clock.advance(ms);
       const hit = store.increment("k");
       await bed.clock.advance(20);
@@ -75,7 +84,12 @@ describe("rateLimitStore", () => {
   it("enforces one limit across all processes of an app", async () => {
     const processes = [1, 2].map(() => {
       const limiter = rateLimit({
-        ...{ windowMs: 60_000, limit: 2, store: rateLimitStore(client), validate: false },
+        ...{
+          windowMs: 60_000,
+          limit: 2,
+          store: rateLimitStore(client, { prefix: "app/" }),
+          validate: false,
+        },
         keyGenerator: () => "::1",
         handler: (_, response) => void Object.assign(response, { statusCode: 429 }).end("wait"),
       });
@@ -84,5 +98,103 @@ describe("rateLimitStore", () => {
     const [one, two] = await Promise.all(processes);
     const answers = [await one!("/"), await two!("/"), await one!("/"), await two!("/")];
     expect(answers.map(({ text }) => text)).toEqual(["ok", "ok", "wait", "wait"]);
+  });
+});
+
+describe("rateLimitStore and MemoryStore", () => {
+  type Store = Pick<MemoryStore, "get" | "increment" | "decrement" | "resetKey" | "resetAll">;
+
+  it("give the same results", async () => {
+    const key = fc.constantFrom("k", "k", "k", "k", "", undefined as never, ...oddNames);
+    const increment = operation("increment", [key], (store: Store, key) => store.increment(key));
+    await expectSameResults<Store, number>({
+      settings: fc.constantFrom(minuteMs, (10 * minuteMs) / 7, 15 * minuteMs, centuryMs),
+      // Sets the window without `init`, which would start a timer.
+      create: (windowMs) => [
+        storeOf(engine.newPrefix(), windowMs),
+        Object.assign(new MemoryStore(), { windowMs }),
+      ],
+      operations: [
+        increment,
+        increment,
+        operation("get", [key], (store, key) => store.get(key)),
+        operation("decrement", [key, fc.nat(3)], async (store, key, times) => {
+          // MemoryStore starts a window for a client that has none.
+          if (await store.get(key))
+            await Promise.all(Array.from({ length: times }, () => store.decrement(key)));
+          return await store.increment(key);
+        }),
+        operation("resetKey", [key], (store, key) => store.resetKey(key)),
+        operation("resetAll", [fc.nat(3)], (store, skip) => skip || store.resetAll()),
+      ],
+    });
+  });
+
+  it("continues a window of 0.2.0, and ends it on time although its keys remain", async () => {
+    const advance = fakeDate();
+    const prefix = engine.newPrefix();
+    await client.put(`${prefix}hits/k`, "", { ttlMs: minuteMs });
+    await client.put(`${prefix}end/k`, String(Date.now() + minuteMs), { ttlMs: minuteMs });
+    const store = storeOf(prefix);
+    expect(await store.increment("k")).toMatchObject({ totalHits: 2 });
+    advance(minuteMs);
+    const counted = await Promise.all([1, 2, 3].map(() => store.increment("k")));
+    expect(counted.map(({ totalHits }) => totalHits).sort()).toEqual([1, 2, 3]);
+  });
+
+  it.each([
+    { windowMs: "60000", resetMs: Date.parse("2020-01-01T00:01Z") },
+    { windowMs: Number.POSITIVE_INFINITY, resetMs: 8.64e15 },
+  ])("accepts a windowMs of $windowMs", async ({ windowMs, resetMs }) => {
+    fakeDate();
+    const store = storeOf(engine.newPrefix(), windowMs as number);
+    await store.increment("k");
+    expect(await store.increment("k")).toEqual({ totalHits: 2, resetTime: new Date(resetMs) });
+  });
+
+  it.each([0, -1, null, Number.NaN, "1m"])("rejects a windowMs of %o", async (windowMs) => {
+    const store = rateLimitStore(client, { prefix: engine.newPrefix() });
+    const message = "windowMs must be a number of milliseconds, 1 or more";
+    expect(() => store.init({ windowMs: windowMs as number })).toThrow(message);
+    await expect(store.increment("k")).rejects.toThrow(message);
+  });
+
+  it("has no count in a store that was never written to", async () => {
+    await using own = await EmbeddedEngine.startInMemory();
+    expect(await rateLimitStore(own.client()).get("k")).toBeUndefined();
+  });
+
+  it("resets only its own counts", async () => {
+    const stores = ["own", "own2", "own/login/"].map((prefix) => storeOf(prefix));
+    for (const store of stores) await store.increment("k");
+    await stores[0]!.resetAll();
+    const counts = await Promise.all(
+      stores.map(async (store) => (await store.get("k"))?.totalHits),
+    );
+    expect(counts).toEqual([undefined, 1, 1]);
+  });
+
+  it.each([
+    { name: "different windows", second: { windowMs: 2 * minuteMs }, hits: 1, warnings: 1 },
+    { name: "different limits", second: { limit: 9 }, hits: 1, warnings: 1 },
+    { name: "the same settings", second: {}, hits: 2, warnings: 1 },
+    { name: "one prefix and window", prefix: "p/", second: { limit: 9 }, hits: 2, warnings: 0 },
+    {
+      name: "one prefix, but two windows",
+      prefix: "p/",
+      second: { windowMs: 2 * minuteMs },
+      hits: 1,
+      warnings: 1,
+    },
+  ])("counts $hits for the second of two limiters with $name", async (given) => {
+    const warnings = collectWarnings();
+    await using own = await EmbeddedEngine.startInMemory();
+    const counts: number[] = [];
+    for (const settings of [{}, given.second]) {
+      const store = rateLimitStore(own.client(), given.prefix ? { prefix: given.prefix } : {});
+      rateLimit({ windowMs: minuteMs, limit: 3, store, ...settings });
+      counts.push((await store.increment("k")).totalHits);
+    }
+    expect([counts, warnings.length]).toEqual([[1, given.hits], given.warnings]);
   });
 });

@@ -1,9 +1,11 @@
 import type { EngineClient, KeyRecord, TxnStep, TxnStepResult } from "@d-engine/client";
-import { declareCall, isOptions, isText } from "@d-engine/client/internal";
+import { declareCall, isOptions, isText, shownArgument } from "@d-engine/client/internal";
 import { isClient } from "@d-engine/coordination/internal";
 import { EngineError } from "@d-engine/core";
-import { removeAll } from "../remove-all.js";
-import { textOf } from "../text-entries.js";
+import { textOf } from "../entries/entries.js";
+import { ttlOf } from "../expiry.js";
+import { limiterPrefix } from "./limiter-prefix.js";
+import { WindowKeySpace, type WindowKeys } from "./window-keys.js";
 
 /** A client's hit count in the current window. */
 export interface RateLimitHits {
@@ -36,7 +38,8 @@ export interface RateLimitStore {
 /** Options for `rateLimitStore`. */
 export interface RateLimitStoreOptions {
   /**
-   * Key prefix. Give each independent limiter its own prefix.
+   * Key prefix. Give each independent limiter its own prefix. A limiter that finds its prefix in
+   * use by a different limiter of this process emits a warning and counts separately.
    * @defaultValue "rate-limit/"
    */
   readonly prefix?: string;
@@ -59,40 +62,59 @@ export function rateLimitStore(
   options: RateLimitStoreOptions = {},
 ): RateLimitStore {
   checkRateLimitStore({ client, options });
-  return new EngineRateLimitStore(client, options.prefix ?? "rate-limit/");
+  return new EngineRateLimitStore(client, options?.prefix ?? undefined);
 }
 
 /**
  * Each client has two keys that are created together and expire together. The version of the `hits`
  * key counts requests, so an increment is a single write with no prior read. The `end` key holds
  * the reset time, and its version counts decrements.
+ *
+ * The reset time ends a window, and the keys' TTL only frees their memory. With `expiresAt`
+ * instead, a cluster whose clock is one window ahead of the application's would never limit anyone.
  */
 class EngineRateLimitStore implements RateLimitStore {
   readonly localKeys = false;
-  readonly prefix: string;
+  prefix: string;
   readonly #client: EngineClient;
+  readonly #isPrefixGiven: boolean;
+  #keys: WindowKeySpace;
   #windowMs = 60_000;
+  #hasLimiter = false;
+  /** express-rate-limit only logs an error from `init`, so each request must fail with it too. */
+  #initError: EngineError | undefined;
 
-  constructor(client: EngineClient, prefix: string) {
+  constructor(client: EngineClient, prefix: string | undefined) {
     this.#client = client;
-    this.prefix = prefix;
+    this.#isPrefixGiven = prefix !== undefined;
+    this.prefix = prefix ?? "rate-limit/";
+    this.#keys = new WindowKeySpace(client, this.prefix);
   }
 
-  init({ windowMs }: { readonly windowMs: number }): void {
+  init(options: { readonly windowMs: number; readonly limit?: unknown }): void {
+    const windowMs = Number(options.windowMs);
+    this.#initError = windowError(windowMs, options.windowMs);
+    if (this.#initError !== undefined) throw this.#initError;
     this.#windowMs = windowMs;
+    if (this.#hasLimiter) return;
+    this.#hasLimiter = true;
+    const limiter = { windowMs, limit: options.limit, isPrefixGiven: this.#isPrefixGiven };
+    this.prefix = limiterPrefix(this.#client, this.prefix, limiter);
+    this.#keys = new WindowKeySpace(this.#client, this.prefix);
   }
 
   async get(key: string): Promise<RateLimitHits | undefined> {
-    const { hits, end } = this.#keysOf(key);
-    const counted = await this.#client.range(hits);
-    const { entries } = await this.#client.range(end, { revision: counted.revision });
-    return hitsOf(counted.entries[0], entries[0]);
+    const window = await this.#read(this.#keys.of(key));
+    return window && hitsOf(window);
   }
 
   async increment(key: string): Promise<RateLimitHits> {
-    const { hits, end } = this.#keysOf(key);
+    if (this.#initError !== undefined) throw this.#initError;
+    const keys = this.#keys.of(key);
+    const { hits, end } = keys;
+    const nowMs = Date.now();
+    const endsMs = Math.min(nowMs + Math.floor(this.#windowMs), dateMsMax);
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
-      const endsMs = Date.now() + this.#windowMs;
       const { succeeded, results } = await this.#client
         .txn()
         .if({ key: hits, exists: true }, { key: end, exists: true })
@@ -101,50 +123,69 @@ class EngineRateLimitStore implements RateLimitStore {
           { kind: "range", keys: hits },
           { kind: "range", keys: end },
         )
-        .else(this.#begin(hits, end, endsMs))
+        .else(this.#begin(keys, endsMs))
         .commit();
-      const counted = succeeded && hitsOf(recordOf(results[1]), recordOf(results[2]));
-      if (counted) return counted;
+      const window = succeeded ? windowOf(recordOf(results[1]), recordOf(results[2])) : undefined;
+      if (window !== undefined) {
+        if (nowMs < window.endsMs) return hitsOf(window);
+        await this.#client
+          .txn()
+          .if({ key: end, createRevision: window.end.createRevision })
+          .then(...deletesOf(keys))
+          .commit();
+      }
       const [begun] = results;
       if (begun?.kind === "txn" && begun.succeeded) {
         return { totalHits: 1, resetTime: new Date(endsMs) };
       }
     }
-    // Every attempt found that one of the two keys had just expired.
+    // Every attempt found that the window or one of its two keys had just expired.
     const message = `the rate limit window for ${JSON.stringify(key)} expired during each of ${attemptsMax} attempts to count the request`;
     throw new EngineError("RATE_LIMITED", message);
   }
 
   async decrement(key: string): Promise<void> {
-    const { end } = this.#keysOf(key);
-    const value = await this.#client.get(end);
-    if (value === undefined) return;
-    await this.#client
-      .txn()
-      .if({ key: end, value })
-      .then({ kind: "put", key: end, value, keepLease: true })
-      .commit();
+    const keys = this.#keys.of(key);
+    let window = await this.#read(keys);
+    const createRevision = window?.end.createRevision ?? 0;
+    // The write fails only if other decrements have used up all the hits that were read.
+    while (window?.end.createRevision === createRevision && hitsOf(window).totalHits > 0) {
+      const { succeeded } = await this.#client
+        .txn()
+        .if(
+          { key: keys.end, createRevision },
+          { key: keys.end, version: { less: window.hits.version + 1 } },
+        )
+        .then({ kind: "put", key: keys.end, value: window.end.value, keepLease: true })
+        .commit();
+      window = succeeded ? undefined : await this.#read(keys);
+    }
   }
 
   async resetKey(key: string): Promise<void> {
-    const { hits, end } = this.#keysOf(key);
     await this.#client
       .txn()
-      .then({ kind: "delete", keys: hits }, { kind: "delete", keys: end })
+      .then(...deletesOf(this.#keys.of(key)))
       .commit();
   }
 
   async resetAll(): Promise<void> {
-    await removeAll(this.#client, this.prefix);
+    await this.#keys.clear();
   }
 
-  #keysOf(key: string): { readonly hits: string; readonly end: string } {
-    return { hits: `${this.prefix}hits/${key}`, end: `${this.prefix}end/${key}` };
+  /** Returns a client's window, unless it has ended. */
+  async #read({ hits, end }: WindowKeys): Promise<Window | undefined> {
+    const counted = await this.#client.range(hits);
+    if (counted.count === 0) return undefined;
+    const { entries } = await this.#client.range(end, { revision: counted.revision });
+    const window = windowOf(counted.entries[0], entries[0]);
+    return window !== undefined && Date.now() < window.endsMs ? window : undefined;
   }
 
   /** Starts a new window, or deletes a key that outlived the other so the caller can retry. */
-  #begin(hits: string, end: string, endsMs: number): TxnStep {
-    const ttlMs = this.#windowMs;
+  #begin(keys: WindowKeys, endsMs: number): TxnStep {
+    const { hits, end } = keys;
+    const ttl = ttlOf(this.#windowMs);
     return {
       kind: "txn",
       if: [
@@ -153,32 +194,47 @@ class EngineRateLimitStore implements RateLimitStore {
       ],
       // biome-ignore lint/suspicious/noThenProperty: `then` is the transaction's success branch
       then: [
-        { kind: "put", key: hits, value: "", ttlMs },
-        { kind: "put", key: end, value: String(endsMs), ttlMs },
+        { kind: "put", key: hits, value: "", ...ttl },
+        { kind: "put", key: end, value: String(endsMs), ...ttl },
       ],
-      else: [
-        { kind: "delete", keys: hits },
-        { kind: "delete", keys: end },
-      ],
+      else: deletesOf(keys),
     };
   }
 }
 
-/** Clearing a leftover key takes one attempt, and starting the new window takes another. */
+/** Clearing an ended window takes one attempt, and starting the new window takes another. */
 const attemptsMax = 5;
+/** The latest time that a `Date` can hold. */
+const dateMsMax = 8.64e15;
+
+interface Window {
+  readonly hits: KeyRecord;
+  readonly end: KeyRecord;
+  readonly endsMs: number;
+}
+
+function windowError(windowMs: number, given: unknown): EngineError | undefined {
+  if (windowMs >= 1) return undefined;
+  const message = `rateLimit: windowMs must be a number of milliseconds, 1 or more, got ${shownArgument(given)}`;
+  return new EngineError("INVALID_REQUEST", message);
+}
+
+function deletesOf({ hits, end }: WindowKeys): TxnStep[] {
+  return [
+    { kind: "delete", keys: hits },
+    { kind: "delete", keys: end },
+  ];
+}
 
 function recordOf(result: TxnStepResult | undefined): KeyRecord | undefined {
   return result?.kind === "range" ? result.entries[0] : undefined;
 }
 
-function hitsOf(
-  hits: KeyRecord | undefined,
-  end: KeyRecord | undefined,
-): RateLimitHits | undefined {
-  if (hits === undefined || end === undefined) return undefined;
-  const takenBack = end.version - 1;
-  return {
-    totalHits: Math.max(0, hits.version - takenBack),
-    resetTime: new Date(Number(textOf(end.value))),
-  };
+function windowOf(hits: KeyRecord | undefined, end: KeyRecord | undefined): Window | undefined {
+  return hits && end && { hits, end, endsMs: Number(textOf(end.value)) };
+}
+
+function hitsOf({ hits, end, endsMs }: Window): RateLimitHits {
+  const decrements = end.version - 1;
+  return { totalHits: Math.max(0, hits.version - decrements), resetTime: new Date(endsMs) };
 }

@@ -1,6 +1,16 @@
 import { promisify } from "node:util";
 import session from "express-session";
-import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
+import fc from "fast-check";
+import { afterAll, beforeEach, describe, expect, it } from "vitest";
+import {
+  centuryMs,
+  collectWarnings,
+  expectSameResults,
+  fakeDate,
+  minuteMs,
+  oddNames,
+  operation,
+} from "../../test/differential.js";
 import { type Middleware, TestApps } from "../../test/test-apps.js";
 import { testEngine } from "../../test/test-engine.js";
 import { sessionStore } from "./index.js";
@@ -11,15 +21,11 @@ declare module "express-session" {
   }
 }
 
-const engine = testEngine();
+const engine = await testEngine();
 const { client } = engine;
 const apps = new TestApps();
-beforeAll(() => engine.start());
 beforeEach(() => promisify(sessionStore(client).clear).call(sessionStore(client)));
-afterAll(async () => {
-  apps.close();
-  await engine.close();
-});
+afterAll(() => apps.close());
 
 /** Starts a server that stands in for one process of an app. */
 function serve(options: { maxAge?: number; touchAfterMs?: number } = {}) {
@@ -106,5 +112,111 @@ describe("the session store's methods", () => {
     const large = { ...data(1), text: "x".repeat(2 ** 20) };
     const refused = call((done) => store.set("large", large, done));
     await expect(refused).rejects.toThrow("valueBytesMax = 1048576");
+  });
+});
+
+describe("sessionStore and MemoryStore", () => {
+  type Store = session.MemoryStore | ReturnType<typeof sessionStore>;
+  const call = (
+    store: Store,
+    method: "get" | "set" | "touch" | "destroy" | "all" | "length" | "clear",
+    ...given: unknown[]
+  ) => {
+    return promisify(store[method] as (...all: unknown[]) => void).apply(
+      store,
+      given as [],
+    ) as Promise<unknown>;
+  };
+  const withMaxAge = (maxAge: unknown, views = 0) => {
+    return { cookie: Object.assign(new session.Cookie(), { maxAge }), views };
+  };
+
+  it.each([
+    { name: "a current cluster", client },
+    { name: "a 0.2.0 cluster", client: engine.oldClient },
+  ])("give the same results on $name", async ({ client }) => {
+    const id = fc.constantFrom("k", "k", "k", ...oddNames);
+    const maxAge = fc.constantFrom(
+      undefined,
+      null,
+      false,
+      0,
+      -1,
+      minuteMs,
+      minuteMs + 0.5,
+      15 * minuteMs,
+      centuryMs,
+      Number.POSITIVE_INFINITY,
+      Number.NaN,
+    );
+    await expectSameResults<Store, number>({
+      settings: fc.constantFrom(centuryMs + 0.5, Number.POSITIVE_INFINITY),
+      create: (ttlMs) => [
+        sessionStore(client, { prefix: engine.newPrefix(), ttlMs, touchAfterMs: 0 }),
+        new session.MemoryStore(),
+      ],
+      operations: [
+        operation("set", [id, maxAge, fc.nat()], (store, id, ms, views) =>
+          call(store, "set", id, withMaxAge(ms, views)),
+        ),
+        operation("set", [id], (store, id) => call(store, "set", id, { views: "no cookie" })),
+        operation("touch", [id, maxAge], (store, id, ms) =>
+          call(store, "touch", id, withMaxAge(ms)),
+        ),
+        operation("get", [id], async (store, id) => (await call(store, "get", id)) ?? null),
+        operation("destroy", [id], (store, id) => call(store, "destroy", id)),
+        operation("all", [], async (store) => [
+          await call(store, "all"),
+          await call(store, "length"),
+        ]),
+        operation("clear", [fc.nat(3)], (store, skip) => skip || call(store, "clear")),
+      ],
+    });
+  });
+
+  it.each([
+    { name: "a shorter maxAge", change: { maxAge: 20 * minuteMs } },
+    { name: "a slightly longer maxAge", change: { maxAge: 31 * minuteMs } },
+    { name: "an earlier end", change: { maxAge: 20 * minuteMs, originalMaxAge: 30 * minuteMs } },
+    { name: "another attribute", change: { sameSite: "strict" } },
+  ])("both store $name on a touch that comes before touchAfterMs", async ({ change }) => {
+    fakeDate();
+    const stores = [
+      sessionStore(client, { prefix: engine.newPrefix() }),
+      new session.MemoryStore(),
+    ];
+    const [ours, theirs] = await Promise.all(
+      stores.map(async (store) => {
+        const data = withMaxAge(30 * minuteMs);
+        await call(store, "set", "k", data);
+        await call(store, "touch", "k", { cookie: Object.assign(data.cookie, change) });
+        return await call(store, "get", "k");
+      }),
+    );
+    expect(ours).toEqual(theirs);
+  });
+
+  it("reads the sessions of 0.2.0, and ends them on time although their keys remain", async () => {
+    const advance = fakeDate();
+    const prefix = engine.newPrefix();
+    const stored = { endsMs: Date.now() + minuteMs, session: { cookie: {}, views: 3 } };
+    await client.put(`${prefix}k`, JSON.stringify(stored), { ttlMs: minuteMs });
+    const store = sessionStore(client, { prefix });
+    expect(await call(store, "get", "k")).toEqual(stored.session);
+    advance(minuteMs);
+    await call(store, "touch", "k", withMaxAge(minuteMs));
+    expect([await call(store, "get", "k"), await call(store, "length")]).toEqual([null, 0]);
+  });
+
+  it.each([0, -1, Number.NaN, "1000"])("rejects a ttlMs of %o at startup", (ttlMs) => {
+    expect(() => sessionStore(client, { ttlMs: ttlMs as number })).toThrow(
+      "ttlMs must be a positive number",
+    );
+  });
+
+  it("warns of a failed call that has no callback", async () => {
+    const warnings = collectWarnings();
+    sessionStore(client).set("k", { views: 1n } as never);
+    await expect.poll(() => warnings).toEqual([expect.stringContaining("BigInt")]);
   });
 });

@@ -1,9 +1,11 @@
 import type { EngineClient } from "@d-engine/client";
-import { declareCall, isNumber, isOptions, isText } from "@d-engine/client/internal";
+import { checkOf, declareCall, isNumber, isOptions, isText } from "@d-engine/client/internal";
 import { isClient } from "@d-engine/coordination/internal";
 import session from "express-session";
-import { removeAll } from "../remove-all.js";
-import { textEntries } from "../text-entries.js";
+import { Entries } from "../entries/entries.js";
+import { claimPrefix } from "../entries/prefix-claims.js";
+import { warn } from "../warn.js";
+import { isWorthWriting, readLive, type StoredSession, storedSession } from "./stored-session.js";
 
 /** Options for `sessionStore`. */
 export interface SessionStoreOptions {
@@ -13,7 +15,8 @@ export interface SessionStoreOptions {
    */
   readonly prefix?: string;
   /**
-   * Lifetime of a session whose cookie has no `maxAge`, in milliseconds since its last use.
+   * Lifetime of a session whose cookie has no `maxAge`, in milliseconds since its last use. Use
+   * `Infinity` to keep such sessions until they are destroyed.
    * @defaultValue 86400000 (one day)
    */
   readonly ttlMs?: number;
@@ -29,7 +32,7 @@ const checkSessionStore = declareCall("sessionStore", {
   client: isClient,
   options: isOptions<SessionStoreOptions>({
     prefix: isText,
-    ttlMs: isNumber,
+    ttlMs: checkOf("a positive number of milliseconds", (ms) => typeof ms === "number" && ms > 0),
     touchAfterMs: isNumber,
   }),
 });
@@ -46,110 +49,85 @@ export function sessionStore(
   options: SessionStoreOptions = {},
 ): Required<Pick<session.Store, "all" | "clear" | "length" | "touch">> & session.Store {
   checkSessionStore({ client, options });
-  return new EngineSessionStore(client, options);
+  return new EngineSessionStore(client, options ?? {});
 }
 
 type Data = session.SessionData;
 type Sessions = Record<string, Data>;
 type Callback<Result = void> = (error: unknown, result?: Result) => void;
 
-/** The JSON value stored for each session. */
-interface Stored {
-  /** Expiry time, according to the writer's clock. */
-  readonly endsMs: number;
-  readonly session: Data;
-}
-
 class EngineSessionStore extends session.Store {
-  readonly #client: EngineClient;
-  readonly #prefix: string;
+  readonly #entries: Entries;
   readonly #ttlMs: number;
   readonly #touchAfterMs: number | undefined;
 
   constructor(client: EngineClient, options: SessionStoreOptions) {
     super();
-    this.#client = client;
-    this.#prefix = options.prefix ?? "session/";
+    const claim = claimPrefix(client, options.prefix ?? "session/", "sessionStore");
+    this.#entries = new Entries(client, claim);
     this.#ttlMs = options.ttlMs ?? 86_400_000;
     this.#touchAfterMs = options.touchAfterMs;
   }
 
   override get(id: string, done: Callback<Data | null>): void {
-    callbackWith(done, async () => {
-      const text = await this.#client.getString(this.#prefix + id);
-      return text === undefined ? null : read(text).session;
-    });
+    callbackWith(done, async () => readLive(await this.#entries.get(id))?.session ?? null);
   }
 
   override set(id: string, data: Data, done?: Callback): void {
     callbackWith(done, async () => {
-      const endsMs = this.#endOf(data.cookie);
-      const ttlMs = endsMs - Date.now();
-      if (ttlMs <= 0) await this.#client.delete(this.#prefix + id);
-      else await this.#client.put(this.#prefix + id, write({ endsMs, session: data }), { ttlMs });
+      const stored = storedSession(data, this.#ttlMs);
+      if (stored.endsMs <= Date.now()) await this.#entries.delete(id);
+      else await this.#entries.set(id, JSON.stringify(stored), stored.endsMs);
     });
   }
 
   override touch(id: string, data: Data, done?: () => void): void {
-    callbackWith(done, () => this.#touch(this.#prefix + id, data));
+    callbackWith(done, () => this.#touch(id, data));
   }
 
   override destroy(id: string, done?: Callback): void {
-    callbackWith(done, async () => void (await this.#client.delete(this.#prefix + id)));
+    callbackWith(done, async () => void (await this.#entries.delete(id)));
   }
 
   override all(done: Callback<Sessions>): void {
     callbackWith(done, async () => {
       const sessions: Sessions = Object.create(null);
-      for await (const [id, text] of textEntries(this.#client, this.#prefix)) {
-        sessions[id] = read(text).session;
-      }
+      for await (const [id, { session }] of this.#live()) sessions[id] = session;
       return sessions;
     });
   }
 
   override length(done: Callback<number>): void {
     callbackWith(done, async () => {
-      const { count } = await this.#client.range({ prefix: this.#prefix }, { countOnly: true });
+      let count = 0;
+      for await (const _ of this.#live()) count += 1;
       return count;
     });
   }
 
   override clear(done?: Callback): void {
-    callbackWith(done, () => removeAll(this.#client, this.#prefix));
+    callbackWith(done, () => this.#entries.clear());
   }
 
   /**
    * Uses compare-and-swap, so it cannot undo a concurrent change or resurrect a destroyed session.
+   * A lost swap needs no retry, because the write that won has replaced the cookie too.
    */
-  async #touch(key: string, { cookie }: Data): Promise<void> {
-    const text = await this.#client.getString(key);
-    if (text === undefined) return;
-    const stored = read(text);
-    const endsMs = this.#endOf(cookie);
-    const ttlMs = endsMs - Date.now();
-    const touchAfterMs = this.#touchAfterMs ?? ttlMs / 10;
-    if (ttlMs <= 0 || endsMs - stored.endsMs < touchAfterMs) return;
-    const value = write({ endsMs, session: { ...stored.session, cookie } });
-    await this.#client
-      .txn()
-      .if({ key, value: text })
-      .then({ kind: "put", key, value, ttlMs })
-      .commit();
+  async #touch(id: string, { cookie }: Data): Promise<void> {
+    const text = await this.#entries.get(id);
+    const stored = readLive(text);
+    if (text === undefined || stored === undefined) return;
+    const touched = storedSession({ ...stored.session, cookie }, this.#ttlMs);
+    if (!isWorthWriting(stored, touched, this.#touchAfterMs)) return;
+    await this.#entries.replace(id, text, JSON.stringify(touched), touched.endsMs);
   }
 
-  /** Returns the expiry time in whole milliseconds. */
-  #endOf({ expires }: Data["cookie"]): number {
-    return expires ? new Date(expires).getTime() : Date.now() + this.#ttlMs;
+  async *#live(): AsyncGenerator<readonly [id: string, stored: StoredSession], undefined> {
+    for await (const [id, text] of this.#entries.list()) {
+      const stored = readLive(text);
+      if (stored !== undefined) yield [id, stored];
+    }
   }
-}
-
-function read(text: string): Stored {
-  return JSON.parse(text) as Stored;
-}
-
-function write(stored: Stored): string {
-  return JSON.stringify(stored);
 }
 
 /** Calls `done` outside the promise chain, so its errors do not look like failures of `work`. */
@@ -159,6 +137,9 @@ function callbackWith<Result>(
 ): void {
   work().then(
     (result) => process.nextTick(() => done?.(null, result)),
-    (error: unknown) => process.nextTick(() => done?.(error)),
+    (error: unknown) => {
+      if (done) process.nextTick(done, error);
+      else warn("a session store call without a callback failed", error);
+    },
   );
 }

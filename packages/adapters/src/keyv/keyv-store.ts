@@ -3,8 +3,10 @@ import type { EngineClient } from "@d-engine/client";
 import { declareCall, isOptions, isText } from "@d-engine/client/internal";
 import { isClient } from "@d-engine/coordination/internal";
 import { EngineError } from "@d-engine/core";
-import { removeAll } from "../remove-all.js";
-import { textEntries, textOf } from "../text-entries.js";
+import { Entries } from "../entries/entries.js";
+import { claimPrefix, type PrefixClaim } from "../entries/prefix-claims.js";
+import { warn } from "../warn.js";
+import { UnprefixedEntries } from "./unprefixed-entries.js";
 
 /** A store to pass as the `store` option of Keyv. */
 export interface KeyvStore extends EventEmitter {
@@ -52,38 +54,69 @@ const checkKeyvStore = declareCall("keyvStore", {
  */
 export function keyvStore(client: EngineClient, options: KeyvStoreOptions = {}): KeyvStore {
   checkKeyvStore({ client, options });
-  return new EngineKeyvStore(client, options.prefix ?? "keyv/");
+  return new EngineKeyvStore(client, options?.prefix ?? "keyv/");
 }
 
-/** All methods must be declared `async`: that is how Keyv 6 tells a store from a `Map`. */
+/**
+ * All methods must be declared `async`: that is how Keyv 6 tells a store from a `Map`. Keyv 6 adds
+ * its namespace to each key and never sets `namespace`, as long as the store lacks one of `hasMany`,
+ * `setMany` and `deleteMany`. Adding them all would change the stored keys.
+ */
 class EngineKeyvStore extends EventEmitter implements KeyvStore {
   readonly opts = { dialect: "etcd", url: "" } as const;
-  /**
-   * Must not exist until Keyv 5 sets it. Keyv 5 always prefixes keys with the namespace, but Keyv 6
-   * does so only for stores without this property.
-   */
-  declare namespace?: string | undefined;
   readonly #client: EngineClient;
-  readonly #prefix: string;
+  readonly #claim: PrefixClaim;
+  readonly #unprefixed: UnprefixedEntries;
+  /** Every namespace that the store has had, since an earlier Keyv may still be using it. */
+  readonly #namespaces = new Map<string, Entries>();
+  readonly #whole: Entries;
+  #namespace: string | undefined;
 
   constructor(client: EngineClient, prefix: string) {
     super();
     this.#client = client;
-    this.#prefix = prefix;
+    this.#claim = claimPrefix(client, prefix, "keyvStore");
+    this.#unprefixed = new UnprefixedEntries(client, this.#claim);
+    this.#whole = new Entries(client, this.#claim);
+  }
+
+  get namespace(): string | undefined {
+    return this.#namespace;
+  }
+
+  set namespace(namespace: string | undefined) {
+    if (this.#namespace && this.#namespace !== namespace) {
+      const [before, after] = [this.#namespace, namespace].map((name) => JSON.stringify(name));
+      warn(
+        `the namespace of a keyvStore changed from ${before} to ${after}, and clear() now ` +
+          "applies only to the latter; give each Keyv its own store",
+      );
+    }
+    this.#namespace = namespace;
+    if (!namespace) return;
+    const scope = `${namespace}:`;
+    const claim = claimPrefix(this.#client, this.#claim.prefix + scope, "keyvStore", this.#claim);
+    this.#namespaces.set(namespace, new Entries(this.#client, claim, scope));
   }
 
   async get<Value>(key: string): Promise<Value | undefined> {
-    return (await this.#client.getString(this.#prefix + key)) as Value | undefined;
+    const entries = this.#entriesOf(key);
+    if (entries.isInScope(key)) return (await entries.get(key)) as Value | undefined;
+    return (await this.#unprefixed.get(entries, key)) as Value | undefined;
   }
 
   async getMany<Value>(keys: string[]): Promise<(Value | undefined)[]> {
-    const values = await this.#client.getMulti(keys.map((key) => this.#prefix + key));
-    return values.map((value) => (value && textOf(value)) as Value | undefined);
+    const entries = this.#current();
+    if (keys.every((key) => entries.isInScope(key))) {
+      return (await entries.getMany(keys)) as (Value | undefined)[];
+    }
+    return await Promise.all(keys.map((key) => this.get<Value>(key)));
   }
 
+  /** Keyv 5 checks the expiry time in the value for `get`, but leaves `has` to the store. */
   async has(key: string): Promise<boolean> {
-    const { count } = await this.#client.range(this.#prefix + key, { countOnly: true });
-    return count > 0;
+    const text = await this.get<string>(key);
+    return text !== undefined && Date.now() < expiresOf(text);
   }
 
   async set(key: string, value: unknown, ttl?: number): Promise<boolean> {
@@ -91,25 +124,46 @@ class EngineKeyvStore extends EventEmitter implements KeyvStore {
       const message = `expected a string from Keyv, got ${typeof value}; keep Keyv's serialization enabled`;
       throw new EngineError("INVALID_REQUEST", message);
     }
-    const ends = ttl !== undefined && Number.isFinite(ttl);
-    const options = ends ? { ttlMs: Math.max(1, Math.ceil(ttl)) } : {};
-    await this.#client.put(this.#prefix + key, value, options);
+    // Keyv still returns a value in the millisecond in which it expires.
+    const endsMs = Number.isFinite(ttl) ? Date.now() + Number(ttl) + 1 : Number.POSITIVE_INFINITY;
+    const entries = this.#entriesOf(key);
+    if (entries.isInScope(key)) await entries.set(key, value, endsMs);
+    else await this.#unprefixed.set(entries, key, value, endsMs);
     return true;
   }
 
   async delete(key: string): Promise<boolean> {
-    return await this.#client.delete(this.#prefix + key);
+    const entries = this.#entriesOf(key);
+    if (entries.isInScope(key)) return await entries.delete(key);
+    return await this.#unprefixed.delete(entries, key);
   }
 
   async clear(): Promise<void> {
-    await removeAll(this.#client, this.#prefix + prefixOf(this.namespace));
+    const entries = this.#current();
+    await this.#unprefixed.hideOld(entries);
+    await entries.clear();
   }
 
   async *iterator(namespace?: string): AsyncGenerator<readonly [string, string], undefined> {
-    yield* textEntries(this.#client, this.#prefix, prefixOf(namespace));
+    const entries = namespace ? this.#namespaces.get(namespace) : undefined;
+    yield* entries?.list() ?? this.#whole.list(namespace ? `${namespace}:` : "");
+  }
+
+  #current(): Entries {
+    const entries = this.#namespace ? this.#namespaces.get(this.#namespace) : undefined;
+    if (entries === undefined) this.#unprefixed.giveUpOldKeys();
+    return entries ?? this.#whole;
+  }
+
+  #entriesOf(key: string): Entries {
+    const current = this.#current();
+    if (current.isInScope(key)) return current;
+    return [...this.#namespaces.values()].find((entries) => entries.isInScope(key)) ?? current;
   }
 }
 
-function prefixOf(namespace: string | undefined): string {
-  return namespace ? `${namespace}:` : "";
+/** Keyv's own serializer writes the expiry time last, so the value need not be parsed. */
+function expiresOf(text: string): number {
+  const [, expires] = /[{,]"expires":(-?\d[\d.e+-]*)\}$/.exec(text.slice(-50)) ?? [];
+  return Number(expires ?? Number.POSITIVE_INFINITY);
 }

@@ -1,6 +1,7 @@
 import cron from "node-cron";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { type BedClient, follow, StoreBed } from "../../../coordination/test/bed/index.js";
+import { centuryMs } from "../../test/differential.js";
 import { runCoordinator } from "./index.js";
 
 let bed: StoreBed;
@@ -68,4 +69,40 @@ it("remembers a run for longer than node-cron requests, to tolerate clock skew",
   const again = follow(late!.shouldRun("cleanup:3", 30_000));
   await bed.clock.advance(100);
   expect([asked.value, again.value]).toEqual([true, false]);
+});
+
+it.each([
+  { keepMs: undefined, distributedLease: "30000", name: "x".repeat(5_000) },
+  { keepMs: null, distributedLease: Number.NaN, name: "\ud800" },
+  { keepMs: 0, distributedLease: 0, name: "a" },
+  { keepMs: -1, distributedLease: 60_000.5, name: "a" },
+  { keepMs: centuryMs, distributedLease: undefined, name: "a" },
+  { keepMs: 60_000, distributedLease: Number.POSITIVE_INFINITY, name: "a" },
+])(
+  "runs as often as a single process with keepMs $keepMs and a lease of $distributedLease",
+  async ({ keepMs, ...settings }) => {
+    const [alone, together]: [string[], string[]] = [[], []];
+    const record =
+      (into: string[]) =>
+      ({ date }: { readonly date: Date }) =>
+        void into.push(date.toISOString());
+    cron.schedule("* * * * * *", record(alone));
+    for (const thereMs of [1, 40]) {
+      const client = Object.assign(bed.client(), { fate: () => ({ thereMs, backMs: 1 }) });
+      const coordinator = runCoordinator(client, { keepMs: keepMs as number });
+      cron.schedule("* * * * * *", record(together), {
+        ...(settings as object),
+        distributed: true,
+        runCoordinator: coordinator,
+      });
+    }
+    await pass(2);
+    expect([alone.length, together]).toEqual([2, alone]);
+  },
+);
+
+it("rejects a keepMs that is not a number at startup", () => {
+  expect(() => runCoordinator(bed.client(), { keepMs: Number.NaN })).toThrow(
+    "keepMs must be a number",
+  );
 });

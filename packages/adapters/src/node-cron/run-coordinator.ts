@@ -1,6 +1,9 @@
 import type { EngineClient } from "@d-engine/client";
-import { declareCall, isNumber, isOptions, isText } from "@d-engine/client/internal";
+import { checkOf, declareCall, isOptions, isText } from "@d-engine/client/internal";
 import { claim, isClient } from "@d-engine/coordination/internal";
+import { keyOf } from "../entries/entry-keys.js";
+import { claimPrefix } from "../entries/prefix-claims.js";
+import { TTL_MS_MAX } from "../expiry.js";
 
 /** A coordinator to pass to `cron.setRunCoordinator` in node-cron 4. */
 export interface RunCoordinator {
@@ -23,9 +26,18 @@ export interface RunCoordinatorOptions {
   readonly keepMs?: number;
 }
 
+/** A claim that ended at once would let every process run the task. */
+const keepMsMin = 1_000;
+
 const checkRunCoordinator = declareCall("runCoordinator", {
   client: isClient,
-  options: isOptions<RunCoordinatorOptions>({ prefix: isText, keepMs: isNumber }),
+  options: isOptions<RunCoordinatorOptions>({
+    prefix: isText,
+    keepMs: checkOf(
+      "a number of milliseconds",
+      (ms) => typeof ms === "number" && !Number.isNaN(ms),
+    ),
+  }),
 });
 
 /**
@@ -45,10 +57,13 @@ export function runCoordinator(
   options: RunCoordinatorOptions = {},
 ): RunCoordinator {
   checkRunCoordinator({ client, options });
-  const { prefix = "node-cron/", keepMs = 3_600_000 } = options;
+  const prefix = claimPrefix(client, options?.prefix ?? "node-cron/", "runCoordinator");
+  const keepMs = options?.keepMs ?? 3_600_000;
   return {
-    shouldRun: (key, ttlMs) => {
-      return claim(client, prefix + key, { ttlMs: Math.max(ttlMs, keepMs) });
+    shouldRun: (key, leaseMs) => {
+      // node-cron passes on a task's `distributedLease` without checking it.
+      const ttlMs = Math.min(Math.max(Number(leaseMs) || 0, keepMs, keepMsMin), TTL_MS_MAX);
+      return claim(client, keyOf(prefix, key), { ttlMs });
     },
   };
 }

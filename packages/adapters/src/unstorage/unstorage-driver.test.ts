@@ -1,12 +1,20 @@
-import { createStorage } from "unstorage";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import fc from "fast-check";
+import { createStorage, type Storage, type StorageValue } from "unstorage";
+import { describe, expect, it } from "vitest";
+import { EmbeddedEngine } from "../../../d-engine/src/index.js";
+import {
+  centuryMs,
+  collectWarnings,
+  expectSameResults,
+  fakeDate,
+  oddNames,
+  operation,
+} from "../../test/differential.js";
 import { testEngine } from "../../test/test-engine.js";
 import { unstorageDriver } from "./index.js";
 
-const engine = testEngine();
+const engine = await testEngine();
 const { client } = engine;
-beforeAll(() => engine.start());
-afterAll(() => engine.close());
 
 const storageOf = (prefix: string) => {
   return createStorage({ driver: unstorageDriver(client, { prefix }) });
@@ -83,5 +91,117 @@ describe("unstorageDriver", () => {
   it("rejects an oversized value and names the limit", async () => {
     const large = storageOf("large/").set("k", "x".repeat(2 ** 20 + 1));
     await expect(large).rejects.toThrow("valueBytesMax = 1048576");
+  });
+});
+
+describe("unstorageDriver and the memory driver", () => {
+  it("give the same results for two storages, even if one prefix starts with the other", async () => {
+    collectWarnings();
+    const which = fc.nat(1);
+    const key = fc.constantFrom("k", "bk", `b:${"x".repeat(5_000)}`, ...oddNames);
+    const value = fc.constantFrom<StorageValue>("v", "", "\ufeffv", "a\nb", "1", 0, null, {
+      a: [1],
+    });
+    // The memory driver ignores TTLs, so none of these ends during the test.
+    const ttl = fc.constantFrom<unknown>(
+      undefined,
+      null,
+      0,
+      600.0005,
+      "600",
+      centuryMs / 1000,
+      1e300,
+      Number.POSITIVE_INFINITY,
+      Number.NaN,
+    );
+    const options = fc.option(fc.record({ ttl })) as fc.Arbitrary<object>;
+    const base = fc.constantFrom(undefined, "b", "a:k");
+    const set = operation(
+      "set",
+      [which, key, value, options],
+      (storages: Storage[], at, ...given) => storages[at]!.set(...given),
+    );
+    await expectSameResults<Storage[], { ends: readonly string[]; isOld: boolean }>({
+      settings: fc.record({
+        ends: fc.constantFrom(["a/", "b/"], ["", "b:"], ["", "b"]),
+        isOld: fc.boolean(),
+      }),
+      create: ({ ends, isOld }) => {
+        const root = engine.newPrefix();
+        const drivers = ends.map((end) =>
+          unstorageDriver(isOld ? engine.oldClient : client, { prefix: root + end }),
+        );
+        return [
+          drivers.map((driver) => createStorage({ driver })),
+          ends.map(() => createStorage()),
+        ];
+      },
+      operations: [
+        set,
+        set,
+        operation("get", [which, key], async (storages, at, key) => [
+          await storages[at]!.has(key),
+          await storages[at]!.get(key),
+        ]),
+        operation("meta", [which, key], async (storages, at, key) => [
+          await storages[at]!.getMeta(key),
+          await storages[at]!.setMeta(key, { by: at }),
+        ]),
+        operation("remove", [which, key, fc.boolean()], (storages, at, ...given) =>
+          storages[at]!.remove(...given),
+        ),
+        operation("keys", [which, base], async (storages, at, base) =>
+          (await storages[at]!.keys(base)).sort(),
+        ),
+        operation("clear", [which, base], (storages, at, base) => storages[at]!.clear(base)),
+      ],
+    });
+  });
+
+  it("report the same changes, by the items' own names", async () => {
+    collectWarnings();
+    const long = "x".repeat(5_000);
+    const [outer, inner] = [storageOf("outer/"), storageOf("outer/in:")];
+    const events: string[][] = [[], []];
+    for (const [at, storage] of [outer, createStorage()].entries()) {
+      await storage.watch((event, key) => void events[at]!.push(`${event} ${key}`));
+      await inner.set("k", at);
+      for (const key of [long, "in:k"]) await storage.set(key, 1);
+      await storage.remove(long);
+    }
+    await expect.poll(() => events[0]).toEqual(events[1]);
+    await outer.dispose();
+  });
+
+  it("keeps using a long key that 0.2.0 stored under a raised limit", async () => {
+    await using own = await EmbeddedEngine.startInMemory({ keyBytesMax: 8_192 });
+    const key = "x".repeat(5_000);
+    await own.client().put(`unstorage/${key}`, "old");
+    const storage = createStorage({ driver: unstorageDriver(own.client()) });
+    expect(await storage.get(key)).toBe("old");
+    await storage.set(key, "new");
+    expect([await storage.get(key), (await storage.keys()).length]).toEqual(["new", 1]);
+  });
+
+  it("clears the hashed keys under a base", async () => {
+    const storage = storageOf("hashed/");
+    for (const key of ["a:\ud800", "b:\ud800"]) await storage.set(key, 1);
+    await unstorageDriver(client, { prefix: "hashed/" }).clear("a:");
+    expect(await storage.keys()).toEqual(["b:\ud800"]);
+  });
+
+  it("counts a TTL from the time that fake timers show", async () => {
+    fakeDate();
+    const storage = storageOf("faked/");
+    await storage.set("live", 1, { ttl: 60 });
+    await storage.set("ended", 1, { ttl: -1 });
+    expect(await storage.keys()).toEqual(["live"]);
+  });
+
+  it("rejects a TTL that is not a duration", async () => {
+    expect(() => unstorageDriver(client, { ttl: -1 })).toThrow("ttl must be a number of seconds");
+    await expect(storageOf("odd/").set("k", 1, { ttl: "1m" })).rejects.toThrow(
+      "ttl must be a number of seconds",
+    );
   });
 });

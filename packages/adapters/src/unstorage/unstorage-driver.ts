@@ -1,9 +1,10 @@
-import type { EngineClient } from "@d-engine/client";
-import { declareCall, isNumber, isOptions, isText } from "@d-engine/client/internal";
+import type { EngineClient, Watch } from "@d-engine/client";
+import { checkOf, declareCall, isOptions, isText, shownArgument } from "@d-engine/client/internal";
 import { isClient } from "@d-engine/coordination/internal";
-import { isEngineError } from "@d-engine/core";
-import { removeAll } from "../remove-all.js";
-import { textEntries, textOf } from "../text-entries.js";
+import { EngineError, isEngineError } from "@d-engine/core";
+import { Entries } from "../entries/entries.js";
+import { claimPrefix } from "../entries/prefix-claims.js";
+import { warn } from "../warn.js";
 
 type ChangeListener = (event: "update" | "remove", key: string) => unknown;
 
@@ -51,7 +52,12 @@ export interface UnstorageDriverOptions {
 
 const checkUnstorageDriver = declareCall("unstorageDriver", {
   client: isClient,
-  options: isOptions<UnstorageDriverOptions>({ prefix: isText, ttl: isNumber }),
+  options: isOptions<UnstorageDriverOptions>({
+    prefix: isText,
+    ttl: checkOf("a number of seconds, or 0 for no expiry", (ttl) => {
+      return typeof ttl === "number" && !(ttl < 0);
+    }),
+  }),
 });
 
 /**
@@ -67,7 +73,8 @@ export function unstorageDriver(
   options: UnstorageDriverOptions = {},
 ): UnstorageDriver {
   checkUnstorageDriver({ client, options });
-  const { prefix = "unstorage/", ttl: ttlDefault } = options;
+  const prefix = options?.prefix ?? "unstorage/";
+  const entries = new Entries(client, claimPrefix(client, prefix, "unstorageDriver"));
   const watches = new Set<AbortController>();
   // unstorage calls these functions unbound, so they must not use `this`.
   return {
@@ -75,25 +82,27 @@ export function unstorageDriver(
     flags: { ttl: true },
     options,
     getInstance: () => client,
-    async hasItem(key) {
-      const { count } = await client.range(prefix + key, { countOnly: true });
-      return count > 0;
+    hasItem: (key) => entries.has(key),
+    getItem: async (key) => (await entries.get(key)) ?? null,
+    async setItem(key, value, given) {
+      const { ttl = options?.ttl } = given ?? {};
+      await entries.set(key, value, endOf(ttl));
     },
-    getItem: async (key) => (await client.getString(prefix + key)) ?? null,
-    async setItem(key, value, { ttl = ttlDefault } = {}) {
-      const ends = ttl ? { ttlMs: Math.max(1, Math.round(ttl * 1000)) } : {};
-      await client.put(prefix + key, value, ends);
-    },
-    removeItem: async (key) => void (await client.delete(prefix + key)),
+    removeItem: async (key) => void (await entries.delete(key)),
     async getKeys(base) {
       const keys: string[] = [];
-      for await (const [key] of textEntries(client, prefix, base, true)) keys.push(key);
+      for await (const [key] of entries.list(base, true)) keys.push(key);
       return keys;
     },
-    clear: (base = "") => removeAll(client, prefix + base),
+    clear: (base) => entries.clear(base),
     async watch(listener) {
       const stop = new AbortController();
-      await follow(client, prefix, listener, stop.signal);
+      await follow(
+        client.watch({ prefix }, { signal: stop.signal }),
+        entries,
+        listener,
+        stop.signal,
+      );
       watches.add(stop);
       return () => {
         watches.delete(stop);
@@ -107,20 +116,32 @@ export function unstorageDriver(
   };
 }
 
+/** Returns when an item expires. Like unstorage's Redis driver, accepts a number as text. */
+function endOf(ttl: unknown): number {
+  const seconds = Number(ttl || 0);
+  if (Number.isNaN(seconds)) {
+    const message = `setItem: ttl must be a number of seconds, got ${shownArgument(ttl)}`;
+    throw new EngineError("INVALID_REQUEST", message);
+  }
+  return seconds === 0 ? Number.POSITIVE_INFINITY : Date.now() + seconds * 1000;
+}
+
 /** Resolves once the watch is established, so that no later change is missed. */
 async function follow(
-  client: EngineClient,
-  prefix: string,
+  watch: Watch,
+  entries: Entries,
   listener: ChangeListener,
   signal: AbortSignal,
 ): Promise<void> {
-  const watch = client.watch({ prefix }, { signal });
   await watch.ready();
   const deliver = async (): Promise<void> => {
     for await (const { events } of watch) {
       for (const event of events) {
         const isPut = event.kind === "put";
-        const key = textOf(isPut ? event.record.key : event.key).slice(prefix.length);
+        const key = isPut
+          ? await entries.nameAt(event.record.key, event.revision)
+          : await entries.nameAt(event.key, event.revision - 1);
+        if (key === undefined || signal.aborted) continue;
         try {
           listener(isPut ? "update" : "remove", key);
         } catch (error) {
@@ -135,9 +156,4 @@ async function follow(
     // unstorage has no way to report a failed watch, so emit a warning.
     warn("an unstorage watch failed and will report no more changes", error);
   });
-}
-
-function warn(what: string, error: unknown): void {
-  const reason = error instanceof Error ? error.message : String(error);
-  process.emitWarning(`${what}: ${reason}`, "EngineWarning");
 }

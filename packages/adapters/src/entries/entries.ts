@@ -1,0 +1,180 @@
+import { isUtf8 } from "node:buffer";
+import type { Bytes, EngineClient, KeyRecord, TxnStep } from "@d-engine/client";
+import { compareBytes } from "@d-engine/client/internal";
+import { isEngineError } from "@d-engine/core";
+import { ExpiringWrites } from "../expiry.js";
+import { hashedKey, hashedPrefix, isLong, isNested, keyOf } from "./entry-keys.js";
+import type { PrefixClaim } from "./prefix-claims.js";
+import { removeAll } from "./remove-all.js";
+
+export type Entry = readonly [name: string, text: string];
+
+/** Keys per page. */
+const pageKeys = 500;
+const utf8 = new TextDecoder("utf-8", { ignoreBOM: true });
+
+/** Decodes UTF-8, and keeps a leading byte order mark. */
+export function textOf(bytes: Uint8Array): string {
+  return utf8.decode(bytes);
+}
+
+/**
+ * The named texts of one store, which expire by the wall clock. A value is the text itself. If the
+ * name is hashed, the value starts with a line that holds the name as JSON, so it can be listed.
+ */
+export class Entries {
+  readonly #client: EngineClient;
+  readonly #claim: PrefixClaim;
+  readonly #writes: ExpiringWrites;
+  /** The end of the prefix that names normally repeat: a Keyv namespace and its colon. */
+  readonly #scope: string;
+
+  constructor(client: EngineClient, claim: PrefixClaim, scope = "") {
+    this.#client = client;
+    this.#claim = claim;
+    this.#writes = new ExpiringWrites(client);
+    this.#scope = scope;
+  }
+
+  get prefix(): string {
+    return this.#claim.prefix;
+  }
+
+  keyOf(name: string): Bytes {
+    if (!this.isInScope(name)) return hashedKey(this.#claim.prefix, name);
+    const key = keyOf(this.#claim, String(name).slice(this.#scope.length));
+    // Hash the whole name, or it would collide with the same name without the scope.
+    return typeof key === "string" ? key : hashedKey(this.#claim.prefix, name);
+  }
+
+  /** Like `keyOf`, but keeps using a long plain key that 0.2.0 stored under a raised key limit. */
+  async locate(name: string): Promise<Bytes> {
+    const key = this.keyOf(name);
+    if (typeof key === "string" || !this.isInScope(name)) return key;
+    const plain = this.prefix + String(name).slice(this.#scope.length);
+    if (!isLong(plain) || isNested(this.#claim, plain)) return key;
+    try {
+      return (await this.#exists(plain)) ? plain : key;
+    } catch (error) {
+      if (isEngineError(error, "INVALID_REQUEST")) return key;
+      throw error;
+    }
+  }
+
+  isInScope(name: string): boolean {
+    return String(name).startsWith(this.#scope);
+  }
+
+  async get(name: string): Promise<string | undefined> {
+    const key = await this.locate(name);
+    return textIn(key, await this.#client.get(key));
+  }
+
+  /** Reads all names at one revision. */
+  async getMany(names: readonly string[]): Promise<(string | undefined)[]> {
+    const keys = await Promise.all(names.map((name) => this.locate(name)));
+    const values = await this.#client.getMulti(keys);
+    return keys.map((key, at) => textIn(key, values[at]));
+  }
+
+  async has(name: string): Promise<boolean> {
+    return await this.#exists(await this.locate(name));
+  }
+
+  /**
+   * Stores `text` until `endsMs`, a `Date.now()` timestamp or `Infinity`. The steps in `also` are
+   * applied in the same write.
+   */
+  async set(name: string, text: string, endsMs: number, ...also: TxnStep[]): Promise<void> {
+    const key = await this.locate(name);
+    const value = storedValue(key, name, text);
+    await this.#writes.until<unknown>(endsMs, (expiry) => {
+      if (also.length === 0) return this.#client.put(key, value, expiry);
+      return this.#client
+        .txn()
+        .then({ kind: "put", key, value, ...expiry }, ...also)
+        .commit();
+    });
+  }
+
+  /** Like `set`, but does nothing unless the entry still holds `expected`. */
+  async replace(name: string, expected: string, text: string, endsMs: number): Promise<void> {
+    const key = await this.locate(name);
+    await this.#writes.until(endsMs, (expiry) => {
+      return this.#client
+        .txn()
+        .if({ key, value: storedValue(key, name, expected) })
+        .then({ kind: "put", key, value: storedValue(key, name, text), ...expiry })
+        .commit();
+    });
+  }
+
+  /** Resolves to whether the entry existed. */
+  async delete(name: string): Promise<boolean> {
+    return await this.#client.delete(await this.locate(name));
+  }
+
+  /** Yields the entries whose names start with `base`. With `namesOnly`, texts may be empty. */
+  async *list(base = "", namesOnly = false): AsyncGenerator<Entry, undefined> {
+    const prefix = this.#claim.prefix + base.slice(this.#scope.length);
+    for await (const { key, value } of this.#records(prefix, namesOnly)) {
+      const name = this.#plainNameOf(key);
+      if (name?.startsWith(base)) yield [name, textOf(value)];
+    }
+    yield* this.#listHashed(base);
+  }
+
+  /** Deletes the entries whose names start with `base`. */
+  async clear(base = ""): Promise<void> {
+    const { prefix, nested } = this.#claim;
+    await removeAll(this.#client, prefix + base, { except: nested });
+    if (base === "") return;
+    for await (const [name] of this.#listHashed(base)) await this.delete(name);
+  }
+
+  /** Returns the name that `key` had at `revision`, or `undefined` if it is not in this store. */
+  async nameAt(key: Uint8Array, revision: number): Promise<string | undefined> {
+    const hashed = hashedPrefix(this.#claim.prefix);
+    if (compareBytes(key.subarray(0, hashed.length), hashed) !== 0) return this.#plainNameOf(key);
+    const { entries } = await this.#client.range(key, { revision });
+    return entries[0] && hashedEntry(entries[0].value)[0];
+  }
+
+  async #exists(key: Bytes): Promise<boolean> {
+    return (await this.#client.range(key, { countOnly: true })).count > 0;
+  }
+
+  #plainNameOf(key: Uint8Array): string | undefined {
+    const text = textOf(key);
+    if (!isUtf8(key) || isNested(this.#claim, text)) return undefined;
+    return this.#scope + text.slice(this.#claim.prefix.length);
+  }
+
+  async *#listHashed(base: string): AsyncGenerator<Entry, undefined> {
+    for await (const { value } of this.#records(hashedPrefix(this.#claim.prefix), false)) {
+      const entry = hashedEntry(value);
+      if (entry[0].startsWith(base)) yield entry;
+    }
+  }
+
+  async *#records(prefix: Bytes, keysOnly: boolean): AsyncGenerator<KeyRecord, undefined> {
+    for await (const { entries } of this.#client.pages({ prefix }, { limit: pageKeys, keysOnly })) {
+      yield* entries;
+    }
+  }
+}
+
+function storedValue(key: Bytes, name: string, text: string): string {
+  return typeof key === "string" ? text : `${JSON.stringify(String(name))}\n${text}`;
+}
+
+function textIn(key: Bytes, value: Uint8Array | undefined): string | undefined {
+  if (value === undefined) return undefined;
+  return typeof key === "string" ? textOf(value) : hashedEntry(value)[1];
+}
+
+function hashedEntry(value: Uint8Array): Entry {
+  const text = textOf(value);
+  const end = text.indexOf("\n");
+  return [JSON.parse(text.slice(0, end)) as string, text.slice(end + 1)];
+}

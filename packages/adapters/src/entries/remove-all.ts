@@ -1,0 +1,55 @@
+import type { EngineClient } from "@d-engine/client";
+import { afterPrefix, compareBytes } from "@d-engine/client/internal";
+
+export interface RemoveOptions {
+  /** Prefixes whose keys are kept. */
+  readonly except?: readonly string[];
+  /** Maximum number of keys per delete. */
+  readonly partKeys?: number;
+}
+
+interface Span {
+  readonly start: Uint8Array;
+  readonly end: Uint8Array | undefined;
+}
+
+/** Half the limit for a single delete, because other clients may add keys concurrently. */
+const partKeysDefault = 50_000;
+
+/** Deletes all keys that start with `prefix`, in batches if there are too many for one command. */
+export async function removeAll(
+  client: EngineClient,
+  prefix: string,
+  { except = [], partKeys = partKeysDefault }: RemoveOptions = {},
+): Promise<void> {
+  for (const span of spansOf(prefix, except)) await removeSpan(client, span, partKeys);
+}
+
+/** Splits the range of `prefix` at the ranges of `except`. */
+function spansOf(prefix: string, except: readonly string[]): Span[] {
+  if (except.some((kept) => prefix.startsWith(kept))) return [];
+  const inside = except.filter((kept) => kept.startsWith(prefix)).map(bytesOf);
+  const spans: Span[] = [];
+  let start = bytesOf(prefix);
+  for (const kept of inside.sort(compareBytes)) {
+    if (compareBytes(kept, start) < 0) continue;
+    if (compareBytes(start, kept) < 0) spans.push({ start, end: kept });
+    start = afterPrefix(kept);
+  }
+  return [...spans, { start, end: prefix === "" ? undefined : afterPrefix(bytesOf(prefix)) }];
+}
+
+function bytesOf(text: string): Uint8Array {
+  return new TextEncoder().encode(text);
+}
+
+async function removeSpan(client: EngineClient, span: Span, partKeys: number): Promise<void> {
+  while ((await client.range(span, { countOnly: true })).count > partKeys) {
+    const { entries } = await client.range(span, { limit: partKeys, keysOnly: true });
+    const last = entries.at(-1);
+    if (last === undefined) return;
+    // The end is exclusive, so append a zero byte to include the last key.
+    await client.deleteRange({ start: span.start, end: Uint8Array.of(...last.key, 0) });
+  }
+  await client.deleteRange(span);
+}

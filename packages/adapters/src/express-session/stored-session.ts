@@ -1,0 +1,48 @@
+import type { SessionData } from "express-session";
+
+/** The JSON value stored for each session. */
+export interface StoredSession {
+  /** Expiry time, according to the writer's clock. JSON holds `Infinity` as `null`. */
+  readonly endsMs: number;
+  readonly session: SessionData;
+}
+
+/** express-session derives `originalMaxAge` from two clock readings, so it drifts when renewed. */
+const maxAgeDriftMs = 50;
+
+/** A session ends with its cookie, or after `ttlMs` if the cookie has no valid expiry time. */
+export function storedSession(session: SessionData, ttlMs: number): StoredSession {
+  const expiresMs = new Date(session.cookie?.expires || Number.NaN).getTime();
+  return { endsMs: Number.isNaN(expiresMs) ? Date.now() + ttlMs : expiresMs, session };
+}
+
+/**
+ * Parses a stored session, unless it has ended. Its key can outlive it if it was written with a
+ * TTL, which stands still while the engine is stopped.
+ */
+export function readLive(text: string | undefined): StoredSession | undefined {
+  if (text === undefined) return undefined;
+  const stored = JSON.parse(text) as StoredSession;
+  const endsMs = stored.endsMs ?? Number.POSITIVE_INFINITY;
+  return endsMs <= Date.now() ? undefined : { endsMs, session: stored.session };
+}
+
+/** Whether a touch must be written. Only a small extension of the same cookie can be skipped. */
+export function isWorthWriting(
+  stored: StoredSession,
+  touched: StoredSession,
+  touchAfterMs: number | undefined,
+): boolean {
+  const [before, after] = [cookieOf(stored), cookieOf(touched)];
+  if (before.attributes !== after.attributes) return true;
+  if (Math.abs(before.maxAgeMs - after.maxAgeMs) > maxAgeDriftMs) return true;
+  if (touched.endsMs === stored.endsMs) return touchAfterMs === 0;
+  const extensionMs = touched.endsMs - stored.endsMs;
+  const isSmall = extensionMs < (touchAfterMs ?? (touched.endsMs - Date.now()) / 10);
+  return extensionMs < 0 || !isSmall;
+}
+
+function cookieOf({ session }: StoredSession): { maxAgeMs: number; attributes: string } {
+  const { expires, originalMaxAge, ...others } = JSON.parse(JSON.stringify(session.cookie ?? {}));
+  return { maxAgeMs: Number(originalMaxAge ?? 0), attributes: JSON.stringify([!expires, others]) };
+}
