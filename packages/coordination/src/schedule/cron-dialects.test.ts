@@ -38,10 +38,6 @@ describe("cron dialects", () => {
   it.each([
     ["0 0 12 ? * 2-6", "means MON-FRI in Quartz but TUE-SAT in Spring"],
     ["0 0 12 ? * 6#3", "means FRI#3 in Quartz but SAT#3 in Spring"],
-    ["0 0 12 * * */2", "counts from Monday in Spring"],
-    ["0 0 9 1-7 * MON", "+MON to require both, or leave out the seconds"],
-    ["0 0 */2 * MON", "+MON to require both, or use a range"],
-    ["0 0 1 * */2", "must both match"],
     ["0 12 * * ? 2027", '(the year) must be "*"'],
     ["0 12 ? * 0 *", "<0>"],
     ["H 3 * * *", "(H)"],
@@ -51,9 +47,20 @@ describe("cron dialects", () => {
     expect(() => cronTimes(expression, "UTC")).toThrow(why);
   });
 
+  it.each([
+    ["0 0 12 * * */2", "from Monday in Spring", "01-07T12:00"],
+    ["0 0 9 1-7 * MON", "+MON to require both, or leave out the seconds", "01-07T09:00"],
+    ["0 0 */2 * MON", "+MON to require both, or use a range", "01-07T00:00"],
+    ["0 0 1 * */2", "some schedulers require both", "01-07T00:00"],
+  ])("keeps the released meaning of %s, and reports the doubt", (expression, why, next) => {
+    const doubts: string[] = [];
+    cronTimes(expression, "UTC", (doubt) => doubts.push(doubt));
+    expect(doubts).toEqual([expect.stringContaining(why)]);
+    expect(nextTwo(expression)[0]).toBe(next);
+  });
+
   it("never falls back to the machine's time zone", () => {
     expect(() => cronTimes("0 9 * * *", "")).toThrow("the time zone must be a name");
-    expect(cronTimes("0 9 * * *", null as never).next(nowMs)).toBe(Date.parse("2027-01-07T09:00Z"));
   });
 
   it("finds the same times in every dialect as a search through the calendar", () => {

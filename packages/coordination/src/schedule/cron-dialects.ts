@@ -17,10 +17,11 @@ const weekdayNumber = /(?<![/#\d])\d+/g;
 
 /**
  * Rewrites an expression so that croner reads it as its source does. Leaves syntax errors to croner.
+ * If schedulers disagree about standard syntax, croner's reading stays and `onDoubt` is called.
  *
- * @throws Error if the possible sources of the expression disagree about its meaning
+ * @throws Error if the expression has the syntax of Quartz or AWS, and might be misread
  */
-export function unambiguous(expression: string): string {
+export function forCroner(expression: string, onDoubt: (why: string) => void): string {
   const given = expression.trim().split(/\s+/);
   if (given.length !== 5 && given.length !== 6) return expression;
   const fields = isAws(given) ? fromAws(given) : given;
@@ -31,12 +32,15 @@ export function unambiguous(expression: string): string {
   const hasSeconds = fields.length === 6;
   if (hasSeconds && day === "?") checkQuartzWeekday(weekday);
   if (hasSeconds && weekday.includes("*/")) {
-    throw new Error(
-      `the weekday ${weekday} counts from Monday in Spring but from Sunday elsewhere; ` +
+    onDoubt(
+      `the weekday ${weekday} counts from Sunday here, but from Monday in Spring; ` +
         "write the names instead",
     );
   }
-  if (isRestricted(day) && isRestricted(weekday)) checkBothDays(day, weekday, hasSeconds);
+  if (isRestricted(day) && isRestricted(weekday)) {
+    const doubt = doubtAboutDays(day, weekday, hasSeconds);
+    if (doubt !== undefined) onDoubt(doubt);
+  }
   return [...fields.slice(0, -3), day, month, weekday].join(" ");
 }
 
@@ -62,13 +66,13 @@ function checkQuartzWeekday(weekday: string): void {
   );
 }
 
-function checkBothDays(day: string, weekday: string, hasSeconds: boolean): void {
-  if (weekday.startsWith("+")) return;
-  if (!hasSeconds && !day.startsWith("*") && !weekday.startsWith("*")) return;
+function doubtAboutDays(day: string, weekday: string, hasSeconds: boolean): string | undefined {
+  if (weekday.startsWith("+")) return undefined;
+  if (!hasSeconds && !day.startsWith("*") && !weekday.startsWith("*")) return undefined;
   const either = hasSeconds ? "leave out the seconds" : 'use a range instead of "*"';
-  throw new Error(
-    "schedulers disagree on whether the day of the month and the weekday must both match; " +
-      `write the weekday as +${weekday} to require both, or ${either} to accept either`,
+  return (
+    "it runs when either the day of the month or the weekday matches, but some schedulers " +
+    `require both; write the weekday as +${weekday} to require both, or ${either} to accept either`
   );
 }
 

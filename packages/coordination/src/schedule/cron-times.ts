@@ -1,6 +1,6 @@
 import { EngineError } from "@d-engine/client";
 import { Cron } from "croner";
-import { unambiguous } from "./cron-dialects.js";
+import { forCroner } from "./cron-dialects.js";
 
 /** The times that match a cron expression, in Unix milliseconds. They are whole seconds. */
 export interface CronTimes {
@@ -13,13 +13,18 @@ export interface CronTimes {
 /**
  * Parses a cron expression with five fields, six with seconds first, or the six of AWS. At daylight
  * saving transitions, a fixed time that is skipped fires right after the gap, and one that is
- * repeated fires once. Intervals follow local time.
+ * repeated fires once. Intervals follow local time. `onDoubt` is called if other schedulers read
+ * the expression differently.
  *
  * @throws EngineError `INVALID_REQUEST` if the expression or time zone is invalid, or the
  *   expression is ambiguous or does not recur
  */
-export function cronTimes(expression: string, timezone: string): CronTimes {
-  const times = parsed(expression, timezone ?? "UTC");
+export function cronTimes(
+  expression: string,
+  timezone: string,
+  onDoubt: (why: string) => void = () => undefined,
+): CronTimes {
+  const times = parsed(expression, timezone, onDoubt);
   return {
     latest(atMs) {
       // `previousRuns` excludes the given time, so start from the next second.
@@ -32,7 +37,7 @@ export function cronTimes(expression: string, timezone: string): CronTimes {
   };
 }
 
-function parsed(expression: string, timezone: string): Cron {
+function parsed(expression: string, timezone: string, onDoubt: (why: string) => void): Cron {
   if (typeof expression !== "string") {
     throw refused(expression, timezone, "it must be a string");
   }
@@ -41,7 +46,7 @@ function parsed(expression: string, timezone: string): Cron {
     throw refused(expression, timezone, 'the time zone must be a name such as "Europe/Berlin"');
   }
   try {
-    const cron = new Cron(unambiguous(expression), {
+    const cron = new Cron(forCroner(expression, onDoubt), {
       timezone,
       paused: true,
       mode: "5-or-6-parts",

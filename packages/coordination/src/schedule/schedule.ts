@@ -125,7 +125,8 @@ export function schedule(
   options: ScheduleOptions = {},
 ): Schedule {
   checkSchedule({ client, name, cron, work, options });
-  const { missed = "skip", timezone = "UTC", ttlMs, onError, onMissed, signal } = options;
+  const { missed = "skip", ttlMs, onError, onMissed, signal } = options;
+  const timezone = options.timezone ?? "UTC";
   const ports = portsOf(client);
   const what = `schedule ${JSON.stringify(name)}`;
   return new Scheduler({
@@ -133,7 +134,9 @@ export function schedule(
     ownerships: leasePoolOf(client, ttlMs),
     prefix: recipePrefix("schedule", name),
     what,
-    times: cronTimes(cron, timezone),
+    times: cronTimes(cron, timezone, (why) => {
+      process.emitWarning(`${what} (${cron}): ${why}`, { code: "D_ENGINE_SCHEDULE" });
+    }),
     plan: `${timezone} ${cron}`,
     missed,
     graceMs: positive("graceMs", options.graceMs, graceMsDefault),
