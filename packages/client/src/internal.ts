@@ -41,7 +41,7 @@ export { endsWhileAnswered } from "./api/sessions/ends-while-answered.js";
 export { openSession } from "./api/sessions/open-session.js";
 export { systemClock } from "./api/system-clock.js";
 export { toBytes, toText } from "./api/to-bytes.js";
-export { restacked, traced, withCaller } from "./api/traced.js";
+export { restacked, traced, tracedFailure, withCaller } from "./api/traced.js";
 export { strangeCharacter, userPem, userSecret, userText } from "./api/user-text.js";
 export { WATCH_CHECKS } from "./api/watch-types.js";
 export {

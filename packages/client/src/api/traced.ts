@@ -22,6 +22,17 @@ export function traced<T>(
   });
 }
 
+/**
+ * Returns a promise that rejects with `error`, for use as the result of a pending promise. Unlike
+ * `traced`, it costs calls that succeed nothing.
+ * @internal
+ */
+export function tracedFailure(error: unknown, signal: AbortSignal | undefined): Promise<never> {
+  // Fail a few microtasks later, when the pending promise has been chained to this one.
+  const failure = Promise.resolve().then(() => Promise.reject(error));
+  return traced(failure, { signal });
+}
+
 function rethrow(error: unknown): never {
   throw withCaller(error);
 }

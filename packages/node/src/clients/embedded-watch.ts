@@ -1,5 +1,5 @@
 import type { KeyRecord, Watch, WatchBatch, WatchEvent, WatchOptions } from "@d-engine/client";
-import { leftOut } from "@d-engine/client/internal";
+import { leftOut, tracedFailure } from "@d-engine/client/internal";
 import { type KeySpan, stringToKey } from "@d-engine/codec";
 import { countWork, EngineError, isEngineError } from "@d-engine/core";
 import { type KvEvent, type KvRecord, recordValue, visibleLease } from "@d-engine/kv";
@@ -43,7 +43,7 @@ export class EmbeddedWatch implements Watch {
   readonly #refusal: unknown;
   /** The error that the next call of `next` throws. */
   #failure: unknown;
-  #waiting: Waiting | undefined;
+  #waiting: Settle | undefined;
   #large: LargeBatch | undefined;
   #iterated = false;
 
@@ -75,7 +75,7 @@ export class EmbeddedWatch implements Watch {
   }
 
   async ready(): Promise<number> {
-    if (this.#refusal !== undefined) throw this.#refusal;
+    if (this.#refusal !== undefined) return await tracedFailure(this.#refusal, undefined);
     return this.#begin;
   }
 
@@ -92,11 +92,11 @@ export class EmbeddedWatch implements Watch {
       const result = this.#take();
       if (result !== undefined) return Promise.resolve(result);
     } catch (error) {
-      return Promise.reject(error);
+      return tracedFailure(error, this.#options.signal);
     }
     this.#owner.keepAlive.enter();
-    return new Promise((resolve, reject) => {
-      this.#waiting = { resolve, reject };
+    return new Promise((resolve) => {
+      this.#waiting = resolve;
     });
   }
 
@@ -120,9 +120,9 @@ export class EmbeddedWatch implements Watch {
     try {
       const result = this.#take();
       if (result === undefined) settled = false;
-      else waiting.resolve(result);
+      else waiting(result);
     } catch (error) {
-      waiting.reject(error);
+      waiting(tracedFailure(error, this.#options.signal));
     }
     if (!settled) return;
     this.#waiting = undefined;
@@ -238,10 +238,8 @@ export class EmbeddedWatch implements Watch {
   }
 }
 
-interface Waiting {
-  readonly resolve: (result: Result) => void;
-  readonly reject: (error: unknown) => void;
-}
+/** Settles the pending call of `next`. */
+type Settle = (result: Result | Promise<never>) => void;
 
 function checkFrom(revision: number | undefined): void {
   if (revision === undefined || (Number.isSafeInteger(revision) && revision >= 1)) return;

@@ -21,8 +21,8 @@ import {
   type KvOutcome,
   type KvWriteOutcome,
   openSession,
+  restacked,
   traced,
-  withCaller,
 } from "@d-engine/client/internal";
 import {
   encodeKvWrite,
@@ -172,7 +172,7 @@ export class SharedClient extends EncodingClient {
           return result;
         },
         (error: unknown) => {
-          throw error === options?.signal?.reason ? error : withCaller(this.#explained(error));
+          throw error === options?.signal?.reason ? error : restacked(this.#explained(error));
         },
       );
     return watch;
@@ -252,7 +252,7 @@ export class SharedClient extends EncodingClient {
       } catch (error) {
         if (!isEngineError(error)) throw error;
         const isLeft = error.code === "CLOSED" && error.outcome === "rejected";
-        if (!isLeft || this.#engine.isClosed) throw this.#explain(error);
+        if (!isLeft || this.#engine.isClosed) throw restacked(this.#explain(error));
         return await this.#callHost(elsewhere);
       }
     } finally {

@@ -1,5 +1,5 @@
 import type { KeySelection, Watch, WatchBatch, WatchOptions } from "@d-engine/client";
-import { spanOf } from "@d-engine/client/internal";
+import { spanOf, traced, tracedFailure } from "@d-engine/client/internal";
 import { EngineError, isEngineError } from "@d-engine/core";
 import type { ThreadLink } from "./thread-link.js";
 
@@ -10,10 +10,8 @@ export interface ThreadWatchSetup {
 
 type Result = IteratorResult<WatchBatch, undefined>;
 
-interface Waiting {
-  readonly resolve: (result: Result) => void;
-  readonly reject: (error: unknown) => void;
-}
+/** Settles the pending call of `next`. */
+type Settle = (result: Result | Promise<never>) => void;
 
 const over: Result = { done: true, value: undefined };
 
@@ -25,7 +23,7 @@ export class ThreadWatch implements Watch {
   readonly #begun: Promise<number>;
   readonly #onAbort = (): void => this.#end({ error: this.#signal?.reason });
   #revision: number;
-  #waiting: Waiting | undefined;
+  #waiting: Settle | undefined;
   #isOver = false;
   /** The error for the next call of `next` to throw. */
   #failure: { readonly error: unknown } | undefined;
@@ -63,7 +61,7 @@ export class ThreadWatch implements Watch {
   }
 
   ready(): Promise<number> {
-    return this.#begun;
+    return traced(this.#begun);
   }
 
   [Symbol.asyncIterator](): this {
@@ -74,8 +72,8 @@ export class ThreadWatch implements Watch {
 
   next(): Promise<Result> {
     if (this.#waiting !== undefined) return Promise.reject(secondConsumer());
-    return new Promise((resolve, reject) => {
-      this.#waiting = { resolve, reject };
+    return new Promise((resolve) => {
+      this.#waiting = resolve;
       if (this.#isOver) this.#settleEnded();
       else void this.#fetch();
     });
@@ -104,7 +102,7 @@ export class ThreadWatch implements Watch {
       this.#revision = revision;
       const waiting = this.#waiting;
       this.#waiting = undefined;
-      waiting?.resolve({ done: false, value: batch });
+      waiting?.({ done: false, value: batch });
     } catch (error) {
       this.#end({ error });
     }
@@ -127,8 +125,8 @@ export class ThreadWatch implements Watch {
     this.#waiting = undefined;
     const failure = this.#failure;
     this.#failure = undefined;
-    if (failure === undefined) waiting.resolve(over);
-    else waiting.reject(failure.error);
+    if (failure === undefined) waiting(over);
+    else waiting(tracedFailure(failure.error, this.#signal));
   }
 }
 
