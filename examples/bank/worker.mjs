@@ -8,15 +8,20 @@ const [directory = "./data/bank", port = "8080"] = process.argv.slice(2);
 const engine = await SharedEngine.start(directory);
 const client = engine.client();
 
+/** @type {import("d-engine/coordination").Records<{ cents: number }>} */
 const accounts = records(client, "accounts/");
 const transfers = records(client, "transfers/");
+/** @type {import("d-engine/coordination").Records<string>} */
 const outbox = records(client, "outbox/");
 
 for (const name of ["ann", "bob", "cy"]) {
   await accounts.update(name, (account) => account ?? { cents: 10_000 });
 }
 
-/** Moves money once per `id`, so that a caller who got no response can simply send it again. */
+/**
+ * Moves money once per `id`, so that a caller who got no response can simply send it again.
+ * @param {any} order
+ */
 function transfer({ id, from, to, cents }) {
   return transact(client, async (tx) => {
     if (await transfers.in(tx).get(id)) return "done";
@@ -26,7 +31,7 @@ function transfer({ id, from, to, cents }) {
     accounts.in(tx).put(from, { cents: payer.cents - cents });
     accounts.in(tx).put(to, { cents: payee.cents + cents });
     transfers.in(tx).put(id, { from, to, cents });
-    outbox.in(tx).put(id, { to, cents });
+    outbox.in(tx).put(id, `${cents} cents for ${to}`);
     return "done";
   });
 }
@@ -38,7 +43,7 @@ const server = createServer(async (request, response) => {
     response.end(JSON.stringify(result));
   } catch (error) {
     const isOurs = isEngineError(error) && error.code !== "INVALID_REQUEST";
-    response.writeHead(isOurs ? 503 : 400).end(error.message);
+    response.writeHead(isOurs ? 503 : 400).end(String(error));
   }
 });
 server.listen(Number(port), "127.0.0.1", () => console.log(`worker ${process.pid} is ready`));
@@ -56,8 +61,9 @@ schedule(client, "audit", "* * * * * *", async ({ at }) => {
 // If the leader dies between sending a receipt and deleting it, the next one sends it again.
 await runAsLeader(client, "receipts", async ({ signal }) => {
   console.log(`worker ${process.pid} sends the receipts`);
+  /** @param {{ key: string, value: string }} receipt */
   const send = async ({ key, value }) => {
-    console.log(`receipt ${key}: ${value.cents} cents for ${value.to}`);
+    console.log(`receipt ${key}: ${value}`);
     await outbox.delete(key);
   };
   const { entries, revision } = await outbox.list();

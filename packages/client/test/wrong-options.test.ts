@@ -38,6 +38,14 @@ const calls: Readonly<Record<string, (client: EngineClient, options: object) => 
 const others = new Set([
   ...["constructor", "close", "endLeases", "putWithLease", "execute", "carry", "write", "query"],
   ...[
+    "joinScope",
+    "withoutLeaseLimit",
+    "onClose",
+    "watchFor",
+    "endWatchesOf",
+    "watchMembershipUntil",
+  ],
+  ...[
     "getAtOnce",
     "getLocal",
     "refresh",

@@ -12,8 +12,10 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
+import { schedule } from "@d-engine/coordination";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { EmbeddedEngine, SharedEngine } from "../src/index.js";
+import { engineIn, temporaryDirectory } from "./engine-in.js";
 import { anotherUser, ended, SharedProcesses } from "./shared-processes.js";
 
 const user = anotherUser();
@@ -192,6 +194,28 @@ describe("SharedEngine", () => {
     await other.close();
     expect(await other.closed).toBeUndefined();
     await expect(other.client().get("key")).rejects.toMatchObject({ code: "CLOSED" });
+  });
+
+  it("says whose limit is in force if a guest was given another", async () => {
+    const dataDir = temporaryDirectory();
+    await engineIn(dataDir, { valueBytesMax: 1_000 });
+    await using guest = await SharedEngine.start(dataDir, { valueBytesMax: 2_000 });
+    await expect(guest.client().put("a", "x".repeat(1_500))).rejects.toThrow(
+      `the host (process ${process.pid}) are in force: valueBytesMax is 1000 there, not 2000`,
+    );
+  });
+
+  it("reports a schedule that gets no watch, and still runs it", async () => {
+    await using engine = await SharedEngine.start(temporaryDirectory(), { watchesMax: 1 });
+    await engine.client().watch("a").ready();
+    const seen = new Set<string>();
+    schedule(engine.client(), "job", "* * * * * *", () => seen.add("run"), {
+      onError: (error) => seen.add(String(error)),
+      onMissed: () => undefined,
+    });
+    await expect
+      .poll(() => [...seen].sort())
+      .toEqual([expect.stringContaining("watchesMax"), "run"]);
   });
 
   it("leaves only regular files after closing, so that the directory can be copied", async () => {

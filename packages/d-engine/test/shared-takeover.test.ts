@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
 import { RemoteClient } from "@d-engine/client";
+import { acquireLock } from "@d-engine/coordination";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { smallDisk } from "../../server/test/small-disk.js";
 import { formatCheckedJson } from "../../storage/src/directory/checked-json.js";
@@ -85,6 +86,28 @@ describe("the process that takes over as host of a shared directory", () => {
     await first.close();
     await expect.poll(() => place.host.current?.isSelf).toBe(true);
     expect(steps.slice(-3)).toEqual(["expectRetry", "start", "retryNow"]);
+  });
+
+  it("costs the guests neither locks nor calls, however long it loads the store", async () => {
+    const dataDir = newDirectory();
+    await using hosts = new SharedProcesses(dataDir);
+    const first = await startIdle(hosts);
+    await using guest = await SharedEngine.start({
+      dataDir,
+      mayHost: false,
+      requestTimeoutMs: 3_000,
+    });
+    const client = guest.client();
+    for (let at = 0; at < 32; at++) await client.put("large", new Uint8Array(1_000_000));
+    hosts.start("read", "slowReplay", "stay");
+    await expect.poll(() => hosts.having("read").length).toBe(2);
+    await using lock = await acquireLock(client, "l", { ttlMs: 3_000 });
+
+    await ended(first, "SIGKILL");
+    const killedMs = performance.now();
+    await Promise.all([client.get("a"), lock.put("a", "1")]);
+    expect(performance.now() - killedMs).toBeGreaterThan(3_000);
+    lock.assertHeld();
   });
 
   it("can be killed while replaying a long log, in which case calls wait for its successor", async () => {

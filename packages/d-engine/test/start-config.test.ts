@@ -1,8 +1,13 @@
+import { spawnSync } from "node:child_process";
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
 import { expect, it } from "vitest";
 import { EmbeddedEngine } from "../src/embedded-engine.js";
 import { SharedEngine } from "../src/shared/shared-engine.js";
 import { StandaloneEngine } from "../src/standalone-engine.js";
+import { startConfigOf } from "../src/start-config.js";
 import { ThreadedEngine } from "../src/thread/threaded-engine.js";
+import { temporaryDirectory } from "./engine-in.js";
 
 const engines = { SharedEngine, EmbeddedEngine, StandaloneEngine, ThreadedEngine };
 
@@ -37,4 +42,46 @@ it("points out a misspelled dataDir option", async () => {
   await expect(SharedEngine.start({ datadir: "./data" } as never)).rejects.toThrow(
     "got only datadir",
   );
+});
+
+it("accepts a directory as a file: URL, and refuses other URLs", async () => {
+  const path = join(temporaryDirectory(), "with space");
+  const settings = { segmentBytes: 4 * 1024 * 1024 };
+  const url = pathToFileURL(path);
+  await using host = await SharedEngine.start(url, settings);
+  await host.client().put("a", "1");
+  for (const config of [url.href, { dataDir: url }, path]) {
+    await using engine = await SharedEngine.start(config);
+    expect(await engine.client().getString("a")).toBe("1");
+  }
+  await expect(EmbeddedEngine.start(new URL("https://localhost/data"))).rejects.toThrow(
+    "dataDir must be a path or a file: URL",
+  );
+});
+
+it.each([":memory:", "file:data", "memory://a"])("keeps %s as the name of a directory", (name) => {
+  expect(startConfigOf(name).dataDir).toBe(name);
+});
+
+it("starts each in-memory engine empty, and refuses a directory for it", async () => {
+  await using first = await EmbeddedEngine.startInMemory();
+  await first.client().put("a", "1");
+  await using second = await EmbeddedEngine.startInMemory();
+  expect(await second.client().get("a")).toBeUndefined();
+  await expect(EmbeddedEngine.startInMemory({ dataDir: "./data" } as never)).rejects.toThrow(
+    "startInMemory: dataDir must not be set",
+  );
+});
+
+it("runs an in-memory engine in a process that may not write files", () => {
+  const program = `const engine = await require("d-engine").EmbeddedEngine.startInMemory({ snapshotEntries: 10 });
+    for (let at = 0; at < 100; at++) await engine.client().put("a", String(at));
+    console.log(await engine.client().getString("a"));
+    await engine.close();`;
+  const flag = process.allowedNodeEnvironmentFlags.has("--permission")
+    ? "--permission"
+    : "--experimental-permission";
+  const args = [flag, "--allow-fs-read=*", "--no-warnings", "-e", `(async () => { ${program} })()`];
+  const { stdout, stderr } = spawnSync(process.execPath, args, { encoding: "utf8" });
+  expect({ stdout, stderr }).toEqual({ stdout: "99\n", stderr: "" });
 });

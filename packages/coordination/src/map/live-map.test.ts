@@ -250,6 +250,25 @@ describe("a live map", () => {
     expect((await failure(narrow.ready())).message).toMatch(/12 bytes .* bytesMax = 11/);
   });
 
+  it("refuses a set beyond its limits without storing it, even if processes race", async () => {
+    const open = (by: BedClient) => ready(map<string>(by, "n/", { entriesMax: 2, bytesMax: 40 }));
+    const [mine, theirs] = [await open(client), await open(other)];
+    await done(mine.set("a", "1"));
+    const results = await done(Promise.allSettled([mine.set("b", "1"), theirs.set("c", "1")]));
+    expect(results.map(({ status }) => status).sort()).toEqual(["fulfilled", "rejected"]);
+    const refused = { code: "RATE_LIMITED", outcome: "rejected" };
+    expect(await failure(mine.set("d", "1"))).toMatchObject(refused);
+    expect(await failure(mine.set("a", "x".repeat(40)))).toMatchObject(refused);
+    await done(mine.set("a", "2"));
+    await bed.clock.advance(10);
+    expect([mine.state, theirs.state, theirs.size, theirs.get("a")]).toEqual([
+      "live",
+      "live",
+      2,
+      "2",
+    ]);
+  });
+
   it("fails when the client closes", async () => {
     const numbers = await ready(map<number>(client, "n/"));
     const reader = follow(numbers.changes().next());

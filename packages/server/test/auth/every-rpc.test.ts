@@ -228,6 +228,16 @@ describe("the access control table", () => {
   });
 });
 
+it("the control service, which has full access, is not served on the network", async () => {
+  await using node = await leaderOf([await startFullNode()]);
+  const outcome = await rawCall(
+    node.address,
+    "d_engine.local.v1.ControlService/Call",
+    new Uint8Array(),
+  );
+  expect(outcome.status).toBe("UNIMPLEMENTED");
+});
+
 it("an anonymous caller cannot change an empty store's revision", async () => {
   await using node = await leaderOf([await startFullNode()]);
   await enableAuth(node);
