@@ -1,10 +1,11 @@
 import { type Command, Option } from "commander";
-import { readDurationMs, readLeaseId } from "./numbers.js";
+import { readDate, readDurationMs, readLeaseId } from "./numbers.js";
 
 /** Flags that control a key's lifetime. Without any of them, the key never expires. */
 export interface LifetimeOptions {
   readonly lease?: number;
   readonly ttl?: number;
+  readonly expiresAt?: Date;
   readonly keepLease?: boolean;
 }
 
@@ -25,8 +26,16 @@ export function addLifetimeOptions(command: Command): Command {
     )
     .addOption(
       new Option(
+        "--expires-at <date>",
+        "delete the key at this wall-clock time, such as 2030-01-31T18:00:00Z",
+      )
+        .argParser(readDate)
+        .conflicts(["lease", "ttl", "keepLease"]),
+    )
+    .addOption(
+      new Option(
         "--keep-lease",
-        "update only the value and keep the key's current lease or TTL",
+        "update only the value and keep the key's current lease or expiry",
       ).conflicts(["lease", "ttl"]),
     );
 }
@@ -35,12 +44,14 @@ export function addLifetimeOptions(command: Command): Command {
 export function lifetimeOf(options: LifetimeOptions): {
   lease?: number;
   ttlMs?: number;
+  expiresAt?: Date;
   keepLease?: boolean;
 } {
-  const { lease, ttl, keepLease } = options;
+  const { lease, ttl, expiresAt, keepLease } = options;
   return {
     ...(lease === undefined ? {} : { lease }),
     ...(ttl === undefined ? {} : { ttlMs: ttl }),
+    ...(expiresAt === undefined ? {} : { expiresAt }),
     ...(keepLease === undefined ? {} : { keepLease }),
   };
 }

@@ -1,4 +1,5 @@
 import { InvalidArgumentError } from "commander";
+import { DURATION_EXAMPLES, durationMsOf } from "../config/duration.js";
 
 /** Parses a positive integer argument. */
 export function readCount(text: string): number {
@@ -20,19 +21,37 @@ export function readLeaseId(text: string): number {
   throw new InvalidArgumentError("A lease id must be an integer from 1 to 2^52 - 1.");
 }
 
-const unitMs = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 } as const;
-
 /**
  * Parses a duration into milliseconds. The unit is required: other tools assume seconds while the
  * API uses milliseconds, and a lock that expires 1,000 times too early is hard to notice.
  */
 export function readDurationMs(text: string): number {
-  const [, digits = "", unit = ""] = /^(\d+)(ms|s|m|h|d)$/.exec(text) ?? [];
-  const count = wholeNumber(digits);
-  const ms = (count ?? 0) * (unitMs[unit as keyof typeof unitMs] ?? 0);
-  if (Number.isSafeInteger(ms) && ms >= 1) return ms;
+  const ms = durationMsOf(text);
+  if (ms !== undefined && ms >= 1) return ms;
   throw new InvalidArgumentError(
-    "It must be a duration with a unit, such as 500ms, 30s, 5m, 2h or 1d.",
+    `It must be a duration with a unit, such as ${DURATION_EXAMPLES}.`,
+  );
+}
+
+/** Parses a timeout, which is in milliseconds unless it has a unit. */
+export function readTimeoutMs(text: string): number {
+  const ms = wholeNumber(text) ?? durationMsOf(text);
+  if (ms !== undefined && ms >= 1) return ms;
+  throw new InvalidArgumentError(
+    `It must be a positive integer (milliseconds), or a duration such as ${DURATION_EXAMPLES}.`,
+  );
+}
+
+/** Parses an ISO 8601 time. The offset is required, so that it means the same on every machine. */
+export function readDate(text: string): Date {
+  const [, day] =
+    /^(\d{4}-\d\d-\d\d)T\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:\d\d)$/.exec(text) ?? [];
+  const date = new Date(text);
+  const isValid = day !== undefined && !Number.isNaN(date.getTime());
+  // `Date` accepts February 30 and turns it into a day in March.
+  if (isValid && new Date(day).toISOString().startsWith(day)) return date;
+  throw new InvalidArgumentError(
+    "It must be a date and time with an offset, such as 2030-01-31T18:00:00Z or 2030-01-31T19:00+01:00.",
   );
 }
 

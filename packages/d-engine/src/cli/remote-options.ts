@@ -14,6 +14,8 @@ import {
   type CredentialCommandOptions,
   readCredentials,
 } from "./credential-options.js";
+import { directoryOption } from "./directory-option.js";
+import { readTimeoutMs } from "./numbers.js";
 import { addTlsOptions, readTls, type TlsCommandOptions } from "./tls-options.js";
 import { withDirectory } from "./with-directory.js";
 
@@ -36,22 +38,24 @@ export function addRemoteOptions(command: Command): Command {
         .env("D_ENGINE_ENDPOINTS"),
     )
     .addOption(
-      new Option(
+      directoryOption(
         "--data-dir <path>",
         "connect to the engine that uses this directory, instead of --endpoints",
       ),
     )
-    .addOption(
-      new Option("-t, --timeout <ms>", "timeout in milliseconds")
-        .argParser(readMilliseconds)
-        .default(5_000),
-    )
+    .addOption(timeoutOption())
     .addOption(
       new Option("--cluster-id <id>", "connect only to nodes of the cluster with this id").env(
         "D_ENGINE_CLUSTER_ID",
       ),
     )
     .option("--json", "print JSON", false);
+}
+
+export function timeoutOption(): Option {
+  return new Option("-t, --timeout <time>", "timeout, such as 30s; a plain number is milliseconds")
+    .argParser(readTimeoutMs)
+    .default(5_000, "5s");
 }
 
 /**
@@ -122,10 +126,4 @@ export function readEndpoints(text: string): readonly string[] {
   } catch (error) {
     throw new InvalidArgumentError(error instanceof Error ? error.message : String(error));
   }
-}
-
-function readMilliseconds(text: string): number {
-  const value = Number(text);
-  if (/^\d+$/.test(text) && value >= 1 && Number.isSafeInteger(value)) return value;
-  throw new InvalidArgumentError("It must be a positive integer (milliseconds).");
 }

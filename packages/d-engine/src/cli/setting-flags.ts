@@ -1,4 +1,5 @@
 import { type Command, Option } from "commander";
+import { isDuration } from "../config/duration.js";
 import { type ConfigName, flagOf, tableRows } from "../config/setting-table.js";
 
 /** The flags that `--help` lists, with their defaults. All other settings have hidden flags. */
@@ -82,6 +83,6 @@ export function addSettingFlags(command: Command): Command {
 }
 
 function unitOf(name: ConfigName): string {
-  if (name.endsWith("Ms")) return "ms";
+  if (isDuration(name)) return "ms";
   return name.includes("Bytes") ? "bytes" : "n";
 }

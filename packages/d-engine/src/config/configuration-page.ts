@@ -41,7 +41,8 @@ await engine.waitReady();
 \`\`\`
 
 A node does not start with an unknown key, a duplicate key or an invalid value; the error lists all of them. Empty
-variables are ignored, and relative paths are resolved against the working directory.
+variables are ignored, and relative paths are resolved against the working directory. The data directory may also be a
+\`file://\` URL. In flags and variables, settings that end in \`_ms\` also take a unit: \`500ms\`, \`30s\`, \`5m\`, \`2h\` or \`1d\`.
 
 Members may have different settings unless the tables say otherwise; [change them](upgrade.md#new-settings) one node
 at a time. Settings marked "first start only" are stored when the data directory is created, and ignored later.

@@ -1,6 +1,7 @@
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { nearest } from "@d-engine/client/internal";
+import { isEngineError } from "@d-engine/core";
 import { parseEndpoints, parseHostPort } from "@d-engine/rpc";
 import {
   demandOf,
@@ -10,6 +11,8 @@ import {
   type SettingRule,
   ZONE_DEMAND,
 } from "@d-engine/server";
+import { directoryPath } from "../start-config.js";
+import { DURATION_EXAMPLES, durationMsOf } from "./duration.js";
 import { readMembers } from "./read-members.js";
 import type { ConfigRule } from "./schema.js";
 
@@ -53,6 +56,17 @@ export function readValue(
     default:
       return readSingle(rule, raw, text);
   }
+}
+
+/** Parses a flag or variable that is in milliseconds unless it has a unit. */
+export function readDuration(rule: ConfigRule, raw: string): Reading {
+  const plain = String(durationMsOf(raw.trim()) ?? raw).trim();
+  const reading = readValue(rule, plain, true);
+  if ("value" in reading || numeral.test(plain)) return reading;
+  return {
+    ...reading,
+    fix: `use a number of milliseconds, or a duration such as ${DURATION_EXAMPLES}`,
+  };
 }
 
 /** Describes the values that a rule allows, as a phrase to follow "must be". */
@@ -166,8 +180,16 @@ function fixOf(rule: SettingRule, raw: unknown, value: unknown): string {
 }
 
 function readPath(raw: unknown): Reading {
-  if (typeof raw === "string" && raw !== "" && !raw.includes("\0")) return { value: raw };
-  return { problem: "must be a path", fix: "specify a directory" };
+  if (typeof raw !== "string" || raw === "" || raw.includes("\0")) {
+    return { problem: "must be a path", fix: "specify a directory" };
+  }
+  try {
+    return { value: directoryPath(raw) };
+  } catch (error) {
+    if (!isEngineError(error, "INVALID_REQUEST")) throw error;
+    const problem = "must be a path or a file: URL of this machine";
+    return { problem, fix: "for example file:///var/lib/app" };
+  }
 }
 
 function readAddress(raw: unknown, portMin: 0 | 1): Reading {

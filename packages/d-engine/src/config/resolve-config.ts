@@ -8,9 +8,10 @@ import {
 } from "@d-engine/server";
 import { resolvePort } from "../node-port.js";
 import { ConfigError, type ConfigOrigin, type ConfigProblem } from "./config-error.js";
+import { isDuration } from "./duration.js";
 import { suggestPath } from "./find-key.js";
 import type { Given } from "./given.js";
-import { readValue } from "./read-value.js";
+import { readDuration, readValue } from "./read-value.js";
 import { CONFIG_DEFAULTS, type ConfigSetting, SETTINGS, settingNamed } from "./schema.js";
 import type { ConfigName, ConfigValues } from "./setting-table.js";
 
@@ -73,7 +74,10 @@ function take(
     const problem = `is already set by ${before.key} (${before.source})`;
     return [{ ...locationOf(given), value: undefined, problem, fix: "remove one of them" }];
   }
-  const reading = readValue(setting.rule, given.raw, given.text, upstream?.values);
+  const reading =
+    given.text && isDuration(setting.name)
+      ? readDuration(setting.rule, String(given.raw))
+      : readValue(setting.rule, given.raw, given.text, upstream?.values);
   if ("problem" in reading) {
     bad.add(setting.name);
     const fix = upstream?.note === undefined ? reading.fix : `${reading.fix}; ${upstream.note}`;

@@ -183,6 +183,12 @@ describe("lease", () => {
     const ended = await run("watch", "brief", "--rev", String(made), "--prev-kv", "--count", "2");
     expect(ended.out).toBe(`put\t${made}\tbrief\tx\ndelete\t${made + 1}\tbrief\t\tx\n`);
   });
+
+  it("expires a key written with --expires-at once that time has passed", async () => {
+    await run("put", "old", "x", "--expires-at", "2001-01-01T00:00Z");
+    await run("put", "new", "x", "--expires-at", "2999-01-01T00:00Z");
+    expect([(await run("get", "old")).code, (await run("get", "new")).code]).toEqual([3, 0]);
+  });
 });
 
 describe("watch", () => {

@@ -1,5 +1,6 @@
 import { type Command, Option } from "commander";
 import type { CliIo } from "../cli-io.js";
+import { directoryOption } from "../directory-option.js";
 import type { ImportOptions } from "../etcd/import.js";
 import type { Finish } from "../finish.js";
 import { addMemberOptions, givenNodeId } from "../member-options.js";
@@ -43,9 +44,11 @@ function addImport(etcd: Command, io: CliIo, finish: Finish): void {
     .command("import")
     .description("copy etcd's data and mirror its changes until you switch over")
     .requiredOption("--from <url,...|file>", "etcd endpoints or an etcd snapshot file")
-    .option(
-      "-d, --data-dir <path>",
-      "new data directory for the copy (default: only mirror changes)",
+    .addOption(
+      directoryOption(
+        "-d, --data-dir <path>",
+        "new data directory for the copy (default: only mirror changes)",
+      ),
     );
   addMemberOptions(command);
   addSourceOptions(command)

@@ -16,11 +16,13 @@ Examples:
   d-engine put greeting hello
   d-engine put config --file config.json
   d-engine put session/7 alice --ttl 30s
+  d-engine put coupon/7 valid --expires-at 2030-01-31T18:00:00Z
   d-engine put service/a 10.0.0.7:80 --lease 42
   d-engine put session/7 bob --keep-lease
   date | d-engine put last-run -
 
-Without --ttl, --lease or --keep-lease, the key never expires, even if it had a lease before.`;
+--ttl counts only while the store is running; --expires-at goes by the clock. Without either of them,
+--lease or --keep-lease, the key never expires, even if it had a lease before.`;
 
 export function addPutCommand(program: Command, io: CliIo, finish: Finish): void {
   const command = program

@@ -1,5 +1,6 @@
 import { type Command, Option } from "commander";
 import type { CliIo } from "../cli-io.js";
+import { directoryOption } from "../directory-option.js";
 import type { Finish } from "../finish.js";
 import type { RepairCommandOptions } from "../run-repair.js";
 
@@ -20,7 +21,12 @@ export function addRepairCommand(program: Command, io: CliIo, finish: Finish): v
     .command("repair")
     .description("check and repair the data of a node that fails to start")
     .addHelpText("after", EXAMPLES)
-    .requiredOption("-d, --data-dir <path>", "data directory of a stopped node")
+    .addOption(
+      directoryOption(
+        "-d, --data-dir <path>",
+        "data directory of a stopped node",
+      ).makeOptionMandatory(),
+    )
     .addOption(new Option("--apply", "repair the directory").default(false).conflicts("reset"))
     .addOption(
       new Option("--reset", "move all data aside so that the node can rejoin its cluster").default(

@@ -1,5 +1,6 @@
 import { type Command, Option } from "commander";
 import type { CliIo } from "../cli-io.js";
+import { directoryOption } from "../directory-option.js";
 import type { Finish } from "../finish.js";
 import { addMemberOptions, givenNodeId } from "../member-options.js";
 import { addRemoteOptions } from "../remote-options.js";
@@ -60,7 +61,9 @@ function addRestore(snapshot: Command, io: CliIo, finish: Finish): void {
     .command("restore")
     .description("create the data directory for a member of a new cluster")
     .argument("<file>")
-    .requiredOption("-d, --data-dir <path>", "new or empty directory");
+    .addOption(
+      directoryOption("-d, --data-dir <path>", "new or empty directory").makeOptionMandatory(),
+    );
   addMemberOptions(restore)
     .option("--json", "print JSON", false)
     .action((file: string, options: RestoreCommandOptions, command: Command) =>

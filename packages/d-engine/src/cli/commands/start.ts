@@ -16,6 +16,7 @@ Examples:
   d-engine start --config node.toml
 
 These are the most common settings. Every other setting has a flag, too: see "d-engine config defaults".
+Flags that end in -ms also take a unit, such as 30s.
 
 Ctrl-C or SIGTERM stops the node cleanly; a second signal exits immediately.`;
 

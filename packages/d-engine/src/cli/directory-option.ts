@@ -1,0 +1,19 @@
+import { isEngineError } from "@d-engine/core";
+import { InvalidArgumentError, Option } from "commander";
+import { directoryPath } from "../start-config.js";
+
+/** Creates a flag that takes a directory as a path or a `file:` URL. */
+export function directoryOption(flags: string, description: string): Option {
+  return new Option(flags, description).argParser(readDirectory);
+}
+
+function readDirectory(text: string): string {
+  try {
+    return directoryPath(text);
+  } catch (error) {
+    if (!isEngineError(error, "INVALID_REQUEST")) throw error;
+    throw new InvalidArgumentError(
+      "It must be a path, or a file: URL of this machine such as file:///var/lib/app.",
+    );
+  }
+}
