@@ -1,8 +1,9 @@
 import type { LogStream } from "./log-sink.js";
+import { terminalSafe } from "./printable.js";
 
 /** The streams that commands read and write. */
 export interface CliIo {
-  /** Writes command output to stdout. */
+  /** Writes command output to stdout. Pass bytes for output that must not be escaped. */
   out(text: string | Uint8Array): void;
   /** Writes a one-line error or note to stderr. */
   err(line: string): void;
@@ -49,6 +50,21 @@ export function processIo(): CliIo {
     },
     environment: process.env,
     readStdin,
+  };
+}
+
+/**
+ * Escapes control and direction characters in all text that commands print. Names, JSON strings and
+ * error messages can carry them from any client of the store.
+ */
+export function escapingIo(io: CliIo): CliIo {
+  return {
+    ...io,
+    out: (text) => io.out(typeof text === "string" ? terminalSafe(text) : text),
+    err: (line) => io.err(terminalSafe(line)),
+    get terminal() {
+      return io.terminal;
+    },
   };
 }
 

@@ -3,6 +3,9 @@ import { pino, stdSerializers } from "pino";
 import type { CliIo } from "./cli-io.js";
 import type { LogLevel } from "./log-levels.js";
 import { type LogGap, LogSink } from "./log-sink.js";
+import { terminalSafe } from "./printable.js";
+
+type LineWriter = Pick<LogSink, "write">;
 
 /**
  * Creates the logger for `d-engine start`. Without a level, it prints only warnings, as plain text.
@@ -13,7 +16,8 @@ export function cliLogger(level: LogLevel | undefined, io: CliIo): Logger {
     // Report dropped lines at a level that is not filtered out.
     onGapEnd: (gap) => (level === "error" ? lines.error : lines.warn)(gapMessage(gap)),
   });
-  const lines = level === undefined ? notes(sink) : records(level, sink);
+  const escaping: LineWriter = { write: (line) => sink.write(terminalSafe(line)) };
+  const lines = level === undefined ? notes(escaping) : records(level, escaping);
   return {
     ...lines,
     get linesDropped() {
@@ -22,7 +26,7 @@ export function cliLogger(level: LogLevel | undefined, io: CliIo): Logger {
   };
 }
 
-function notes(sink: LogSink): Logger {
+function notes(sink: LineWriter): Logger {
   return {
     info: () => undefined,
     warn: (message) => sink.write(`d-engine: note: ${message}\n`),
@@ -31,7 +35,7 @@ function notes(sink: LogSink): Logger {
   };
 }
 
-function records(level: LogLevel, sink: LogSink): Logger {
+function records(level: LogLevel, sink: LineWriter): Logger {
   // Without this serializer, pino logs an error as an empty object.
   const serializers = { error: stdSerializers.err };
   const log = pino({ level, name: "d-engine", serializers }, sink);

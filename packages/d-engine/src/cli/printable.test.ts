@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { escaped, jsonBytes, plainTextOf } from "./printable.js";
+import { escaped, jsonBytes, plainTextOf, visibleLine } from "./printable.js";
 
 describe("plainTextOf", () => {
   it.each([
@@ -32,6 +32,14 @@ describe("escaped", () => {
         expect(escaped(a)).not.toMatch(/\p{Control}/u);
         expect(escaped(a) === escaped(b)).toBe(Buffer.compare(a, b) === 0);
       }),
+    );
+  });
+});
+
+describe("visibleLine", () => {
+  it("escapes invisible characters and backslashes, and keeps other text", () => {
+    expect(visibleLine("é 世\n\\n\u200b\u00a0\u2028\u{e0041}")).toBe(
+      String.raw`é 世\n\\n\u200b\u00a0\u2028\u{e0041}`,
     );
   });
 });

@@ -37,6 +37,29 @@ function escapedByte(byte: number): string {
   return `\\x${byte.toString(16).padStart(2, "0")}`;
 }
 
+/**
+ * Replaces the characters that a terminal would act on with `\uXXXX`, except newlines and tabs.
+ * JSON and TOML read these escapes as the original characters.
+ */
+export function terminalSafe(text: string): string {
+  return text.replace(everyUnsafe, unicodeEscape);
+}
+
+const everyUnsafe = new RegExp(unsafe, "gu");
+// Also characters that have no width or look like a space.
+const invisible =
+  /\\|(?! )[\p{Control}\p{Format}\p{Separator}\p{Default_Ignorable_Code_Point}\u2800]/gu;
+
+/** Renders a name or message as one line in which every character can be seen. */
+export function visibleLine(text: string): string {
+  return text.replace(invisible, (char) => SHORT[char] ?? unicodeEscape(char));
+}
+
+function unicodeEscape(char: string): string {
+  const hex = (char.codePointAt(0) ?? 0).toString(16);
+  return hex.length > 4 ? `\\u{${hex}}` : `\\u${hex.padStart(4, "0")}`;
+}
+
 /** Returns a JSON field called `name` for UTF-8 text, or `nameBase64` for other bytes. */
 export function jsonBytes(name: string, bytes: Uint8Array): Readonly<Record<string, string>> {
   const text = textOf(bytes);

@@ -1,6 +1,6 @@
 import { createRequire } from "node:module";
 import { Command, CommanderError } from "commander";
-import type { CliIo } from "./cli-io.js";
+import { type CliIo, escapingIo } from "./cli-io.js";
 import { addAuthCommand } from "./commands/auth.js";
 import { addCasCommand } from "./commands/cas.js";
 import { addCompactCommand } from "./commands/compact.js";
@@ -45,7 +45,8 @@ Examples:
   d-engine <command> --help`;
 
 /** Runs the CLI with `process.argv.slice(2)` and resolves to the exit code. Never rejects. */
-export async function runCli(args: readonly string[], io: CliIo): Promise<ExitCode> {
+export async function runCli(args: readonly string[], streams: CliIo): Promise<ExitCode> {
+  const io = escapingIo(streams);
   let exitCode: ExitCode = EXIT.ok;
   const finish: Finish = async (effect, { json }, work) => {
     try {

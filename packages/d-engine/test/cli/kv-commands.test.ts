@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { connect } from "@d-engine/client";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { freePort } from "../../../server/test/free-port.js";
+import { cliLogger } from "../../src/cli/cli-logger.js";
 import { runCli } from "../../src/cli/run-cli.js";
 import { StandaloneEngine } from "../../src/standalone-engine.js";
 import { capture } from "../captured-io.js";
@@ -188,6 +189,33 @@ describe("lease", () => {
     await run("put", "old", "x", "--expires-at", "2001-01-01T00:00Z");
     await run("put", "new", "x", "--expires-at", "2999-01-01T00:00Z");
     expect([(await run("get", "old")).code, (await run("get", "new")).code]).toEqual([3, 0]);
+  });
+});
+
+describe("control and direction characters", () => {
+  const text = "a\u009b2J\u202eb\u007f";
+  const unsafe = /[\u007f\u009b\u202e]/;
+
+  it("are escaped in JSON, which still parses to what is stored", async () => {
+    await run("put", text, text);
+    const { out } = await run("get", text, "--json");
+    expect(out).not.toMatch(unsafe);
+    expect(JSON.parse(out)).toMatchObject({ key: text, value: text });
+  });
+
+  it("are escaped in errors", async () => {
+    expect((await run("get", "gone\u202e")).err).toBe('d-engine: key "gone\\u202e" not found\n');
+  });
+
+  it("are escaped in a node's log", async () => {
+    const { io, result } = capture();
+    for (const level of [undefined, "warn"] as const) cliLogger(level, io).warn(text);
+    await expect.poll(() => result().err.match(/\\u009b2J\\u202e/g)).toHaveLength(2);
+  });
+
+  it("are printed unchanged with --raw", async () => {
+    await run("put", "raw", text);
+    expect((await run("get", "raw", "--raw")).out).toBe(text);
   });
 });
 

@@ -1,4 +1,5 @@
 import type { CliIo, TerminalSize } from "../cli-io.js";
+import { terminalSafe } from "../printable.js";
 
 const ESC = "\u001b[";
 /** Switches to the alternate screen and hides the cursor. Leaving restores the old content. */
@@ -12,11 +13,11 @@ const clearBelow = `${ESC}J`;
 export class LiveScreen {
   readonly #io: CliIo;
   /** Leaves the alternate screen. Also runs on `exit`, in case of a second Ctrl-C. */
-  readonly #leave = (): void => this.#io.out(leave);
+  readonly #leave = (): void => this.#write(leave);
 
   constructor(io: CliIo) {
     this.#io = io;
-    io.out(enter);
+    this.#write(enter);
     process.once("exit", this.#leave);
   }
 
@@ -24,12 +25,17 @@ export class LiveScreen {
   draw(lines: readonly string[], { rows }: TerminalSize): void {
     const fits = lines.length <= rows;
     const shown = fits ? lines : [...lines.slice(0, rows - 1), `… ${lines.length - rows + 1} more`];
-    const text = shown.map((line) => `${line}${clearLine}`).join("\r\n");
-    this.#io.out(`${home}${text}${clearBelow}`);
+    const text = shown.map((line) => `${terminalSafe(line)}${clearLine}`).join("\r\n");
+    this.#write(`${home}${text}${clearBelow}`);
   }
 
   close(): void {
     process.off("exit", this.#leave);
     this.#leave();
+  }
+
+  /** Writes bytes, because control characters in text would be escaped. */
+  #write(text: string): void {
+    this.#io.out(Buffer.from(text));
   }
 }

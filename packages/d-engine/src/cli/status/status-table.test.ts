@@ -1,6 +1,7 @@
 import type { MemberInfo, NodeReport } from "@d-engine/client";
 import { describe, expect, it } from "vitest";
 import { capture } from "../../../test/captured-io.js";
+import { escapingIo } from "../cli-io.js";
 import type { PolledNode } from "./cluster-poller.js";
 import { LiveScreen } from "./live-screen.js";
 import { statusTable } from "./status-table.js";
@@ -59,7 +60,7 @@ describe("statusTable", () => {
 describe("LiveScreen", () => {
   it("redraws in place, truncates extra lines and restores the terminal", () => {
     const { io, result } = capture();
-    const screen = new LiveScreen(io);
+    const screen = new LiveScreen(escapingIo(io));
     screen.draw(["a", "b", "c", "d"], { columns: 80, rows: 3 });
     screen.close();
     expect(result().out).toBe(
