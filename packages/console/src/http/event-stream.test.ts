@@ -1,5 +1,6 @@
 import { EventEmitter } from "node:events";
 import type { ServerResponse } from "node:http";
+import { realTime } from "@d-engine/core";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { EventStream } from "./event-stream.js";
 
@@ -31,8 +32,19 @@ class Reader extends EventEmitter {
 }
 
 describe("EventStream", () => {
-  beforeEach(() => void vi.useFakeTimers());
-  afterEach(() => void vi.useRealTimers());
+  beforeEach(() => {
+    vi.useFakeTimers();
+    // `realTime` ignores fake timers unless it is pointed at them.
+    vi.spyOn(realTime, "setInterval").mockImplementation((run, ms) => setInterval(run, ms));
+    vi.spyOn(realTime, "clearInterval").mockImplementation((timer) =>
+      clearInterval(timer as NodeJS.Timeout),
+    );
+  });
+
+  afterEach(() => {
+    vi.restoreAllMocks();
+    vi.useRealTimers();
+  });
 
   it("disables proxy buffering", () => {
     const reader = new Reader();
