@@ -34,10 +34,12 @@ describe.skipIf(process.platform !== "linux")("a copy of a data directory", () =
     const leases = await one.client().leases();
 
     const clone = copy("-a", dataDir, holder);
+    const lists = () => readdirSync(join(clone, "lock")).filter((name) => name.endsWith(".leases"));
+    const copied = lists();
+    expect(copied).toHaveLength(1);
     await startedProcess(clone, { settings: { ...member(3), listen: `127.0.0.1:${ports[3]}` } });
     // The clone deletes each lease list after processing it.
-    const lists = () => readdirSync(join(clone, "lock")).filter((name) => name.endsWith(".leases"));
-    await expect.poll(lists).toEqual([]);
+    await expect.poll(lists).not.toContain(copied[0]);
     expect(leases).toHaveLength(1);
     expect(await one.client().leases()).toEqual(leases);
   });

@@ -11,6 +11,7 @@ export {
   HOST_SOCKET_NAME as localPortName,
   IDENTITY_NAME,
   isMissing,
+  LOCK_NAME,
   removeHolderSync,
   storageError,
 } from "@d-engine/storage/internal";
@@ -26,6 +27,7 @@ export type { GuestDirectory } from "./local/guest-directory.js";
 export { openGuestDirectory } from "./local/guest-directory.js";
 export { HostConnection } from "./local/host-connection.js";
 export { HostSocket } from "./local/host-socket.js";
+export { listSharers, type Sharer } from "./local/sharers.js";
 export { followStartup } from "./local/startup-marker.js";
 export { HISTOGRAMS, METRICS } from "./observability/metric-table.js";
 export { METRIC_PREFIX } from "./observability/node-registry.js";

@@ -1,3 +1,4 @@
+import { processLabel } from "@d-engine/coordination/internal";
 import { EngineError, isEngineError, type Timer } from "@d-engine/core";
 import { Presence } from "@d-engine/server";
 import { DIRECTORY_CHECK_MS, type GuestDirectory } from "@d-engine/server/internal";
@@ -46,6 +47,7 @@ export class JoinedDirectory {
 
   async showPresence({ lockDirectory, system }: GuestDirectory): Promise<void> {
     if (process.platform !== "win32") this.#presence ??= await Presence.show(lockDirectory, system);
+    this.#presence?.introduce(processLabel);
   }
 
   /** The number of processes that should try to take over before this one. */

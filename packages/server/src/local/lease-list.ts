@@ -22,6 +22,8 @@ export interface ListHeader {
   readonly pidNamespace: string;
   /** Identifies the machine and directory. A copied directory or disk has a different origin. */
   readonly origin: string;
+  /** Names the process for operators. */
+  readonly label?: string;
 }
 
 export interface LeaseList extends Partial<ListHeader> {

@@ -29,6 +29,8 @@ export class Presence {
   /** Number of lease lines in the file; `undefined` if the file is missing or may be torn. */
   #lines: number | undefined;
   #isClosed = false;
+  #label: (() => string) | undefined;
+  #writtenLabel: string | undefined;
 
   private constructor(guest: string, system: LocalSystem, header: ListHeader, socket: NamedSocket) {
     this.#guest = guest;
@@ -45,6 +47,12 @@ export class Presence {
     const server = system.net.createServer((socket) => socket.unref().destroy());
     const socket = await NamedSocket.publish(lockDirectory, id + guestEnding, server, { system });
     return new Presence(join(lockDirectory, id), system, header, socket);
+  }
+
+  /** Names this process in its lease list, even while it has no leases. See `listSharers`. */
+  introduce(label: () => string): void {
+    this.#label = label;
+    if (label() !== this.#writtenLabel) this.#rewrite();
   }
 
   /** Counts the live processes whose names sort before this process's name. */
@@ -76,7 +84,9 @@ export class Presence {
   /** Restores the socket and the lease list if they were deleted or an earlier write failed. */
   async restore(): Promise<void> {
     const wasDeleted = await this.#socket.restore();
-    if (this.#leases.size > 0 && (wasDeleted || this.#lines === undefined)) this.#rewrite();
+    const label = this.#label?.();
+    const isStale = wasDeleted || this.#lines === undefined || label !== this.#writtenLabel;
+    if (isStale && (this.#leases.size > 0 || label !== undefined)) this.#rewrite();
   }
 
   /** Removes the socket and the lease list. Leases that are still held expire normally. */
@@ -104,7 +114,9 @@ export class Presence {
   }
 
   #rewrite(): void {
-    const text = formatLeaseList(this.#header, this.#leases);
+    const label = this.#label?.();
+    this.#writtenLabel = label;
+    const text = formatLeaseList({ ...this.#header, ...(label && { label }) }, this.#leases);
     this.#write(this.#leases.size, () =>
       replaceFileSync(this.#guest + leasesEnding, text, this.#system.pinned),
     );
