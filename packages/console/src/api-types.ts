@@ -24,6 +24,8 @@ export interface SessionAnswer {
   readonly user: string | null;
   /** The reason why keys are hidden from all users on this connection; `null` if visible. */
   readonly closed: string | null;
+  /** The data directory, if `d-engine console` serves the page instead of a node. */
+  readonly directory?: string;
 }
 
 /** Response of `/api/login`. */
@@ -57,6 +59,8 @@ export interface KeysAnswer {
   readonly entries: readonly KeyEntry[];
   /** Number of keys from the start of this page to the end of the range. */
   readonly count: number;
+  /** Number of internal keys with the prefix that `hideInternal` left out. */
+  readonly hidden: number;
   readonly more: boolean;
   /** The store revision that this node has applied. */
   readonly revision: number;
@@ -89,6 +93,38 @@ export interface LeasesAnswer {
   readonly count: number;
 }
 
+/** A process, as it names itself. */
+export interface ProcessEntry {
+  readonly machine: string;
+  readonly pid: number;
+  /** `process.title` if the program has set it, or else the file name of its script. */
+  readonly name: string;
+}
+
+/** A process that has the data directory open. */
+export interface SharerEntry {
+  /** `null` for a process of version 0.2.0, which does not name itself. */
+  readonly process: ProcessEntry | null;
+  /** True for the process that made the list. */
+  readonly self: boolean;
+}
+
+/** Response of `/api/processes`. */
+export interface ProcessesAnswer {
+  /** `null` between two hosts, and for a store without a directory. */
+  readonly host:
+    | (SharerEntry & {
+        /** When it became the host, in milliseconds since the epoch. */
+        readonly since: number;
+        /** Whether its heartbeat has stopped, because it is suspended or blocked. */
+        readonly silent: boolean;
+      })
+    | null;
+  readonly guests: readonly SharerEntry[];
+  /** Whether the list of guests was truncated. */
+  readonly more: boolean;
+}
+
 /** A holder or waiter in a queue. */
 export interface PlaceEntry {
   readonly key: string;
@@ -98,8 +134,11 @@ export interface PlaceEntry {
   readonly lease: number;
   /** Time until the lease expires unless renewed; `null` if it has expired or there is no lease. */
   readonly remainingMs: number | null;
-  /** The value that identifies an election candidate. */
+  /** The first bytes of the value that identifies an election candidate. */
   readonly value: string;
+  readonly valueBytes: number;
+  /** `null` for a client of version 0.2.0 or earlier. */
+  readonly process: ProcessEntry | null;
 }
 
 /** The queue of one lock, semaphore or election. */
@@ -108,7 +147,7 @@ export interface QueueEntry {
   readonly name: string;
   readonly limit: number;
   readonly places: readonly PlaceEntry[];
-  /** Number of further waiters that are not listed. */
+  /** Number of further holders and waiters that are not listed. */
   readonly hidden: number;
 }
 
@@ -132,6 +171,10 @@ export interface ScheduleEntry {
   /** A later scheduled time that no process could run. */
   readonly leftOut: number | null;
   readonly next: number | null;
+  /** Why the last finished run failed or timed out. */
+  readonly error: string | null;
+  /** The process that is running the job. */
+  readonly process: ProcessEntry | null;
 }
 
 /** Response of `/api/schedules`. */

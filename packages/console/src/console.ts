@@ -13,12 +13,9 @@ import { callsOf } from "./api/calls.js";
 import type { ConsoleLevel } from "./api-types.js";
 import { type Asset, readAssets } from "./assets.js";
 import { Overview } from "./cluster/overview.js";
-import { sendBody, sendJson } from "./http/answer.js";
-import { CallBudget } from "./http/call-budget.js";
-import { checkCall, checkHost, hostName, isLocal } from "./http/checks.js";
-import { EventStream } from "./http/event-stream.js";
-import { readJson } from "./http/read-json.js";
-import { HttpRefusal, refusalOf } from "./http/refusal.js";
+import { hostName, isLocal, isLoopback } from "./http/checks.js";
+import { Site } from "./site.js";
+import { nodeStore } from "./store/node-store.js";
 
 /** Console levels, from least to most access. */
 export const CONSOLE_LEVELS: readonly ConsoleLevel[] = ["off", "status", "readOnly", "full"];
@@ -39,25 +36,29 @@ export interface ConsoleOptions {
  */
 export class Console implements AdminSite {
   readonly #options: ConsoleOptions;
-  readonly #assets: ReadonlyMap<string, Asset>;
   readonly #overview: Overview;
-  readonly #calls: ReadonlyMap<string, Call>;
   readonly #callers: Callers;
-  readonly #budget = new CallBudget(() => realTime.nowMs());
-  readonly #names: ReadonlySet<string>;
-  readonly #streams = new Set<EventStream>();
+  readonly #site: Site<CallContext>;
 
   private constructor(options: ConsoleOptions, assets: ReadonlyMap<string, Asset>) {
     const { started, listen } = options;
     const { identity } = started.node;
     this.#options = options;
-    this.#assets = assets;
     this.#overview = new Overview(started);
-    this.#calls = callsOf(this.#overview);
     this.#callers = new Callers({ clusterId: identity.clusterId, nowMs: () => realTime.wallMs() });
     const { members } = started.node.status().configuration;
     const own = members.filter(({ id }) => id === identity.nodeId).map(({ address }) => address);
-    this.#names = new Set([listen, ...own].map(hostName));
+    this.#site = new Site({
+      assets,
+      calls: callsOf(this.#overview),
+      names: new Set([listen, ...own].map(hostName)),
+      admit: (request, call) => {
+        const context = this.#contextOf(request);
+        this.#checkLevel(call, context);
+        return context;
+      },
+      logger: options.logger,
+    });
   }
 
   /** Returns `undefined` if the level is `off`. */
@@ -71,7 +72,7 @@ export class Console implements AdminSite {
     if (level === "off") return undefined;
     const console = new Console(options, await readAssets());
     const { host } = parseHostPort(listen, { portMin: 0 });
-    const isOpen = !/^(?:localhost|127\.|::1$)/.test(host) && !started.node.auth.state.enabled;
+    const isOpen = !isLoopback(host) && !started.node.auth.state.enabled;
     if (isOpen && rank(level) >= rank("readOnly") && !options.clientsNeedTls) {
       const does = level === "full" ? "read and change" : "read";
       logger.warn(
@@ -83,64 +84,16 @@ export class Console implements AdminSite {
   }
 
   has(path: string): boolean {
-    return this.#assets.has(path) || this.#calls.has(path);
+    return this.#site.has(path);
   }
 
   answer(request: IncomingMessage, response: ServerResponse, path: string): void {
-    this.#answer(request, response, path).catch((error: unknown) => {
-      const refusal = refusalOf(error);
-      if (refusal === undefined) {
-        this.#options.logger.error(`request to ${path} failed because of a bug in d-engine`, {
-          error,
-        });
-      }
-      if (response.headersSent || response.destroyed) return void response.destroy();
-      // Close the connection instead of reading the rest of a rejected body.
-      if (!request.complete) response.setHeader("connection", "close");
-      for (const [name, value] of Object.entries(refusal?.headers ?? {})) {
-        response.setHeader(name, value);
-      }
-      const bug = {
-        code: "BUG",
-        message: "this is a bug in d-engine; see the node's log for details",
-      };
-      sendJson(response, refusal?.status ?? 500, refusal?.body ?? { ...bug, outcome: "unknown" });
-    });
+    this.#site.answer(request, response, path);
   }
 
   close(): void {
-    for (const stream of this.#streams) stream.close();
+    this.#site.close();
     this.#overview.close();
-  }
-
-  async #answer(request: IncomingMessage, response: ServerResponse, path: string): Promise<void> {
-    checkHost(request, this.#names);
-    const call = this.#calls.get(path);
-    if (call === undefined) return this.#sendAsset(request, response, path);
-    checkCall(request);
-    this.#budget.takeCall();
-    const context = this.#contextOf(request);
-    this.#checkLevel(call, context);
-    const fields = await readJson(request);
-    if (call.kind === "answer") {
-      sendJson(response, 200, await call.run(fields, context));
-      return;
-    }
-    this.#budget.checkStreams();
-    const begin = call.open(fields, context);
-    const stream = new EventStream(response);
-    this.#budget.takeStream(stream.over);
-    this.#streams.add(stream);
-    stream.over.addEventListener("abort", () => this.#streams.delete(stream), { once: true });
-    begin(stream);
-  }
-
-  #sendAsset({ method }: IncomingMessage, response: ServerResponse, path: string): void {
-    if (method !== "GET" && method !== "HEAD") {
-      throw new HttpRefusal(405, "only GET and HEAD are allowed", { allow: "GET, HEAD" });
-    }
-    const asset = this.#assets.get(path);
-    if (asset !== undefined) sendBody(response, 200, asset.contentType, asset.body);
   }
 
   #contextOf(request: IncomingMessage): CallContext {
@@ -154,7 +107,7 @@ export class Console implements AdminSite {
         ? "this node requires TLS, but the console port does not support it: connect through a " +
           "tunnel or a proxy on the same machine"
         : undefined;
-    return { started, level, caller, token, closed };
+    return { started, level, caller, token, closed, store: nodeStore(started, { caller, token }) };
   }
 
   #checkLevel({ from }: Call, { level, closed }: CallContext): void {

@@ -62,6 +62,50 @@ describe("the console without authentication", () => {
     expect(seen).toEqual(["page/1", "page/2", "page/3", "page/4", "page/5"]);
   });
 
+  it("pages past the internal keys when asked to hide them, unless the prefix names them", async () => {
+    await using client = leader.client();
+    const keys = ["_a", "_b", "_coordination/x", "_d", "_e"];
+    for (const name of keys) await client.put(name, "");
+    const list = async (prefix: string, after: string, hideInternal?: boolean) => {
+      const fields = { prefix: base64(prefix), after: base64(after), limit: 2, hideInternal };
+      const { body } = await consoleCall(leader.adminAddress, "keys", fields);
+      const names = (body.entries as { key: string }[]).map(({ key }) => atob(key));
+      return [names, body.count, body.more, body.hidden];
+    };
+    expect(await list("_", "", true)).toEqual([["_a", "_b"], 4, true, 1]);
+    expect(await list("_", "_a", true)).toEqual([["_b", "_d"], 3, true, 1]);
+    expect(await list("_", "_d", true)).toEqual([["_e"], 1, false, 1]);
+    expect(await list("_coordination/", "", true)).toEqual([["_coordination/x"], 1, false, 0]);
+    expect(await list("_", "_b")).toEqual([["_coordination/x", "_d"], 3, true, 0]);
+    await client.deleteRange({ prefix: "_" });
+  });
+
+  it("leaves internal keys out of a watch when asked to", async () => {
+    await using client = leader.client();
+    const { revision } = await client.put("_coordination/x", "");
+    await client.put("_seen", "");
+    const response = await fetch(`http://${leader.adminAddress}/api/watch`, {
+      method: "POST",
+      headers: { "content-type": "application/json", "x-d-engine-console": "1" },
+      body: JSON.stringify({ revision: revision - 1, hideInternal: true }),
+    });
+    let events = "";
+    for await (const chunk of response.body ?? []) {
+      events += Buffer.from(chunk).toString();
+      if (events.includes(base64("_seen"))) break;
+    }
+    expect(events).toContain(base64("_seen"));
+    expect(events).not.toContain(base64("_coordination/x"));
+    await client.deleteRange({ prefix: "_" });
+  });
+
+  it("names the node's process as the host of its directory", async () => {
+    expect((await consoleCall(leader.adminAddress, "processes")).body).toMatchObject({
+      host: { process: { pid: process.pid }, silent: false },
+      guests: [],
+    });
+  });
+
   it("shows a lock's holder and fencing token, and revokes its lease", async () => {
     await using client = leader.client();
     const lock = await tryLock(client, "invoices");
@@ -108,6 +152,7 @@ const CALLS: Readonly<Record<string, readonly ["open" | "user" | "keys" | "root"
   "revoke-lease": ["user", { id: 123_456 }],
   "transfer-leadership": ["root", { id: 99 }],
   "remove-member": ["root", { id: 99, version: 0 }],
+  processes: ["root", {}],
 };
 
 const ALLOWED = {

@@ -1,5 +1,4 @@
 import type { KvPair } from "@d-engine/codec";
-import { type KvRecord, recordValue, visibleLease } from "@d-engine/kv";
 import type { KeyEntry } from "../api-types.js";
 import { base64 } from "./fields.js";
 
@@ -13,11 +12,4 @@ export function entryOf(pair: KvPair): KeyEntry {
     valueBytes: value.length,
     ...{ createRevision, modRevision, version, lease },
   };
-}
-
-export function entryOfRecord(key: Uint8Array, record: KvRecord): KeyEntry {
-  const { createRevision, modRevision, version } = record;
-  const lease = visibleLease(record.lease);
-  const value = recordValue(record);
-  return entryOf({ key, value, createRevision, modRevision, version, lease });
 }

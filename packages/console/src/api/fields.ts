@@ -16,6 +16,13 @@ export function bytesOf(fields: Fields, name: string): Uint8Array {
   throw invalid(`${name} must be base64`);
 }
 
+/** Reads a boolean field; false if omitted. */
+export function flagOf(fields: Fields, name: string): boolean {
+  const value = fields[name] ?? false;
+  if (typeof value === "boolean") return value;
+  throw invalid(`${name} must be true or false`);
+}
+
 /** Reads an integer from `min` to `max`; `usual` if omitted. */
 export function integerOf(
   fields: Fields,

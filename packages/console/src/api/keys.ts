@@ -1,49 +1,67 @@
 import { spanOf } from "@d-engine/client/internal";
-import type { KeySpan } from "@d-engine/codec";
+import type { KeySpan, KvPair } from "@d-engine/codec";
 import type { KeyAnswer, KeysAnswer } from "../api-types.js";
 import type { Fields } from "../http/read-json.js";
-import { type CallContext, queryLocal } from "./call.js";
+import { INTERNAL_SPAN, surroundsInternal, withoutInternal } from "../store/internal-keys.js";
+import { rangeOf, type Store } from "../store/store.js";
+import type { StoreContext } from "./call.js";
 import { entryOf } from "./entries.js";
-import { base64, bytesOf, integerOf } from "./fields.js";
+import { base64, bytesOf, flagOf, integerOf } from "./fields.js";
 import { leaseEntry } from "./leases.js";
 
 const pageKeysMax = 200;
 const pageKeysDefault = 50;
-/** Byte limit for the values in one page of keys. May be exceeded by one large value. */
+/** Byte limit for the values in one read. May be exceeded by one large value. */
 const pageBytes = 4 * 1024 * 1024;
 /** Longer values are truncated to this size. */
 const valueBytesShown = 256 * 1024;
 
-/** Returns one page of the keys with `prefix`, starting after the key `after`. */
-export async function listKeys(fields: Fields, context: CallContext): Promise<KeysAnswer> {
+/**
+ * Returns one page of the keys with `prefix`, starting after the key `after`. `hideInternal` leaves
+ * out the keys of recipes, unless the prefix names them.
+ */
+export async function listKeys(fields: Fields, { store }: StoreContext): Promise<KeysAnswer> {
   const limit = integerOf(fields, "limit", { min: 1, max: pageKeysMax, usual: pageKeysDefault });
-  const span = spanAfter(spanOf({ prefix: bytesOf(fields, "prefix") }), bytesOf(fields, "after"));
-  const query = { kind: "range", ...span, ...currentState, limit } as const;
-  const { entries, count, more, revision } = await queryLocal(context, query, pageBytes);
-  return { entries: entries.map(entryOf), count, more, revision };
+  const prefix = bytesOf(fields, "prefix");
+  const span = spanAfter(spanOf({ prefix }), bytesOf(fields, "after"));
+  const hides = flagOf(fields, "hideInternal") && surroundsInternal(prefix);
+  const page = await readPage(store, hides ? withoutInternal(span) : [span], limit);
+  const hidden = hides ? (await store.query(rangeOf(INTERNAL_SPAN, 0, true))).count : 0;
+  return { ...page, hidden };
 }
 
-export async function readKey(fields: Fields, context: CallContext): Promise<KeyAnswer> {
+/** Reads consecutive spans as one. Reports the oldest revision, so that a watch misses nothing. */
+async function readPage(store: Store, spans: readonly KeySpan[], limit: number) {
+  const pairs: KvPair[] = [];
+  let count = 0;
+  let revision: number | undefined;
+  for (const span of spans) {
+    const isFull = pairs.length === limit || pairs.length < count;
+    const part = await store.query(rangeOf(span, limit - pairs.length, isFull), pageBytes);
+    pairs.push(...part.entries);
+    count += part.count;
+    revision ??= part.revision;
+  }
+  return {
+    entries: pairs.map(entryOf),
+    count,
+    more: pairs.length < count,
+    revision: revision ?? 0,
+  };
+}
+
+export async function readKey(fields: Fields, { store }: StoreContext): Promise<KeyAnswer> {
   const span = { key: bytesOf(fields, "key"), rangeEnd: undefined };
-  const query = { kind: "range", ...span, ...currentState, limit: 1 } as const;
-  const { entries, revision } = await queryLocal(context, query);
+  const { entries, revision } = await store.query(rangeOf(span, 1));
   const [pair] = entries;
   if (pair === undefined) return { entry: null, value: "", lease: null, revision };
   return {
     entry: entryOf(pair),
     value: base64(pair.value.subarray(0, valueBytesShown)),
-    lease: pair.lease === 0 ? null : await leaseEntry(pair.lease, context),
+    lease: pair.lease === 0 ? null : await leaseEntry(pair.lease, store),
     revision,
   };
 }
-
-/** Query options for the current state (revision 0). */
-export const currentState = {
-  revision: 0,
-  keysOnly: false,
-  countOnly: false,
-  descending: false,
-} as const;
 
 /** Appending a zero byte to a key gives its immediate successor. */
 function spanAfter(span: KeySpan, after: Uint8Array): KeySpan {

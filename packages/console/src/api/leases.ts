@@ -1,7 +1,8 @@
 import { isEngineError } from "@d-engine/core";
 import type { LeaseEntry, LeasesAnswer } from "../api-types.js";
 import type { Fields } from "../http/read-json.js";
-import { type CallContext, queryLocal } from "./call.js";
+import type { Store } from "../store/store.js";
+import type { StoreContext } from "./call.js";
 import { base64, integerOf } from "./fields.js";
 
 const pageLeases = 100;
@@ -9,21 +10,21 @@ const pageLeases = 100;
 const keysShown = 20;
 
 /** Returns one page of leases in ID order, starting after the ID `after`. */
-export async function listLeases(fields: Fields, context: CallContext): Promise<LeasesAnswer> {
+export async function listLeases(fields: Fields, { store }: StoreContext): Promise<LeasesAnswer> {
   const after = integerOf(fields, "after", { min: 0, max: Number.MAX_SAFE_INTEGER, usual: 0 });
-  const { ids } = await queryLocal(context, { kind: "leaseList" });
+  const { ids } = await store.query({ kind: "leaseList" });
   const page = ids
     .filter((id) => id > after)
     .sort((a, b) => a - b)
     .slice(0, pageLeases);
-  const leases = await Promise.all(page.map((id) => leaseEntry(id, context)));
+  const leases = await Promise.all(page.map((id) => leaseEntry(id, store)));
   return { leases: leases.filter((lease) => lease !== null), count: ids.length };
 }
 
 /** Returns `null` if the lease has ended. */
-export async function leaseEntry(id: number, context: CallContext): Promise<LeaseEntry | null> {
-  const found = await withKeys(id, context);
-  const lease = found ?? (await queryLocal(context, { kind: "leaseTimeToLive", id, keys: false }));
+export async function leaseEntry(id: number, store: Store): Promise<LeaseEntry | null> {
+  const found = await withKeys(id, store);
+  const lease = found ?? (await store.query({ kind: "leaseTimeToLive", id, keys: false }));
   const { ttlMs, remainingMs, keys } = lease;
   if (ttlMs === 0) return null;
   const keyCount = found === undefined ? null : keys.length;
@@ -31,9 +32,9 @@ export async function leaseEntry(id: number, context: CallContext): Promise<Leas
 }
 
 /** Returns `undefined` unless the caller may read all of the lease's keys. */
-async function withKeys(id: number, context: CallContext) {
+async function withKeys(id: number, store: Store) {
   try {
-    return await queryLocal(context, { kind: "leaseTimeToLive", id, keys: true });
+    return await store.query({ kind: "leaseTimeToLive", id, keys: true });
   } catch (error) {
     if (isEngineError(error, "PERMISSION_DENIED")) return undefined;
     throw error;

@@ -2,7 +2,8 @@ import { realTime } from "@d-engine/core";
 import { logIn, TOKEN_LIFETIME_MS } from "@d-engine/server";
 import type { LoginAnswer, SessionAnswer } from "../api-types.js";
 import type { Fields } from "../http/read-json.js";
-import { type CallContext, timeoutOf } from "./call.js";
+import { timeoutOf } from "../store/node-store.js";
+import type { CallContext } from "./call.js";
 import { textOf } from "./fields.js";
 
 /** Returns the console level and the signed-in user. */
@@ -28,6 +29,8 @@ export async function openSession(fields: Fields, context: CallContext): Promise
   const tokens = { clusterId: node.identity.clusterId, nowMs: () => realTime.wallMs() };
   const authentication = { attempts, tokens, tokenLifetimeMs: TOKEN_LIFETIME_MS };
   const given = { user: textOf(fields, "user"), password: textOf(fields, "password") };
-  const { token } = await logIn(node, authentication, given, { timeoutMs: timeoutOf(context) });
+  const { token } = await logIn(node, authentication, given, {
+    timeoutMs: timeoutOf(context.started),
+  });
   return { token };
 }

@@ -1,3 +1,4 @@
+import { createHash, timingSafeEqual } from "node:crypto";
 import type { IncomingMessage } from "node:http";
 import { isIP } from "node:net";
 import { HttpRefusal } from "./refusal.js";
@@ -15,8 +16,8 @@ export function checkHost({ headers }: IncomingMessage, names: ReadonlySet<strin
   if (isIP(name) !== 0 || name === "localhost" || name.endsWith(".localhost")) return;
   if (names.has(name)) return;
   const message =
-    "the request's Host header does not match this node; use its IP address, or the name " +
-    "in admin_listen_address or advertise_address";
+    "the request's Host header does not match this server; use its IP address, or the name " +
+    "that it listens on or advertises";
   throw new HttpRefusal(421, message);
 }
 
@@ -45,6 +46,21 @@ export function checkCall({ method, headers }: IncomingMessage): void {
   if (type.trim().toLowerCase() !== "application/json") {
     throw new HttpRefusal(415, "the request's content type must be application/json");
   }
+}
+
+const TOKEN_HEADER = "x-d-engine-console-token";
+
+/** Requires the token from the URL that `d-engine console` printed, which other users cannot know. */
+export function checkToken({ headers }: IncomingMessage, token: string): void {
+  const digest = (text: string): Buffer => createHash("sha256").update(text).digest();
+  if (timingSafeEqual(digest(String(headers[TOKEN_HEADER] ?? "")), digest(token))) return;
+  const message = "the token is missing or wrong; open the whole URL that d-engine console printed";
+  throw new HttpRefusal(403, message);
+}
+
+/** Whether only this machine can reach a server that listens on `host`. */
+export function isLoopback(host: string): boolean {
+  return /^(?:localhost|127(?:\.\d+){3}|::1)$/.test(host);
 }
 
 /** Whether the connection comes from this machine, for example from a tunnel or a local proxy. */

@@ -1,0 +1,127 @@
+import { randomBytes } from "node:crypto";
+import { once } from "node:events";
+import { createServer, type Server } from "node:http";
+import type { AddressInfo } from "node:net";
+import { EngineError, type NodeIdentity } from "@d-engine/core";
+import { parseHostPort } from "@d-engine/rpc";
+import type { Logger } from "@d-engine/server";
+import { answer, type Call, type StoreContext } from "./api/call.js";
+import { STORE_CALLS } from "./api/calls.js";
+import type { SessionAnswer } from "./api-types.js";
+import { readAssets } from "./assets.js";
+import { sendBody } from "./http/answer.js";
+import { checkToken, hostName, isLoopback } from "./http/checks.js";
+import { Site } from "./site.js";
+import { type LockDirectory, readProcesses } from "./store/read-processes.js";
+import type { Store } from "./store/store.js";
+
+export interface DirectoryConsoleOptions {
+  /** The path of the data directory, for display. */
+  readonly path: string;
+  readonly directory: LockDirectory;
+  readonly identity: Pick<NodeIdentity, "nodeId" | "clusterId">;
+  readonly store: Store;
+  readonly level: "readOnly" | "full";
+  /** The `host:port` to listen on. Port 0 picks a free port. */
+  readonly listen: string;
+  readonly logger: Pick<Logger, "warn" | "error">;
+}
+
+const connectionsMax = 128;
+/** How long a request may take to arrive. */
+const slowRequestMs = 5_000;
+
+/**
+ * Serves the console for a data directory from a process of its own. The store's users and roles do
+ * not apply on the directory's socket, so every call must carry a token that only `url` reveals.
+ */
+export class DirectoryConsole implements AsyncDisposable {
+  /** The address of the page. The token is in the fragment, which browsers do not send. */
+  readonly url: string;
+  readonly #server: Server;
+  readonly #site: Site<StoreContext>;
+
+  private constructor(server: Server, site: Site<StoreContext>, url: string) {
+    this.#server = server;
+    this.#site = site;
+    this.url = url;
+  }
+
+  /** @throws EngineError `INVALID_ADDRESS` if the address cannot be parsed or bound */
+  static async start(options: DirectoryConsoleOptions): Promise<DirectoryConsole> {
+    const { listen, logger } = options;
+    const { host, port } = parseHostPort(listen, { portMin: 0 });
+    const token = randomBytes(24).toString("base64url");
+    const site = await openSite(options, token);
+    const server = serverFor(site);
+    await once(server.listen(port, host), "listening").catch((cause: NodeJS.ErrnoException) => {
+      const why = cause.code === "EADDRINUSE" ? "the port is in use" : cause.message;
+      const message = `cannot listen on ${listen}: ${why}; choose another address with --listen`;
+      throw new EngineError("INVALID_ADDRESS", message, { cause });
+    });
+    server.on("error", ({ message }) => logger.warn(`cannot accept a connection: ${message}`));
+    if (!isLoopback(host)) {
+      logger.warn(
+        `other machines can reach ${listen}, and the token and all keys travel unencrypted; ` +
+          "prefer 127.0.0.1 and an SSH tunnel",
+      );
+    }
+    const bound = (server.address() as AddressInfo).port;
+    return new DirectoryConsole(server, site, `http://${urlHost(host)}:${bound}/#token=${token}`);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#site.close();
+    const closed = once(this.#server.close(), "close");
+    this.#server.closeAllConnections();
+    await closed;
+  }
+}
+
+async function openSite(
+  options: DirectoryConsoleOptions,
+  token: string,
+): Promise<Site<StoreContext>> {
+  const { path, directory, identity, store, level, listen, logger } = options;
+  const { nodeId, clusterId } = identity;
+  const anonymous = { asksForUsers: false, user: null, closed: null };
+  const session: SessionAnswer = { level, nodeId, clusterId, ...anonymous, directory: path };
+  return new Site<StoreContext>({
+    assets: await readAssets(),
+    calls: new Map<string, Call<StoreContext>>([
+      ["/api/session", answer("status", async () => session)],
+      // This stream stays idle. Its end tells the page that the console has stopped.
+      [
+        "/api/overview",
+        { kind: "stream", from: "status", open: () => (to) => to.send("open", {}) },
+      ],
+      ["/api/processes", answer("readOnly", () => readProcesses(directory))],
+      ...STORE_CALLS,
+    ]),
+    names: new Set([hostName(listen)]),
+    authenticate: (request) => checkToken(request, token),
+    admit: (_, { from }) => {
+      if (from !== "full" || level === "full") return { store };
+      const message = "this console cannot change anything; start it without --read-only";
+      throw new EngineError("PERMISSION_DENIED", message);
+    },
+    logger,
+  });
+}
+
+function serverFor(site: Site<StoreContext>): Server {
+  const limits = { requestTimeout: slowRequestMs, connectionsCheckingInterval: slowRequestMs };
+  const server = createServer(limits, (request, response) => {
+    const [path = "/"] = (request.url ?? "/").split("?", 1);
+    if (site.has(path)) site.answer(request, response, path);
+    else sendBody(response, 404, "text/plain; charset=utf-8", "not found\n");
+  });
+  server.maxConnections = connectionsMax;
+  return server;
+}
+
+/** Browsers refuse the wildcard addresses, so the URL uses loopback for them. */
+function urlHost(host: string): string {
+  if (host === "0.0.0.0" || host === "::") return "127.0.0.1";
+  return host.includes(":") ? `[${host}]` : host;
+}

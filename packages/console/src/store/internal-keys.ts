@@ -1,0 +1,28 @@
+import { afterPrefix, compareBytes } from "@d-engine/client/internal";
+import { type KeySpan, keyToString, stringToKey } from "@d-engine/codec";
+import { recipesRoot } from "@d-engine/coordination/internal";
+
+/** The keys in which locks, schedules and the other recipes keep their state. */
+export const INTERNAL_SPAN = {
+  key: stringToKey(recipesRoot),
+  rangeEnd: afterPrefix(stringToKey(recipesRoot)),
+} as const;
+
+/** `key` has one character per byte. */
+export function isInternal(key: string): boolean {
+  return key.startsWith(recipesRoot);
+}
+
+/** Whether the prefix covers the internal keys without naming them. */
+export function surroundsInternal(prefix: Uint8Array): boolean {
+  const name = recipesRoot.slice(0, -1);
+  return prefix.length < name.length && name.startsWith(keyToString(prefix));
+}
+
+/** Splits a span that reaches past the internal keys into the parts before and after them. */
+export function withoutInternal({ key, rangeEnd }: KeySpan): KeySpan[] {
+  const isBefore = compareBytes(key, INTERNAL_SPAN.key) < 0;
+  const isAfter = compareBytes(key, INTERNAL_SPAN.rangeEnd) > 0;
+  const rest = { key: isAfter ? key : INTERNAL_SPAN.rangeEnd, rangeEnd };
+  return isBefore ? [{ key, rangeEnd: INTERNAL_SPAN.key }, rest] : [rest];
+}

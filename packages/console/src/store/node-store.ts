@@ -1,0 +1,93 @@
+import { connectLazily } from "@d-engine/client";
+import { spanOf } from "@d-engine/client/internal";
+import { encodeKvWrite, type KvCommand, type KvQuery, Slab, stringToKey } from "@d-engine/codec";
+import { realTime } from "@d-engine/core";
+import { type KvEvent, recordValue, visibleLease } from "@d-engine/kv";
+import { type Actor, type LocalWatch, mayBeForwarded, type StartedKvNode } from "@d-engine/server";
+import type { Change, ChangeSink, ResultOf, Store } from "./store.js";
+
+/** Bytes of events to take per event-loop iteration. */
+const sliceBytes = 256 * 1024;
+
+/** How long a call waits for the cluster, in milliseconds: the node's regular request timeout. */
+export function timeoutOf({ node }: StartedKvNode): number {
+  return node.driver.options.requestTimeoutMs;
+}
+
+/**
+ * Reads this node's applied state with the caller's permissions, like `KvService.Query`. The page
+ * therefore works on every node, even without a leader, and shows the revision it read.
+ */
+export function nodeStore(started: StartedKvNode, actor: Actor): Store {
+  const { node } = started;
+  const { caller } = actor;
+  return {
+    async query<Query extends KvQuery>(query: Query, bytesMax?: number) {
+      const consistency = node.driver.options.allowClientOverride ? "eventual" : undefined;
+      return (await node.query(query, { consistency, caller, bytesMax })) as ResultOf<Query>;
+    },
+    write: (command) => write(command, started, actor),
+    watch(prefix, startRevision) {
+      const watch = node.watch({ ...spanOf({ prefix }), startRevision }, { caller });
+      return (sink) => drain(watch, sink);
+    },
+  };
+}
+
+/** Writes locally or forwards to the leader, in both cases with the caller's identity. */
+async function write(
+  command: KvCommand,
+  started: StartedKvNode,
+  { caller, token }: Actor,
+): Promise<{ readonly succeeded: boolean }> {
+  const { node, security } = started;
+  const bytes = encodeKvWrite(new Slab(), command);
+  const options = { timeoutMs: timeoutOf(started) };
+  try {
+    return await node.write(bytes, { ...options, caller });
+  } catch (error) {
+    const { configuration, nodeId } = node.status();
+    const others = configuration.members.filter(({ id }) => id !== nodeId);
+    if (!mayBeForwarded(error) || others.length === 0) throw error;
+    // Console writes are rare, so each one gets its own connection.
+    const addresses = others.map(({ address }) => address);
+    await using remote = connectLazily(addresses, { token, tls: security.clientTls });
+    return await remote.carry(bytes, options);
+  }
+}
+
+/** Drains the watch, one slice per event-loop iteration, before its buffer can overflow. */
+function drain(watch: LocalWatch, sink: ChangeSink): void {
+  let isScheduled = false;
+  const read = (): void => {
+    if (isScheduled || sink.over.aborted) return;
+    try {
+      const message = watch.take(sliceBytes);
+      if (message === undefined) return;
+      sink.add(message.revision, message.kind === "events" ? message.events.map(changeOf) : []);
+      isScheduled = true;
+      realTime.setImmediate(() => {
+        isScheduled = false;
+        read();
+      });
+    } catch (error) {
+      sink.fail(error);
+    }
+  };
+  watch.onReadable = read;
+  sink.over.addEventListener("abort", () => watch.close(), { once: true });
+  read();
+}
+
+function changeOf({ revision, key, record }: KvEvent): Change {
+  const pair: Change["pair"] = () =>
+    record && {
+      key: stringToKey(key),
+      value: recordValue(record),
+      createRevision: record.createRevision,
+      modRevision: record.modRevision,
+      version: record.version,
+      lease: visibleLease(record.lease),
+    };
+  return { revision, key, pair };
+}
