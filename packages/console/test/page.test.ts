@@ -1,7 +1,17 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import type { MemberEntry } from "../src/api-types.js";
-import { asHex, bestForm, fromBase64, keyLabel, previewOf, toBase64 } from "../web/bytes.js";
+import {
+  asHex,
+  asJson,
+  asText,
+  bestForm,
+  fromBase64,
+  keyLabel,
+  previewOf,
+  toBase64,
+} from "../web/bytes.js";
+import { escaped, unescaped } from "../web/escapes.js";
 import { bytes, duration, roughly } from "../web/format.js";
 import { summarizeMember } from "../web/member-summary.js";
 
@@ -44,6 +54,104 @@ describe("the page's key and value formatting", () => {
     const [first, second] = asHex(Buffer.from("0123456789abcdefg")).split("\n");
     expect(first).toBe("000000  30 31 32 33 34 35 36 37 38 39 61 62 63 64 65 66  0123456789abcdef");
     expect(second).toBe(`000010  67${" ".repeat(47)}g`);
+  });
+});
+
+describe("the page's JSON view", () => {
+  it("shows numbers, repeated names and their order as they are stored", () => {
+    const stored = '{"id":12345678901234567890,"2":1.10,"1":[1e999,-0],"id":"a\\", [b"}';
+    expect(asJson(Buffer.from(stored))?.split("\n")).toEqual([
+      "{",
+      '  "id": 12345678901234567890,',
+      '  "2": 1.10,',
+      '  "1": [',
+      "    1e999,",
+      "    -0",
+      "  ],",
+      '  "id": "a\\", [b"',
+      "}",
+    ]);
+  });
+
+  it("indents like JSON.stringify, and parses to the stored value", () => {
+    fc.assert(
+      fc.property(fc.array(fc.jsonValue()), (value) => {
+        expect(asJson(Buffer.from(JSON.stringify(value)))).toBe(JSON.stringify(value, null, 2));
+      }),
+    );
+    const hidden = ["\u202e\u{e0041}"];
+    expect(JSON.parse(asJson(Buffer.from(JSON.stringify(hidden))) ?? "")).toEqual(hidden);
+  });
+
+  it("falls back to text for deep nesting, whose indentation would exhaust the tab's memory", () => {
+    expect(bestForm(Buffer.from("[".repeat(65) + "]".repeat(65)))).toBe("text");
+  });
+});
+
+describe("hidden characters on the page", () => {
+  const views = {
+    key: (text: string) => keyLabel(utf8(text)),
+    preview: (text: string) => previewOf(utf8(text), Buffer.byteLength(text)),
+    text: (text: string) => asText(Buffer.from(text)),
+  };
+  const tricky = fc.string({
+    unit: fc.constantFrom(
+      "\\",
+      "n",
+      "u200b",
+      "u{e0041}",
+      "x00",
+      "\0",
+      "\n",
+      "\r",
+      "\u200b",
+      "\u{e0041}",
+    ),
+    maxLength: 3,
+  });
+
+  it.each([
+    "009b",
+    "00a0",
+    "00ad",
+    "061c",
+    "200b",
+    "200d",
+    "2028",
+    "202e",
+    "2066",
+    "3164",
+    "fe0f",
+    "feff",
+  ])("shows U+%s as an escape in every view", (hex) => {
+    const text = `["a${String.fromCharCode(Number.parseInt(hex, 16))}b"]`;
+    const shown = [...Object.values(views).map((view) => view(text)), asJson(Buffer.from(text))];
+    for (const one of shown) expect(one).toContain(`a\\u${hex}b`);
+  });
+
+  it.each(Object.entries(views))("never shows two texts alike as a %s", (_, view) => {
+    const seen = new Map<string | undefined, string>();
+    for (const text of fc.sample(tricky, { numRuns: 5_000, seed: 1 })) {
+      const shown = view(text);
+      if (shown !== undefined) expect(seen.get(shown) ?? text).toBe(text);
+      seen.set(shown, text);
+    }
+  });
+
+  it("reveals a key's outer spaces and separate accents", () => {
+    const labels = [" a b ", "e\u0301", "\u00e9"].map(views.key);
+    expect(labels).toEqual(["\\u0020a b\\u0020", "e\\u0301", "\u00e9"]);
+  });
+
+  it("leaves ordinary text alone", () => {
+    const text = "C:\\users\\u00e9\n\tשלום 世界 🙂";
+    expect(views.text(text)).toBe(text);
+  });
+
+  it("restores edited text exactly, and refuses an invalid escape", () => {
+    fc.assert(fc.property(tricky, (text) => unescaped(escaped(text)) === text));
+    for (const text of ["a\\", "\\u20", "\\ud800", "\\u{110000}"])
+      expect(unescaped(text)).toBeUndefined();
   });
 });
 

@@ -1,3 +1,6 @@
+import { escaped, nameLabel, needsEscapes, oneLine, revealedJson } from "./escapes.js";
+import { indentJson } from "./indent-json.js";
+
 export type ValueForm = "text" | "json" | "hex";
 
 export function toBase64(bytes: Uint8Array): string {
@@ -14,10 +17,14 @@ export function textToBase64(text: string): string {
   return toBase64(new TextEncoder().encode(text));
 }
 
-/** Returns `undefined` if the bytes are not printable UTF-8. */
-export function asText(bytes: Uint8Array): string | undefined {
+/**
+ * Decodes UTF-8, or returns `undefined` for binary data. If `isCut`, the bytes may end in the middle
+ * of a character.
+ */
+export function decoded(bytes: Uint8Array, isCut = false): string | undefined {
   try {
-    const text = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes);
+    const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
+    const text = decoder.decode(bytes, { stream: isCut });
     // biome-ignore lint/suspicious/noControlCharactersInRegex: the pattern detects control characters
     return /[\u0000-\u0008\u000b\u000c\u000e-\u001f\u007f]/.test(text) ? undefined : text;
   } catch {
@@ -25,38 +32,34 @@ export function asText(bytes: Uint8Array): string | undefined {
   }
 }
 
+/** Formats a value as text, with escapes only if it needs them; `undefined` for binary data. */
+export function asText(bytes: Uint8Array, isCut = false): string | undefined {
+  const text = decoded(bytes, isCut);
+  return text !== undefined && needsEscapes(text) ? escaped(text) : text;
+}
+
 /** Formats a key on one line: as text if possible, otherwise with escapes such as `\xff`. */
 export function keyLabel(base64: string): string {
   const bytes = fromBase64(base64);
-  const text = asText(bytes);
-  if (text !== undefined)
-    return text.replace(/[\n\r\t]/g, (char) => JSON.stringify(char).slice(1, -1));
+  const text = decoded(bytes);
+  if (text !== undefined) return nameLabel(text);
   return Array.from(bytes, (byte) =>
-    byte > 0x1f && byte < 0x7f ? String.fromCharCode(byte) : `\\x${hexOf(byte)}`,
+    byte > 0x20 && byte < 0x7f ? oneLine(String.fromCharCode(byte)) : `\\x${hexOf(byte)}`,
   ).join("");
 }
 
-/**
- * Formats a value's preview on one line. The preview may end in the middle of a UTF-8 character.
- */
+/** Formats the first bytes of a value on one line. */
 export function previewOf(base64: string, valueBytes: number): string {
   const bytes = fromBase64(base64);
-  for (let cut = 0; cut < 4 && (cut === 0 || valueBytes > bytes.length); cut += 1) {
-    const text = asText(bytes.subarray(0, bytes.length - cut));
-    if (text !== undefined) return text.replace(/\s+/g, " ");
-  }
-  return Array.from(bytes.subarray(0, 24), hexOf).join(" ");
+  const text = decoded(bytes, valueBytes > bytes.length);
+  return text === undefined ? Array.from(bytes.subarray(0, 24), hexOf).join(" ") : oneLine(text);
 }
 
 /** Pretty-prints a value if it is a JSON object or array. */
 export function asJson(bytes: Uint8Array): string | undefined {
-  const text = asText(bytes);
-  if (text === undefined || !/^\s*[[{]/.test(text)) return undefined;
-  try {
-    return JSON.stringify(JSON.parse(text), undefined, 2);
-  } catch {
-    return undefined;
-  }
+  const text = decoded(bytes);
+  const json = text !== undefined && /^\s*[[{]/.test(text) ? indentJson(text) : undefined;
+  return json && revealedJson(json);
 }
 
 /** Formats a hex dump with 16 bytes per line: offset, hex and ASCII. */
@@ -74,9 +77,9 @@ export function asHex(bytes: Uint8Array): string {
 }
 
 /** Picks the most readable format for a value. */
-export function bestForm(bytes: Uint8Array): ValueForm {
+export function bestForm(bytes: Uint8Array, isCut = false): ValueForm {
   if (asJson(bytes) !== undefined) return "json";
-  return asText(bytes) === undefined ? "hex" : "text";
+  return decoded(bytes, isCut) === undefined ? "hex" : "text";
 }
 
 function hexOf(byte: number): string {

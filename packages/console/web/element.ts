@@ -1,7 +1,12 @@
+import { revealed } from "./escapes.js";
+
 type Child = Node | string | undefined | false;
 type Attributes = Readonly<Record<string, string | boolean | undefined>>;
 
-/** Creates an element. Strings become text nodes, so keys and values are never parsed as HTML. */
+/**
+ * Creates an element. Strings become text nodes with their hidden characters revealed, so stored
+ * text is never parsed as HTML and cannot reorder the page.
+ */
 export function element<Name extends keyof HTMLElementTagNameMap>(
   name: Name,
   attributes: Attributes = {},
@@ -10,9 +15,12 @@ export function element<Name extends keyof HTMLElementTagNameMap>(
   const made = document.createElement(name);
   for (const [key, value] of Object.entries(attributes)) {
     if (value === true) made.setAttribute(key, "");
-    else if (typeof value === "string") made.setAttribute(key, value);
+    else if (typeof value === "string")
+      made.setAttribute(key, key === "title" ? revealed(value) : value);
   }
-  made.append(...children.filter((child) => child !== undefined && child !== false));
+  for (const child of children) {
+    if (child) made.append(typeof child === "string" ? revealed(child) : child);
+  }
   return made;
 }
 
@@ -26,6 +34,21 @@ export function button(text: string, onClick: () => void, className = ""): HTMLB
 /** The placeholder for a view that has no rows. */
 export function emptyState(title: string, ...more: readonly Child[]): HTMLElement {
   return element("section", { class: "empty" }, element("h2", {}, title), ...more);
+}
+
+/** A table with a row of column titles. */
+export function table(
+  titles: readonly string[],
+  rows: readonly Node[],
+  className = "rows",
+): HTMLElement {
+  const head = element("tr", {}, ...titles.map((text) => element("th", { scope: "col" }, text)));
+  return element(
+    "table",
+    { class: className },
+    element("thead", {}, head),
+    element("tbody", {}, ...rows),
+  );
 }
 
 export function byId(id: string): HTMLElement {

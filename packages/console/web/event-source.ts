@@ -25,6 +25,7 @@ export async function readEvents(
 }
 
 function deliver(message: string, listeners: Listeners): void {
-  const [, event = "", data = "null"] = /^event: (.*)\ndata: (.*)$/.exec(message) ?? [];
+  // JSON may contain U+2028, which `.` matches only with the `s` flag.
+  const [, event = "", data = "null"] = /^event: (\w+)\ndata: (.*)$/s.exec(message) ?? [];
   listeners[event]?.(JSON.parse(data) as never);
 }

@@ -5,6 +5,7 @@ import {
   asJson,
   asText,
   bestForm,
+  decoded,
   fromBase64,
   keyLabel,
   textToBase64,
@@ -12,6 +13,7 @@ import {
 } from "./bytes.js";
 import { confirmed } from "./confirm.js";
 import { button, element, update } from "./element.js";
+import { escaped, needsEscapes, unescaped } from "./escapes.js";
 import { bytes, count, duration } from "./format.js";
 import type { Page } from "./page.js";
 
@@ -20,6 +22,8 @@ const FORMS: readonly (readonly [ValueForm, string])[] = [
   ["json", "JSON"],
   ["hex", "Hex"],
 ];
+
+const escapesNote = "Invisible characters are written like \\u200b, and a backslash as \\\\.";
 
 /** The side panel that shows one key and its value, updated live. */
 export class KeyPanel {
@@ -119,9 +123,10 @@ export class KeyPanel {
 
   #valueOf(answer: KeyAnswer, entry: KeyEntry): Node[] {
     const value = fromBase64(answer.value);
-    const texts = { text: asText(value), json: asJson(value), hex: asHex(value) };
-    const wanted = this.#form ?? bestForm(value);
-    const form = texts[wanted] === undefined ? bestForm(value) : wanted;
+    const cut = entry.valueBytes - value.length;
+    const texts = { text: asText(value, cut > 0), json: asJson(value), hex: asHex(value) };
+    const best = bestForm(value, cut > 0);
+    const form = this.#form !== undefined && texts[this.#form] !== undefined ? this.#form : best;
     const choose = FORMS.map(([name, label]) => {
       const choice = button(label, () => {
         this.#form = name;
@@ -131,7 +136,7 @@ export class KeyPanel {
       choice.disabled = texts[name] === undefined;
       return choice;
     });
-    const cut = entry.valueBytes - value.length;
+    const hasEscapes = form === "text" && texts.text !== decoded(value, cut > 0);
     return [
       element(
         "div",
@@ -139,13 +144,14 @@ export class KeyPanel {
         ...choose,
       ),
       element("pre", { class: "whole-value", tabindex: "0" }, texts[form] ?? ""),
+      ...(hasEscapes ? [element("p", { class: "note" }, escapesNote)] : []),
       ...(cut > 0 ? [element("p", { class: "note" }, `${bytes(cut)} more are not shown.`)] : []),
     ];
   }
 
   #actionsOf(answer: KeyAnswer, entry: KeyEntry): HTMLElement[] {
     if (this.#page.session.level !== "full") return [];
-    const { key, modRevision, lease } = entry;
+    const { key, modRevision } = entry;
     const subject = keyLabel(key);
     const remove = async (): Promise<void> => {
       const text = "This takes effect immediately for all clients.";
@@ -155,10 +161,10 @@ export class KeyPanel {
       this.#page.say("The key was deleted.");
       this.#written();
     };
-    const text = asText(fromBase64(answer.value));
+    const text = decoded(fromBase64(answer.value));
     const isWhole = fromBase64(answer.value).length === entry.valueBytes;
     const edit = button("Edit…", () =>
-      this.#edit(subject, "", text ?? "", () => ({ key, modRevision, lease })),
+      this.#edit(subject, "", text ?? "", () => ({ key, modRevision, keepLease: true })),
     );
     // Binary values would be corrupted by a text field.
     edit.disabled = text === undefined || !isWhole;
@@ -170,17 +176,24 @@ export class KeyPanel {
     this.root.hidden = false;
     this.root.inert = false;
     const area = element("textarea", { rows: "10", spellcheck: "false", "aria-label": "Value" });
-    area.value = text;
+    // Escapes also protect carriage returns, which a text area would drop.
+    const hasEscapes = needsEscapes(text);
+    area.value = hasEscapes ? escaped(text) : text;
     const save = async (): Promise<void> => {
       const given = fields() as { readonly key: string };
-      const subject = `${keyLabel(given.key)} = ${area.value}`;
+      const value = hasEscapes ? unescaped(area.value) : area.value;
+      if (value === undefined) {
+        this.#page.say(`The value has an invalid escape. ${escapesNote}`, "bad");
+        return;
+      }
+      const subject = `${keyLabel(given.key)} = ${needsEscapes(value) ? escaped(value) : value}`;
       const question = {
         title: "Write this value?",
         text: "Clients will see it immediately.",
         subject,
       };
       if (!(await confirmed({ ...question, action: "Write" }))) return;
-      await call("put", { ...given, value: textToBase64(area.value) });
+      await call("put", { ...given, value: textToBase64(value) });
       this.#page.say("The value was written.");
       this.open(given.key);
       this.#written();
@@ -191,6 +204,7 @@ export class KeyPanel {
       element("h2", {}, title),
       above,
       area,
+      hasEscapes ? element("p", { class: "note" }, escapesNote) : "",
       element("div", { class: "actions" }, saving, button("Cancel", back)),
     );
     area.focus();

@@ -1,6 +1,6 @@
 import type { LoginAnswer } from "../src/api-types.js";
 import { ApiError, call, NoAnswer, token } from "./api.js";
-import { element, emptyState } from "./element.js";
+import { element, emptyState, update } from "./element.js";
 import type { View } from "./page.js";
 
 /** The login form. Credentials are sent only to the node. */
@@ -38,7 +38,7 @@ export function loginView(reason: string, loggedIn: () => Promise<void>): View {
       await loggedIn();
     } catch (error) {
       if (!(error instanceof ApiError || error instanceof NoAnswer)) throw error;
-      problem.textContent = `${error.message}.`;
+      update(problem, `${error.message}.`);
       password.select();
     } finally {
       submit.disabled = false;
