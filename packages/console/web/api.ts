@@ -15,7 +15,7 @@ export class ApiError extends Error {
 /** The node did not respond at all. */
 export class NoAnswer extends Error {
   constructor() {
-    super("the node did not answer");
+    super("the server did not respond");
   }
 }
 
@@ -28,6 +28,20 @@ export const token = {
   forget: (): void => sessionStorage.removeItem(tokenKey),
 };
 
+const urlTokenKey = "d-engine.console-token";
+
+/**
+ * Keeps the token from the URL that `d-engine console` prints, and removes it from the address bar.
+ * Returns whether the URL had one.
+ */
+export function takeUrlToken(): boolean {
+  const [, given] = /^#token=([\w-]+)$/.exec(location.hash) ?? [];
+  if (given === undefined) return false;
+  sessionStorage.setItem(urlTokenKey, given);
+  history.replaceState(null, "", location.pathname);
+  return true;
+}
+
 /** @throws ApiError, NoAnswer */
 export async function call<Answer>(path: string, fields: object = {}): Promise<Answer> {
   const response = await send(path, fields);
@@ -37,6 +51,7 @@ export async function call<Answer>(path: string, fields: object = {}): Promise<A
 /** Sends an API call and returns the response with its body unread. */
 export async function send(path: string, fields: object, signal?: AbortSignal): Promise<Response> {
   const known = token.get();
+  const urlToken = sessionStorage.getItem(urlTokenKey);
   let response: Response;
   try {
     response = await fetch(`/api/${path}`, {
@@ -44,6 +59,7 @@ export async function send(path: string, fields: object, signal?: AbortSignal): 
       headers: {
         "content-type": "application/json",
         "x-d-engine-console": "1",
+        ...(urlToken === null ? {} : { "x-d-engine-console-token": urlToken }),
         ...(known === null ? {} : { authorization: `Bearer ${known}` }),
       },
       body: JSON.stringify(fields),

@@ -37,3 +37,13 @@ export function duration(ms: number): string {
   if (ms < 7_200_000) return `${Math.round(ms / 60_000)} min`;
   return `${Math.round(ms / 3_600_000)} h`;
 }
+
+/** Formats a time like `2026-03-01 03:00:00 UTC`. */
+export function time(ms: number | null): string {
+  return ms === null
+    ? "–"
+    : new Date(ms)
+        .toISOString()
+        .replace("T", " ")
+        .replace(/\.\d+Z$/, " UTC");
+}

@@ -1,7 +1,7 @@
 import type { ChangesEvent, KeyEntry, KeysAnswer } from "../src/api-types.js";
 import { call } from "./api.js";
 import { keyLabel, previewOf, textToBase64 } from "./bytes.js";
-import { button, element, emptyState, update } from "./element.js";
+import { button, element, emptyState, table, update } from "./element.js";
 import { readEvents } from "./event-source.js";
 import { bytes, count, counted } from "./format.js";
 import { KeyPanel } from "./key-panel.js";
@@ -27,6 +27,7 @@ class KeysView {
     autocomplete: "off",
     spellcheck: "false",
   });
+  readonly #showsInternal = element("input", { type: "checkbox" });
   readonly #summary = element("p", { class: "summary", role: "status" });
   readonly #list = element("div", { class: "list" });
   readonly #panel: KeyPanel;
@@ -49,7 +50,14 @@ class KeysView {
       this.#typing = setTimeout(() => this.#turnTo([""]), typingMs);
     });
     const search = element("label", { class: "search" }, "Keys that start with", this.#prefix);
-    const bar = element("div", { class: "bar" }, search);
+    this.#showsInternal.addEventListener("change", () => this.#turnTo([""]));
+    const internal = element(
+      "label",
+      { class: "check" },
+      this.#showsInternal,
+      "Show internal keys",
+    );
+    const bar = element("div", { class: "bar" }, search, internal);
     if (page.session.level === "full") {
       bar.append(button("New key…", () => this.#panel.create(this.#prefix.value)));
     }
@@ -72,28 +80,34 @@ class KeysView {
 
   #load(): void {
     this.#page.attempt(async () => {
-      const prefix = textToBase64(this.#prefix.value);
+      const selection = this.#selection();
       const after = this.#pages.at(-1) ?? "";
-      const answer = await call<KeysAnswer>("keys", { prefix, after, limit: pageKeys });
+      const answer = await call<KeysAnswer>("keys", { ...selection, after, limit: pageKeys });
       // The user kept typing, so a newer request is in flight.
-      if (prefix !== textToBase64(this.#prefix.value)) return;
+      if (JSON.stringify(selection) !== JSON.stringify(this.#selection())) return;
       this.#answer = answer;
       this.#entries = answer.entries;
       this.#draw();
-      this.#follow(prefix, answer.revision);
+      this.#follow(selection, answer.revision);
       // Changes between the end of the old watch and the start of the new one were not reported.
       this.#panel.refresh();
     });
   }
 
+  #selection(): object {
+    return { prefix: textToBase64(this.#prefix.value), hideInternal: !this.#showsInternal.checked };
+  }
+
   /** Watches from the revision that was read, so that no change is missed. */
-  #follow(prefix: string, revision: number): void {
+  #follow(selection: object, revision: number): void {
     this.#watch.abort();
     this.#watch = new AbortController();
     const { signal } = this.#watch;
     const listeners = { changes: (event: ChangesEvent) => this.#changed(event) };
     const goOn = async (): Promise<void> => {
-      await readEvents("watch", { prefix, revision }, listeners, signal).catch(() => undefined);
+      await readEvents("watch", { ...selection, revision }, listeners, signal).catch(
+        () => undefined,
+      );
       await new Promise((resolve) => setTimeout(resolve, retryMs));
       // Reload, because changes may have been missed when the watch ended.
       if (!signal.aborted && this.root.isConnected) this.#load();
@@ -131,17 +145,17 @@ class KeysView {
     const from = this.#pages.length - 1;
     const total = counted(answer.count + from * pageKeys, "key");
     const dropped = skipped > 0 ? ` · ${counted(skipped, "change")} too fast to show` : "";
-    this.#summary.textContent = `${total} · revision ${count(answer.revision)} · live${dropped}`;
+    const hidden = answer.hidden > 0 ? " · internal keys are hidden" : "";
+    this.#summary.textContent = `${total}${hidden} · revision ${count(answer.revision)} · live${dropped}`;
     if (this.#entries.length === 0 && from === 0) {
-      const text = this.#prefix.value === "" ? "The store is empty" : "No keys match this prefix";
+      const empty = answer.hidden > 0 ? "The store has only internal keys" : "The store is empty";
+      const text = this.#prefix.value === "" ? empty : "No keys match this prefix";
       update(this.#list, emptyState(text));
       return;
     }
     const names = ["Key", "Value", "Size", "Revision", "Lease"];
-    const head = element("tr", {}, ...names.map((name) => element("th", { scope: "col" }, name)));
-    const rows = element("tbody", {}, ...this.#entries.map((entry) => this.#rowOf(entry)));
-    const table = element("table", { class: "rows short" }, element("thead", {}, head), rows);
-    update(this.#list, table, this.#pager(answer));
+    const rows = this.#entries.map((entry) => this.#rowOf(entry));
+    update(this.#list, table(names, rows, "rows short"), this.#pager(answer));
     this.#fresh.clear();
   }
 

@@ -2,7 +2,7 @@ import type { LeaseEntry, LeasesAnswer } from "../src/api-types.js";
 import { call } from "./api.js";
 import { keyLabel } from "./bytes.js";
 import { confirmed } from "./confirm.js";
-import { button, element, emptyState, update } from "./element.js";
+import { button, element, emptyState, table, update } from "./element.js";
 import { count, counted, duration } from "./format.js";
 import type { Page, View } from "./page.js";
 import { pollingView } from "./polling.js";
@@ -32,7 +32,6 @@ function leasesOf(
   turnTo: (after: number) => void,
 ): HTMLElement[] {
   const names = ["Lease", "Expires unless renewed", "Time to live", "Keys", ""];
-  const head = element("tr", {}, ...names.map((text) => element("th", { scope: "col" }, text)));
   const last = leases.at(-1)?.id ?? 0;
   const first = button("First", () => turnTo(0));
   const next = button("Next", () => turnTo(last));
@@ -40,11 +39,9 @@ function leasesOf(
   next.disabled = leases.length === 0;
   return [
     element("p", { class: "summary" }, counted(total, "lease")),
-    element(
-      "table",
-      { class: "rows" },
-      element("thead", {}, head),
-      element("tbody", {}, ...leases.map((lease) => leaseRow(lease, page))),
+    table(
+      names,
+      leases.map((lease) => leaseRow(lease, page)),
     ),
     ...(leases.length === total
       ? []

@@ -43,6 +43,10 @@ export class Live {
   }
 
   readonly #listeners = {
+    open: (): void => {
+      this.lostSinceMs = undefined;
+      this.#changed();
+    },
     history: (samples: Sample[]): void => {
       this.samples = samples;
     },

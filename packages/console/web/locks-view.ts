@@ -1,10 +1,12 @@
 import type { LocksAnswer, PlaceEntry, QueueEntry } from "../src/api-types.js";
 import { call } from "./api.js";
 import { previewOf } from "./bytes.js";
-import { element, emptyState, update } from "./element.js";
+import { element, emptyState, table, update } from "./element.js";
+import { nameLabel } from "./escapes.js";
 import { count, counted, duration } from "./format.js";
 import type { Page, View } from "./page.js";
 import { pollingView } from "./polling.js";
+import { processLabel } from "./process-label.js";
 
 /** Lists the holders and waiters of each queue, in queue order. */
 export function locksView(page: Page): View {
@@ -18,42 +20,45 @@ export function locksView(page: Page): View {
     update(
       root,
       ...queues.map(queueCard),
-      more ? element("p", { class: "note" }, "The list is truncated.") : "",
+      more
+        ? element("p", { class: "note" }, "The list is truncated. d-engine locks shows more.")
+        : "",
     );
   });
 }
 
 function queueCard({ kind, name, limit, places, hidden }: QueueEntry): HTMLElement {
-  const holders = places.filter(({ holds }) => holds).length;
-  const waiting = places.length - holders + hidden;
+  const holders = Math.min(limit, places.length + hidden);
+  const waiting = places.length + hidden - holders;
   const held = limit === 1 ? "held" : `${count(holders)} of ${count(limit)} held`;
   const waits = waiting === 0 ? "no waiters" : `${count(waiting)} waiting`;
-  const names = ["", "Token", "Known as", "Lease", "Expires unless renewed"];
-  const head = element("tr", {}, ...names.map((text) => element("th", { scope: "col" }, text)));
+  const names = ["", "Process", "Known as", "Token", "Lease", "Expires unless renewed"];
+  const rows = places.map((place) => placeRow(place, kind === "election" ? "leads" : "holds"));
   return element(
     "section",
     { class: "queue" },
-    element("h2", {}, name, element("span", { class: "role" }, kind)),
-    element("p", { class: "summary" }, `${held} · ${waits}`),
     element(
-      "table",
-      { class: "rows" },
-      element("thead", {}, head),
-      element("tbody", {}, ...places.map(placeRow)),
+      "h2",
+      {},
+      element("bdi", {}, nameLabel(name)),
+      element("span", { class: "role" }, kind),
     ),
+    element("p", { class: "summary" }, `${held} · ${waits}`),
+    table(names, rows),
     hidden > 0 &&
-      element("p", { class: "note" }, `${counted(hidden, "more is waiting", "more are waiting")}.`),
+      element("p", { class: "note" }, `${counted(hidden, "more is", "more are")} not shown.`),
   );
 }
 
-function placeRow({ token, holds, lease, remainingMs, value }: PlaceEntry): HTMLElement {
-  const known = value === "" ? "" : previewOf(value, Number.POSITIVE_INFINITY);
+function placeRow(place: PlaceEntry, holding: string): HTMLElement {
+  const { token, holds, lease, remainingMs, value, valueBytes, process } = place;
   return element(
     "tr",
     { class: holds ? "holds" : undefined },
-    element("td", {}, element("span", { class: "state" }, holds ? "holds" : "waits")),
+    element("td", {}, element("span", { class: "state" }, holds ? holding : "waits")),
+    element("td", {}, processLabel(process)),
+    element("td", { class: "value" }, previewOf(value, valueBytes)),
     element("td", { class: "number", "data-label": "token" }, count(token)),
-    element("td", { class: "value" }, known),
     element("td", { class: "number", "data-label": "lease" }, String(lease)),
     element(
       "td",

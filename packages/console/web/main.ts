@@ -1,7 +1,8 @@
 import type { SessionAnswer } from "../src/api-types.js";
-import { ApiError, call, NoAnswer, token } from "./api.js";
+import { ApiError, call, NoAnswer, takeUrlToken, token } from "./api.js";
 import { clusterView } from "./cluster-view.js";
 import { button, byId, element, update } from "./element.js";
+import { nameLabel } from "./escapes.js";
 import { duration } from "./format.js";
 import { keysView } from "./keys-view.js";
 import { leasesView } from "./leases-view.js";
@@ -9,10 +10,12 @@ import { Live } from "./live.js";
 import { locksView } from "./locks-view.js";
 import { closedState, loginView } from "./login.js";
 import type { Page, View } from "./page.js";
+import { processesView } from "./processes-view.js";
 import { schedulesView } from "./schedules-view.js";
 
 const VIEWS = {
   cluster: { title: "Cluster", open: clusterView, hasKeys: false },
+  processes: { title: "Processes", open: processesView, hasKeys: true },
   keys: { title: "Keys", open: keysView, hasKeys: true },
   locks: { title: "Locks", open: locksView, hasKeys: true },
   schedules: { title: "Schedules", open: schedulesView, hasKeys: true },
@@ -61,14 +64,19 @@ class Console implements Page {
 
   /** Opens the view named in the URL fragment. */
   show(reason = ""): void {
-    const name = viewNamed(location.hash);
+    const names = viewsOf(this.session);
+    const name = names.find((one) => `#${one}` === location.hash) ?? names[0];
     this.#view?.close?.();
     this.#view = this.#open(name, reason);
     byId("view").replaceChildren(this.#view.root);
-    document.title = `${VIEWS[name].title} · d-engine node ${this.session.nodeId}`;
+    document.title = `${VIEWS[name].title} · d-engine ${subjectOf(this.session)}`;
     byId("tabs").replaceChildren(
-      ...Object.entries(VIEWS).map(([id, { title }]) =>
-        element("a", { href: `#${id}`, "aria-current": id === name ? "page" : undefined }, title),
+      ...names.map((id) =>
+        element(
+          "a",
+          { href: `#${id}`, "aria-current": id === name ? "page" : undefined },
+          VIEWS[id].title,
+        ),
       ),
     );
     this.#showWho();
@@ -106,7 +114,12 @@ class Console implements Page {
     const notices: HTMLElement[] = [];
     if (lostSinceMs !== undefined) {
       const since = duration(Date.now() - lostSinceMs);
-      const text = `Node ${this.session.nodeId} has not responded for ${since}. This page shows stale data.`;
+      const { directory, nodeId } = this.session;
+      const problem =
+        directory === undefined
+          ? `Node ${nodeId} has not responded for ${since}`
+          : "d-engine console has stopped";
+      const text = `${problem}. This page shows stale data.`;
       notices.push(element("p", { class: "bad" }, text));
     } else if (cluster !== undefined && cluster.leaderId === null) {
       const text =
@@ -123,19 +136,24 @@ class Console implements Page {
   }
 
   #showWho(): void {
-    const { user, nodeId } = this.session;
-    const node = element("span", { class: "node" }, `node ${nodeId}`);
+    const { user } = this.session;
+    const node = element("span", { class: "node" }, subjectOf(this.session));
     if (user === null) return byId("who").replaceChildren(node);
     const logOut = button("Log out", () =>
       this.attempt(() => this.#requireLogin("You have logged out.")),
     );
-    byId("who").replaceChildren(node, element("span", { class: "user" }, user), logOut);
+    byId("who").replaceChildren(node, element("span", { class: "user" }, nameLabel(user)), logOut);
   }
 }
 
-function viewNamed(hash: string): ViewName {
-  const name = hash.slice(1);
-  return Object.hasOwn(VIEWS, name) ? (name as ViewName) : "cluster";
+/** The tabs, of which the first is the default. Only a node measures the cluster. */
+function viewsOf({ directory }: SessionAnswer): readonly [ViewName, ...ViewName[]] {
+  const shared = ["processes", "keys", "locks", "schedules", "leases"] as const;
+  return directory === undefined ? ["cluster", ...shared] : shared;
+}
+
+function subjectOf({ directory, nodeId }: SessionAnswer): string {
+  return directory === undefined ? `node ${nodeId}` : nameLabel(directory);
 }
 
 /** Loads the session, discarding the stored token if it is no longer valid. */
@@ -160,4 +178,7 @@ async function start(): Promise<void> {
   }
 }
 
+takeUrlToken();
+// Opening the URL of a restarted console changes only the fragment, which loads nothing.
+addEventListener("hashchange", () => takeUrlToken() && location.reload());
 await start();

@@ -1,8 +1,11 @@
 import type { ScheduleEntry, SchedulesAnswer } from "../src/api-types.js";
 import { call } from "./api.js";
-import { element, emptyState, update } from "./element.js";
+import { element, emptyState, table, update } from "./element.js";
+import { nameLabel, oneLine } from "./escapes.js";
+import { time } from "./format.js";
 import type { Page, View } from "./page.js";
 import { pollingView } from "./polling.js";
+import { processLabel } from "./process-label.js";
 
 /** Lists schedules with their last result and next run time. */
 export function schedulesView(page: Page): View {
@@ -14,15 +17,9 @@ export function schedulesView(page: Page): View {
       return;
     }
     const names = ["Schedule", "Times", "Last run", "Scheduled for", "Skipped", "Next"];
-    const head = element("tr", {}, ...names.map((text) => element("th", { scope: "col" }, text)));
     update(
       root,
-      element(
-        "table",
-        { class: "rows" },
-        element("thead", {}, head),
-        element("tbody", {}, ...schedules.map(scheduleRow)),
-      ),
+      table(names, schedules.map(scheduleRow), "rows schedules"),
       more ? element("p", { class: "note" }, "The list is truncated.") : "",
     );
   });
@@ -30,21 +27,28 @@ export function schedulesView(page: Page): View {
 
 function scheduleRow(entry: ScheduleEntry): HTMLElement {
   const { name, cron, timezone, state, latest, leftOut, next } = entry;
-  const isWell = state === "running" || state === "done" || state === "never";
   return element(
     "tr",
     { class: state === "running" ? "holds" : undefined },
-    element("td", {}, name),
+    element("td", { class: "name" }, nameLabel(name)),
     element("td", { "data-label": "times" }, cron === null ? "–" : `${cron} (${timezone})`),
-    element("td", {}, element("span", { class: isWell ? "state" : "state bad" }, state)),
-    element("td", { "data-label": "scheduled for" }, timeOf(latest)),
-    element("td", { "data-label": "skipped" }, timeOf(leftOut)),
-    element("td", { "data-label": "next" }, timeOf(next)),
+    lastRunCell(entry),
+    element("td", { class: "number", "data-label": "scheduled for" }, time(latest)),
+    element("td", { class: "number", "data-label": "skipped" }, time(leftOut)),
+    element("td", { class: "number", "data-label": "next" }, time(next)),
   );
 }
 
-/** Formats a time like `2026-03-01 03:00:00 UTC`. */
-function timeOf(ms: number | null): string {
-  if (ms === null) return "–";
-  return `${new Date(ms).toISOString().slice(0, 19).replace("T", " ")} UTC`;
+function lastRunCell({ state, process, error }: ScheduleEntry): HTMLElement {
+  const isWell = state === "running" || state === "done" || state === "never";
+  const isOwnError = state === "failed" || state === "timed out";
+  return element(
+    "td",
+    { class: "last-run" },
+    element("span", { class: isWell ? "state" : "state bad" }, state),
+    state === "running" && element("p", {}, processLabel(process)),
+    state === "stopped" && element("p", { class: "note" }, "Its process ended during the run."),
+    error !== null &&
+      element("p", { class: "error" }, isOwnError ? "" : "Previous run: ", oneLine(error)),
+  );
 }
