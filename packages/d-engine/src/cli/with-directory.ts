@@ -17,7 +17,7 @@ import { HostElection } from "../shared/host-election.js";
  */
 export async function withDirectory<Result>(
   dataDir: string,
-  use: (endpoint: string, lost: AbortSignal) => Promise<Result>,
+  use: (endpoint: string, lost: AbortSignal, directory: GuestDirectory) => Promise<Result>,
 ): Promise<Result> {
   // Use a separate handle, because the client may outlive the `HostElection`.
   const directory = await openStoreDirectory(dataDir);
@@ -26,7 +26,7 @@ export async function withDirectory<Result>(
   try {
     election = await HostElection.open({ dataDir, isTemporary: true });
     void election.closed.then((error) => error && lost.abort(error));
-    return await use(directory.link.endpoint, lost.signal);
+    return await use(directory.link.endpoint, lost.signal, directory);
   } catch (error) {
     throw election === undefined ? error : withRootCause(error, election, dataDir);
   } finally {

@@ -1,0 +1,42 @@
+import { parseHostPort } from "@d-engine/rpc";
+import { type Command, InvalidArgumentError, Option } from "commander";
+import type { CliIo } from "../cli-io.js";
+import { directoryOption } from "../directory-option.js";
+import type { Finish } from "../finish.js";
+import { timeoutOption } from "../remote-options.js";
+import { type ConsoleCommandOptions, runConsole } from "../run-console.js";
+
+const EXAMPLES = `
+Examples:
+  d-engine console --data-dir ./data
+  d-engine console --data-dir ./data --read-only --listen 127.0.0.1:9092
+
+Prints a URL and serves the console until Ctrl-C, whether or not your application is running. The URL
+contains a token that gives full access to the store, so keep it to yourself.`;
+
+export function addConsoleCommand(program: Command, io: CliIo, finish: Finish): void {
+  program
+    .command("console")
+    .description("show a data directory's processes, keys, locks and schedules in the browser")
+    .addOption(directoryOption("-d, --data-dir <path>", "data directory").makeOptionMandatory())
+    .addOption(
+      new Option("-l, --listen <host:port>", "address to listen on")
+        .argParser(readListen)
+        .default("127.0.0.1:0", "a free port on 127.0.0.1"),
+    )
+    .option("--read-only", "refuse all changes", false)
+    .addOption(timeoutOption())
+    .option("--json", "print JSON", false)
+    .addHelpText("after", EXAMPLES)
+    .action((options: ConsoleCommandOptions) =>
+      finish("reads", options, () => runConsole(options, io)),
+    );
+}
+
+function readListen(text: string): string {
+  try {
+    return parseHostPort(text, { portMin: 0 }).text;
+  } catch (error) {
+    throw new InvalidArgumentError((error as Error).message);
+  }
+}

@@ -1,0 +1,52 @@
+import { once } from "node:events";
+import { resolve } from "node:path";
+import { inspect } from "node:util";
+import { connect } from "@d-engine/client";
+import { clientStore, DirectoryConsole } from "@d-engine/console/internal";
+import type { Logger } from "@d-engine/server";
+import type { CliIo } from "./cli-io.js";
+import { EXIT, type ExitCode } from "./exit-codes.js";
+import { untilStopped } from "./until-stopped.js";
+import { withDirectory } from "./with-directory.js";
+
+export interface ConsoleCommandOptions {
+  readonly dataDir: string;
+  readonly listen: string;
+  readonly readOnly: boolean;
+  readonly timeout: number;
+  readonly json: boolean;
+}
+
+/** Serves the console until the command is stopped or the directory is lost. */
+export function runConsole(options: ConsoleCommandOptions, io: CliIo): Promise<ExitCode> {
+  const { dataDir, listen, readOnly, timeout, json } = options;
+  const path = resolve(dataDir);
+  return untilStopped(io, (signal) =>
+    withDirectory(dataDir, async (endpoint, lost, directory) => {
+      const bounds = { timeoutMs: timeout, readyTimeoutMs: timeout, signal };
+      await using client = await connect([endpoint], bounds);
+      await using served = await DirectoryConsole.start({
+        ...{ path, directory, listen },
+        // `withDirectory` has found the store.
+        identity: (await directory.identity())!,
+        store: clientStore(client),
+        level: readOnly ? "readOnly" : "full",
+        logger: loggerOf(io),
+      });
+      const { url } = served;
+      if (json) io.out(`${JSON.stringify({ url, dataDir: path })}\n`);
+      else io.out(`The console for ${path} is at\n\n  ${url}\n\nPress Ctrl-C to stop it.\n`);
+      const ended = AbortSignal.any([signal, lost]);
+      if (!ended.aborted) await once(ended, "abort");
+      lost.throwIfAborted();
+      return EXIT.ok;
+    }),
+  );
+}
+
+function loggerOf(io: CliIo): Pick<Logger, "warn" | "error"> {
+  return {
+    warn: (message) => io.err(`d-engine: warning: ${message}`),
+    error: (message, fields) => io.err(`d-engine: ${message}: ${inspect(fields?.error)}`),
+  };
+}
