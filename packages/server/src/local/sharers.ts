@@ -3,10 +3,9 @@ import type { LocalSystem } from "@d-engine/storage";
 import { probeSocket } from "@d-engine/storage/internal";
 import { guestEnding, leasesEnding, readLeaseList } from "./lease-list.js";
 
-/** A process that uses a shared directory. Version 0.2.0 records neither field. */
+/** A process that uses a shared directory. */
 export interface Sharer {
-  readonly pid: number | undefined;
-  /** The text that the process gave to `Presence.introduce`. */
+  /** The text that the process gave to `Presence.introduce`. Version 0.2.0 records none. */
   readonly label: string | undefined;
 }
 
@@ -26,8 +25,8 @@ export async function listSharers(
     const guest = join(lockDirectory, name.slice(0, -guestEnding.length));
     const state = await probeSocket(guest + guestEnding, system);
     if (state === "dead" || state === "unreachable") continue;
-    const { pid, label } = await readLeaseList(guest + leasesEnding, system);
-    sharers.push({ pid, label });
+    const { label } = await readLeaseList(guest + leasesEnding, system);
+    sharers.push({ label });
   }
   return sharers;
 }
