@@ -153,6 +153,20 @@ describe.skipIf(!isSupported)("d-engine console next to an application", () => {
       expect(html).toBe(String.raw`<p title="\u202e">\u200b</p>`);
     });
 
+    it("receives an event whose text contains a line separator", async () => {
+      const { page } = browser;
+      await page.route("**/api/fake", (route) =>
+        route.fulfill({ body: 'event: zone\ndata: "a\u2028b"\n\n' }),
+      );
+      const read = `import("/console/event-source.js").then(async ({ readEvents }) => {
+        const seen = [];
+        await readEvents("fake", {}, { zone: (text) => seen.push(text) });
+        return seen;
+      })`;
+      expect(await page.evaluate(read)).toEqual(["a\u2028b"]);
+      await page.unrouteAll();
+    });
+
     it("hides internal keys until asked, and shows stored text exactly", async () => {
       const { page } = browser;
       const client = app.guest.client();
