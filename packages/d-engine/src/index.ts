@@ -89,6 +89,7 @@ export type { SharedConfig } from "./shared/shared-engine.js";
 export { SharedEngine } from "./shared/shared-engine.js";
 export type { StandaloneConfig } from "./standalone-engine.js";
 export { StandaloneEngine } from "./standalone-engine.js";
+export type { StartArgument } from "./start-config.js";
 export type { ThreadedConfig } from "./thread/threaded-engine.js";
 export { ThreadedEngine } from "./thread/threaded-engine.js";
 export type { WaitReadyOptions } from "./wait-ready.js";

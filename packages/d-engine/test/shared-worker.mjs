@@ -33,7 +33,7 @@ let brake;
 /** Blocks each iteration of the event loop for a while, as loading a large store would. */
 function slowDown(isOn) {
   clearInterval(brake);
-  const block = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 120);
+  const block = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 60);
   if (isOn) brake = setInterval(block, 1).unref();
 }
 
@@ -41,7 +41,7 @@ async function run() {
   const settings = JSON.parse(process.env.SHARED_SETTINGS ?? "{}");
   const onProgress = ({ phase, done, total }) => {
     if (phase === "replay" && tasks.includes("dieInReplay")) process.kill(process.pid, "SIGKILL");
-    if (tasks.includes("slowReplay") && done === total) slowDown(phase !== "replay");
+    if (tasks.includes("slowReplay")) slowDown(phase !== "replay" || done < total);
   };
   const config = { electionTimeoutMs: 500, onProgress, ...settings };
   const engine = await SharedEngine.start(directory, config);

@@ -103,6 +103,7 @@ export interface Records<Output, Input = Output> {
     change: (current: Output | undefined) => Input | Promise<Input>,
     options?: UpdateOptions,
   ): Promise<Output>;
+  /** The same, for a `change` that may leave a missing record missing. */
   update(
     key: string,
     change: (current: Output | undefined) => Input | undefined | Promise<Input | undefined>,

@@ -101,7 +101,8 @@ const check = {
  * for (const { key, value } of (await users.list()).entries) console.log(key, value.logins);
  * @throws EngineError `INVALID_REQUEST` for invalid arguments
  */
-export function records<Output = unknown, Input = Output>(
+// biome-ignore lint/suspicious/noExplicitAny: like `JSON.parse`, so that JavaScript needs no casts
+export function records<Output = any, Input = Output>(
   client: CoordinationClient,
   prefix: string,
   options: RecordsOptions<Output, Input> = {},

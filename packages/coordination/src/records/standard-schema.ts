@@ -7,6 +7,7 @@ import { checkOf } from "@d-engine/client/internal";
 export interface StandardSchema<Input = unknown, Output = Input> {
   readonly "~standard": {
     readonly version: 1;
+    /** Returns the output value, or the reasons why `value` does not fit. */
     readonly validate: (value: unknown) => Validation<Output> | Promise<Validation<Output>>;
     readonly types?: { readonly input: Input; readonly output: Output } | undefined;
   };

@@ -11,6 +11,8 @@ import type { LocalNode } from "./local-node.js";
 
 /** Admin operations that a node performs without forwarding. `Driver` implements this interface. */
 export interface AdminNode {
+  /** Throws if the node has stopped. */
+  checkServing?(): void;
   /** Resolves once the change is committed and applied on this node. */
   changeMembership(
     change: MembershipChange,

@@ -74,6 +74,7 @@ export class EmbeddedAdmin implements ClusterAdmin {
 
   async members(options?: CallOptions): Promise<ClusterMembers> {
     ADMIN_CALLS.members(options);
+    this.#admin.checkServing?.();
     const status = this.#node.status();
     const { nodeId, role, leaderId, configuration } = status;
     const { members, logId } = configuration;
@@ -88,6 +89,7 @@ export class EmbeddedAdmin implements ClusterAdmin {
 
   async status(options?: CallOptions): Promise<NodeReport> {
     ADMIN_CALLS.status(options);
+    this.#admin.checkServing?.();
     return reportOf(this.#node.status());
   }
 
@@ -168,7 +170,10 @@ export class EmbeddedAdmin implements ClusterAdmin {
   }
 
   async close(): Promise<void> {
-    await this.#remote?.close();
+    const remote = this.#remote;
+    // Other processes call this object too, so the next forwarded call connects again.
+    this.#remote = undefined;
+    await remote?.close();
   }
 
   [Symbol.asyncDispose](): Promise<void> {
