@@ -8,10 +8,8 @@ const [directory = "./data/bank", port = "8080"] = process.argv.slice(2);
 const engine = await SharedEngine.start(directory);
 const client = engine.client();
 
-/** @type {import("d-engine/coordination").Records<{ cents: number }>} */
 const accounts = records(client, "accounts/");
 const transfers = records(client, "transfers/");
-/** @type {import("d-engine/coordination").Records<string>} */
 const outbox = records(client, "outbox/");
 
 for (const name of ["ann", "bob", "cy"]) {

@@ -16,10 +16,15 @@ export function traced<T>(
 ): Promise<T> {
   const signal = options?.signal;
   if (signal === undefined) return call.then(undefined, rethrow);
-  // An abort reason belongs to the caller, who may compare it by identity.
   return call.then(undefined, (error: unknown) => {
-    throw error === signal.reason ? error : withCaller(error);
+    throw tracedError(error, signal);
   });
+}
+
+/** Does what `traced` does, in the `catch` of an async function, where it needs no promise. @internal */
+export function tracedError(error: unknown, signal: AbortSignal | undefined): unknown {
+  // An abort reason belongs to the caller, who may compare it by identity.
+  return signal !== undefined && error === signal.reason ? error : withCaller(error);
 }
 
 /**
@@ -68,7 +73,8 @@ export function restacked<Thrown>(error: Thrown): Thrown {
 }
 
 const ownFramesMax = 10;
-const ownFrame = /^ +at (?:withCaller|rethrow|(?:process\.)?processTicksAndRejections) /;
+const ownFrame =
+  /^ +at (?:withCaller|tracedError|rethrow|(?:process\.)?processTicksAndRejections) /;
 
 function framesOf(stack: string | undefined): string[] {
   return (stack ?? "").split("\n").filter((line) => line.startsWith("    at "));

@@ -28,7 +28,7 @@ import { openSession } from "../api/sessions/open-session.js";
 import type { SessionOptions } from "../api/sessions/session-options.js";
 import { systemClock } from "../api/system-clock.js";
 import { toBytes } from "../api/to-bytes.js";
-import { traced } from "../api/traced.js";
+import { traced, tracedError } from "../api/traced.js";
 import type { Watch, WatchOptions } from "../api/watch-types.js";
 import type { ResolvedConnectOptions } from "../connections/connect-options.js";
 import type { ClientTransport, WriteAnswer } from "../protocol/client-transport.js";
@@ -138,18 +138,13 @@ export class RemoteClient extends EncodingClient implements EngineClient {
     const consistency = checkConsistency(options?.consistency);
     // Copy the keys, because the caller may modify them while the call is in flight.
     const wanted = keys.map((key) => this.slab.copy(toBytes(key, "key")));
-    const values = await traced(
-      this.#caller.run<"read">(
-        {
-          kind: "read",
-          route: routeOf(consistency),
-          request: { kind: "read", keys: wanted, consistency },
-        },
-        options,
-      ),
-      options,
-    );
-    return [...values];
+    const request = { kind: "read", keys: wanted, consistency } as const;
+    const call = { kind: "read", route: routeOf(consistency), request } as const;
+    try {
+      return [...(await this.#caller.run<"read">(call, options))];
+    } catch (error) {
+      throw tracedError(error, options?.signal);
+    }
   }
 
   async scanPrefix(prefix: Bytes, options?: ReadOptions): Promise<ScanResult> {

@@ -310,9 +310,9 @@ export class KvNode implements LocalNode {
         if (access !== undefined) throwDenial(store.queryDenialOf(decoded, access));
         const answer = store.queryInParts(decoded, bytesMax, time.nowMs());
         return "kind" in answer ? answer : new LongRead(answer);
-        // A past revision shows the keys that it had, whether or not they have expired since.
       },
       options,
+      // A past revision shows the keys that it had, whether or not they have expired since.
       () => (decoded.kind === "range" && decoded.revision === 0 ? [spanRange(decoded)] : []),
     );
   }

@@ -70,17 +70,14 @@ export class HostConnection {
   }
 
   /** Repeats a call that had no effect and timed out while a new host was loading the store. */
-  async #acrossTakeover<T>(call: () => Promise<T>, options: CallOptions | undefined): Promise<T> {
-    for (;;) {
-      const pausedMs = this.#pausedMs;
-      try {
-        return await call();
-      } catch (error) {
-        const isRefused = isEngineError(error) && error.outcome === "rejected";
-        const mayWait = options?.timeoutMs === undefined && this.#pausedMs > pausedMs;
-        if (!isRefused || !mayWait || !isUnreachable(error)) throw error;
-      }
-    }
+  #acrossTakeover<T>(call: () => Promise<T>, options: CallOptions | undefined): Promise<T> {
+    const pausedMs = this.#pausedMs;
+    return call().catch((error: unknown) => {
+      const isRefused = isEngineError(error) && error.outcome === "rejected";
+      const mayWait = options?.timeoutMs === undefined && this.#pausedMs > pausedMs;
+      if (!isRefused || !mayWait || !isUnreachable(error)) throw error;
+      return this.#acrossTakeover(call, options);
+    });
   }
 
   async #inSession(command: Uint8Array, options: CallOptions | undefined): Promise<KvWriteOutcome> {
@@ -175,7 +172,7 @@ class CallQueue {
     const attempt = (rest: Options | undefined): Promise<T> => {
       // The queue passes on the time that is left. A default timeout starts over instead.
       if (this.#inFlight < this.#max)
-        return this.#counted(call, options?.timeoutMs === undefined ? options : rest);
+        return this.#counted(call(options?.timeoutMs === undefined ? options : rest));
       this.#rejected += 1;
       const message = `${this.#max} calls are in flight to the host, and too many more are queued`;
       return Promise.reject(new EngineError("RATE_LIMITED", message, { retryAfterMs }));
@@ -183,14 +180,15 @@ class CallQueue {
     return this.#queue.run(attempt, bytes, options);
   }
 
-  async #counted<T, Options>(call: (options: Options) => Promise<T>, options: Options): Promise<T> {
+  #counted<T>(answer: Promise<T>): Promise<T> {
     this.#inFlight += 1;
-    try {
-      return await call(options);
-    } finally {
-      this.#inFlight -= 1;
-    }
+    answer.then(this.#onSettled, this.#onSettled);
+    return answer;
   }
+
+  readonly #onSettled = (): void => {
+    this.#inFlight -= 1;
+  };
 }
 
 const retryAfterMs = 100;

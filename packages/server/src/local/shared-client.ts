@@ -22,7 +22,6 @@ import {
   type KvWriteOutcome,
   openSession,
   restacked,
-  traced,
 } from "@d-engine/client/internal";
 import {
   encodeKvWrite,
@@ -228,11 +227,7 @@ export class SharedClient extends EncodingClient {
     const connection = this.#connection;
     return this.#route(
       (host) => call(host, options),
-      () =>
-        traced(
-          connection.read((rest) => call(connection.client, rest), options),
-          options,
-        ),
+      () => connection.read((rest) => call(connection.client, rest), options),
     );
   }
 
@@ -267,7 +262,7 @@ export class SharedClient extends EncodingClient {
     try {
       return await elsewhere();
     } catch (error) {
-      throw this.#explained(error);
+      throw restacked(this.#explained(error));
     } finally {
       waiting.cancel();
     }

@@ -1,6 +1,6 @@
 import type { KeySpan } from "@d-engine/codec";
 import { EngineError } from "@d-engine/core";
-import { traced, withCaller } from "../../api/traced.js";
+import { traced, tracedError } from "../../api/traced.js";
 import type { Watch, WatchBatch, WatchOptions } from "../../api/watch-types.js";
 import { waitingBytesMax } from "../../connections/inbound-stream.js";
 import { leftOut, type WatchInput, type WatchOutput } from "../../protocol/watch-messages.js";
@@ -247,8 +247,7 @@ export class RemoteWatch implements Watch {
 
   #reportEnd({ error }: { readonly error: unknown }): Result {
     this.#end = { error: undefined };
-    if (error !== undefined)
-      throw error === this.#options.signal?.reason ? error : withCaller(error);
+    if (error !== undefined) throw tracedError(error, this.#options.signal);
     return { done: true, value: undefined };
   }
 
