@@ -1,19 +1,19 @@
 import { type RecipeScope, withCaller } from "@d-engine/client/internal";
-import { type Clock, checkTimeout, EngineError, sleep } from "@d-engine/core";
+import { type Clock, checkTimeout, EngineError } from "@d-engine/core";
 
 /** Returns whether `promise` settles within `delayMs`. The promise must never reject. */
-export async function settlesWithin(
+export function settlesWithin(
   clock: Clock,
   promise: Promise<void>,
   delayMs: number,
 ): Promise<boolean> {
-  const settled = new AbortController();
-  const late = sleep(clock, delayMs, { signal: settled.signal }).then(
-    () => false,
-    () => true,
-  );
-  void promise.then(() => settled.abort());
-  return await late;
+  return new Promise((resolve) => {
+    const timer = clock.setTimer(delayMs, () => resolve(false));
+    void promise.then(() => {
+      timer.cancel();
+      resolve(true);
+    });
+  });
 }
 
 export interface WaitOptions {

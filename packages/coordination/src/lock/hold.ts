@@ -2,6 +2,7 @@ import type { Bytes, CallOptions, PutOptions, PutResult, Txn, TxnResult } from "
 import { checkPut, restacked, type TxnParts } from "@d-engine/client/internal";
 import { EngineError } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
+import { LazySignal } from "../internal/lazy-signal.js";
 import type { QueueEntry } from "../queue/queue-entry.js";
 import type { QueueKeys } from "../queue/queue-keys.js";
 import { scopeOf } from "../recipe-ports.js";
@@ -23,10 +24,10 @@ export class Hold implements Lock, TxnGuard {
   readonly name: string;
   readonly token: number;
   readonly #setup: HoldSetup;
-  readonly #controller = new AbortController();
+  readonly #signal = new LazySignal();
   readonly #forget: () => void;
-  /** Why the hold ended. */
-  #ended: EngineError | undefined;
+  /** Returns why the hold ended. After a normal release, the error is rarely needed. */
+  #ended: (() => EngineError) | undefined;
   #released: Promise<void> | undefined;
 
   constructor(setup: HoldSetup) {
@@ -34,14 +35,14 @@ export class Hold implements Lock, TxnGuard {
     this.#setup = setup;
     this.name = name;
     this.token = place.token;
-    const onAbort = (): void => this.#controller.abort(signal?.reason);
+    const onAbort = (): void => this.#signal.abort(() => signal?.reason);
     if (signal?.aborted) onAbort();
     else signal?.addEventListener("abort", onAbort, { once: true });
     const { ownership } = place;
     const forgetLost = ownership.onLost(() => {
-      this.#end(this.#lost("was not renewed in time", ownership.lease.lost.reason));
+      this.#end("was not renewed in time", ownership.lease.lost.reason);
     });
-    const forgetStop = scopeOf(client)?.onStop((reason) => this.#controller.abort(reason));
+    const forgetStop = scopeOf(client)?.onStop((reason) => this.#signal.abort(() => reason));
     this.#forget = () => {
       forgetStop?.();
       forgetLost();
@@ -50,7 +51,7 @@ export class Hold implements Lock, TxnGuard {
   }
 
   get signal(): AbortSignal {
-    return this.#controller.signal;
+    return this.#signal.signal;
   }
 
   get isHeld(): boolean {
@@ -66,7 +67,7 @@ export class Hold implements Lock, TxnGuard {
     if (this.isHeld) return;
     // After a stall, the lease's timer may not have fired yet, so expire the lease here.
     this.#setup.place.ownership.expireIfDue();
-    throw restacked(this.#ended);
+    throw restacked(this.#ended?.());
   }
 
   async put(key: Bytes, value: Bytes, options: PutOptions = {}): Promise<PutResult> {
@@ -108,9 +109,8 @@ export class Hold implements Lock, TxnGuard {
     if (succeeded && inner?.kind === "txn") {
       return { succeeded: inner.succeeded, results: inner.results, revision };
     }
-    const lost = this.#lost("is no longer held; the write was refused", undefined);
-    this.#end(lost);
-    throw lost;
+    const why = "is no longer held; the write was refused";
+    throw this.#ended === undefined ? this.#end(why)() : this.#lost(why, undefined);
   }
 
   /** Updates the value that observers see for this holder. */
@@ -123,7 +123,7 @@ export class Hold implements Lock, TxnGuard {
   /** Aborts the signal and then leaves the queue. See `QueueEntry.leave`. */
   release(): Promise<void> {
     if (this.#released === undefined) {
-      this.#end(this.#lost("was released by its holder", undefined));
+      this.#end("was released by its holder");
       this.#released = this.#setup.place.leave();
     }
     return this.#released;
@@ -133,11 +133,16 @@ export class Hold implements Lock, TxnGuard {
     return this.release();
   }
 
-  #end(reason: EngineError): void {
-    if (this.#ended !== undefined) return;
-    this.#ended = reason;
+  #end(why: string, cause?: unknown): () => EngineError {
+    if (this.#ended !== undefined) return this.#ended;
+    let error: EngineError | undefined;
+    this.#ended = () => {
+      error ??= this.#lost(why, cause);
+      return error;
+    };
     this.#forget();
-    this.#controller.abort(reason);
+    this.#signal.abort(this.#ended);
+    return this.#ended;
   }
 
   #lost(why: string, cause: unknown): EngineError {

@@ -1,3 +1,4 @@
+import { setMaxListeners } from "node:events";
 import type { Lease } from "@d-engine/client";
 import { type Clock, EngineError, type Timer } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
@@ -38,6 +39,8 @@ export class SharedLease {
     this.#setup = setup;
     this.lease = setup.lease;
     // Use a single abort listener, because there can be hundreds of holders.
+    // Each of the lease's locks may listen while it retries its release.
+    setMaxListeners(Number.POSITIVE_INFINITY, this.lease.lost);
     this.lease.lost.addEventListener("abort", () => this.#onLost(), { once: true });
     this.#awaitUse();
   }

@@ -145,9 +145,10 @@ export class QueueEntry {
   /** Builds one transaction that creates the entry if possible and returns the queue length. */
   #joining() {
     const { client, keys, mode, value } = this.#setup;
+    const { others } = keys;
     const wholeQueue = { prefix: keys.queue };
     const isAlone = mode === "try" && keys.limit === 1;
-    const absent = [this.key, this.#withdrawal, ...keys.others, ...(isAlone ? [wholeQueue] : [])];
+    const absent = [this.key, this.#withdrawal, ...others, ...(isAlone ? [wholeQueue] : [])];
     const lease = this.ownership.lease.id;
     return client
       .txn()
@@ -159,7 +160,7 @@ export class QueueEntry {
       .else(
         { kind: "range", keys: this.key, keysOnly: true },
         { kind: "range", keys: wholeQueue, countOnly: true },
-        ...keys.others.map(
+        ...others.map(
           (other) => ({ kind: "range", keys: other, keysOnly: true, limit: 1 }) as const,
         ),
       );
@@ -206,22 +207,20 @@ export class QueueEntry {
    * because other locks keep the shared lease alive and may be waiting behind this entry.
    */
   async #remove(isUncertain: boolean): Promise<void> {
-    const { lease } = this.ownership;
-    const over = new AbortController();
-    const forget = this.ownership.onLost(() => over.abort(lease.lost.reason));
-    try {
-      for (let timeoutMs = removalFirstMs; !over.signal.aborted; timeoutMs *= 2) {
-        const bounds = { signal: over.signal, timeoutMs: Math.min(timeoutMs, removalMsMax) };
-        try {
-          return await this.#removal(isUncertain, bounds);
-        } catch (error) {
-          // If the entry cannot be deleted, end the lease for all locks that share it.
-          if (!over.signal.aborted && !isPassing(error)) this.ownership.end(asEngineError(error));
-        }
-        await sleep(this.#clock, REPEAT_PAUSE_MS, { signal: over.signal }).catch(() => undefined);
+    const { lost } = this.ownership.lease;
+    for (let timeoutMs = removalFirstMs; !lost.aborted; timeoutMs *= 2) {
+      // The first attempt is short and almost always succeeds, so it does without a signal.
+      const bounds =
+        timeoutMs === removalFirstMs
+          ? { timeoutMs }
+          : { signal: lost, timeoutMs: Math.min(timeoutMs, removalMsMax) };
+      try {
+        return await this.#removal(isUncertain, bounds);
+      } catch (error) {
+        // If the entry cannot be deleted, end the lease for all locks that share it.
+        if (!isPassing(error)) this.ownership.end(asEngineError(error));
       }
-    } finally {
-      forget();
+      await sleep(this.#clock, REPEAT_PAUSE_MS, { signal: lost }).catch(() => undefined);
     }
   }
 

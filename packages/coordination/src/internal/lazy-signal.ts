@@ -1,0 +1,23 @@
+/**
+ * An `AbortSignal` that is created on first use. Most work under a lock never looks at its signal,
+ * and creating and aborting one costs more than a put.
+ */
+export class LazySignal {
+  #controller: AbortController | undefined;
+  #reason: (() => unknown) | undefined;
+
+  get signal(): AbortSignal {
+    if (this.#controller === undefined) {
+      this.#controller = new AbortController();
+      if (this.#reason !== undefined) this.#controller.abort(this.#reason());
+    }
+    return this.#controller.signal;
+  }
+
+  /** Only the first call counts. `reason` is called once, when the signal exists. */
+  abort(reason: () => unknown): void {
+    if (this.#reason !== undefined) return;
+    this.#reason = reason;
+    this.#controller?.abort(reason());
+  }
+}
