@@ -2,7 +2,7 @@ import type { EngineClient, KeyRecord, TxnStep, TxnStepResult } from "@d-engine/
 import { declareCall, isOptions, isText, shownArgument } from "@d-engine/client/internal";
 import { isClient } from "@d-engine/coordination/internal";
 import { EngineError } from "@d-engine/core";
-import { textOf } from "../entries/entries.js";
+import { textOf } from "../entries.js";
 import { ttlOf } from "../expiry.js";
 import { limiterPrefix } from "./limiter-prefix.js";
 import { WindowKeySpace, type WindowKeys } from "./window-keys.js";

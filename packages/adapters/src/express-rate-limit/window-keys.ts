@@ -1,6 +1,6 @@
 import type { Bytes, EngineClient } from "@d-engine/client";
-import { Entries } from "../entries/entries.js";
-import { claimPrefix } from "../entries/prefix-claims.js";
+import { Entries } from "../entries.js";
+import { claimPrefix } from "../prefix-claims.js";
 
 /** The two keys that hold one client's window. */
 export interface WindowKeys {

@@ -2,8 +2,8 @@ import type { EngineClient } from "@d-engine/client";
 import { checkOf, declareCall, isNumber, isOptions, isText } from "@d-engine/client/internal";
 import { isClient } from "@d-engine/coordination/internal";
 import session from "express-session";
-import { Entries } from "../entries/entries.js";
-import { claimPrefix } from "../entries/prefix-claims.js";
+import { Entries } from "../entries.js";
+import { claimPrefix } from "../prefix-claims.js";
 import { warn } from "../warn.js";
 import { isWorthWriting, readLive, type StoredSession, storedSession } from "./stored-session.js";
 

@@ -3,8 +3,8 @@ import type { EngineClient } from "@d-engine/client";
 import { declareCall, isOptions, isText } from "@d-engine/client/internal";
 import { isClient } from "@d-engine/coordination/internal";
 import { EngineError } from "@d-engine/core";
-import { Entries } from "../entries/entries.js";
-import { claimPrefix, type PrefixClaim } from "../entries/prefix-claims.js";
+import { Entries } from "../entries.js";
+import { claimPrefix, type PrefixClaim } from "../prefix-claims.js";
 import { warn } from "../warn.js";
 import { UnprefixedEntries } from "./unprefixed-entries.js";
 

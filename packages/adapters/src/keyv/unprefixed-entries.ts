@@ -1,7 +1,7 @@
 import type { EngineClient, TxnStep } from "@d-engine/client";
-import { type Entries, textOf } from "../entries/entries.js";
-import { isNested, isStorable } from "../entries/entry-keys.js";
-import type { PrefixClaim } from "../entries/prefix-claims.js";
+import { type Entries, textOf } from "../entries.js";
+import { isNested, isStorable } from "../entry-keys.js";
+import type { PrefixClaim } from "../prefix-claims.js";
 
 /** The prefixes that a Keyv without a namespace uses. All keys under them may be its own. */
 const usedWhole = new WeakSet<PrefixClaim>();

@@ -1,9 +1,9 @@
 import type { EngineClient } from "@d-engine/client";
 import { checkOf, declareCall, isOptions, isText } from "@d-engine/client/internal";
 import { claim, isClient } from "@d-engine/coordination/internal";
-import { keyOf } from "../entries/entry-keys.js";
-import { claimPrefix } from "../entries/prefix-claims.js";
+import { keyOf } from "../entry-keys.js";
 import { TTL_MS_MAX } from "../expiry.js";
+import { claimPrefix } from "../prefix-claims.js";
 
 /** A coordinator to pass to `cron.setRunCoordinator` in node-cron 4. */
 export interface RunCoordinator {

@@ -2,8 +2,8 @@ import type { EngineClient, Watch } from "@d-engine/client";
 import { checkOf, declareCall, isOptions, isText, shownArgument } from "@d-engine/client/internal";
 import { isClient } from "@d-engine/coordination/internal";
 import { EngineError, isEngineError } from "@d-engine/core";
-import { Entries } from "../entries/entries.js";
-import { claimPrefix } from "../entries/prefix-claims.js";
+import { Entries } from "../entries.js";
+import { claimPrefix } from "../prefix-claims.js";
 import { warn } from "../warn.js";
 
 type ChangeListener = (event: "update" | "remove", key: string) => unknown;

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { StoreBed } from "../../../coordination/test/bed/index.js";
-import { collectWarnings } from "../../test/differential.js";
+import { StoreBed } from "../../coordination/test/bed/index.js";
+import { collectWarnings } from "../test/differential.js";
 import { claimPrefix } from "./prefix-claims.js";
 
 describe("claimPrefix", () => {

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { StoreBed } from "../../../coordination/test/bed/index.js";
+import { StoreBed } from "../../coordination/test/bed/index.js";
 import { removeAll } from "./remove-all.js";
 
 it.each([

@@ -2,8 +2,8 @@ import { isUtf8 } from "node:buffer";
 import type { Bytes, EngineClient, KeyRecord, TxnStep } from "@d-engine/client";
 import { compareBytes } from "@d-engine/client/internal";
 import { isEngineError } from "@d-engine/core";
-import { ExpiringWrites } from "../expiry.js";
 import { hashedKey, hashedPrefix, isLong, isNested, keyOf } from "./entry-keys.js";
+import { ExpiringWrites } from "./expiry.js";
 import type { PrefixClaim } from "./prefix-claims.js";
 import { removeAll } from "./remove-all.js";
 
