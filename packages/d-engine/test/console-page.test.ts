@@ -104,6 +104,8 @@ describe.skipIf(!hasChromium)("the console in a browser", () => {
     await page.getByRole("button", { name: "Edit…" }).click();
     await page.getByLabel("Value", { exact: true }).waitFor();
     await page.getByRole("button", { name: "Cancel" }).click();
+    // The key is loaded again and takes the focus, which must not happen during the next test.
+    await page.getByRole("button", { name: "Edit…" }).waitFor();
   });
 
   it("lets the user edit a key with only the keyboard, and saves only after confirmation", async () => {

@@ -186,6 +186,7 @@ const consoleRows: Readonly<Record<string, { right: Right; fields?: object; filt
   watch: { right: "keys", fields: { prefix: "aw==", revision: 1 } },
   leases: { right: "keys", filtered: true },
   locks: { right: "root" },
+  processes: { right: "root" },
   schedules: { right: "root" },
   put: { right: "keys", fields: change },
   delete: { right: "keys", fields: change },
