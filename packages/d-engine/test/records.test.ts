@@ -58,20 +58,64 @@ describe.each(Object.entries(schemas))("records with %s", (_, schema) => {
 });
 
 describe("records", () => {
-  it("store a schema's input and return its output", async () => {
+  it("return a schema's output, and never transform a value twice", async () => {
     const dates = records(client, "d/", { schema: z.string().transform((text) => new Date(text)) });
     expect(await dates.update("a", () => "2030-01-01")).toEqual(new Date("2030-01-01"));
-    expect(await client.getString("d/a")).toBe('"2030-01-01"');
+    const cents = records(client, "c/", { schema: z.number().transform((whole) => whole * 100) });
+    await cents.put("a", 2);
+    expect([await client.getString("c/a"), await cents.get("a")]).toEqual(["2", 200]);
   });
 
-  it.each([undefined, Number.NaN, { a: new Map() }, { f: () => 1 }, 1n, [Uint8Array.of(1)]])(
-    "refuse a value that JSON would change (%#)",
-    async (value) => {
-      await expect(records(client, "r/").put("a", value)).rejects.toThrow(
-        "cannot be stored as JSON",
-      );
-    },
-  );
+  it.each([
+    undefined,
+    Number.NaN,
+    { a: new Map() },
+    { f: () => 1 },
+    1n,
+    { a: Buffer.of(1) },
+    { a: [undefined] },
+    new Error("x"),
+    new Date(Number.NaN),
+  ])("refuse a value that JSON would change (%#)", async (value) => {
+    await expect(records(client, "r/").put("a", value)).rejects.toThrow("cannot be stored as JSON");
+  });
+
+  it("store defaults once, and drop the fields that the schema strips", async () => {
+    let made = 0;
+    const users = records(client, "u/", {
+      schema: z.object({ id: z.number().default(() => ++made) }),
+    });
+    await users.put("a", { password: "secret" } as never);
+    expect([await users.get("a"), await client.getString("u/a")]).toEqual([{ id: 1 }, '{"id":1}']);
+  });
+
+  it("commit or fail as a whole if an asynchronous put is not awaited", async () => {
+    const numbers = records(client, "n/", { schema: z.number().refine(async (n) => n > 0) });
+    const write = (n: number) =>
+      transact(client, (tx) => {
+        tx.put("other", String(n));
+        void numbers.in(tx).put("a", n);
+      });
+    await write(1);
+    await expect(write(-1)).rejects.toThrow("does not fit the schema");
+    expect([await client.getString("other"), await numbers.get("a")]).toEqual(["1", 1]);
+  });
+
+  it("fill a page in a transaction although records are skipped", async () => {
+    for (const [key, value] of Object.entries({ a: "{", b: "1", c: "{", d: "2", e: "3" })) {
+      await client.put(`n/${key}`, value);
+    }
+    const numbers = records(client, "n/", { onInvalid: () => undefined });
+    const { entries } = await transact(client, (tx) => numbers.in(tx).list({ limit: 2 }));
+    expect(entries.map(({ key }) => key)).toEqual(["b", "d"]);
+  });
+
+  it("reject with the abort reason while change is still running", async () => {
+    const caller = new AbortController();
+    const change = () => new Promise<never>(() => caller.abort("enough"));
+    const update = records(client, "n/").update("a", change, { signal: caller.signal });
+    await expect(update).rejects.toBe("enough");
+  });
 
   it("list pages by prefix, after and limit", async () => {
     const all = records<number>(client, "ä/");

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from "node:util";
 import { toText } from "@d-engine/client/internal";
 import { EngineError } from "@d-engine/core";
 import { describeIssues, type StandardSchema, type Validation } from "./standard-schema.js";
@@ -24,24 +25,43 @@ export class RecordCodec<Output> {
     return this.#validate(value, `${what} does not fit the schema`, (output) => output);
   }
 
-  /**
-   * Calls `use` with the JSON and with the value that readers will get, which is the one validated.
-   * It is called synchronously unless the schema is asynchronous.
-   *
-   * @throws EngineError `INVALID_REQUEST` if JSON cannot hold the value or it fails the schema
-   */
-  encode<T>(key: string, value: unknown, use: (json: string, output: Output) => T): T | Promise<T> {
-    const what = `the value for ${JSON.stringify(this.#prefix + key)}`;
-    let json: string;
+  /** @throws EngineError `INVALID_REQUEST` if JSON cannot hold the value */
+  toJson(key: string, value: unknown): string {
     try {
       if (value === undefined) throw new TypeError("it is undefined; delete the key instead");
-      json = JSON.stringify(value, refuseLossy);
+      return JSON.stringify(value, refuseLossy);
     } catch (cause) {
-      throw invalid(`${what} cannot be stored as JSON`, cause);
+      throw invalid(`${this.#valueFor(key)} cannot be stored as JSON`, cause);
     }
-    return this.#validate(JSON.parse(json), `${what} does not fit the schema`, (output) =>
-      use(json, output),
-    );
+  }
+
+  /**
+   * Validates `json` as a reader will, and calls `use` with the JSON to store and the value that
+   * readers will get. It is called synchronously unless the schema is asynchronous.
+   *
+   * @throws EngineError `INVALID_REQUEST` if the value fails the schema
+   */
+  encode<T>(key: string, json: string, use: (json: string, output: Output) => T): T | Promise<T> {
+    const what = `${this.#valueFor(key)} does not fit the schema`;
+    return this.#validate(JSON.parse(json), what, (output) =>
+      andThen(this.#storedForm(json, output), (stored) => use(stored, output)),
+    ) as T | Promise<T>;
+  }
+
+  /**
+   * Prefers the schema's output, so that defaults are fixed and stripped fields are gone. That is
+   * wrong if reading it would transform it again, or fail; the input is stored then.
+   */
+  #storedForm(json: string, output: Output): string | Promise<string> {
+    const parsed = this.#schema && losslessJson(output);
+    if (this.#schema === undefined || parsed === undefined || parsed === json) return json;
+    return andThen(this.#schema["~standard"].validate(JSON.parse(parsed)), (again) => {
+      return again.issues === undefined && isDeepStrictEqual(again.value, output) ? parsed : json;
+    });
+  }
+
+  #valueFor(key: string): string {
+    return `the value for ${JSON.stringify(this.#prefix + key)}`;
   }
 
   #validate<T>(value: unknown, what: string, use: (output: Output) => T): T | Promise<T> {
@@ -51,26 +71,46 @@ export class RecordCodec<Output> {
       const message = `${what}: ${describeIssues(result.issues)}`;
       throw new EngineError("INVALID_REQUEST", message, { cause: result.issues });
     };
-    const result = this.#schema["~standard"].validate(value);
-    return "then" in result ? result.then(finish) : finish(result);
+    return andThen(this.#schema["~standard"].validate(value), finish);
+  }
+}
+
+/** Calls `next` synchronously unless `value` is a promise. */
+function andThen<Value, T>(
+  value: Value | Promise<Value>,
+  next: (value: Value) => T,
+): T | Promise<T> {
+  return "then" in Object(value) ? (value as Promise<Value>).then(next) : next(value as Value);
+}
+
+function losslessJson(value: unknown): string | undefined {
+  try {
+    return JSON.stringify(value, refuseLossy);
+  } catch (error) {
+    if (error instanceof TypeError) return undefined;
+    throw error;
   }
 }
 
 /** Rejects the values that `JSON.stringify` would silently turn into something else. */
-function refuseLossy(name: string, value: unknown): unknown {
-  const kind = lossyKindOf(value);
+function refuseLossy(this: Record<string, unknown>, name: string, value: unknown): unknown {
+  // `value` has been through `toJSON` already.
+  const given = this[name];
+  const isHole = value === undefined && Array.isArray(this);
+  const kind = isHole ? "undefined, in an array" : lossyKindOf(given, value);
   if (kind === undefined) return value;
   throw new TypeError(`${name === "" ? "it" : JSON.stringify(name)} is ${kind}`);
 }
 
-function lossyKindOf(value: unknown): string | undefined {
+function lossyKindOf(given: unknown, value: unknown): string | undefined {
   if (typeof value === "number") return Number.isFinite(value) ? undefined : String(value);
   if (["function", "symbol", "bigint"].includes(typeof value)) return `a ${typeof value}`;
-  if (typeof value !== "object" || value === null) return undefined;
-  const tag = Object.prototype.toString.call(value).slice("[object ".length, -1);
-  const isLossy =
-    ArrayBuffer.isView(value) || ["Map", "Set", "Promise", "RegExp", "ArrayBuffer"].includes(tag);
-  return isLossy ? `of type ${tag}` : undefined;
+  if (typeof given !== "object" || given === null) return undefined;
+  const tag = Object.prototype.toString.call(given).slice("[object ".length, -1);
+  if (tag === "Date" && value === null) return "an invalid Date";
+  // Built-in types other than these keep their contents where JSON does not look.
+  const isPlain = tag === "Object" || tag === "Array" || given !== value;
+  return isPlain && !ArrayBuffer.isView(given) ? undefined : `of type ${tag}`;
 }
 
 function invalid(what: string, cause: unknown): EngineError {

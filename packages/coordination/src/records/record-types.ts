@@ -67,7 +67,7 @@ export interface UpdateOptions extends TransactOptions, TransactionPutOptions {}
 
 /**
  * The JSON records under a key prefix. `Input` differs from `Output` only if the schema transforms
- * values; the input is what is stored.
+ * values. The schema's output is stored if it reads back unchanged, and otherwise its input.
  *
  * Methods reject like those of the client, and with `INVALID_REQUEST` for a value that fails the
  * schema or that JSON cannot hold, such as `NaN` or a `Map`.
@@ -128,7 +128,7 @@ export interface TransactionRecords<Output, Input = Output> {
   get(key: string): Promise<Output | undefined>;
   /** Reads all records, or the selected ones, in key order. */
   list(selection?: RecordSelection): Promise<Pick<RecordList<Output>, "entries">>;
-  /** Sets a record when the transaction commits. Await it if the schema is asynchronous. */
+  /** Sets a record when the transaction commits. An invalid value fails the transaction. */
   put(key: string, value: Input, options?: TransactionPutOptions): void | Promise<void>;
   /** Deletes a record when the transaction commits. */
   delete(key: string): void;

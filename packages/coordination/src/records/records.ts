@@ -26,7 +26,7 @@ import type { CoordinationClient } from "../coordination-client.js";
 import type { InvalidEntry } from "../map/map-options.js";
 import { isClient } from "../recipe-checks.js";
 import { portsOf, runningOn } from "../recipe-ports.js";
-import { isLimit, LIFETIME_CHECKS } from "../transact/attempt.js";
+import { type Attempt, isLimit, LIFETIME_CHECKS } from "../transact/attempt.js";
 import { TRANSACT_TIMEOUT_MS, transact } from "../transact/transact.js";
 import type { Transaction } from "../transact/transaction.js";
 import { RecordCodec } from "./record-codec.js";
@@ -101,8 +101,7 @@ const check = {
  * for (const { key, value } of (await users.list()).entries) console.log(key, value.logins);
  * @throws EngineError `INVALID_REQUEST` for invalid arguments
  */
-// biome-ignore lint/suspicious/noExplicitAny: like `JSON.parse`, so that JavaScript needs no casts
-export function records<Output = any, Input = Output>(
+export function records<Output = ReturnType<typeof JSON.parse>, Input = Output>(
   client: CoordinationClient,
   prefix: string,
   options: RecordsOptions<Output, Input> = {},
@@ -132,7 +131,7 @@ class JsonRecords<Output, Input> implements Records<Output, Input> {
 
   async put(key: string, value: Input, options?: PutOptions): Promise<PutResult> {
     check.put({ key });
-    return await this.#codec.encode(key, value, (json) =>
+    return await this.#codec.encode(key, this.#codec.toJson(key, value), (json) =>
       this.#client.put(this.prefix + key, json, options),
     );
   }
@@ -201,7 +200,7 @@ class JsonRecords<Output, Input> implements Records<Output, Input> {
         const what = "records.update: change must return the new record, got undefined";
         throw new EngineError("INVALID_REQUEST", `${what}; use delete to remove a record`);
       }
-      return await this.#codec.encode(key, next, (json, output) => {
+      return await this.#codec.encode(key, this.#codec.toJson(key, next), (json, output) => {
         tx.put(full, json, isSet ? lifetime : { keepLease: bytes !== undefined });
         return output;
       });
@@ -231,20 +230,39 @@ class JsonRecords<Output, Input> implements Records<Output, Input> {
       },
       list: async (selection) => {
         check.list({ options: selection });
-        const { limit } = selection ?? {};
-        const found = await tx.range(this.#selectionOf(selection ?? {}), limit ? { limit } : {});
-        const entries = await Promise.all(found.entries.map((one) => this.#entryOf(one, 0)));
-        return { entries: entries.filter((entry) => entry !== undefined) };
+        return { entries: await this.#listIn(tx, selection ?? {}) };
       },
       put: (key, value, options) => {
         check.put({ key });
-        return this.#codec.encode(key, value, (json) => tx.put(this.prefix + key, json, options));
+        const json = this.#codec.toJson(key, value);
+        const valid = this.#codec.encode(key, json, (stored) => stored);
+        if (typeof valid === "string") return tx.put(this.prefix + key, valid, options);
+        return (tx as Attempt).putWhenValid(this.prefix + key, json, valid, options);
       },
       delete: (key) => {
         check.delete({ key });
         tx.delete(this.prefix + key);
       },
     };
+  }
+
+  /** Reads on after skipped records, so that a short page means the end. */
+  async #listIn(tx: Transaction, selection: RecordSelection): Promise<RecordEntry<Output>[]> {
+    const { limit } = selection;
+    const entries: RecordEntry<Output>[] = [];
+    const end = afterPrefix(
+      new Uint8Array(toBytes(this.prefix + (selection.prefix ?? ""), "prefix")),
+    );
+    for (let keys = this.#selectionOf(selection); ; ) {
+      const wanted = limit && limit - entries.length;
+      const page = (await tx.range(keys, wanted ? { limit: wanted } : {})).entries;
+      for (const record of page) {
+        const entry = await this.#entryOf(record, 0);
+        if (entry !== undefined) entries.push(entry);
+      }
+      if (page.length !== wanted || entries.length === limit) return entries;
+      keys = { start: Uint8Array.of(...page.at(-1)!.key, 0), end };
+    }
   }
 
   async *#eventsOf(watch: Watch): AsyncGenerator<RecordEvent<Output>, undefined> {

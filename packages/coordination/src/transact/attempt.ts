@@ -68,6 +68,7 @@ export class Attempt implements Transaction {
   /** The last write to each key; `undefined` for a delete. They override `#cleared`. */
   readonly #writes = new Map<string, PutStep | undefined>();
   readonly #cleared: Span[] = [];
+  readonly #validations: Promise<void>[] = [];
   #isOver = false;
 
   constructor(client: CoordinationClient, bounds: () => CallOptions) {
@@ -138,6 +139,35 @@ export class Attempt implements Transaction {
     // Validate now, so that an error points at this call.
     this.#client.txn().then(step);
     this.#writes.set(name, step);
+  }
+
+  /**
+   * Like `put`, for a value whose validation is asynchronous. `valid` resolves to the value to store.
+   * The commit waits for it, so the put counts even if the caller does not await it.
+   */
+  putWhenValid(
+    key: string,
+    value: string,
+    valid: Promise<string>,
+    options?: TransactionPutOptions,
+  ): Promise<void> {
+    // If `put` throws, nothing else would handle a rejection.
+    valid.catch(() => undefined);
+    this.put(key, value, options);
+    const name = nameOf(key);
+    const step = this.#writes.get(name)!;
+    const done = valid.then((final) => {
+      if (this.#writes.get(name) !== step) return;
+      this.#writes.set(name, { ...step, value: toBytes(final, "value") });
+    });
+    done.catch(() => undefined);
+    this.#validations.push(done);
+    return done;
+  }
+
+  /** Rejects if any value given to `putWhenValid` is invalid. */
+  async validated(): Promise<void> {
+    if (this.#validations.length > 0) await Promise.all(this.#validations);
   }
 
   delete(key: Bytes): void {

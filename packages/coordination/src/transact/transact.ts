@@ -5,8 +5,9 @@ import {
   declareCall,
   isFunction,
   isOptions,
+  restacked,
 } from "@d-engine/client/internal";
-import { checkTimeout, EngineError, sleep } from "@d-engine/core";
+import { abortable, checkTimeout, EngineError, sleep } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
 import { spread } from "../internal/retry-backoff.js";
 import { isClient } from "../recipe-checks.js";
@@ -17,7 +18,8 @@ import type { Transaction } from "./transaction.js";
 /** Options for `transact`. */
 export interface TransactOptions extends CallOptions {
   /**
-   * How long to keep retrying after conflicts, in milliseconds.
+   * How long to keep retrying after conflicts, in milliseconds. It does not interrupt an attempt,
+   * and leaves each of its calls at least two seconds.
    * @defaultValue 30000
    */
   readonly timeoutMs?: number;
@@ -30,6 +32,8 @@ const checkTransact = declareCall("transact", {
 });
 
 export const TRANSACT_TIMEOUT_MS = 30_000;
+/** A commit that got only the rest of a short timeout would often have an unknown outcome. */
+const callMsMin = 2_000;
 /** The delay after a conflict is random, up to a ceiling that doubles between these two. */
 const ceilingMs = { first: 2, max: 500 };
 
@@ -66,12 +70,12 @@ export async function transact<T>(
   // Without an explicit timeout, each call has the client's usual one.
   const bounds = (): CallOptions => ({
     ...(signal && { signal }),
-    ...(given !== undefined && { timeoutMs: Math.max(1, deadlineMs - clock.nowMs()) }),
+    ...(given !== undefined && { timeoutMs: Math.max(callMsMin, deadlineMs - clock.nowMs()) }),
   });
   return await runningOn(client, async () => {
     for (let attempts = 1; ; attempts++) {
       signal?.throwIfAborted();
-      const done = await runAttempt(new Attempt(client, bounds), work);
+      const done = await runAttempt(new Attempt(client, bounds), work, signal);
       if (done !== undefined) return done.result;
       const ceiling = Math.min(ceilingMs.max, ceilingMs.first * 2 ** (attempts - 1));
       const delayMs = ceiling * spread(clock.nowMs() + conflictsOf(client));
@@ -85,13 +89,19 @@ export async function transact<T>(
 async function runAttempt<T>(
   attempt: Attempt,
   work: (tx: Transaction) => Promise<T> | T,
+  signal: AbortSignal | undefined,
 ): Promise<{ readonly result: T } | undefined> {
   let result: T;
   try {
-    result = await work(attempt);
+    const run = async (): Promise<T> => {
+      const returned = await work(attempt);
+      await attempt.validated();
+      return returned;
+    };
+    result = await abortable(run(), signal);
   } catch (error) {
     if (attempt.isStale) return undefined;
-    throw error;
+    throw error === signal?.reason ? error : restacked(error);
   } finally {
     attempt.end();
   }
