@@ -48,6 +48,7 @@ export class LeaderObservation implements AsyncIterableIterator<Leader | undefin
       onChanges: () => this.#updateLeader(),
       onLiveChange: () => undefined,
       onFailure: (error) => this.#finish(error),
+      onEngineClose: () => this.#finish(undefined),
     });
     signal?.addEventListener("abort", this.#onAbort, { once: true });
   }

@@ -2,7 +2,7 @@ import type { KeyRecord, Watch, WatchEvent } from "@d-engine/client";
 import { type Backoff, EngineError, isEngineError, sleep } from "@d-engine/core";
 import { isPassing } from "../internal/passing-errors.js";
 import { retryBackoff } from "../internal/retry-backoff.js";
-import type { RecipePorts } from "../recipe-ports.js";
+import { type RecipePorts, scopeOf } from "../recipe-ports.js";
 
 /** The change to one key between two reported states. */
 export interface RecordChange {
@@ -27,6 +27,8 @@ export interface FollowerSetup {
   readonly onLiveChange: (isLive: boolean) => void;
   /** Called when the follower stops because of an error. */
   readonly onFailure: (error: unknown) => void;
+  /** Called instead of `onFailure` when the engine is closed, which is a normal end. */
+  readonly onEngineClose?: () => void;
   /**
    * Called when the node has no capacity for the watch. The follower then rereads the keys after
    * each pause. Without this callback, it emits a warning and only retries the watch.
@@ -208,6 +210,12 @@ export class PrefixFollower {
 
   #fail(error: unknown): void {
     this.close();
+    const { ports, onEngineClose } = this.#setup;
+    const isClosing = scopeOf(ports.client)?.stopReason !== undefined;
+    if (onEngineClose !== undefined && isClosing && isEngineError(error, "CLOSED")) {
+      onEngineClose();
+      return;
+    }
     const isOwn = error instanceof LimitExceededError;
     this.#setup.onFailure(isOwn ? new EngineError("RATE_LIMITED", error.message) : error);
   }

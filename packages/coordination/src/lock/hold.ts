@@ -1,6 +1,6 @@
 import type { Bytes, CallOptions, PutOptions, PutResult, Txn, TxnResult } from "@d-engine/client";
 import { checkPut, restacked, type TxnParts } from "@d-engine/client/internal";
-import { EngineError } from "@d-engine/core";
+import { EngineError, isEngineError } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
 import { LazySignal } from "../internal/lazy-signal.js";
 import type { QueueEntry } from "../queue/queue-entry.js";
@@ -40,7 +40,9 @@ export class Hold implements Lock, TxnGuard {
     else signal?.addEventListener("abort", onAbort, { once: true });
     const { ownership } = place;
     const forgetLost = ownership.onLost(() => {
-      this.#end("was not renewed in time", ownership.lease.lost.reason);
+      const { reason } = ownership.lease.lost;
+      const isClosed = isEngineError(reason, "CLOSED");
+      this.#end(isClosed ? "ended with its client or engine" : "was not renewed in time", reason);
     });
     const forgetStop = scopeOf(client)?.onStop((reason) => this.#signal.abort(() => reason));
     this.#forget = () => {

@@ -94,6 +94,7 @@ export class LiveMap<T> implements AsyncDisposable {
       onChanges: (changes, revision) => this.#applyChanges(changes, revision),
       onLiveChange: (isLive) => this.#setLive(isLive),
       onFailure: (error) => this.#finish("failed", error),
+      onEngineClose: () => this.#finish("closed", undefined),
     });
     const isLive = (): boolean => this.#state === "live";
     const { client } = ports;
