@@ -1,7 +1,16 @@
 import { once } from "node:events";
 import { readdirSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
-import { runAsLeader, schedule, transact, withLock } from "@d-engine/coordination";
+import {
+  map,
+  observe,
+  records,
+  runAsLeader,
+  schedule,
+  type Transaction,
+  transact,
+  withLock,
+} from "@d-engine/coordination";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { engineKinds } from "./engine-kinds.js";
 
@@ -50,6 +59,7 @@ describe.each(engineKinds)("$name", ({ start }) => {
     const { admin, auth } = engine;
     await engine.client().put("a", "a value in the backup");
     expect(await admin.members()).toMatchObject({ members: [{ id: 1 }] });
+    expect(await engine.client().listMembers()).toEqual((await admin.members()).members);
     expect(await admin.status()).toMatchObject({ nodeId: 1, role: "leader", keys: 1 });
     await expect(admin.removeMember(1)).rejects.toMatchObject({ outcome: "rejected" });
     const pieces: Uint8Array[] = [];
@@ -100,6 +110,23 @@ describe.each(engineKinds)("$name", ({ start }) => {
     });
   });
 
+  it("refuses a key beyond keysMax without retrying", async () => {
+    const client = (await start({ keysMax: 1 })).client();
+    await client.put("a", "1");
+    const put = client.put("b", "1", { timeoutMs: Number.POSITIVE_INFINITY });
+    await expect(put).rejects.toMatchObject({ code: "RATE_LIMITED", outcome: "rejected" });
+  });
+
+  it("commits a transaction whose function outlasts its timeoutMs", async () => {
+    const client = (await start()).client();
+    const work = async (tx: Transaction) => {
+      for (let at = 0; at < 20; at++) await tx.get(`read/${at}`);
+      tx.put("a", "1");
+    };
+    await transact(client, work, { timeoutMs: 1 });
+    expect(await client.getString("a")).toBe("1");
+  });
+
   it("never returns a key after its expiresAt", async () => {
     const client = (await start()).client();
     await client.put("past", "1", { expiresAt: Date.now() - 1 });
@@ -147,6 +174,7 @@ describe.each(engineKinds)("$name", ({ start }) => {
       compact: () => client.compact(9_999),
       "watch.next": () => client.watch("a", { fromRevision: 1 }).next(),
       "watch.ready": () => client.watch("a", { fromRevision: 1 }).ready(),
+      update: () => records(client, "r/").update("a", () => Number.NaN),
       admin: () => engine.admin.promoteMember(7),
       auth: () => engine.auth.deleteUser("nobody"),
       lock: () => withLock(client, "q", () => withLock(client, "q", () => 1, { timeoutMs: 20 })),
@@ -238,6 +266,16 @@ describe.each(engineKinds)("$name", ({ start }) => {
       mayEnd.open();
       await Promise.all([closed, holder]);
       expect([order, job.ended.aborted]).toEqual([["run", "closed"], true]);
+    });
+
+    it("ends loops over watches, maps and elections normally", async () => {
+      const engine = await start();
+      const client = engine.client();
+      const [watch, shared, leaders] = [client.watch("a"), map(client, "m/"), observe(client, "e")];
+      await Promise.all([watch.ready(), shared.ready(), leaders.next()]);
+      const ends = Promise.all([watch.next(), shared.changes().next(), leaders.next()]);
+      await engine.close();
+      expect((await ends).map(({ done }) => done)).toEqual([true, true, true]);
     });
 
     it("gives up on work that ignores its signal after closeTimeoutMs", async () => {

@@ -71,13 +71,21 @@ export function retriesAfter(code: EngineErrorCode): boolean {
 }
 
 /**
+ * Whether the store has as many keys as it may. The released code for that is `RATE_LIMITED`,
+ * but as with `DISK_FULL`, waiting does not help.
+ */
+export function isStoreFull({ code, message }: EngineError): boolean {
+  return code === "RATE_LIMITED" && message.includes("(keysMax = ");
+}
+
+/**
  * Decides whether to retry and after what delay. Never retries a write with an unknown outcome,
  * because it could be applied twice. Gives up if the delay would reach the deadline.
  */
 export function decideRetry(failed: FailedAttempt): RetryDecision {
   const { error, operation } = failed;
   const class_ = RETRYABLE[error.code] ?? "never";
-  if (class_ === "never") return giveUp;
+  if (class_ === "never" || isStoreFull(error)) return giveUp;
   if (operation === "write" && (class_ === "readsOnly" || error.outcome === "unknown")) {
     return giveUp;
   }

@@ -289,7 +289,7 @@ export function finalError(
     others.length === 0 ? "" : `; earlier errors: ${others.slice(-othersMax).join("; ")}`;
   return new EngineError(
     error.code,
-    `${error.message} (attempt ${attempts}, within ${timeoutMs} ms)${before}`,
+    `${error.message} (attempt ${attempts}, within ${Math.round(timeoutMs)} ms)${before}`,
     {
       cause: error,
       leader: error.leader,

@@ -29,7 +29,7 @@ export function readDurationMs(text: string): number {
   const ms = durationMsOf(text);
   if (ms !== undefined && ms >= 1) return ms;
   throw new InvalidArgumentError(
-    `It must be a duration with a unit, such as ${DURATION_EXAMPLES}.`,
+    `It must be a duration with a unit and no fraction, such as ${DURATION_EXAMPLES}.`,
   );
 }
 

@@ -16,6 +16,7 @@ const inFlightMax = { writes: 1_000, reads: 5_000 };
  */
 export class HostConnection {
   readonly client: RemoteClient;
+  readonly timeoutMs: number;
   readonly #writes: CallQueue;
   readonly #reads: CallQueue;
   #session: Promise<ClientSession> | undefined;
@@ -28,6 +29,7 @@ export class HostConnection {
   /** Takes ownership of `client`. `timeoutMs` is its default timeout. */
   constructor(client: RemoteClient, timeoutMs = 5_000) {
     this.client = client;
+    this.timeoutMs = timeoutMs;
     this.#writes = new CallQueue(inFlightMax.writes, timeoutMs);
     this.#reads = new CallQueue(inFlightMax.reads, timeoutMs);
   }

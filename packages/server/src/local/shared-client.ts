@@ -2,6 +2,7 @@ import type {
   Bytes,
   CallOptions,
   ClientSession,
+  ClusterMembers,
   GrantOptions,
   KeySelection,
   Lease,
@@ -17,6 +18,7 @@ import type {
 } from "@d-engine/client";
 import {
   type AbstractKvClient,
+  CLIENT_CALLS,
   EncodingClient,
   type KvOutcome,
   type KvWriteOutcome,
@@ -32,7 +34,9 @@ import {
 } from "@d-engine/codec";
 import { EngineError, isEngineError, type NodeId } from "@d-engine/core";
 import { nodeClock } from "@d-engine/storage";
+import { callHost } from "../control/control-service.js";
 import { ProcessRef } from "../process-ref.js";
+import type { GuestLink } from "./guest-link.js";
 import { HostConnection } from "./host-connection.js";
 
 /** The state of a shared engine that its clients depend on. */
@@ -43,6 +47,7 @@ export interface SharedSurroundings {
   /** The error that stopped the engine, if it failed. */
   readonly failure?: EngineError | undefined;
   readonly exactlyOnce: boolean;
+  readonly link?: Pick<GuestLink, "controlCaller">;
   /** Ties a lease to this process until `lost` aborts. */
   hold(lease: number, lost: AbortSignal): void;
   /** Called with each new lease. */
@@ -149,7 +154,28 @@ export class SharedClient extends EncodingClient {
   }
 
   listMembers(options?: CallOptions): Promise<readonly MemberInfo[]> {
-    return this.#read((client, rest) => client.listMembers(rest), options);
+    return this.#route(
+      (host) => host.listMembers(options),
+      () => this.#connection.read((rest) => this.#membersAtHost(rest), options),
+    );
+  }
+
+  /** Prefers the control service, because the others list the socket as the host's address. */
+  async #membersAtHost(options: CallOptions | undefined): Promise<readonly MemberInfo[]> {
+    CLIENT_CALLS.listMembers(options);
+    const { client, timeoutMs } = this.#connection;
+    const caller = this.#engine.link?.controlCaller?.();
+    if (caller === undefined) return await client.listMembers(options);
+    const bounds = { signal: options?.signal, timeoutMs: options?.timeoutMs ?? timeoutMs };
+    try {
+      const result = await callHost(caller, { method: "admin.members", args: [] }, bounds);
+      return (result as ClusterMembers).members;
+    } catch (error) {
+      if (!isEngineError(error, "UNIMPLEMENTED")) throw error;
+      return await client.listMembers(options);
+    } finally {
+      caller.close();
+    }
   }
 
   getLeaderId(options?: CallOptions): Promise<NodeId | undefined> {

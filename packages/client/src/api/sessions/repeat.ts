@@ -5,7 +5,7 @@ import {
   isEngineError,
   sleep,
 } from "@d-engine/core";
-import { RETRY_PAUSE_FIRST_MS, RETRY_PAUSE_MAX_MS, retriesAfter } from "../retry.js";
+import { isStoreFull, RETRY_PAUSE_FIRST_MS, RETRY_PAUSE_MAX_MS, retriesAfter } from "../retry.js";
 
 export interface RepeatOptions {
   readonly clock: Clock;
@@ -59,8 +59,9 @@ export async function repeat<T>(
       signal?.throwIfAborted();
       if (!isEngineError(error) || finalCodes.has(error.code)) throw error;
       inDoubt ||= error.outcome === "unknown";
-      const isRetryable =
-        retriesAfter(error.code) || (inDoubt && retryableWhenInDoubt.has(error.code));
+      const isRetryable = isStoreFull(error)
+        ? inDoubt
+        : retriesAfter(error.code) || (inDoubt && retryableWhenInDoubt.has(error.code));
       const pauseMs = Math.max(
         error.retryAfterMs ?? 0,
         Math.min(RETRY_PAUSE_MAX_MS, RETRY_PAUSE_FIRST_MS * doublings(count)),
