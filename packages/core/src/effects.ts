@@ -85,9 +85,11 @@ export type InputEvent =
   | { readonly kind: "clockJump" }
   /**
    * This node may have lost a data directory with which it voted in terms up to `term`, so it must
-   * not vote in those terms. It still accepts entries from the leader of `term`.
+   * not vote in those terms. It still accepts entries from the leader of `term`. If
+   * `peerHasEntries`, it may also have helped to commit those, so until further notice it supports no
+   * candidate with an empty log, including itself.
    */
-  | { readonly kind: "abstain"; readonly term: Term };
+  | { readonly kind: "abstain"; readonly term: Term; readonly peerHasEntries?: boolean };
 
 /**
  * The driver's work after a step. The order within each field must be preserved. `send` and `apply`

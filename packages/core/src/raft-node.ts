@@ -213,6 +213,7 @@ function dispatch(node: RaftState, input: Input): void {
       if (node.role.kind === "leader") node.role.leaseVoidRound = node.role.rounds.current;
       return;
     case "abstain":
+      node.peerHasEntries = input.peerHasEntries ?? false;
       if (isPlausible(node, input.term)) onAbstain(node, input.term);
       return;
     default:

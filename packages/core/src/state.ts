@@ -68,6 +68,8 @@ export class RaftState {
   readonly log: RaftLog;
   readonly durability: Durability;
   readonly outbox = new Outbox();
+  /** Whether a peer has reported log entries to this node while its own log was empty. */
+  peerHasEntries = false;
   readonly #joinedAt: number;
   readonly zoneOf: (id: NodeId) => string | undefined;
   readonly movedTo: (id: NodeId) => string | undefined;
@@ -192,6 +194,16 @@ export class RaftState {
    */
   get hasAdmissionEntry(): boolean {
     return this.log.lastIndex >= this.#joinedAt;
+  }
+
+  /** Whether a log that ends at `lastIndex` may lack committed entries (rule: cluster-bootstrap). */
+  isTooEmpty(lastIndex: LogIndex): boolean {
+    return this.peerHasEntries && lastIndex === 0;
+  }
+
+  /** Whether an election timeout starts a campaign. */
+  get campaignsOnTimeout(): boolean {
+    return this.mayCampaign && !this.isTooEmpty(this.log.lastIndex);
   }
 
   get isVoter(): boolean {

@@ -15,7 +15,7 @@ export function tickDueMs(node: RaftState): number {
   }
   if (role.kind === "learner") return Number.POSITIVE_INFINITY;
   if (role.kind !== "leader") {
-    return node.mayCampaign ? role.electionDeadlineMs : Number.POSITIVE_INFINITY;
+    return node.campaignsOnTimeout ? role.electionDeadlineMs : Number.POSITIVE_INFINITY;
   }
   if (hasPendingPeerWork(node, role) || awaitsNarrowRound(role)) return nowMs;
   if (role.progress.size === 0) return Number.POSITIVE_INFINITY;

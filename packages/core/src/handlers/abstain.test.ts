@@ -20,6 +20,22 @@ describe("the abstain input, for a node that may have lost its vote records", ()
     expect(node.status).toMatchObject({ term: 3, votedFor: 2 });
   });
 
+  it("makes the node support no empty log while a peer has entries", () => {
+    const node = freeNode();
+    node.step({ kind: "abstain", term: inTerm(1), peerHasEntries: true });
+    node.nowMs += 10_000;
+    node.step({ kind: "tick" });
+    expect(node.status).toMatchObject({ term: 1, role: "follower" });
+    node.receive(2, requestVote(2, [0, 0]));
+    expect(node.status).toMatchObject({ term: 2, votedFor: undefined });
+    node.receive(3, requestVote(2, [1, 1]));
+    expect(node.status).toMatchObject({ term: 2, votedFor: 3 });
+
+    node.step({ kind: "abstain", term: inTerm(1), peerHasEntries: false });
+    node.receive(2, requestVote(3, [0, 0]));
+    expect(node.status).toMatchObject({ term: 3, votedFor: 2 });
+  });
+
   it("still lets the node follow a leader in a term in which it abstains", () => {
     const node = freeNode();
     node.step({ kind: "abstain", term: inTerm(2) });

@@ -23,7 +23,8 @@ export function onTick(node: RaftState): void {
     case "follower":
     case "preCandidate":
     case "candidate":
-      if (node.mayCampaign && node.nowMs >= role.electionDeadlineMs) becomePreCandidate(node);
+      if (node.campaignsOnTimeout && node.nowMs >= role.electionDeadlineMs)
+        becomePreCandidate(node);
       return;
     case "leader":
       lead(node, role);

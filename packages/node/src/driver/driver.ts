@@ -87,7 +87,7 @@ export class Driver<Result> {
       parts.takingPart.begin({
         term: () => node.term,
         configuration: () => driver.configuration,
-        abstain: (term) => loop.post({ kind: "abstain", term }),
+        abstain: (term, peerHasEntries) => loop.post({ kind: "abstain", term, peerHasEntries }),
         expel: (error) => loop.fail(error),
       });
       return driver;

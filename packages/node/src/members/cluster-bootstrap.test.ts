@@ -81,13 +81,14 @@ class Members {
       ...setup,
     });
     this.running.set(`node-${id}:1`, bootstrap);
-    const votes = { term, abstains: 0 };
+    const votes = { term, abstains: 0, peerHasEntries: false };
     bootstrap.begin({
       term: () => term as Term,
       configuration: () =>
         applied.configuration ?? { logId: LOG_ORIGIN, members, outgoingVoters: undefined },
-      abstain: (until) => {
+      abstain: (until, peerHasEntries) => {
         votes.abstains = until;
+        votes.peerHasEntries = peerHasEntries;
       },
       expel: (error: EngineError) => {
         this.expelled.push(`${id} ${error.code}: ${error.message}`);
@@ -294,6 +295,21 @@ describe("ClusterBootstrap", () => {
     await members.clock.advance(500);
     expect(founding.refusal).toBeUndefined();
     expect(votes.abstains).toBe(4);
+  });
+
+  it("supports no empty log for as long as a member has entries, even without data", async () => {
+    const members = new Members();
+    members.start(1, { term: 1, isEmpty: false });
+    members.start(2, { life: 2 });
+    const { founding, votes } = members.start(3, { life: 2 });
+    await members.clock.advance(500);
+    expect([founding.refusal, votes.peerHasEntries]).toEqual([undefined, true]);
+    members.running.delete("node-1:1");
+    await members.clock.advance(5_000);
+    expect(votes.peerHasEntries).toBe(true);
+    members.start(1, { life: 2 });
+    await members.clock.advance(5_000);
+    expect(votes.peerHasEntries).toBe(false);
   });
 
   it("recognizes a data directory from a log entry that is appended but not yet applied", async () => {

@@ -77,11 +77,15 @@ export class ClusterBootstrap implements BootstrapGate {
   #node: WaitingNode | undefined;
   /** The highest term reported by any member. */
   #highestTermSeen = 0 as Term;
+  /** Members whose latest response reported log entries. */
+  readonly #withEntries = new Set<NodeId>();
+  #hasLogged: boolean;
   #hasEnded = false;
 
   constructor(setup: BootstrapSetup) {
     const { identity, isEmpty, foundWithout, addresses } = setup;
     this.#setup = setup;
+    this.#hasLogged = !isEmpty;
     this.#others = otherInitialMembers(identity, addresses);
     const isInitialMember = identity.joinedAt === 0 && this.#others.length > 0;
     this.#isInitialMember = isInitialMember;
@@ -109,6 +113,7 @@ export class ClusterBootstrap implements BootstrapGate {
   }
 
   logged(entries: readonly Entry[]): void {
+    this.#hasLogged ||= entries.length > 0;
     if (!this.#takesCommands) this.#logged.add(entries);
   }
 
@@ -140,7 +145,7 @@ export class ClusterBootstrap implements BootstrapGate {
     const { lastApplied } = applied;
     const leaderAddress = this.leaderAddress();
     const known = { ...judged, knownAs, mustJoin, lastApplied, leaderAddress };
-    const greeting = { from: this.introduction, ...known };
+    const greeting = { from: this.introduction, ...known, hasEntries: this.#hasEntries };
     return this.#isStranger(from) ? maskedGreeting(greeting) : greeting;
   }
 
@@ -193,6 +198,10 @@ export class ClusterBootstrap implements BootstrapGate {
     if (member === undefined) return false;
     const first = identity.bootstrap.members.find((each) => each.id === id);
     return first?.status !== member.status || applied.formerInstanceOf(id) !== undefined;
+  }
+
+  get #hasEntries(): boolean {
+    return this.#hasLogged || this.#setup.applied.lastApplied > 0;
   }
 
   get #hasData(): boolean {
@@ -278,12 +287,17 @@ export class ClusterBootstrap implements BootstrapGate {
     return isFree && mayReplace === true;
   }
 
-  /** Queries one member repeatedly until this node participates in the cluster or stops. */
+  /**
+   * Queries one member repeatedly until this node participates in the cluster or stops. A member with
+   * entries is queried until this node has some too, because it might lose them meanwhile.
+   */
   async #ask(member: Member): Promise<void> {
     const backoff = new Backoff({ firstMs: backoffFirstMs, maxMs: backoffMaxMs });
-    while (!this.#isOver) {
+    const isAwaited = () => this.#withEntries.has(member.id) && !this.#hasEntries;
+    const mustAsk = () => !this.#isOver || (!this.#hasEnded && isAwaited());
+    while (mustAsk()) {
       await this.#askOnce(member);
-      if (!this.#isOver) await sleep(this.#setup.clock, backoff.nextMs(), { ref: false });
+      if (mustAsk()) await sleep(this.#setup.clock, backoff.nextMs(), { ref: false });
     }
   }
 
@@ -291,9 +305,19 @@ export class ClusterBootstrap implements BootstrapGate {
     const { greet, secret, identity } = this.#setup;
     const headers = secret?.sign({}, identity) ?? {};
     const heard = await greet(member.address, encodeGreetRequest(this.introduction), headers);
-    if (this.#isOver) return;
-    if (typeof heard === "string") this.#markMissing(member, heard);
-    else this.#handleResponse(member, decodeGreeting(heard.body), heard.headers);
+    if (typeof heard === "string") return this.#markMissing(member, heard);
+    const greeting = decodeGreeting(heard.body);
+    if (greeting !== undefined && secret?.refuse(heard.headers, greeting.from) === undefined) {
+      this.#noteEntries(member, greeting);
+    }
+    if (!this.#isOver) this.#handleResponse(member, greeting, heard.headers);
+  }
+
+  #noteEntries({ id }: Member, { from, hasEntries = false }: Greeting): void {
+    if (from.nodeId !== id || from.clusterId !== this.#setup.identity.clusterId) return;
+    if (hasEntries && !this.#mayParticipate) this.#withEntries.add(id);
+    const hasLost = !hasEntries && this.#withEntries.delete(id);
+    if (hasLost && this.#mayParticipate && !this.#hasEnded) this.#abstain();
   }
 
   #handleResponse(
@@ -346,9 +370,14 @@ export class ClusterBootstrap implements BootstrapGate {
    * voted in them before it lost its data directory.
    */
   #participate(why: string): void {
-    if (this.#highestTermSeen > 0) this.#node?.abstain(this.#highestTermSeen);
+    this.#abstain();
     this.#mayParticipate = true;
     this.#setup.logger.info(`this node has finished bootstrapping: ${why}`);
+  }
+
+  #abstain(): void {
+    const term = this.#highestTermSeen;
+    if (term > 0) this.#node?.abstain(term, this.#withEntries.size > 0);
   }
 
   #markMissing({ id }: Member, why: string): void {

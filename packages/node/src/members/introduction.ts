@@ -50,6 +50,8 @@ export interface Greeting {
   readonly mustJoin: boolean;
   /** The responder's applied index. The response with the highest index is the most reliable. */
   readonly lastApplied: LogIndex;
+  /** Whether the responder's log has any entry. Versions before 0.3.0 do not say. */
+  readonly hasEntries?: boolean;
   /** The `host:port` of the responder's leader, if any. */
   readonly leaderAddress?: string | undefined;
 }
@@ -101,6 +103,7 @@ export function decodeGreeting(bytes: Uint8Array): Greeting | undefined {
       mustJoin,
       leaderAddress: hostPortOf(message.leaderAddress),
       lastApplied: Number(message.lastApplied) as LogIndex,
+      ...(message.hasEntries && { hasEntries: true }),
     };
   } catch {
     return undefined;

@@ -5,8 +5,8 @@ export interface WaitingNode {
   term(): Term;
   /** Returns the node's applied configuration. */
   configuration(): MembershipConfiguration;
-  /** Prevents the node from voting in this term or any earlier one. */
-  abstain(term: Term): void;
+  /** Prevents the node from voting up to this term and, if a peer has entries, for an empty log. */
+  abstain(term: Term, peerHasEntries: boolean): void;
   /** Stops a node that must never participate in the cluster. */
   expel(error: EngineError): void;
 }
