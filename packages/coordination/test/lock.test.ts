@@ -87,6 +87,16 @@ describe("withLock", () => {
     expect([outcome.error, queue()]).toEqual([broken, []]);
   });
 
+  it("revokes a lease that it has given up, also if a waiter shared that lease", async () => {
+    holding(a, { ttlMs: 1_000 });
+    await bed.clock.advance(20);
+    holding(a, { ttlMs: 1_000 });
+    await bed.clock.advance(20);
+    a.cut();
+    await bed.clock.advance(1_100);
+    expect(a.calls).toContain("leaseRevoke");
+  });
+
   it("aborts the holder's signal before the cluster grants the lock to another caller", async () => {
     const { holder, outcome } = holding(a, { ttlMs: 1_000 });
     await bed.clock.advance(20);
