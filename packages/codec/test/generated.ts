@@ -164,7 +164,13 @@ function resultInit(response: AppendEntriesResponse): NonNullable<ResponseInit["
 function operationInit(command: WriteCommand): NonNullable<CommandInit["operation"]> {
   switch (command.kind) {
     case "put": {
-      if (command.lease !== 0 || command.leaseAlias || command.keepLease || command.keepValue)
+      if (
+        command.lease !== 0 ||
+        command.leaseAlias ||
+        command.keepLease ||
+        command.keepValue ||
+        command.expiresAtMs
+      )
         return kvOperation(command);
       const key = new Uint8Array(command.key);
       const ttlMs = BigInt(command.ttlMs);
