@@ -52,7 +52,7 @@ export class UnprefixedEntries {
     return results.some((result) => result.kind === "delete" && result.deleted > 0);
   }
 
-  /** Hides the old keys for good. They cannot be deleted, as they name no namespace. */
+  /** Hides the old keys permanently. They have no namespace, so they cannot be deleted. */
   async hideOld(entries: Entries): Promise<void> {
     if (this.#hasOldKeys) await this.#client.put(clearedKey(entries), "{}");
   }

@@ -4,7 +4,7 @@ import type { EventStream } from "../http/event-stream.js";
 import type { Fields } from "../http/read-json.js";
 import type { Store } from "../store/store.js";
 
-/** What every console gives to a call. */
+/** The context that every console passes to a call. */
 export interface StoreContext {
   readonly store: Store;
 }
