@@ -105,6 +105,7 @@ export type { RaftNodeSetup } from "./state.js";
 export type { PeerStatus, RaftStatus } from "./status.js";
 export { kindOfGiven, nameOfThrown } from "./thrown.js";
 export { Backoff, type BackoffPolicy, backoffMs } from "./timing/backoff.js";
+export { Cancellation } from "./timing/cancellation.js";
 export { type RealTimer, realTime } from "./timing/real-time.js";
 export { abortable, sleep } from "./timing/sleep.js";
 export { TokenBucket } from "./timing/token-bucket.js";

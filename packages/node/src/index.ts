@@ -3,6 +3,7 @@
  * The server and the simulator run the same code.
  */
 
+export { Cancellation } from "@d-engine/core";
 export { BackpressureQueue, QUEUE_LIMITS } from "./clients/backpressure-queue.js";
 export { EmbeddedClient } from "./clients/embedded-client.js";
 export { ForwardingClient, mayBeForwarded } from "./clients/forwarding-client.js";
@@ -125,7 +126,6 @@ export type { HttpCall, ServeHttp } from "./streams/http-call.js";
 export type { StreamLimits } from "./streams/limits.js";
 export { STREAM_DEFAULTS } from "./streams/limits.js";
 export { afterRequest } from "./streams/one-request.js";
-export { Cancellation } from "./streams/operations/cancellation.js";
 export { ofCluster } from "./streams/own-cluster.js";
 export { REQUEST_DEPTH_MAX, REQUEST_STRING_BYTES_MAX } from "./streams/scan-request.js";
 export type {

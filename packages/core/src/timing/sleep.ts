@@ -43,6 +43,15 @@ export function abortable<T>(promise: Promise<T>, signal: CancelSignal | undefin
     };
     if (signal.aborted) reject(signal.reason);
     else signal.addEventListener("abort", onAbort);
-    promise.then(resolve, reject).finally(unlisten);
+    promise.then(
+      (value) => {
+        unlisten();
+        resolve(value);
+      },
+      (error: unknown) => {
+        unlisten();
+        reject(error);
+      },
+    );
   });
 }

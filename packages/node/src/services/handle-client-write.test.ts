@@ -1,7 +1,7 @@
+import { Cancellation } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
 import { MapNode, sharedState } from "../../../server/test/map-node.js";
 import { ANONYMOUS } from "../kv-node/caller.js";
-import { Cancellation } from "../streams/operations/cancellation.js";
 import { handleClientWrite } from "./handle-client-write.js";
 
 const put = () => Buffer.from("12080a060a016b120176", "hex");

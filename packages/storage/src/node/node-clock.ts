@@ -10,14 +10,40 @@ export const nodeClock: Clock = {
     realTime.setImmediate(callback);
   },
   soon: (callback) => realTime.nextTick(callback),
-  keepProcess() {
-    // The interval exists only to keep the event loop alive.
-    const interval = realTime.setInterval(() => undefined, intervalMs);
-    return { cancel: () => realTime.clearInterval(interval) };
-  },
+  keepProcess,
 };
 
+/** The interval exists only to keep the event loop alive. */
+let interval: ReturnType<typeof realTime.setInterval> | undefined;
 const intervalMs = 60_000;
+let holds = 0;
+
+/** All holds share one interval, which outlasts the gap between a call and the caller's next one. */
+function keepProcess(): Timer {
+  holds += 1;
+  interval ??= realTime.setInterval(() => undefined, intervalMs);
+  let isHeld = true;
+  return {
+    cancel() {
+      if (!isHeld) return;
+      isHeld = false;
+      holds -= 1;
+      if (holds === 0 && !isReleasing) {
+        isReleasing = true;
+        realTime.nextTick(releaseProcess);
+      }
+    },
+  };
+}
+
+let isReleasing = false;
+
+function releaseProcess(): void {
+  isReleasing = false;
+  if (holds > 0) return;
+  realTime.clearInterval(interval);
+  interval = undefined;
+}
 
 function startTimer(delayMs: number, callback: () => void): Timer {
   const timer = realTime.setTimeout(callback, delayMs);

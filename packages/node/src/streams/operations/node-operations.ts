@@ -8,7 +8,7 @@ import {
   sessionEntrySize,
   sessionValueSize,
 } from "@d-engine/codec";
-import { type Clock, EngineError, isEngineError } from "@d-engine/core";
+import { Cancellation, type Clock, EngineError, isEngineError } from "@d-engine/core";
 import { Fifo } from "../../driver/fifo.js";
 import { AnswerBytes, queryAnswerBytes } from "../../kv-node/answer-bytes.js";
 import type { Caller } from "../../kv-node/caller.js";
@@ -17,7 +17,6 @@ import { checkCaller, UNCHECKED_BYTES_MAX } from "../caller-first.js";
 import { consistencyOf, queryOf, tooManyKeys } from "../decode-request.js";
 import type { StreamLimits } from "../limits.js";
 import type { UnreadAnswers } from "../unread-answers.js";
-import { Cancellation } from "./cancellation.js";
 import { failureOf } from "./failure.js";
 import { LongReads } from "./long-reads.js";
 import { LongResult, type ResultList } from "./long-result.js";

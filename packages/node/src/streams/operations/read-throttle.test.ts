@@ -1,7 +1,6 @@
-import { EngineError } from "@d-engine/core";
+import { Cancellation, EngineError } from "@d-engine/core";
 import { beforeEach, describe, expect, it } from "vitest";
 import { VirtualClock } from "../../driver/testing/virtual-clock.js";
-import { Cancellation } from "./cancellation.js";
 import { type PendingRead, ReadThrottle } from "./read-throttle.js";
 
 let clock: VirtualClock;

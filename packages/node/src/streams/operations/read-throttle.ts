@@ -1,7 +1,6 @@
 import type { DecodedSessionOperation, SessionLongRead } from "@d-engine/codec";
-import { type Clock, EngineError, type Timer } from "@d-engine/core";
+import { type Cancellation, type Clock, EngineError, type Timer } from "@d-engine/core";
 import { Fifo } from "../../driver/fifo.js";
-import type { Cancellation } from "./cancellation.js";
 
 /** An operation without side effects, which can safely be deferred or run again. */
 export type ReadOperation =

@@ -1,4 +1,4 @@
-import type { CancelSignal } from "@d-engine/core";
+import type { CancelSignal } from "../ports/cancel-signal.js";
 
 /** A replacement for `AbortController` and its signal that is about 50 times cheaper. */
 export class Cancellation implements CancelSignal {
@@ -21,7 +21,7 @@ export class Cancellation implements CancelSignal {
   }
 
   addEventListener(_type: "abort", listener: () => void): void {
-    this.#listeners = [...this.#listeners, listener];
+    this.#listeners = this.#listeners === none ? [listener] : [...this.#listeners, listener];
   }
 
   removeEventListener(_type: "abort", listener: () => void): void {
