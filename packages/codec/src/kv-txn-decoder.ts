@@ -90,15 +90,15 @@ function readCompare(reader: Reader): Compare {
     else if (tag === 0x39) alias = reader.signed64("Compare.alias");
     else refuseUnknownField(reader, "Compare", tag, tag >>> 3 <= 7);
   }
-  return {
+  const compare = {
     target: nameOf(compareTargets, target, "target"),
     result: nameOf(compareResults, result, "result"),
     key,
     rangeEnd,
     number,
     value,
-    ...(alias !== undefined && { alias }),
   };
+  return alias === undefined ? compare : { ...compare, alias };
 }
 
 function nameOf<Name>(names: readonly Name[], number: number, field: string): Name {

@@ -44,7 +44,7 @@ function readResponse(reader: Reader, others: WatchAnswer[] | undefined): WatchA
   const draft = new ResponseDraft();
   while (reader.hasMore()) {
     const tag = reader.tag(message);
-    if (tag === 0x08) draft.id = reader.uint64(`${message}.id`);
+    if (tag === 0x08) draft.id = reader.uint64("WatchStreamResponse.id");
     else if (tag === 0x12) draft.begin("created").read(reader, readCreated);
     else if (tag === 0x1a) draft.begin("events").read(reader, readEvents);
     else if (tag === 0x20) draft.begin("progress").revision = reader.uint64(`${message}.progress`);
@@ -57,7 +57,7 @@ function readResponse(reader: Reader, others: WatchAnswer[] | undefined): WatchA
 
 /** Reads a batched response. Batches do not nest, so inner batches are skipped. */
 function readMore(reader: Reader, others: WatchAnswer[] | undefined): void {
-  const outer = reader.enter(`${message}.more`);
+  const outer = reader.enter("WatchStreamResponse.more");
   if (others === undefined) reader.position = reader.limit;
   else others.push(readResponse(reader, undefined));
   reader.leave(outer);

@@ -1,6 +1,7 @@
 import { flagSize, writeFlag, writeHeader } from "./fields.js";
 import type { KvPair } from "./kv-command.js";
 import { pairSize, writePair } from "./kv-range-result-encoder.js";
+import { Slab } from "./slab.js";
 import { delimitedSize, uintFieldSize } from "./wire-type.js";
 import { Writer } from "./writer.js";
 
@@ -28,10 +29,13 @@ export function encodeWatchEvents(changes: readonly WatchedChange[], revision: n
   return writer.finish();
 }
 
+/** One change may take thousands of responses, which are joined right away. */
+const responses = new Slab();
+
 /** Wraps encoded events in a `d_engine.kv.v1.WatchStreamResponse` for watch `id`. */
 export function encodeWatchAnswer(id: number, events: Uint8Array): Uint8Array {
   const size = uintFieldSize(id) + delimitedSize(events.length);
-  const writer = new Writer(new Uint8Array(size));
+  const writer = new Writer(responses.take(size));
   writeResponseHeader(writer, id, events.length);
   writer.raw(events);
   return writer.finish();
@@ -48,7 +52,8 @@ export function encodeWatchAnswerHead(id: number, eventsBytes: number): Uint8Arr
 /** Batches one or more encoded responses into a `WatchStreamResponse`. Batches cannot nest. */
 export function joinWatchAnswers(answers: readonly Uint8Array[]): Uint8Array {
   const [first, ...others] = answers as readonly [Uint8Array, ...Uint8Array[]];
-  if (others.length === 0) return first;
+  // Copy even a lone response, which would retain its slab while the reader is stalled.
+  if (others.length === 0) return first.slice();
   const size = others.reduce((sum, { length }) => sum + delimitedSize(length), first.length);
   const writer = new Writer(new Uint8Array(size));
   writer.raw(first);

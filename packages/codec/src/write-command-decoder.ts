@@ -1,4 +1,4 @@
-import { noBytes } from "./draft.js";
+import { type Draft, noBytes } from "./draft.js";
 import { readIdentity } from "./identity.js";
 import type { Identity, KvCommand, SessionMark } from "./kv-command.js";
 import { readKvCommand } from "./kv-command-decoder.js";
@@ -13,6 +13,7 @@ import type {
   DeleteCommand,
   Marks,
   NoCommand,
+  WriteCommand,
 } from "./write-command.js";
 import {
   compareAndSwapTag,
@@ -160,13 +161,12 @@ function finish(reader: Reader, draft: CommandDraft, counts?: TxnCounts): Decode
   const operation = finishOperation(reader, draft, counts);
   const { stampMs, mark, identity } = draft;
   if (operation.kind === "none") return operation;
-  if (stampMs === undefined && mark === undefined && identity === undefined) return operation;
-  const marks: Marks = {
-    ...(stampMs === undefined ? {} : { stampMs }),
-    ...(mark === undefined ? {} : { mark }),
-    ...(identity === undefined ? {} : { identity }),
-  };
-  return { ...operation, ...marks };
+  // Add the fields in place, because copying the command would take longer than decoding it.
+  const marked: Draft<Marks> = operation as WriteCommand;
+  if (stampMs !== undefined) marked.stampMs = stampMs;
+  if (mark !== undefined) marked.mark = mark;
+  if (identity !== undefined) marked.identity = identity;
+  return operation;
 }
 
 type Operation = PutCommand | DeleteCommand | CompareAndSwapCommand | KvCommand | NoCommand;

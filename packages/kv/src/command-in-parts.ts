@@ -70,7 +70,9 @@ function changesOf(
   max: number,
 ): number {
   const { leases } = store;
-  if (command.kind === "deleteRange") return store.records.count(spanRange(command));
+  if (command.kind === "deleteRange") {
+    return command.rangeEnd === undefined ? 1 : store.records.count(spanRange(command));
+  }
   if (command.kind === "leaseRevoke")
     return leases.keyCount(leases.idOf(command.id, command.alias));
   if (command.kind === "expire") {

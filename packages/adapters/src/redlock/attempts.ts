@@ -12,9 +12,15 @@ export interface Applied {
   readonly revision: number;
 }
 
-export interface Operation {
+/** The `Redlock` that runs an operation. */
+export interface Caller {
   readonly client: EngineClient;
   readonly settings: Settings;
+  /** Called for each failed attempt. */
+  readonly onError: (error: Error) => void;
+}
+
+export interface Operation {
   /** Must be idempotent. `isInDoubt` is true if an earlier attempt may have been applied. */
   readonly attempt: (isInDoubt: boolean) => Promise<Applied>;
   /** An attempt fails if its response takes this long, because the lock has expired by then. */
@@ -25,8 +31,6 @@ export interface Operation {
   readonly mayBecomeFree: boolean;
   /** Stops further retries. */
   readonly signal?: AbortSignal | undefined;
-  /** Called for each failed attempt. */
-  readonly onError: (error: Error) => void;
 }
 
 export interface Success extends Applied {
@@ -36,8 +40,11 @@ export interface Success extends Applied {
 }
 
 /** Retries an operation as often as the settings allow, then rejects with an `ExecutionError`. */
-export async function repeat(operation: Operation): Promise<Success> {
-  const { client, settings, attempt, mayBecomeFree, signal = never, onError } = operation;
+export async function repeat(
+  { client, settings, onError }: Caller,
+  operation: Operation,
+): Promise<Success> {
+  const { attempt, mayBecomeFree, signal = never } = operation;
   const { retryCount, retryDelay, retryJitter } = settings;
   const attemptsMax = retryCount === -1 ? Number.POSITIVE_INFINITY : retryCount + 1;
   const clock = AbstractKvClient.clockOf(client);
@@ -52,7 +59,7 @@ export async function repeat(operation: Operation): Promise<Success> {
       const applied = await attempt(inDoubt !== undefined);
       checkApplied(applied, time.nowMs() - sentMs, operation);
       attempts.push(Promise.resolve(statsOf(client, undefined)));
-      return { ...applied, attempts, sentMs };
+      return { succeeded: true, revision: applied.revision, attempts, sentMs };
     } catch (error) {
       failure = error instanceof Error ? error : new Error(String(error));
     }
@@ -94,10 +101,9 @@ function checkApplied({ succeeded }: Applied, tookMs: number, operation: Operati
 const never = new AbortController().signal;
 
 function statsOf(client: EngineClient, error: Error | undefined): ExecutionStats {
-  return {
-    membershipSize: 1,
-    quorumSize: 1,
-    votesFor: new Set(error === undefined ? [client] : []),
-    votesAgainst: new Map(error === undefined ? [] : [[client, error]]),
-  };
+  const votesFor = new Set<EngineClient>();
+  const votesAgainst = new Map<EngineClient, Error>();
+  if (error === undefined) votesFor.add(client);
+  else votesAgainst.set(client, error);
+  return { membershipSize: 1, quorumSize: 1, votesFor, votesAgainst };
 }

@@ -8,6 +8,7 @@ import {
   isOptions,
   LeaseTime,
   shownArgument,
+  txnParts,
 } from "@d-engine/client/internal";
 import { dateMsOf, isClient } from "@d-engine/coordination/internal";
 import { EngineError } from "@d-engine/core";
@@ -61,7 +62,7 @@ export class Redlock extends EventEmitter {
     }
     checkNew({ client: first, settings });
     this.#client = first;
-    this.settings = Object.freeze(withSettings(SETTING_DEFAULTS, settings));
+    this.settings = Object.freeze({ ...withSettings(SETTING_DEFAULTS, settings) });
     // As in redlock, an error event without a listener must not crash the process.
     this.on("error", () => undefined);
   }
@@ -178,13 +179,10 @@ export class Redlock extends EventEmitter {
     settings: Settings,
     validMs?: number,
   ): Promise<Lock> {
-    // Use `Math.random`, which a simulation can replace.
-    const value = Array.from({ length: 3 }, () => Math.random().toString(36).slice(2)).join("");
+    const value = randomText() + randomText() + randomText() + randomText();
     const puts = putsOf(resources, value, duration);
-    const take = this.#client
-      .txn()
-      .if(...keysOf(resources).map((key) => ({ key, exists: false })))
-      .then(...puts);
+    const areFree = keysOf(resources).map((key) => ({ key, exists: false }));
+    const take = this.#client.txn().of(txnParts(areFree, puts));
     const success = await this.#repeat(settings, {
       mayBecomeFree: true,
       validMs,
@@ -204,22 +202,13 @@ export class Redlock extends EventEmitter {
 
   /** Builds a transaction that applies `steps` if the lock with this value holds the resources. */
   #ifHeld(resources: readonly string[], value: string, steps: readonly TxnStep[]) {
-    return this.#client
-      .txn()
-      .if(...keysOf(resources).map((key) => ({ key, value })))
-      .then(...steps);
+    const areOurs = keysOf(resources).map((key) => ({ key, value }));
+    return this.#client.txn().of(txnParts(areOurs, steps));
   }
 
-  #repeat(
-    settings: Settings,
-    operation: Omit<Operation, "client" | "settings" | "onError">,
-  ): Promise<Success> {
-    return repeat({
-      ...operation,
-      client: this.#client,
-      settings,
-      onError: (error) => this.emit("error", error),
-    });
+  #repeat(settings: Settings, operation: Operation): Promise<Success> {
+    const onError = (error: Error): void => void this.emit("error", error);
+    return repeat({ client: this.#client, settings, onError }, operation);
   }
 
   #lock(
@@ -241,8 +230,17 @@ function validMsOf(duration: number, { driftFactor }: Settings): number {
   return duration - Math.round(driftFactor * duration) - 2;
 }
 
+/** Returns 30 random bits. Uses `Math.random`, which a simulation can replace. */
+function randomText(): string {
+  return Math.floor(Math.random() * 2 ** 30)
+    .toString(32)
+    .padStart(6, "0");
+}
+
 function keysOf(resources: readonly string[]): string[] {
-  return [...new Set(resources)].map((resource) => prefix + resource);
+  return (resources.length === 1 ? resources : [...new Set(resources)]).map(
+    (resource) => prefix + resource,
+  );
 }
 
 function putsOf(resources: readonly string[], value: string, duration: number): TxnStep[] {
@@ -254,7 +252,10 @@ function putsOf(resources: readonly string[], value: string, duration: number): 
     const what = `duration must be at least 1 ms, got ${shownArgument(duration)}`;
     throw new EngineError("INVALID_REQUEST", what);
   }
-  return keysOf(resources).map((key) => ({ kind: "put", key, value, ...ttlOf(duration) }));
+  const { ttlMs } = ttlOf(duration);
+  return keysOf(resources).map((key) =>
+    ttlMs === undefined ? { kind: "put", key, value } : { kind: "put", key, value, ttlMs },
+  );
 }
 
 function deletesOf(resources: readonly string[]): TxnStep[] {

@@ -52,5 +52,6 @@ export const SETTING_DEFAULTS: Settings = Object.freeze({
 /** Returns `base` with the settings in `given`, except those that are `undefined` or `null`. */
 export function withSettings(base: Settings, given: Partial<Settings> | undefined): Settings {
   const defined = Object.entries(given ?? {}).filter(([, value]) => (value ?? null) !== null);
+  if (defined.length === 0) return base;
   return { ...base, ...Object.fromEntries(defined) };
 }

@@ -1,3 +1,4 @@
+import { Slab } from "@d-engine/codec";
 import { EngineError } from "@d-engine/core";
 import type { Bytes } from "./client-types.js";
 import { toBytes } from "./to-bytes.js";
@@ -41,3 +42,16 @@ const scratchBytes = 16 * 1024;
 export const keyArgument = new ArgumentBytes();
 export const valueArgument = new ArgumentBytes();
 export const expectedArgument = new ArgumentBytes();
+
+const briefCopies = new Slab();
+
+/**
+ * Copies an argument that is needed only until its call ends. The copy is cheap, but retains a few
+ * KiB of memory. Throws like `ArgumentBytes.of`.
+ */
+export function briefCopy(value: Bytes, name: string): Uint8Array {
+  if (typeof value !== "string") return briefCopies.copy(toBytes(value, name));
+  const bytes = briefCopies.take(value.length);
+  // Only ASCII fits into one byte per character.
+  return encoder.encodeInto(value, bytes).read === value.length ? bytes : toBytes(value, name);
+}

@@ -1,5 +1,6 @@
 import type { KeySpan } from "@d-engine/codec";
 import { EngineError } from "@d-engine/core";
+import { briefCopy } from "./argument-bytes.js";
 import { checkOf } from "./arguments/checks.js";
 import { shownArgument } from "./arguments/shown-argument.js";
 import type { Bytes } from "./client-types.js";
@@ -27,6 +28,15 @@ export const isKeys = checkOf("a key, { prefix } or { start, end }", (value) => 
  * @internal
  */
 export function spanOf(selection: KeySelection): KeySpan {
+  return spanWith(selection, ownCopy);
+}
+
+/** Like `spanOf`, for a span that is needed only until its call ends. */
+export function briefSpanOf(selection: KeySelection): KeySpan {
+  return spanWith(selection, briefCopy);
+}
+
+function spanWith(selection: KeySelection, copyOf: typeof ownCopy): KeySpan {
   if (typeof selection === "string" || selection instanceof Uint8Array) {
     return { key: copyOf(selection, "key"), rangeEnd: undefined };
   }
@@ -34,7 +44,7 @@ export function spanOf(selection: KeySelection): KeySpan {
   if ("prefix" in selection) {
     const prefix = copyOf(selection.prefix, "prefix");
     if (prefix.length === 0) return { key: Uint8Array.of(0), rangeEnd: new Uint8Array(0) };
-    return { key: prefix, rangeEnd: afterPrefix(prefix) };
+    return { key: prefix, rangeEnd: toEndOfPrefix(copyOf(prefix, "prefix")) };
   }
   if (!("start" in selection)) throw invalidSelection(selection);
   const given = copyOf(selection.start, "start");
@@ -48,11 +58,15 @@ export function spanOf(selection: KeySelection): KeySpan {
 
 /** Returns the first key after all keys with `prefix`, or an empty array if there is none. */
 export function afterPrefix(prefix: Uint8Array): Uint8Array {
-  let length = prefix.length;
-  while (length > 0 && prefix[length - 1] === 0xff) length -= 1;
-  const end = prefix.slice(0, length);
-  if (length > 0) end[length - 1] = (end[length - 1] ?? 0) + 1;
-  return end;
+  return toEndOfPrefix(new Uint8Array(prefix));
+}
+
+/** Like `afterPrefix`, but overwrites `bytes`. */
+function toEndOfPrefix(bytes: Uint8Array): Uint8Array {
+  let length = bytes.length;
+  while (length > 0 && bytes[length - 1] === 0xff) length -= 1;
+  if (length > 0) bytes[length - 1] = (bytes[length - 1] ?? 0) + 1;
+  return length === bytes.length ? bytes : bytes.slice(0, length);
 }
 
 export function compareBytes(a: Uint8Array, b: Uint8Array): number {
@@ -64,7 +78,7 @@ export function compareBytes(a: Uint8Array, b: Uint8Array): number {
   return a.length - b.length;
 }
 
-function copyOf(bytes: Bytes, what: string): Uint8Array {
+function ownCopy(bytes: Bytes, what: string): Uint8Array {
   return new Uint8Array(toBytes(bytes, what));
 }
 

@@ -6,6 +6,7 @@ import {
   type KvQueryResult,
 } from "@d-engine/codec";
 import { type Clock, checkTimeout, EngineError, type NodeId, type Random } from "@d-engine/core";
+import { briefCopy } from "../api/argument-bytes.js";
 import { Changes, type ChangesOptions } from "../api/changes.js";
 import type {
   Bytes,
@@ -27,7 +28,6 @@ import type { ClientSession } from "../api/sessions/client-session.js";
 import { openSession } from "../api/sessions/open-session.js";
 import type { SessionOptions } from "../api/sessions/session-options.js";
 import { systemClock } from "../api/system-clock.js";
-import { toBytes } from "../api/to-bytes.js";
 import { traced, tracedError } from "../api/traced.js";
 import type { Watch, WatchOptions } from "../api/watch-types.js";
 import type { ResolvedConnectOptions } from "../connections/connect-options.js";
@@ -137,7 +137,7 @@ export class RemoteClient extends EncodingClient implements EngineClient {
     CLIENT_CALLS.getMulti(options);
     const consistency = checkConsistency(options?.consistency);
     // Copy the keys, because the caller may modify them while the call is in flight.
-    const wanted = keys.map((key) => this.slab.copy(toBytes(key, "key")));
+    const wanted = keys.map((key) => briefCopy(key, "key"));
     const request = { kind: "read", keys: wanted, consistency } as const;
     const call = { kind: "read", route: routeOf(consistency), request } as const;
     try {
@@ -150,7 +150,7 @@ export class RemoteClient extends EncodingClient implements EngineClient {
   async scanPrefix(prefix: Bytes, options?: ReadOptions): Promise<ScanResult> {
     CLIENT_CALLS.scanPrefix(options);
     const consistency = checkConsistency(options?.consistency);
-    const wanted = this.slab.copy(toBytes(prefix, "prefix"));
+    const wanted = briefCopy(prefix, "prefix");
     return await traced(
       this.#caller.run<"scan">(
         {
@@ -315,10 +315,10 @@ function encodedQuery(query: KvQuery): Uint8Array {
 }
 
 function outcomeOf(answer: WriteAnswer): KvWriteOutcome {
-  const { detail, ...outcome } = answer;
+  const { succeeded, revision, existed, detail } = answer;
   // Most write results have no `detail`.
   if (detail === undefined) return answer as KvWriteOutcome;
-  return { ...outcome, detail: detailOf(detail) };
+  return { succeeded, revision, existed, detail: detailOf(detail) };
 }
 
 /** Decodes a command's result. The command was applied even if decoding fails. */

@@ -24,6 +24,11 @@ export class LeaderCache {
   #leader: KnownNode | undefined;
   /** Index into `addresses`. Advances when the current node fails. */
   #cursor: number;
+  #hasFixedSeeds = true;
+  /** The last result of `addresses`, with what it was made from. */
+  #listed:
+    | { members: readonly KnownNode[]; leader: KnownNode | undefined; addresses: readonly string[] }
+    | undefined;
 
   /** `random`, uniform in [0, 1), spreads clients across the nodes. */
   constructor(seeds: readonly string[], random: number) {
@@ -34,6 +39,8 @@ export class LeaderCache {
   /** Reads seed addresses from `source` on demand. An empty result keeps the previous seeds. */
   seedsFrom(source: () => readonly string[]): void {
     const before = this.#seeds;
+    this.#hasFixedSeeds = false;
+    this.#listed = undefined;
     this.#seeds = () => {
       const seeds = source();
       return seeds.length === 0 ? before() : seeds;
@@ -42,11 +49,16 @@ export class LeaderCache {
 
   /** All candidate addresses: members, then seeds (never dropped), then members' old addresses. */
   get addresses(): readonly string[] {
-    const known = new Set(this.#members.map((member) => member.address));
+    const [members, leader, last] = [this.#members, this.#leader, this.#listed];
+    // Every call needs the list, and `#former` changes only together with the members.
+    if (last?.members === members && last.leader === leader) return last.addresses;
+    const known = new Set(members.map((member) => member.address));
     for (const seed of this.#seeds()) known.add(seed);
     for (const { address } of this.#former) known.add(address);
-    if (this.#leader !== undefined) known.add(this.#leader.address);
-    return [...known];
+    if (leader !== undefined) known.add(leader.address);
+    const addresses = [...known];
+    this.#listed = this.#hasFixedSeeds ? { members, leader, addresses } : undefined;
+    return addresses;
   }
 
   /** Whether the client is connected to every current member address and every retained old one. */

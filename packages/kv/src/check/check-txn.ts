@@ -14,14 +14,17 @@ export const TXN_DEPTH_MAX = 8;
  * share one revision, in which a key can only have one state.
  */
 export function checkTxn(txn: TxnCommand, limits: KvLimits): void {
-  const counts: Counts = { operations: 0, compares: 0 };
+  const counts: Counts = { operations: 0, compares: 0, puts: 0, changes: 0 };
   checkParts(txn, 1, counts, limits);
-  checkChanges(txn);
+  if (counts.puts > 0 && counts.changes > 1) checkChanges(txn);
 }
 
 interface Counts {
   operations: number;
   compares: number;
+  puts: number;
+  /** Puts and deletes. */
+  changes: number;
 }
 
 function checkParts(txn: TxnCommand, depth: number, counts: Counts, limits: KvLimits): void {
@@ -37,9 +40,8 @@ function checkParts(txn: TxnCommand, depth: number, counts: Counts, limits: KvLi
     checkSpan(compare, limits);
     checkValue("value of a compare", compare.value.length, limits);
   }
-  for (const operation of [...txn.success, ...txn.failure]) {
-    checkOperation(operation, depth, counts, limits);
-  }
+  for (const operation of txn.success) checkOperation(operation, depth, counts, limits);
+  for (const operation of txn.failure) checkOperation(operation, depth, counts, limits);
 }
 
 function checkOperation(
@@ -50,9 +52,14 @@ function checkOperation(
 ): void {
   switch (operation.kind) {
     case "put":
+      counts.puts += 1;
+      counts.changes += 1;
       checkPut(operation, limits);
       return;
     case "deleteRange":
+      counts.changes += 1;
+      checkSpan(operation, limits);
+      return;
     case "range":
       checkSpan(operation, limits);
       return;

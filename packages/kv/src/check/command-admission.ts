@@ -15,11 +15,16 @@ import { type CommandDemands, demandsOf, NO_DEMANDS } from "./demands.js";
 
 /** The number of keys beyond `keysMax` that the reserve allows. */
 const reserveKeys = 2_000;
+/** Larger commands are decoded again, so that a refused one does not stay in memory. */
+const rememberedBytesMax = 64 * 1024;
 
 /** Decides which commands enter the log. Runs before a command is proposed, never on apply. */
 export class CommandAdmission {
   readonly #limits: KvLimits;
   readonly #plainPut = new PlainPut();
+  /** The small command that `checkClient` decoded last, which `check` usually gets next. */
+  #checked: Uint8Array | undefined;
+  #decoded: WriteCommand | undefined;
 
   constructor(limits: KvLimits) {
     this.#limits = limits;
@@ -36,6 +41,8 @@ export class CommandAdmission {
     checkClientCommand(command);
     const denial = mayDoAll ? undefined : denialOf(store, command, access);
     if (denial !== undefined) throw new EngineError(denial.code, denial.message);
+    this.#checked = bytes.length <= rememberedBytesMax ? bytes : undefined;
+    this.#decoded = this.#checked && command;
     return demandsOf(command);
   }
 
@@ -61,7 +68,9 @@ export class CommandAdmission {
       if (!hasRoom && putGrows(store, put.key(bytes), valueBytes, false)) room?.refuse();
       return;
     }
-    const command = decodeProposed(bytes, this.#limits);
+    const known = bytes === this.#checked ? this.#decoded : undefined;
+    this.#checked = undefined;
+    const command = known ?? decodeProposed(bytes, this.#limits);
     checkCommand(command, this.#limits);
     if (command.kind === "leaseGrant") checkLeaseLimit(store.leases, this.#limits.leasesMax);
     if (hasRoom && !this.#hasAllKeys(store)) return;

@@ -11,6 +11,8 @@ export interface CommandDemands {
   readonly etcd: boolean;
   /** All members must support wall-clock expiry and count compares. Omitted if false. */
   readonly expiryOrCount?: true;
+  /** The command renews a lease, which a busy or full node must still admit. Omitted if false. */
+  readonly isRenewal?: true;
 }
 
 export const NO_DEMANDS: CommandDemands = Object.freeze({
@@ -20,12 +22,17 @@ export const NO_DEMANDS: CommandDemands = Object.freeze({
 });
 
 export function demandsOf(command: WriteCommand): CommandDemands {
-  return {
+  const demands = {
     stamp: needsStamp(command),
-    keepLease: hasPart(command, (part) => part.kind === "put" && part.keepLease === true),
+    keepLease: hasPart(command, keepsLease),
     etcd: hasPart(command, needsEtcdSupport),
-    ...(hasPart(command, usesExpiryOrCount) && { expiryOrCount: true }),
   };
+  if (command.kind === "leaseKeepAlive") return { ...demands, isRenewal: true };
+  return hasPart(command, usesExpiryOrCount) ? { ...demands, expiryOrCount: true } : demands;
+}
+
+function keepsLease(part: WriteCommand | TxnOperation): boolean {
+  return part.kind === "put" && part.keepLease === true;
 }
 
 function usesExpiryOrCount(part: WriteCommand | TxnOperation): boolean {
@@ -61,6 +68,7 @@ function hasPart(
 ): boolean {
   if (isIt(command)) return true;
   if (command.kind !== "txn") return false;
-  const has = (part: TxnOperation): boolean => hasPart(part, isIt);
-  return command.success.some(has) || command.failure.some(has);
+  for (const part of command.success) if (hasPart(part, isIt)) return true;
+  for (const part of command.failure) if (hasPart(part, isIt)) return true;
+  return false;
 }

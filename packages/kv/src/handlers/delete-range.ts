@@ -1,9 +1,10 @@
-import type { DeleteRangeCommand, KeySpan } from "@d-engine/codec";
+import { type DeleteRangeCommand, type KeySpan, keyToString } from "@d-engine/codec";
 import { countWork } from "@d-engine/core";
 import type { KvStore } from "../kv-store.js";
 import { refused } from "../leases/lease-store.js";
 import { type InParts, PART_KEYS, runToCompletion } from "../parts.js";
 import { type KeyRange, spanRange } from "../prefix-range.js";
+import type { RecordReader } from "../records/ordered-index.js";
 import type { WriteOutcome, WriteRefusal } from "../write-outcome.js";
 
 /** Deletes a range of keys in byte order, in one revision. An empty range creates no revision. */
@@ -53,9 +54,10 @@ export function deleteRefusal(
   { records }: KvStore,
   spans: readonly KeySpan[],
 ): WriteRefusal | undefined {
+  if (records.size <= DELETE_KEYS_MAX && spans.length <= 1) return undefined;
   let keys = 0;
   for (const span of spans) {
-    keys += records.count(spanRange(span));
+    keys += keysIn(records, span);
     if (keys <= DELETE_KEYS_MAX) continue;
     const message =
       `the command would delete more than ${DELETE_KEYS_MAX} keys, which would block all other calls; ` +
@@ -63,6 +65,12 @@ export function deleteRefusal(
     return { code: "INVALID_REQUEST", message };
   }
   return undefined;
+}
+
+/** Counts the keys that a delete would remove. A single key needs no search of the ordered index. */
+function keysIn(records: RecordReader, span: KeySpan): number {
+  if (span.rangeEnd !== undefined) return records.count(spanRange(span));
+  return records.get(keyToString(span.key)) === undefined ? 0 : 1;
 }
 
 /** Maximum keys that one command may delete. A constant, because it is checked at apply time. */

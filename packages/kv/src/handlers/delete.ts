@@ -4,9 +4,15 @@ import type { WriteOutcome } from "../write-outcome.js";
 
 /** Deletes a key. Deleting a missing key succeeds and changes nothing. */
 export function applyDelete(store: KvStore, command: DeleteCommand): WriteOutcome {
-  const key = keyToString(command.key);
-  const row = store.find(key);
-  if (row !== undefined) store.remove(row);
+  const existed = removeKey(store, command.key) > 0;
   store.commit();
-  return { succeeded: true, revision: store.revision, existed: row !== undefined };
+  return { succeeded: true, revision: store.revision, existed };
+}
+
+/** Deletes a key and returns the number of keys deleted. The caller commits the revision. */
+export function removeKey(store: KvStore, key: Uint8Array): 0 | 1 {
+  const row = store.find(keyToString(key));
+  if (row === undefined) return 0;
+  store.remove(row);
+  return 1;
 }

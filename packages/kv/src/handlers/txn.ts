@@ -13,6 +13,7 @@ import { type InParts, PART_KEYS } from "../parts.js";
 import { entryBytes, readRange } from "../query/read-range.js";
 import { planInParts, planRefusal, type TxnPlan } from "../txn/txn-plan.js";
 import type { WriteOutcome } from "../write-outcome.js";
+import { removeKey } from "./delete.js";
 import { removeSpan } from "./delete-range.js";
 import { setKey } from "./put.js";
 
@@ -25,10 +26,9 @@ export function* txnInParts(store: KvStore, txn: TxnCommand): InParts<WriteOutco
   const refusal = planRefusal(store, plan);
   if (refusal !== undefined) return refused(store, refusal);
   const execution = new TxnExecution(store);
-  const result = yield* execution.run(plan);
+  const detail = yield* execution.run(plan);
   store.commit();
   const { succeeded } = plan;
-  const detail = { kind: "txn", ...result } as const;
   return { succeeded, revision: store.revision, existed: execution.existed, detail };
 }
 
@@ -52,7 +52,7 @@ class TxnExecution {
     this.#store = store;
   }
 
-  *run({ succeeded, operations }: TxnPlan): InParts<TxnResult> {
+  *run({ succeeded, operations }: TxnPlan): InParts<TxnResult & { readonly kind: "txn" }> {
     const results: TxnOperationResult[] = [];
     for (const operation of operations) {
       if (this.#keys >= PART_KEYS) {
@@ -61,9 +61,12 @@ class TxnExecution {
       }
       this.#keys += 1;
       if (operation.kind === "txn") {
-        results.push({ kind: "txn", ...(yield* this.run(operation)) });
+        results.push(yield* this.run(operation));
       } else if (operation.kind === "deleteRange") {
-        const deleted = yield* removeSpan(this.#store, operation);
+        const deleted =
+          operation.rangeEnd === undefined
+            ? removeKey(this.#store, operation.key)
+            : yield* removeSpan(this.#store, operation);
         this.existed ||= deleted > 0;
         this.#keys += deleted % PART_KEYS;
         results.push({ kind: "deleted", deleted });
@@ -72,7 +75,7 @@ class TxnExecution {
       }
     }
     countWork("applying commands", operations.length);
-    return { succeeded, results };
+    return { kind: "txn", succeeded, results };
   }
 
   #execute(operation: PutCommand | RangeQuery): TxnOperationResult {
@@ -86,10 +89,10 @@ class TxnExecution {
     const records =
       revision === 0 ? store.records : new PastRecords(store.records, store.history, revision);
     const read = revision === 0 ? store.nextRevision : revision;
-    const result = readRange(records, read, operation, this.#bytes);
-    for (const entry of result.entries) this.#bytes -= entryBytes(entry);
-    this.#keys += result.entries.length + (countsHistory(operation) ? PART_KEYS : 0);
-    return { kind: "range", ...result };
+    const { entries, count, more } = readRange(records, read, operation, this.#bytes);
+    for (const entry of entries) this.#bytes -= entryBytes(entry);
+    this.#keys += entries.length + (countsHistory(operation) ? PART_KEYS : 0);
+    return { kind: "range", entries, count, more, revision: read };
   }
 }
 

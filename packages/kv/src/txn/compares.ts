@@ -34,12 +34,8 @@ export function* compareHolds(
   work: CompareWork = { keys: 0 },
 ): InParts<boolean> {
   const { records } = source;
-  if (compare.target === "count") {
-    return satisfies(records.count(spanRange(compare)) - compare.number, compare.result);
-  }
-  if (compare.rangeEnd === undefined) {
-    return recordHolds(source, records.get(keyToString(compare.key)), compare);
-  }
+  const isTrue = holdsAtOnce(source, compare);
+  if (isTrue !== undefined) return isTrue;
   const range = spanRange(compare);
   const keys = records.count(range);
   if (keys === 0) return recordHolds(source, undefined, compare);
@@ -50,6 +46,16 @@ export function* compareHolds(
   }
   const isOlder = isOlderThan(source, range, Math.min(keys, recentEventsMax), compare, work);
   return isOlder ?? (yield* allHold(source, range, compare, work));
+}
+
+/** Evaluates a count or a compare of one key, which need no steps. Otherwise returns `undefined`. */
+export function holdsAtOnce(source: CompareSource, compare: Compare): boolean | undefined {
+  const { records } = source;
+  if (compare.target === "count") {
+    return satisfies(records.count(spanRange(compare)) - compare.number, compare.result);
+  }
+  if (compare.rangeEnd !== undefined) return undefined;
+  return recordHolds(source, records.get(keyToString(compare.key)), compare);
 }
 
 function* allHold(

@@ -11,7 +11,7 @@ import { revisionRefusal } from "../history/revision-refusals.js";
 import type { KvStore } from "../kv-store.js";
 import { type InParts, runToCompletion } from "../parts.js";
 import type { WriteRefusal } from "../write-outcome.js";
-import { type CompareSource, type CompareWork, compareHolds } from "./compares.js";
+import { type CompareSource, type CompareWork, compareHolds, holdsAtOnce } from "./compares.js";
 
 /** The operations that a transaction will run, once its compares are evaluated. */
 export interface TxnPlan {
@@ -39,7 +39,7 @@ export function* planInParts(
 ): InParts<TxnPlan> {
   let succeeded = true;
   for (const compare of txn.compares) {
-    succeeded = yield* compareHolds(store, compare, work);
+    succeeded = holdsAtOnce(store, compare) ?? (yield* compareHolds(store, compare, work));
     if (!succeeded) break;
   }
   const operations: PlannedOperation[] = [];

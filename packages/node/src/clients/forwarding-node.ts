@@ -99,9 +99,17 @@ export class ForwardingNode implements LocalNode {
   }
 
   /** Forwards the call with the remaining timeout if it definitely had no effect locally. */
-  async #orForward<T>(
+  #orForward<T>(
     here: Promise<T>,
-    { timeoutMs, signal, ...rest }: DeadlineOptions & ReadRequestOptions,
+    options: DeadlineOptions & ReadRequestOptions,
+    elsewhere: (bounds: CallOptions & ReadOptions) => Promise<T>,
+  ): Promise<T> {
+    return this.#node.isOnlyMember ? here : this.#forwardOnRefusal(here, options, elsewhere);
+  }
+
+  async #forwardOnRefusal<T>(
+    here: Promise<T>,
+    options: DeadlineOptions & ReadRequestOptions,
     elsewhere: (bounds: CallOptions & ReadOptions) => Promise<T>,
   ): Promise<T> {
     const sinceMs = this.#clock.nowMs();
@@ -109,13 +117,14 @@ export class ForwardingNode implements LocalNode {
       return await here;
     } catch (error) {
       if (this.#node.isOnlyMember || !mayBeForwarded(error)) throw error;
+      const { timeoutMs, signal, consistency } = options;
       const leftMs =
         timeoutMs === undefined ? undefined : timeoutMs - (this.#clock.nowMs() - sinceMs);
       if (leftMs !== undefined && leftMs < 1) throw error;
       return await elsewhere({
         ...(leftMs !== undefined && { timeoutMs: leftMs }),
         ...(signal instanceof AbortSignal && { signal }),
-        ...(rest.consistency !== undefined && { consistency: rest.consistency }),
+        ...(consistency !== undefined && { consistency }),
       });
     }
   }

@@ -1,4 +1,4 @@
-import { appendStamp, decodeWriteCommand, Slab, withIdentity } from "@d-engine/codec";
+import { appendStamp, Slab, withIdentity } from "@d-engine/codec";
 import { EngineError, type LeaderHint } from "@d-engine/core";
 import type { CommandDemands, KvStateMachine } from "@d-engine/kv";
 import type { ClusterTime } from "../driver/cluster-time.js";
@@ -67,7 +67,7 @@ export class KvIntake {
     if (isPlain && !demands.stamp) return undefined;
     this.checkLeads();
     this.#checkLevel(levelOf(demands) ?? KV_COMMANDS_LEVEL);
-    return this.#stampedIf(demands.stamp, command);
+    return this.#stampedIf(demands, command);
   }
 
   /** Like `admit`, but for changes to users and roles. Only nodes create these commands. */
@@ -83,9 +83,9 @@ export class KvIntake {
     // A restored backup may have auth enabled before the auth feature level is recorded.
     this.#checkLevel(levelOf(demands) ?? AUTH_LEVEL);
     const { auth } = this.#store;
-    if (!auth.enabled) return this.#stampedIf(demands.stamp, command);
+    if (!auth.enabled) return this.#stampedIf(demands, command);
     const named = withIdentity(this.#stamped, command, identityOf(auth, caller));
-    return this.#stampedIf(demands.stamp, named);
+    return this.#stampedIf(demands, named);
   }
 
   #checkLevel(level: number): void {
@@ -93,10 +93,8 @@ export class KvIntake {
     if (refusal !== undefined) throw refusal;
   }
 
-  #stampedIf(needsStamp: boolean, command: Uint8Array): KvProposal {
-    if (!needsStamp) return { command, admission: "normal" };
-    const isRenewal =
-      command.length <= renewalBytesMax && decodeWriteCommand(command).kind === "leaseKeepAlive";
+  #stampedIf({ stamp, isRenewal }: CommandDemands, command: Uint8Array): KvProposal {
+    if (!stamp) return { command, admission: "normal" };
     return {
       command: appendStamp(this.#stamped, command, this.#driver.time.nowMs()),
       admission: isRenewal ? "renewal" : "normal",
@@ -130,9 +128,6 @@ function levelOf({ expiryOrCount, etcd, keepLease }: CommandDemands): number | u
   if (etcd) return ETCD_LEVEL;
   return keepLease ? KEEP_LEASE_LEVEL : undefined;
 }
-
-/** A command longer than this cannot be a lease renewal, so it need not be decoded to find out. */
-const renewalBytesMax = 1_024;
 
 const insertTag = 0x0a;
 const compareAndSwapTag = 0x1a;

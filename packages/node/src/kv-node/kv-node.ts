@@ -285,7 +285,8 @@ export class KvNode implements LocalNode {
       this.#throwRefusal(outcome);
       return finish(outcome);
     };
-    return this.driver.propose(proposal.command, finishAdmitted, { ...options, admission });
+    const bounds = { timeoutMs: options?.timeoutMs, signal: options?.signal, admission };
+    return this.driver.propose(proposal.command, finishAdmitted, bounds);
   }
 
   /**

@@ -1,6 +1,6 @@
 import { type Clock, ClockWatch, type Timer } from "@d-engine/core";
 
-/** How often to check for a system suspend while there are listeners. */
+/** The shortest interval between checks for a system suspend while there are listeners. */
 const pollIntervalMs = 250;
 /** Smaller clock jumps cannot be distinguished from ordinary clock corrections. */
 const sleepMsMin = 100;
@@ -19,7 +19,9 @@ const byClock = new WeakMap<Clock, LeaseTime>();
 export class LeaseTime {
   readonly #clock: Clock;
   readonly #watch: ClockWatch;
-  readonly #listeners = new Set<() => void>();
+  /** The polling interval that each listener needs. */
+  readonly #listeners = new Map<() => void, number>();
+  #intervalMs = Number.POSITIVE_INFINITY;
   #sleptMs = 0;
   #timer: Timer | undefined;
 
@@ -30,9 +32,12 @@ export class LeaseTime {
 
   /** Returns the shared instance for `clock`. */
   static of(clock: Clock): LeaseTime {
-    const known = byClock.get(clock) ?? new LeaseTime(clock);
-    byClock.set(clock, known);
-    return known;
+    let time = byClock.get(clock);
+    if (time === undefined) {
+      time = new LeaseTime(clock);
+      byClock.set(clock, time);
+    }
+    return time;
   }
 
   /** Returns the time in milliseconds. Never decreases. */
@@ -41,28 +46,40 @@ export class LeaseTime {
     if (jumpMs > 0) {
       this.#sleptMs += jumpMs;
       this.#clock.defer(() => {
-        for (const listener of [...this.#listeners]) listener();
+        for (const listener of [...this.#listeners.keys()]) listener();
       });
     }
     return this.#clock.nowMs() + this.#sleptMs;
   }
 
-  /** Calls `listener` shortly after each resume from suspend. Returns an unsubscribe function. */
-  onWake(listener: () => void): () => void {
+  /** Calls `listener` within `withinMs` of each resume from suspend. Returns an unsubscribe function. */
+  onWake(listener: () => void, withinMs = pollIntervalMs): () => void {
     // Consume any earlier clock jump, which does not concern the new listener.
     this.nowMs();
-    this.#listeners.add(listener);
-    this.#timer ??= this.#clock.setTimer(pollIntervalMs, () => this.#poll());
+    const intervalMs = Math.max(pollIntervalMs, withinMs);
+    this.#listeners.set(listener, intervalMs);
+    if (intervalMs < this.#intervalMs) this.#pollAfter(intervalMs);
     return () => {
       this.#listeners.delete(listener);
       if (this.#listeners.size > 0) return;
       this.#timer?.cancel();
-      this.#timer = undefined;
+      this.#intervalMs = Number.POSITIVE_INFINITY;
     };
   }
 
+  #pollAfter(intervalMs: number): void {
+    this.#timer?.cancel();
+    this.#intervalMs = intervalMs;
+    this.#timer = this.#clock.setTimer(intervalMs, () => this.#poll());
+  }
+
   #poll(): void {
-    this.#timer = this.#clock.setTimer(pollIntervalMs, () => this.#poll());
+    let intervalMs = Number.POSITIVE_INFINITY;
+    for (const neededMs of this.#listeners.values()) {
+      intervalMs = Math.min(intervalMs, neededMs);
+      if (intervalMs === pollIntervalMs) break;
+    }
+    this.#pollAfter(intervalMs);
     this.nowMs();
   }
 }

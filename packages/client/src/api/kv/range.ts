@@ -1,6 +1,7 @@
 import type {
   KvPair,
   KvQueryResult,
+  RangeQuery,
   RangeResult,
   RangeSelection,
   SelectiveRangeQuery,
@@ -9,7 +10,7 @@ import { EngineError } from "@d-engine/core";
 import { type FieldChecks, isBoolean, isInteger, isOneOf } from "../arguments/checks.js";
 import { declareOptions } from "../arguments/declare-call.js";
 import { READ_CHECKS, type ReadOptions } from "../client-types.js";
-import { type KeySelection, spanOf } from "../key-selection.js";
+import { briefSpanOf, type KeySelection } from "../key-selection.js";
 import type { KeyRecord } from "../watch-types.js";
 
 /** Options that control which keys and fields a range read returns. @internal */
@@ -86,19 +87,31 @@ export function rangeQuery(
   selection: KeySelection,
   options: RangeOptions = {},
 ): SelectiveRangeQuery {
-  const { limit, revision, order = "ascending", keysOnly = false, countOnly = false } = options;
+  const query = shapedRange(selection, options, options.revision);
+  const filter = selectionOf(options);
+  return filter === undefined ? query : Object.assign(query, { selection: filter });
+}
+
+/** Like `rangeQuery`, without the options that only a read outside a transaction has. */
+export function shapedRange(
+  selection: KeySelection,
+  shape: RangeShape,
+  revision?: number,
+): RangeQuery {
+  const { limit, order = "ascending", keysOnly = false, countOnly = false } = shape;
   if (order !== "ascending" && order !== "descending") {
     throw new EngineError("INVALID_REQUEST", `order must be ascending or descending, got ${order}`);
   }
+  const { key, rangeEnd } = briefSpanOf(selection);
   return {
     kind: "range",
-    ...spanOf(selection),
+    key,
+    rangeEnd,
     limit: atLeastOne(limit, "limit"),
     revision: atLeastOne(revision, "revision"),
     keysOnly,
     countOnly,
     descending: order === "descending",
-    ...selectionOf(options),
   };
 }
 
@@ -110,17 +123,21 @@ const revisionBounds = [
   "maxModRevision",
 ] as const;
 
-/** Omits `selection`, which older nodes do not support, unless the options need it. */
-function selectionOf(options: RangeOptions): { readonly selection?: RangeSelection } {
+/** Returns `undefined` unless the options need a selection, which older nodes do not support. */
+function selectionOf(options: RangeOptions): RangeSelection | undefined {
   const { orderBy = "key" } = options;
   if (!orders.includes(orderBy)) {
     const message = `orderBy must be one of ${orders.join(", ")}, got ${orderBy}`;
     throw new EngineError("INVALID_REQUEST", message);
   }
-  const given = revisionBounds.filter((name) => options[name] !== undefined);
-  if (orderBy === "key" && given.length === 0) return {};
-  const bounds = given.map((name) => [name, notNegative(options[name], name)] as const);
-  return { selection: { sortTarget: orderBy, ...Object.fromEntries(bounds) } };
+  let selection: { -readonly [Field in keyof RangeSelection]: RangeSelection[Field] } | undefined;
+  if (orderBy !== "key") selection = { sortTarget: orderBy };
+  for (const name of revisionBounds) {
+    if (options[name] === undefined) continue;
+    selection ??= { sortTarget: orderBy };
+    selection[name] = notNegative(options[name], name);
+  }
+  return selection;
 }
 
 function notNegative(given: unknown, name: string): number {
@@ -154,8 +171,15 @@ export function keyRangeOf({ entries, count, more, revision }: RangeResult): Key
   return { entries: entries.map(recordOf), count, more, revision };
 }
 
-function recordOf(pair: KvPair): KeyRecord {
-  return { ...pair, key: new Uint8Array(pair.key), value: new Uint8Array(pair.value) };
+function recordOf({ key, value, createRevision, modRevision, version, lease }: KvPair): KeyRecord {
+  return {
+    key: new Uint8Array(key),
+    value: new Uint8Array(value),
+    createRevision,
+    modRevision,
+    version,
+    lease,
+  };
 }
 
 /** Returns the query for the next page at the same revision, or `undefined` after the last page. */

@@ -1,11 +1,19 @@
-import type { Compare, CompareResult, TxnCommand, TxnOperation, TxnResult } from "@d-engine/codec";
+import type {
+  Compare,
+  CompareResult,
+  PutCommand,
+  TxnCommand,
+  TxnOperation,
+  TxnOperationResult,
+  TxnResult,
+} from "@d-engine/codec";
 import { assertNever, EngineError } from "@d-engine/core";
+import { briefCopy } from "../argument-bytes.js";
 import { isAnything, isBoolean, isNumber } from "../arguments/checks.js";
 import { declareOptions } from "../arguments/declare-call.js";
 import type { Bytes } from "../client-types.js";
-import { type KeySelection, spanOf } from "../key-selection.js";
-import { toBytes } from "../to-bytes.js";
-import { type KeyRange, keyRangeOf, type RangeShape, rangeQuery, SHAPE_CHECKS } from "./range.js";
+import { briefSpanOf, type KeySelection } from "../key-selection.js";
+import { type KeyRange, keyRangeOf, type RangeShape, SHAPE_CHECKS, shapedRange } from "./range.js";
 import { checkKeepLease, checkTtl, expiresAtOf, isTime } from "./ttl.js";
 
 /** A comparison in a transaction condition. A plain value tests for equality. */
@@ -77,6 +85,16 @@ export interface TxnParts {
   readonly else?: readonly TxnStep[];
 }
 
+/** Groups the parts of a transaction. @internal */
+export function txnParts(
+  conditions: readonly TxnCondition[] = [],
+  success: readonly TxnStep[] = [],
+  failure: readonly TxnStep[] = [],
+): Required<TxnParts> {
+  // biome-ignore lint/suspicious/noThenProperty: plain data, named after the transaction branch
+  return { if: conditions, then: success, else: failure };
+}
+
 /** The result of one step. */
 export type TxnStepResult =
   | { readonly kind: "put" }
@@ -102,90 +120,85 @@ export function txnCommand(parts: TxnParts, dateShiftMs = 0): TxnCommand {
   };
 }
 
-export function txnBranchOf({ succeeded, results }: TxnResult): TxnBranch {
-  return {
-    succeeded,
-    results: results.map((result): TxnStepResult => {
-      switch (result.kind) {
-        case "put":
-          return { kind: "put" };
-        case "deleted":
-          return { kind: "delete", deleted: result.deleted };
-        case "range":
-          return { kind: "range", ...keyRangeOf(result) };
-        case "txn":
-          return { kind: "txn", ...txnBranchOf(result) };
-        default:
-          return assertNever(result);
-      }
-    }),
-  };
+/** Converts the results of a branch's steps, copying their bytes. */
+export function stepResultsOf({ results }: TxnResult): TxnStepResult[] {
+  return results.map(stepResultOf);
+}
+
+function stepResultOf(result: TxnOperationResult): TxnStepResult {
+  switch (result.kind) {
+    case "put":
+      return { kind: "put" };
+    case "deleted":
+      return { kind: "delete", deleted: result.deleted };
+    case "range": {
+      const { entries, count, more, revision } = keyRangeOf(result);
+      return { kind: "range", entries, count, more, revision };
+    }
+    case "txn":
+      return { kind: "txn", succeeded: result.succeeded, results: stepResultsOf(result) };
+    default:
+      return assertNever(result);
+  }
 }
 
 const noValue = new Uint8Array(0);
 const targets = ["value", "version", "createRevision", "modRevision", "lease", "count"] as const;
 
 function compareOf(condition: TxnCondition, at: number): Compare {
-  const where = `condition ${at + 1}`;
-  if (typeof condition !== "object" || condition === null)
-    throw invalidTxn(where, "must be an object");
-  const span = spanOf(condition.key);
-  const given = Object.entries(condition).filter(([name, test]) => {
-    return name !== "key" && test !== undefined;
-  });
-  const [name, test] = given[0] ?? [];
-  if (given.length !== 1) throw invalidTxn(where, "must test exactly one property of its key");
+  if (typeof condition !== "object" || condition === null) {
+    throw invalidCondition(at, "must be an object");
+  }
+  const { key, rangeEnd } = briefSpanOf(condition.key);
+  const name = testedProperty(condition, at);
+  const test: unknown = condition[name as keyof TxnCondition];
   if (name === "exists") {
     const result = test === true ? "notEqual" : "equal";
-    return { ...span, target: "createRevision", result, number: 0, value: noValue };
+    return { key, rangeEnd, target: "createRevision", result, number: 0, value: noValue };
   }
   const target = targets.find((one) => one === name);
-  if (target === undefined) throw invalidTxn(where, `cannot test ${name}`);
-  return { ...span, target, ...operandOf(target, test, where) };
+  if (target === undefined) throw invalidCondition(at, `cannot test ${name}`);
+  const { result, operand } = comparisonOf(test, at);
+  if (target === "value") {
+    const value = briefCopy(operand as Bytes, `condition ${at + 1}: value`);
+    return { key, rangeEnd, target, result, number: 0, value };
+  }
+  if (Number.isSafeInteger(operand) && Number(operand) >= 0) {
+    return { key, rangeEnd, target, result, number: Number(operand), value: noValue };
+  }
+  throw invalidCondition(at, `must compare ${target} with a non-negative integer, got ${operand}`);
+}
+
+function testedProperty(condition: TxnCondition, at: number): string {
+  const names = Object.keys(condition).filter((name) => {
+    return name !== "key" && condition[name as keyof TxnCondition] !== undefined;
+  });
+  if (names.length === 1) return names[0]!;
+  throw invalidCondition(at, "must test exactly one property of its key");
 }
 
 const results: readonly CompareResult[] = ["equal", "notEqual", "greater", "less"];
 
-function operandOf(
-  target: Compare["target"],
-  test: unknown,
-  where: string,
-): Pick<Compare, "result" | "number" | "value"> {
+function comparisonOf(test: unknown, at: number): { result: CompareResult; operand: unknown } {
   const isPlain = typeof test !== "object" || test === null || test instanceof Uint8Array;
-  const [name, operand] = isPlain ? ["equal", test] : (Object.entries(test)[0] ?? []);
+  if (isPlain) return { result: "equal", operand: test };
+  const [name] = Object.keys(test);
   const result = results.find((one) => one === name);
-  if (result === undefined)
-    throw invalidTxn(where, `must compare with one of ${results.join(", ")}, got ${name}`);
-  if (target === "value") {
-    return { result, number: 0, value: copyOf(operand as Bytes, `${where}: value`) };
-  }
-  if (Number.isSafeInteger(operand) && Number(operand) >= 0) {
-    return { result, number: Number(operand), value: noValue };
-  }
-  throw invalidTxn(where, `must compare ${target} with a non-negative integer, got ${operand}`);
+  if (result !== undefined) return { result, operand: test[result as keyof typeof test] };
+  throw invalidCondition(at, `must compare with one of ${results.join(", ")}, got ${name}`);
 }
 
 function operationOf(step: TxnStep, at: number, dateShiftMs: number): TxnOperation {
   switch (step?.kind) {
-    case "put": {
-      checkPutStep(step);
-      const { key, value, lease = 0 } = step;
-      const expiresAtMs = expiresAtOf(step, dateShiftMs);
-      return {
-        kind: "put",
-        key: copyOf(key, "key"),
-        value: copyOf(value, "value"),
-        lease,
-        ttlMs: checkTtl(step.ttlMs) ?? 0,
-        ...(checkKeepLease(step) && { keepLease: true }),
-        ...(expiresAtMs !== undefined && { expiresAtMs }),
-      };
+    case "put":
+      return putOf(step, dateShiftMs);
+    case "delete": {
+      const { key, rangeEnd } = briefSpanOf(step.keys);
+      return { kind: "deleteRange", key, rangeEnd };
     }
-    case "delete":
-      return { kind: "deleteRange", ...spanOf(step.keys) };
     case "range":
       checkRangeStep(step);
-      return rangeQuery(step.keys, { ...step, revision: undefined } as RangeShape);
+      return shapedRange(step.keys, step);
     case "txn":
       return txnCommand(step, dateShiftMs);
     default:
@@ -197,8 +210,20 @@ function operationOf(step: TxnStep, at: number, dateShiftMs: number): TxnOperati
   }
 }
 
-function copyOf(bytes: Bytes, what: string): Uint8Array {
-  return new Uint8Array(toBytes(bytes, what));
+function putOf(step: StepOf<"put">, dateShiftMs: number): PutCommand {
+  checkPutStep(step);
+  const { lease = 0 } = step;
+  const expiresAtMs = expiresAtOf(step, dateShiftMs);
+  const key = briefCopy(step.key, "key");
+  const value = briefCopy(step.value, "value");
+  const ttlMs = checkTtl(step.ttlMs) ?? 0;
+  if (checkKeepLease(step)) return { kind: "put", key, value, lease, ttlMs, keepLease: true };
+  if (expiresAtMs === undefined) return { kind: "put", key, value, lease, ttlMs };
+  return { kind: "put", key, value, lease, ttlMs, expiresAtMs };
+}
+
+function invalidCondition(at: number, what: string): EngineError {
+  return invalidTxn(`condition ${at + 1}`, what);
 }
 
 function invalidTxn(where: string, what: string): EngineError {

@@ -3,12 +3,13 @@ import { declareOptions } from "../arguments/declare-call.js";
 import { CALL_CHECKS, type CallOptions } from "../client-types.js";
 import type { KvPort } from "./kv-port.js";
 import {
+  stepResultsOf,
   type TxnBranch,
   type TxnCondition,
   type TxnParts,
   type TxnStep,
-  txnBranchOf,
   txnCommand,
+  txnParts,
 } from "./txn-steps.js";
 
 const checkCommit = declareOptions<CallOptions>("commit", CALL_CHECKS);
@@ -37,25 +38,23 @@ export class Txn {
 
   constructor(port: KvPort, parts: TxnParts = {}) {
     this.#port = port;
-    // biome-ignore lint/suspicious/noThenProperty: plain data, named after the transaction branch
-    this.#parts = { if: parts.if ?? [], then: parts.then ?? [], else: parts.else ?? [] };
+    this.#parts = txnParts(parts.if, parts.then, parts.else);
   }
 
   /** Adds conditions. All conditions must hold. */
   if(...conditions: readonly TxnCondition[]): Txn {
-    return this.#with({ if: [...this.#parts.if, ...conditions] });
+    return this.#with({ if: conditions });
   }
 
   /** Adds steps that run if all conditions hold. */
   // biome-ignore lint/suspicious/noThenProperty: matches the transaction API of etcd
   then(...steps: readonly TxnStep[]): Txn {
-    // biome-ignore lint/suspicious/noThenProperty: plain data, named after the transaction branch
-    return this.#with({ then: [...this.#parts.then, ...steps] });
+    return this.#with(txnParts([], steps));
   }
 
   /** Adds steps that run if a condition does not hold. */
   else(...steps: readonly TxnStep[]): Txn {
-    return this.#with({ else: [...this.#parts.else, ...steps] });
+    return this.#with({ else: steps });
   }
 
   /** Runs the transaction as one write. Resolves once it is durable on a majority and applied. */
@@ -63,16 +62,38 @@ export class Txn {
     checkCommit(options);
     const command = txnCommand(this.#parts, this.#port.dateShiftMs);
     const { revision, detail } = await this.#port.execute(command, options);
-    if (detail?.kind === "txn") return { ...txnBranchOf(detail), revision };
+    if (detail?.kind === "txn") {
+      return { succeeded: detail.succeeded, results: stepResultsOf(detail), revision };
+    }
     throw new EngineError("INVALID_RESPONSE", "transaction response has no result", {
       outcome: "unknown",
     });
   }
 
-  #with(parts: TxnParts): Txn {
-    const next = new Txn(this.#port, { ...this.#parts, ...parts });
-    // Validate early, so that errors point at the caller.
-    txnCommand(parts, this.#port.dateShiftMs);
-    return next;
+  /**
+   * Returns a transaction of `parts` on the same client. They are validated only by `commit`, which
+   * saves callers that commit right away from converting them twice.
+   * @internal
+   */
+  of(parts: TxnParts): Txn {
+    return new Txn(this.#port, parts);
   }
+
+  #with(added: TxnParts): Txn {
+    const parts = this.#parts;
+    // Validate early, so that errors point at the caller.
+    txnCommand(added, this.#port.dateShiftMs);
+    return this.of(
+      txnParts(
+        joined(parts.if, added.if),
+        joined(parts.then, added.then),
+        joined(parts.else, added.else),
+      ),
+    );
+  }
+}
+
+function joined<Part>(first: readonly Part[], added: readonly Part[] | undefined): readonly Part[] {
+  if (added === undefined) return first;
+  return first.length === 0 ? added : first.concat(added);
 }

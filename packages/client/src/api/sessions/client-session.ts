@@ -1,3 +1,4 @@
+import { setMaxListeners } from "node:events";
 import { type KvQuery, type KvQueryResult, withSession } from "@d-engine/codec";
 import {
   type Clock,
@@ -24,7 +25,7 @@ import type { KvWriteOutcome } from "../kv/kv-port.js";
 import { RELEASE_TIMEOUT_MS } from "../kv/release.js";
 import type { Watch, WatchOptions } from "../watch-types.js";
 import { endsWhileAnswered } from "./ends-while-answered.js";
-import { type RepeatOptions, repeat } from "./repeat.js";
+import { attemptMs, type RepeatOptions, repeat } from "./repeat.js";
 import { SessionKeeper, sessionExpired } from "./session-keeper.js";
 import type { SessionOptions } from "./session-options.js";
 import { SessionWindow } from "./session-window.js";
@@ -82,6 +83,8 @@ export class ClientSession extends EncodingClient implements EngineClient {
     this.ttlMs = ttlMs;
     this.clock = clock;
     this.#window = new SessionWindow(clock);
+    // Every write that is being retried listens.
+    setMaxListeners(Number.POSITIVE_INFINITY, this.#writesAborted.signal);
     this.#keeper = new SessionKeeper({ port: client, clock, id, ttlMs });
     this.expired.addEventListener("abort", () => setup.onEnd(this), { once: true });
   }
@@ -117,27 +120,32 @@ export class ClientSession extends EncodingClient implements EngineClient {
     this.#checkOpen();
     const { signal, extraMs } = options;
     signal?.throwIfAborted();
+    const { clock } = this;
     const timeoutMs = checkTimeout(options.timeoutMs ?? this.ttlMs);
-    const deadlineMs = this.clock.nowMs() + timeoutMs;
+    const deadlineMs = clock.nowMs() + timeoutMs;
+    let sequence = this.#window.take();
     try {
-      const sequence = this.#window.take() ?? (await this.#window.wait({ timeoutMs, signal }));
+      const leftMs = sequence === undefined ? undefined : timeoutMs;
+      sequence ??= await this.#window.wait({ timeoutMs, signal });
+      const firstMs = attemptMs(0, leftMs ?? deadlineMs + (extraMs?.() ?? 0) - clock.nowMs());
+      let outcome: KvWriteOutcome;
       try {
+        outcome = await this.#attempt(command, sequence, firstMs, signal);
+      } catch (error) {
         const over = this.#writesAborted.signal;
-        const attempt = (ms: number, count: number): Promise<KvWriteOutcome> => {
-          // Most writes finish in one short attempt, so the first attempt avoids the cost of
-          // combining abort signals.
-          const ended = count === 0 ? signal : AbortSignal.any(signal ? [signal, over] : [over]);
-          return this.#attempt(command, sequence, ms, ended);
-        };
-        return finish(
-          await repeat(attempt, { clock: this.clock, deadlineMs, extraMs, signal, over }),
-        );
-      } finally {
-        // The write is complete or abandoned. Once a later write acknowledges its sequence number,
-        // delayed duplicates are rejected.
-        this.#window.giveBack(sequence);
+        outcome = await this.#retry(command, sequence, error, {
+          clock,
+          deadlineMs,
+          extraMs,
+          signal,
+          over,
+        });
       }
+      return finish(outcome);
     } finally {
+      // The write is complete or abandoned. Once a later write acknowledges its sequence number,
+      // delayed duplicates are rejected.
+      if (sequence !== undefined) this.#window.giveBack(sequence);
       if (this.#window.size === 0) this.#onIdle?.();
     }
   }
@@ -214,7 +222,7 @@ export class ClientSession extends EncodingClient implements EngineClient {
     this.#setup.onEnd(this);
   }
 
-  async #attempt(
+  #attempt(
     command: Uint8Array,
     sequence: number,
     timeoutMs: number,
@@ -222,13 +230,35 @@ export class ClientSession extends EncodingClient implements EngineClient {
   ): Promise<KvWriteOutcome> {
     const mark = { id: this.id, sequence, acknowledged: this.#window.acknowledged };
     const marked = withSession(this.slab, command, mark);
-    try {
-      return await this.#client.carry(marked, { timeoutMs, ...(signal && { signal }) });
-    } catch (error) {
-      if (isEngineError(error, "SESSION_EXPIRED")) {
-        this.#keeper.end(sessionExpired(this.id, error));
+    return this.#client.carry(marked, signal === undefined ? { timeoutMs } : { timeoutMs, signal });
+  }
+
+  /** Repeats a write whose first attempt failed. Unlike that one, retries end when the session gives up. */
+  async #retry(
+    command: Uint8Array,
+    sequence: number,
+    failure: unknown,
+    options: RepeatOptions,
+  ): Promise<KvWriteOutcome> {
+    const ended = new AbortController();
+    const sources = [options.signal, this.#writesAborted.signal];
+    const onAbort = (): void => ended.abort(sources.find((one) => one?.aborted)?.reason);
+    if (sources.some((one) => one?.aborted)) onAbort();
+    for (const source of sources) source?.addEventListener("abort", onAbort);
+    const attempt = async (timeoutMs: number, count: number): Promise<KvWriteOutcome> => {
+      try {
+        if (count === 0) throw failure;
+        return await this.#attempt(command, sequence, timeoutMs, ended.signal);
+      } catch (error) {
+        if (isEngineError(error, "SESSION_EXPIRED"))
+          this.#keeper.end(sessionExpired(this.id, error));
+        throw error;
       }
-      throw error;
+    };
+    try {
+      return await repeat(attempt, options);
+    } finally {
+      for (const source of sources) source?.removeEventListener("abort", onAbort);
     }
   }
 

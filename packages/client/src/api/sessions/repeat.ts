@@ -51,10 +51,8 @@ export async function repeat<T>(
   const leftMs = (): number => deadlineMs + (extraMs?.() ?? 0) - clock.nowMs();
   let inDoubt = false;
   for (let count = 0; ; count += 1) {
-    const remainingMs = Math.max(1, leftMs());
-    const timeoutMs = Math.min(remainingMs, attemptTimeoutMs * doublings(count));
     try {
-      return await attempt(timeoutMs, count);
+      return await attempt(attemptMs(count, leftMs()), count);
     } catch (error) {
       signal?.throwIfAborted();
       if (!isEngineError(error) || finalCodes.has(error.code)) throw error;
@@ -72,6 +70,11 @@ export async function repeat<T>(
       await sleep(clock, pauseMs, { signal });
     }
   }
+}
+
+/** Returns the timeout of the attempt after `count` earlier ones. */
+export function attemptMs(count: number, leftMs: number): number {
+  return Math.min(Math.max(1, leftMs), attemptTimeoutMs * doublings(count));
 }
 
 function doublings(count: number): number {

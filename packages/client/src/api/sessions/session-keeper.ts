@@ -13,6 +13,8 @@ export interface SessionKeeperSetup {
 const renewFraction = 1 / 3;
 /** A failed renewal is retried after this fraction of the TTL. */
 const retryFraction = 1 / 20;
+/** A system suspend is noticed within this fraction of the TTL. */
+const wakeFraction = 1 / 120;
 
 /**
  * Renews a session's lease until the cluster reports that it has ended. Unlike a lock, a session
@@ -29,7 +31,10 @@ export class SessionKeeper {
   constructor(setup: SessionKeeperSetup) {
     this.#setup = setup;
     // Renew right after a system suspend, during which the timer did not advance.
-    this.#forgetWake = LeaseTime.of(setup.clock).onWake(() => this.#renewAfter(0));
+    this.#forgetWake = LeaseTime.of(setup.clock).onWake(
+      () => this.#renewAfter(0),
+      setup.ttlMs * wakeFraction,
+    );
     this.#renewAfter(setup.ttlMs * renewFraction);
   }
 

@@ -29,9 +29,11 @@ interface Waiting {
  */
 export class SessionWindow {
   readonly #clock: Clock;
-  /** Outstanding sequence numbers. Sets keep insertion order, so these are ascending. */
-  readonly #open = new Set<number>();
+  /** Whether each sequence number in the window is outstanding, indexed modulo the window size. */
+  readonly #isOpen = new Uint8Array(sessionWindowMax);
   readonly #waiting = new Set<Waiting>();
+  #open = 0;
+  #acknowledged = 0;
   #last = 0;
 
   constructor(clock: Clock) {
@@ -40,12 +42,11 @@ export class SessionWindow {
 
   /** All sequence numbers up to this one have been released. */
   get acknowledged(): number {
-    for (const lowest of this.#open) return lowest - 1;
-    return this.#last;
+    return this.#acknowledged;
   }
 
   get size(): number {
-    return this.#open.size + this.#waiting.size;
+    return this.#open + this.#waiting.size;
   }
 
   /**
@@ -87,7 +88,15 @@ export class SessionWindow {
 
   /** Releases a sequence number whose result has arrived or is no longer needed. */
   giveBack(sequence: number): void {
-    this.#open.delete(sequence);
+    this.#isOpen[sequence % sessionWindowMax] = 0;
+    this.#open -= 1;
+    while (
+      this.#acknowledged < this.#last &&
+      this.#isOpen[(this.#acknowledged + 1) % sessionWindowMax] === 0
+    ) {
+      this.#acknowledged += 1;
+    }
+    if (this.#waiting.size === 0) return;
     for (const waiting of this.#waiting) {
       if (this.#isFull) return;
       // Do not send a write whose deadline has already passed.
@@ -98,7 +107,8 @@ export class SessionWindow {
 
   #next(): number {
     this.#last += 1;
-    this.#open.add(this.#last);
+    this.#isOpen[this.#last % sessionWindowMax] = 1;
+    this.#open += 1;
     return this.#last;
   }
 
