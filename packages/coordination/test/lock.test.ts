@@ -367,7 +367,7 @@ describe("a lock client whose calls fail or go unanswered", () => {
     await bed.clock.advance(20);
     let lost = 0;
     a.fate = (kind) => {
-      const isLost = kind === "delete" && lost < 5;
+      const isLost = (kind === "delete" || kind === "txn") && lost < 5;
       if (isLost) lost += 1;
       return { thereMs: isLost ? undefined : 1, backMs: 1 };
     };

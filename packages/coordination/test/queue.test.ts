@@ -1,6 +1,6 @@
 import type { KvQuery } from "@d-engine/codec";
-import { beforeEach, describe, expect, it } from "vitest";
-import { semaphore, withLock } from "../src/index.js";
+import { beforeEach, describe, expect, it, vi } from "vitest";
+import { acquireLock, semaphore, withLock } from "../src/index.js";
 import { type BedClient, follow, StoreBed } from "./bed/index.js";
 
 const waiters = 40;
@@ -39,6 +39,93 @@ async function takeTurns(limit: number): Promise<readonly number[]> {
   expect(ends.filter(({ error }) => error !== undefined)).toEqual([]);
   return tokens;
 }
+
+describe("a free lock", () => {
+  it("takes two small writes and no AbortController", async () => {
+    const [client] = clients;
+    const lockOnce = async () => {
+      const done = follow(withLock(client, "x", () => "done"));
+      await bed.clock.advance(10);
+      expect(done.value).toBe("done");
+    };
+    await lockOnce();
+    const apply = vi.spyOn(bed, "apply");
+    const signal = vi.spyOn(AbortController.prototype, "signal", "get");
+    const controllers = new Set();
+    await lockOnce();
+    for (const controller of signal.mock.contexts) controllers.add(controller);
+    signal.mockRestore();
+    const sizes = apply.mock.calls.map(([command]) => command.length);
+    expect(sizes).toHaveLength(2);
+    expect(sizes[0] + sizes[1]).toBeLessThan(400);
+    // Only that of the shared lease, which exists already.
+    expect(controllers.size).toBe(1);
+  });
+});
+
+describe("waiters that share a client", () => {
+  const sleepOn = (client: BedClient, ms: number) =>
+    new Promise<void>((resolve) => void client.clock.setTimer(ms, resolve));
+
+  async function firstKey(): Promise<Uint8Array> {
+    const options = { orderBy: "createRevision", limit: 1 } as const;
+    const read = follow(clients[1].range({ prefix: "_coordination/" }, options));
+    await bed.clock.advance(3);
+    return read.value.entries[0].key;
+  }
+
+  it("hand the lock over in the release, without a watch or a second read", async () => {
+    const [client] = clients;
+    const tokens: number[] = [];
+    let watches = 0;
+    const work = async ({ token }) => {
+      tokens.push(token);
+      await sleepOn(client, 5);
+      watches += client.watches;
+    };
+    const ends = Array.from({ length: waiters }, () => follow(withLock(client, "x", work)));
+    await bed.clock.advanceUntil(() => ends.every(({ isSettled }) => isSettled));
+    expect(tokens).toEqual(Array.from({ length: waiters }, (_, at) => at + 1));
+    expect(watches).toBe(0);
+    const count = (kind: string) => client.calls.filter((one) => one === kind).length;
+    expect([count("range"), count("txn") + count("delete")]).toEqual([waiters - 1, 2 * waiters]);
+  });
+
+  it("do not hand the lock to a waiter whose key was deleted", async () => {
+    const [client, other] = clients;
+    const holder = follow(acquireLock(client, "x"));
+    await bed.clock.advance(5);
+    const waiter = follow(acquireLock(client, "x"));
+    await bed.clock.advance(4);
+    const stranger = follow(acquireLock(other, "x"));
+    const [, second] = bed.machine.scanPrefix(Buffer.from("_coordination/")).entries;
+    follow(other.delete(second.key));
+    await bed.clock.advance(6);
+    follow(holder.value.release());
+    await bed.clock.advance(1_000);
+    expect([stranger.value?.isHeld, waiter.isSettled]).toEqual([true, false]);
+  });
+
+  it("do not take the lock from a waiter that gives up", async () => {
+    const [client, other] = clients;
+    follow(acquireLock(other, "x"));
+    await bed.clock.advance(10);
+    const impatient = follow(acquireLock(client, "x", { timeoutMs: 100 }));
+    const waiter = follow(acquireLock(client, "x"));
+    await bed.clock.advance(1_000);
+    expect([impatient.error?.code, waiter.isSettled]).toEqual(["WAIT_TIMEOUT", false]);
+  });
+
+  it("notice that an operator has deleted the holder's key", async () => {
+    const [client, operator] = clients;
+    follow(acquireLock(client, "x"));
+    const waiter = follow(acquireLock(client, "x"));
+    await bed.clock.advance(10);
+    follow(operator.delete(await firstKey()));
+    await bed.clock.advance(100);
+    expect(waiter.value?.isHeld).toBe(true);
+  });
+});
 
 describe("a queue with many waiters", () => {
   it("needs at most two reads per lock waiter, each returning two keys", async () => {

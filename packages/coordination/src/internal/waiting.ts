@@ -1,5 +1,12 @@
 import { type RecipeScope, withCaller } from "@d-engine/client/internal";
-import { type Clock, checkTimeout, EngineError } from "@d-engine/core";
+import {
+  Cancellation,
+  type CancelSignal,
+  type Clock,
+  checkTimeout,
+  EngineError,
+} from "@d-engine/core";
+import { realSignal } from "./cheap-signal.js";
 
 /** Returns whether `promise` settles within `delayMs`. The promise must never reject. */
 export function settlesWithin(
@@ -26,19 +33,26 @@ export interface WaitOptions {
  * is called. Keeps the process alive until `release` is called.
  */
 export class WaitBounds {
-  readonly #controller = new AbortController();
+  readonly #ended = new Cancellation();
+  #signal: AbortSignal | undefined;
   readonly #release: () => void;
   readonly #given: AbortSignal | undefined;
 
   /** @throws EngineError `INVALID_REQUEST` if `timeoutMs` is not a valid duration */
-  constructor(clock: Clock, { signal, timeoutMs }: WaitOptions, what: string, scope?: RecipeScope) {
+  constructor(
+    clock: Clock,
+    { signal, timeoutMs }: WaitOptions,
+    what: string | (() => string),
+    scope?: RecipeScope,
+  ) {
     this.#given = signal;
     const onAbort = (): void => this.end(signal?.reason);
     const timer =
       timeoutMs === undefined
         ? undefined
         : clock.setTimer(checkTimeout(timeoutMs), () => {
-            this.end(new EngineError("WAIT_TIMEOUT", `${what} in ${timeoutMs} ms`));
+            const failure = typeof what === "string" ? what : what();
+            this.end(new EngineError("WAIT_TIMEOUT", `${failure} in ${timeoutMs} ms`));
           });
     if (signal?.aborted) onAbort();
     else signal?.addEventListener("abort", onAbort, { once: true });
@@ -53,11 +67,17 @@ export class WaitBounds {
   }
 
   get signal(): AbortSignal {
-    return this.#controller.signal;
+    this.#signal ??= realSignal(this.#ended);
+    return this.#signal;
+  }
+
+  /** Aborts with `signal`, but is much cheaper. */
+  get cancellation(): CancelSignal {
+    return this.#ended;
   }
 
   end(reason: unknown): void {
-    this.#controller.abort(reason);
+    this.#ended.cancel(reason);
   }
 
   /** Adds the waiting caller to the stack of an error, unless it is the caller's own reason. */

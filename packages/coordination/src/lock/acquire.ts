@@ -5,7 +5,7 @@ import {
   type FieldChecks,
   isNumber,
 } from "@d-engine/client/internal";
-import type { Clock } from "@d-engine/core";
+import type { CancelSignal, Clock } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
 import { settlesWithin, WaitBounds } from "../internal/waiting.js";
 import { leasePoolOf } from "../ownership/shared-lease-pool.js";
@@ -61,15 +61,14 @@ export async function acquire(acquisition: Acquisition): Promise<Hold | undefine
   const bounds = new WaitBounds(
     clock,
     options,
-    `${keys.what} could not be acquired`,
+    () => `${keys.what} could not be acquired`,
     scopeOf(client),
   );
   try {
     for (;;) {
-      bounds.signal.throwIfAborted();
-      const ownership = await ownerships.enter(bounds.signal);
+      const ownership = await ownerships.enter(bounds.cancellation);
       const place = new QueueEntry({ client, keys, ownership, value, mode });
-      const turn = await takeOrLeave(clock, place, bounds.signal);
+      const turn = await takeOrLeave(clock, place, bounds.cancellation);
       const { signal } = options;
       if (turn === "held") return new Hold({ client, name, keys, place, signal });
       if (turn === "refused") {
@@ -85,7 +84,7 @@ export async function acquire(acquisition: Acquisition): Promise<Hold | undefine
   }
 }
 
-async function takeOrLeave(clock: Clock, place: QueueEntry, signal: AbortSignal) {
+async function takeOrLeave(clock: Clock, place: QueueEntry, signal: CancelSignal) {
   try {
     return await place.take(signal);
   } catch (error) {

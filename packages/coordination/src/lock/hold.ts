@@ -1,5 +1,5 @@
 import type { Bytes, CallOptions, PutOptions, PutResult, Txn, TxnResult } from "@d-engine/client";
-import { checkPut, restacked, type TxnParts } from "@d-engine/client/internal";
+import { checkPut, restacked, type TxnParts, txnParts } from "@d-engine/client/internal";
 import { EngineError, isEngineError } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
 import { LazySignal } from "../internal/lazy-signal.js";
@@ -104,8 +104,7 @@ export class Hold implements Lock, TxnGuard {
     this.assertHeld();
     const { key } = this.#setup.place;
     const { succeeded, results, revision } = await this.begin()
-      .if({ key, createRevision: this.token })
-      .then({ kind: "txn", ...parts })
+      .of(txnParts([{ key, createRevision: this.token }], [{ kind: "txn", ...parts }]))
       .commit(options);
     const [inner] = results;
     if (succeeded && inner?.kind === "txn") {

@@ -1,6 +1,6 @@
 import type { Lease } from "@d-engine/client";
 import { AbstractKvClient } from "@d-engine/client/internal";
-import { abortable, type Clock, EngineError } from "@d-engine/core";
+import { abortable, type CancelSignal, type Clock, EngineError } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
 import { internalsOf } from "../recipe-ports.js";
 import { SharedLease } from "./shared-lease.js";
@@ -27,7 +27,7 @@ export class SharedLeasePool {
   }
 
   /** Acquires a reference to a live lease, granting one if needed. Rejects if the grant fails. */
-  async enter(signal: AbortSignal): Promise<SharedLease> {
+  async enter(signal: CancelSignal): Promise<SharedLease> {
     for (;;) {
       signal.throwIfAborted();
       const [ownership] = this.#current?.isOpenTo(this.#client) ? [this.#current] : this.#idle;
@@ -97,9 +97,11 @@ function entryOf<Entry>(
   ttlMs: number,
   create: () => Entry,
 ): Entry {
+  const known = byClient.get(client)?.get(ttlMs);
+  if (known !== undefined) return known;
   const byTtl = byClient.get(client) ?? new Map<number, Entry>();
   byClient.set(client, byTtl);
-  const entry = byTtl.get(ttlMs) ?? create();
+  const entry = create();
   byTtl.set(ttlMs, entry);
   return entry;
 }

@@ -2,6 +2,7 @@ import { setMaxListeners } from "node:events";
 import type { Lease } from "@d-engine/client";
 import { type Clock, EngineError, type Timer } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
+import type { Handover } from "../queue/handover.js";
 import { internalsOf } from "../recipe-ports.js";
 import { processLabel } from "./process-label.js";
 
@@ -25,7 +26,10 @@ export interface SharedLeaseSetup {
  */
 export class SharedLease {
   readonly lease: Lease;
+  /** The queue entries that this lease holds, by key. */
+  readonly entries = new Map<string, Handover>();
   readonly #setup: SharedLeaseSetup;
+  readonly #idPrefix: string;
   readonly #lostListeners = new Set<() => void>();
   #uses = 0;
   #user: CoordinationClient | undefined;
@@ -38,6 +42,7 @@ export class SharedLease {
   constructor(setup: SharedLeaseSetup) {
     this.#setup = setup;
     this.lease = setup.lease;
+    this.#idPrefix = `${this.lease.id.toString(16).padStart(14, "0")}-`;
     // Use a single abort listener, because there can be hundreds of holders.
     // Each of the lease's locks may listen while it retries its release.
     setMaxListeners(Number.POSITIVE_INFINITY, this.lease.lost);
@@ -81,7 +86,7 @@ export class SharedLease {
   /** Returns a cluster-wide unique ID that names this process. Lease IDs are never reused. */
   newId(): string {
     this.#issued += 1;
-    const id = `${this.lease.id.toString(16).padStart(14, "0")}-${this.#issued.toString(36)}`;
+    const id = this.#idPrefix + this.#issued.toString(36);
     // Only real clocks have a date shift. A simulation must not depend on where it runs.
     return this.#setup.clock.dateShiftMs === undefined ? id : id + processLabel();
   }

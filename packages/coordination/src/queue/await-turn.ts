@@ -1,8 +1,10 @@
 import type { WatchEvent } from "@d-engine/client";
 import { AbstractKvClient } from "@d-engine/client/internal";
-import { EngineError, isEngineError, sleep } from "@d-engine/core";
+import { type CancelSignal, EngineError, isEngineError, sleep } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
+import { signalFor } from "../internal/cheap-signal.js";
 import { isPassing, REPEAT_PAUSE_MS } from "../internal/passing-errors.js";
+import type { Handover } from "./handover.js";
 import type { QueueKeys } from "./queue-keys.js";
 import { readPredecessor, readQueue } from "./read-queue.js";
 
@@ -15,7 +17,10 @@ export interface Waiting {
   readonly token: number;
   /** Number of entries that were ahead of this entry when it joined, if known. */
   readonly ahead: number | undefined;
-  readonly signal: AbortSignal;
+  readonly handover: Handover;
+  /** The entries that share the waiter's lease, by key. */
+  readonly neighbors: ReadonlyMap<string, Handover>;
+  readonly signal: CancelSignal;
 }
 
 /** The number of entries ahead of a waiter at a given revision. */
@@ -30,7 +35,8 @@ interface Ahead {
  * be quadratic.
  *
  * With a limit of one, each waiter watches only its predecessor, so a release wakes a single
- * waiter. That waiter checks again, because its predecessor may merely have stopped waiting. With a
+ * waiter. That waiter checks again, because its predecessor may merely have stopped waiting. A
+ * predecessor with the same lease saves it both steps (`Handover`). With a
  * higher limit, any entry ahead may leave next, so each waiter starts from the count it got when
  * joining and counts deletions. This costs the cluster only watch events.
  */
@@ -56,25 +62,39 @@ export async function awaitTurn(waiting: Waiting): Promise<"held" | "lost"> {
 }
 
 async function awaitNoPredecessor(waiting: Waiting): Promise<"held" | "lost"> {
-  const { client, keys, place, token, signal } = waiting;
+  const { client, keys, place, token, handover, neighbors } = waiting;
+  const signal = signalFor(client, waiting.signal);
   for (;;) {
     const view = await readPredecessor({ client, keys, place, token, signal });
     if (!view.exists) return "lost";
+    handover.seenRevision = view.revision;
     const predecessor = view.ahead.at(-1);
     if (predecessor === undefined) return "held";
-    await awaitDeletion(waiting, predecessor, view.revision);
+    const neighbor = neighbors.get(predecessor);
+    const result = await neighbor?.wait({ key: place, token, handover }, waiting.signal);
+    if (result === "handed") return "held";
+    if (result === "left") continue;
+    await awaitDeletion(waiting, predecessor, Math.max(view.revision, neighbor?.seenRevision ?? 0));
   }
 }
 
 async function awaitDeletion({ client, keys, signal }: Waiting, key: string, since: number) {
-  const options = { fromRevision: since + 1, only: "delete", signal } as const;
+  const options = {
+    fromRevision: since + 1,
+    only: "delete",
+    signal: signalFor(client, signal),
+  } as const;
   for await (const _ of client.watch(key, options)) return;
   throw watchEnded(keys);
 }
 
 /** Returns `undefined` if the entry is gone. */
 async function countAhead({ client, keys, place, signal }: Waiting): Promise<Ahead | undefined> {
-  const { exists: isThere, ahead, revision } = await readQueue(client, keys, place, signal);
+  const {
+    exists: isThere,
+    ahead,
+    revision,
+  } = await readQueue(client, keys, place, signalFor(client, signal));
   return isThere ? { count: ahead.length, revision } : undefined;
 }
 
@@ -83,7 +103,10 @@ async function awaitEnoughDeletions(waiting: Waiting, ahead: Ahead): Promise<"he
   const { client, keys, place, token, signal } = waiting;
   if (ahead.count < keys.limit) return "held";
   const from = { fromRevision: ahead.revision + 1, only: "delete", previous: true } as const;
-  for await (const batch of client.watch({ prefix: keys.queue }, { ...from, signal })) {
+  for await (const batch of client.watch(
+    { prefix: keys.queue },
+    { ...from, signal: signalFor(client, signal) },
+  )) {
     for (const event of batch.events) {
       if (keyOf(event) === place) return "lost";
       if (event.previous === undefined) throw unknownEntry(keys);

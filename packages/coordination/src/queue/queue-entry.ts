@@ -1,11 +1,20 @@
-import type { Bytes, CallOptions, TxnResult } from "@d-engine/client";
-import { AbstractKvClient, RELEASE_TIMEOUT_MS } from "@d-engine/client/internal";
-import { type Clock, EngineError, isEngineError, sleep } from "@d-engine/core";
+import type { Bytes, CallOptions, KeySelection, Txn, TxnResult, TxnStep } from "@d-engine/client";
+import { AbstractKvClient, RELEASE_TIMEOUT_MS, txnParts } from "@d-engine/client/internal";
+import {
+  Cancellation,
+  type CancelSignal,
+  type Clock,
+  EngineError,
+  isEngineError,
+  sleep,
+} from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
+import { signalFor } from "../internal/cheap-signal.js";
 import { isPassing, REPEAT_PAUSE_MS } from "../internal/passing-errors.js";
 import { settlesWithin } from "../internal/waiting.js";
 import type { SharedLease } from "../ownership/shared-lease.js";
 import { awaitTurn } from "./await-turn.js";
+import { Handover, type Successor } from "./handover.js";
 import type { QueueKeys } from "./queue-keys.js";
 import { readQueue } from "./read-queue.js";
 
@@ -45,6 +54,10 @@ export class QueueEntry {
   #token = 0;
   /** Number of join attempts that may still be applied. */
   #inDoubt = 0;
+  readonly #handover: Handover;
+  #isHolder = false;
+  /** The successor that was still in the queue when this holder's key was deleted. */
+  #heir: Successor | undefined;
   #left: Promise<void> | undefined;
 
   constructor(setup: QueueEntrySetup) {
@@ -54,6 +67,8 @@ export class QueueEntry {
     const id = setup.ownership.newId();
     this.key = setup.keys.place(id);
     this.#withdrawal = setup.keys.withdrawal(id);
+    this.#handover = new Handover(this.#clock);
+    this.ownership.entries.set(this.key, this.#handover);
   }
 
   get token(): number {
@@ -64,15 +79,17 @@ export class QueueEntry {
    * Joins the queue and waits to reach the front. The caller must call `leave` whatever the
    * outcome. Rejects with `signal.reason` or with the cluster's error.
    */
-  async take(signal: AbortSignal): Promise<Turn> {
-    const over = new AbortController();
-    const onAbort = (): void => over.abort(signal.reason);
+  async take(signal: CancelSignal): Promise<Turn> {
+    const over = new Cancellation();
+    const onAbort = (): void => over.cancel(signal.reason);
     if (signal.aborted) onAbort();
-    signal.addEventListener("abort", onAbort, { once: true });
+    signal.addEventListener("abort", onAbort);
     const { lease } = this.ownership;
-    const forget = this.ownership.onLost(() => over.abort(lease.lost.reason));
+    const forget = this.ownership.onLost(() => over.cancel(lease.lost.reason));
     try {
-      const turn = await this.#take(over.signal);
+      const turn = await this.#take(over);
+      this.#isHolder = turn === "held";
+      this.#handover.stopWaiting();
       // The response may have been delayed, so check the lease against our own clock
       // (rule: lock-fencing).
       return turn === "held" && !lease.isHeld ? "lost" : turn;
@@ -96,7 +113,7 @@ export class QueueEntry {
     return this.#left;
   }
 
-  async #take(signal: AbortSignal): Promise<Turn> {
+  async #take(signal: CancelSignal): Promise<Turn> {
     const { client, keys, mode } = this.#setup;
     const { limit } = keys;
     const taken = await this.#join(signal);
@@ -110,23 +127,31 @@ export class QueueEntry {
         place: this.key,
         token: this.#token,
         ahead,
+        handover: this.#handover,
+        neighbors: this.ownership.entries,
         signal,
       });
     }
     // In `try` mode, a lock's entry is created only if the queue is empty.
     if (limit === 1) return "held";
     if (taken.isNew) return "refused";
-    const { exists: isThere, ahead } = await readQueue(client, keys, this.key, signal);
+    const { exists: isThere, ahead } = await readQueue(
+      client,
+      keys,
+      this.key,
+      signalFor(client, signal),
+    );
     if (!isThere) return "lost";
     return ahead.length < limit ? "held" : "refused";
   }
 
   /** Returns `undefined` if the mode is `try` and another caller holds the lock. */
-  async #join(signal: AbortSignal): Promise<Joined | undefined> {
+  async #join(signal: CancelSignal): Promise<Joined | undefined> {
+    const { client } = this.#setup;
     for (;;) {
       this.#inDoubt += 1;
       try {
-        const result = await this.#joining().commit({ signal });
+        const result = await this.#joining().commit({ signal: signalFor(client, signal) });
         this.#inDoubt -= 1;
         return this.#joined(result);
       } catch (error) {
@@ -143,32 +168,31 @@ export class QueueEntry {
   }
 
   /** Builds one transaction that creates the entry if possible and returns the queue length. */
-  #joining() {
+  #joining(): Txn {
     const { client, keys, mode, value } = this.#setup;
     const { others } = keys;
     const wholeQueue = { prefix: keys.queue };
     const isAlone = mode === "try" && keys.limit === 1;
-    const absent = [this.key, this.#withdrawal, ...others, ...(isAlone ? [wholeQueue] : [])];
-    const lease = this.ownership.lease.id;
-    return client
-      .txn()
-      .if(...absent.map((key) => ({ key, exists: false })))
-      .then(
-        { kind: "put", key: this.key, value, lease },
-        { kind: "range", keys: wholeQueue, countOnly: true },
-      )
-      .else(
-        { kind: "range", keys: this.key, keysOnly: true },
-        { kind: "range", keys: wholeQueue, countOnly: true },
-        ...others.map(
-          (other) => ({ kind: "range", keys: other, keysOnly: true, limit: 1 }) as const,
-        ),
-      );
+    const absent: KeySelection[] = [this.key, this.#withdrawal];
+    if (isAlone) absent.push(wholeQueue);
+    const conditions = absent.concat(others).map((key) => ({ key, exists: false }));
+    const put = { kind: "put", key: this.key, value, lease: this.ownership.lease.id } as const;
+    const count = { kind: "range", keys: wholeQueue, countOnly: true } as const;
+    // Only an earlier attempt or another limit can make it worth asking why the join failed.
+    if (this.#inDoubt === 1 && others.length === 0) {
+      return client.txn().of(txnParts(conditions, [put, count]));
+    }
+    const reasons: TxnStep[] = [
+      { kind: "range", keys: this.key, keysOnly: true },
+      count,
+      ...others.map((other) => ({ kind: "range", keys: other, keysOnly: true, limit: 1 }) as const),
+    ];
+    return client.txn().of(txnParts(conditions, [put, count], reasons));
   }
 
   #joined({ succeeded, results, revision }: TxnResult): Joined | undefined {
     const { keys } = this.#setup;
-    const ranges = results.flatMap((result) => (result.kind === "range" ? [result] : []));
+    const ranges = results.filter((result) => result.kind === "range");
     if (succeeded) {
       this.#token = revision;
       return { isNew: true, count: ranges[0]?.count ?? 0 };
@@ -194,11 +218,14 @@ export class QueueEntry {
     const { ownership } = this;
     const isUncertain = this.#inDoubt > 0;
     if (isUncertain) ownership.mark();
+    this.#handover.stopWaiting();
     if (this.#token > 0 || isUncertain) {
       const removed = this.#remove(isUncertain);
       const waitMs = Math.min(ownership.lease.ttlMs, RELEASE_TIMEOUT_MS);
       if (!(await settlesWithin(this.#clock, removed, waitMs))) ownership.retire();
     }
+    ownership.entries.delete(this.key);
+    this.#handover.end(this.#heir);
     ownership.leave();
   }
 
@@ -226,13 +253,25 @@ export class QueueEntry {
 
   async #removal(isUncertain: boolean, bounds: CallOptions): Promise<void> {
     const { client } = this.#setup;
-    if (!isUncertain) {
+    const successor = this.#isHolder ? this.#handover.successor : undefined;
+    const removal = { kind: "delete", keys: this.key } as const;
+    if (isUncertain) {
+      const { id } = this.ownership.lease;
+      const mark = { kind: "put", key: this.#withdrawal, value: "", lease: id } as const;
+      await client
+        .txn()
+        .of(txnParts([], [mark, removal]))
+        .commit(bounds);
+    } else if (successor === undefined) {
       await client.delete(this.key, bounds);
-      return;
+    } else {
+      const isThere = { key: successor.key, createRevision: successor.token };
+      const parts = txnParts([isThere], [removal], [removal]);
+      const { succeeded, revision } = await client.txn().of(parts).commit(bounds);
+      if (!succeeded) return;
+      this.#heir = successor;
+      successor.handover.seenRevision = revision;
     }
-    const { id } = this.ownership.lease;
-    const mark = { kind: "put", key: this.#withdrawal, value: "", lease: id } as const;
-    await client.txn().then(mark, { kind: "delete", keys: this.key }).commit(bounds);
   }
 }
 

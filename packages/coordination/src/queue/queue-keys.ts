@@ -13,24 +13,30 @@ const placesMax = 1_000_000;
  * limit.
  */
 export class QueueKeys {
-  /** The name used in messages, such as `lock "invoices"`. */
-  readonly what: string;
   /** Number of concurrent holders: the first `limit` entries are the holders. */
   readonly limit: number;
   /** Prefix of all the queue's entries. */
   readonly queue: string;
   readonly #prefix: string;
+  readonly #kind: string;
+  readonly #name: string;
 
   /** @throws EngineError `INVALID_REQUEST` if the name or limit is invalid */
   constructor(kind: string, name: string, limit: number) {
     this.#prefix = recipePrefix(kind, name);
-    this.what = `${kind} ${JSON.stringify(name)}`;
+    this.#kind = kind;
+    this.#name = name;
     if (!Number.isInteger(limit) || limit < 1 || limit > placesMax) {
       const what = `the limit of ${this.what} must be an integer from 1 to ${placesMax}`;
       throw new EngineError("INVALID_REQUEST", `${what}, got ${limit}`);
     }
     this.limit = limit;
     this.queue = `${this.#prefix}queue/${limit}/`;
+  }
+
+  /** The name used in messages, such as `lock "invoices"`. */
+  get what(): string {
+    return `${this.#kind} ${JSON.stringify(this.#name)}`;
   }
 
   place(id: string): string {
@@ -41,8 +47,9 @@ export class QueueKeys {
     return `${this.#prefix}withdrawn/${id}`;
   }
 
-  /** Key ranges of entries that use a different limit. */
+  /** Key ranges of entries that use a different limit, which only a semaphore can have. */
   get others(): readonly KeySelection[] {
+    if (this.#kind !== "semaphore") return [];
     return [
       { start: `${this.#prefix}queue/`, end: this.queue },
       // "0" is the character after "/".

@@ -12,6 +12,7 @@ import {
   leaseIdOf,
   toBytes,
   toText,
+  txnParts,
 } from "@d-engine/client/internal";
 import { EngineError } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
@@ -197,10 +198,7 @@ export class Attempt implements Transaction {
       ),
     ];
     if (steps.length === 0) return true;
-    const txn = this.#client
-      .txn()
-      .if(...this.#reads.conditions)
-      .then(...steps);
+    const txn = this.#client.txn().of(txnParts(this.#reads.conditions, steps));
     return (await txn.commit(this.#bounds())).succeeded;
   }
 

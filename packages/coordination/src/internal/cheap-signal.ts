@@ -1,0 +1,21 @@
+import { AbstractKvClient } from "@d-engine/client/internal";
+import type { CancelSignal } from "@d-engine/core";
+import type { CoordinationClient } from "../coordination-client.js";
+
+/*
+ * In Node.js 20, creating an `AbortController` costs more than a put. Recipes therefore use a
+ * `Cancellation` until they need a real signal.
+ */
+
+/** Returns `signal` in the form that `client` needs. Ours accept any `CancelSignal`. */
+export function signalFor(client: CoordinationClient, signal: CancelSignal): AbortSignal {
+  return client instanceof AbstractKvClient ? (signal as AbortSignal) : realSignal(signal);
+}
+
+/** Returns a real signal that aborts with `signal`. */
+export function realSignal(signal: CancelSignal): AbortSignal {
+  const controller = new AbortController();
+  if (signal.aborted) controller.abort(signal.reason);
+  else signal.addEventListener("abort", () => controller.abort(signal.reason));
+  return controller.signal;
+}
