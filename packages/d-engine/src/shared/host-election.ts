@@ -394,10 +394,7 @@ export class HostElection implements SharedSurroundings {
 
   async #leave(): Promise<void> {
     // Close the connection, or its watches would keep looking for another host forever.
-    const client = this.#connection?.client;
-    const closed = client?.close();
-    client?.retryNow();
-    await closed;
+    await this.#connection?.leave();
     await this.#joined.close();
   }
 

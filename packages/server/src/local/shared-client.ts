@@ -56,8 +56,6 @@ export interface SharedSurroundings {
   doubt?(): void;
 }
 
-const slowCallMs = 2_000;
-
 /**
  * The client of a shared engine. It calls the engine directly while this process is the host.
  * Otherwise it calls the host process, and fails over to the next host if that one exits.
@@ -70,6 +68,7 @@ export class SharedClient extends EncodingClient {
   readonly #release: () => Promise<void>;
   /** Adds context to an error, such as whose settings caused it. */
   readonly #explain: (error: EngineError) => EngineError;
+  readonly #doubt: () => void;
   readonly #processRef = new ProcessRef();
   #closing: AbortController | undefined;
   #calls = 0;
@@ -86,8 +85,10 @@ export class SharedClient extends EncodingClient {
     super();
     this.#explain = explain;
     this.#engine = place;
+    this.#doubt = doubter(place);
     const connection = guest instanceof HostConnection ? guest : new HostConnection(guest);
     this.#connection = connection;
+    connection.onSession ??= sessionHolder(place);
     this.#release = async () => {
       if (connection !== guest) await connection.close();
       onClosed();
@@ -95,21 +96,19 @@ export class SharedClient extends EncodingClient {
   }
 
   /** @internal */
-  async write<T>(
+  write<T>(
     command: Uint8Array,
     finish: (outcome: KvWriteOutcome) => T,
     options?: CallOptions,
   ): Promise<T> {
     const connection = this.#connection;
-    return finish(
-      await this.#route(
-        (host) => host.carry(command, options),
-        () =>
-          this.#engine.exactlyOnce
-            ? connection.writeOnce(command, options)
-            : connection.write(command, options),
-      ),
-    );
+    return this.#route(
+      (host) => host.carry(command, options),
+      () =>
+        this.#engine.exactlyOnce
+          ? connection.writeOnce(command, options)
+          : connection.write(command, options),
+    ).then(finish);
   }
 
   /**
@@ -125,14 +124,17 @@ export class SharedClient extends EncodingClient {
   }
 
   /** @internal */
-  override async execute(
+  override execute(
     command: KvCommand | LeasePutCommand,
     options?: CallOptions,
   ): Promise<KvOutcome> {
     // Sessions are built on these commands, and their senders retry them, so send them directly.
     const isPlain =
       command.kind === "leaseKeepAlive" || (command.kind === "leaseGrant" && command.session);
-    if (!isPlain) return await super.execute(command, options);
+    return isPlain ? this.#executePlain(command, options) : super.execute(command, options);
+  }
+
+  async #executePlain(command: KvCommand, options: CallOptions | undefined): Promise<KvOutcome> {
     return await this.carry(encodeKvWrite(this.slab, command), options);
   }
 
@@ -225,7 +227,7 @@ export class SharedClient extends EncodingClient {
     this.#checkOpen();
     const host = { client: this, clock: this.clock, sessions: this.sessions };
     const session = await this.#processRef.during(openSession(host, options));
-    this.#engine.hold(session.id, session.expired);
+    sessionHolder(this.#engine)(session);
     return session;
   }
 
@@ -263,34 +265,30 @@ export class SharedClient extends EncodingClient {
     elsewhere: () => Promise<T>,
   ): Promise<T> {
     this.#checkOpen();
-    const release = this.#processRef.hold();
+    this.#processRef.enter();
     this.#calls += 1;
+    const { slowCalls } = this.#connection;
     try {
       const { hosted } = this.#engine;
-      if (hosted === undefined) return await this.#callHost(elsewhere);
       try {
-        return await here(hosted);
+        if (hosted !== undefined) return await here(hosted);
       } catch (error) {
         if (!isEngineError(error)) throw error;
         const isLeft = error.code === "CLOSED" && error.outcome === "rejected";
         if (!isLeft || this.#engine.isClosed) throw restacked(this.#explain(error));
-        return await this.#callHost(elsewhere);
+      }
+      const group = slowCalls.enter(this.#doubt);
+      try {
+        return await elsewhere();
+      } catch (error) {
+        throw restacked(this.#explained(error));
+      } finally {
+        slowCalls.leave(group);
       }
     } finally {
-      release();
+      this.#processRef.leave();
       this.#calls -= 1;
       if (this.#calls === 0) this.#onIdle?.();
-    }
-  }
-
-  async #callHost<T>(elsewhere: () => Promise<T>): Promise<T> {
-    const waiting = this.clock.setTimer(slowCallMs, () => this.#engine.doubt?.());
-    try {
-      return await elsewhere();
-    } catch (error) {
-      throw restacked(this.#explained(error));
-    } finally {
-      waiting.cancel();
     }
   }
 
@@ -308,4 +306,20 @@ export class SharedClient extends EncodingClient {
     if (this.#closed === undefined && !this.#engine.isClosed) return;
     throw this.#engine.failure ?? new EngineError("CLOSED", "the client is closed");
   }
+}
+
+// These are not methods, because the connection keeps the functions and must not keep a client alive.
+
+/** Returns a function that ties a session to this process until it expires or is closed. */
+function sessionHolder(engine: SharedSurroundings): (session: ClientSession) => void {
+  return (session) => {
+    const ended = new AbortController();
+    session.expired.addEventListener("abort", () => ended.abort(), { once: true });
+    session.onClose(() => ended.abort());
+    engine.hold(session.id, ended.signal);
+  };
+}
+
+function doubter(engine: SharedSurroundings): () => void {
+  return () => engine.doubt?.();
 }

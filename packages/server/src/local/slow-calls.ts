@@ -1,0 +1,54 @@
+import type { Clock, Timer } from "@d-engine/core";
+
+/** Calls that began at about the same time. */
+export interface CallGroup {
+  readonly sinceMs: number;
+  readonly timer: Timer;
+  pending: number;
+}
+
+const slowMs = 2_000;
+/** Calls that begin within this time share a timer, because one for each would cost too much. */
+const groupMs = 100;
+
+/** Notices calls that have been waiting for about two seconds. */
+export class SlowCalls {
+  readonly #clock: Clock;
+  #current: CallGroup | undefined;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Records a call, which must be ended with `leave`. */
+  enter(onSlow: () => void): CallGroup {
+    const nowMs = this.#clock.nowMs();
+    let group = this.#current;
+    if (group === undefined || nowMs - group.sinceMs >= groupMs) {
+      this.reset();
+      group = this.#newGroup(nowMs, onSlow);
+      this.#current = group;
+    }
+    group.pending += 1;
+    return group;
+  }
+
+  leave(group: CallGroup): void {
+    group.pending -= 1;
+    if (group.pending === 0 && group !== this.#current) group.timer.cancel();
+  }
+
+  /** Stops the timer that is kept for further calls. */
+  reset(): void {
+    if (this.#current?.pending === 0) this.#current.timer.cancel();
+    this.#current = undefined;
+  }
+
+  #newGroup(sinceMs: number, onSlow: () => void): CallGroup {
+    const timer = this.#clock.setTimer(slowMs, () => {
+      if (group.pending > 0) onSlow();
+    });
+    const group = { sinceMs, timer, pending: 0 };
+    return group;
+  }
+}

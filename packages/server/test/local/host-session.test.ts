@@ -1,0 +1,73 @@
+import { encodePut, Slab } from "@d-engine/codec";
+import { beforeEach, describe, expect, it } from "vitest";
+import { type BedClient, follow, StoreBed } from "../../../coordination/test/bed/index.js";
+import { HostSession } from "../../src/local/host-session.js";
+
+let bed: StoreBed;
+let client: BedClient;
+let session: HostSession;
+let lasting: number[];
+
+beforeEach(() => {
+  bed = new StoreBed();
+  client = bed.client();
+  lasting = [];
+  session = new HostSession({
+    client,
+    clock: client.clock,
+    pausedMs: () => 0,
+    acrossTakeover: (open) => open(),
+    onLasting: ({ id }) => lasting.push(id),
+  });
+});
+
+/** Puts a key and lets three seconds pass. */
+async function put() {
+  const command = encodePut(new Slab(), Buffer.from("key"), Buffer.from("value"));
+  const outcome = follow(session.write(command, undefined));
+  await bed.clock.advance(3_000);
+  expect(outcome.value).toMatchObject({ succeeded: true });
+}
+
+describe("the session of a guest", () => {
+  it("ends right after a process's first writes", async () => {
+    await put();
+    expect(client.calls).toEqual(["leaseGrant", "put", "leaseRevoke"]);
+    expect(lasting).toEqual([]);
+  });
+
+  it("adds no writes for a process that writes now and then", async () => {
+    await put();
+    await put();
+    client.calls.length = 0;
+    for (let count = 0; count < 50; count++) await put();
+    expect(client.calls).toEqual(Array(50).fill("put"));
+    expect(lasting).toHaveLength(1);
+  });
+
+  it("ends after five minutes without a write", async () => {
+    await put();
+    await put();
+    await bed.clock.advance(290_000);
+    expect(bed.machine.leaseCount).toBe(1);
+    await bed.clock.advance(10_000);
+    expect(bed.machine.leaseCount).toBe(0);
+  });
+
+  it("ends when the engine closes", async () => {
+    await put();
+    await put();
+    session.revoke();
+    await bed.clock.advance(10);
+    expect(bed.machine.leaseCount).toBe(0);
+  });
+
+  it("is replaced if it was revoked while idle, and the write is applied once", async () => {
+    await put();
+    await put();
+    follow(bed.client().execute({ kind: "leaseRevoke", id: lasting[0] }));
+    await bed.clock.advance(10);
+    await put();
+    expect(bed.machine.revision).toBe(3);
+  });
+});
