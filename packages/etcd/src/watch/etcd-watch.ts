@@ -57,7 +57,7 @@ export class EtcdWatch extends PumpedWatch implements ProgressSource {
   override take(bytesMax: number): WatchMessage | undefined {
     const { pace } = this.#host;
     const message = pace.holdsBack(this.watch) ? undefined : this.watch.take(bytesMax);
-    if (message !== undefined) pace.told(this.watch);
+    if (message !== undefined) pace.told(this.watch, isMerged(message));
     return message;
   }
 
@@ -110,4 +110,8 @@ export class EtcdWatch extends PumpedWatch implements ProgressSource {
 
 function nothing(): Iterator<Uint8Array, undefined> {
   return { next: () => ({ done: true, value: undefined }) };
+}
+
+function isMerged(message: WatchMessage): boolean {
+  return message.kind === "events" && message.events[0]?.revision !== message.revision;
 }

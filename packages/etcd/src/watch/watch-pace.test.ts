@@ -42,6 +42,28 @@ describe("watch stream pacing", () => {
     expect(wokenMs).toEqual([heldMs]);
   });
 
+  it("stops delaying when that merges nothing, until revisions queue up again", async () => {
+    const { clock, pace, busy } = streamAfter(100);
+    const isDelayedAfterBurst = (isMerged: boolean) => {
+      for (let told = 0; told < 100; told++) pace.told(busy, isMerged);
+      return pace.holdsBack(busy);
+    };
+    const delayed = [pace.holdsBack(busy)];
+    for (const [waitMs, isMerged] of [
+      [20, false],
+      [900, false],
+      [200, false],
+      [20, false],
+      [1_500, false],
+      [20, true],
+      [20, true],
+    ]) {
+      await clock.advance(waitMs);
+      delayed.push(isDelayedAfterBurst(isMerged));
+    }
+    expect(delayed).toEqual([true, false, false, true, false, false, true, true]);
+  });
+
   it("never delays a watch that has been idle", () => {
     expect(streamAfter(100).pace.holdsBack({ onReadable: undefined })).toBe(false);
   });

@@ -6,6 +6,8 @@ const spanMs = 20;
 const answersMax = 100;
 /** The window grows with the number of busy watches, up to this factor, which caps the delay. */
 const spansMax = 3;
+/** How long pacing stays off after a delay that merged nothing. Doubles while that repeats. */
+const pauseMs = { first: 1_000, max: 60_000 };
 
 type Paced = Pick<LocalWatch, "onReadable">;
 
@@ -14,6 +16,9 @@ type Paced = Pick<LocalWatch, "onReadable">;
  * response costs the client far more than processing one extra event. Once a stream has sent many
  * responses in a time window, each watch gets only one batch per window. An idle watch is always
  * notified immediately.
+ *
+ * A writer that waits for its watchers writes nothing during the delay. If a delay merged no
+ * revisions, pacing therefore pauses, until a response shows that they queue up again.
  */
 export class WatchPace {
   readonly #clock: Pick<Clock, "nowMs" | "setTimer">;
@@ -22,6 +27,10 @@ export class WatchPace {
   #sinceMs = Number.NEGATIVE_INFINITY;
   #answers = 0;
   #timer: Timer | undefined;
+  /** Whether a delay has ended, and no response since then has had several revisions. */
+  #wasUseless = false;
+  #pauseMs = pauseMs.first;
+  #pausedUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(clock: Pick<Clock, "nowMs" | "setTimer">) {
     this.#clock = clock;
@@ -30,15 +39,26 @@ export class WatchPace {
   /** Whether the watch must wait. If so, its `onReadable` is called when the window ends. */
   holdsBack(watch: Paced): boolean {
     if (this.#answers < answersMax || !this.#served.has(watch)) return false;
-    const leftMs = this.#endMs - this.#clock.nowMs();
-    if (leftMs <= 0) return false;
+    const nowMs = this.#clock.nowMs();
+    if (this.#wasUseless) {
+      this.#wasUseless = false;
+      this.#pausedUntilMs = nowMs + this.#pauseMs;
+      this.#pauseMs = Math.min(2 * this.#pauseMs, pauseMs.max);
+    }
+    const leftMs = this.#endMs - nowMs;
+    if (leftMs <= 0 || nowMs < this.#pausedUntilMs) return false;
     this.#waiting.add(watch);
     this.#timer ??= this.#clock.setTimer(leftMs, () => this.#release());
     return true;
   }
 
-  /** Records that a response was sent for the watch. */
-  told(watch: Paced): void {
+  /** Records that a response was sent for the watch. `isMerged` is true if it had several revisions. */
+  told(watch: Paced, isMerged = false): void {
+    if (isMerged) {
+      this.#wasUseless = false;
+      this.#pauseMs = pauseMs.first;
+      this.#pausedUntilMs = Number.NEGATIVE_INFINITY;
+    }
     const nowMs = this.#clock.nowMs();
     if (nowMs >= this.#endMs) this.#begin(nowMs);
     this.#answers += 1;
@@ -56,6 +76,7 @@ export class WatchPace {
 
   #release(): void {
     this.#timer = undefined;
+    this.#wasUseless = true;
     this.#begin(this.#clock.nowMs());
     const waiting = [...this.#waiting];
     this.#waiting.clear();
