@@ -36,6 +36,9 @@ ${list(ON_REQUEST)}
   --compare etcd       also measure the etcd in PATH (Debian: etcd-server), through the npm client
                        etcd3 and, with golang-go and golang-etcd-server-dev, through its own client
   --compare antietcd   also measure that npm package; can be combined with etcd
+  --compare valkey     in one-machine, also measure the valkey-server in PATH, through ioredis
+  --compare sqlite     in one-machine, also measure better-sqlite3. Install the packages of both
+                       with: npm install --prefix bench/peers
   --etcd-load PROGRAM  use a prebuilt bench/systems/etcd-load
   --quick              run a smoke test, whose figures are meaningless
   --json FILE          write all results to FILE

@@ -76,9 +76,9 @@ export function parseRun(args: readonly string[]): RunSettings {
   });
   const defaults = values.quick ? quick : full;
   const compared = values.compare.flatMap((names) => names.split(","));
-  const unknown = compared.find((name) => name !== "etcd" && name !== "antietcd");
+  const unknown = compared.find((name) => !["etcd", "antietcd", "valkey", "sqlite"].includes(name));
   if (unknown !== undefined) {
-    throw new RangeError(`--compare must be etcd or antietcd, got "${unknown}"`);
+    throw new RangeError(`--compare must be etcd, antietcd, valkey or sqlite, got "${unknown}"`);
   }
   const number = (name: "repetitions" | "seconds") =>
     values[name] === undefined ? defaults[name] : positive(name, values[name]);
@@ -96,6 +96,8 @@ export function parseRun(args: readonly string[]): RunSettings {
       etcd: compared.includes("etcd"),
       etcdLoad: values["etcd-load"],
       antietcd: compared.includes("antietcd"),
+      valkey: compared.includes("valkey"),
+      sqlite: compared.includes("sqlite"),
     },
     profileDir: values.profile,
     dir: values.dir,

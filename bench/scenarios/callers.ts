@@ -53,6 +53,21 @@ export const events: Scenario = {
   },
 };
 
+/** Like `events`, on three nodes and for both of our APIs, with a writer that waits for the watchers. */
+export const eventsInStep: Scenario = {
+  title: "Events to many watchers of a key, three nodes, one put at a time",
+  beside,
+  run: async (context) => {
+    const load = {
+      operation: "event",
+      watchers: context.scale.eventWatchers,
+      inStep: true,
+    } as const;
+    const takes = (subject: SubjectName) => subject !== "etcd, etcd3";
+    return await compare(context, 3, ["client", "etcd's client"], [load], { takes });
+  },
+};
+
 /** Compares our etcd API with etcd itself, both through etcd's client. */
 function programsForEtcd(nodes: 1 | 3): Scenario {
   const where = nodes === 1 ? "one node" : "three nodes";

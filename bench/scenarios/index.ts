@@ -1,4 +1,4 @@
-import { callers, etcdClient, etcdClientAlone, events } from "./callers.js";
+import { callers, etcdClient, etcdClientAlone, events, eventsInStep } from "./callers.js";
 import { catchUp } from "./catch-up.js";
 import { client, cluster, reads } from "./cluster.js";
 import { distance } from "./distance.js";
@@ -8,6 +8,7 @@ import { history } from "./history.js";
 import { idle } from "./idle.js";
 import { leases } from "./leases.js";
 import { locks } from "./locks.js";
+import { oneMachine } from "./one-machine.js";
 import { phases } from "./phases.js";
 import { restart } from "./restart.js";
 import type { Scenario } from "./scenario.js";
@@ -37,6 +38,8 @@ export const SCENARIOS = {
   "catch-up": catchUp,
   distance,
   shared,
+  "one-machine": oneMachine,
+  "events-in-step": eventsInStep,
   "etcd-client": etcdClient,
   "etcd-client-alone": etcdClientAlone,
 } as const satisfies Readonly<Record<string, Scenario>>;
@@ -51,6 +54,8 @@ export const ON_REQUEST: readonly ScenarioName[] = [
   "catch-up",
   "distance",
   "shared",
+  "one-machine",
+  "events-in-step",
   "etcd-client",
   "etcd-client-alone",
 ];

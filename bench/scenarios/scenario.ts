@@ -22,6 +22,8 @@ export interface Comparisons {
   /** The path of the compiled Go load generator. If unset, it is built from source. */
   readonly etcdLoad: string | undefined;
   readonly antietcd: boolean;
+  readonly valkey: boolean;
+  readonly sqlite: boolean;
 }
 
 /** Workload sizes. */

@@ -48,8 +48,7 @@ class LoadedTarget {
     const { readLocal, put, read, isRemote, client } = this.#opened;
     if (load.operation === "event") {
       if (client === undefined) throw new Error("the target does not support watches");
-      const { watchers } = load;
-      return await runEvents(client, { watchers, durationMs, valueBytes: this.#valueBytes });
+      return await runEvents(client, { ...load, durationMs, valueBytes: this.#valueBytes });
     }
     const { operation } = load;
     if (operation === "local") {

@@ -33,9 +33,12 @@ func (l *loader) runEvents(asked request) figures {
 	}
 	started := time.Now()
 	until := started.Add(time.Duration(asked.DurationMs * float64(time.Millisecond)))
-	puts := 0
+	puts, ahead := 0, putsAhead
+	if asked.InStep {
+		ahead = 0
+	}
 	for ; time.Now().Before(until); puts++ {
-		reached(puts - putsAhead)
+		reached(puts - ahead)
 		check(l.stores[0].put(key, l.value))
 	}
 	reached(puts)
