@@ -1,7 +1,7 @@
 import { flagSize, writeFlag, writeHeader } from "./fields.js";
 import type { KvPair } from "./kv-command.js";
 import { pairSize, writePair } from "./kv-range-result-encoder.js";
-import { Slab } from "./slab.js";
+import type { Slab } from "./slab.js";
 import { delimitedSize, uintFieldSize } from "./wire-type.js";
 import { Writer } from "./writer.js";
 
@@ -29,13 +29,10 @@ export function encodeWatchEvents(changes: readonly WatchedChange[], revision: n
   return writer.finish();
 }
 
-/** One change may take thousands of responses, which are joined right away. */
-const responses = new Slab();
-
 /** Wraps encoded events in a `d_engine.kv.v1.WatchStreamResponse` for watch `id`. */
-export function encodeWatchAnswer(id: number, events: Uint8Array): Uint8Array {
+export function encodeWatchAnswer(id: number, events: Uint8Array, slab?: Slab): Uint8Array {
   const size = uintFieldSize(id) + delimitedSize(events.length);
-  const writer = new Writer(responses.take(size));
+  const writer = new Writer(slab?.take(size) ?? new Uint8Array(size));
   writeResponseHeader(writer, id, events.length);
   writer.raw(events);
   return writer.finish();

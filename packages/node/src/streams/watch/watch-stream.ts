@@ -1,5 +1,5 @@
 import { sessionNumberOf } from "@d-engine/client/internal";
-import { encodeWatchAnswer, encodeWatchAnswerHead, joinWatchAnswers } from "@d-engine/codec";
+import { encodeWatchAnswer, encodeWatchAnswerHead, joinWatchAnswers, Slab } from "@d-engine/codec";
 import { assertNever, type Clock, EngineError } from "@d-engine/core";
 import { create, kvService, toBinary } from "@d-engine/proto";
 import type { LocalNode } from "../../kv-node/local-node.js";
@@ -25,6 +25,9 @@ export interface WatchSetup {
   readonly answers: UnreadAnswers;
 }
 
+/** For responses that are copied into a larger one right away. One change may take thousands. */
+const joinedResponses = new Slab();
+
 /** Serves `d_engine.kv.v1.KvService.Watch` on a node in any role, with many watches per stream. */
 export function kvWatch(setup: WatchSetup): ServeStream {
   const encoder = new EventEncoder(setup.clock);
@@ -38,6 +41,7 @@ export function kvWatch(setup: WatchSetup): ServeStream {
  */
 class ManyWatches implements ServedStream {
   readonly encoder: EventEncoder;
+  slab: Slab | undefined;
   readonly #call: ServedCall;
   readonly #setup: WatchSetup;
   readonly #pump: WatchPump;
@@ -115,7 +119,10 @@ class ManyWatches implements ServedStream {
       return;
     }
     this.#watches.set(id, watch);
-    if (wanted.joined) this.#pump.join = joinWatchAnswers;
+    if (wanted.joined) {
+      this.#pump.join = joinWatchAnswers;
+      this.slab = joinedResponses;
+    }
     this.#pump.send(encodeCreated(id, watch.revision));
     this.#pump.add(new KvWatch(id, watch, this));
   }
@@ -189,7 +196,7 @@ class KvWatch extends PumpedWatch {
     const id = Number(this.#id);
     const [piece] = pieces;
     if (pieces.length === 1 && piece !== undefined && bytes <= messageBytesMax) {
-      return { kind: "one", bytes: encodeWatchAnswer(id, piece) };
+      return { kind: "one", bytes: encodeWatchAnswer(id, piece, this.#stream.slab) };
     }
     return { kind: "pieces", head: encodeWatchAnswerHead(id, bytes), shared: encoded };
   }
