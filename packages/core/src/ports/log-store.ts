@@ -16,6 +16,11 @@ export interface LogWrite {
   readonly entries: readonly Entry[];
   /** The current commit index. It is written with the batch but never causes a sync by itself. */
   readonly commitIndex: LogIndex;
+  /**
+   * The write is made durable like any other, but recovery may discard it if it is the newest write
+   * and is damaged. The store can therefore save the sync of a seal (rule: unsealed-renewals).
+   */
+  readonly skipsSeal?: boolean | undefined;
 }
 
 /** Callbacks from a log store. They are never invoked synchronously from a call into the store. */

@@ -6,7 +6,17 @@ export interface StampSource {
   stampOf(command: Uint8Array): number | undefined;
   /** The highest timestamp in the state, or 0 if there is none. */
   readonly lastStampMs: number;
+  /** Returns a command that only logs `stampMs`, or `undefined` if no deadline depends on it. */
+  timeCommand?(stampMs: number): Uint8Array | undefined;
+  /**
+   * Whether every promise would still hold if a restart lost `command`, which is the next one to be
+   * applied (rule: unsealed-renewals).
+   */
+  isSafeToLose?(command: Uint8Array): boolean;
 }
+
+/** Less cluster time than this is never worth a log entry. */
+export const STAMP_GAP_MS_MIN = 500;
 
 /** Cluster time before the first timestamp is logged. */
 const originMs = 1;
@@ -57,6 +67,23 @@ export class ClusterTime {
   /** The highest timestamp in the log and state, or 0 if there is none. */
   get newestStampMs(): number {
     return this.#newestStampMs;
+  }
+
+  /** Whether the log has a timestamp that the state does not include yet. */
+  get hasUnappliedStamp(): boolean {
+    return this.#newestStampMs > (this.#source?.lastStampMs ?? 0);
+  }
+
+  /** Returns a command that logs the time since the newest timestamp, if that is worth saving. */
+  unloggedTime(): Uint8Array | undefined {
+    const nowMs = this.nowMs();
+    if (nowMs - this.#newestStampMs < STAMP_GAP_MS_MIN) return undefined;
+    return this.#source?.timeCommand?.(nowMs);
+  }
+
+  /** See `StampSource.isSafeToLose`. */
+  isSafeToLose({ payload }: Entry): boolean {
+    return payload.kind === "command" && this.#source?.isSafeToLose?.(payload.command) === true;
   }
 
   /** Resyncs after the state is replayed or replaced. `unapplied` holds the unapplied log entries. */

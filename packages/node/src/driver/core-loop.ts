@@ -256,7 +256,20 @@ export class CoreLoop<Result> {
     this.latencies.written(batch, nowMs);
     const last = entries.at(-1);
     if (proposed && last !== undefined) this.latencies.proposed(last.index, entries.length, nowMs);
-    log.write({ batch, hardState, reset, entries, commitIndex: node.commitIndex });
+    const skipsSeal = proposed && this.#isSafeToLose(effects);
+    log.write({ batch, hardState, reset, entries, commitIndex: node.commitIndex, skipsSeal });
+  }
+
+  /**
+   * Whether a restart could lose this write without harm (rule: unsealed-renewals). That is never
+   * so with peers, since Raft relies on every entry that a member has acknowledged.
+   */
+  #isSafeToLose({ append, hardState }: Effects): boolean {
+    const { node, stateMachine, time } = this.#setup;
+    const entry = append.length === 1 && hardState === undefined ? append[0] : undefined;
+    // With all earlier entries applied, this write also records that they are committed.
+    if (entry?.index !== stateMachine.lastApplied + 1) return false;
+    return node.configuration.members.length === 1 && time.isSafeToLose(entry);
   }
 
   /** Passes the commit index to the log, which records it when it goes idle or closes. */

@@ -343,6 +343,7 @@ export class Driver<Result> {
 
   async #close(): Promise<void> {
     const { node, logger, events } = this.#parts;
+    if (this.serving && this.leads) this.#logTime();
     const successor = this.serving ? successorOf(node.status()) : undefined;
     if (successor !== undefined) await handOver(this, successor, logger);
     if (this.serving) {
@@ -351,5 +352,20 @@ export class Driver<Result> {
       events.endIfDone();
     }
     await this.closed;
+  }
+
+  /**
+   * Logs the cluster time, so that a restart continues from it (rule: time-entries). The entry
+   * counts even if it is not committed, so closing does not wait for a quorum that may be gone.
+   */
+  #logTime(): void {
+    const command = this.time.unloggedTime();
+    if (command === undefined) return;
+    const waiting = new AbortController();
+    const options = { admission: "upkeep", signal: waiting.signal } as const;
+    // The call is aborted below. If the entry is lost, leases expire as late as after a crash.
+    this.#requests.propose(command, () => undefined, options).catch(() => undefined);
+    this.#requests.flush();
+    waiting.abort();
   }
 }

@@ -124,7 +124,7 @@ describe("KvNode.write with commands that depend on cluster time", () => {
     const first = cluster.leader() as RunningKvNode;
     await clock.advance(3_000);
     await resolved(clock, first.node.write(grant(1, 60_000)));
-    await clock.advance(2_000);
+    await clock.advance(12_000);
     network.cut(first.node.status().nodeId);
     const next = () =>
       cluster.nodes.find((each) => each !== first && each.node.status().leaderReady);
@@ -136,7 +136,7 @@ describe("KvNode.write with commands that depend on cluster time", () => {
     expect(stamps).toEqual([...stamps].sort((a, b) => a - b));
     // Cluster time keeps advancing across the leader change.
     const spent = (stamps.at(-1) ?? 0) - (stamps[0] ?? 0);
-    expect(spent).toBeGreaterThan(2_000);
+    expect(spent).toBeGreaterThan(12_000);
   });
 });
 

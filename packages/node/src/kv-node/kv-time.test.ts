@@ -81,7 +81,7 @@ describe("A key with a TTL", () => {
     const cluster = await SnapshotCluster.start();
     const { clock } = cluster;
     await resolved(clock, cluster.leader().node.write(putFor("k", "v", 10_000)));
-    await clock.advance(4_000);
+    await clock.advance(6_000);
     for (const id of ids) cluster.crash(id);
     clock.stall(3_600_000);
     clock.setWall(86_400_000);
@@ -91,9 +91,9 @@ describe("A key with a TTL", () => {
     expect(text(cluster.leader().store.get(utf8("k")))).toBe("v");
     const gone = () => cluster.leader().store.get(utf8("k")) === undefined;
     expect(await clock.advanceUntil(gone, 20_000)).toBe(true);
-    // About six of the ten seconds remain, since the time is logged every half second.
-    expect(clock.nowMs() - restartedMs).toBeGreaterThan(5_500);
-    expect(clock.nowMs() - restartedMs).toBeLessThan(8_000);
+    // The time was logged after five seconds, so the crash lost one.
+    expect(clock.nowMs() - restartedMs).toBeGreaterThan(4_000);
+    expect(clock.nowMs() - restartedMs).toBeLessThan(5_500);
   });
 
   it("keeps its deadline in a snapshot and expires on the node that installs it", async () => {

@@ -188,23 +188,22 @@ describe("MaintenanceProposer on a deposed leader", () => {
 });
 
 describe("time entries from MaintenanceProposer", () => {
-  it("are written to the log at least once per second, but only while leases exist", async () => {
+  it("are written only while leases exist, and more often as a deadline nears", async () => {
     const bench = new Bench();
     await bench.run(3_000);
     expect(bench.proposed).toEqual([]);
-    bench.store.grant(1, 1_000_000);
-    await bench.run(5_000);
+    bench.store.grant(1, 20_000);
+    await bench.run(16_900);
     expect(new Set(bench.kinds())).toEqual(new Set(["time"]));
-    const gaps = bench.stamps.slice(1).map((stamp, at) => stamp - (bench.stamps[at] ?? 0));
-    expect(Math.max(...gaps)).toBeLessThan(1_000);
-    expect(bench.proposed.length).toBeLessThan(12);
+    const seconds = bench.stamps.map((stampMs) => Math.floor(stampMs / 100) / 10);
+    expect(seconds).toEqual([5, 10, 15, 17.5, 18.7, 19.3, 19.8]);
     expect(bench.counters.timeEntries).toBe(bench.proposed.length);
   });
 
   it("are limited to one in flight", async () => {
-    const bench = new Bench({ commitMs: 10_000 });
-    bench.store.grant(1, 1_000_000);
-    await bench.run(5_000);
+    const bench = new Bench({ commitMs: 20_000 });
+    bench.store.grant(1, 60_000);
+    await bench.run(16_000);
     expect(bench.kinds()).toEqual(["time"]);
   });
 });

@@ -28,12 +28,15 @@ export interface MaintenanceProposerSetup {
 export class MaintenanceProposer {
   readonly #setup: MaintenanceProposerSetup;
   readonly #age: HistoryAge;
+  readonly #resumedMs: number;
   #term: Term | undefined;
   #maintenance: StoreMaintenance | undefined;
 
   constructor(setup: MaintenanceProposerSetup) {
     this.#setup = setup;
     this.#age = new HistoryAge(setup.clock, setup.historyRetentionMs);
+    const hasLeases = setup.store.nextDeadlineMs !== undefined || setup.time.hasUnappliedStamp;
+    this.#resumedMs = hasLeases ? setup.clock.nowMs() : Number.NEGATIVE_INFINITY;
   }
 
   /** Runs on every node, so that a new leader already knows the age of revisions. */
@@ -55,7 +58,7 @@ export class MaintenanceProposer {
     this.#maintenance?.end();
     const propose = (command: MaintenanceCommand, stampMs: number) =>
       this.propose(command, stampMs);
-    const parts = { ...this.#setup, age: this.#age, propose };
+    const parts = { ...this.#setup, age: this.#age, resumedMs: this.#resumedMs, propose };
     this.#maintenance = term === undefined ? undefined : new StoreMaintenance(parts);
   }
 

@@ -3,10 +3,9 @@ import type { Clock } from "@d-engine/core";
 import type { ClusterTime } from "../driver/cluster-time.js";
 import { Expiry } from "./expiry.js";
 import type { HistoryAge } from "./history-age.js";
+import { stampGapMs } from "./time-entries.js";
 import type { MaintenanceCommand, ProposeMaintenance, TimedStore } from "./timed-store.js";
 
-/** How often cluster time is logged, which limits how much of it a leader change can lose. */
-const timeEntryEveryMs = 500;
 /** Delay after a failed proposal, since the cause, such as a full disk, tends to persist. */
 const retryDelayMs = 100;
 
@@ -15,6 +14,8 @@ export interface StoreMaintenanceSetup {
   readonly time: ClusterTime;
   readonly clock: Clock;
   readonly age: HistoryAge;
+  /** Clock time at which this node started, or -Infinity if it found no leases then. */
+  readonly resumedMs: number;
   readonly allowed: () => boolean;
   readonly propose: ProposeMaintenance;
 }
@@ -53,11 +54,13 @@ export class StoreMaintenance {
   }
 
   #writeTime(): void {
-    const { store, time } = this.#setup;
+    const { store, time, clock, resumedMs } = this.#setup;
+    const { nextDeadlineMs } = store;
+    if (nextDeadlineMs === undefined) return;
     const nowMs = time.nowMs();
-    if (store.nextDeadlineMs === undefined) return;
-    if (nowMs - time.newestStampMs < timeEntryEveryMs) return;
-    this.#start({ kind: "time" }, nowMs);
+    const { newestStampMs } = time;
+    const gapMs = stampGapMs(nextDeadlineMs - newestStampMs, clock.nowMs() - resumedMs);
+    if (nowMs - newestStampMs >= gapMs) this.#start({ kind: "time" }, nowMs);
   }
 
   #compact(): void {

@@ -20,6 +20,8 @@ export interface FilledBatch {
   readonly completes: number;
   /** The newest of those writes, or `undefined` if the batch holds only part of one large write. */
   readonly batch: BatchId | undefined;
+  /** False if all its writes have `skipsSeal`. */
+  readonly needsSeal: boolean;
 }
 
 /**
@@ -45,6 +47,7 @@ export class BatchQueue {
   #completes = 0;
   #batch: BatchId | undefined;
   #isEmpty = true;
+  #needsSeal = false;
 
   constructor(parts: {
     readonly pending: PendingWrites;
@@ -94,6 +97,7 @@ export class BatchQueue {
       commitIndex: this.#commitIndex,
       completes: this.#completes,
       batch: this.#batch,
+      needsSeal: this.#needsSeal,
     };
     this.#filling = this.#other;
     this.#other = filled.builder;
@@ -101,6 +105,7 @@ export class BatchQueue {
     this.#completes = 0;
     this.#batch = undefined;
     this.#isEmpty = true;
+    this.#needsSeal = false;
     this.#inFlight = filled;
     return filled;
   }
@@ -121,6 +126,7 @@ export class BatchQueue {
   #encode(): void {
     while (this.#next < this.#pending.length) {
       const write = this.#pending.at(this.#next);
+      if (write.skipsSeal !== true) this.#needsSeal = true;
       if (!this.#encodeWrite(write)) return;
       this.#next++;
       this.#nextEntry = hardStateMissing;

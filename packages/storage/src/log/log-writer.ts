@@ -36,6 +36,8 @@ export class LogWriter {
   #run: Promise<void> = Promise.resolve();
   #sealTimer: Timer | undefined;
   #sealDue = false;
+  /** Whether the newest batch must be sealed when the log goes idle. */
+  #needsSeal = false;
   #lastWriteMs = 0;
 
   constructor(parts: WriterParts) {
@@ -117,11 +119,13 @@ export class LogWriter {
     const filled = queue.take();
     if (filled !== undefined) {
       const written = appender.append(filled.builder, filled.commitIndex, pool);
+      this.#needsSeal = filled.needsSeal;
       queue.refill();
       return { landing: this.#land(written, filled) };
     }
     if (!this.#sealDue) return undefined;
     this.#sealDue = false;
+    this.#needsSeal = false;
     if (!appender.canSeal) return undefined;
     return { landing: appender.seal(queue.commitIndex).then(() => undefined) };
   }
@@ -146,7 +150,7 @@ export class LogWriter {
   #scheduleSeal(): void {
     const { clock, sealAfterMs } = this.#parts.context;
     this.#lastWriteMs = clock.nowMs();
-    if (this.#sealTimer !== undefined || this.#state !== "open") return;
+    if (this.#sealTimer !== undefined || this.#state !== "open" || !this.#needsSeal) return;
     const check = (): void => {
       this.#sealTimer = undefined;
       if (this.#isRunning || this.#state !== "open") return;
@@ -155,7 +159,7 @@ export class LogWriter {
         this.#sealTimer = clock.setTimer(waitMs, check);
         return;
       }
-      this.#sealDue = this.#parts.appender.canSeal;
+      this.#sealDue = this.#needsSeal && this.#parts.appender.canSeal;
       if (this.#sealDue) this.#wake();
     };
     this.#sealTimer = clock.setTimer(sealAfterMs, check);

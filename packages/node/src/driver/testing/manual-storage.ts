@@ -38,6 +38,8 @@ interface Disk {
 export class ManualStorage implements StorageEngine {
   /** Whether writes are synced automatically. */
   automatic = true;
+  /** Every write that was handed to the log. */
+  readonly writes: LogWrite[] = [];
   /** Makes purges fail. */
   purgeFault: () => Error | undefined = () => undefined;
   readonly #clock: Clock;
@@ -107,6 +109,11 @@ export class ManualStorage implements StorageEngine {
     this.#log?.sync(count);
   }
 
+  /** Discards the newest entry if it has no seal, as recovery does when it is damaged. */
+  loseUnsealed(): void {
+    if (this.writes.at(-1)?.skipsSeal === true) this.#disk.entries.pop();
+  }
+
   /** Fails a sync. Later syncs may succeed, as after a transient disk error. */
   fail(error: Error): void {
     this.#log?.fail(error);
@@ -153,6 +160,7 @@ class ManualLog implements LogStore {
     invariant(write.batch === this.#nextBatch, "batch numbers must be contiguous");
     this.#nextBatch = (write.batch + 1) as BatchId;
     this.queued.push(write);
+    this.#storage.writes.push(write);
     if (this.#storage.automatic) this.#clock.defer(() => this.sync(1));
   }
 
