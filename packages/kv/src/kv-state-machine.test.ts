@@ -83,11 +83,11 @@ describe("KvStateMachine.apply", () => {
     expect([machine.keys, machine.bytes]).toEqual([1, 4]);
   });
 
-  it("keeps a reference to the command's value instead of copying it", () => {
-    const command = put("k", "value");
+  it("keeps a large value in its command instead of copying it", () => {
+    const command = put("k", "value".repeat(1_000));
     const value = machineWith(command).get(bytes("k"));
     expect(value?.buffer).toBe(command.buffer);
-    expect(text(value!)).toBe("value");
+    expect(text(value!)).toBe("value".repeat(1_000));
   });
 
   it.each([

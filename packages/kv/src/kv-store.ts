@@ -6,6 +6,7 @@ import { LeaseTable } from "./leases/lease-table.js";
 import { type IndexedRecords, OrderedIndex } from "./records/ordered-index.js";
 import { type KvRecord, nextRecord, valueBytes } from "./records/record.js";
 import type { Row } from "./records/record-rows.js";
+import { eventOwner, type ValueLocation, type ValueOwner } from "./records/value-slabs.js";
 import { SessionTable } from "./sessions/session-table.js";
 import type { IndexedState } from "./store-state.js";
 
@@ -39,7 +40,8 @@ export class KvStore implements LeaseStore {
   #revision: number;
   #bytes: number;
   #keyBytes: number;
-  #isChanged = false;
+  /** The number of keys that the current command has changed. */
+  #changes = 0;
 
   /** Creates an empty store, or one with a snapshot's contents. */
   constructor(contents: Partial<StoreContents> = {}) {
@@ -60,7 +62,7 @@ export class KvStore implements LeaseStore {
 
   /** The revision of the current command's changes, or the current revision if it has made none. */
   get nextRevision(): number {
-    return this.#isChanged ? this.#revision + 1 : this.#revision;
+    return this.#changes > 0 ? this.#revision + 1 : this.#revision;
   }
 
   /** Total size of all keys and values, excluding memory overhead. */
@@ -77,9 +79,7 @@ export class KvStore implements LeaseStore {
     return this.#index;
   }
 
-  /**
-   * Returns the row of `key` for use with the other methods. It is valid until the key is removed.
-   */
+  /** Returns the row of `key` for the other methods. It is valid until `remove` or `commit`. */
   find(key: string): Row | undefined {
     return this.#index.find(key);
   }
@@ -90,7 +90,8 @@ export class KvStore implements LeaseStore {
 
   /**
    * Sets `key` to the slice [`from`, `to`) of `bytes` and attaches it to `lease`, which must exist
-   * (0 for none). `row` must come from `find`, and the command may change a key only once.
+   * (0 for none). `row` must come from `find`, and the command may change a key only once. The
+   * store may keep `bytes`, so they must not change.
    */
   set(
     key: string,
@@ -101,10 +102,11 @@ export class KvStore implements LeaseStore {
     lease = 0,
   ): void {
     const revision = this.#revision + 1;
-    this.#isChanged = true;
+    this.#changes++;
     const previous = row === undefined ? undefined : this.#index.recordAt(row);
-    const at = bytes.byteOffset;
-    const record = nextRecord(previous, bytes.buffer, at + from, at + to, revision, lease);
+    const { values } = this.history;
+    values.take(bytes, from, to, revision);
+    const record = nextRecord(previous, values.memory, values.from, values.to, revision, lease);
     const previousLease = previous === undefined ? 0 : previous.lease;
     invariant((previous?.modRevision ?? 0) < revision, "a command changes a key twice");
     if (row === undefined || previous === undefined) {
@@ -119,7 +121,7 @@ export class KvStore implements LeaseStore {
     }
     if (previousLease === lease) return;
     if (previousLease !== 0) this.leases.detach(previousLease, key);
-    if (lease !== 0) this.leases.attach(lease, key);
+    if (lease !== 0) this.leases.attach(lease, row === undefined ? key : this.#index.keyAt(row));
   }
 
   /** Removes the key in `row`. The command must not have changed it already. */
@@ -128,7 +130,7 @@ export class KvStore implements LeaseStore {
     const key = this.#index.keyAt(row);
     const record = this.#index.recordAt(row);
     invariant(record.modRevision < revision, "a command changes a key twice");
-    this.#isChanged = true;
+    this.#changes++;
     this.#bytes -= key.length + valueBytes(record);
     this.#keyBytes -= key.length;
     this.#index.remove(row);
@@ -138,8 +140,44 @@ export class KvStore implements LeaseStore {
 
   /** Ends a command, advancing the revision if it changed anything. */
   commit(): void {
-    if (this.#isChanged) this.#revision++;
-    this.#isChanged = false;
+    const changes = this.#changes;
+    if (changes === 0) return;
+    this.#revision++;
+    this.#changes = 0;
+    this.reclaim(changes);
+  }
+
+  /**
+   * Frees the memory of compacted events, released values and deleted rows, faster than `changes`
+   * changed keys can use it up (rule: bounded-value-memory). Returns whether more may be left. Call
+   * it only between commands. The replicated state does not change.
+   */
+  reclaim(changes = reclaimChangesMax): boolean {
+    const steps = stepsPerChange * Math.min(changes, reclaimChangesMax);
+    const hasEvents = this.history.sweep(steps);
+    for (let left = steps; left > 0; ) {
+      const moved = this.#evacuateSlab() || this.#index.shrink();
+      if (moved === 0) return hasEvents;
+      left -= moved;
+    }
+    return true;
+  }
+
+  #evacuateSlab(): number {
+    const { values } = this.history;
+    if (!values.isWasteful) return 0;
+    const { heldRevision, heldOrdinal } = this.history;
+    const move = (owner: ValueOwner, copy: ValueLocation): void => this.#moveValue(owner, copy);
+    return values.evacuate({ heldRevision, heldOrdinal, move });
+  }
+
+  #moveValue(owner: ValueOwner, copy: ValueLocation): void {
+    if (owner < 0) {
+      this.history.movePrevious(eventOwner(owner), copy);
+      return;
+    }
+    const { memory, from, to } = copy;
+    this.#index.replace(owner, { ...this.#index.recordAt(owner), memory, from, to });
   }
 
   /** Moves a store at revision 0 to revision 1, without any events. */
@@ -178,3 +216,8 @@ export class KvStore implements LeaseStore {
     };
   }
 }
+
+/** Limits one call of `reclaim` to a few milliseconds. */
+const reclaimChangesMax = 512;
+/** A slab is sparse at one unused byte in six, so winning back one value moves at most five. */
+const stepsPerChange = 6;

@@ -209,7 +209,7 @@ describe("restoring a store", () => {
     restoration.finish(9 as LogIndex);
     expect(machine.stateHash()).toBe(source.stateHash());
     machine.view().walk((_, record) => {
-      expect(record.memory.byteLength).toBeLessThanOrEqual(8192);
+      expect(record.memory.byteLength).toBeLessThanOrEqual(16_384);
       return true;
     });
   });

@@ -79,7 +79,7 @@ type Changed = AuthState | WriteRefusal;
 function changed(auth: AuthState, command: AuthCommand): Changed {
   switch (command.change) {
     case "enable":
-      return next(auth, { enabled: true, tokenKey: command.secret.slice() });
+      return next(auth, { enabled: true, tokenKey: new Uint8Array(command.secret) });
     case "disable":
       return next(auth, { enabled: false });
     case "addUser":
@@ -88,7 +88,11 @@ function changed(auth: AuthState, command: AuthCommand): Changed {
       return onUser(auth, command, ({ name }) => next(auth, { users: without(auth.users, name) }));
     case "setPassword":
       return onUser(auth, command, (user) =>
-        withUser(auth, { ...user, epoch: auth.revision + 1, password: command.secret.slice() }),
+        withUser(auth, {
+          ...user,
+          epoch: auth.revision + 1,
+          password: new Uint8Array(command.secret),
+        }),
       );
     case "grantRole":
       return onUser(auth, command, (user) => grantRole(auth, user, command.role));
@@ -117,7 +121,7 @@ function addUser(auth: AuthState, { user: name, secret }: AuthCommand): Changed 
     return refuse(`the limit of ${auth.users.size} users has been reached`);
   }
   const epoch = auth.revision + 1;
-  return withUser(auth, { name, epoch, password: secret.slice(), roles: [], tokens: [] });
+  return withUser(auth, { name, epoch, password: new Uint8Array(secret), roles: [], tokens: [] });
 }
 
 function grantRole(auth: AuthState, user: AuthUser, role: string): Changed {
@@ -180,7 +184,7 @@ function addToken(auth: AuthState, user: AuthUser, { token: id, secret }: AuthCo
   if (user.tokens.length >= AUTH_BOUNDS.tokensOfUserMax) {
     return refuse(`user "${user.name}" has reached the limit of ${user.tokens.length} tokens`);
   }
-  const tokens = [...user.tokens, { id, hash: secret.slice() }].sort(compareTokens);
+  const tokens = [...user.tokens, { id, hash: new Uint8Array(secret) }].sort(compareTokens);
   return withUser(auth, { ...user, tokens });
 }
 

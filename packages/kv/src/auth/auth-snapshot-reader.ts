@@ -78,7 +78,7 @@ export class AuthSnapshotReader {
       const tag = reader.tag("AuthState");
       if (tag === 0x08) revision = reader.uint64("AuthState.revision");
       else if (tag === 0x10) enabled = reader.flag("AuthState.enabled");
-      else if (tag === 0x1a) tokenKey = reader.byteField("AuthState.token_key").slice();
+      else if (tag === 0x1a) tokenKey = new Uint8Array(reader.byteField("AuthState.token_key"));
       else refuseUnknownField(reader, "AuthState", tag, tag >>> 3 <= 3);
     }
     if (revision === 0) corruptAuth("has an auth state record with revision 0");
@@ -95,7 +95,7 @@ function readUser(reader: Reader, name: string): AuthUser {
   while (reader.hasMore()) {
     const tag = reader.tag("AuthUser");
     if (tag === 0x08) epoch = reader.uint64("AuthUser.epoch");
-    else if (tag === 0x12) password = reader.byteField("AuthUser.password").slice();
+    else if (tag === 0x12) password = new Uint8Array(reader.byteField("AuthUser.password"));
     else if (tag === 0x1a) roles.push(keyToString(reader.byteField("AuthUser.roles")));
     else if (tag === 0x22) {
       const outer = reader.enter("AuthUser.tokens");
@@ -117,7 +117,7 @@ function readToken(reader: Reader): AuthToken {
   while (reader.hasMore()) {
     const tag = reader.tag("AuthToken");
     if (tag === 0x0a) id = keyToString(reader.byteField("AuthToken.id"));
-    else if (tag === 0x12) hash = reader.byteField("AuthToken.hash").slice();
+    else if (tag === 0x12) hash = new Uint8Array(reader.byteField("AuthToken.hash"));
     else refuseUnknownField(reader, "AuthToken", tag, tag >>> 3 <= 2);
   }
   return { id, hash };

@@ -1,6 +1,7 @@
 import { countWork } from "@d-engine/core";
 import type { KeyRange } from "../prefix-range.js";
 import { type KvRecord, nextRecord } from "../records/record.js";
+import type { ValueLocation, ValueSlabs } from "../records/value-slabs.js";
 import { eventBytes, type KvEvent } from "./kv-event.js";
 
 /**
@@ -10,12 +11,13 @@ import { eventBytes, type KvEvent } from "./kv-event.js";
  * buffer it lives in.
  *
  * A key's new record is derived from its previous one (`nextRecord`), apart from the value and the
- * lease. Chunks are append-only.
+ * lease. Chunks are append-only, except that a previous value may move.
  *
  * Memory is freed one chunk at a time, so a chunk also counts as full once its events retain enough
  * bytes.
  */
 export class EventChunk {
+  readonly firstOrdinal: number;
   /** The number of events and the bytes they retain. */
   length = 0;
   bytes = 0;
@@ -27,6 +29,11 @@ export class EventChunk {
   readonly #references = new Array<Reference>(chunkEvents * referencesPerEvent);
   /** Lease IDs of the new and previous values. Allocated lazily, since most chunks have none. */
   #leases: Float64Array | undefined;
+
+  /** `firstOrdinal` is the number of events that the log had before this chunk. */
+  constructor(firstOrdinal = 0) {
+    this.firstOrdinal = firstOrdinal;
+  }
 
   get isFull(): boolean {
     return this.length === chunkEvents || this.bytes >= chunkBytes;
@@ -70,6 +77,23 @@ export class EventChunk {
       if (previous.lease !== 0) this.#setLease(2 * at + 1, previous.lease);
     }
     this.bytes += this.eventBytes(at);
+  }
+
+  /** Points an event's previous value to a copy with the same bytes. */
+  movePrevious(at: number, { memory, from, to }: ValueLocation): void {
+    this.#references[at * referencesPerEvent + 2] = memory;
+    this.#numbers[at * numbersPerEvent + 3] = from;
+    this.#numbers[at * numbersPerEvent + 4] = to;
+  }
+
+  /** Releases the values that these events replaced. No later event refers to them. */
+  releasePrevious(values: ValueSlabs): void {
+    const numbers = this.#numbers;
+    for (let at = 0; at < this.length; at++) {
+      const row = at * numbersPerEvent;
+      const memory = this.#references[at * referencesPerEvent + 2] as Memory;
+      values.release(memory, numbers[row + 4]! - numbers[row + 3]!);
+    }
   }
 
   revision(at: number): number {

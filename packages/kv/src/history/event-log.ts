@@ -1,6 +1,7 @@
 import { countWork } from "@d-engine/core";
 import type { KeyRange } from "../prefix-range.js";
 import type { KvRecord } from "../records/record.js";
+import { eventOwner, setOwner, type ValueLocation } from "../records/value-slabs.js";
 import { EventChunk } from "./event-chunk.js";
 import type { EventVisitor, KvEvent } from "./kv-event.js";
 import { type RevisionEvents, StoredRevision } from "./revision-events.js";
@@ -15,6 +16,8 @@ export class EventLog {
   readonly #chunks: EventChunk[] = [];
   #last: EventChunk | undefined;
   #events = 0;
+  /** The number of events ever added. */
+  #added = 0;
   #bytes = 0;
   /** Caches the size that `sizeFrom` last excluded, since calls often repeat a revision. */
   #excluded: (EventsSize & { readonly revision: number }) | undefined;
@@ -30,18 +33,38 @@ export class EventLog {
   ): void {
     let last = this.#last;
     if (last === undefined || last.isFull) {
-      last = new EventChunk();
+      last = new EventChunk(this.#added);
       this.#last = last;
       this.#chunks.push(last);
     }
     const before = last.bytes;
     last.add(revision, key, record, previous, deletedRevision);
+    if (previous !== undefined) setOwner(previous, eventOwner(this.#added));
+    this.#added += 1;
     this.#events += 1;
     this.#bytes += last.bytes - before;
   }
 
   get first(): EventChunk | undefined {
     return this.#chunks[0];
+  }
+
+  /** The number of events that have been dropped, which is the ordinal of the oldest one held. */
+  get dropped(): number {
+    return this.#added - this.#events;
+  }
+
+  /** Points the previous value of the event with this ordinal to a copy with the same bytes. */
+  movePrevious(ordinal: number, copy: ValueLocation): void {
+    const chunks = this.#chunks;
+    let low = 0;
+    let high = chunks.length - 1;
+    while (low < high) {
+      const middle = (low + high + 1) >>> 1;
+      if (chunks[middle]!.firstOrdinal <= ordinal) low = middle;
+      else high = middle - 1;
+    }
+    chunks[low]!.movePrevious(ordinal - chunks[low]!.firstOrdinal, copy);
   }
 
   /** Drops the oldest chunk. Existing views keep it. */

@@ -2,6 +2,7 @@ import { BTree } from "../btree.js";
 import type { KeyRange } from "../prefix-range.js";
 import { compareKeys } from "../prefix-range.js";
 import type { KvRecord } from "../records/record.js";
+import { type ValueLocation, ValueSlabs } from "../records/value-slabs.js";
 import type { EventChunk } from "./event-chunk.js";
 import { EventLog, type PutVisitor, visitEvents } from "./event-log.js";
 import type { EventVisitor, KvEvent } from "./kv-event.js";
@@ -42,6 +43,8 @@ export interface HistorySize {
  * part of the replicated state.
  */
 export class History implements HistoryEvents {
+  /** The memory of all values. The history releases them, since it refers to each value last. */
+  readonly values = new ValueSlabs();
   readonly #log = new EventLog();
   /** Maps each deleted key to the revision that deleted it. */
   readonly #tombstones = new BTree<string, number>(undefined, compareKeys);
@@ -93,18 +96,39 @@ export class History implements HistoryEvents {
     this.#oldestEventRevision = Math.max(this.#oldestEventRevision, revision);
   }
 
-  /** Frees the memory of compacted events, doing at most about `steps` units of work. */
-  sweep(steps: number): void {
+  /**
+   * Frees the memory of compacted events, doing at most about `steps` units of work. Returns whether
+   * it used them all.
+   */
+  sweep(steps: number): boolean {
     for (let left = steps; left > 0; left--) {
       const chunk = this.#log.first;
-      if (chunk === undefined || chunk.lastRevision >= this.#oldestEventRevision) return;
+      if (chunk === undefined || chunk.lastRevision >= this.#oldestEventRevision) return false;
       if (chunk.deletes > 0 && this.#swept < chunk.length) {
         this.#dropTombstone(chunk, this.#swept++);
       } else {
+        chunk.releasePrevious(this.values);
         this.#log.dropFirst();
         this.#swept = 0;
+        left -= chunk.length / releasesPerStep;
       }
     }
+    return true;
+  }
+
+  /** The revision of the oldest event in memory, compacted or not, or Infinity if there is none. */
+  get heldRevision(): number {
+    return this.#log.first?.revision(0) ?? Number.POSITIVE_INFINITY;
+  }
+
+  /** The ordinal of the oldest event in memory. */
+  get heldOrdinal(): number {
+    return this.#log.dropped;
+  }
+
+  /** See `EventLog.movePrevious`. */
+  movePrevious(ordinal: number, copy: ValueLocation): void {
+    this.#log.movePrevious(ordinal, copy);
   }
 
   /** Size of the readable history. After a sweep, `heldBytes` is at most a chunk larger. */
@@ -211,6 +235,9 @@ export class History implements HistoryEvents {
     if (this.#tombstones.get(key) === chunk.revision(at)) this.#tombstones.delete(key);
   }
 }
+
+/** Releasing this many values takes about as long as dropping a tombstone. */
+const releasesPerStep = 32;
 
 /**
  * Caches how many keys a range had at a past revision. A client that paginates through a past

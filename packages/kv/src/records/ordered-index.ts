@@ -4,6 +4,7 @@ import type { OrderedRows, RowVisitor } from "./ordered-rows.js";
 import type { KvRecord } from "./record.js";
 import { RecordRows, type Row, type RowReader } from "./record-rows.js";
 import { RowMap } from "./row-map.js";
+import { setOwner } from "./value-slabs.js";
 
 /** Called with each record in key order. Return `false` to stop. */
 export type RecordVisitor = (key: string, record: KvRecord) => boolean;
@@ -55,7 +56,7 @@ export class OrderedIndex implements IndexedRecords {
     return row === undefined ? undefined : this.#rows.record(row);
   }
 
-  /** Returns the row of `key`, which stays the same until the key is removed. */
+  /** Returns the row of `key`, which stays the same until the key is removed or `shrink` runs. */
   find(key: string): Row | undefined {
     return this.#map.get(key);
   }
@@ -71,20 +72,27 @@ export class OrderedIndex implements IndexedRecords {
 
   /** Adds a key that does not exist yet. */
   insert(key: string, record: KvRecord): void {
-    const row = this.#rows.add(key, record);
-    this.#map.add(key, row);
-    this.#order.add(key, row);
+    this.#link(key, this.#rows.add(key, record), record);
   }
 
   replace(row: Row, record: KvRecord): void {
     this.#rows.set(row, record);
+    setOwner(record, row);
   }
 
   remove(row: Row): void {
-    const key = this.#rows.key(row);
-    this.#map.delete(key);
-    this.#order.remove(key);
+    this.#unlink(this.#rows.key(row));
     this.#rows.remove(row);
+  }
+
+  /** Frees one page if deletes have left the rows scattered. Returns how many rows moved. */
+  shrink(): number {
+    if (!this.#rows.isWasteful) return 0;
+    return this.#rows.evacuate((row) => {
+      const key = this.#rows.key(row);
+      this.#unlink(key);
+      this.#link(key, row, this.#rows.record(row));
+    });
   }
 
   count(range: KeyRange): number {
@@ -103,6 +111,17 @@ export class OrderedIndex implements IndexedRecords {
   snapshot(): IndexedRecords {
     const rows = this.#rows.view();
     return new IndexSnapshot(this.size, rows, this.#order.view());
+  }
+
+  #link(key: string, row: Row, record: KvRecord): void {
+    this.#map.add(key, row);
+    this.#order.add(key, row);
+    setOwner(record, row);
+  }
+
+  #unlink(key: string): void {
+    this.#map.delete(key);
+    this.#order.remove(key);
   }
 }
 

@@ -37,6 +37,13 @@ export class RecordPage {
     return this.size === pageRows;
   }
 
+  usedSlots(): Set<number> {
+    const used = new Set(this.#keys.keys());
+    for (let at = this.#free; at < pageRows; at = this.#numbers[at * numbersPerRow]!)
+      used.delete(at);
+    return used;
+  }
+
   key(at: number): string {
     return this.#keys[at]!;
   }

@@ -1,7 +1,7 @@
 import type { KvRecord } from "./record.js";
 import { pageBits, pageRows, RecordPage } from "./record-page.js";
 
-/** The slot of a key and its record, stable until the key is removed. */
+/** The slot of a key and its record, stable until the key is removed or its page is evacuated. */
 export type Row = number;
 
 /** Reads keys and records by row. */
@@ -23,8 +23,17 @@ export class RecordRows implements RowReader {
   readonly #pages: (RecordPage | undefined)[] = [];
   /** The pages with free rows. The last one is filled first. */
   readonly #open: number[] = [];
+  /** The indexes of freed pages. */
+  readonly #vacant: number[] = [];
+  #size = 0;
   /** The number of snapshot views taken so far. */
   #epoch = 0;
+
+  /** Whether so many rows are free that `evacuate` is due. */
+  get isWasteful(): boolean {
+    const rows = (this.#pages.length - this.#vacant.length) * pageRows;
+    return rows > 1.5 * this.#size + freeRowsMin;
+  }
 
   key(row: Row): string {
     return this.#pages[pageOf(row)]!.key(slotOf(row));
@@ -35,11 +44,12 @@ export class RecordRows implements RowReader {
   }
 
   add(key: string, record: KvRecord): Row {
-    if (this.#open.length === 0) this.#open.push(this.#pages.length);
+    if (this.#open.length === 0) this.#open.push(this.#vacant.pop() ?? this.#pages.length);
     const at = this.#open.at(-1)!;
     const page = this.#writable(at);
     const place = page.add(key, record);
     if (page.isFull) this.#open.pop();
+    this.#size++;
     return (at << pageBits) | place;
   }
 
@@ -52,7 +62,19 @@ export class RecordRows implements RowReader {
     const page = this.#writable(at);
     if (page.isFull) this.#open.push(at);
     page.remove(slotOf(row));
-    if (page.size === 0) this.#pages[at] = undefined;
+    this.#size--;
+    if (page.size === 0) this.#free(at);
+  }
+
+  /** Moves the rows of the emptiest page to others, and returns how many. Requires `isWasteful`. */
+  evacuate(onMoved: (row: Row) => void): number {
+    const sizeOf = (at: number): number => this.#pages[at]!.size;
+    const at = this.#open.reduce((best, other) => (sizeOf(other) < sizeOf(best) ? other : best));
+    const page = this.#pages[at]!;
+    this.#free(at);
+    this.#size -= page.size;
+    for (const slot of page.usedSlots()) onMoved(this.add(page.key(slot), page.record(slot)));
+    return page.size;
   }
 
   /** Returns an immutable view of the current rows. */
@@ -65,6 +87,12 @@ export class RecordRows implements RowReader {
     };
   }
 
+  #free(at: number): void {
+    this.#pages[at] = undefined;
+    this.#open.splice(this.#open.lastIndexOf(at), 1);
+    this.#vacant.push(at);
+  }
+
   #writable(at: number): RecordPage {
     const page = this.#pages[at];
     if (page?.epoch === this.#epoch) return page;
@@ -73,6 +101,9 @@ export class RecordRows implements RowReader {
     return own;
   }
 }
+
+/** Free rows that are never worth moving records for. */
+const freeRowsMin = 8 * pageRows;
 
 function pageOf(row: Row): number {
   return row >>> pageBits;

@@ -2,10 +2,9 @@
  * A key's value and metadata at one revision. Immutable and created on demand; the store itself
  * keeps rows (`RecordRows`).
  *
- * The value stays in the command's buffer, and `recordValue` creates a view of it. A record
- * references the underlying buffer rather than the command's `Uint8Array`, which would take more
- * memory than the record itself. The buffer is an 8 KiB slab, or a dedicated buffer for a larger
- * command.
+ * The value lives in a buffer of `ValueSlabs`, and `recordValue` creates a view of it. A record
+ * references the buffer rather than a `Uint8Array`, which would take more memory than the record
+ * itself.
  */
 export interface KvRecord {
   readonly memory: ArrayBufferLike;

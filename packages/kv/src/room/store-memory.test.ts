@@ -1,9 +1,16 @@
 import { setImmediate } from "node:timers/promises";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
-import { appendStamp, encodeKvWrite, Slab } from "@d-engine/codec";
+import {
+  appendStamp,
+  encodeKvWrite,
+  encodePut,
+  type KvCommand,
+  Slab,
+  withSession,
+} from "@d-engine/codec";
 import { afterAll, describe, expect, it } from "vitest";
-import { applyNext, bytes } from "../../test/commands.js";
+import { applyNext, bytes, del, put } from "../../test/commands.js";
 import { KvStateMachine, MemoryQuota, type MemorySize } from "../index.js";
 
 setFlagsFromString("--expose-gc");
@@ -67,3 +74,117 @@ describe("the store's memory estimate", () => {
     }
   });
 });
+
+describe("the store's actual memory use", () => {
+  const slab = new Slab();
+  const name = (at: number): string => String(at).padStart(6, "0");
+  const apply = (machine: KvStateMachine, command: KvCommand) =>
+    applyNext(machine, appendStamp(slab, encodeKvWrite(slab, command), 1));
+  const fill = (machine: KvStateMachine, count: number, valueBytes: number): void => {
+    const value = new Uint8Array(valueBytes);
+    for (let at = 0; at < count; at++) applyNext(machine, encodePut(slab, bytes(name(at)), value));
+  };
+  /** Compacts, then makes the few writes during which the store frees its memory. */
+  const compact = (machine: KvStateMachine, revision = machine.revision): void => {
+    applyNext(machine, encodeKvWrite(slab, { kind: "compact", revision }));
+    for (let at = 0; at < 1_500; at++) applyNext(machine, put("x", ""));
+  };
+  /** Deletes the first `count` keys, except every `kept`th one. */
+  const thin = (machine: KvStateMachine, count: number, kept: number): void => {
+    for (let at = 0; at < count; at++) if (at % kept !== 0) applyNext(machine, del(name(at)));
+  };
+
+  const patterns: { name: string; run(machine: KvStateMachine): void }[] = [
+    {
+      name: "values that arrive in large buffers",
+      run(machine) {
+        for (let at = 0; at < 1_000; at++) {
+          const command = encodePut(slab, bytes(name(at)), new Uint8Array(at % 2 ? 100 : 3_000));
+          const buffer = Buffer.alloc(16_384);
+          buffer.set(command);
+          applyNext(machine, buffer.subarray(0, command.length));
+        }
+      },
+    },
+    {
+      name: "values that outlive their neighbors",
+      run(machine) {
+        fill(machine, 10_000, 1_000);
+        thin(machine, 10_000, 10);
+        compact(machine);
+      },
+    },
+    {
+      name: "values that outlive their neighbors only in the history",
+      run(machine) {
+        fill(machine, 10_000, 1_000);
+        thin(machine, 10_000, 10);
+        const { revision } = machine;
+        for (let at = 0; at < 10_000; at += 10) applyNext(machine, del(name(at)));
+        compact(machine, revision);
+      },
+    },
+    {
+      name: "values that outlive their neighbors after a restore",
+      run(machine) {
+        fill(machine, 10_000, 1_000);
+        const [snapshot, restoration] = [machine.snapshot(), machine.restore()];
+        for (let next = snapshot.next(65_536); next.length > 0; next = snapshot.next(65_536)) {
+          for (const record of next) restoration.add(record);
+        }
+        restoration.finish(snapshot.lastApplied);
+        thin(machine, 10_000, 10);
+        compact(machine);
+      },
+    },
+    {
+      name: "rows that outlive their neighbors",
+      run(machine) {
+        fill(machine, 60_000, 0);
+        thin(machine, 60_000, 200);
+        compact(machine);
+      },
+    },
+    {
+      name: "transactions that delete many keys",
+      run(machine) {
+        for (let round = 0; round < 300; round++) {
+          const puts = Array.from({ length: 128 }, (_, at) => putOf(128 * round + at, 12, 100));
+          const deletes = puts.map(
+            ({ key }) => ({ kind: "deleteRange", key, rangeEnd: undefined }) as const,
+          );
+          for (const success of [puts, deletes]) {
+            apply(machine, { kind: "txn", compares: [], success, failure: [] });
+          }
+          applyNext(machine, encodeKvWrite(slab, { kind: "compact", revision: machine.revision }));
+        }
+      },
+    },
+    {
+      name: "unacknowledged session results",
+      run(machine) {
+        for (let id = 1; id <= 20; id++) {
+          apply(machine, { kind: "leaseGrant", id, ttlMs: 60_000, session: true });
+          for (let sequence = 1; sequence <= 1_000; sequence++) {
+            const mark = { id, sequence, acknowledged: 0 };
+            const renewal = encodeKvWrite(slab, { kind: "leaseKeepAlive", id });
+            applyNext(machine, appendStamp(slab, withSession(slab, renewal, mark), 1));
+          }
+        }
+      },
+    },
+  ];
+
+  it.each(patterns)("stays within 1.5 times the estimate for $name", async ({ run }) => {
+    const room = new MemoryQuota({ heapBytes: 2 ** 40, totalBytes: 2 ** 40 });
+    const before = await memory();
+    const machine = new KvStateMachine({ room });
+    kept.push(machine);
+    run(machine);
+    const usedBytes = (await memory()).totalBytes - before.totalBytes;
+    expect(usedBytes).toBeLessThan(1.5 * machine.room!.used.totalBytes + fixedBytes);
+  });
+});
+
+/** Partly filled slabs and history chunks, and code that is compiled during a test. */
+const fixedBytes = 2 * 2 ** 20;

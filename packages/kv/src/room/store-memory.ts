@@ -1,3 +1,4 @@
+import type { AuthState } from "../auth/auth-state.js";
 import type { KvStore } from "../kv-store.js";
 
 /**
@@ -15,8 +16,8 @@ export interface MemorySize {
  * same result on any runtime version.
  *
  * The constants were measured with a million items each, and rounded up to allow for half-full
- * leaves and for a map whose capacity has just doubled. They exclude overwritten values that share
- * a buffer with live ones; a restart frees those.
+ * leaves and for a map whose capacity has just doubled. They exclude the gaps that deletes and
+ * overwrites leave, which `KvStore.reclaim` keeps below half of the estimate.
  */
 export function memoryOf(store: KvStore): MemorySize {
   const { records, history, leases, sessions, auth } = store;
@@ -28,17 +29,36 @@ export function memoryOf(store: KvStore): MemorySize {
     leases.size * cost.leaseHeap +
     sessions.size * cost.sessionHeap +
     sessions.bytes +
-    (auth.users.size + auth.roles.size) * cost.authHeap;
-  // A value lives in its command's buffer, next to the key.
+    authBytesOf(auth);
+  // Keys count a second time, because a large value stays in its command's buffer, next to the key.
   const outsideBytes =
     records.size * cost.keyOutside + store.bytes + historyBytes + leases.size * cost.leaseOutside;
   return { heapBytes, totalBytes: heapBytes + outsideBytes };
 }
 
+/** An `AuthState` is immutable, so its size is computed once. */
+const authSizes = new WeakMap<AuthState, number>();
+
+function authBytesOf(auth: AuthState): number {
+  if (auth.users.size + auth.roles.size === 0) return 0;
+  const known = authSizes.get(auth);
+  if (known !== undefined) return known;
+  let bytes = 0;
+  for (const { tokens } of auth.users.values()) {
+    bytes += Math.max(cost.authHeap, tokens.length * cost.tokenHeap);
+  }
+  for (const { permissions } of auth.roles.values()) {
+    const keyBytes = permissions.reduce((sum, { from, to }) => sum + from.length + to.length, 0);
+    bytes += Math.max(cost.authHeap, keyBytes + permissions.length * cost.permissionHeap);
+  }
+  authSizes.set(auth, bytes);
+  return bytes;
+}
+
 const cost = {
   /** The string header, plus the entries in the map, the rows and the ordered index. */
   keyHeap: 128,
-  /** The numeric row, plus the framing of the command that holds the value. */
+  /** The numeric row, plus the value's header or the framing of its command. */
   keyOutside: 80,
   /** The event's references, plus the string of a deleted key. */
   eventHeap: 96,
@@ -49,6 +69,8 @@ const cost = {
   sessionHeap: 128,
   /** A user or role with a typical handful of permissions. */
   authHeap: 4096,
+  tokenHeap: 384,
+  permissionHeap: 96,
 } as const;
 
 /** The memory that a key takes in addition to its bytes and its value. */

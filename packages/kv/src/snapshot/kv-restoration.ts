@@ -19,7 +19,6 @@ export class KvRestoration implements StateRestoration {
   readonly #install: (store: KvStore, lastApplied: LogIndex) => void;
   readonly #reader = new KvSnapshotReader();
   readonly #index = new OrderedIndex();
-  readonly #memory = new ValueMemory();
   readonly #leases = new LeaseRestoration();
   #history: HistoryRestoration | undefined;
   #auth: AuthState | undefined;
@@ -94,8 +93,10 @@ export class KvRestoration implements StateRestoration {
   }
 
   #copied({ value, createRevision, modRevision, version, lease }: StoredRecord): KvRecord {
-    this.#memory.copy(value);
-    const { memory, from, to } = this.#memory;
+    const values = this.#history?.history.values;
+    invariant(values !== undefined, "a value was read before the snapshot's state record");
+    values.copy(value, 0, value.length, modRevision);
+    const { memory, from, to } = values;
     return { memory, from, to, createRevision, modRevision, version, lease };
   }
 
@@ -104,39 +105,3 @@ export class KvRestoration implements StateRestoration {
     invariant(!this.#isFinished, "a store restoration was used after it finished");
   }
 }
-
-/**
- * Allocates memory for long-lived values. Small values share a chunk, which avoids allocating
- * millions of separate arrays. A retained value then pins only its chunk, not the file buffer it
- * was read from.
- */
-class ValueMemory {
-  #chunk = new Uint8Array(chunkBytes);
-  /** Location of the most recently copied value. */
-  memory: ArrayBufferLike = this.#chunk.buffer;
-  from = 0;
-  to = 0;
-  #end = 0;
-
-  /** Copies `value` and sets `memory`, `from` and `to` to its new location. */
-  copy(value: Uint8Array): void {
-    if (value.length * 4 >= chunkBytes) {
-      // Do not use `slice`: on a Node.js Buffer it returns a view.
-      this.memory = new Uint8Array(value).buffer;
-      this.from = 0;
-    } else {
-      if (this.#end + value.length > chunkBytes) {
-        this.#chunk = new Uint8Array(chunkBytes);
-        this.#end = 0;
-      }
-      this.memory = this.#chunk.buffer;
-      this.from = this.#end;
-      this.#chunk.set(value, this.#end);
-      this.#end += value.length;
-    }
-    this.to = this.from + value.length;
-  }
-}
-
-/** The same size as the slabs that hold commands. */
-const chunkBytes = 8192;
