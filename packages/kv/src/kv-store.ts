@@ -6,7 +6,7 @@ import { LeaseTable } from "./leases/lease-table.js";
 import { type IndexedRecords, OrderedIndex } from "./records/ordered-index.js";
 import { type KvRecord, nextRecord, valueBytes } from "./records/record.js";
 import type { Row } from "./records/record-rows.js";
-import { eventOwner, type ValueLocation, type ValueOwner } from "./records/value-slabs.js";
+import type { ValueLocation } from "./records/value-slabs.js";
 import { SessionTable } from "./sessions/session-table.js";
 import type { IndexedState } from "./store-state.js";
 
@@ -156,29 +156,16 @@ export class KvStore implements LeaseStore {
     const steps = stepsPerChange * Math.min(changes, reclaimChangesMax);
     const hasEvents = this.history.sweep(steps);
     for (let left = steps; left > 0; ) {
-      const moved = this.#evacuateSlab() || this.#index.shrink();
+      const moved = this.history.evacuateSlab(this.#moveValue) || this.#index.shrink();
       if (moved === 0) return hasEvents;
       left -= moved;
     }
     return true;
   }
 
-  #evacuateSlab(): number {
-    const { values } = this.history;
-    if (!values.isWasteful) return 0;
-    const { heldRevision, heldOrdinal } = this.history;
-    const move = (owner: ValueOwner, copy: ValueLocation): void => this.#moveValue(owner, copy);
-    return values.evacuate({ heldRevision, heldOrdinal, move });
-  }
-
-  #moveValue(owner: ValueOwner, copy: ValueLocation): void {
-    if (owner < 0) {
-      this.history.movePrevious(eventOwner(owner), copy);
-      return;
-    }
-    const { memory, from, to } = copy;
-    this.#index.replace(owner, { ...this.#index.recordAt(owner), memory, from, to });
-  }
+  readonly #moveValue = (row: Row, { memory, from, to }: ValueLocation): void => {
+    this.#index.replace(row, { ...this.#index.recordAt(row), memory, from, to });
+  };
 
   /** Moves a store at revision 0 to revision 1, without any events. */
   begin(): void {

@@ -1,7 +1,12 @@
 import { countWork } from "@d-engine/core";
 import type { KeyRange } from "../prefix-range.js";
 import { type KvRecord, nextRecord } from "../records/record.js";
-import type { ValueLocation, ValueSlabs } from "../records/value-slabs.js";
+import {
+  eventOwner,
+  setOwner,
+  type ValueLocation,
+  type ValueSlabs,
+} from "../records/value-slabs.js";
 import { eventBytes, type KvEvent } from "./kv-event.js";
 
 /**
@@ -29,6 +34,8 @@ export class EventChunk {
   readonly #references = new Array<Reference>(chunkEvents * referencesPerEvent);
   /** Lease IDs of the new and previous values. Allocated lazily, since most chunks have none. */
   #leases: Float64Array | undefined;
+  /** The number of events that `claimPrevious` has covered. */
+  #claimed = 0;
 
   /** `firstOrdinal` is the number of events that the log had before this chunk. */
   constructor(firstOrdinal = 0) {
@@ -79,6 +86,19 @@ export class EventChunk {
     this.bytes += this.eventBytes(at);
   }
 
+  /**
+   * Records the events as the owners of their previous values. Doing so for many events at once
+   * overlaps the cache misses, which would otherwise add a quarter to the time to apply a put.
+   */
+  claimPrevious(): void {
+    for (let at = this.#claimed; at < this.length; at++) {
+      const memory = this.#references[at * referencesPerEvent + 2] as Memory;
+      const from = this.#numbers[at * numbersPerEvent + 3]!;
+      setOwner(memory, from, eventOwner(this.firstOrdinal + at));
+    }
+    this.#claimed = this.length;
+  }
+
   /** Points an event's previous value to a copy with the same bytes. */
   movePrevious(at: number, { memory, from, to }: ValueLocation): void {
     this.#references[at * referencesPerEvent + 2] = memory;
@@ -88,6 +108,7 @@ export class EventChunk {
 
   /** Releases the values that these events replaced. No later event refers to them. */
   releasePrevious(values: ValueSlabs): void {
+    this.claimPrevious();
     const numbers = this.#numbers;
     for (let at = 0; at < this.length; at++) {
       const row = at * numbersPerEvent;

@@ -1,7 +1,7 @@
 import { countWork } from "@d-engine/core";
 import type { KeyRange } from "../prefix-range.js";
 import type { KvRecord } from "../records/record.js";
-import { eventOwner, setOwner, type ValueLocation } from "../records/value-slabs.js";
+import type { ValueLocation } from "../records/value-slabs.js";
 import { EventChunk } from "./event-chunk.js";
 import type { EventVisitor, KvEvent } from "./kv-event.js";
 import { type RevisionEvents, StoredRevision } from "./revision-events.js";
@@ -33,13 +33,13 @@ export class EventLog {
   ): void {
     let last = this.#last;
     if (last === undefined || last.isFull) {
+      last?.claimPrevious();
       last = new EventChunk(this.#added);
       this.#last = last;
       this.#chunks.push(last);
     }
     const before = last.bytes;
     last.add(revision, key, record, previous, deletedRevision);
-    if (previous !== undefined) setOwner(previous, eventOwner(this.#added));
     this.#added += 1;
     this.#events += 1;
     this.#bytes += last.bytes - before;
@@ -52,6 +52,11 @@ export class EventLog {
   /** The number of events that have been dropped, which is the ordinal of the oldest one held. */
   get dropped(): number {
     return this.#added - this.#events;
+  }
+
+  /** Brings the owners of all previous values up to date. Call it before values move. */
+  claimPrevious(): void {
+    this.#last?.claimPrevious();
   }
 
   /** Points the previous value of the event with this ordinal to a copy with the same bytes. */

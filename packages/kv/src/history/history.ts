@@ -2,7 +2,8 @@ import { BTree } from "../btree.js";
 import type { KeyRange } from "../prefix-range.js";
 import { compareKeys } from "../prefix-range.js";
 import type { KvRecord } from "../records/record.js";
-import { type ValueLocation, ValueSlabs } from "../records/value-slabs.js";
+import type { Row } from "../records/record-rows.js";
+import { eventOwner, type ValueLocation, ValueSlabs } from "../records/value-slabs.js";
 import type { EventChunk } from "./event-chunk.js";
 import { EventLog, type PutVisitor, visitEvents } from "./event-log.js";
 import type { EventVisitor, KvEvent } from "./kv-event.js";
@@ -116,19 +117,19 @@ export class History implements HistoryEvents {
     return true;
   }
 
-  /** The revision of the oldest event in memory, compacted or not, or Infinity if there is none. */
-  get heldRevision(): number {
-    return this.#log.first?.revision(0) ?? Number.POSITIVE_INFINITY;
-  }
-
-  /** The ordinal of the oldest event in memory. */
-  get heldOrdinal(): number {
-    return this.#log.dropped;
-  }
-
-  /** See `EventLog.movePrevious`. */
-  movePrevious(ordinal: number, copy: ValueLocation): void {
-    this.#log.movePrevious(ordinal, copy);
+  /** Empties a sparse slab if that is due, and returns how many values moved. */
+  evacuateSlab(moveRow: (row: Row, copy: ValueLocation) => void): number {
+    if (!this.values.isWasteful) return 0;
+    const log = this.#log;
+    log.claimPrevious();
+    return this.values.evacuate({
+      heldRevision: log.first?.revision(0) ?? Number.POSITIVE_INFINITY,
+      heldOrdinal: log.dropped,
+      move: (owner, copy) => {
+        if (owner >= 0) moveRow(owner, copy);
+        else log.movePrevious(eventOwner(owner), copy);
+      },
+    });
   }
 
   /** Size of the readable history. After a sweep, `heldBytes` is at most a chunk larger. */

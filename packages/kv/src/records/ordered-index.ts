@@ -77,7 +77,7 @@ export class OrderedIndex implements IndexedRecords {
 
   replace(row: Row, record: KvRecord): void {
     this.#rows.set(row, record);
-    setOwner(record, row);
+    setOwner(record.memory, record.from, row);
   }
 
   remove(row: Row): void {
@@ -116,7 +116,7 @@ export class OrderedIndex implements IndexedRecords {
   #link(key: string, row: Row, record: KvRecord): void {
     this.#map.add(key, row);
     this.#order.add(key, row);
-    setOwner(record, row);
+    setOwner(record.memory, record.from, row);
   }
 
   #unlink(key: string): void {

@@ -120,7 +120,7 @@ export class ValueSlabs implements ValueLocation {
       const length = headers.getUint16(at + lengthOffset, true);
       if (owner >= 0 || eventOwner(owner) >= mover.heldOrdinal) {
         this.#moved = this.#append(this.#moved, bytes, at + headerBytes, length);
-        setOwner(this, owner);
+        setOwner(this.memory, this.from, owner);
         mover.move(owner, this);
         this.release(slab, length);
       }
@@ -197,7 +197,11 @@ export class ValueSlabs implements ValueLocation {
 }
 
 /** Records which row or event must be redirected when the value moves. */
-export function setOwner({ memory, from }: ValueLocation, owner: ValueOwner): void {
+export function setOwner(
+  memory: ArrayBufferLike | undefined,
+  from: number,
+  owner: ValueOwner,
+): void {
   if (memory instanceof ValueSlab) memory.headers.setFloat64(from - headerBytes, owner, true);
 }
 
@@ -208,11 +212,11 @@ interface Cursor {
 }
 
 /**
- * The size that unused bytes are compared with. The estimate in `memoryOf` has some slack per key,
+ * The size that unused bytes are compared with. Each value also counts about this much in `memoryOf`,
  * so small values need to move less often.
  */
 function weightOf(bytes: number, values: number): number {
-  return bytes + 64 * values;
+  return bytes + 192 * values;
 }
 
 const slabBytes = 16_384;
