@@ -22,7 +22,7 @@ export function kvStamps(store: StampedStore): StampSource {
 }
 
 /** Fits a renewal with a writer's identity. Longer commands need not be decoded. */
-const renewalBytesMax = 256;
+const decodedBytesMax = 256;
 
 /**
  * Losing a time entry only delays expiry. Losing a renewal is harmless if the lease's previous
@@ -30,7 +30,7 @@ const renewalBytesMax = 256;
  * has its full TTL left (rule: unsealed-renewals).
  */
 function isSafeToLose(store: StampedStore, bytes: Uint8Array): boolean {
-  if (bytes.length > renewalBytesMax || stampOf(bytes) === undefined) return false;
+  if (bytes.length > decodedBytesMax || stampOf(bytes) === undefined) return false;
   const command = decodeWriteCommand(bytes);
   if (command.kind === "time") return true;
   // A session stores the command's outcome, which is data.
