@@ -45,8 +45,8 @@ describe.skipIf(process.platform === "win32")(
       await (await EmbeddedEngine.start(dataDir, { segmentBytes: 4 * 1024 * 1024 })).close();
       const place = await HostElection.open({ dataDir, isTemporary: true, snapshotEntries: 1 });
       const engine = place.engine as EmbeddedEngine;
-      await engine.client().grantLease(600_000, { keepAlive: false });
-      await expect.poll(() => engine.metrics().timeEntries).toBeGreaterThan(1);
+      await engine.client().put("k", "v", { ttlMs: 300 });
+      await expect.poll(() => engine.metrics().expiries).toBe(1);
       expect(engine.metrics().snapshotsMade).toBe(0);
       await place.close();
     });

@@ -57,9 +57,8 @@ import type { WriteOutcome, WriteRefusal } from "./write-outcome.js";
  * Cluster time comes only from command timestamps, and the store never expires a lease or compacts
  * on its own: the leader polls `expiredAt` and `compactionDue` and proposes the commands.
  *
- * Values are views into the applied command's bytes, not copies. A command must therefore live in a
- * buffer close to its own size (a slab of a few KiB), or a small value would keep a whole received
- * message alive.
+ * Values are copied out of their commands, except a large one that nearly fills its buffer. The
+ * bytes of an applied command must therefore not change.
  *
  * @example
  * const store = new KvStateMachine();
@@ -390,6 +389,14 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
    */
   compactionDue(): number | undefined {
     return compactionDue(this.#store.history, this.limits);
+  }
+
+  /**
+   * Frees some unused memory, as each write also does, and returns whether more may be left. Call
+   * it periodically, or an idle store keeps the memory of its compacted history.
+   */
+  reclaim(): boolean {
+    return this.#inProgress === undefined && this.#store.reclaim();
   }
 
   /** Returns an immutable view in microseconds. See `OrderedIndex` for the cost to writes. */

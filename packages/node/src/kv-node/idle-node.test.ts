@@ -1,7 +1,8 @@
+import { encodeDelete, Slab } from "@d-engine/codec";
 import { describe, expect, it } from "vitest";
 import { put, utf8 } from "../driver/testing/commands.js";
-import { putFor } from "../driver/testing/kv-commands.js";
-import { follow } from "../driver/testing/outcome.js";
+import { kv, putFor } from "../driver/testing/kv-commands.js";
+import { follow, resolved } from "../driver/testing/outcome.js";
 import { startLeader } from "../driver/testing/start-kv-node.js";
 
 describe("An idle node", () => {
@@ -26,6 +27,18 @@ describe("An idle node", () => {
     const { steps } = node.driver.metrics();
     await clock.advance(10_000);
     expect(node.driver.metrics().steps - steps).toBeLessThan(50);
+  });
+
+  it("frees the memory of compacted history without further writes", async () => {
+    const { clock, node, store } = await startLeader();
+    const slab = new Slab();
+    const writes = Array.from({ length: 6_000 }, (_, at) =>
+      node.write(at % 2 === 0 ? put("k", "v") : encodeDelete(slab, utf8("k"))),
+    );
+    await resolved(clock, Promise.all(writes));
+    await resolved(clock, node.write(kv({ kind: "compact", revision: store.revision })));
+    await clock.advance(100);
+    expect(store.readSource.history.heldBytes).toBeLessThan(1_024 * 200);
   });
 
   it("times out a write on schedule when the disk never syncs", async () => {

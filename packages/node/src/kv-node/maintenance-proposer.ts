@@ -30,6 +30,7 @@ export class MaintenanceProposer {
   readonly #age: HistoryAge;
   readonly #resumedMs: number;
   #term: Term | undefined;
+  #isReclaiming = false;
   #maintenance: StoreMaintenance | undefined;
 
   constructor(setup: MaintenanceProposerSetup) {
@@ -39,10 +40,11 @@ export class MaintenanceProposer {
     this.#resumedMs = hasLeases ? setup.clock.nowMs() : Number.NEGATIVE_INFINITY;
   }
 
-  /** Runs on every node, so that a new leader already knows the age of revisions. */
+  /** Runs on every node, to free memory and so that a new leader knows the age of revisions. */
   tick(): void {
     const { store, leadsIn } = this.#setup;
     this.#age.see(store.revision);
+    this.#isReclaiming = store.reclaim();
     const term = leadsIn();
     if (term !== this.#term) this.#begin(term);
     this.#maintenance?.tick();
@@ -50,6 +52,7 @@ export class MaintenanceProposer {
 
   /** Clock time at which the next urgent `tick` is due. */
   get dueMs(): number {
+    if (this.#isReclaiming) return Number.NEGATIVE_INFINITY;
     return this.#maintenance?.dueMs ?? Number.POSITIVE_INFINITY;
   }
 

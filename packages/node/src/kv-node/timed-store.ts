@@ -14,6 +14,8 @@ export interface TimedStore {
   expiredAt(nowMs: number, after?: LeaseDeadline): ExpireCommand | undefined;
   /** Returns the revision to compact to, if the history exceeds its limits. */
   compactionDue(): number | undefined;
+  /** Frees some unused memory, and returns whether more may be left. */
+  reclaim(): boolean;
 }
 
 /** Commands that the leader proposes without a client request. */

@@ -37,6 +37,10 @@ export class LeaseBook implements TimedStore {
     return this.wantsCompaction;
   }
 
+  reclaim(): boolean {
+    return false;
+  }
+
   apply(command: MaintenanceCommand): void {
     if (command.kind === "compact") this.oldestRevision = command.revision;
     if (command.kind !== "expire") return;
