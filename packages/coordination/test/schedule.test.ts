@@ -370,6 +370,49 @@ describe("schedule", () => {
   });
 });
 
+describe("the schedules of one client", () => {
+  const names = Array.from({ length: 30 }, (_, at) => `${at % 2 ? "mail" : "report"} ${at}`);
+
+  it("share one watch, which ends with the last of them, and run once each", async () => {
+    const runs: string[] = [];
+    const jobs = [];
+    for (const name of names) {
+      for (const client of clients) {
+        jobs.push(schedule(client, name, "* * * * *", () => void runs.push(name)));
+      }
+      await bed.clock.advance(10);
+    }
+    await until(2, 1_000);
+    expect(runs.sort()).toEqual([...names, ...names].sort());
+    expect(clients.map(({ watches }) => watches)).toEqual([1, 1, 1]);
+    for (const job of jobs) void job.close();
+    await bed.clock.advance(100);
+    expect(clients.map(({ watches }) => watches)).toEqual([0, 0, 0]);
+  });
+
+  it("make no calls while idle", async () => {
+    for (const name of names) schedule(clients[0]!, name, "0 0 1 1 *", () => undefined);
+    await bed.clock.advance(1_000);
+    const calls = clients[0]!.calls.length;
+    await bed.clock.advance(10 * minute);
+    expect(clients[0]!.calls.slice(calls)).toEqual([]);
+  });
+
+  it("continue after a lost claim whose result has the revision of an unrelated write", async () => {
+    const winner = start(clients[0]!);
+    start(clients[1]!);
+    await until(0, 59_000);
+    clients[1]!.fate = (kind) => ({ thereMs: kind === "txn" ? 4_000 : 1, backMs: 1 });
+    await until(1, 2_000);
+    void clients[2]!.put("unrelated", "");
+    void winner.close();
+    await until(1, 10_000);
+    clients[1]!.fate = () => ({ thereMs: 1, backMs: 1 });
+    await until(2, 1_000);
+    expect(begun.map(({ client }) => client)).toEqual([1, 2]);
+  });
+});
+
 describe("a run that is in progress when its schedule closes", () => {
   type Work = (signal: AbortSignal, pause: () => Promise<void>) => Promise<unknown>;
   const aborted = (signal: AbortSignal) =>

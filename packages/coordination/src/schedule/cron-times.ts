@@ -24,20 +24,52 @@ export function cronTimes(
   timezone: string,
   onDoubt: (why: string) => void = () => undefined,
 ): CronTimes {
-  const times = parsed(expression, timezone, onDoubt);
-  return {
-    latest(atMs) {
-      // `previousRuns` excludes the given time, so start from the next second.
-      const afterMs = Math.floor(atMs / 1000) * 1000 + 1000;
-      return times.previousRuns(1, new Date(afterMs))[0]?.getTime();
-    },
-    next(afterMs) {
-      return times.nextRun(new Date(Math.floor(afterMs / 1000) * 1000))?.getTime();
-    },
-  };
+  return new ParsedTimes(checkedPattern(expression, timezone, onDoubt), timezone);
 }
 
-function parsed(expression: string, timezone: string, onDoubt: (why: string) => void): Cron {
+class ParsedTimes implements CronTimes {
+  readonly #pattern: string;
+  readonly #timezone: string;
+
+  constructor(pattern: string, timezone: string) {
+    this.#pattern = pattern;
+    this.#timezone = timezone;
+  }
+
+  latest(atMs: number): number | undefined {
+    // `previousRuns` excludes the given time, so start from the next second.
+    const after = new Date(Math.floor(atMs / 1000) * 1000 + 1000);
+    return cronOf(this.#pattern, this.#timezone).previousRuns(1, after)[0]?.getTime();
+  }
+
+  next(afterMs: number): number | undefined {
+    const after = new Date(Math.floor(afterMs / 1000) * 1000);
+    return cronOf(this.#pattern, this.#timezone).nextRun(after)?.getTime();
+  }
+}
+
+/** A `Cron` takes 85 KB for its table of years, so only the latest few are kept. */
+const crons = new Map<string, Cron>();
+const cronsMax = 4;
+
+function cronOf(pattern: string, timezone: string): Cron {
+  const key = JSON.stringify([timezone, pattern]);
+  const known = crons.get(key);
+  if (known !== undefined) return known;
+  // A named zone makes croner use `Intl`, which is slower and adds 8 MB to the process.
+  const zone = timezone === "UTC" ? { utcOffset: 0 } : { timezone };
+  const cron = new Cron(pattern, { ...zone, paused: true, mode: "5-or-6-parts" });
+  if (crons.size === cronsMax) crons.delete(crons.keys().next().value!);
+  crons.set(key, cron);
+  return cron;
+}
+
+/** Returns the expression in croner's syntax. */
+function checkedPattern(
+  expression: string,
+  timezone: string,
+  onDoubt: (why: string) => void,
+): string {
   if (typeof expression !== "string") {
     throw refused(expression, timezone, "it must be a string");
   }
@@ -46,13 +78,9 @@ function parsed(expression: string, timezone: string, onDoubt: (why: string) => 
     throw refused(expression, timezone, 'the time zone must be a name such as "Europe/Berlin"');
   }
   try {
-    const cron = new Cron(forCroner(expression, onDoubt), {
-      timezone,
-      paused: true,
-      mode: "5-or-6-parts",
-    });
+    const pattern = forCroner(expression, onDoubt);
     // The parser also accepts a single date, which is not a recurring schedule.
-    if (cron.nextRuns(2, new Date(0)).length === 2) return cron;
+    if (cronOf(pattern, timezone).nextRuns(2, new Date(0)).length === 2) return pattern;
   } catch (cause) {
     throw refused(expression, timezone, cause instanceof Error ? cause.message : "", cause);
   }

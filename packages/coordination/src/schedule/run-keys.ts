@@ -7,6 +7,7 @@ import { retryBackoff } from "../internal/retry-backoff.js";
 import type { SharedLease } from "../ownership/shared-lease.js";
 import type { SharedLeasePool } from "../ownership/shared-lease-pool.js";
 import type { RecipePorts } from "../recipe-ports.js";
+import type { FollowedKeys } from "./schedule-followers.js";
 import { encodeRecord, type ScheduleState } from "./schedule-record.js";
 
 /** A successful claim on a run. */
@@ -20,8 +21,6 @@ export interface RunKeysSetup {
   readonly ports: RecipePorts;
   readonly ownerships: SharedLeasePool;
   readonly prefix: string;
-  /** Aborts when the schedule ends. */
-  readonly ended: AbortSignal;
 }
 
 /**
@@ -29,30 +28,45 @@ export interface RunKeysSetup {
  * finished. `run` is attached to the lease of the running process. A process claims a run with a
  * compare-and-swap against the version of `record` that it read while nothing was running, so only
  * one of two competing claims wins. Finishing requires the claimant's own `run` key to still exist,
- * so a lost run cannot be marked as finished.
+ * so a lost run cannot be marked as finished. Each `ended` signal aborts when the schedule ends.
  */
 export class RunKeys {
-  readonly record: string;
-  readonly run: string;
-  /** Revision of our latest transaction, which the watch may not have reached yet. */
-  seenRevision = 0;
   readonly #setup: RunKeysSetup;
+  /** The `modRevision` that our latest compare-and-swap expected, and the revision of its result. */
+  #swap: { readonly modRevision: number; readonly revision: number } | undefined;
 
   constructor(setup: RunKeysSetup) {
     this.#setup = setup;
-    this.record = `${setup.prefix}record`;
-    this.run = `${setup.prefix}run`;
+  }
+
+  get record(): string {
+    return `${this.#setup.prefix}record`;
+  }
+
+  get run(): string {
+    return `${this.#setup.prefix}run`;
+  }
+
+  /**
+   * Whether `keys` are unread, or older than our latest compare-and-swap. The record changes whether
+   * that wins or loses. Comparing revisions is not enough: the result of a lost swap may have the
+   * revision of an unrelated write, which the watch never reports.
+   */
+  isStale({ revision, records }: FollowedKeys): boolean {
+    if (revision === undefined) return true;
+    if (this.#swap === undefined || revision >= this.#swap.revision) return false;
+    return (records.get(this.record)?.modRevision ?? 0) === this.#swap.modRevision;
   }
 
   /** Records a skipped occurrence. Resolves to whether this process's write won. */
-  async note(modRevision: number, state: ScheduleState): Promise<boolean> {
-    const { ports, ended } = this.#setup;
+  async note(modRevision: number, state: ScheduleState, ended: AbortSignal): Promise<boolean> {
+    const { ports } = this.#setup;
     const { succeeded, revision } = await ports.client
       .txn()
       .if({ key: this.record, modRevision })
       .then({ kind: "put", key: this.record, value: encodeRecord(state) })
       .commit({ signal: ended });
-    this.seenRevision = revision;
+    this.#swap = { modRevision, revision };
     return succeeded;
   }
 
@@ -60,9 +74,13 @@ export class RunKeys {
    * Claims a run, retrying while the outcome is unknown. The first attempt to arrive changes the
    * record, so later ones have no effect, and the `run` key identifies the winner.
    */
-  async claim(modRevision: number, state: ScheduleState): Promise<Claim | undefined> {
-    const { ports, ownerships, ended: signal } = this.#setup;
-    const ownership = await ownerships.enter(signal);
+  async claim(
+    modRevision: number,
+    state: ScheduleState,
+    ended: AbortSignal,
+  ): Promise<Claim | undefined> {
+    const { ports, ownerships } = this.#setup;
+    const ownership = await ownerships.enter(ended);
     const id = ownership.newId();
     const backoff = retryBackoff(ports.clock);
     for (;;) {
@@ -75,8 +93,8 @@ export class RunKeys {
             { kind: "put", key: this.run, value: id, lease: ownership.lease.id },
           )
           .else({ kind: "range", keys: this.run })
-          .commit({ signal });
-        this.seenRevision = result.revision;
+          .commit({ signal: ended });
+        this.#swap = { modRevision, revision: result.revision };
         const token = tokenOf(result, id);
         if (token !== undefined && ownership.lease.isHeld) return { state, token, ownership };
         if (token !== undefined) ownership.retire();
@@ -84,14 +102,16 @@ export class RunKeys {
         return undefined;
       } catch (error) {
         if (isEngineError(error, "LEASE_NOT_FOUND")) ownership.end(error);
-        if (signal.aborted || ownership.lease.lost.aborted || !isPassing(error)) {
+        if (ended.aborted || ownership.lease.lost.aborted || !isPassing(error)) {
           // An attempt may still be applied. Retire the lease so that its `run` key expires.
           ownership.retire();
           ownership.leave();
-          if (signal.aborted || !ownership.lease.lost.aborted) throw error;
+          if (ended.aborted || !ownership.lease.lost.aborted) throw error;
           return undefined;
         }
-        await sleep(ports.clock, backoff.nextMs(), { signal, ref: false }).catch(() => undefined);
+        await sleep(ports.clock, backoff.nextMs(), { signal: ended, ref: false }).catch(
+          () => undefined,
+        );
       }
     }
   }
@@ -102,12 +122,12 @@ export class RunKeys {
    * the background until the lease ends, because another lock in this process may keep the lease
    * alive.
    */
-  async finish(claim: Claim, state: ScheduleState): Promise<void> {
+  async finish(claim: Claim, state: ScheduleState, ended: AbortSignal): Promise<void> {
     const { ownership } = claim;
-    const deadline = this.#closeDeadline();
+    const deadline = this.#closeDeadline(ended);
     try {
-      const ended = this.#finish(claim, state).then(() => true);
-      if (!(await Promise.race([ended, deadline.over]))) ownership.retire();
+      const finished = this.#finish(claim, state).then(() => true);
+      if (!(await Promise.race([finished, deadline.over]))) ownership.retire();
     } catch (error) {
       ownership.retire();
       throw error;
@@ -125,7 +145,7 @@ export class RunKeys {
     try {
       while (!over.signal.aborted) {
         try {
-          const { revision } = await client
+          await client
             .txn()
             .if({ key: this.run, createRevision: token })
             .then(
@@ -133,7 +153,6 @@ export class RunKeys {
               { kind: "delete", keys: this.run },
             )
             .commit({ signal: over.signal });
-          this.seenRevision = revision;
           return;
         } catch (error) {
           if (!over.signal.aborted && !isPassing(error)) throw error;
@@ -148,8 +167,11 @@ export class RunKeys {
   }
 
   /** Returns a deadline whose `over` promise resolves shortly after the schedule closes. */
-  #closeDeadline(): { readonly over: Promise<false>; readonly cancel: () => void } {
-    const { ports, ended } = this.#setup;
+  #closeDeadline(ended: AbortSignal): {
+    readonly over: Promise<false>;
+    readonly cancel: () => void;
+  } {
+    const { ports } = this.#setup;
     let timer: Timer | undefined;
     let wait = (): void => undefined;
     const over = new Promise<false>((resolve) => {

@@ -1,16 +1,18 @@
-import { EngineError, isEngineError, sleep } from "@d-engine/core";
-import { PrefixFollower } from "../follow/prefix-follower.js";
+import type { KeyRecord } from "@d-engine/client";
+import { type Backoff, EngineError, isEngineError, type Timer } from "@d-engine/core";
+import { LazySignal } from "../internal/lazy-signal.js";
 import { isPassing } from "../internal/passing-errors.js";
 import { retryBackoff } from "../internal/retry-backoff.js";
 import { registerCopy } from "../internal/running-copies.js";
 import type { SharedLeasePool } from "../ownership/shared-lease-pool.js";
-import { dateMsOf, type RecipePorts, runningOn, scopeOf } from "../recipe-ports.js";
+import { dateMsOf, internalsOf, type RecipePorts, runningOn, scopeOf } from "../recipe-ports.js";
 import type { CronTimes } from "./cron-times.js";
-import { decide, nextOpen } from "./decide.js";
+import { type Decision, decide, nextOpen } from "./decide.js";
 import { type Claim, RunKeys } from "./run-keys.js";
 import type { RunReports } from "./run-reports.js";
 import { withRun } from "./run-times.js";
 import { runWork } from "./run-work.js";
+import { type FollowedSchedule, followersOf } from "./schedule-followers.js";
 import { decodeRecord, type ScheduleRecord } from "./schedule-record.js";
 import type { ScheduledRun } from "./scheduled-run.js";
 
@@ -43,18 +45,27 @@ export interface SchedulerSetup {
 
 /** How often to recheck the wall clock, in case it is adjusted. */
 const pollMsMax = 30_000;
-const entriesMax = 100;
-const bytesMax = 1024 * 1024;
 
-/** Watches a schedule's keys and carries out the decisions of `decide`. */
+/**
+ * Follows a schedule's keys and carries out the decisions of `decide`. A process may have thousands
+ * of idle schedules, so a scheduler keeps no `AbortController` between its runs.
+ */
 export class Scheduler implements Schedule {
   readonly #setup: SchedulerSetup;
-  readonly #follower: PrefixFollower;
-  readonly #ended = new AbortController();
+  readonly #followed: FollowedSchedule;
+  readonly #ended = new LazySignal();
   readonly #keys: RunKeys;
   readonly #done: Promise<void>;
   readonly #forgetCopy: () => void;
+  readonly #forgetClient: (() => void) | undefined;
+  #isEnded = false;
+  /** Aborts the writes and the run in progress. */
+  #acting: AbortController | undefined;
+  #timer: Timer | undefined;
+  /** Ends the current wait. */
   #wake: (() => void) | undefined;
+  /** Set while writes fail. Changes of the keys do not shorten its delays. */
+  #backoff: Backoff | undefined;
   /** The latest record and when this process first saw it. */
   #seen: { readonly record: ScheduleRecord; readonly sinceMs: number } | undefined;
   /** Whether this process has written its expression and time zone to the record. */
@@ -64,27 +75,31 @@ export class Scheduler implements Schedule {
   readonly #onAbort = (): void => void this.close();
 
   constructor(setup: SchedulerSetup) {
-    const { ports, ownerships, prefix, signal } = setup;
+    const { ports, prefix, signal } = setup;
+    const { client } = ports;
     signal?.throwIfAborted();
     this.#setup = setup;
-    this.#keys = new RunKeys({ ports, ownerships, prefix, ended: this.#ended.signal });
-    this.#follower = new PrefixFollower({
-      ports,
+    this.#keys = new RunKeys(setup);
+    this.#followed = {
+      client,
       prefix,
-      entriesMax,
-      bytesMax,
-      onChanges: () => this.#wake?.(),
-      onLiveChange: () => undefined,
+      onChange: () => {
+        if (this.#backoff === undefined) this.#wake?.();
+      },
       onFailure: (error) => this.#fail(error),
       onNoWatch: (error) => setup.reports.failed("watching (runs may start late)", error),
-    });
+    };
+    followersOf(client).add(this.#followed);
     signal?.addEventListener("abort", this.#onAbort, { once: true });
-    const { client } = ports;
+    // The shared watch belongs to another client, so it does not end with this one.
+    this.#forgetClient = internalsOf(client).onClose?.(() => {
+      this.#end(new EngineError("CLOSED", `the client of ${setup.what} was closed`));
+    });
     const stop = (reason: unknown): void => this.#end(reason);
     this.#forgetCopy = registerCopy({ client, what: setup.what, replace: setup.replace, stop });
     const closing = scopeOf(client)?.stopReason;
     if (closing !== undefined) stop(closing);
-    this.#done = runningOn(client, () => this.#run());
+    this.#done = this.#run();
   }
 
   get next(): Date | undefined {
@@ -109,29 +124,26 @@ export class Scheduler implements Schedule {
   }
 
   async #run(): Promise<void> {
-    const { clock } = this.#setup.ports;
-    const { signal } = this.#ended;
-    const backoff = retryBackoff(clock);
-    while (!signal.aborted) {
+    while (!this.#isEnded) {
       try {
         await this.#step();
-        backoff.reset();
+        this.#backoff = undefined;
       } catch (error) {
-        if (signal.aborted) return;
+        if (this.#isEnded) return;
         if (!isPassing(error)) return this.#fail(error);
-        await sleep(clock, backoff.nextMs(), { signal, ref: false }).catch(() => undefined);
+        this.#backoff ??= retryBackoff(this.#setup.ports.clock);
+        await this.#wait(this.#backoff.nextMs());
       }
     }
   }
 
-  async #step(): Promise<void> {
-    const { times, missed, graceMs } = this.#setup;
-    const { revision, records } = this.#follower;
-    const { seenRevision } = this.#keys;
-    if (revision === undefined || revision < seenRevision) return await this.#idle(undefined);
-    const nowMs = dateMsOf(this.#setup.ports.clock);
-    const record = this.#readRecord();
-    const isRunning = records.has(this.#keys.run);
+  #step(): Promise<void> {
+    const { times, missed, graceMs, ports } = this.#setup;
+    const keys = followersOf(ports.client).keysOf(this.#followed);
+    if (keys === undefined || this.#keys.isStale(keys)) return this.#idle(undefined);
+    const nowMs = dateMsOf(ports.clock);
+    const record = this.#readRecord(keys.records.get(this.#keys.record));
+    const isRunning = keys.records.has(this.#keys.run);
     const decision = decide({
       record,
       isRunning,
@@ -141,21 +153,28 @@ export class Scheduler implements Schedule {
       graceMs,
       ...this.#localSituation(record, nowMs),
     });
-    switch (decision.kind) {
-      case "wait":
-        return await this.#idle(decision.untilMs);
-      case "begin":
-      case "skip":
-        return await this.#skip(record, decision.slotMs, nowMs, decision.kind === "skip");
-      default:
-        return await this.#claim(record!, decision.slotMs, decision.isLate);
+    if (decision.kind === "wait") return this.#idle(decision.untilMs);
+    return runningOn(ports.client, () => this.#act(decision, record, nowMs));
+  }
+
+  async #act(
+    decision: Exclude<Decision, { kind: "wait" }>,
+    record: ScheduleRecord | undefined,
+    nowMs: number,
+  ): Promise<void> {
+    this.#acting = new AbortController();
+    const { signal } = this.#acting;
+    try {
+      if (decision.kind === "run") await this.#claim(record!, decision, signal);
+      else await this.#skip(record, decision, nowMs, signal);
+    } finally {
+      this.#acting = undefined;
     }
   }
 
   /** Returns the current record and notes when it last changed. */
-  #readRecord(): ScheduleRecord | undefined {
+  #readRecord(stored: KeyRecord | undefined): ScheduleRecord | undefined {
     const { ports, what } = this.#setup;
-    const stored = this.#follower.records.get(this.#keys.record);
     if (stored === undefined) this.#seen = undefined;
     else if (stored.modRevision !== this.#seen?.record.modRevision) {
       this.#seen = { record: decodeRecord(what, stored), sinceMs: ports.clock.nowMs() };
@@ -176,51 +195,53 @@ export class Scheduler implements Schedule {
   }
 
   /** Waits until the keys change or the wall clock reaches `untilMs`. */
-  async #idle(untilMs: number | undefined): Promise<void> {
-    const { clock } = this.#setup.ports;
-    const { signal } = this.#ended;
-    const forMs = untilMs === undefined ? pollMsMax : untilMs - dateMsOf(clock);
-    const over = new AbortController();
-    const onEnd = (): void => over.abort();
-    signal.addEventListener("abort", onEnd, { once: true });
-    this.#wake = onEnd;
-    // Being woken early is not an error.
-    await sleep(clock, Math.max(1, Math.min(forMs, pollMsMax)), {
-      signal: over.signal,
-      ref: false,
-    }).catch(() => undefined);
-    this.#wake = undefined;
-    signal.removeEventListener("abort", onEnd);
+  #idle(untilMs: number | undefined): Promise<void> {
+    this.#backoff = undefined;
+    const forMs = untilMs === undefined ? pollMsMax : untilMs - dateMsOf(this.#setup.ports.clock);
+    return this.#wait(Math.max(1, Math.min(forMs, pollMsMax)));
   }
 
-  /** Records a skipped occurrence. If `isMissed` is set, also reports it as a missed run. */
+  #wait(delayMs: number): Promise<void> {
+    this.#timer?.cancel();
+    return new Promise((resolve) => {
+      this.#wake = resolve;
+      this.#timer = this.#setup.ports.clock.setTimer(delayMs, resolve);
+    });
+  }
+
+  /** Records a skipped occurrence, and reports it unless it precedes the start of the schedule. */
   async #skip(
     record: ScheduleRecord | undefined,
-    slotMs: number,
+    { kind, slotMs }: Extract<Decision, { kind: "begin" | "skip" }>,
     nowMs: number,
-    isMissed: boolean,
+    ended: AbortSignal,
   ): Promise<void> {
     const { plan, reports } = this.#setup;
     const before = record ?? { slotMs, isDone: true, runs: [] };
     const leftOut = { slotMs, atMs: Math.floor(nowMs) };
-    const isOurs = await this.#keys.note(record?.modRevision ?? 0, { ...before, leftOut, plan });
+    const state = { ...before, leftOut, plan };
+    const isOurs = await this.#keys.note(record?.modRevision ?? 0, state, ended);
     if (!isOurs) return;
     this.#isPlanned = true;
     this.#skippedMs = slotMs;
-    if (isMissed) reports.missed(slotMs);
+    if (kind === "skip") reports.missed(slotMs);
   }
 
-  async #claim(record: ScheduleRecord, slotMs: number, isLate: boolean): Promise<void> {
+  async #claim(
+    record: ScheduleRecord,
+    { slotMs, isLate }: Extract<Decision, { kind: "run" }>,
+    ended: AbortSignal,
+  ): Promise<void> {
     const { plan, times, ports } = this.#setup;
     const runs = withRun(record.runs, slotMs, times, dateMsOf(ports.clock));
     const state = { ...record, slotMs, isDone: false, runs, plan };
-    const claim = await this.#keys.claim(record.modRevision, state);
+    const claim = await this.#keys.claim(record.modRevision, state, ended);
     if (claim === undefined) return;
     this.#isPlanned = true;
-    await this.#work(claim, isLate);
+    await this.#work(claim, isLate, ended);
   }
 
-  async #work(claim: Claim, isLate: boolean): Promise<void> {
+  async #work(claim: Claim, isLate: boolean, ended: AbortSignal): Promise<void> {
     const { ports, work, reports, times, graceMs, timeoutMs } = this.#setup;
     const { state, token, ownership } = claim;
     const over = new AbortController();
@@ -234,31 +255,36 @@ export class Scheduler implements Schedule {
         timeoutMs,
         holdsUpAfterMs: (times.next(nowMs) ?? Number.POSITIVE_INFINITY) - nowMs + graceMs,
         reports,
-        signal: AbortSignal.any([over.signal, this.#ended.signal]),
+        signal: AbortSignal.any([over.signal, ended]),
       },
     );
     forget();
     // A run that `close` has cut short does not count as finished.
-    const isDone = !(isInterrupted && this.#ended.signal.aborted);
+    const isDone = !(isInterrupted && ended.aborted);
     try {
-      await this.#keys.finish(claim, { ...state, isDone, outcome, error });
+      await this.#keys.finish(claim, { ...state, isDone, outcome, error }, ended);
     } catch (failure) {
       reports.failed("recording the end of a run", failure);
     }
   }
 
   #fail(error: unknown): void {
-    if (this.#ended.signal.aborted) return;
+    if (this.#isEnded) return;
     // Closing the client is a deliberate way to stop its schedules, so do not report it.
     if (!isEngineError(error, "CLOSED")) this.#setup.reports.failed("stopped because it", error);
     this.#end(error);
   }
 
   #end(reason: unknown): void {
-    if (this.#ended.signal.aborted) return;
+    if (this.#isEnded) return;
+    this.#isEnded = true;
     this.#setup.signal?.removeEventListener("abort", this.#onAbort);
     this.#forgetCopy();
-    this.#ended.abort(reason);
-    this.#follower.close();
+    this.#forgetClient?.();
+    followersOf(this.#setup.ports.client).remove(this.#followed);
+    this.#timer?.cancel();
+    this.#wake?.();
+    this.#ended.abort(() => reason);
+    this.#acting?.abort(reason);
   }
 }
