@@ -1,10 +1,13 @@
 import { METHODS } from "node:http";
 
-const requestStarts = METHODS.map((method) => `${method} `);
-const startBytesMax = Math.max(...requestStarts.map(({ length }) => length));
+/** Computed on first use, so that a host without a port need not load `node:http`. */
+let requestStarts: readonly string[] | undefined;
+/** Longer than any method name. */
+const startBytesMax = 32;
 
 /** Whether a connection starts with an HTTP/1.1 request; `undefined` if more bytes are needed. */
 export function startsHttp1(bytes: Buffer): boolean | undefined {
+  requestStarts ??= METHODS.map((method) => `${method} `);
   const text = bytes.toString("latin1", 0, startBytesMax);
   if (requestStarts.some((start) => text.startsWith(start))) return true;
   return requestStarts.some((start) => start.startsWith(text)) ? undefined : false;
