@@ -3,17 +3,9 @@
  * installs use. The result has no dependencies. It is CommonJS, so every Node.js version, test
  * runner and bundler can both `import` and `require` it and get the same classes.
  */
-import {
-  cpSync,
-  existsSync,
-  mkdirSync,
-  readdirSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from "node:fs";
+import { cpSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { createRequire, isBuiltin } from "node:module";
-import { dirname, join, relative, sep } from "node:path";
+import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { entriesOf, packageName, peersOf, typesOf } from "./manifests.mjs";
 
@@ -24,6 +16,10 @@ const main = join(packages, "d-engine");
 const lib = join(root, "lib");
 /** Written last, so its presence marks a complete build. */
 const notices = join(lib, "licences-of-others.txt");
+/** Has a file of its own, which only the client's deprecated exports load. */
+const grpcJs = "@grpc/grpc-js";
+/** Captures the global timers, which a test framework may replace after the import. */
+const eagerModules = /\/real-time\.cjs$/;
 
 /** Bundles the built packages into `lib` if any changed since the last run. */
 export async function joinPackages() {
@@ -53,44 +49,45 @@ export async function joinPackages() {
  */
 async function joinModules(isForeign) {
   const { build } = await import("rolldown");
-  const own = {
-    cli: join(main, "lib/cli.js"),
-    "engine-worker": join(main, "lib/engine-worker.js"),
-    "grpc-js": createRequire(join(packages, "client", "package.json")).resolve("@grpc/grpc-js"),
-  };
+  const { linkModules } = await import("./link-modules.mjs");
+  const { decodedDescriptors } = await import("./decoded-descriptors.mjs");
   const { output } = await build({
-    input: { ...entriesOf(main, "default"), ...own },
+    input: {
+      ...entriesOf(main, "d-engine-modules"),
+      cli: join(main, "dist/cli/main.js"),
+      "engine-worker": join(main, "dist/thread/engine-worker.js"),
+    },
+    external: (specifier) => isForeign(specifier) || specifier === grpcJs,
+    platform: "node",
+    resolve: { conditionNames: ["d-engine-modules", "node", "default"] },
+    plugins: [withEtcd, decodedDescriptors],
+    write: false,
+    output: { format: "cjs", preserveModules: true, comments: false, entryFileNames: "[name].cjs" },
+  });
+  const chunks = output.filter((file) => file.type === "chunk");
+  const modules = chunks.map(({ fileName: path, code, isEntry }) => {
+    const [, owner] = /^packages\/([^/]+)\/dist\//.exec(path) ?? [];
+    return { path, code, isEntry, owner, isEager: eagerModules.test(path) };
+  });
+  for (const [path, text] of linkModules(modules, { [grpcJs]: "../../grpc-js.cjs" })) {
+    mkdirSync(dirname(join(lib, path)), { recursive: true });
+    writeFileSync(join(lib, path), text);
+  }
+  const grpc = await build({
+    input: createRequire(join(packages, "client", "package.json")).resolve(grpcJs),
     external: isForeign,
     platform: "node",
-    plugins: [withEtcd, lazyGrpcJs],
     output: {
-      dir: lib,
+      file: join(lib, "grpc-js.cjs"),
       format: "cjs",
       comments: false,
-      entryFileNames: "[name].cjs",
-      // Chunks get their own folder. When a module computes a path, Next.js parses every sibling
-      // file as code, and its build fails on type declarations.
-      chunkFileNames: ({ moduleIds }) => `shared/${chunkName(moduleIds)}.cjs`,
+      minify: true,
+      keepNames: true,
     },
   });
-  return output.flatMap((file) => (file.type === "chunk" ? Object.keys(file.modules) : []));
-}
-
-/**
- * Names a chunk after its largest module of ours, so that a stack trace says where it is.
- * @param {readonly string[]} modules
- */
-function chunkName(modules) {
-  const files = modules.filter((path) => existsSync(path));
-  const own = files.filter((path) => path.startsWith(packages) && !path.includes("node_modules"));
-  const [largest] = (own.length > 0 ? own : files).sort(
-    (a, b) => statSync(b).size - statSync(a).size,
+  return [...chunks, ...grpc.output].flatMap((file) =>
+    file.type === "chunk" ? Object.keys(file.modules) : [],
   );
-  if (largest === undefined) return "runtime";
-  if (own.length === 0) return "libraries";
-  const [name, , ...file] = relative(packages, largest).split(sep);
-  const part = file.join("-").replace(/^shared-|\.c?js$/g, "");
-  return part === "index" ? name : `${name}-${part}`;
 }
 
 /** Bundles the etcd package, which `load-etcd.ts` imports by a computed name. */
@@ -101,14 +98,6 @@ const withEtcd = {
     code.includes("etcdPackage")
       ? code.replace(/import\(\s*(?:\/\*.*?\*\/\s*)?etcdPackage\s*\)/, 'import("@d-engine/etcd")')
       : undefined,
-};
-
-/** Keeps the gRPC library in a separate file that only the client's deprecated exports load. */
-const lazyGrpcJs = {
-  name: "lazy-grpc-js",
-  /** @param {string} source */
-  resolveId: (source) =>
-    source === "@grpc/grpc-js" ? { id: "../grpc-js.cjs", external: true } : null,
 };
 
 /** Copies the web console's files to where the manifest's `imports` expects them. */

@@ -24,7 +24,7 @@ export function readManifest(folder) {
  * Maps each public entry point of `d-engine` (`client`, `adapters/keyv`) to its file. The main
  * entry is called `index`.
  * @param {string} folder the folder of the `d-engine` package
- * @param {"types" | "default"} condition
+ * @param {"types" | "d-engine-modules"} condition
  * @returns {Record<string, string>}
  */
 export function entriesOf(folder, condition) {

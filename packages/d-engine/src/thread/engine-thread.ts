@@ -60,7 +60,7 @@ function workerFile(): string {
   } catch (cause) {
     const message =
       "a threaded engine requires the worker file of the d-engine package, which is missing: " +
-      "mark d-engine as external in your bundler";
+      "mark d-engine as external in your bundler, or restart if a deploy has removed the package";
     throw new EngineError("INVALID_REQUEST", message, { cause });
   }
 }

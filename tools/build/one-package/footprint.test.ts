@@ -1,0 +1,102 @@
+import { execFileSync, spawn } from "node:child_process";
+import { once } from "node:events";
+import { cpSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { createInterface } from "node:readline";
+import { beforeEach, describe, expect, it, onTestFinished } from "vitest";
+
+const lib = join(import.meta.dirname, "..", "..", "..", "lib");
+
+let folder: string;
+beforeEach(() => {
+  folder = mkdtempSync(join(tmpdir(), "footprint-"));
+  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+});
+
+/** Runs `body` in a new process that has imported the package at `from`. It reports with `say`. */
+function start(body: string, from = lib) {
+  const code = `
+    const say = (value) => console.log(JSON.stringify(value));
+    const heap = () => (gc(), process.memoryUsage().heapUsed);
+    const bare = heap();
+    const has = (names) => names.filter((name) => process.moduleLoadList.includes("NativeModule " + name));
+    const { EmbeddedEngine, SharedEngine } = require(${JSON.stringify(join(from, "index.cjs"))});
+    const { schedule, withLock } = require(${JSON.stringify(join(from, "coordination.cjs"))});
+    setInterval(() => undefined, 60_000);
+    (async () => {${body}})();`;
+  // Optimized code would make the heap sizes vary. With `--eval`, Node.js would load
+  // `node:crypto` for any script that mentions it.
+  const args = ["--expose-gc", "--no-opt", "--eval", "eval(process.argv[1])", code];
+  const child = spawn(process.execPath, args, {
+    cwd: folder,
+    stdio: ["ignore", "pipe", "inherit"],
+  });
+  const exited = once(child, "exit");
+  const kill = async (): Promise<void> => {
+    child.kill("SIGKILL");
+    await exited;
+  };
+  onTestFinished(kill);
+  const lines = createInterface(child.stdout)[Symbol.asyncIterator]();
+  return { kill, next: async () => JSON.parse((await lines.next()).value) };
+}
+
+const megabyte = 1_000_000;
+
+describe("the all-in-one package", () => {
+  it("loads only what a process uses, and needs no files for a takeover", async () => {
+    const copy = join(folder, "lib");
+    cpSync(lib, copy, { recursive: true });
+    const sharing = `
+      say({ bytes: heap() - bare, loaded: has(["net", "crypto", "zlib", "worker_threads"]) });
+      const engine = await SharedEngine.start("data", { segmentBytes: 4 * 1024 * 1024 });
+      const client = engine.client();
+      await client.put(String(process.pid), "");
+      say({ bytes: heap() - bare, loaded: has(["tls", "http", "http2", "dns"]) });
+      for await (const host of engine.hostChanges()) if (host?.isSelf) break;
+      say(await withLock(client, "a", async () => (await client.scanPrefix("")).entries.length));`;
+    const host = start(sharing, copy);
+    const [imported, hosting] = [await host.next(), await host.next(), await host.next()];
+    const guest = start(sharing, copy);
+    const [, visiting] = [await guest.next(), await guest.next()];
+    expect([imported.loaded, hosting.loaded, visiting.loaded]).toEqual([[], [], []]);
+    expect(imported.bytes).toBeLessThan(2 * megabyte);
+    expect(visiting.bytes).toBeLessThan(6 * megabyte);
+    expect(hosting.bytes).toBeLessThan(8 * megabyte);
+    rmSync(copy, { recursive: true });
+    await host.kill();
+    // The keys of both processes, and that of the lock.
+    expect(await guest.next()).toBe(3);
+  });
+
+  it("keeps an idle schedule and its record in less than 5 KB", async () => {
+    const { next } = start(`
+      const client = (await EmbeddedEngine.startInMemory()).client();
+      const add = async (from, to) => {
+        const watch = client.watch({ prefix: "" });
+        await watch.ready();
+        for (let at = from; at < to; at++) {
+          schedule(client, "job" + at, at % 60 + " " + at % 23 + " 1 1 *", () => undefined);
+        }
+        let count = from;
+        for await (const { events } of watch) if ((count += events.length) >= to) break;
+        await client.put("after", "");
+        return heap();
+      };
+      const before = await add(0, 100);
+      say(((await add(100, 600)) - before) / 500);`);
+    expect(await next()).toBeLessThan(5_000);
+  });
+
+  it("runs the command line", () => {
+    const args = ["--max-old-space-size=64", join(lib, "cli.cjs"), "config", "--help"];
+    expect(execFileSync(process.execPath, args, { encoding: "utf8" })).toContain("Usage:");
+  });
+
+  it("reports the real file and line in a stack trace", async () => {
+    const { next } = start(`try { schedule(); } catch (error) { say(error.stack); }`);
+    const [, file, line] = /at \S*schedule \((.*):(\d+):\d+\)/.exec(await next())!;
+    expect(readFileSync(file!, "utf8").split("\n")[Number(line) - 1]).toContain("checkSchedule(");
+  });
+});
