@@ -7,6 +7,7 @@ export type { FileHandle, FileSystem, OpenFileOptions } from "./file-system.js";
 export { readDataRecords } from "./log/data-records.js";
 export { LogCounters } from "./log/log-counters.js";
 export { parseSegmentName } from "./log/segment-name.js";
+export { isGrowingSize } from "./log/segment-sizes.js";
 export { atExit, bestEffort } from "./node/at-exit.js";
 export { lockDirectory } from "./node/directory-lock.js";
 export { DIRECTORY_CHECK_MS } from "./node/directory-monitor.js";

@@ -81,8 +81,17 @@ export interface LogStore {
    * newest `tailBytes`. Returns `undefined` if purging would free nothing.
    */
   purgePoint(upTo: LogIndex, tailBytes: number): LogId | undefined;
-  /** Deletes entries at or below `upTo.index`, which a durable snapshot must cover. */
-  purge(upTo: LogId): Promise<void>;
+  /**
+   * Deletes entries at or below `upTo.index`, which a durable snapshot must cover. The store may
+   * keep `spareBytes` of the freed space for later writes.
+   */
+  purge(upTo: LogId, spareBytes?: number): Promise<void>;
+  /** Returns the disk space used by the durable entries after `index`, including padding. */
+  bytesAfter?(index: LogIndex): number;
+  /** Bytes written to preallocate space since the log was opened. */
+  readonly preallocatedBytes?: number | undefined;
+  /** Returns false if `bytes` of pending writes fit neither the reserved nor the free space. */
+  hasRoomFor?(bytes: number): boolean;
   /** Total size of the log's segments on disk, in bytes. */
   readonly bytes: number;
   /** Writes queued batches and a seal, then releases the store's resources. Idempotent. */

@@ -51,7 +51,7 @@ export class BatchAppender {
   async append(builder: BatchBuilder, commitIndex: LogIndex, pool: SegmentPool): Promise<void> {
     const bytes = builder.byteLength;
     if (this.#newest === "roll" || !this.#map.current.hasRoomFor(bytes)) {
-      await this.roll(pool);
+      await this.roll(pool, bytes);
     }
     const segment = this.#map.current;
     invariant(segment.hasRoomFor(bytes), `a batch of ${bytes} bytes exceeds ${segment.path}`);
@@ -80,9 +80,9 @@ export class BatchAppender {
     await this.#appendControl("seal", BATCH_HEADER_BYTES);
   }
 
-  /** Ends the current segment and starts the next, once `pool` has it ready. */
-  async roll(pool: SegmentPool): Promise<void> {
-    const held = await pool.take();
+  /** Ends the current segment and starts the next, once `pool` has one for `batchBytes`. */
+  async roll(pool: SegmentPool, batchBytes: number): Promise<void> {
+    const held = await pool.take(batchBytes);
     held.file.assertLinked?.();
     // Write the `roll` batch only now, because it guarantees that the next segment's file exists
     // durably.

@@ -33,6 +33,7 @@ export class BatchQueue {
   readonly #pending: PendingWrites;
   /** Terms of the log as encoded so far. */
   readonly #terms: TermRuns;
+  readonly #roomAfter: (batchBytes: number) => number;
   #filling: BatchBuilder;
   #other: BatchBuilder;
   #inFlight: FilledBatch | undefined;
@@ -55,9 +56,12 @@ export class BatchQueue {
     readonly commitIndex: LogIndex;
     readonly batchBytesMax: number;
     readonly batchBytesLimit: number;
+    /** Called with each batch's size before it is written. Returns a size limit for the next. */
+    readonly roomAfter: (batchBytes: number) => number;
   }) {
     this.#pending = parts.pending;
     this.#terms = parts.terms;
+    this.#roomAfter = parts.roomAfter;
     this.#commitIndex = parts.commitIndex;
     this.#filling = new BatchBuilder(parts.batchBytesMax, parts.batchBytesLimit);
     this.#other = new BatchBuilder(parts.batchBytesMax, parts.batchBytesLimit);
@@ -101,7 +105,7 @@ export class BatchQueue {
     };
     this.#filling = this.#other;
     this.#other = filled.builder;
-    this.#filling.reset();
+    this.#filling.reset(this.#roomAfter(filled.builder.byteLength));
     this.#completes = 0;
     this.#batch = undefined;
     this.#isEmpty = true;
