@@ -28,6 +28,7 @@ export class LockHeartbeat {
   readonly #fields: Omit<HolderFields, "beats">;
   #timer: Timer | undefined;
   #beats = 0;
+  #written = "";
   #writing: Promise<void> | undefined;
 
   private constructor(path: string, { machine, ...setup }: HeartbeatSetup, system: LocalSystem) {
@@ -85,9 +86,20 @@ export class LockHeartbeat {
     });
   }
 
-  /** Writes atomically, because a torn record would look like it came from another machine. */
+  /**
+   * A torn record would look like it came from another machine, so the file is replaced atomically
+   * unless only the digits of `beats` change. Overwriting those leaves the page in the cache,
+   * whereas each replacement writes at least 4 KiB to the disk, 177 MB a day.
+   */
   async #write(text: string): Promise<void> {
     const { files } = this.#system;
+    const previous = this.#written;
+    this.#written = text;
+    if (previous.length === text.length) {
+      // A record that is missing, unreadable or not ours is replaced below.
+      const stored = await files.readFile(this.#path, "utf8").catch(() => undefined);
+      if (stored === previous) return files.writeFile(this.#path, text, { flag: "r+" });
+    }
     const unfinished = `${this.#path}.tmp`;
     try {
       await files.writeFile(unfinished, text);
