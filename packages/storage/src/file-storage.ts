@@ -115,7 +115,7 @@ export class FileStorage implements StorageEngine {
   /** Reports a full disk as `DISK_FULL`, not as an I/O failure, because the stored data is safe. */
   #asDiskFull(error: unknown): unknown {
     if (!(error instanceof EngineError) || !isNoSpace(error.cause)) return error;
-    const bytes = this.#context.segmentBytes;
+    const bytes = this.#context.segmentBytesMin;
     const message = `${this.#directory} has no space for a log segment of ${bytes} bytes: free some disk space`;
     return new EngineError("DISK_FULL", message, { cause: error.cause });
   }

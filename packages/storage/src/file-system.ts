@@ -23,6 +23,11 @@ export interface FileSystem {
   rmdir(path: string): Promise<void>;
   /** Returns `undefined` if `path` does not exist. */
   stat(path: string): Promise<FileStatus | undefined>;
+  /**
+   * Returns the space that this process can still use on the disk that holds `path`, or `undefined`
+   * if the system does not report it. Synchronous, because it decides whether to admit a write.
+   */
+  freeBytes?(path: string): number | undefined;
   /** Makes creations, renames and removals in this directory durable. */
   syncDirectory(path: string): Promise<void>;
   /**

@@ -5,6 +5,7 @@ import type { FileSystem } from "./file-system.js";
 import { SECTOR_BYTES, SEGMENT_OVERHEAD_BYTES } from "./format/log-format.js";
 import type { LogContext } from "./log/log-context.js";
 import { LogCounters } from "./log/log-counters.js";
+import { SEGMENT_BYTES_MIN } from "./log/segment-sizes.js";
 import type { NewSha256 } from "./sha256.js";
 import { type SnapshotContext, SYNC_BYTES } from "./snapshots/snapshot-context.js";
 
@@ -24,12 +25,18 @@ export interface FileStorageOptions extends FileStorageTuning {
    * @defaultValue 1048576
    */
   readonly snapshotSyncBytes?: number;
+  /**
+   * The size from which log segments grow to `segmentBytes`: a multiple of 512, at least 4 KiB.
+   * @defaultValue 1572864
+   */
+  readonly segmentBytesMin?: number;
 }
 
 export interface FileStorageTuning {
   /**
-   * Size of a log segment in bytes, a multiple of 512 from 4 KiB to 1 GiB. It also limits the size
-   * of an entry. Changes apply only to new segments.
+   * Maximum size of a log segment in bytes, a multiple of 512 from 4 KiB to 1 GiB. Segments start
+   * small and grow with the log. It also limits the size of an entry. Changes apply only to new
+   * segments.
    * @defaultValue 67108864
    */
   readonly segmentBytes?: number;
@@ -45,8 +52,9 @@ export interface FileStorageTuning {
    */
   readonly sealAfterMs?: number;
   /**
-   * Maximum number of purged segments to keep for reuse. The rest are deleted.
-   * @defaultValue 4
+   * Maximum number of purged segments to keep for reuse. Within this limit, the log keeps about as
+   * many as it will fill before the next purge. The rest are deleted.
+   * @defaultValue 1024
    */
   readonly spareSegmentsMax?: number;
   /**
@@ -61,7 +69,7 @@ export const STORAGE_DEFAULTS = Object.freeze({
   segmentBytes: 64 * 1024 * 1024,
   batchBytesMax: 8 * 1024 * 1024,
   sealAfterMs: 20,
-  spareSegmentsMax: 4,
+  spareSegmentsMax: 1024,
   snapshotsKept: 2,
 });
 
@@ -86,12 +94,16 @@ export function resolveOptions(options: FileStorageOptions): StorageContexts {
   const tuning = resolveTuning(options);
   const { segmentBytes, sealAfterMs, spareSegmentsMax, snapshotsKept } = tuning;
   const batchBytesMax = Math.min(tuning.batchBytesMax, segmentBytes - SEGMENT_OVERHEAD_BYTES);
+  const { segmentBytesMin = SEGMENT_BYTES_MIN } = options;
+  const problem = problemOf(STORAGE_BOUNDS.segmentBytes, segmentBytesMin);
+  if (problem !== undefined) throw new EngineError("INVALID_REQUEST", `segmentBytesMin ${problem}`);
   const log = Object.freeze({
     directory: `${directory}/${LOG_NAME}`,
     fileSystem,
     clock,
     crc32,
     randomBytes,
+    segmentBytesMin: Math.min(segmentBytesMin, segmentBytes),
     segmentBytes,
     batchBytesMax,
     sealAfterMs,

@@ -2,7 +2,6 @@ import { type FileHandle, open, readdir } from "node:fs/promises";
 import { join } from "node:path";
 
 const sectorBytes = 512;
-const segmentBytesMin = 1024 * 1024;
 
 /**
  * Zeroes the last `bytes` written to the log, like a disk that lies about syncing, and returns the
@@ -25,20 +24,13 @@ export async function forgetLogTail(dataDir: string, bytes: number): Promise<str
   throw new Error(`no log was found in ${dataDir}`);
 }
 
-/** Finds log segments by size: they are preallocated, and all other files are still small. */
+/** Returns the paths of the log segments, oldest first. */
 async function logFiles(dataDir: string): Promise<string[]> {
-  const found: string[] = [];
-  for (const entry of await readdir(dataDir, { recursive: true, withFileTypes: true })) {
-    const path = join(entry.parentPath ?? entry.path, entry.name);
-    if (!entry.isFile()) continue;
-    const file = await open(path, "r");
-    try {
-      if ((await file.stat()).size >= segmentBytesMin) found.push(path);
-    } finally {
-      await file.close();
-    }
-  }
-  return found.sort();
+  const names = await readdir(dataDir, { recursive: true });
+  return names
+    .filter((name) => /\d{16}\.log$/.test(name))
+    .map((name) => join(dataDir, name))
+    .sort();
 }
 
 /** Returns the end offset of the last nonzero sector. */

@@ -16,6 +16,11 @@ export interface SnapshotStore {
    */
   create(lastIncluded: LogId): Promise<SnapshotWriter>;
   /**
+   * Removes the snapshot that the next commit would remove, so that fewer are on disk at once. The
+   * newest snapshot and open ones stay.
+   */
+  removeDisplaced?(): Promise<void>;
+  /**
    * Starts receiving a snapshot, or resumes one with the same label from `writer.bytes`. A partial
    * snapshot with a different label is discarded.
    */

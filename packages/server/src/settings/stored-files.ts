@@ -1,6 +1,7 @@
 import { problemOf } from "@d-engine/core";
 import { STORAGE_BOUNDS } from "@d-engine/storage";
 import {
+  isGrowingSize,
   LOG_NAME,
   naming,
   type OwnedDirectory,
@@ -25,7 +26,10 @@ export async function keepingStoredFiles(
   return { ...settings, storage };
 }
 
-/** Returns `undefined` if the log is missing or damaged, which startup then reports. */
+/**
+ * Returns `undefined` if the segments have not reached their maximum size, or if the log is missing
+ * or damaged, which startup then reports.
+ */
 async function newestSegmentBytes({
   path,
   fileSystem,
@@ -40,6 +44,7 @@ async function newestSegmentBytes({
       .at(-1);
     const bytes =
       newest === undefined ? undefined : (await fileSystem.stat(`${log}/${newest}`))?.bytes;
+    if (bytes === undefined || isGrowingSize(bytes)) return undefined;
     return problemOf(STORAGE_BOUNDS.segmentBytes, bytes) === undefined ? bytes : undefined;
   });
 }

@@ -46,6 +46,8 @@ export class BatchBuilder {
   readonly #bytesMax: number;
   /** Size limit for a batch that holds a single large record. */
   readonly bytesLimit: number;
+  /** The size at which this batch is full, at most `#bytesMax`. */
+  #fullBytes: number;
   #changes: LogChange[] = [];
   #open:
     | { first: number; count: number; term: Term; previousTerm: Term; offset: number }
@@ -66,6 +68,7 @@ export class BatchBuilder {
       `batch limit ${bytesLimit} is not a multiple of the sector size`,
     );
     this.#bytesMax = bytesMax;
+    this.#fullBytes = bytesMax;
     this.bytesLimit = bytesLimit;
     this.#writer = new Writer(new Uint8Array(Math.min(initialBytes, bytesMax)));
     this.#writer.position = BATCH_HEADER_BYTES;
@@ -144,8 +147,9 @@ export class BatchBuilder {
     sealBatch(this.#writer.bytes, this.#writer.position, stamp, crc32);
   }
 
-  /** Empties the builder but keeps its buffer. */
-  reset(): void {
+  /** Empties the builder but keeps its buffer. `roomBytes` lowers `bytesMax` for the next batch. */
+  reset(roomBytes = this.#bytesMax): void {
+    this.#fullBytes = Math.min(this.#bytesMax, roomBytes);
     this.#writer.position = BATCH_HEADER_BYTES;
     this.#changes = [];
     this.#open = undefined;
@@ -153,7 +157,7 @@ export class BatchBuilder {
   }
 
   #fits(bytes: number): boolean {
-    const bound = this.hasRecords ? this.#bytesMax : this.bytesLimit;
+    const bound = this.hasRecords ? this.#fullBytes : this.bytesLimit;
     return this.#writer.position + bytes <= bound;
   }
 

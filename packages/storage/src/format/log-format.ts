@@ -1,8 +1,8 @@
 /**
  * The on-disk log, format version 1. All integers are little-endian, and byte ranges are half-open.
  *
- * A log is a directory of segments. A segment is a fixed-size file named by its ordinal (1, 2, 3
- * …). It is fully written and synced before first use, so later writes never change its metadata or
+ * A log is a directory of segments. A segment is a file named by its ordinal (1, 2, 3 …), and
+ * segments may differ in size. Each is fully written and synced before first use, so later writes never change its metadata or
  * run out of space. Batches fill the segments in order, front to back. A batch is a single write
  * that starts on a 512-byte boundary, is zero-padded to the next boundary, and never spans
  * segments:

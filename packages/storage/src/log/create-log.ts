@@ -7,6 +7,7 @@ import { LogMap } from "./log-map.js";
 import { PREPARE_NAME, segmentName } from "./segment-name.js";
 import { readBuffer, SegmentReader } from "./segment-reader.js";
 import { findLaterBatch } from "./segment-scan.js";
+import { firstSegmentBytes } from "./segment-sizes.js";
 import { zeroFill } from "./zero-fill.js";
 
 /**
@@ -14,13 +15,14 @@ import { zeroFill } from "./zero-fill.js";
  * at any point. Throws `DATA_CORRUPTION` rather than replace a log that has been written to.
  */
 export async function createLog(context: LogContext): Promise<void> {
-  const { directory, fileSystem, segmentBytes } = context;
+  const { directory, fileSystem } = context;
+  const bytes = firstSegmentBytes(context);
   await naming("creating", directory, () => fileSystem.mkdir(directory));
   await refuseUsedLog(context);
   const temporary = `${directory}/${PREPARE_NAME}`;
   const path = `${directory}/${segmentName(1)}`;
   await naming("creating", path, async () => {
-    await zeroFill(fileSystem, temporary, segmentBytes, () => false);
+    await zeroFill(fileSystem, temporary, { bytes, batchBytes: 0 }, () => false);
     await fileSystem.rename(temporary, path);
     await fileSystem.syncDirectory(directory);
     const file = await fileSystem.open(path, { access: "readWrite", durable: true });
@@ -33,7 +35,7 @@ export async function createLog(context: LogContext): Promise<void> {
         newest: "roll",
       } as const;
       const appender = new BatchAppender(context, new LogMap(LOG_ORIGIN), position);
-      const held = { ordinal: 1, path, file, bytes: segmentBytes };
+      const held = { ordinal: 1, path, file, bytes };
       await appender.begin(held, drawNonce(context));
     } finally {
       await file.close();
@@ -49,7 +51,7 @@ async function refuseUsedLog(context: LogContext): Promise<void> {
   const { directory, fileSystem } = context;
   const { segments, spares } = await findLogFiles(context, () => undefined);
   if (segments.length === 0 && spares.length === 0) return;
-  const path = `${directory}/${segmentName(segments[0] ?? spares[0]!)}`;
+  const path = `${directory}/${segmentName(segments[0] ?? spares[0]!.ordinal)}`;
   if (segments.length > 1 || segments[0] !== 1) throw identityMissing(path, 0);
   const status = await naming("reading", path, () => fileSystem.stat(path));
   const bytes = status?.bytes ?? 0;

@@ -15,6 +15,7 @@ import { BatchQueue } from "./batch-queue.js";
 import type { LogContext } from "./log-context.js";
 import type { LogMap } from "./log-map.js";
 import { LogReader } from "./log-reader.js";
+import { LogRoom } from "./log-room.js";
 import { LogWriter } from "./log-writer.js";
 import { PendingWrites } from "./pending-writes.js";
 import { type CoveringSnapshot, reconcileSnapshot } from "./reconcile-snapshot.js";
@@ -37,6 +38,7 @@ export class FileLog implements LogStore {
   readonly #writer: LogWriter;
   readonly #reader: LogReader;
   readonly #pool: SegmentPool;
+  readonly #room: LogRoom;
   readonly #removed: Segment[] = [];
   #closing: Promise<void> | undefined;
 
@@ -53,8 +55,13 @@ export class FileLog implements LogStore {
       commitIndex,
       batchBytesMax: context.batchBytesMax,
       batchBytesLimit: context.segmentBytes - SEGMENT_OVERHEAD_BYTES,
+      roomAfter: (batchBytes) => {
+        pool.noteBatch(batchBytes);
+        return this.#room.after(batchBytes);
+      },
     });
     this.#pool = pool;
+    this.#room = new LogRoom(context, map, pool);
     this.#writer = new LogWriter({ context, queue: this.#queue, appender: parts.appender, pool });
     this.#reader = new LogReader(context, map, pending);
   }
@@ -66,6 +73,18 @@ export class FileLog implements LogStore {
   get bytes(): number {
     const bytes = this.#pool.held?.bytes ?? 0;
     return this.#map.segments.reduce((sum, segment) => sum + segment.bytes, bytes);
+  }
+
+  get preallocatedBytes(): number {
+    return this.#pool.filledBytes;
+  }
+
+  bytesAfter(index: LogIndex): number {
+    return this.#map.bytesAfter(index);
+  }
+
+  hasRoomFor(bytes: number): boolean {
+    return this.#room.fits(bytes);
   }
 
   start(listener: LogStoreListener): void {
@@ -106,13 +125,13 @@ export class FileLog implements LogStore {
    * Frees whole segments, oldest first. Each removal is made durable before the next, so that a
    * crash cannot leave a gap. The current segment is always kept.
    */
-  async purge(upTo: LogId): Promise<void> {
+  async purge(upTo: LogId, spareBytes = 0): Promise<void> {
     const removed = this.#map.purge(upTo.index);
     if (removed.length > 0) this.#encodedTerms.dropUpTo(this.#map.base);
     this.#removed.push(...removed);
     await this.#reader.exclusively(async () => {
       for (let segment = this.#removed[0]; segment !== undefined; segment = this.#removed[0]) {
-        await this.#pool.recycle(segment);
+        await this.#pool.recycle(segment, spareBytes);
         this.#removed.shift();
       }
     });
@@ -153,7 +172,7 @@ export async function openFileLog(
   snapshot: CoveringSnapshot | undefined,
 ): Promise<FileLog> {
   const state = await recoverLog(context, reports, snapshot?.lastIncluded.index);
-  const pool = new SegmentPool(context, state.spares);
+  const pool = new SegmentPool(context, state.spares, () => state.replay.map?.usedBytes ?? 0);
   if (state.held !== undefined) pool.adopt(state.held);
   try {
     const { map, appender } = await rewriteNewest(context, state);

@@ -13,6 +13,9 @@ export interface LogContext {
   readonly crc32: Crc32;
   /** The source of nonces. It must not repeat across restarts. */
   readonly randomBytes: (count: number) => Uint8Array;
+  /** The smallest size of a prepared segment, at most `segmentBytes`. */
+  readonly segmentBytesMin: number;
+  /** The largest size of a new segment. */
   readonly segmentBytes: number;
   readonly batchBytesMax: number;
   readonly sealAfterMs: number;

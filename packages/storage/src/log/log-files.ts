@@ -2,13 +2,15 @@ import { expectingKind, pathDamage } from "../directory/file-kinds.js";
 import { dataCorruption, errnoOf, naming } from "../storage-errors.js";
 import type { LogContext } from "./log-context.js";
 import { parseSegmentName, segmentName, spareName } from "./segment-name.js";
+import { isUsableSize } from "./segment-sizes.js";
+import type { Spare } from "./spare-segments.js";
 
 /** The files found in a log directory at startup. */
 export interface LogFiles {
   /** Ordinals of the segments in ascending order, without gaps. */
   readonly segments: readonly number[];
-  /** Ordinals of purged files that can be reused, oldest first. */
-  readonly spares: readonly number[];
+  /** Purged files that can be reused, oldest first. */
+  readonly spares: readonly Spare[];
 }
 
 /**
@@ -69,14 +71,15 @@ function checkContiguous(directory: string, segments: readonly number[]): void {
 async function usableSpares(
   context: LogContext,
   spares: readonly number[],
-): Promise<readonly number[]> {
-  const usable: number[] = [];
+): Promise<readonly Spare[]> {
+  const usable: Spare[] = [];
   for (const ordinal of spares) {
     const name = spareName(ordinal);
     const path = `${context.directory}/${name}`;
     const status = await naming("reading", path, () => context.fileSystem.stat(path));
-    const fits = status?.bytes === context.segmentBytes;
-    if (fits && usable.length < context.spareSegmentsMax) usable.push(ordinal);
+    const bytes = status?.bytes ?? 0;
+    const fits = isUsableSize(context, bytes);
+    if (fits && usable.length < context.spareSegmentsMax) usable.push({ ordinal, bytes });
     else await remove(context, name);
   }
   return usable;

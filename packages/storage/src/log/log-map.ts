@@ -46,6 +46,21 @@ export class LogMap {
     return segment;
   }
 
+  /** Total size of the batches in all segments. */
+  get usedBytes(): number {
+    return this.segments.reduce((sum, segment) => sum + segment.end, 0);
+  }
+
+  /** Returns the size of the batches from the one that holds the entry after `index` onward. */
+  bytesAfter(index: LogIndex): number {
+    if (index >= this.#last.index) return 0;
+    const cursor = this.#locate((index + 1) as LogIndex);
+    if (cursor === undefined) return this.usedBytes;
+    const segments = this.segments.slice(cursor.segment);
+    const { batchOffset } = segments[0]!.runs.at(cursor.run);
+    return segments.reduce((sum, segment) => sum + segment.end, -batchOffset);
+  }
+
   /** Applies one change from a batch in the current segment. */
   apply(change: LogChange, batch: BatchPlace): void {
     if (change.kind === "run") this.#addRun(change.run, batch);
@@ -149,7 +164,7 @@ export class LogMap {
    * or precede an unreadable one.
    */
   purgePoint(upTo: LogIndex, tailBytes: number): LogId | undefined {
-    let behind = this.segments.reduce((sum, segment) => sum + segment.end, 0);
+    let behind = this.usedBytes;
     let readableFrom = this.segments.length;
     while (readableFrom > 0 && !this.segments[readableFrom - 1]!.isDamaged) readableFrom--;
     let count = 0;

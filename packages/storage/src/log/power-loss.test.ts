@@ -22,7 +22,9 @@ import { randomBytesOf, seededRandom } from "../testing/seeded-random.js";
 import { SimulatedDisk } from "../testing/simulated-disk.js";
 import { settled } from "../testing/simulated-storage.js";
 
-const tuning = { segmentBytes: 8192, batchBytesMax: 2048, spareSegmentsMax: 1 };
+const fixed = { segmentBytes: 8192, batchBytesMax: 2048, spareSegmentsMax: 1 };
+/** Some batches exceed the prepared segment, which is then replaced. */
+const growing = { ...fixed, segmentBytesMin: 4096, segmentBytes: 32_768, batchBytesMax: 8192 };
 
 /**
  * A follower that crashes repeatedly. `content` is the minimum that the log must hold. `written`
@@ -34,6 +36,7 @@ class CrashingNode {
   readonly clock = new ManualClock();
   readonly #random: Random;
   readonly #powerLossShare: number;
+  readonly #tuning: typeof fixed;
   #operationsLeft = Number.POSITIVE_INFINITY;
   #hasCrashed = false;
   #onCrash: () => void = () => undefined;
@@ -43,7 +46,8 @@ class CrashingNode {
   #purgedTo = 0;
   #term = 1;
 
-  constructor(seed: number, powerLossShare: number) {
+  constructor(seed: number, powerLossShare: number, tuning: typeof fixed) {
+    this.#tuning = tuning;
     this.#random = seededRandom(seed);
     this.#powerLossShare = powerLossShare;
     this.disk = new SimulatedDisk({ random: this.#random, schedule: (_, run) => this.#step(run) });
@@ -91,7 +95,7 @@ class CrashingNode {
   /** Returns `undefined` if the node crashed during startup. */
   async #open(): Promise<LogSession | undefined> {
     const storage = new FileStorage({
-      ...tuning,
+      ...this.#tuning,
       directory: "/data",
       fileSystem: this.disk.fileSystem,
       clock: this.clock,
@@ -261,17 +265,18 @@ const pinned: [seed: number, operations: number][] = [
 
 describe("a log under repeated crashes", () => {
   it.each([
-    { name: "power losses", powerLossShare: 1 },
-    { name: "kills and power losses", powerLossShare: 0.4 },
+    { name: "power losses", powerLossShare: 1, tuning: fixed },
+    { name: "kills and power losses", powerLossShare: 0.4, tuning: fixed },
+    { name: "growing segments", powerLossShare: 0.7, tuning: growing },
   ])(
     "keeps every persisted batch and recovers none that was never written: $name",
-    async ({ powerLossShare }) => {
+    async ({ powerLossShare, tuning }) => {
       await fc.assert(
         fc.asyncProperty(
           fc.integer(),
           fc.integer({ min: 5, max: 150 }),
           async (seed, operations) => {
-            const node = new CrashingNode(seed, powerLossShare);
+            const node = new CrashingNode(seed, powerLossShare, tuning);
             for (let life = 0; life < 8; life++) await node.live(operations);
             await node.end();
           },

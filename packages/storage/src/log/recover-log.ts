@@ -9,6 +9,8 @@ import { findUnneeded } from "./segment-heads.js";
 import { segmentName } from "./segment-name.js";
 import { READ_BUFFER_BYTES, readBuffer, SegmentReader } from "./segment-reader.js";
 import { findLaterBatch } from "./segment-scan.js";
+import { isUsableSize } from "./segment-sizes.js";
+import type { Spare } from "./spare-segments.js";
 
 /** The result of recovering a log directory. */
 export interface RecoveredState {
@@ -16,9 +18,9 @@ export interface RecoveredState {
   readonly newest: NewestBatch;
   /** Whether a torn batch lies at the next write position. */
   readonly wasCut: boolean;
-  /** The prepared next segment, if there is one of the right size. */
+  /** The prepared next segment, if there is one of a usable size. */
   readonly held: HeldSegment | undefined;
-  readonly spares: readonly number[];
+  readonly spares: readonly Spare[];
 }
 
 export type RecoveryReports = Pick<OpenStorageOptions, "onProgress" | "onNotice">;
@@ -45,9 +47,9 @@ export async function recoverLog(
     const { unused, ...replayed } = await recovery.run();
     let held: HeldSegment | undefined;
     for (const file of unused) {
-      // A file of a different size was left by a run with other settings, and is recreated when
+      // A file of an unusable size was left by a run with other settings, and is recreated when
       // needed.
-      if (file.bytes === context.segmentBytes) held = file;
+      if (isUsableSize(context, file.bytes)) held = file;
       else await file.file.close();
     }
     return { ...replayed, held, spares: found.spares };

@@ -1,8 +1,11 @@
 import { EngineError, type Timer } from "@d-engine/core";
-import { errnoOf, isNoSpace, isResourceShortage, naming, storageError } from "../storage-errors.js";
+import { SEGMENT_OVERHEAD_BYTES } from "../format/log-format.js";
+import { isNoSpace, isResourceShortage, naming, storageError } from "../storage-errors.js";
 import type { LogContext } from "./log-context.js";
 import type { HeldSegment } from "./segment.js";
-import { PREPARE_NAME, segmentName, spareName } from "./segment-name.js";
+import { PREPARE_NAME, segmentName } from "./segment-name.js";
+import { segmentBytesFor } from "./segment-sizes.js";
+import { ifExists, type Spare, SpareSegments } from "./spare-segments.js";
 import { zeroFill } from "./zero-fill.js";
 
 /** Receives events about the supply of segments. */
@@ -15,21 +18,29 @@ export interface SegmentPoolListener {
 
 /**
  * Keeps the next segment ready, so that switching segments does not wait and a full disk is noticed
- * one segment early (rule: disk-full). A limited number of purged segments are kept as spares to
- * avoid zero-filling, and the rest are deleted.
+ * one segment early (rule: disk-full). The prepared segment is replaced if it is too small for the
+ * batch that needs it, or far too large for the log.
  */
 export class SegmentPool {
   readonly #context: LogContext;
   #listener: SegmentPoolListener | undefined;
-  /** Ordinals of purged files, oldest first. Their contents are arbitrary. */
-  #spares: number[];
+  readonly #spares: SpareSegments;
+  readonly #usedBytes: () => number;
   #held: HeldSegment | undefined;
-  #preparing: Promise<void> | undefined;
+  #isPreparing = false;
+  /** Resolves when the latest preparation ends. */
+  #preparation: Promise<void> = Promise.resolve();
+  /** The smallest size that holds the batch that is waiting for a segment. */
+  #neededBytes = 0;
+  /** The largest batch for the current segment, and for the one before it. */
+  #currentBatchBytes = 0;
+  #earlierBatchBytes = 0;
+  #filledBytes = 0;
   #taker: { resolve(held: HeldSegment): void; reject(error: Error): void } | undefined;
   /**
    * The segment whose file already has its final name, in case an attempt failed after the rename.
    */
-  #named: number | undefined;
+  #named: Pick<HeldSegment, "ordinal" | "bytes"> | undefined;
   #hasSpace = true;
   /** The last attempt ran out of descriptors or memory. Writes wait, as they do for a slow disk. */
   #isShortOfResources = false;
@@ -38,9 +49,11 @@ export class SegmentPool {
   #failure: Error | undefined;
   #wake: (() => void) | undefined;
 
-  constructor(context: LogContext, spares: readonly number[]) {
+  /** `usedBytes` returns the size of all batches in the log. */
+  constructor(context: LogContext, spares: readonly Spare[], usedBytes: () => number) {
     this.#context = context;
-    this.#spares = [...spares];
+    this.#spares = new SpareSegments(context, spares);
+    this.#usedBytes = usedBytes;
   }
 
   /** Sets the listener and reports any earlier events to it. Call only once. */
@@ -55,6 +68,20 @@ export class SegmentPool {
     return this.#held;
   }
 
+  get spareBytes(): number {
+    return this.#spares.bytes;
+  }
+
+  /** Total size of the files that were zero-filled since the log was opened. */
+  get filledBytes(): number {
+    return this.#filledBytes;
+  }
+
+  /** Records the size of a batch, so that later segments can hold several like it. */
+  noteBatch(bytes: number): void {
+    if (bytes > this.#currentBatchBytes) this.#currentBatchBytes = bytes;
+  }
+
   /** Adopts a segment that was prepared before the last restart. */
   adopt(held: HeldSegment): void {
     this.#held = held;
@@ -63,50 +90,45 @@ export class SegmentPool {
   /** Prepares segment `ordinal`. Unlike `prepare`, fails instead of waiting if the disk is full. */
   async provide(ordinal: number): Promise<void> {
     if (this.#held !== undefined) return;
-    this.#held = await naming("preparing a segment in", this.#directory, () => this.#make(ordinal));
+    await naming("preparing a segment in", this.#directory, () => this.#make(ordinal));
   }
 
-  /** Starts preparing segment `ordinal`, unless it is already prepared. */
+  /** Starts preparing segment `ordinal`, unless it is already prepared in a reasonable size. */
   prepare(ordinal: number): void {
-    if (this.#held !== undefined || this.#preparing !== undefined || this.#closed) return;
-    this.#preparing = this.#prepareUntilDone(ordinal).finally(() => {
-      this.#preparing = undefined;
-    });
+    if (this.#isPreparing || this.#closed) return;
+    if (this.#isHeldEnough && this.#held!.bytes <= oversizeFactor * this.#newBytes) return;
+    this.#isPreparing = true;
+    this.#preparation = this.#prepareUntilDone(ordinal);
   }
 
   /**
-   * Returns the segment requested by `prepare` once it is ready, waiting for disk space if
-   * necessary. Rejects with `DISK_FULL` if the pool is draining or closed and cannot wait, or with
-   * the pool's error if it has failed.
+   * Returns the segment requested by `prepare` once it is ready and can hold a batch of
+   * `batchBytes`, waiting for disk space if necessary. Rejects with `DISK_FULL` if the pool is
+   * draining or closed and cannot wait, or with the pool's error if it has failed.
    */
-  take(): Promise<HeldSegment> {
-    const held = this.#held;
-    if (held !== undefined) {
-      this.#held = undefined;
-      return Promise.resolve(held);
-    }
+  take(batchBytes: number): Promise<HeldSegment> {
+    this.#neededBytes = batchBytes + SEGMENT_OVERHEAD_BYTES;
+    this.#earlierBatchBytes = this.#currentBatchBytes;
+    this.#currentBatchBytes = batchBytes;
+    if (this.#isHeldEnough && !this.#isPreparing) return Promise.resolve(this.#release());
     if (this.#failure !== undefined) return Promise.reject(this.#failure);
     if (this.#closed || (this.#draining && this.#isStuck))
       return Promise.reject(this.#diskFullError());
     return new Promise((resolve, reject) => {
       this.#taker = { resolve, reject };
+      if (this.#held !== undefined) this.prepare(this.#held.ordinal);
     });
   }
 
-  /** Turns a purged segment into a spare, or deletes it. Durable when the promise resolves. */
-  async recycle(segment: HeldSegment): Promise<void> {
-    const { directory, fileSystem, spareSegmentsMax, segmentBytes } = this.#context;
-    const keep = this.#spares.length < spareSegmentsMax && segment.bytes === segmentBytes;
-    await naming("purging", segment.path, async () => {
-      await segment.file.close();
-      const spare = `${directory}/${spareName(segment.ordinal)}`;
-      // The file is already gone if an earlier attempt failed at the sync.
-      await ifExists(
-        keep ? fileSystem.rename(segment.path, spare) : fileSystem.unlink(segment.path),
-      );
-      await fileSystem.syncDirectory(directory);
-    });
-    if (keep) this.#spares.push(segment.ordinal);
+  /**
+   * Turns a purged segment into a spare, or deletes it. Spares are kept up to `spareBytes` or four
+   * segments, whichever is more. Durable when the promise resolves.
+   */
+  async recycle(segment: HeldSegment, spareBytes: number): Promise<void> {
+    const logBytes = Math.max(this.#usedBytes(), spareBytes);
+    const segmentBytes = segmentBytesFor(this.#context, logBytes, this.#batchBytes);
+    const totalBytes = Math.max(spareBytes, 4 * segmentBytes);
+    await this.#spares.add(segment, { totalBytes, segmentBytes });
     this.#wake?.();
   }
 
@@ -124,7 +146,7 @@ export class SegmentPool {
   async close(): Promise<void> {
     this.#closed = true;
     this.#wake?.();
-    await this.#preparing;
+    await this.#preparation;
     this.#rejectTaker();
     await this.#held?.file.close();
     this.#held = undefined;
@@ -134,9 +156,10 @@ export class SegmentPool {
     let delayMs = retryMinMs;
     while (!this.#closed) {
       try {
-        const held = await this.#make(ordinal);
-        if (held !== undefined) this.#deliver(held);
-        return;
+        await this.#make(ordinal);
+        if (this.#isHeldEnough) break;
+        // A larger batch arrived after the size was chosen.
+        continue;
       } catch (error) {
         this.#isShortOfResources = isResourceShortage(error);
         if (!this.#isShortOfResources && !isNoSpace(error)) {
@@ -144,71 +167,89 @@ export class SegmentPool {
           return;
         }
       }
+      // The attempt was only meant to shrink the prepared segment, which is still there.
+      if (this.#isHeldEnough) break;
       if (!this.#isShortOfResources) this.#reportSpace(false);
       if (this.#draining) this.#rejectTaker();
       // Reusing a spare file avoids the need for free space, but only if this segment's file has
       // not been created yet.
-      const hasRemedy = !this.#isShortOfResources && this.#named !== ordinal;
-      if (!hasRemedy || this.#spares.length === 0) await this.#pause(delayMs);
+      const hasRemedy = !this.#isShortOfResources && this.#named?.ordinal !== ordinal;
+      if (!hasRemedy || this.#spares.count === 0) await this.#pause(delayMs);
       delayMs = Math.min(delayMs * 2, retryMaxMs);
     }
+    this.#isPreparing = false;
+    if (this.#isHeldEnough) this.#deliver();
   }
 
-  #deliver(held: HeldSegment): void {
+  #deliver(): void {
     this.#isShortOfResources = false;
     const taker = this.#taker;
     this.#taker = undefined;
-    if (taker !== undefined) {
-      // This segment is used immediately, so only preparing the next one will show whether there is
-      // free space.
-      taker.resolve(held);
-      return;
-    }
-    this.#held = held;
-    this.#reportSpace(true);
+    // If the segment is used immediately, only preparing the next one will show whether there is
+    // free space.
+    if (taker === undefined) this.#reportSpace(true);
+    else taker.resolve(this.#release());
   }
 
-  /** Returns `undefined` if the pool was closed in the meantime. */
-  async #make(ordinal: number): Promise<HeldSegment | undefined> {
-    const { directory, fileSystem, segmentBytes } = this.#context;
+  #release(): HeldSegment {
+    const held = this.#held!;
+    this.#held = undefined;
+    this.#neededBytes = 0;
+    return held;
+  }
+
+  /** Creates or replaces the prepared segment, unless the pool is closed in the meantime. */
+  async #make(ordinal: number): Promise<void> {
+    const { directory, fileSystem } = this.#context;
     const path = `${directory}/${segmentName(ordinal)}`;
-    if (this.#named !== ordinal && !(await this.#createFile(path))) return undefined;
-    this.#named = ordinal;
+    const bytes =
+      this.#named?.ordinal === ordinal ? this.#named.bytes : await this.#createFile(path);
+    if (bytes === undefined) return;
+    this.#named = { ordinal, bytes };
     // Sync the directory before first use, so that a crash cannot lose a file that holds entries.
     await fileSystem.syncDirectory(directory);
     const file = await fileSystem.open(path, { access: "readWrite", durable: true });
-    return { ordinal, path, file, bytes: segmentBytes };
+    this.#named = undefined;
+    this.#held = { ordinal, path, file, bytes };
   }
 
-  /** Renames a spare to `path`, or else fills a new file. False if the pool was closed meanwhile. */
-  async #createFile(path: string): Promise<boolean> {
+  /**
+   * Renames a spare to `path`, or else fills a new file. Returns the file's size, or `undefined` if
+   * the pool was closed in the meantime.
+   */
+  async #createFile(path: string): Promise<number | undefined> {
     const { directory, fileSystem, counters } = this.#context;
-    for (let spare = this.#spares[0]; spare !== undefined; spare = this.#spares[0]) {
-      // Spares hold no data, so it is harmless if a cleanup job has deleted them.
-      const isReused = await ifExists(fileSystem.rename(`${directory}/${spareName(spare)}`, path));
-      this.#spares.shift();
-      if (!isReused) continue;
+    const reused = await this.#spares.reuse(this.#neededBytes, (from) => this.#install(from, path));
+    if (reused !== undefined) {
       counters.segmentsReused += 1;
-      return true;
+      return reused;
     }
-    const isFilled = await this.#fill(`${directory}/${PREPARE_NAME}`, path);
-    if (isFilled) counters.segmentsMade += 1;
-    return isFilled;
-  }
-
-  /** Creates a zero-filled file at `path`. Leaves nothing behind if the disk is full. */
-  async #fill(temporary: string, path: string): Promise<boolean> {
-    const { fileSystem, segmentBytes } = this.#context;
+    const temporary = `${directory}/${PREPARE_NAME}`;
+    const bytes = this.#newBytes;
+    const size = { bytes, batchBytes: this.#batchBytes };
     try {
-      const done = await zeroFill(fileSystem, temporary, segmentBytes, () => this.#closed);
-      if (!done) return false;
-      await fileSystem.rename(temporary, path);
-      return true;
+      if (!(await zeroFill(fileSystem, temporary, size, () => this.#closed))) return undefined;
+      await this.#install(temporary, path);
     } catch (error) {
       // Free the space taken by the partial segment.
       if (isNoSpace(error)) await ifExists(fileSystem.unlink(temporary));
       throw error;
     }
+    counters.segmentsMade += 1;
+    this.#filledBytes += bytes;
+    return bytes;
+  }
+
+  /**
+   * Renames a file to `path`, over any prepared segment. That segment has no valid batches, so a
+   * crash may leave either file. It is closed first, because replacing an open log file counts as
+   * the loss of the directory.
+   */
+  async #install(from: string, path: string): Promise<void> {
+    const replaced = this.#held;
+    this.#held = undefined;
+    await replaced?.file.close();
+    await this.#context.fileSystem.rename(from, path);
   }
 
   #fail(error: Error): void {
@@ -245,8 +286,21 @@ export class SegmentPool {
   #diskFullError(): EngineError {
     return new EngineError(
       "DISK_FULL",
-      `no space left for another log segment of ${this.#context.segmentBytes} bytes in ${this.#directory}`,
+      `no space left for another log segment of ${this.#newBytes} bytes in ${this.#directory}`,
     );
+  }
+
+  get #batchBytes(): number {
+    return Math.max(this.#currentBatchBytes, this.#earlierBatchBytes);
+  }
+
+  get #newBytes(): number {
+    const logBytes = this.#usedBytes() + this.#spares.bytes;
+    return segmentBytesFor(this.#context, logBytes, this.#batchBytes);
+  }
+
+  get #isHeldEnough(): boolean {
+    return this.#held !== undefined && this.#held.bytes >= this.#neededBytes;
   }
 
   get #directory(): string {
@@ -254,16 +308,7 @@ export class SegmentPool {
   }
 }
 
-/** Waits for an operation on a file, and returns false if there was no such file. */
-async function ifExists(operation: Promise<void>): Promise<boolean> {
-  try {
-    await operation;
-    return true;
-  } catch (error) {
-    if (errnoOf(error) === "ENOENT") return false;
-    throw error;
-  }
-}
-
+/** A prepared segment that exceeds the size of a new one by more than this factor is replaced. */
+const oversizeFactor = 4;
 const retryMinMs = 100;
 const retryMaxMs = 5_000;

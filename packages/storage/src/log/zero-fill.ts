@@ -2,19 +2,21 @@ import type { FileSystem } from "../file-system.js";
 
 /**
  * Writes and syncs a file of `bytes` zeros. It syncs in pieces, because one sync of a whole segment
- * would stall the log's small writes on the same disk.
+ * would stall the log's small writes on the same disk. `batchBytes` is the expected size of those
+ * writes.
  *
  * Returns `false`, leaving a partial file, if `isCanceled` becomes true.
  */
 export async function zeroFill(
   fileSystem: FileSystem,
   path: string,
-  bytes: number,
+  { bytes, batchBytes }: { readonly bytes: number; readonly batchBytes: number },
   isCanceled: () => boolean,
 ): Promise<boolean> {
   const file = await fileSystem.open(path, { access: "create", durable: false });
   try {
-    const zeros = new Uint8Array(Math.min(writeBytes, bytes));
+    const isPaged = batchBytes <= pageBytes && bytes > writeBytes;
+    const zeros = new Uint8Array(Math.min(isPaged ? pageBytes : writeBytes, bytes));
     for (let position = 0; position < bytes; position += zeros.length) {
       if (isCanceled()) return false;
       const end = Math.min(position + zeros.length, bytes);
@@ -34,3 +36,8 @@ const pieceBytes = 1024 * 1024;
  * would be 256 blocks.
  */
 const writeBytes = 64 * 1024;
+/**
+ * Size of each zero-fill write for a log of small batches. The kernel counts a whole unit as written
+ * for each of them, which makes an idle node appear to write gigabytes a day.
+ */
+const pageBytes = 4096;

@@ -26,9 +26,23 @@ export const nodeFileSystem: FileSystem = {
       throw error;
     }
   },
+  freeBytes,
   syncDirectory,
   lock: (directory) => lockDirectory(directory),
 };
+
+/** See `FileSystem.freeBytes`. */
+export function freeBytes(file: string): number | undefined {
+  try {
+    const { blocks, bfree, bavail, bsize } = fs.statfsSync(file);
+    // Some FUSE file systems report zeros. Root may also use the reserved blocks.
+    return blocks === 0 ? undefined : (process.geteuid?.() === 0 ? bfree : bavail) * bsize;
+  } catch (error) {
+    // The figure is only advice. If the disk is broken or gone, the next write reports that.
+    if (errnoOf(error) === undefined) throw error;
+    return undefined;
+  }
+}
 
 const open = promisify(fs.open);
 

@@ -8,7 +8,7 @@ import { lockDirectory } from "./directory-lock.js";
 import { DirectoryMonitor } from "./directory-monitor.js";
 import { takeKernelLock } from "./kernel-lock.js";
 import { type LocalSystem, localSystem } from "./local-system.js";
-import { nodeFileSystem } from "./node-file-system.js";
+import { freeBytes, nodeFileSystem } from "./node-file-system.js";
 import { type DirectoryRef, PinnedDirectory } from "./pinned-directory.js";
 import { PinnedFileSystem } from "./pinned-file-system.js";
 
@@ -58,6 +58,7 @@ export class OwnedDirectory {
       mkdir: (directory) => this.#pinned?.files.mkdir(directory) ?? this.#create(directory),
       rmdir: (directory) => files().rmdir(directory),
       stat: (file) => files().stat(file),
+      freeBytes: (file) => freeBytes(this.resolve(file)),
       syncDirectory: (directory) => files().syncDirectory(directory),
       lock: (directory) => this.#lock(directory),
       pin: () => this.pin(),

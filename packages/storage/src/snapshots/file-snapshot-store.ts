@@ -63,6 +63,11 @@ export class FileSnapshotStore implements SnapshotStore {
     return this.#writer({ path, file, lastIncluded, bytes: 0, hash: sha256(), received });
   }
 
+  async removeDisplaced(): Promise<void> {
+    this.#checkOpen();
+    await this.#catalog.removeDisplaced();
+  }
+
   receive(label: SnapshotLabel): Promise<SnapshotWriter> {
     const result = this.#receiving.then(() => this.#receive(label));
     this.#receiving = result.catch(() => undefined);

@@ -80,6 +80,13 @@ export class SnapshotCatalog {
     });
   }
 
+  /** Deletes the snapshot that the next one would displace, unless it is the only one. */
+  removeDisplaced(): Promise<void> {
+    return this.#tasks.take(async () => {
+      await this.#removeOlderThan(Math.max(1, this.#context.snapshotsKept - 1));
+    });
+  }
+
   /**
    * Runs an operation that needs disk space. If the disk is full, deletes all snapshots but the
    * newest and retries once before rejecting with `DISK_FULL` (rule: disk-full).

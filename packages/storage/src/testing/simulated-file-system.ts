@@ -86,6 +86,10 @@ export class SimulatedFileSystem implements FileSystem {
     });
   }
 
+  freeBytes(): number {
+    return Math.max(0, this.#disk.capacityBytes - this.#disk.usedBytes);
+  }
+
   stat(path: string): Promise<FileStatus | undefined> {
     return this.#perform("stat", path, () => {
       if (this.#disk.directories.has(path)) return { kind: "directory", bytes: 0 } as const;

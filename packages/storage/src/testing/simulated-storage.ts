@@ -8,17 +8,19 @@ import { ManualClock } from "./manual-clock.js";
 import { randomBytesOf, seededRandom } from "./seeded-random.js";
 import { SimulatedDisk, type SimulatedDiskOptions } from "./simulated-disk.js";
 
+type Tuning = FileStorageTuning & Pick<FileStorageOptions, "segmentBytesMin">;
+
 /** A `FileStorage` on its own simulated disk. Most log tests use it. */
 export class SimulatedStorage {
   readonly disk: SimulatedDisk;
   readonly clock = new ManualClock();
   readonly notices: string[] = [];
-  readonly #tuning: FileStorageTuning;
+  readonly #tuning: Tuning;
   readonly #randomBytes: (count: number) => Uint8Array;
 
   constructor(
     seed: number,
-    tuning: FileStorageTuning = {},
+    tuning: Tuning = {},
     disk: Pick<SimulatedDiskOptions, "schedule"> = {},
   ) {
     const random = seededRandom(seed);
@@ -31,10 +33,7 @@ export class SimulatedStorage {
    * Opens `/data` as the current process, optionally with different settings. See
    * `FileStorage.open`.
    */
-  async open(
-    options: Partial<OpenStorageOptions> = {},
-    tuning: FileStorageTuning = {},
-  ): Promise<LogSession> {
+  async open(options: Partial<OpenStorageOptions> = {}, tuning: Tuning = {}): Promise<LogSession> {
     const storage = new FileStorage(this.options(tuning));
     const onNotice = (notice: string): void => {
       this.notices.push(notice);
@@ -43,7 +42,7 @@ export class SimulatedStorage {
   }
 
   /** Returns the storage options for the current process. */
-  options(tuning: FileStorageTuning = {}): FileStorageOptions {
+  options(tuning: Tuning = {}): FileStorageOptions {
     return {
       ...this.#tuning,
       ...tuning,

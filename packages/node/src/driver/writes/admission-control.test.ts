@@ -1,22 +1,38 @@
 import { describe, expect, it } from "vitest";
 import { put } from "../testing/commands.js";
+import { ManualStorage } from "../testing/manual-storage.js";
 import { follow, outcomeOf } from "../testing/outcome.js";
 import { startLeader } from "../testing/start-kv-node.js";
+import { VirtualClock } from "../testing/virtual-clock.js";
 import type { Admission } from "./admission-control.js";
 
 const succeeded = (outcome: { readonly succeeded: boolean }): boolean => outcome.succeeded;
 
+/** Has a prepared segment, but reports that no write fits it or the disk. */
+class StorageWithoutRoom extends ManualStorage {
+  override async open(...options: Parameters<ManualStorage["open"]>) {
+    const opened = await super.open(...options);
+    opened.log.hasRoomFor = () => false;
+    return opened;
+  }
+}
+
 /** Returns the outcome of one write per admission class when the given limit is reached. */
-async function atLimit(bound: "disk" | "queue" | "bytes"): Promise<Record<string, string>> {
+async function atLimit(
+  bound: "disk" | "reserve" | "queue" | "bytes",
+): Promise<Record<string, string>> {
   const options = {
     disk: {},
+    reserve: {},
     queue: { pendingProposalsMax: 1 },
     bytes: { pendingProposalBytesMax: 10 },
   }[bound];
-  const { node, clock, storage } = await startLeader({ options });
+  const clock = new VirtualClock();
+  const storage = new (bound === "reserve" ? StorageWithoutRoom : ManualStorage)(clock);
+  const { node } = await startLeader({ options, clock, storage });
   storage.automatic = false;
   if (bound === "disk") storage.room(false);
-  else node.write(put("first", "1")).catch(() => undefined);
+  else if (bound !== "reserve") node.write(put("first", "1")).catch(() => undefined);
   const admissions: Admission[] = ["normal", "renewal", "upkeep"];
   const writes = admissions.map((admission) =>
     follow(node.driver.propose(put("k", admission), succeeded, { admission })),
@@ -31,14 +47,17 @@ async function atLimit(bound: "disk" | "queue" | "bytes"): Promise<Record<string
 }
 
 describe("AdmissionControl", () => {
-  it("admits lease renewals and maintenance writes while the disk is full", async () => {
-    expect(await atLimit("disk")).toEqual({
-      normal: "DISK_FULL rejected",
-      renewal: "resolved",
-      upkeep: "resolved",
-      own: "resolved",
-    });
-  });
+  it.each(["disk", "reserve"] as const)(
+    "admits lease renewals and maintenance writes while the %s is full",
+    async (bound) => {
+      expect(await atLimit(bound)).toEqual({
+        normal: "DISK_FULL rejected",
+        renewal: "resolved",
+        upkeep: "resolved",
+        own: "resolved",
+      });
+    },
+  );
 
   it.each(["queue", "bytes"] as const)(
     "admits maintenance writes even when the queue is full (%s)",

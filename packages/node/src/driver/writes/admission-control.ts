@@ -1,4 +1,4 @@
-import { EngineError } from "@d-engine/core";
+import { EngineError, type LogStore } from "@d-engine/core";
 import { diskFull, rateLimited } from "../driver-errors.js";
 import type { Counters } from "../metrics/metrics.js";
 import type { DriverOptions } from "../options.js";
@@ -15,6 +15,7 @@ export type Admission = "normal" | "renewal" | "upkeep";
 export interface AdmissionControlSetup {
   readonly options: DriverOptions;
   readonly counters: Counters;
+  readonly log?: Pick<LogStore, "hasRoomFor">;
   /** Returns the error that calls are currently rejected with, if any. */
   readonly notServing: () => Error | undefined;
   readonly commandBytesMax: number;
@@ -40,7 +41,7 @@ export class AdmissionControl {
     if (refusal !== undefined) throw refusal;
     if (admission === "upkeep") return;
     this.#checkSize(bytes);
-    if (admission === "normal") this.#checkSpace();
+    if (admission === "normal") this.#checkSpace(bytes);
     this.#checkWaiting(bytes);
   }
 
@@ -54,9 +55,10 @@ export class AdmissionControl {
     throw new EngineError("INVALID_REQUEST", message);
   }
 
-  #checkSpace(): void {
-    const { options, counters, diskFull: isFull, logFull } = this.#setup;
-    if (isFull()) {
+  #checkSpace(bytes: number): void {
+    const { options, counters, log, diskFull: isFull, logFull } = this.#setup;
+    // A write that had to wait for disk space would block the renewals after it.
+    if (isFull() || log?.hasRoomFor?.(this.#waiting.bytes + bytes) === false) {
       counters.diskFull += 1;
       throw diskFull();
     }
@@ -71,12 +73,12 @@ export class AdmissionControl {
     const waiting = this.#waiting;
     if (waiting.count >= options.pendingProposalsMax) {
       counters.rateLimited += 1;
-      const what = `${waiting.count} writes are already pending (pendingProposalsMax)`;
+      const what = `${waiting.count} writes are already pending (pendingProposalsMax is ${options.pendingProposalsMax})`;
       throw rateLimited(what, options.retryAfterMs);
     }
     if (waiting.count > 0 && waiting.bytes + bytes > options.pendingProposalBytesMax) {
       counters.rateLimited += 1;
-      const what = `${waiting.bytes} bytes of writes are already pending (pendingProposalBytesMax)`;
+      const what = `${waiting.bytes} bytes of writes are already pending (pendingProposalBytesMax is ${options.pendingProposalBytesMax})`;
       throw rateLimited(what, options.retryAfterMs);
     }
   }
