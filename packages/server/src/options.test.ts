@@ -8,7 +8,9 @@ describe("resolveSettings", () => {
     expect(settings.driver.defaultConsistency).toBe("linearizable");
     expect(settings.address).toBe(ENGINE_DEFAULTS.address);
     expect(settings.foundWithout).toEqual([]);
-    const { raft, driver, limits, room, storage, watch, security, ports } = settings;
+    const { raft, limits, room, storage, watch, security, ports } = settings;
+    const { unset, ...driver } = settings.driver;
+    expect(unset).toEqual(Object.keys({ ...driver, ...storage }));
     const store = { ...limits, ...room };
     const flat = { ...raft, ...driver, ...store, ...storage, ...watch, ...security, ...ports };
     const { address, nodeId, initialCluster, clusterToken, zone, ...others } = ENGINE_DEFAULTS;

@@ -153,7 +153,8 @@ export interface ResolvedSettings extends PlaceSettings {
   readonly clusterToken: string;
   readonly foundWithout: readonly NodeId[];
   readonly raft: RaftOptions;
-  readonly driver: DriverOptions;
+  /** `unset` names the settings that were not given, some of which adapt to the store. */
+  readonly driver: DriverOptions & { readonly unset?: readonly string[] };
   readonly limits: KvLimits;
   readonly room: RoomSettings;
   readonly storage: StorageSettings;
@@ -210,8 +211,10 @@ export function resolveSettings(input: EngineSettingsInput = {}): ResolvedSettin
   if (problems.length > 0 || raft === undefined || limits === undefined || !id) {
     throw new EngineError("INVALID_REQUEST", `bad settings: ${[...new Set(problems)].join("; ")}`);
   }
+  const names = Object.keys({ ...driver, ...storage });
+  const unset = names.filter((name) => !given.some(([other]) => other === name));
   const frozen = {
-    driver: Object.freeze(driver),
+    driver: Object.freeze({ ...driver, unset: Object.freeze(unset) }),
     room: Object.freeze(room),
     storage: Object.freeze(storage),
     watch: Object.freeze(watch),

@@ -94,9 +94,11 @@ export const SECTIONS = {
     retryAfterMs: "retry delay that RATE_LIMITED errors suggest to callers",
   },
   "raft.snapshot": {
-    snapshotEntries: "number of applied entries after which a node takes a snapshot",
-    snapshotLogBytes: "bytes of applied entries after which a node takes a snapshot",
-    snapshotsKept: "number of snapshots kept on disk",
+    snapshotEntries:
+      "number of applied entries after which a node takes a snapshot; adapts if not set",
+    snapshotLogBytes:
+      "bytes of applied entries after which a node takes a snapshot, or more for a large snapshot; adapts if not set",
+    snapshotsKept: "number of snapshots kept on disk; adapts if not set",
     snapshotChunkBytes: "size of the chunks in which a snapshot is sent",
     snapshotWindowChunks:
       "maximum number of snapshot chunks per message, and thus in memory per follower",
@@ -107,18 +109,18 @@ export const SECTIONS = {
   "raft.log": {
     logTailBytes:
       "bytes of log retained from before the latest snapshot, so that slow or restarted " +
-      "followers can catch up",
+      "followers can catch up; adapts if not set",
     logBytesMax:
       "log size at which the retained tail is deleted too; if that is not enough, writes are " +
-      "rejected until the next snapshot",
+      "rejected until the next snapshot; adapts if not set",
     logCacheBytes:
       "memory for caching entries that a member still needs; entries that do not fit are read from disk",
     segmentBytes:
-      "size of each log file, which also limits the size of an entry; the log is purged in whole files",
+      "size to which log files grow, which also limits the size of an entry; the log is purged in whole files",
     batchBytesMax:
       "maximum bytes per disk write to the log; a single larger entry is written alone",
     sealAfterMs: "idle time after which the last write to the log is marked as complete",
-    spareSegmentsMax: "number of old log files kept for reuse",
+    spareSegmentsMax: "maximum number of old log files kept for reuse",
   },
   "raft.membership": {
     autoPromote: "whether learners are promoted to voters automatically once they have caught up",

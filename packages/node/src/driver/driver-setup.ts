@@ -15,7 +15,7 @@ import type { StampSource } from "./cluster-time.js";
 import type { BootstrapGate } from "./membership/bootstrap-gate.js";
 import type { AnnouncedPlaces, PlaceRecords } from "./membership/member-addresses.js";
 import type { DriverObserver } from "./observer.js";
-import type { DriverOptions } from "./options.js";
+import type { ResolvedDriverOptions } from "./options.js";
 import type { LeaseFeed } from "./reads/lease-feed.js";
 import type { Recovered } from "./recovery/recovery.js";
 
@@ -44,7 +44,7 @@ export interface DriverSetup<Result> {
   /** Computes an unsigned, zlib-compatible CRC-32. */
   readonly crc32: (data: Uint8Array) => number;
   readonly raftOptions: RaftOptions;
-  readonly options: DriverOptions;
+  readonly options: ResolvedDriverOptions;
   /**
    * Maximum command size in bytes. A command must fit in a log segment and in one request to a
    * follower.

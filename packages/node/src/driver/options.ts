@@ -30,17 +30,26 @@ export interface DriverOptions {
   readonly applySliceMs: number;
   /** Maximum number of messages held while waiting for the disk. Further ones are dropped. */
   readonly heldMessagesMax: number;
-  /** Take a snapshot after applying this many bytes of entries since the last one. */
+  /**
+   * Take a snapshot after applying this many bytes of entries since the last one. A snapshot of more
+   * than 16 MiB also waits until the log since the last one is as large as itself. If not set, a
+   * node without peers uses 20 MiB.
+   */
   readonly snapshotLogBytes: number;
-  /** Take a snapshot after applying this many entries since the last one. */
+  /**
+   * Take a snapshot after applying this many entries since the last one. If not set, a large
+   * snapshot waits as described for `snapshotLogBytes`.
+   */
   readonly snapshotEntries: number;
   /**
    * Bytes of log retained before a snapshot's last index, for followers that are slow or were down.
+   * If not set, it grows to the size of a snapshot, and a node without peers retains nothing.
    */
   readonly logTailBytes: number;
   /**
    * Log size limit. On reaching it, the node first drops the entries retained for slow followers,
-   * then rejects writes with `RATE_LIMITED` until a newer snapshot frees space.
+   * then rejects writes with `RATE_LIMITED` until a newer snapshot frees space. If not set, it
+   * grows with the size of a snapshot.
    */
   readonly logBytesMax: number;
   /** Size of the chunks in which a snapshot is sent. */
@@ -62,6 +71,12 @@ export interface DriverOptions {
   readonly defaultConsistency: Consistency;
   /** Whether a read may request a non-default consistency level. If false, such reads fail. */
   readonly allowClientOverride: boolean;
+}
+
+/** The options of a running node. */
+export interface ResolvedDriverOptions extends DriverOptions {
+  /** The settings that the user did not set. `LogBudget` adapts some of them to the store. */
+  readonly unset?: readonly string[];
 }
 
 /**

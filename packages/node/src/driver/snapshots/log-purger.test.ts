@@ -11,7 +11,6 @@ import { KvStateMachine } from "@d-engine/kv";
 import { describe, expect, it } from "vitest";
 import { silentLogger } from "../../../../core/src/ports/logger.js";
 import { Counters } from "../metrics/metrics.js";
-import { DRIVER_DEFAULTS } from "../options.js";
 import { put, text, utf8 } from "../testing/commands.js";
 import { ManualSnapshots } from "../testing/manual-snapshots.js";
 import { follow, outcomeOf, resolved } from "../testing/outcome.js";
@@ -152,7 +151,7 @@ describe("LogPurger", () => {
       log: log as unknown as LogStore,
       snapshots: new ManualSnapshots(disk, clock),
       clock,
-      options: DRIVER_DEFAULTS,
+      budget: { tailBytes: 0, logBytesMax: 1_000, spareBytes: 0 },
       logger: silentLogger,
       counters: new Counters(),
       hold: () => undefined,

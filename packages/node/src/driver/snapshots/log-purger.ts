@@ -9,15 +9,15 @@ import type {
   SnapshotStore,
 } from "@d-engine/core";
 import type { Counters } from "../metrics/metrics.js";
-import type { DriverOptions } from "../options.js";
 import { Cooldown } from "./cooldown.js";
+import type { LogBudget } from "./log-budget.js";
 
 export interface LogPurgerSetup {
   readonly node: RaftNode;
   readonly log: LogStore;
   readonly snapshots: SnapshotStore;
   readonly clock: Clock;
-  readonly options: DriverOptions;
+  readonly budget: Pick<LogBudget, "tailBytes" | "logBytesMax" | "spareBytes">;
   readonly logger: Logger;
   readonly counters: Counters;
   /** Last index of the oldest snapshot being sent. Its receiver will need the entries after it. */
@@ -48,9 +48,9 @@ export class LogPurger {
   /** The reason for rejecting writes while the log is at its size limit. */
   get full(): string | undefined {
     if (!this.#full) return undefined;
-    const { log, options } = this.#setup;
+    const { log, budget } = this.#setup;
     return (
-      `the log is full at ${log.bytes} bytes (logBytesMax is ${options.logBytesMax}) and ` +
+      `the log is full at ${log.bytes} bytes (logBytesMax is ${budget.logBytesMax}) and ` +
       "will be purged once a newer snapshot is written"
     );
   }
@@ -72,7 +72,7 @@ export class LogPurger {
   }
 
   get #atLimit(): boolean {
-    return this.#setup.log.bytes >= this.#setup.options.logBytesMax;
+    return this.#setup.log.bytes >= this.#setup.budget.logBytesMax;
   }
 
   /** Whether a new snapshot would cover more entries than the newest one. */
@@ -82,10 +82,10 @@ export class LogPurger {
   }
 
   #purge(atLimit: boolean): void {
-    const { log, options, counters, hold } = this.#setup;
+    const { log, budget, counters, hold } = this.#setup;
     const covered = this.#covered();
     const held = Math.min(covered, hold() ?? covered) as LogIndex;
-    const base = log.purgePoint(held, options.logTailBytes);
+    const base = log.purgePoint(held, budget.tailBytes);
     const least = atLimit ? log.purgePoint(covered, 0) : base;
     if (least === undefined) return;
     if (least.index !== base?.index) counters.logTailsDropped += 1;
@@ -106,11 +106,11 @@ export class LogPurger {
   }
 
   #purgeTo(base: LogId): void {
-    const { post, log, counters, logger } = this.#setup;
+    const { post, log, budget, counters, logger } = this.#setup;
     // Update the core first, so that it does not request entries that are being deleted.
     post({ kind: "compact", base });
     this.#running = log
-      .purge(base)
+      .purge(base, budget.spareBytes)
       .then(() => {
         this.#backOff.succeeded();
         counters.logPurges += 1;
@@ -137,7 +137,7 @@ export class LogPurger {
   }
 
   #describe(): string {
-    const { log, options } = this.#setup;
-    return `the log size is ${log.bytes} bytes (logBytesMax ${options.logBytesMax})`;
+    const { log, budget } = this.#setup;
+    return `the log size is ${log.bytes} bytes (logBytesMax ${budget.logBytesMax})`;
   }
 }

@@ -1,5 +1,4 @@
 import { type Entry, entryBytes } from "@d-engine/core";
-import type { DriverOptions } from "../options.js";
 
 /** The amount of log applied, and how long the state machine took. */
 export interface Applied {
@@ -35,30 +34,31 @@ export class ReplayCost implements Applied {
     this.applyMs -= applyMs;
   }
 
-  /** Estimated replay time, including reading and decoding the entries. */
-  get replayMs(): number {
-    return this.applyMs + this.entries * readEntryMs + this.bytes * readByteMs;
-  }
-
   /**
-   * Returns the replay cost as a multiple of the snapshot threshold. A snapshot is due at 1. Only
-   * the net time that a snapshot would save counts, because a restart would also have to load the
-   * `addedRecords` new records in it.
+   * Returns the replay time as a multiple of its limit. Only the net time that a snapshot would save
+   * counts, because a restart would also have to load the `addedRecords` new records in it.
+   *
+   * `large` describes the next snapshot if it is too large to write often. The limit then grows with
+   * the time to load it, and the time to read the log is left to the limit on bytes.
    */
-  excess({ snapshotLogBytes, snapshotEntries }: ReplayBounds, addedRecords: number): number {
-    return Math.max(
-      this.bytes / snapshotLogBytes,
-      this.entries / snapshotEntries,
-      (this.replayMs - Math.max(0, addedRecords) * loadRecordMs) / replayMsMax,
-    );
+  excess(addedRecords: number, large: SnapshotSize | undefined): number {
+    const savedMs = this.applyMs + this.entries * readEntryMs - addedRecords * loadRecordMs;
+    if (large === undefined) return (savedMs + this.bytes * readByteMs) / replayMsMax;
+    const loadMs = large.records * loadRecordMs + large.bytes * readByteMs;
+    return savedMs / Math.max(replayMsMax, loadsPerReplay * loadMs);
   }
 }
 
-type ReplayBounds = Pick<DriverOptions, "snapshotLogBytes" | "snapshotEntries">;
+export interface SnapshotSize {
+  readonly bytes: number;
+  readonly records: number;
+}
 
 const NOTHING: Applied = { bytes: 0, entries: 0, applyMs: 0 };
 /** Replay gets half of the startup budget, since the log keeps growing during a snapshot. */
 const replayMsMax = 1_500;
+/** Replay may take this many times as long as loading a large snapshot. */
+const loadsPerReplay = 3;
 const readEntryMs = 0.001;
 /** Time to load one record. Loading a million keys takes four to five seconds. */
 const loadRecordMs = 0.004;

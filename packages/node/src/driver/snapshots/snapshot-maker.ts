@@ -8,7 +8,6 @@ import {
   type Clock,
   countWork,
   EngineError,
-  type Entry,
   invariant,
   isEngineError,
   type LogId,
@@ -25,11 +24,10 @@ import {
 import type { AppliedConfiguration } from "../membership/applied-configuration.js";
 import type { Counters } from "../metrics/metrics.js";
 import type { DriverObserver } from "../observer.js";
-import type { DriverOptions } from "../options.js";
 import { Cooldown } from "./cooldown.js";
 import { FairShare } from "./fair-share.js";
+import type { LogBudget } from "./log-budget.js";
 import { Pacer } from "./pacer.js";
-import { type Applied, ReplayCost } from "./replay-cost.js";
 
 export interface SnapshotMakerSetup {
   readonly authorId: NodeId;
@@ -38,7 +36,7 @@ export interface SnapshotMakerSetup {
   readonly stateMachine: StateMachine<unknown> & SnapshotSource;
   readonly configuration: AppliedConfiguration;
   readonly clock: Clock;
-  readonly options: DriverOptions;
+  readonly budget: LogBudget;
   readonly logger: Logger;
   readonly counters: Counters;
   readonly observer?: DriverObserver | undefined;
@@ -56,8 +54,8 @@ interface Frozen {
 }
 
 /**
- * Writes snapshots of the local state, on demand or when a restart would have too much log to
- * replay. The state and its label are captured atomically, then written in pieces while the node
+ * Writes snapshots of the local state, on demand or when the `LogBudget` says that one is
+ * due. The state and its label are captured atomically, then written in pieces while the node
  * keeps running.
  *
  * A failed snapshot never stops the node, even after a disk error, because nothing depends on an
@@ -67,10 +65,6 @@ interface Frozen {
 export class SnapshotMaker {
   readonly #setup: SnapshotMakerSetup;
   readonly #backOff: Cooldown;
-  /** The cost of replaying the entries applied since the newest snapshot. */
-  #since: ReplayCost;
-  /** Number of records in the newest snapshot, or in the state at startup. */
-  #coveredRecords: number;
   /** Shared by the callers waiting for a snapshot whose state has not been captured yet. */
   #callers: Deferred<SnapshotLabel> | undefined;
   #running: Promise<void> | undefined;
@@ -78,29 +72,18 @@ export class SnapshotMaker {
   #epoch = 0;
   #closed = false;
 
-  /** `replayed` is the amount of log that recovery applied after the newest snapshot. */
-  constructor(setup: SnapshotMakerSetup, replayed: Applied) {
+  constructor(setup: SnapshotMakerSetup) {
     this.#setup = setup;
     this.#backOff = new Cooldown(setup.clock);
-    this.#since = new ReplayCost(replayed);
-    this.#coveredRecords = this.#records;
   }
 
   get running(): boolean {
     return this.#running !== undefined;
   }
 
-  entryApplied(entry: Entry): void {
-    this.#since.add(entry);
-  }
-
-  applyTook(tookMs: number): void {
-    this.#since.applyMs += tookMs;
-  }
-
-  /** Starts a snapshot if the replay cost has reached the threshold. */
+  /** Starts a snapshot if one is due. */
   check(): void {
-    if (this.#excess() >= 1) this.begin();
+    if (this.#setup.budget.excess >= 1) this.begin();
   }
 
   /** Starts a snapshot unless one is in progress or has just failed. */
@@ -127,8 +110,6 @@ export class SnapshotMaker {
    */
   installed(): void {
     this.#epoch += 1;
-    this.#since = new ReplayCost();
-    this.#coveredRecords = this.#records;
   }
 
   /** Aborts the snapshot in progress and resolves once it has stopped. */
@@ -137,14 +118,6 @@ export class SnapshotMaker {
     this.#callers?.reject(closing());
     this.#callers = undefined;
     await this.#running;
-  }
-
-  get #records(): number {
-    return this.#setup.stateMachine.snapshotRecords ?? 0;
-  }
-
-  #excess(): number {
-    return this.#since.excess(this.#setup.options, this.#records - this.#coveredRecords);
   }
 
   #start(): void {
@@ -172,7 +145,8 @@ export class SnapshotMaker {
 
   async #make(): Promise<SnapshotLabel> {
     if (this.#closed) throw closing();
-    const { snapshots, stateMachine, counters, observer, logger, clock, onMade } = this.#setup;
+    const { snapshots, budget, stateMachine, counters, observer, logger, clock, onMade } =
+      this.#setup;
     const { newest } = snapshots;
     if (newest !== undefined && newest.lastIncluded.index >= stateMachine.lastApplied) {
       return newest;
@@ -180,14 +154,10 @@ export class SnapshotMaker {
     const startedMs = clock.nowMs();
     const frozen = this.#freeze();
     const epoch = this.#epoch;
-    const taken = new ReplayCost(this.#since);
-    const records = this.#records;
+    const mark = budget.mark();
     try {
       const label = await this.#write(frozen, epoch);
-      if (epoch === this.#epoch) {
-        this.#since.covered(taken);
-        this.#coveredRecords = records;
-      }
+      if (epoch === this.#epoch) budget.covered(mark);
       counters.snapshotsMade += 1;
       counters.snapshotBytesMade += label.bytes;
       const tookMs = Math.round(clock.nowMs() - startedMs);
@@ -222,9 +192,10 @@ export class SnapshotMaker {
   }
 
   async #write(frozen: Frozen, epoch: number): Promise<SnapshotLabel> {
-    const { snapshots, clock, authorId } = this.#setup;
+    const { snapshots, budget, clock, authorId } = this.#setup;
     const { lastIncluded, configuration, state } = frozen;
     const createdAtMs = Math.max(0, Math.floor(clock.wallMs()));
+    if (budget.removesDisplacedFirst) await snapshots.removeDisplaced?.();
     const writer = await snapshots.create(lastIncluded);
     try {
       this.#checkWanted(epoch);
@@ -241,10 +212,10 @@ export class SnapshotMaker {
 
   /** Writes the records at a rate limited by the disk and by other demand for the event loop. */
   async #writeRecords(writer: SnapshotWriter, state: StateSnapshot, epoch: number): Promise<void> {
-    const { clock, stateMachine } = this.#setup;
+    const { clock, stateMachine, budget } = this.#setup;
     // The log keeps growing meanwhile. The further it exceeds the snapshot threshold, the more
     // urgent this snapshot becomes.
-    const urgency = () => this.#excess();
+    const urgency = () => budget.excess;
     const share = new FairShare(clock, () => stateMachine.lastApplied, urgency);
     for (;;) {
       this.#checkWanted(epoch);

@@ -24,8 +24,9 @@ import {
 import type { AppliedConfiguration } from "../membership/applied-configuration.js";
 import type { Counters, DriverMetrics } from "../metrics/metrics.js";
 import type { DriverObserver } from "../observer.js";
-import type { DriverOptions } from "../options.js";
+import type { ResolvedDriverOptions } from "../options.js";
 import type { BuiltSnapshot } from "./incoming-snapshot.js";
+import { LogBudget } from "./log-budget.js";
 import { LogPurger } from "./log-purger.js";
 import type { Applied } from "./replay-cost.js";
 import { SnapshotMaker, type SnapshotSource } from "./snapshot-maker.js";
@@ -44,7 +45,7 @@ export interface SnapshotsSetup {
   readonly random: Random;
   readonly crc32: (data: Uint8Array) => number;
   readonly electionTimeoutMs: number;
-  readonly options: DriverOptions;
+  readonly options: ResolvedDriverOptions;
   readonly logger: Logger;
   readonly counters: Counters;
   readonly observer?: DriverObserver | undefined;
@@ -64,6 +65,7 @@ export interface SnapshotsSetup {
 /** The components that exist only if the node supports snapshots. */
 interface Parts {
   readonly store: SnapshotStore;
+  readonly budget: LogBudget;
   readonly maker: SnapshotMaker;
   readonly purger: LogPurger;
   readonly sender: SnapshotSender;
@@ -91,16 +93,14 @@ export class Snapshots {
       { perSecond, capacity: perSecond / 4, initial: 0 },
       clock.nowMs(),
     );
-    const shared = { ...setup, snapshots: store };
-    const maker = new SnapshotMaker(
-      {
-        ...shared,
-        stateMachine,
-        authorId: setup.self,
-        onMade: () => this.#maintained?.purger.check(),
-      },
-      setup.replayed,
-    );
+    const budget = new LogBudget({ ...setup, snapshots: store }, setup.replayed);
+    const shared = { ...setup, snapshots: store, budget };
+    const maker = new SnapshotMaker({
+      ...shared,
+      stateMachine,
+      authorId: setup.self,
+      onMade: () => this.#maintained?.purger.check(),
+    });
     const sender = new SnapshotSender({ ...shared, bucket, answerTimeoutMs });
     const purger = new LogPurger({
       ...shared,
@@ -112,7 +112,7 @@ export class Snapshots {
       restore: () => stateMachine.restore(),
       install: (built) => this.#install(built),
     });
-    this.#parts = { store, maker, purger, sender, receiver };
+    this.#parts = { store, budget, maker, purger, sender, receiver };
   }
 
   /** The reason for rejecting writes while the log is at its size limit. */
@@ -160,12 +160,12 @@ export class Snapshots {
   }
 
   entryApplied(entry: Entry): void {
-    this.#parts?.maker.entryApplied(entry);
+    this.#parts?.budget.entryApplied(entry);
   }
 
   /** Records time spent applying entries. */
   applyTook(tookMs: number): void {
-    this.#parts?.maker.applyTook(tookMs);
+    this.#parts?.budget.applyTook(tookMs);
   }
 
   /** Called after each slice of entries is applied. */
@@ -182,6 +182,7 @@ export class Snapshots {
     const nowMs = this.#setup.clock.nowMs();
     if (nowMs < this.#nextCheckMs) return;
     this.#nextCheckMs = nowMs + checkEveryMs;
+    this.#maintained?.budget.measure();
     this.#maintained?.maker.check();
     this.#maintained?.purger.check();
   }
@@ -235,6 +236,7 @@ export class Snapshots {
     this.#setup.configuration.replace(configuration);
     stateMachine.configured?.(configuration);
     this.#parts?.maker.installed();
+    this.#parts?.budget.installed();
     logger.info(`state replaced by the snapshot up to entry ${index}`);
     this.#setup.observer?.snapshotInstalled(label);
     installed(index);
