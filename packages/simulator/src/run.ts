@@ -225,7 +225,7 @@ export class Run {
         status: driver.status(),
         metrics: driver.metrics(),
         files: files.fileCount,
-        segmentBytes: disk.segmentBytes,
+        segmentBytes: disk.segmentBytesMin ?? disk.segmentBytes,
         logCacheBytes,
         inflightMessagesMax,
         snapshotsKept: disk.snapshotsKept ?? 2,

@@ -8,6 +8,7 @@ export interface IdleNode {
   readonly metrics: DriverMetrics;
   /** The number of files in its data directory. */
   readonly files: number;
+  /** The size of its smallest segments. */
   readonly segmentBytes: number;
   readonly logCacheBytes: number;
   readonly inflightMessagesMax: number;

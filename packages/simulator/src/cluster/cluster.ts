@@ -247,6 +247,8 @@ export class Cluster<P extends ClusterPlan = Plan> {
         ...DRIVER_DEFAULTS,
         ...plan.snapshots,
         closeTimeoutMs: electionTimeoutMs,
+        // Runs with growing segments also use the defaults that keep a lone node's directory small.
+        unset: plan.disk.segmentBytesMin === undefined ? [] : ["logTailBytes", "snapshotsKept"],
       },
       replaceAfterMs: plan.replaceAfterMs,
       stalls: this.stalls,

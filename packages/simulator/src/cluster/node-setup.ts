@@ -34,7 +34,7 @@ export interface SimulatedNodeSetup {
   readonly enrolled: boolean;
   readonly witness: Witness;
   readonly raftOptions: RaftOptions;
-  readonly driverOptions: DriverOptions;
+  readonly driverOptions: DriverOptions & { readonly unset?: readonly string[] };
   /**
    * How long a member must be silent before its lost directory may be replaced. @defaultValue 0
    * (manual only)

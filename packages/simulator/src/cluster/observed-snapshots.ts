@@ -35,6 +35,10 @@ export class ObservedSnapshots implements SnapshotStore {
     return this.#observed(await this.#store.create(lastIncluded));
   }
 
+  async removeDisplaced(): Promise<void> {
+    await this.#store.removeDisplaced?.();
+  }
+
   async receive(label: SnapshotLabel): Promise<SnapshotWriter> {
     const writer = await this.#store.receive(label);
     if (writer.bytes > 0) this.#watch.resumed();

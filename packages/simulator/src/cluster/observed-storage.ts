@@ -88,6 +88,18 @@ class ObservedLog implements LogStore {
     return this.#log.bytes;
   }
 
+  get preallocatedBytes(): number | undefined {
+    return this.#log.preallocatedBytes;
+  }
+
+  bytesAfter(index: LogIndex): number {
+    return this.#log.bytesAfter?.(index) ?? 0;
+  }
+
+  hasRoomFor(bytes: number): boolean {
+    return this.#log.hasRoomFor?.(bytes) ?? true;
+  }
+
   start(listener: LogStoreListener): void {
     this.#started = true;
     this.#log.start({
@@ -127,7 +139,7 @@ class ObservedLog implements LogStore {
     return this.#log.purgePoint(upTo, tailBytes);
   }
 
-  purge(upTo: Parameters<LogStore["purge"]>[0]): Promise<void> {
+  purge(upTo: Parameters<LogStore["purge"]>[0], spareBytes?: number): Promise<void> {
     this.#mirror.purged(upTo);
     const covered = this.#snapshots?.newest?.lastIncluded.index ?? 0;
     if (upTo.index > covered) {
@@ -135,7 +147,7 @@ class ObservedLog implements LogStore {
       const message = `node ${nodeId}: purges to ${upTo.index}, but its snapshot ends at ${covered}`;
       this.#witness.report("I9", message);
     }
-    return this.#log.purge(upTo);
+    return this.#log.purge(upTo, spareBytes);
   }
 
   close(): Promise<void> {

@@ -17,6 +17,8 @@ export interface NodeDiskProfile {
   readonly syncMs: number;
   /** The log segment size. Small segments roll over often. */
   readonly segmentBytes: number;
+  /** The size from which segments grow to `segmentBytes`. @defaultValue 1572864 */
+  readonly segmentBytesMin?: number;
   /** The number of snapshots to retain. @defaultValue 2 */
   readonly snapshotsKept?: number;
 }
@@ -46,7 +48,7 @@ export class NodeDisk {
     options: OpenStorageOptions,
   ): Promise<OpenedStorage> {
     this.#process = process;
-    const { snapshotsKept } = this.#profile;
+    const { snapshotsKept, segmentBytesMin } = this.#profile;
     const storage = new FileStorage({
       directory: "/data",
       fileSystem: this.#disk.fileSystem,
@@ -55,7 +57,9 @@ export class NodeDisk {
       sha256: nodeSha256,
       randomBytes: (count) => Uint8Array.from({ length: count }, () => this.#random.uint32()),
       segmentBytes: this.#profile.segmentBytes,
+      spareSegmentsMax: 4,
       snapshotSyncBytes: 256,
+      ...(segmentBytesMin === undefined ? {} : { segmentBytesMin }),
       ...(snapshotsKept === undefined ? {} : { snapshotsKept }),
     });
     return await storage.open(options);

@@ -50,6 +50,7 @@ export function drawPlan(seed: number, limits: PlanLimits = { faultyMs: 10_000 }
     syncMs: topology.logUniform(0.1, electionTimeoutMs / 20),
     segmentBytes: topology.pick([8, 16, 64]) * 1024,
     snapshotsKept: topology.pick([1, 2]),
+    ...(random.split("segments").chance(0.5) ? { segmentBytesMin: 4096 } : {}),
   };
   const stallChance = topology.chance(0.3) ? topology.logUniform(1e-6, 1e-3) : 0;
   const faults = drawFaults(random.split("faults"), faultyMs, { nodes, electionTimeoutMs });
