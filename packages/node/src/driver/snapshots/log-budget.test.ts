@@ -110,6 +110,20 @@ describe("LogBudget", () => {
     expect(node.budget.logBytesMax).toBeLessThanOrEqual(given.logBytesMax ?? Infinity);
   });
 
+  it.each([
+    { size: 10, lag: 0 },
+    { size: 100, lag: 3 },
+  ])(
+    "reports a lag of $lag MiB for a snapshot of $size MiB that the log outruns",
+    ({ size, lag }) => {
+      const node = new CountingNode(3);
+      node.put(size, "new");
+      const mark = node.budget.mark();
+      node.put(5, "overwrite");
+      expect(node.budget.lagBytes(mark, 2 * MIB)).toBe(lag * MIB);
+    },
+  );
+
   it("keeps a tail only for peers or on request, and grows it with the snapshot", () => {
     expect(new CountingNode(1).budget.tailBytes).toBe(0);
     expect(new CountingNode(1, { logTailBytes: 7 }).budget.tailBytes).toBe(7);

@@ -106,6 +106,12 @@ export class LogBudget {
     );
   }
 
+  /** Returns how far a large snapshot that began at `mark` lags behind the log written since. */
+  lagBytes(mark: BudgetMark, writtenBytes: number): number {
+    if (this.#snapshotBytes <= smallSnapshotBytes) return 0;
+    return Math.max(0, this.#since.bytes - mark.applied.bytes - writtenBytes);
+  }
+
   /** Bytes of log to retain for followers. */
   get tailBytes(): number {
     const { logTailBytes } = this.#setup.options;

@@ -47,6 +47,13 @@ export interface SnapshotMakerSetup {
 /** A state machine that supports taking and restoring snapshots. */
 export type SnapshotSource = Required<Pick<StateMachine, "snapshot" | "restore">>;
 
+interface Step {
+  readonly bytes: Uint8Array;
+  readonly records: number;
+  /** Whether the state has no more records. */
+  readonly isLast: boolean;
+}
+
 interface Frozen {
   readonly lastIncluded: LogId;
   readonly configuration: MembershipConfiguration;
@@ -215,18 +222,21 @@ export class SnapshotMaker {
     const { clock, stateMachine, budget } = this.#setup;
     // The log keeps growing meanwhile. The further it exceeds the snapshot threshold, the more
     // urgent this snapshot becomes.
-    const urgency = () => budget.excess;
+    const mark = budget.mark();
+    // A large snapshot must also keep pace with the log, which would otherwise reach its limit.
+    const lagBytes = () => budget.lagBytes(mark, writer.bytes);
+    const urgency = () => (lagBytes() > 0 ? Number.POSITIVE_INFINITY : budget.excess);
     const share = new FairShare(clock, () => stateMachine.lastApplied, urgency);
     for (;;) {
       this.#checkWanted(epoch);
       share.begin();
-      const records = state.next(pieceBytes);
-      if (records.length === 0) return;
-      const piece = encodeSnapshotRecords(records);
-      countWork("making a snapshot", records.length + piece.length / 1024);
-      const written = writer.write(piece);
+      const { bytes, records, isLast } = encodeStep(state, lagBytes());
+      if (records === 0) return;
+      countWork("making a snapshot", records + bytes.length / 1024);
+      const written = writer.write(bytes);
       share.end();
       await written;
+      if (isLast) return;
       await share.turn();
     }
   }
@@ -251,6 +261,33 @@ export class SnapshotMaker {
   }
 }
 
+/**
+ * Encodes the records of one step. To make up for a lag, a step takes several pieces if they have
+ * few records, because large values cost little time per byte.
+ */
+function encodeStep(state: StateSnapshot, lagBytes: number): Step {
+  const piecesMax = Math.min(1 + lagBytes / pieceBytes, stepPiecesMax);
+  const pieces: Uint8Array[] = [];
+  let [records, isLast] = [0, false];
+  while (!isLast && pieces.length < piecesMax && records < stepRecordsMax) {
+    const next = state.next(pieceBytes);
+    records += next.length;
+    isLast = next.length === 0;
+    if (!isLast) pieces.push(encodeSnapshotRecords(next));
+  }
+  return { bytes: pieces.length === 1 ? pieces[0]! : joined(pieces), records, isLast };
+}
+
+function joined(pieces: readonly Uint8Array[]): Uint8Array {
+  const bytes = new Uint8Array(pieces.reduce((sum, piece) => sum + piece.length, 0));
+  let at = 0;
+  for (const piece of pieces) {
+    bytes.set(piece, at);
+    at += piece.length;
+  }
+  return bytes;
+}
+
 function closing(): EngineError {
   return new EngineError("CLOSED", "snapshot aborted because the engine is closing");
 }
@@ -258,6 +295,8 @@ function closing(): EngineError {
 const configurationKey = new Uint8Array([SNAPSHOT_NAMESPACE.configuration]);
 /** Bytes per step: well under a millisecond of work, yet enough for efficient disk writes. */
 const pieceBytes = 64 * 1024;
+const stepPiecesMax = 32;
+const stepRecordsMax = 256;
 
 /** A promise with exposed `resolve` and `reject`. It never causes an unhandled rejection. */
 class Deferred<T> {
