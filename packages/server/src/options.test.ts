@@ -16,7 +16,7 @@ describe("resolveSettings", () => {
     const { address, nodeId, initialCluster, clusterToken, zone, ...others } = ENGINE_DEFAULTS;
     const { join, joinAs: _, joinTimeoutMs: __, foundWithout: ___, ...rest } = others;
     const { replaceAfterMs, ...defaults } = rest;
-    expect(flat).toEqual(defaults);
+    expect(flat).toEqual({ ...defaults, spareSegmentsMax: 1_024 });
     expect(settings.join).toBe(join);
     expect(settings).toMatchObject({ address, nodeId, initialCluster, clusterToken });
     expect(settings).toMatchObject({ zone, replaceAfterMs });

@@ -213,10 +213,12 @@ export function resolveSettings(input: EngineSettingsInput = {}): ResolvedSettin
   }
   const names = Object.keys({ ...driver, ...storage });
   const unset = names.filter((name) => !given.some(([other]) => other === name));
+  // Spares are also limited by size, and a log of small segments needs many of them.
+  const spares = unset.includes("spareSegmentsMax") ? { spareSegmentsMax: 1_024 } : {};
   const frozen = {
     driver: Object.freeze({ ...driver, unset: Object.freeze(unset) }),
     room: Object.freeze(room),
-    storage: Object.freeze(storage),
+    storage: Object.freeze({ ...storage, ...spares }),
     watch: Object.freeze(watch),
     security: Object.freeze(security),
     ports: Object.freeze(ports),

@@ -53,8 +53,9 @@ export interface FileStorageTuning {
   readonly sealAfterMs?: number;
   /**
    * Maximum number of purged segments to keep for reuse. Within this limit, the log keeps about as
-   * many as it will fill before the next purge. The rest are deleted.
-   * @defaultValue 1024
+   * many as it will fill before the next purge. The rest are deleted. An engine lifts this limit if
+   * it is not set.
+   * @defaultValue 4
    */
   readonly spareSegmentsMax?: number;
   /**
@@ -69,7 +70,7 @@ export const STORAGE_DEFAULTS = Object.freeze({
   segmentBytes: 64 * 1024 * 1024,
   batchBytesMax: 8 * 1024 * 1024,
   sealAfterMs: 20,
-  spareSegmentsMax: 1024,
+  spareSegmentsMax: 4,
   snapshotsKept: 2,
 });
 

@@ -56,8 +56,8 @@ export const storageMutations: readonly Mutation[] = [
     name: "commit-index-before-its-entries",
     breaks: "a commit index is never durable before its entries",
     file: `${log}/batch-appender.ts`,
-    find: "await this.roll(pool);",
-    replace: "this.#commitIndex = commitIndex;\n      await this.roll(pool);",
+    find: "await this.roll(pool, bytes);",
+    replace: "this.#commitIndex = commitIndex;\n      await this.roll(pool, bytes);",
     tests: [`${log}/commit-index.test.ts`],
   },
   {
@@ -154,10 +154,10 @@ export const storageMutations: readonly Mutation[] = [
     name: "roll-before-the-next-segment",
     breaks: "a crash during a segment roll does not prevent a restart",
     file: `${log}/batch-appender.ts`,
-    find: "const held = await pool.take();",
+    find: "const held = await pool.take(batchBytes);",
     replace:
       'if (this.#newest !== "roll") await this.#appendControl("roll", BATCH_HEADER_BYTES);\n' +
-      "    const held = await pool.take();",
+      "    const held = await pool.take(batchBytes);",
     tests: [`${log}/power-loss.test.ts`, `${log}/disk-faults.test.ts`],
   },
   {

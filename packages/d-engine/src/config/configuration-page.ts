@@ -56,7 +56,7 @@ Some settings depend on each other:
 - \`log_bytes_max\` must be at least \`log_tail_bytes\` + \`snapshot_log_bytes\` + four segments.
 - \`join\` and \`initial_cluster\` are mutually exclusive.
 
-Five settings for snapshots and the log [adapt to the store](data-directory.md#size) if they are not set. Setting one
+Six settings for snapshots and the log [adapt to the store](data-directory.md#size) if they are not set. Setting one
 turns that off, even if the value is the default.
 `;
 

@@ -120,7 +120,7 @@ export const SECTIONS = {
     batchBytesMax:
       "maximum bytes per disk write to the log; a single larger entry is written alone",
     sealAfterMs: "idle time after which the last write to the log is marked as complete",
-    spareSegmentsMax: "maximum number of old log files kept for reuse",
+    spareSegmentsMax: "maximum number of old log files kept for reuse; adapts if not set",
   },
   "raft.membership": {
     autoPromote: "whether learners are promoted to voters automatically once they have caught up",

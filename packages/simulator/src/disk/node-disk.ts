@@ -57,7 +57,6 @@ export class NodeDisk {
       sha256: nodeSha256,
       randomBytes: (count) => Uint8Array.from({ length: count }, () => this.#random.uint32()),
       segmentBytes: this.#profile.segmentBytes,
-      spareSegmentsMax: 4,
       snapshotSyncBytes: 256,
       ...(segmentBytesMin === undefined ? {} : { segmentBytesMin }),
       ...(snapshotsKept === undefined ? {} : { snapshotsKept }),

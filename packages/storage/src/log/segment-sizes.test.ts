@@ -57,7 +57,7 @@ describe("the segments of a log", () => {
   });
 
   it("are reused without zero-filling if the purge asks for enough spares", async () => {
-    const storage = new SimulatedStorage(4, tuning);
+    const storage = new SimulatedStorage(4, { ...tuning, spareSegmentsMax: 100 });
     const session = await storage.open();
     const filled: (number | undefined)[] = [];
     for (let from = 1; from < 400; from += 100) {

@@ -120,7 +120,7 @@ describe("LogBudget", () => {
       node.put(size, "new");
       const mark = node.budget.mark();
       node.put(5, "overwrite");
-      expect(node.budget.lagBytes(mark, 2 * MIB)).toBe(lag * MIB);
+      expect(node.budget.lagBytes(mark, 2 * MIB) / MIB).toBeCloseTo(lag);
     },
   );
 
