@@ -135,7 +135,7 @@ describe("restoreDirectory", () => {
   });
 
   it("reports a full disk and leaves nothing behind", async (context) => {
-    const disk = smallDisk(8 * 1024);
+    const disk = smallDisk(128);
     if (typeof disk === "string") return context.skip(disk);
     using _ = disk;
     const dataDir = join(disk.path, "data");
