@@ -50,7 +50,8 @@ export function drawPlan(seed: number, limits: PlanLimits = { faultyMs: 10_000 }
     syncMs: topology.logUniform(0.1, electionTimeoutMs / 20),
     segmentBytes: topology.pick([8, 16, 64]) * 1024,
     snapshotsKept: topology.pick([1, 2]),
-    ...(random.split("segments").chance(0.5) ? { segmentBytesMin: 4096 } : {}),
+    // A generator of its own leaves the rest of the plan unchanged for pinned seeds.
+    ...(new Prng(seed).split("segments").chance(0.5) ? { segmentBytesMin: 4096 } : {}),
   };
   const stallChance = topology.chance(0.3) ? topology.logUniform(1e-6, 1e-3) : 0;
   const faults = drawFaults(random.split("faults"), faultyMs, { nodes, electionTimeoutMs });
