@@ -3,7 +3,6 @@ import { nodeClock } from "@d-engine/server";
 import { type GuestDirectory, openGuestDirectory } from "@d-engine/server/internal";
 import { type ClaimingConfig, EmbeddedEngine } from "../embedded-engine.js";
 import { ThreadedEngine } from "../thread/threaded-engine.js";
-import { hostSettings } from "./host-settings.js";
 import type { SharedConfig } from "./shared-engine.js";
 
 /** The dependencies of `HostElection`, which the handover tests replace with a model. */
@@ -20,7 +19,7 @@ export interface ElectionDeps {
 export const nodeElectionDeps: ElectionDeps = {
   clock: nodeClock,
   startEngine: (given, signal) => {
-    const { mayHost: _, inThread, exactlyOnce: _once, onProgress, ...config } = hostSettings(given);
+    const { mayHost: _, inThread, exactlyOnce: _once, onProgress, ...config } = given;
     return inThread
       ? ThreadedEngine.start({ ...config, signal })
       : EmbeddedEngine.start({ ...config, onProgress, signal });
