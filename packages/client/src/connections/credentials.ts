@@ -39,8 +39,6 @@ export interface TokenSource {
 /** Delay before retrying a rejected password, so that retries do not lock the user out. */
 const refusedForMs = 1_000;
 
-const authenticatePath = pathOf(auth.AuthService.method.authenticate);
-
 /**
  * A client's credentials, shared by all its connections. The client authenticates only when a node
  * requires it, so there is no overhead on clusters without auth.
@@ -109,7 +107,8 @@ export class Credentials {
     const { channel, address, clock, timeoutMs, signal } = source;
     const request = create(auth.AuthenticateRequestSchema, { user, password });
     const body = toBinary(auth.AuthenticateRequestSchema, request);
-    const question = { path: authenticatePath, address, body, timeoutMs, signal };
+    const path = pathOf(auth.AuthService.method.authenticate);
+    const question = { path, address, body, timeoutMs, signal };
     const answer = await askNode(channel, question);
     if (!(answer instanceof Uint8Array)) {
       const untilMs = clock.nowMs() + refusedForMs;

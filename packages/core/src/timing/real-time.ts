@@ -6,6 +6,7 @@
 
 /** The part of a Node.js `Timeout` that the engine uses. */
 export interface RealTimer {
+  ref(): RealTimer;
   unref(): RealTimer;
   refresh(): RealTimer;
 }

@@ -18,28 +18,29 @@ let interval: ReturnType<typeof realTime.setInterval> | undefined;
 const intervalMs = 60_000;
 let holds = 0;
 
-/** All holds share one interval, which outlasts the gap between a call and the caller's next one. */
+/** All holds share one interval, which is reused if a caller makes its next call right away. */
 function keepProcess(): Timer {
   holds += 1;
   interval ??= realTime.setInterval(() => undefined, intervalMs);
+  interval.ref();
   let isHeld = true;
   return {
     cancel() {
       if (!isHeld) return;
       isHeld = false;
       holds -= 1;
-      if (holds === 0 && !isReleasing) {
-        isReleasing = true;
-        realTime.nextTick(releaseProcess);
-      }
+      if (holds > 0) return;
+      interval?.unref();
+      if (!isClearing) realTime.nextTick(clearUnused);
+      isClearing = true;
     },
   };
 }
 
-let isReleasing = false;
+let isClearing = false;
 
-function releaseProcess(): void {
-  isReleasing = false;
+function clearUnused(): void {
+  isClearing = false;
   if (holds > 0) return;
   realTime.clearInterval(interval);
   interval = undefined;
