@@ -55,5 +55,6 @@ export const lowestByte = "\u0000";
 
 /** Compares key strings in byte order. `localeCompare` would vary between machines. */
 export function compareKeys(a: string, b: string): number {
-  return a < b ? -1 : a > b ? 1 : 0;
+  // Testing for equality is much faster than a second ordering of keys with a long common prefix.
+  return a < b ? -1 : a === b ? 0 : 1;
 }

@@ -47,13 +47,22 @@ export class RecipeScope {
 
   /** Makes `stop` wait for `work`. The engine still serves calls meanwhile. */
   async running<T>(work: () => Promise<T>): Promise<T> {
-    this.#running += 1;
+    this.enter();
     try {
       return await work();
     } finally {
-      this.#running -= 1;
-      if (this.#running === 0) this.#onIdle?.();
+      this.leave();
     }
+  }
+
+  /** Like `running`, but the caller must pair each call with exactly one `leave`. */
+  enter(): void {
+    this.#running += 1;
+  }
+
+  leave(): void {
+    this.#running -= 1;
+    if (this.#running === 0) this.#onIdle?.();
   }
 
   /**

@@ -5,13 +5,12 @@ import {
   type FieldChecks,
   isNumber,
 } from "@d-engine/client/internal";
-import type { CancelSignal, Clock } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
 import { settlesWithin, WaitBounds } from "../internal/waiting.js";
 import { leasePoolOf } from "../ownership/shared-lease-pool.js";
 import { QueueEntry } from "../queue/queue-entry.js";
 import type { QueueKeys } from "../queue/queue-keys.js";
-import { runningOn, scopeOf } from "../recipe-ports.js";
+import { scopeOf } from "../recipe-ports.js";
 import { Hold } from "./hold.js";
 
 /** How long a canceled waiter waits for its queue entry to be removed. */
@@ -64,34 +63,28 @@ export async function acquire(acquisition: Acquisition): Promise<Hold | undefine
     () => `${keys.what} could not be acquired`,
     scopeOf(client),
   );
+  const { cancellation } = bounds;
+  let place: QueueEntry | undefined;
   try {
     for (;;) {
-      const ownership = await ownerships.enter(bounds.cancellation);
-      const place = new QueueEntry({ client, keys, ownership, value, mode });
-      const turn = await takeOrLeave(clock, place, bounds.cancellation);
+      const ownership = ownerships.enterNow(cancellation) ?? (await ownerships.enter(cancellation));
+      place = new QueueEntry({ client, keys, ownership, value, mode });
+      const turn = await place.take(cancellation);
       const { signal } = options;
       if (turn === "held") return new Hold({ client, name, keys, place, signal });
-      if (turn === "refused") {
-        await place.leave();
-        return undefined;
-      }
-      void place.leave();
+      const left = place.leave();
+      place = undefined;
+      if (turn === "lost") continue;
+      await left;
+      return undefined;
     }
-  } catch (error) {
-    throw bounds.trace(error);
-  } finally {
-    bounds.release();
-  }
-}
-
-async function takeOrLeave(clock: Clock, place: QueueEntry, signal: CancelSignal) {
-  try {
-    return await place.take(signal);
   } catch (error) {
     // Wait briefly for the entry's removal, since the process may be about to exit. It usually
     // takes one round trip.
-    await settlesWithin(clock, place.leave(), leaveMsMax);
-    throw error;
+    if (place !== undefined) await settlesWithin(clock, place.leave(), leaveMsMax);
+    throw bounds.trace(error);
+  } finally {
+    bounds.release();
   }
 }
 
@@ -99,11 +92,13 @@ async function takeOrLeave(clock: Clock, place: QueueEntry, signal: CancelSignal
  * Waits for a hold, runs `work` and releases the hold. The result is returned only if the hold was
  * never lost.
  */
-export function whileHeld<T>(
+export async function whileHeld<T>(
   acquisition: Acquisition & { readonly mode: "wait" },
   work: (hold: Hold) => Promise<T> | T,
 ): Promise<T> {
-  return runningOn(acquisition.client, async () => {
+  const scope = scopeOf(acquisition.client);
+  scope?.enter();
+  try {
     const hold = await acquire(acquisition);
     try {
       const result = await work(hold);
@@ -112,5 +107,7 @@ export function whileHeld<T>(
     } finally {
       await hold.release();
     }
-  });
+  } finally {
+    scope?.leave();
+  }
 }

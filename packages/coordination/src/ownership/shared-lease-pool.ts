@@ -29,17 +29,23 @@ export class SharedLeasePool {
   /** Acquires a reference to a live lease, granting one if needed. Rejects if the grant fails. */
   async enter(signal: CancelSignal): Promise<SharedLease> {
     for (;;) {
-      signal.throwIfAborted();
+      const ownership = this.enterNow(signal);
+      if (ownership !== undefined) return ownership;
+      // Do not pass the caller's signal, because other callers share this grant.
+      this.#granting ??= this.#grant().finally(() => {
+        this.#granting = undefined;
+      });
+      await abortable(this.#granting, signal);
+    }
+  }
+
+  /** Like `enter`, but returns `undefined` instead of granting a lease. */
+  enterNow(signal: CancelSignal): SharedLease | undefined {
+    signal.throwIfAborted();
+    for (;;) {
       const [ownership] = this.#current?.isOpenTo(this.#client) ? [this.#current] : this.#idle;
       this.#current = undefined;
-      if (ownership === undefined) {
-        // Do not pass the caller's signal, because other callers share this grant.
-        this.#granting ??= this.#grant().finally(() => {
-          this.#granting = undefined;
-        });
-        await abortable(this.#granting, signal);
-        continue;
-      }
+      if (ownership === undefined) return undefined;
       this.#idle.delete(ownership);
       if (ownership.hasRoom) {
         this.#current = ownership;

@@ -87,7 +87,9 @@ export class QueueEntry {
     const { lease } = this.ownership;
     const forget = this.ownership.onLost(() => over.cancel(lease.lost.reason));
     try {
-      const turn = await this.#take(over);
+      const joined = await this.#join(over);
+      const isFirst = joined !== undefined && joined.count <= this.#setup.keys.limit;
+      const turn = isFirst ? "held" : await this.#waitBehind(joined, over);
       this.#isHolder = turn === "held";
       this.#handover.stopWaiting();
       // The response may have been delayed, so check the lease against our own clock
@@ -113,12 +115,11 @@ export class QueueEntry {
     return this.#left;
   }
 
-  async #take(signal: CancelSignal): Promise<Turn> {
+  /** Continues after a join that did not make this entry a holder right away. */
+  async #waitBehind(taken: Joined | undefined, signal: CancelSignal): Promise<Turn> {
     const { client, keys, mode } = this.#setup;
     const { limit } = keys;
-    const taken = await this.#join(signal);
     if (taken === undefined) return "refused";
-    if (taken.count <= limit) return "held";
     if (mode === "wait") {
       const ahead = taken.isNew ? taken.count - 1 : undefined;
       return await awaitTurn({
@@ -173,15 +174,17 @@ export class QueueEntry {
     const { others } = keys;
     const wholeQueue = { prefix: keys.queue };
     const isAlone = mode === "try" && keys.limit === 1;
-    const absent: KeySelection[] = [this.key, this.#withdrawal];
+    // Only an earlier attempt or another limit can make it worth asking why the join failed.
+    const isFirstTry = this.#inDoubt === 1 && others.length === 0;
+    const absent: KeySelection[] = [this.#withdrawal];
+    // If the first attempt arrives after a retry, it writes the same value again. That is harmless
+    // unless the holder can change the value.
+    if (!isFirstTry || keys.hasValues) absent.push(this.key);
     if (isAlone) absent.push(wholeQueue);
     const conditions = absent.concat(others).map((key) => ({ key, exists: false }));
     const put = { kind: "put", key: this.key, value, lease: this.ownership.lease.id } as const;
     const count = { kind: "range", keys: wholeQueue, countOnly: true } as const;
-    // Only an earlier attempt or another limit can make it worth asking why the join failed.
-    if (this.#inDoubt === 1 && others.length === 0) {
-      return client.txn().of(txnParts(conditions, [put, count]));
-    }
+    if (isFirstTry) return client.txn().of(txnParts(conditions, [put, count]));
     const reasons: TxnStep[] = [
       { kind: "range", keys: this.key, keysOnly: true },
       count,
@@ -242,7 +245,8 @@ export class QueueEntry {
           ? { timeoutMs }
           : { signal: lost, timeoutMs: Math.min(timeoutMs, removalMsMax) };
       try {
-        return await this.#removal(isUncertain, bounds);
+        await this.#removal(isUncertain, bounds);
+        return;
       } catch (error) {
         // If the entry cannot be deleted, end the lease for all locks that share it.
         if (!isPassing(error)) this.ownership.end(asEngineError(error));
@@ -251,27 +255,26 @@ export class QueueEntry {
     }
   }
 
-  async #removal(isUncertain: boolean, bounds: CallOptions): Promise<void> {
+  #removal(isUncertain: boolean, bounds: CallOptions): Promise<unknown> {
     const { client } = this.#setup;
     const successor = this.#isHolder ? this.#handover.successor : undefined;
     const removal = { kind: "delete", keys: this.key } as const;
     if (isUncertain) {
       const { id } = this.ownership.lease;
       const mark = { kind: "put", key: this.#withdrawal, value: "", lease: id } as const;
-      await client
+      return client
         .txn()
         .of(txnParts([], [mark, removal]))
         .commit(bounds);
-    } else if (successor === undefined) {
-      await client.delete(this.key, bounds);
-    } else {
-      const isThere = { key: successor.key, createRevision: successor.token };
-      const parts = txnParts([isThere], [removal], [removal]);
-      const { succeeded, revision } = await client.txn().of(parts).commit(bounds);
+    }
+    if (successor === undefined) return client.delete(this.key, bounds);
+    const isThere = { key: successor.key, createRevision: successor.token };
+    const handingOver = client.txn().of(txnParts([isThere], [removal], [removal]));
+    return handingOver.commit(bounds).then(({ succeeded, revision }) => {
       if (!succeeded) return;
       this.#heir = successor;
       successor.handover.seenRevision = revision;
-    }
+    });
   }
 }
 

@@ -39,6 +39,11 @@ export class QueueKeys {
     return `${this.#kind} ${JSON.stringify(this.#name)}`;
   }
 
+  /** Whether entries carry a value, as those of candidates do. */
+  get hasValues(): boolean {
+    return this.#kind === "election";
+  }
+
   place(id: string): string {
     return `${this.queue}${id}`;
   }

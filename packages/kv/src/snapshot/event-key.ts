@@ -5,11 +5,15 @@ export const eventKeyBytes = 13;
 
 /** Writes an event's key: its revision and its index within that revision. */
 export function writeEventKey(target: Uint8Array, revision: number, place: number): void {
-  const view = new DataView(target.buffer, target.byteOffset, eventKeyBytes);
-  view.setUint8(0, KV_NAMESPACE.event);
-  view.setUint32(1, Math.floor(revision / 2 ** 32));
-  view.setUint32(5, revision >>> 0);
-  view.setUint32(9, place);
+  target[0] = KV_NAMESPACE.event;
+  putBigEndian32(target, 1, Math.floor(revision / 2 ** 32));
+  putBigEndian32(target, 5, revision);
+  putBigEndian32(target, 9, place);
+}
+
+/** Creating a `DataView` would take longer than encoding the rest of the event. */
+function putBigEndian32(target: Uint8Array, at: number, value: number): void {
+  for (let i = 0; i < 4; i++) target[at + i] = value >>> (24 - 8 * i);
 }
 
 /** Parses an event's key, which must be `eventKeyBytes` long. */

@@ -108,7 +108,8 @@ export class SharedClient extends EncodingClient {
         this.#engine.exactlyOnce
           ? connection.writeOnce(command, options)
           : connection.write(command, options),
-    ).then(finish);
+      finish,
+    );
   }
 
   /**
@@ -259,37 +260,57 @@ export class SharedClient extends EncodingClient {
     );
   }
 
-  /** Calls the local engine if this process is the host, or the next host once it has closed. */
-  async #route<T>(
+  /**
+   * Calls the local engine if this process is the host, or the next host once it has closed. Adds
+   * only one promise, which matters to a put in the host.
+   */
+  #route<T, Result = T>(
     here: (host: AbstractKvClient) => Promise<T>,
     elsewhere: () => Promise<T>,
-  ): Promise<T> {
-    this.#checkOpen();
+    finish = asIs as (value: T) => Result,
+  ): Promise<Result> {
+    if (this.#closed !== undefined || this.#engine.isClosed)
+      return Promise.reject(this.#closedError());
     this.#processRef.enter();
     this.#calls += 1;
+    const { hosted } = this.#engine;
+    if (hosted === undefined) return this.#callHost(elsewhere, finish);
+    return attempted(here, hosted).then(
+      (value) => {
+        this.#leave();
+        return finish(value);
+      },
+      (error: unknown) => {
+        const isLeft = isEngineError(error, "CLOSED") && error.outcome === "rejected";
+        if (isLeft && !this.#engine.isClosed) return this.#callHost(elsewhere, finish);
+        this.#leave();
+        throw isEngineError(error) ? restacked(this.#explain(error)) : error;
+      },
+    );
+  }
+
+  /** Ends the call that `#route` has counted. */
+  #callHost<T, Result>(elsewhere: () => Promise<T>, finish: (value: T) => Result): Promise<Result> {
     const { slowCalls } = this.#connection;
-    try {
-      const { hosted } = this.#engine;
-      try {
-        if (hosted !== undefined) return await here(hosted);
-      } catch (error) {
-        if (!isEngineError(error)) throw error;
-        const isLeft = error.code === "CLOSED" && error.outcome === "rejected";
-        if (!isLeft || this.#engine.isClosed) throw restacked(this.#explain(error));
-      }
-      const group = slowCalls.enter(this.#doubt);
-      try {
-        return await elsewhere();
-      } catch (error) {
-        throw restacked(this.#explained(error));
-      } finally {
+    const group = slowCalls.enter(this.#doubt);
+    return attempted(elsewhere, undefined).then(
+      (value) => {
         slowCalls.leave(group);
-      }
-    } finally {
-      this.#processRef.leave();
-      this.#calls -= 1;
-      if (this.#calls === 0) this.#onIdle?.();
-    }
+        this.#leave();
+        return finish(value);
+      },
+      (error: unknown) => {
+        slowCalls.leave(group);
+        this.#leave();
+        throw restacked(this.#explained(error));
+      },
+    );
+  }
+
+  #leave(): void {
+    this.#processRef.leave();
+    this.#calls -= 1;
+    if (this.#calls === 0) this.#onIdle?.();
   }
 
   /** Adds what the engine knows about the cause of an error, preserving its outcome. */
@@ -303,9 +324,28 @@ export class SharedClient extends EncodingClient {
   }
 
   #checkOpen(): void {
-    if (this.#closed === undefined && !this.#engine.isClosed) return;
-    throw this.#engine.failure ?? new EngineError("CLOSED", "the client is closed");
+    if (this.#closed !== undefined || this.#engine.isClosed) throw this.#closedError();
   }
+
+  #closedError(): EngineError {
+    return this.#engine.failure ?? new EngineError("CLOSED", "the client is closed");
+  }
+}
+
+/** Calls `call`, and turns an exception into a rejection. */
+function attempted<Argument, T>(
+  call: (argument: Argument) => Promise<T>,
+  argument: Argument,
+): Promise<T> {
+  try {
+    return call(argument);
+  } catch (error) {
+    return Promise.reject(error);
+  }
+}
+
+function asIs(value: unknown): unknown {
+  return value;
 }
 
 // These are not methods, because the connection keeps the functions and must not keep a client alive.
