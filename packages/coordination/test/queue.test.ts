@@ -91,6 +91,19 @@ describe("waiters that share a client", () => {
     expect([count("range"), count("txn") + count("delete")]).toEqual([waiters - 1, 2 * waiters]);
   });
 
+  it("let the next holder run before the former one continues", async () => {
+    const [client] = clients;
+    const steps: string[] = [];
+    const work = async () => {
+      await new Promise<void>((resolve) => client.clock.defer(resolve));
+      steps.push("release");
+    };
+    follow(withLock(client, "x", () => sleepOn(client, 5)).then(() => steps.push("return")));
+    follow(withLock(client, "x", work));
+    await bed.clock.advance(50);
+    expect(steps).toEqual(["release", "return"]);
+  });
+
   it("do not hand the lock to a waiter whose key was deleted", async () => {
     const [client, other] = clients;
     const holder = follow(acquireLock(client, "x"));

@@ -32,6 +32,7 @@ export class Handover {
   #notify: ((result: HandoverResult) => void) | undefined;
   #timer: Timer | undefined;
   #isWaiting = true;
+  #onLeaving: (() => void) | undefined;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -67,6 +68,24 @@ export class Handover {
   stopWaiting(): void {
     this.#isWaiting = false;
     this.#limitWait();
+  }
+
+  /** Records that this entry is about to delete its key. */
+  leaving(): void {
+    this.stopWaiting();
+    this.#onLeaving?.();
+  }
+
+  /**
+   * Lets this entry, which has just become the holder, run first: resolves when it releases the lock,
+   * or after two event-loop iterations. If the former holder then asks again, its write shares a
+   * sync with that release instead of delaying it.
+   */
+  runFirst(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#onLeaving = resolve;
+      this.#clock.defer(() => this.#clock.defer(resolve));
+    });
   }
 
   /** Records that this entry has left. `heir` is the successor that its release found in the queue. */

@@ -221,7 +221,7 @@ export class QueueEntry {
     const { ownership } = this;
     const isUncertain = this.#inDoubt > 0;
     if (isUncertain) ownership.mark();
-    this.#handover.stopWaiting();
+    this.#handover.leaving();
     if (this.#token > 0 || isUncertain) {
       const removed = this.#remove(isUncertain);
       const waitMs = Math.min(ownership.lease.ttlMs, RELEASE_TIMEOUT_MS);
@@ -230,6 +230,7 @@ export class QueueEntry {
     ownership.entries.delete(this.key);
     this.#handover.end(this.#heir);
     ownership.leave();
+    if (this.#heir !== undefined) await this.#heir.handover.runFirst();
   }
 
   /**
