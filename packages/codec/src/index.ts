@@ -108,8 +108,9 @@ export { encodeSnapshotMeta, SNAPSHOT_FORMAT } from "./snapshot-meta.js";
 export { encodeSnapshotRecords } from "./snapshot-records.js";
 export { newerVersion, refuseUnknownField } from "./unknown-field.js";
 export { bytesToUtf8, utf8ToBytes } from "./utf8.js";
-export { decodeWatchAnswers, type WatchAnswer } from "./watch-events-decoder.js";
+export { decodeWatchAnswers, type WatchAnswer, watchedBytes } from "./watch-events-decoder.js";
 export {
+  encodeSameEvents,
   encodeWatchAnswer,
   encodeWatchAnswerHead,
   encodeWatchEvents,

@@ -33,15 +33,71 @@ export type WatchAnswer = { readonly id: number } & (
  */
 export function decodeWatchAnswers(body: Uint8Array, slab: Slab): readonly WatchAnswer[] {
   const reader = new Reader(body, slab);
-  const others: WatchAnswer[] = [];
-  const first = readResponse(reader, others);
-  return [first, ...others];
+  const others: Batch = [];
+  const answers: WatchAnswer[] = [];
+  let copiedBytes = 0;
+  let last: Extract<WatchAnswer, { readonly kind: "events" }> | undefined;
+  for (const answer of [readResponse(reader, others), ...others]) {
+    if (answer.kind !== "same") {
+      if (answer.kind === "events") last = answer;
+      answers.push(answer);
+      continue;
+    }
+    if (last === undefined) return reader.fail(`${message}.same_events`, "no events precede it");
+    for (const change of last.changes) copiedBytes += watchedBytes(change);
+    if (copiedBytes > copiedBytesMax)
+      reader.fail(`${message}.same_events`, `stands for over ${copiedBytesMax} bytes`);
+    const changes = last.changes.map((change) => copyOf(change, slab));
+    answers.push({ id: answer.id, kind: "events", changes, revision: last.revision });
+  }
+  return answers;
+}
+
+/** A node lets one message stand for a quarter of this. */
+const copiedBytesMax = 4 * 1024 * 1024;
+
+/** Returns the size of the keys and values of a change. */
+export function watchedBytes({ pair, previous }: WatchedChange): number {
+  return (
+    pair.key.length +
+    pair.value.length +
+    (previous === undefined ? 0 : previous.key.length + previous.value.length)
+  );
+}
+
+type Batch = (WatchAnswer | SameEvents)[];
+
+interface SameEvents {
+  readonly id: number;
+  readonly kind: "same";
+}
+
+/** Each watch owns the keys and values that it receives. */
+function copyOf({ deleted, pair, previous }: WatchedChange, slab: Slab): WatchedChange {
+  return {
+    deleted,
+    pair: copyOfPair(pair, slab),
+    previous: previous && copyOfPair(previous, slab),
+  };
+}
+
+function copyOfPair(pair: KvPair, slab: Slab): KvPair {
+  const { createRevision, modRevision, version, lease } = pair;
+  return {
+    key: slab.copy(pair.key),
+    value: slab.copy(pair.value),
+    createRevision,
+    modRevision,
+    version,
+    lease,
+  };
 }
 
 const message = "WatchStreamResponse";
 
-function readResponse(reader: Reader, others: WatchAnswer[] | undefined): WatchAnswer {
+function readResponse(reader: Reader, others: Batch | undefined): WatchAnswer | SameEvents {
   const draft = new ResponseDraft();
+  let isSame = false;
   while (reader.hasMore()) {
     const tag = reader.tag(message);
     if (tag === 0x08) draft.id = reader.uint64("WatchStreamResponse.id");
@@ -50,13 +106,14 @@ function readResponse(reader: Reader, others: WatchAnswer[] | undefined): WatchA
     else if (tag === 0x20) draft.begin("progress").revision = reader.uint64(`${message}.progress`);
     else if (tag === 0x2a) draft.begin("canceled").read(reader, readCanceled);
     else if (tag === 0x32) readMore(reader, others);
-    else reader.skipUnknown(message, tag, tag >>> 3 <= 6);
+    else if (tag === 0x38) isSame = reader.flag("WatchStreamResponse.same_events");
+    else reader.skipUnknown(message, tag, tag >>> 3 <= 7);
   }
-  return draft.finish();
+  return isSame && draft.kind === "unknown" ? { id: draft.id, kind: "same" } : draft.finish();
 }
 
 /** Reads a batched response. Batches do not nest, so inner batches are skipped. */
-function readMore(reader: Reader, others: WatchAnswer[] | undefined): void {
+function readMore(reader: Reader, others: Batch | undefined): void {
   const outer = reader.enter("WatchStreamResponse.more");
   if (others === undefined) reader.position = reader.limit;
   else others.push(readResponse(reader, undefined));

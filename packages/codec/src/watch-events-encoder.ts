@@ -1,7 +1,6 @@
 import { flagSize, writeFlag, writeHeader } from "./fields.js";
 import type { KvPair } from "./kv-command.js";
 import { pairSize, writePair } from "./kv-range-result-encoder.js";
-import type { Slab } from "./slab.js";
 import { delimitedSize, uintFieldSize } from "./wire-type.js";
 import { Writer } from "./writer.js";
 
@@ -30,11 +29,19 @@ export function encodeWatchEvents(changes: readonly WatchedChange[], revision: n
 }
 
 /** Wraps encoded events in a `d_engine.kv.v1.WatchStreamResponse` for watch `id`. */
-export function encodeWatchAnswer(id: number, events: Uint8Array, slab?: Slab): Uint8Array {
+export function encodeWatchAnswer(id: number, events: Uint8Array): Uint8Array {
   const size = uintFieldSize(id) + delimitedSize(events.length);
-  const writer = new Writer(slab?.take(size) ?? new Uint8Array(size));
+  const writer = new Writer(new Uint8Array(size));
   writeResponseHeader(writer, id, events.length);
   writer.raw(events);
+  return writer.finish();
+}
+
+/** Encodes a response that gives watch `id` the same events as the response before it in a batch. */
+export function encodeSameEvents(id: number): Uint8Array {
+  const writer = new Writer(new Uint8Array(uintFieldSize(id) + flagSize(true)));
+  writer.uint64Field(0x08, id, "WatchStreamResponse.id");
+  writeFlag(writer, 0x38, true);
   return writer.finish();
 }
 
@@ -49,8 +56,7 @@ export function encodeWatchAnswerHead(id: number, eventsBytes: number): Uint8Arr
 /** Batches one or more encoded responses into a `WatchStreamResponse`. Batches cannot nest. */
 export function joinWatchAnswers(answers: readonly Uint8Array[]): Uint8Array {
   const [first, ...others] = answers as readonly [Uint8Array, ...Uint8Array[]];
-  // Copy even a lone response, which would retain its slab while the reader is stalled.
-  if (others.length === 0) return first.slice();
+  if (others.length === 0) return first;
   const size = others.reduce((sum, { length }) => sum + delimitedSize(length), first.length);
   const writer = new Writer(new Uint8Array(size));
   writer.raw(first);

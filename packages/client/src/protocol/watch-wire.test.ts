@@ -1,4 +1,4 @@
-import { joinWatchAnswers } from "@d-engine/codec";
+import { encodeSameEvents, joinWatchAnswers } from "@d-engine/codec";
 import { create, fromBinary, kvService, toBinary } from "@d-engine/proto";
 import { describe, expect, it } from "vitest";
 import { decodeWatchOutputs, encodeWatchInput } from "./watch-wire.js";
@@ -91,7 +91,20 @@ describe("the watch wire codec", () => {
     ]);
   });
 
+  it("gives each watch its own copy of events that a message holds once", () => {
+    const kv = { key: Uint8Array.of(1), value: new Uint8Array(50_000), modRevision: 7n };
+    const value = create(kvService.WatchEventsSchema, { revision: 7n, events: [{ kv }] });
+    const first = answer(1n, { case: "events", value });
+    const [one, two] = decodeWatchOutputs(joinWatchAnswers([first, encodeSameEvents(2)]));
+    expect(two).toEqual({ ...one, id: 2, bytes: 50_001 });
+    one.events[0].record.value[0] = 9;
+    expect(two.events[0].record.value[0]).toBe(0);
+    const flood = joinWatchAnswers([first, ...Array(100).fill(encodeSameEvents(2))]);
+    expect(() => decodeWatchOutputs(flood)).toThrow("cannot decode a watch response");
+  });
+
   it.each([
+    { name: "a reference without events", body: encodeSameEvents(1) },
     { name: "malformed bytes", body: Uint8Array.of(0xff) },
     { name: "a message from a newer version", body: answer(1n, { case: undefined }) },
     {

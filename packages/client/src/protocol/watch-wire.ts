@@ -1,4 +1,10 @@
-import { decodeWatchAnswers, Slab, type WatchAnswer, type WatchedChange } from "@d-engine/codec";
+import {
+  decodeWatchAnswers,
+  Slab,
+  type WatchAnswer,
+  type WatchedChange,
+  watchedBytes,
+} from "@d-engine/codec";
 import { assertNever, EngineError } from "@d-engine/core";
 import { create, kvService, toBinary } from "@d-engine/proto";
 import type { WatchEvent } from "../api/watch-types.js";
@@ -26,6 +32,7 @@ function requestOf(input: WatchInput): kvService.WatchStreamRequest["request"] {
         noDelete,
         progress: true,
         joined: true,
+        deduplicated: true,
       });
       return { case: "create", value };
     }
@@ -45,11 +52,11 @@ function requestOf(input: WatchInput): kvService.WatchStreamRequest["request"] {
 export function decodeWatchOutputs(body: Uint8Array): readonly WatchOutput[] {
   const answers = decode(body);
   // Split the message size evenly among the watches that share it.
-  const bytes = Math.ceil(body.length / answers.length);
-  return answers.map((answer) => outputOf(answer, bytes));
+  const shareBytes = Math.ceil(body.length / answers.length);
+  return answers.map((answer) => outputOf(answer, shareBytes));
 }
 
-function outputOf(answer: WatchAnswer, bytes: number): WatchOutput {
+function outputOf(answer: WatchAnswer, shareBytes: number): WatchOutput {
   switch (answer.kind) {
     case "created":
     case "progress":
@@ -60,6 +67,11 @@ function outputOf(answer: WatchAnswer, bytes: number): WatchOutput {
     }
     case "events": {
       const { kind, id, changes, revision } = answer;
+      // Events that the message holds once for several watches take more than their share.
+      const bytes = Math.max(
+        shareBytes,
+        changes.reduce((sum, one) => sum + watchedBytes(one), 0),
+      );
       return { kind, id, events: changes.map(eventOf), revision, bytes };
     }
     case "unknown":

@@ -83,6 +83,20 @@ describe("a watch stream", () => {
     for (const id of ids) expect((await responseOf(split))[0]).toBe(id);
   });
 
+  it("sends the same events once per message to a client that opts in, up to a limit", async () => {
+    const stream = open();
+    const ids = Array.from({ length: 40 }, (_, at) => BigInt(at + 1));
+    for (const id of ids)
+      createWatch(stream, { id, key: bytes("k"), joined: true, deduplicated: true });
+    for (const _ of ids) await responseOf(stream);
+    test.log.put("k", "v".repeat(40_000));
+    const messages = [await messageOf(stream), await messageOf(stream)];
+    expect(messages.map(({ response }) => response.case)).toEqual(["events", "events"]);
+    expect(messages.map(({ more }) => more.filter((one) => one.sameEvents).length)).toEqual([
+      26, 12,
+    ]);
+  });
+
   it("sends a revision with many events in full and in order", async () => {
     const readers = Array.from({ length: 3 }, () => open());
     for (const stream of readers) {

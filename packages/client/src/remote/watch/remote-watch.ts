@@ -1,6 +1,6 @@
 import type { KeySpan } from "@d-engine/codec";
 import { EngineError } from "@d-engine/core";
-import { traced, tracedError } from "../../api/traced.js";
+import { traced, tracedFailure } from "../../api/traced.js";
 import type { Watch, WatchBatch, WatchOptions } from "../../api/watch-types.js";
 import { waitingBytesMax } from "../../connections/inbound-stream.js";
 import { leftOut, type WatchInput, type WatchOutput } from "../../protocol/watch-messages.js";
@@ -53,7 +53,8 @@ export class RemoteWatch implements Watch {
   /** Set once the watch has ended. `error` is undefined for a normal end. */
   #end: { readonly error: unknown } | undefined;
   #iterated = false;
-  #wake: (() => void) | undefined;
+  /** Resolves the pending `next` call. The buffer is empty while there is one. */
+  #reader: ((result: Result | Promise<Result>) => void) | undefined;
   #onReady: ((revision: number) => void) | undefined;
   #onNotReady: ((error: unknown) => void) | undefined;
   readonly #ready: Promise<number>;
@@ -126,17 +127,14 @@ export class RemoteWatch implements Watch {
     return this;
   }
 
-  async next(): Promise<Result> {
-    if (this.#wake !== undefined) throw secondConsumer();
-    for (;;) {
-      const first = this.#waiting.shift();
-      if (first !== undefined) return { done: false, value: this.#deliver(first) };
-      if (this.#end !== undefined) return this.#reportEnd(this.#end);
-      await new Promise<void>((resolve) => {
-        this.#wake = resolve;
-      });
-      this.#wake = undefined;
-    }
+  next(): Promise<Result> {
+    if (this.#reader !== undefined) return Promise.reject(secondConsumer());
+    const first = this.#waiting.shift();
+    if (first !== undefined) return Promise.resolve({ done: false, value: this.#deliver(first) });
+    if (this.#end !== undefined) return this.#reportEnd(this.#end);
+    return new Promise((resolve) => {
+      this.#reader = resolve;
+    });
   }
 
   async return(): Promise<Result> {
@@ -184,9 +182,12 @@ export class RemoteWatch implements Watch {
     this.#end = { error };
     if (error === undefined) this.#waiting.length = 0;
     this.#options.signal?.removeEventListener("abort", this.#onAbort);
-    this.#onNotReady?.(error ?? new EngineError("CLOSED", "the watch was closed"));
+    if (!this.#hasBegun)
+      this.#onNotReady?.(error ?? new EngineError("CLOSED", "the watch was closed"));
     this.#host.release(this);
-    this.#wake?.();
+    const reader = this.#reader;
+    this.#reader = undefined;
+    reader?.(this.#reportEnd(this.#end));
   }
 
   readonly #onAbort = (): void => {
@@ -216,10 +217,17 @@ export class RemoteWatch implements Watch {
     const isNew = (events[0]?.revision ?? revision) > received;
     const news = isNew ? events : events.filter((event) => event.revision > received);
     this.#received = revision;
-    this.#waiting.push({ batch: { revision, events: news }, bytes });
+    const batch = { revision, events: news };
+    const reader = this.#reader;
+    if (reader !== undefined) {
+      this.#reader = undefined;
+      this.#revision = revision;
+      reader({ done: false, value: batch });
+      return;
+    }
+    this.#waiting.push({ batch, bytes });
     this.#waitingEvents += news.length;
     this.#waitingBytes += bytes;
-    this.#wake?.();
     if (this.#parked || !this.#isFull) return;
     this.#parked = true;
     this.#unserved = undefined;
@@ -245,10 +253,10 @@ export class RemoteWatch implements Watch {
     return batch;
   }
 
-  #reportEnd({ error }: { readonly error: unknown }): Result {
+  #reportEnd({ error }: { readonly error: unknown }): Promise<Result> {
     this.#end = { error: undefined };
-    if (error !== undefined) throw tracedError(error, this.#options.signal);
-    return { done: true, value: undefined };
+    if (error !== undefined) return tracedFailure(error, this.#options.signal);
+    return Promise.resolve({ done: true, value: undefined });
   }
 
   get #isFull(): boolean {

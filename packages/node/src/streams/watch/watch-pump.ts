@@ -6,6 +6,10 @@ import type { AnswerReader, SharedAnswer } from "../unread-answers.js";
 /** Maximum size of a message, unless a single revision is larger. */
 export const messageBytesMax = 64 * 1024;
 
+/** Maximum size of a message that refers to the events before it. */
+const referenceBytesMax = 16;
+/** Maximum size of the events that the references in one batch stand for. */
+const referredBytesMax = 1024 * 1024;
 /** Memory overhead of a queued message, in addition to its bytes. */
 const messageCostBytes = 256;
 /** Cost, in work steps, of sending a message and of taking a message from a watch, respectively. */
@@ -21,7 +25,12 @@ const messagesInARow = 32;
  * with other streams, or many that are generated lazily.
  */
 export type Outgoing =
-  | { readonly kind: "one"; readonly bytes: Uint8Array }
+  | {
+      readonly kind: "one";
+      readonly bytes: Uint8Array;
+      /** Identifies the events in the message. See `WatchPump.refersTo`. */
+      readonly events?: object;
+    }
   | { readonly kind: "together"; readonly messages: readonly Uint8Array[] }
   | {
       readonly kind: "pieces";
@@ -76,6 +85,8 @@ export class WatchPump {
   join: ((messages: readonly Uint8Array[]) => Uint8Array) | undefined;
   #batched: Uint8Array[] = [];
   #batchedBytes = 0;
+  #batchedEvents: object | undefined;
+  #referredBytes = 0;
   #scheduled = false;
   #unsentBytes = 0;
   /** The part of the unsent bytes that is not shared with other streams. */
@@ -98,6 +109,19 @@ export class WatchPump {
   send(bytes: Uint8Array): void {
     this.#batch(bytes);
     this.#flush();
+  }
+
+  /**
+   * Whether the next message may refer to `events`, which must be the last ones in the current batch.
+   * If so, counts them toward what the client has to copy.
+   */
+  refersTo(events: { readonly bytes: number }): boolean {
+    const fits = this.#batchedBytes + referenceBytesMax <= messageBytesMax;
+    if (this.#batchedEvents !== events || !fits) return false;
+    this.#referredBytes += events.bytes;
+    if (this.#referredBytes <= referredBytesMax) return true;
+    this.#flush();
+    return false;
   }
 
   stop(): void {
@@ -138,6 +162,8 @@ export class WatchPump {
     const gathered = this.#batched;
     if (gathered.length === 0) return;
     this.#batched = [];
+    this.#batchedEvents = undefined;
+    this.#referredBytes = 0;
     this.#batchedBytes = 0;
     if (this.#stopped) return;
     const bytes = this.join === undefined ? gathered[0]! : this.join(gathered);
@@ -227,6 +253,8 @@ export class WatchPump {
     pumped.outgoing = undefined;
     if (outgoing.kind === "one") {
       this.#batch(outgoing.bytes);
+      if (outgoing.events !== undefined && this.#batched.length > 0)
+        this.#batchedEvents = outgoing.events;
       return;
     }
     if (outgoing.kind === "together") {

@@ -1,5 +1,10 @@
 import { sessionNumberOf } from "@d-engine/client/internal";
-import { encodeWatchAnswer, encodeWatchAnswerHead, joinWatchAnswers, Slab } from "@d-engine/codec";
+import {
+  encodeSameEvents,
+  encodeWatchAnswer,
+  encodeWatchAnswerHead,
+  joinWatchAnswers,
+} from "@d-engine/codec";
 import { assertNever, type Clock, EngineError } from "@d-engine/core";
 import { create, kvService, toBinary } from "@d-engine/proto";
 import type { LocalNode } from "../../kv-node/local-node.js";
@@ -25,9 +30,6 @@ export interface WatchSetup {
   readonly answers: UnreadAnswers;
 }
 
-/** For responses that are copied into a larger one right away. One change may take thousands. */
-const joinedResponses = new Slab();
-
 /** Serves `d_engine.kv.v1.KvService.Watch` on a node in any role, with many watches per stream. */
 export function kvWatch(setup: WatchSetup): ServeStream {
   const encoder = new EventEncoder(setup.clock);
@@ -41,12 +43,12 @@ export function kvWatch(setup: WatchSetup): ServeStream {
  */
 class ManyWatches implements ServedStream {
   readonly encoder: EventEncoder;
-  slab: Slab | undefined;
   readonly #call: ServedCall;
   readonly #setup: WatchSetup;
   readonly #pump: WatchPump;
   readonly #watches = new Map<bigint, LocalWatch>();
   #inputEnded = false;
+  #isDeduplicated = false;
 
   constructor(call: ServedCall, setup: WatchSetup, encoder: EventEncoder) {
     this.#call = call;
@@ -119,10 +121,8 @@ class ManyWatches implements ServedStream {
       return;
     }
     this.#watches.set(id, watch);
-    if (wanted.joined) {
-      this.#pump.join = joinWatchAnswers;
-      this.slab = joinedResponses;
-    }
+    if (wanted.joined) this.#pump.join = joinWatchAnswers;
+    if (wanted.joined && wanted.deduplicated) this.#isDeduplicated = true;
     this.#pump.send(encodeCreated(id, watch.revision));
     this.#pump.add(new KvWatch(id, watch, this));
   }
@@ -134,6 +134,11 @@ class ManyWatches implements ServedStream {
     watch.close();
     this.#pump.send(encodeCanceled(id, undefined));
     this.#endIfIdle();
+  }
+
+  /** See `WatchPump.refersTo`. */
+  refersTo(events: EncodedEvents): boolean {
+    return this.#isDeduplicated && this.#pump.refersTo(events);
   }
 
   has(id: bigint, watch: LocalWatch): boolean {
@@ -183,7 +188,10 @@ class KvWatch extends PumpedWatch {
     }
     const { encoder } = this.#stream;
     const encoded = encoder.encode(message.events, revision, (long) => later(this.#answer(long)));
-    return encoded && this.#answer(encoded);
+    if (encoded === undefined) return undefined;
+    // A response that is returned here is batched immediately, unlike one that is passed to `later`.
+    if (!this.#stream.refersTo(encoded)) return this.#answer(encoded);
+    return { kind: "one", bytes: encodeSameEvents(Number(this.#id)) };
   }
 
   ended(error: unknown): void {
@@ -196,7 +204,7 @@ class KvWatch extends PumpedWatch {
     const id = Number(this.#id);
     const [piece] = pieces;
     if (pieces.length === 1 && piece !== undefined && bytes <= messageBytesMax) {
-      return { kind: "one", bytes: encodeWatchAnswer(id, piece, this.#stream.slab) };
+      return { kind: "one", bytes: encodeWatchAnswer(id, piece), events: encoded };
     }
     return { kind: "pieces", head: encodeWatchAnswerHead(id, bytes), shared: encoded };
   }
