@@ -13,7 +13,7 @@ const referredBytesMax = 1024 * 1024;
 /** Memory overhead of a queued message, in addition to its bytes. */
 const messageCostBytes = 256;
 /** Cost, in work steps, of sending a message and of taking a message from a watch, respectively. */
-const sendSteps = 30;
+const sendSteps = 8;
 const takeSteps = 2;
 /** Maximum steps per run, before other streams are served. */
 const stepsMax = 2_000;
@@ -53,7 +53,7 @@ export abstract class PumpedWatch {
     return this.watch.take(bytesMax);
   }
 
-  abstract get isWanted(): boolean;
+  abstract readonly isWanted: boolean;
   /** Encodes a message, or returns `undefined` and passes the result to `later` asynchronously. */
   abstract encode(message: WatchMessage, later: (outgoing: Outgoing) => void): Outgoing | undefined;
   abstract ended(error: unknown): void;

@@ -46,7 +46,7 @@ class ManyWatches implements ServedStream {
   readonly #call: ServedCall;
   readonly #setup: WatchSetup;
   readonly #pump: WatchPump;
-  readonly #watches = new Map<bigint, LocalWatch>();
+  readonly #watches = new Map<bigint, KvWatch>();
   #inputEnded = false;
   #isDeduplicated = false;
 
@@ -75,7 +75,7 @@ class ManyWatches implements ServedStream {
         break;
       case "progress":
         // If the watch has ended, its cancellation message is already on the way to the client.
-        this.#watches.get(request.value)?.requestProgress();
+        this.#watches.get(request.value)?.watch.requestProgress();
         break;
       case undefined: {
         const message =
@@ -94,7 +94,7 @@ class ManyWatches implements ServedStream {
 
   closed(): void {
     this.#pump.stop();
-    for (const [id, watch] of this.#watches) {
+    for (const [id, { watch }] of this.#watches) {
       this.#forget(id);
       watch.close();
     }
@@ -120,15 +120,16 @@ class ManyWatches implements ServedStream {
       this.#pump.send(encodeCanceled(id, error));
       return;
     }
-    this.#watches.set(id, watch);
+    const pumped = new KvWatch(id, watch, this);
+    this.#watches.set(id, pumped);
     if (wanted.joined) this.#pump.join = joinWatchAnswers;
     if (wanted.joined && wanted.deduplicated) this.#isDeduplicated = true;
     this.#pump.send(encodeCreated(id, watch.revision));
-    this.#pump.add(new KvWatch(id, watch, this));
+    this.#pump.add(pumped);
   }
 
   #cancel(id: bigint): void {
-    const watch = this.#watches.get(id);
+    const watch = this.#watches.get(id)?.watch;
     if (watch === undefined) return;
     this.#forget(id);
     watch.close();
@@ -139,10 +140,6 @@ class ManyWatches implements ServedStream {
   /** See `WatchPump.refersTo`. */
   refersTo(events: EncodedEvents): boolean {
     return this.#isDeduplicated && this.#pump.refersTo(events);
-  }
-
-  has(id: bigint, watch: LocalWatch): boolean {
-    return this.#watches.get(id) === watch;
   }
 
   ended(id: bigint, error: unknown): void {
@@ -156,7 +153,11 @@ class ManyWatches implements ServedStream {
   }
 
   #forget(id: bigint): void {
-    if (this.#watches.delete(id)) this.#setup.quota.leave(this.#call.connection);
+    const pumped = this.#watches.get(id);
+    if (pumped === undefined) return;
+    pumped.isWanted = false;
+    this.#watches.delete(id);
+    this.#setup.quota.leave(this.#call.connection);
   }
 
   #endIfIdle(): void {
@@ -167,18 +168,18 @@ class ManyWatches implements ServedStream {
 /** Encodes the messages of one watch on a `KvService.Watch` stream. */
 class KvWatch extends PumpedWatch {
   readonly watch: LocalWatch;
+  isWanted = true;
   readonly #id: bigint;
+  /** The id as a number, because converting it for each response would be slow. */
+  readonly #number: number;
   readonly #stream: ManyWatches;
 
   constructor(id: bigint, watch: LocalWatch, stream: ManyWatches) {
     super();
     this.#id = id;
+    this.#number = Number(id);
     this.watch = watch;
     this.#stream = stream;
-  }
-
-  get isWanted(): boolean {
-    return this.#stream.has(this.#id, this.watch);
   }
 
   encode(message: WatchMessage, later: (outgoing: Outgoing) => void): Outgoing | undefined {
@@ -191,7 +192,7 @@ class KvWatch extends PumpedWatch {
     if (encoded === undefined) return undefined;
     // A response that is returned here is batched immediately, unlike one that is passed to `later`.
     if (!this.#stream.refersTo(encoded)) return this.#answer(encoded);
-    return { kind: "one", bytes: encodeSameEvents(Number(this.#id)) };
+    return { kind: "one", bytes: encodeSameEvents(this.#number) };
   }
 
   ended(error: unknown): void {
@@ -201,7 +202,7 @@ class KvWatch extends PumpedWatch {
   /** Prefixes the events with the watch id. A large payload is shared instead of copied. */
   #answer(encoded: EncodedEvents): Outgoing {
     const { pieces, bytes } = encoded;
-    const id = Number(this.#id);
+    const id = this.#number;
     const [piece] = pieces;
     if (pieces.length === 1 && piece !== undefined && bytes <= messageBytesMax) {
       return { kind: "one", bytes: encodeWatchAnswer(id, piece), events: encoded };
