@@ -65,20 +65,16 @@ describe("processes that share a directory", () => {
     },
   );
 
-  it.each([
-    { settings: {}, mebibytes: 16 },
-    { settings: { segmentBytes: 4 * 2 ** 20 }, mebibytes: 4 },
-    { settings: { requestBytesMax: 32 * 2 ** 20 }, mebibytes: 64 },
-  ])(
-    "use $mebibytes MiB log files with the settings $settings",
-    async ({ settings, mebibytes }) => {
-      await using _engine = await SharedEngine.start(directory, settings);
-      const first = readdirSync(join(directory, "log")).find((name) => name.endsWith("1.log"))!;
-      expect(statSync(join(directory, "log", first)).size).toBe(mebibytes * 2 ** 20);
-    },
-  );
+  it("accept a value that is larger than their first log files", async () => {
+    const limits = { requestBytesMax: 32 * 2 ** 20, valueBytesMax: 12 * 2 ** 20 };
+    await using engine = await SharedEngine.start(directory, limits);
+    const first = readdirSync(join(directory, "log")).find((name) => name.endsWith("1.log"))!;
+    expect(statSync(join(directory, "log", first)).size).toBeLessThan(2 ** 20);
+    await engine.client().put("large", new Uint8Array(10 * 2 ** 20), { timeoutMs: 30_000 });
+    expect((await engine.client().get("large"))?.length).toBe(10 * 2 ** 20);
+  });
 
-  it("can alternate with an EmbeddedEngine that uses larger log files", async () => {
+  it("can alternate with an EmbeddedEngine", async () => {
     for (const [at, Engine] of [EmbeddedEngine, SharedEngine, EmbeddedEngine].entries()) {
       await using engine = await Engine.start(directory);
       expect(await engine.client().put("key", "value")).toMatchObject({ revision: at + 1 });

@@ -36,7 +36,8 @@ export const ADVICE: Readonly<Record<string, string>> = {
   slow_writes_total: "rises often: a shared or slow disk",
   disk_free_bytes: "less than a tenth of `disk_size_bytes`",
   log_bytes: "at `log_bytes_max`: writes are refused",
-  log_segments_total: "`made` grows as fast as the log: raise `spare_segments_max`",
+  log_segments_total:
+    "`made` grows as fast as the log although the store does not: raise `spare_segments_max` if you have set it",
   snapshot_index: "far behind `applied_index`: snapshots fail, and the log grows",
   snapshots_total: "`failed` grows: see the log; usually the disk is full",
   snapshot_sent_bytes_total: "rises often: followers fall behind the retained log",

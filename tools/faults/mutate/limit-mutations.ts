@@ -124,8 +124,8 @@ export const limitMutations: readonly Mutation[] = [
     name: "watches-never-leave",
     breaks: "an ended watch releases its quota",
     file: `${watch}/watch-stream.ts`,
-    find: "if (this.#watches.delete(id)) this.#setup.quota.leave(this.#call.connection);",
-    replace: "this.#watches.delete(id);",
+    find: "this.#setup.quota.leave(this.#call.connection);",
+    replace: "",
     tests: watchStream,
   },
   {

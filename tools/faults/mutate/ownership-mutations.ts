@@ -21,8 +21,8 @@ export const ownershipMutations: readonly Mutation[] = [
     name: "host-repeats-an-unknown-write",
     breaks: "a host's write is retried on the next host only if it had no effect",
     file: `${local}/shared-client.ts`,
-    find: 'error.code === "CLOSED" && error.outcome === "rejected"',
-    replace: 'error.code === "CLOSED"',
+    find: 'isEngineError(error, "CLOSED") && error.outcome === "rejected"',
+    replace: 'isEngineError(error, "CLOSED")',
     tests: writes,
   },
   {

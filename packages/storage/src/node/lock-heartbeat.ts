@@ -95,10 +95,8 @@ export class LockHeartbeat {
     const { files } = this.#system;
     const previous = this.#written;
     this.#written = text;
-    if (previous.length === text.length) {
-      // A record that is missing, unreadable or not ours is replaced below.
-      const stored = await files.readFile(this.#path, "utf8").catch(() => undefined);
-      if (stored === previous) return files.writeFile(this.#path, text, { flag: "r+" });
+    if (previous.length === text.length && (await this.#holdsOnly(previous))) {
+      return files.writeFile(this.#path, text, { flag: "r+" });
     }
     const unfinished = `${this.#path}.tmp`;
     try {
@@ -111,6 +109,17 @@ export class LockHeartbeat {
       const { size } = await files.lstat(this.#path);
       await files.writeFile(this.#path, text.padEnd(size), { flag: "r+" });
     }
+  }
+
+  /** Whether the file holds `text` and has no hard link, through which a copy would look alive. */
+  async #holdsOnly(text: string): Promise<boolean> {
+    const { files } = this.#system;
+    const found = Promise.all([files.lstat(this.#path), files.readFile(this.#path, "utf8")]);
+    // A record that is missing or unreadable gets replaced.
+    return await found.then(
+      ([{ nlink }, stored]) => nlink === 1 && stored === text,
+      () => false,
+    );
   }
 }
 
