@@ -3,7 +3,7 @@ import { type ClientHttp2Session, connect as connectHttp2 } from "node:http2";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { inspect } from "node:util";
-import { create, toBinary } from "@bufbuild/protobuf";
+import { create, type DescMessage, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { encodeAppendEntriesRequest } from "@d-engine/codec";
 import { type AppendEntries, type LogIndex, nodeId, type Term } from "@d-engine/core";
 import { kvService, peer } from "@d-engine/proto";
@@ -124,6 +124,19 @@ class Caller {
   }
 }
 
+/** Without users, any caller may remove a member. Such a request is valid, and stops that node. */
+function removesMember(schema: DescMessage, bytes: Uint8Array): boolean {
+  let removal: { case?: string; value: { nodeId?: number; nodeIds?: number[] } } | undefined;
+  try {
+    removal = fromBinary(schema, bytes).change?.change;
+  } catch {
+    return false;
+  }
+  if (removal?.case !== "removeNode" && removal?.case !== "batchRemove") return false;
+  const ids = removal.value.nodeIds ?? [removal.value.nodeId];
+  return engines.some(({ identity }) => ids.includes(identity.nodeId));
+}
+
 const UNKNOWN = 2;
 const INTERNAL = 13;
 
@@ -144,7 +157,7 @@ describe.each([
         ...samples.map((sample) => sample.subarray(0, random.below(sample.length + 1))),
         random.bytes(200),
         new Uint8Array(0),
-      ];
+      ].filter((bytes) => method.name !== "UpdateClusterConf" || !removesMember(input, bytes));
       const caller = new Caller(leader().address!);
       const found = await Promise.all(inputs.map((bytes) => caller.call(path, bytes, headers())));
       caller.close();
