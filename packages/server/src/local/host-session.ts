@@ -12,10 +12,10 @@ import {
 /*
  * A process's first session closes right after its writes, so that a script leaves nothing behind.
  * A process that writes again later keeps its session, or each of its writes would cost two more:
- * one to open a session and one to close it.
+ * one to open a session and one to close it. The long TTL keeps time entries rare.
  */
 const firstSession: Lifetime = { ttlMs: SESSION_DEFAULTS.ttlMs, idleMs: 1_000 };
-const laterSession: Lifetime = { ttlMs: 15 * 60_000, idleMs: 5 * 60_000 };
+const laterSession: Lifetime = { ttlMs: 60 * 60_000, idleMs: 5 * 60_000 };
 /** How long a write is retried by default. */
 const writeTimeoutMs = SESSION_DEFAULTS.ttlMs;
 /** How long a closing engine tries to end an idle session. The host may be closing too. */
