@@ -114,8 +114,21 @@ export class ModelProcess implements ProcessState {
         }),
       rm: (path: string) => this.call(() => void remove(path)),
       rmdir: (path: string) => this.call(() => void remove(path)),
-      writeFile: (path: string, text: string) => this.#write(path, text),
+      writeFile: (path: string, text: string, options?: { readonly flag?: string }) =>
+        options?.flag === "r+" ? this.#overwrite(path, text) : this.#write(path, text),
     };
+  }
+
+  /** Writes over the start of an existing file, without truncating it. */
+  async #overwrite(path: string, text: string): Promise<void> {
+    const file = await this.call(() => this.#entry(path));
+    if (file.kind !== "file") throw new SystemError("ENXIO", path);
+    await this.call(() => {
+      Object.assign(file, {
+        text: text + file.text.slice(text.length),
+        mtimeMs: this.#machine.nowMs,
+      });
+    });
   }
 
   /** Truncates and writes in separate steps, so a reader may see an empty file. */
@@ -182,5 +195,5 @@ export class ModelProcess implements ProcessState {
 
 function statusOf(entry: Entry) {
   const mtimeMs = entry.kind === "directory" ? 0 : entry.mtimeMs;
-  return { mtimeMs, isFile: () => entry.kind === "file" };
+  return { mtimeMs, nlink: 1, isFile: () => entry.kind === "file" };
 }
