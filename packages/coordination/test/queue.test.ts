@@ -6,13 +6,13 @@ import { type BedClient, follow, StoreBed } from "./bed/index.js";
 const waiters = 40;
 
 let bed: StoreBed;
-let clients: BedClient[];
+let clients: [BedClient, BedClient, ...BedClient[]];
 /** Total number of keys returned by queries. */
 let keysRead: number;
 
 beforeEach(() => {
   bed = new StoreBed();
-  clients = Array.from({ length: 4 }, () => bed.client());
+  clients = [bed.client(), bed.client(), bed.client(), bed.client()];
   keysRead = 0;
   const query = bed.query.bind(bed);
   bed.query = (asked: KvQuery, consistency) => {
@@ -57,7 +57,7 @@ describe("a free lock", () => {
     signal.mockRestore();
     const sizes = apply.mock.calls.map(([command]) => command.length);
     expect(sizes).toHaveLength(2);
-    expect(sizes[0] + sizes[1]).toBeLessThan(400);
+    expect(sizes[0]! + sizes[1]!).toBeLessThan(400);
     // Only that of the shared lease, which exists already.
     expect(controllers.size).toBe(1);
   });
@@ -71,14 +71,14 @@ describe("waiters that share a client", () => {
     const options = { orderBy: "createRevision", limit: 1 } as const;
     const read = follow(clients[1].range({ prefix: "_coordination/" }, options));
     await bed.clock.advance(3);
-    return read.value.entries[0].key;
+    return read.value!.entries[0]!.key;
   }
 
   it("hand the lock over in the release, without a watch or a second read", async () => {
     const [client] = clients;
     const tokens: number[] = [];
     let watches = 0;
-    const work = async ({ token }) => {
+    const work = async ({ token }: { readonly token: number }) => {
       tokens.push(token);
       await sleepOn(client, 5);
       watches += client.watches;
@@ -112,9 +112,9 @@ describe("waiters that share a client", () => {
     await bed.clock.advance(4);
     const stranger = follow(acquireLock(other, "x"));
     const [, second] = bed.machine.scanPrefix(Buffer.from("_coordination/")).entries;
-    follow(other.delete(second.key));
+    follow(other.delete(second!.key));
     await bed.clock.advance(6);
-    follow(holder.value.release());
+    follow(holder.value!.release());
     await bed.clock.advance(1_000);
     expect([stranger.value?.isHeld, waiter.isSettled]).toEqual([true, false]);
   });
@@ -126,7 +126,7 @@ describe("waiters that share a client", () => {
     const impatient = follow(acquireLock(client, "x", { timeoutMs: 100 }));
     const waiter = follow(acquireLock(client, "x"));
     await bed.clock.advance(1_000);
-    expect([impatient.error?.code, waiter.isSettled]).toEqual(["WAIT_TIMEOUT", false]);
+    expect([impatient.error, waiter.isSettled]).toMatchObject([{ code: "WAIT_TIMEOUT" }, false]);
   });
 
   it("notice that an operator has deleted the holder's key", async () => {

@@ -97,8 +97,12 @@ describe("the watch wire codec", () => {
     const first = answer(1n, { case: "events", value });
     const [one, two] = decodeWatchOutputs(joinWatchAnswers([first, encodeSameEvents(2)]));
     expect(two).toEqual({ ...one, id: 2, bytes: 50_001 });
-    one.events[0].record.value[0] = 9;
-    expect(two.events[0].record.value[0]).toBe(0);
+    const [mine, theirs] = [one, two].map((output) => {
+      const event = output?.kind === "events" ? output.events[0] : undefined;
+      return event?.kind === "put" ? event.record.value : undefined;
+    });
+    mine?.fill(9);
+    expect([mine?.[0], theirs?.[0]]).toEqual([9, 0]);
     const flood = joinWatchAnswers([first, ...Array(100).fill(encodeSameEvents(2))]);
     expect(() => decodeWatchOutputs(flood)).toThrow("cannot decode a watch response");
   });

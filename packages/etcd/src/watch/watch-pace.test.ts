@@ -57,7 +57,7 @@ describe("watch stream pacing", () => {
       [1_500, false],
       [20, true],
       [20, true],
-    ]) {
+    ] as const) {
       await clock.advance(waitMs);
       delayed.push(isDelayedAfterBurst(isMerged));
     }

@@ -65,7 +65,7 @@ describe("the session of a guest", () => {
   it("is replaced if it was revoked while idle, and the write is applied once", async () => {
     await put();
     await put();
-    follow(bed.client().execute({ kind: "leaseRevoke", id: lasting[0] }));
+    follow(bed.client().execute({ kind: "leaseRevoke", id: lasting[0]! }));
     await bed.clock.advance(10);
     await put();
     expect(bed.machine.revision).toBe(3);

@@ -3,10 +3,10 @@ import { type ClientHttp2Session, connect as connectHttp2 } from "node:http2";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { inspect } from "node:util";
-import { create, type DescMessage, fromBinary, toBinary } from "@bufbuild/protobuf";
+import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { encodeAppendEntriesRequest } from "@d-engine/codec";
 import { type AppendEntries, type LogIndex, nodeId, type Term } from "@d-engine/core";
-import { kvService, peer } from "@d-engine/proto";
+import { cluster, kvService, peer } from "@d-engine/proto";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { EmbeddedEngine } from "../../../../packages/d-engine/src/embedded-engine.js";
 import { identityHeaders } from "../../../../packages/node/src/members/handshake.js";
@@ -125,16 +125,16 @@ class Caller {
 }
 
 /** Without users, any caller may remove a member. Such a request is valid, and stops that node. */
-function removesMember(schema: DescMessage, bytes: Uint8Array): boolean {
-  let removal: { case?: string; value: { nodeId?: number; nodeIds?: number[] } } | undefined;
+function removesMember(bytes: Uint8Array): boolean {
+  const isMember = (id: number) => engines.some(({ identity }) => identity.nodeId === id);
   try {
-    removal = fromBinary(schema, bytes).change?.change;
+    const change = fromBinary(cluster.ClusterConfChangeRequestSchema, bytes).change?.change;
+    if (change?.case === "removeNode") return isMember(change.value.nodeId);
+    return change?.case === "batchRemove" && change.value.nodeIds.some(isMember);
   } catch {
+    // The bytes are malformed, which is what this test wants.
     return false;
   }
-  if (removal?.case !== "removeNode" && removal?.case !== "batchRemove") return false;
-  const ids = removal.value.nodeIds ?? [removal.value.nodeId];
-  return engines.some(({ identity }) => ids.includes(identity.nodeId));
 }
 
 const UNKNOWN = 2;
@@ -157,7 +157,7 @@ describe.each([
         ...samples.map((sample) => sample.subarray(0, random.below(sample.length + 1))),
         random.bytes(200),
         new Uint8Array(0),
-      ].filter((bytes) => method.name !== "UpdateClusterConf" || !removesMember(input, bytes));
+      ].filter((bytes) => method.name !== "UpdateClusterConf" || !removesMember(bytes));
       const caller = new Caller(leader().address!);
       const found = await Promise.all(inputs.map((bytes) => caller.call(path, bytes, headers())));
       caller.close();
