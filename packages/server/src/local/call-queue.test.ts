@@ -1,0 +1,46 @@
+import { describe, expect, it } from "vitest";
+import { CallQueue } from "./call-queue.js";
+
+/** A queue whose calls stay in flight until the test answers them. */
+function heldCalls(max: number) {
+  const queue = new CallQueue(max, 60_000);
+  const started: string[] = [];
+  const answers = new Map<string, () => void>();
+  const run = (name: string, options?: { signal: AbortSignal }) => {
+    const call = () => {
+      started.push(name);
+      return new Promise<string>((resolve) => answers.set(name, () => resolve(name)));
+    };
+    return queue.run(call, 1, options);
+  };
+  return { run, started, answer: (name: string) => answers.get(name)?.() };
+}
+
+describe("CallQueue", () => {
+  it("holds calls beyond its limit and starts them in order", async () => {
+    const { run, started, answer } = heldCalls(2);
+    const calls = ["a", "b", "c", "d"].map((name) => run(name));
+    expect(started).toEqual(["a", "b"]);
+
+    answer("a");
+    await expect.poll(() => started).toEqual(["a", "b", "c"]);
+    answer("b");
+    await expect.poll(() => started).toEqual(["a", "b", "c", "d"]);
+    answer("c");
+    answer("d");
+    expect(await Promise.all(calls)).toEqual(["a", "b", "c", "d"]);
+  });
+
+  it("never sends a call that was aborted while queued", async () => {
+    const { run, started, answer } = heldCalls(1);
+    const controller = new AbortController();
+    const calls = [run("a"), run("b", { signal: controller.signal }), run("c")];
+    controller.abort();
+    await expect(calls[1]).rejects.toThrow(/abort/i);
+
+    answer("a");
+    await expect.poll(() => started).toEqual(["a", "c"]);
+    answer("c");
+    expect(await calls[2]).toBe("c");
+  });
+});
