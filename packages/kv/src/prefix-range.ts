@@ -58,3 +58,15 @@ export function compareKeys(a: string, b: string): number {
   // Testing for equality is much faster than a second ordering of keys with a long common prefix.
   return a < b ? -1 : a === b ? 0 : 1;
 }
+
+/** Returns the index of the first of the sorted `keys` that is at or after `key`. */
+export function lowerBound(keys: readonly string[], key: string): number {
+  let low = 0;
+  let high = keys.length;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (keys[middle]! < key) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}

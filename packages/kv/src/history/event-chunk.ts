@@ -36,6 +36,8 @@ export class EventChunk {
   #leases: Float64Array | undefined;
   /** The number of events that `claimPrevious` has covered. */
   #claimed = 0;
+  /** Caches `deletedKeys` until the next delete. */
+  #deletedKeys: readonly string[] | undefined = [];
 
   /** `firstOrdinal` is the number of events that the log had before this chunk. */
   constructor(firstOrdinal = 0) {
@@ -65,6 +67,7 @@ export class EventChunk {
     references[at * referencesPerEvent] = key;
     if (record === undefined) {
       this.deletes++;
+      this.#deletedKeys = undefined;
     } else {
       references[at * referencesPerEvent + 1] = record.memory;
       numbers[row + 1] = record.from;
@@ -127,6 +130,16 @@ export class EventChunk {
 
   isDelete(at: number): boolean {
     return this.#references[at * referencesPerEvent + 1] === undefined;
+  }
+
+  /** Returns the keys that these events deleted, sorted and without duplicates. */
+  deletedKeys(): readonly string[] {
+    if (this.#deletedKeys === undefined) {
+      const keys = new Set<string>();
+      for (let at = 0; at < this.length; at++) if (this.isDelete(at)) keys.add(this.key(at));
+      this.#deletedKeys = [...keys].sort();
+    }
+    return this.#deletedKeys;
   }
 
   /** Returns the net number of keys in `range` removed by the events from index `first` on. */

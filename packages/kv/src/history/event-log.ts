@@ -2,6 +2,7 @@ import { countWork } from "@d-engine/core";
 import type { KeyRange } from "../prefix-range.js";
 import type { KvRecord } from "../records/record.js";
 import type { ValueLocation } from "../records/value-slabs.js";
+import { keysInOrder } from "./deleted-keys.js";
 import { EventChunk } from "./event-chunk.js";
 import type { EventVisitor, KvEvent } from "./kv-event.js";
 import { type RevisionEvents, StoredRevision } from "./revision-events.js";
@@ -34,6 +35,8 @@ export class EventLog {
     let last = this.#last;
     if (last === undefined || last.isFull) {
       last?.claimPrevious();
+      // Sort while the keys are in the CPU cache, and so that no read has to sort many chunks.
+      last?.deletedKeys();
       last = new EventChunk(this.#added);
       this.#last = last;
       this.#chunks.push(last);
@@ -145,6 +148,14 @@ export class EventLog {
     }
     if (near === 0 || chunk.revision(near - 1) !== revision) return undefined;
     return this.#indexOf(new StoredRevision(chunks, at, from)).find(key);
+  }
+
+  /** See `History.deletedSince`. */
+  deletedSince(revision: number, range: KeyRange, descending: boolean): Iterable<string> {
+    const chunks = this.#chunks.slice(chunkOf(this.#chunks, revision + 1));
+    countWork("reading keys", chunks.length);
+    const lists = chunks.map((chunk) => chunk.deletedKeys());
+    return keysInOrder(lists, range, descending);
   }
 
   /** How many more keys `range` had at `revision` than now. Scans all later creates and deletes. */

@@ -18,7 +18,8 @@ function historyOf(revisions: number, keyAt: (revision: number) => string): Hist
 }
 
 function tombstones(history: History): number[] {
-  return Array.from(history.tombstones(prefixRange(""), false), ([, revision]) => revision);
+  const keys = Array.from({ length: count / 2 }, (_, at) => pairKey(2 * at + 1));
+  return [...keys, "k"].flatMap((key) => history.tombstone(key) ?? []);
 }
 
 function revisionsIn(events: Pick<History, "visit">, from: number, to: number): number[] {
@@ -97,6 +98,29 @@ describe("History", () => {
     for (let i = 0; i < 50; i++) history.sweep(100);
     expect(tombstones(history)).toEqual([count]);
   });
+
+  it.each([false, true])(
+    "lists the keys deleted since a revision (descending: %s)",
+    (descending) => {
+      // Keys recur within and across chunks, in no particular order.
+      const keyAt = (revision: number) => String((Math.ceil(revision / 2) ** 2 * 31) % 1_999);
+      const last = 5 * chunkEvents + 10;
+      const history = historyOf(last, keyAt);
+      const range = { from: "12", to: "7" };
+      const expectKeysSince = (revision: number, ...more: string[]) => {
+        const all = Array.from({ length: last - revision }, (_, at) => keyAt(revision + 1 + at));
+        const keys = [...new Set([...all, ...more])]
+          .filter((key) => key >= "12" && key < "7")
+          .sort();
+        const found = [...history.deletedSince(revision, range, descending)];
+        expect(found).toEqual(descending ? keys.reverse() : keys);
+      };
+      for (const chunks of [0, 2, 4, 5]) expectKeysSince(chunks * chunkEvents);
+      history.add(last + 1, "5 later", undefined, record(1));
+      expectKeysSince(5 * chunkEvents, "5 later");
+      expect([...history.deletedSince(0, prefixRange("none"), descending)]).toEqual([]);
+    },
+  );
 
   it("isolates a snapshot view from later compactions and writes", () => {
     const history = historyOf(count, pairKey);

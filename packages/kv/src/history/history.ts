@@ -1,6 +1,5 @@
-import { BTree } from "../btree.js";
 import type { KeyRange } from "../prefix-range.js";
-import { compareKeys } from "../prefix-range.js";
+import { KeyMap } from "../records/key-map.js";
 import type { KvRecord } from "../records/record.js";
 import type { Row } from "../records/record-rows.js";
 import { eventOwner, type ValueLocation, ValueSlabs } from "../records/value-slabs.js";
@@ -26,9 +25,6 @@ export interface HistoryEvents extends HistoryBounds {
   visit(from: number, to: number, visit: EventVisitor, skipped?: number): void;
 }
 
-/** A deleted key and the revision that deleted it. */
-export type Tombstone = readonly [key: string, revision: number];
-
 /** The history's memory use. */
 export interface HistorySize {
   readonly events: number;
@@ -47,8 +43,11 @@ export class History implements HistoryEvents {
   /** The memory of all values. The history releases them, since it refers to each value last. */
   readonly values = new ValueSlabs();
   readonly #log = new EventLog();
-  /** Maps each deleted key to the revision that deleted it. */
-  readonly #tombstones = new BTree<string, number>(undefined, compareKeys);
+  /**
+   * Maps each deleted key to the revision that deleted it. It is unordered, because every released
+   * lock leaves a key here, and a tree of them took a seventh of a lock's time.
+   */
+  readonly #tombstones = new KeyMap();
   #oldestRevision: number;
   #oldestEventRevision: number;
   /** Cached key counts for paged reads of past revisions. Not part of the replicated state. */
@@ -83,7 +82,7 @@ export class History implements HistoryEvents {
   ): void {
     const deletedRevision = previous === undefined ? this.#takeTombstone(key) : 0;
     this.#log.add(revision, key, record, previous, deletedRevision);
-    if (record === undefined) this.#tombstones.set(key, revision);
+    if (record === undefined) this.#tombstones.add(key, revision);
   }
 
   /** Marks revision 1 as having no events. Call this before adding any events. */
@@ -178,17 +177,12 @@ export class History implements HistoryEvents {
     return this.#tombstones.get(key);
   }
 
-  /** Lazily yields a range's tombstones in key order. Do not add events while iterating. */
-  *tombstones({ from, to }: KeyRange, descending: boolean): Generator<Tombstone> {
-    const tombstones = this.#tombstones;
-    const all = descending
-      ? tombstones.entriesReversed(to, undefined, true)
-      : tombstones.entries(from);
-    for (const tombstone of all) {
-      const [key] = tombstone;
-      if (descending ? key < from : key >= to) return;
-      yield tombstone;
-    }
+  /**
+   * Lazily yields, in key order, the keys of `range` that were deleted after `revision`. Includes
+   * keys that exist again, and some that were deleted shortly before `revision`.
+   */
+  deletedSince(revision: number, range: KeyRange, descending: boolean): Iterable<string> {
+    return this.#log.deletedSince(revision, range, descending);
   }
 
   /** Returns how many more keys `range` had at `revision` than it has now. */

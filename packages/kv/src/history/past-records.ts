@@ -9,7 +9,7 @@ import {
 } from "../records/merged-records.js";
 import type { RecordReader, RecordVisitor } from "../records/ordered-index.js";
 import type { KvRecord } from "../records/record.js";
-import type { History, Tombstone } from "./history.js";
+import type { History } from "./history.js";
 
 /**
  * The records at a past, uncompacted revision. They are reconstructed by undoing later events on
@@ -29,9 +29,7 @@ export class PastRecords implements RecordReader {
 
   get(key: string): KvRecord | undefined {
     const record = this.#present.get(key);
-    if (record !== undefined) return this.#walkedBack(key, record);
-    const deletedRevision = this.#history.tombstone(key);
-    return deletedRevision === undefined ? undefined : this.#before(key, deletedRevision);
+    return record === undefined ? this.#deleted(key) : this.#walkedBack(key, record);
   }
 
   /** Derives the past key count from later events. Cached, because every page needs it. */
@@ -47,13 +45,13 @@ export class PastRecords implements RecordReader {
 
   walk(range: KeyRange, visit: RecordVisitor): void {
     const present = (visitor: RecordVisitor) => this.#present.walk(range, visitor);
-    const gone = this.#gone(this.#history.tombstones(range, false));
+    const gone = this.#gone(range, false);
     this.#merge({ present, gone, isBefore: ascending }, visit);
   }
 
   walkBack(range: KeyRange, visit: RecordVisitor): void {
     const present = (visitor: RecordVisitor) => this.#present.walkBack(range, visitor);
-    const gone = this.#gone(this.#history.tombstones(range, true));
+    const gone = this.#gone(range, true);
     this.#merge({ present, gone, isBefore: descending }, visit);
   }
 
@@ -62,10 +60,16 @@ export class PastRecords implements RecordReader {
     countWork("reading keys", visitMerged({ ...records, instead }, visit));
   }
 
-  *#gone(tombstones: Iterable<Tombstone>): Generator<Gone, void> {
-    for (const [key, revision] of tombstones) {
-      yield { key, record: () => this.#before(key, revision) };
+  *#gone(range: KeyRange, isDescending: boolean): Generator<Gone, void> {
+    for (const key of this.#history.deletedSince(this.#revision, range, isDescending)) {
+      yield { key, record: () => this.#deleted(key) };
     }
+  }
+
+  /** Returns the past record of a key that is absent now. `undefined` for a key that exists. */
+  #deleted(key: string): KvRecord | undefined {
+    const deletedRevision = this.#history.tombstone(key);
+    return deletedRevision === undefined ? undefined : this.#before(key, deletedRevision);
   }
 
   /** Returns the past record of a key whose current record is `record`. */

@@ -7,7 +7,7 @@ export interface MergedRecords {
   readonly present: (visit: RecordVisitor) => void;
   /** Returns the key's record in the other state, or `undefined` if it is absent there. */
   readonly instead: (key: string, record: KvRecord) => KvRecord | undefined;
-  /** Keys that are absent now but may exist in the other state. Never overlaps the current keys. */
+  /** Keys that may exist only in the other state. A current key among them must have no `record`. */
   readonly gone: Iterator<Gone, void>;
   readonly isBefore: (a: string, b: string) => boolean;
 }

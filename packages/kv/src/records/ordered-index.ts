@@ -1,9 +1,9 @@
 import type { KeyRange } from "../prefix-range.js";
+import { KeyMap } from "./key-map.js";
 import { KeyOrder } from "./key-order.js";
 import type { OrderedRows, RowVisitor } from "./ordered-rows.js";
 import type { KvRecord } from "./record.js";
 import { RecordRows, type Row, type RowReader } from "./record-rows.js";
-import { RowMap } from "./row-map.js";
 import { setOwner } from "./value-slabs.js";
 
 /** Called with each record in key order. Return `false` to stop. */
@@ -44,7 +44,7 @@ export interface IndexedRecords extends RecordSource, RecordReader {}
  */
 export class OrderedIndex implements IndexedRecords {
   readonly #rows = new RecordRows();
-  readonly #map = new RowMap();
+  readonly #map = new KeyMap();
   readonly #order = new KeyOrder();
 
   get size(): number {

@@ -1,3 +1,4 @@
+import { lowerBound } from "../prefix-range.js";
 import type { Row } from "./record-rows.js";
 
 /** A sorted run of rows. */
@@ -40,15 +41,7 @@ export class RowLeaf {
 
   /** Returns the index of the first row whose key is at or after `key`. */
   lowerBound(key: string): number {
-    const keys = this.#keys;
-    let low = 0;
-    let high = keys.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (keys[middle]! < key) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return lowerBound(this.#keys, key);
   }
 
   /** Inserts the row of `key`. The leaf must not be full. */

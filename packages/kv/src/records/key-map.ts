@@ -1,21 +1,19 @@
-import type { Row } from "./record-rows.js";
-
-/** Maps keys to rows. Sharded, because rehashing one `Map` of a million keys blocks for 100 ms. */
-export class RowMap {
-  readonly #parts = Array.from({ length: partCount }, () => new Map<string, Row>());
+/** Maps keys to numbers. Sharded, because rehashing one `Map` of a million keys blocks for 100 ms. */
+export class KeyMap {
+  readonly #parts = Array.from({ length: partCount }, () => new Map<string, number>());
   #size = 0;
 
   get size(): number {
     return this.#size;
   }
 
-  get(key: string): Row | undefined {
+  get(key: string): number | undefined {
     return this.#parts[partOf(key)]!.get(key);
   }
 
   /** Adds a key that does not exist yet. */
-  add(key: string, row: Row): void {
-    this.#parts[partOf(key)]!.set(key, row);
+  add(key: string, value: number): void {
+    this.#parts[partOf(key)]!.set(key, value);
     this.#size++;
   }
 
