@@ -64,6 +64,8 @@ export async function startKvNode(
   // Pin the directory: startup may close and reopen the storage, and must find the same one.
   const unpin = await naming("opening", path, () => directory.pin());
   try {
+    // Every guest of a shared directory gets this far. Stop before the code of a node is loaded.
+    await naming("locking", path, () => directory.refuseIfHeld());
     const isTemporary = hooks.claim?.onYield !== undefined;
     const effective = isTemporary ? await keepingStoredFiles(settings, directory) : settings;
     const started = await openOrRejoin(directory, effective, hooks);

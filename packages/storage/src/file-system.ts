@@ -95,3 +95,6 @@ export interface WatchedStore {
   /** Called once, when the store must no longer be written to. */
   onLost(error: Error): void;
 }
+
+/** The outcome for a directory that another holder has locked. */
+export type Held = Extract<LockOutcome, { kind: "held" }>;

@@ -53,14 +53,15 @@ describe("the all-in-one package", () => {
       const engine = await SharedEngine.start("data", { segmentBytes: 4 * 1024 * 1024 });
       const client = engine.client();
       await client.put(String(process.pid), "");
-      say({ bytes: heap() - bare, loaded: has(["tls", "http", "http2", "dns"]) });
+      say({ bytes: heap() - bare, loaded: has(["tls", "http", "http2", "dns", "zlib", "v8"]) });
       for await (const host of engine.hostChanges()) if (host?.isSelf) break;
       say(await withLock(client, "a", async () => (await client.scanPrefix("")).entries.length));`;
     const host = start(sharing, copy);
     const [imported, hosting] = [await host.next(), await host.next(), await host.next()];
     const guest = start(sharing, copy);
     const [, visiting] = [await guest.next(), await guest.next()];
-    expect([imported.loaded, hosting.loaded, visiting.loaded]).toEqual([[], [], []]);
+    // Only a node needs checksums and heap statistics.
+    expect([imported.loaded, hosting.loaded, visiting.loaded]).toEqual([[], ["zlib", "v8"], []]);
     expect(imported.bytes).toBeLessThan(2 * megabyte);
     expect(visiting.bytes).toBeLessThan(6 * megabyte);
     expect(hosting.bytes).toBeLessThan(8 * megabyte);

@@ -1,5 +1,5 @@
 import { EngineError } from "@d-engine/core";
-import type { DirectoryLock, FileSystem } from "../file-system.js";
+import type { DirectoryLock, FileSystem, Held } from "../file-system.js";
 import { naming } from "../storage-errors.js";
 import { isExchangeName } from "./exchange.js";
 import { IDENTITY_NAME, IDENTITY_TEMPORARY_NAME } from "./identity-file.js";
@@ -32,14 +32,18 @@ export async function claimDirectory(
     }
   });
   if (outcome.kind === "locked") return outcome.lock;
+  throw lockedError(directory, outcome);
+}
+
+export function lockedError(directory: string, outcome: Held): EngineError {
   if (outcome.isSelf === true) {
-    throw new EngineError(
+    return new EngineError(
       "DATA_DIR_LOCKED",
       `${directory} is open in this process already: use the engine that has it, or close that one ` +
         "first; where code is loaded more than once, start a SharedEngine instead",
     );
   }
-  throw new EngineError(
+  return new EngineError(
     "DATA_DIR_LOCKED",
     `${directory} is in use by ${outcome.holder ?? "another process"}: ` +
       "stop that process, choose another directory, or use SharedEngine in both processes to share it",

@@ -2,13 +2,13 @@ import { createHash } from "node:crypto";
 import * as fs from "node:fs/promises";
 import * as net from "node:net";
 import { sleep } from "@d-engine/core";
-import type { DirectoryLock, LockOutcome } from "../file-system.js";
+import type { DirectoryLock, Held, LockOutcome } from "../file-system.js";
 import { errnoOf } from "../storage-errors.js";
 import { HeldLock, HOST_SOCKET_NAME } from "./held-lock.js";
 import { isCopied, readRecords, recordFor } from "./holder-record.js";
 import type { KernelLock } from "./kernel-lock.js";
 import { type LocalSystem, localSystem } from "./local-system.js";
-import { findRemoteHolder, type Held, heldBy, judgeContender } from "./lock-contender.js";
+import { findRemoteHolder, heldBy, judgeContender } from "./lock-contender.js";
 import { LockHeartbeat } from "./lock-heartbeat.js";
 import { askOwner } from "./lock-inquiry.js";
 import { socketBehind } from "./lock-pointer.js";
@@ -58,8 +58,7 @@ export async function lockDirectory(
 ): Promise<LockOutcome> {
   const { system = localSystem } = options;
   if (process.platform === "win32") return lockPipe(system.pinned?.resolve(directory) ?? directory);
-  const machine = options.machine ?? (await thisMachine(system));
-  const attempt = { ...options, directory, machine, system, evicts: options.onYield === undefined };
+  const attempt = await attemptOn(directory, options);
   for (const delayMs of retryDelaysMs) {
     const held = await findLiveContender(attempt);
     if (held !== undefined) return held;
@@ -70,6 +69,20 @@ export async function lockDirectory(
     await sleep(system.clock, delayMs);
   }
   return heldBy(undefined);
+}
+
+/** Runs only the first step of `lockDirectory`, which finds a live holder and changes no file. */
+export async function findHolder(
+  directory: string,
+  options: LockOptions,
+): Promise<Held | undefined> {
+  return await findLiveContender(await attemptOn(directory, options));
+}
+
+async function attemptOn(directory: string, options: LockOptions): Promise<Attempt> {
+  const { system = localSystem } = options;
+  const machine = options.machine ?? (await thisMachine(system));
+  return { ...options, directory, machine, system, evicts: options.onYield === undefined };
 }
 
 interface Attempt extends LockOptions {

@@ -1,5 +1,5 @@
 import { uptime } from "node:os";
-import type { LockOutcome } from "../file-system.js";
+import type { Held } from "../file-system.js";
 import { isMissing } from "../storage-errors.js";
 import {
   type HolderRecord,
@@ -14,8 +14,6 @@ import { askOwner } from "./lock-inquiry.js";
 import { removeSocket, socketBehind } from "./lock-pointer.js";
 import { refusalProvesDeath } from "./socket-path.js";
 import type { Machine } from "./this-machine.js";
-
-export type Held = Extract<LockOutcome, { kind: "held" }>;
 
 /** One attempt to take a lock, by a process that has published its own socket. */
 export interface Contest {

@@ -1,10 +1,10 @@
 import { existsSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { EngineError, type Logger, silentLogger } from "@d-engine/core";
-import { LOCK_NAME } from "../directory/data-directory.js";
+import { LOCK_NAME, lockedError } from "../directory/data-directory.js";
 import type { FileSystem, LockOutcome } from "../file-system.js";
 import { giveTo, ownerBesidesRoot } from "./data-owner.js";
-import { lockDirectory } from "./directory-lock.js";
+import { findHolder, lockDirectory } from "./directory-lock.js";
 import { DirectoryMonitor } from "./directory-monitor.js";
 import { takeKernelLock } from "./kernel-lock.js";
 import { type LocalSystem, localSystem } from "./local-system.js";
@@ -105,6 +105,17 @@ export class OwnedDirectory {
       unpin();
       throw error;
     }
+  }
+
+  /**
+   * Throws `DATA_DIR_LOCKED` if the pinned directory has a live holder. Otherwise, only locking it
+   * shows whether it is free.
+   */
+  async refuseIfHeld(): Promise<void> {
+    const path = `${this.path}/${LOCK_NAME}`;
+    if ((await this.fileSystem.stat(path))?.kind !== "directory") return;
+    const held = await findHolder(path, { system: this.system, onYield: this.#claim.onYield });
+    if (held !== undefined) throw lockedError(this.path, held);
   }
 
   /** Throws after release, so that a late operation cannot touch whatever is now at the path. */
