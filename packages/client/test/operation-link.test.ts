@@ -38,6 +38,30 @@ describe("calls made in one event-loop iteration", () => {
     expect(answers.every((answer) => answer.endsWith(" answered"))).toBe(true);
   });
 
+  it.each([
+    { what: "in parts to a local host", address: "unix:host", syncMs: 80, sizes: [12, 12, 6] },
+    { what: "in parts of at least 8", address: "unix:host", syncMs: 1, sizes: [8, 8, 8, 6] },
+    { what: "together if the disk is slow", address: "unix:host", syncMs: 400, sizes: [30] },
+    { what: "together over the network", address: "node", syncMs: 80, sizes: [30] },
+  ])("are sent $what when each takes time to make", async ({ address, syncMs, sizes }) => {
+    begin({}, address);
+    running.storage.automatic = false;
+    call("timed", put("timed"));
+    await settle();
+    await running.clock.advance(syncMs);
+    running.storage.automatic = true;
+    running.storage.sync();
+    await settle();
+    const names = Array.from({ length: 30 }, (_, at) => `${at}`);
+    for (const name of names) {
+      call(name, put(name));
+      running.clock.stall(1);
+    }
+    await settle();
+    expect(wire.newest.sent.slice(1).map((sent) => operationsOf(sent).length)).toEqual(sizes);
+    expect(answers.slice(1)).toEqual(names.map((name) => `${name} answered`));
+  });
+
   it("are queued in order when they exceed the limit on operations in flight", async () => {
     begin({ sessionOperationsMax: 4 });
     running.storage.automatic = false;
@@ -350,10 +374,10 @@ it("close() cancels open streams and fails their calls", async () => {
 /** The name of each call, by request. */
 const names = new Map<unknown, string>();
 
-function begin(limits: Partial<GrpcLimits> = {}): void {
+function begin(limits: Partial<GrpcLimits> = {}, address = "node"): void {
   wire = new OperationStreamWire(running.clock, running.node, limits);
   link = new OperationLink({
-    address: "node",
+    address,
     open: wire.open,
     clock: running.clock,
     random: { next: () => 0.5 },

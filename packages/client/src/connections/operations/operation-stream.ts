@@ -5,6 +5,7 @@ import type { RequestLimits } from "../request-limits.js";
 import { Alarm } from "./alarm.js";
 import { Arrival } from "./arrival.js";
 import { CallQueue } from "./call-queue.js";
+import { EarlyFlush } from "./early-flush.js";
 import {
   type MakeCall,
   OperationCall,
@@ -53,9 +54,9 @@ const frameBytes = 8;
 
 /**
  * An operation stream to one node (`SessionService` on the wire, unrelated to exactly-once
- * sessions). Calls made in one event-loop iteration are sent as one message, and responses are
- * matched by id. Calls that do not fit in the node's flow-control window wait in an unbounded
- * queue. The stream outlives the HTTP/2 requests that carry it (see `StreamRotation`).
+ * sessions). Calls made in one event-loop iteration are sent as one message (but see `EarlyFlush`),
+ * and responses are matched by id. Calls that do not fit in the node's flow-control window wait in
+ * an unbounded queue. The stream outlives the HTTP/2 requests that carry it (see `StreamRotation`).
  *
  * Every call settles exactly once and is never resent. An unsent call fails as `unreachable` and
  * had no effect. A sent call without a response fails as `lost`, `deadline` or `aborted`.
@@ -70,6 +71,8 @@ export class OperationStream {
   readonly #helloAlarm: Alarm;
   readonly #watchdog: Watchdog;
   readonly #arrival: Arrival;
+  /** Only for a Unix socket. The leader of a cluster gains more from large batches. */
+  readonly #earlyFlush: EarlyFlush | undefined;
   #state: "opening" | "open" | "closing" | "ending" | "over" = "opening";
   #hasAnswered = false;
   /** The number of in-flight calls across all HTTP/2 requests. */
@@ -123,6 +126,7 @@ export class OperationStream {
       },
     });
     this.#arrival = new Arrival(setup.bytesReceived);
+    this.#earlyFlush = setup.address.startsWith("unix:") ? new EarlyFlush(clock) : undefined;
     this.#helloAlarm.set(clock.nowMs() + options.helloTimeoutMs);
   }
 
@@ -151,7 +155,8 @@ export class OperationStream {
     this.#queue.push(call);
     this.#deadlines.set(call.deadlineMs);
     this.#watchdog.used();
-    this.#schedule();
+    if (this.#earlyFlush?.added(this.#lastCallMs)) this.#flush();
+    else this.#schedule();
     return call.answer;
   }
 
@@ -170,6 +175,7 @@ export class OperationStream {
   }
 
   #flush(): void {
+    this.#earlyFlush?.flushed();
     if (this.#cancels.length > 0) {
       const ids = this.#cancels.splice(0);
       for (const stream of this.#streams.inUse) stream.cancelOperations(ids);
@@ -208,6 +214,7 @@ export class OperationStream {
       if (isFull || framed > freeBytes) break;
       this.#queue.shift();
       stream.unanswered.set(call.id, call);
+      this.#earlyFlush?.sent(call);
       this.#unanswered += 1;
       this.#unansweredBytes += call.bytes;
       if (call.isWrite) this.#writes.sent(stream);
@@ -277,6 +284,7 @@ export class OperationStream {
 
   #forget(stream: RequestStream, call: OperationCall): void {
     stream.unanswered.delete(call.id);
+    this.#earlyFlush?.ended(call);
     this.#unanswered -= 1;
     this.#unansweredBytes -= call.bytes;
     if (call.isWrite) this.#writes.settled();
