@@ -16,6 +16,7 @@ export {
 } from "./client-success-encoder.js";
 export { CodecError, UnknownChangeError } from "./codec-error.js";
 export { decodeConfigurationRecord, encodeConfigurationRecord } from "./configuration-record.js";
+export { type Enqueue, encodeEnqueue } from "./enqueue-encoder.js";
 export { decodeEntry, decodePayload, readEntry } from "./entry-decoder.js";
 export { encodeEntry, encodePayload, entrySize, writeEntry } from "./entry-encoder.js";
 export { decodeIdentity } from "./identity.js";

@@ -1,5 +1,10 @@
 import type { Bytes, CallOptions, KeySelection, Txn, TxnResult, TxnStep } from "@d-engine/client";
-import { AbstractKvClient, RELEASE_TIMEOUT_MS, txnParts } from "@d-engine/client/internal";
+import {
+  AbstractKvClient,
+  EncodingClient,
+  RELEASE_TIMEOUT_MS,
+  txnParts,
+} from "@d-engine/client/internal";
 import {
   Cancellation,
   type CancelSignal,
@@ -152,9 +157,17 @@ export class QueueEntry {
     for (;;) {
       this.#inDoubt += 1;
       try {
-        const result = await this.#joining().commit({ signal: signalFor(client, signal) });
+        const options = { signal: signalFor(client, signal) };
+        const enqueuing = this.#enqueue(options);
+        if (enqueuing === undefined) {
+          const result = await this.#joining().commit(options);
+          this.#inDoubt -= 1;
+          return this.#joined(result);
+        }
+        const entry = await enqueuing;
         this.#inDoubt -= 1;
-        return this.#joined(result);
+        this.#token = entry?.revision ?? 0;
+        return entry && { isNew: true, count: entry.count };
       } catch (error) {
         // An aborted request may still be applied, so it stays counted in `#inDoubt`.
         if (signal.aborted) throw error;
@@ -166,6 +179,16 @@ export class QueueEntry {
       }
       await sleep(this.#clock, REPEAT_PAUSE_MS, { signal });
     }
+  }
+
+  /** Sends the same request as `#joining`, but only covers a waiting lock's first attempt. */
+  #enqueue(options: CallOptions): ReturnType<EncodingClient["enqueue"]> | undefined {
+    const { client, keys, mode } = this.#setup;
+    const isPlain = this.#inDoubt === 1 && mode === "wait" && keys.isLock;
+    if (!isPlain || !(client instanceof EncodingClient)) return undefined;
+    const { key, ownership } = this;
+    const entry = { unless: this.#withdrawal, key, lease: ownership.lease.id, queue: keys.queue };
+    return client.enqueue(entry, options);
   }
 
   /** Builds one transaction that creates the entry if possible and returns the queue length. */

@@ -39,6 +39,10 @@ export class QueueKeys {
     return `${this.#kind} ${JSON.stringify(this.#name)}`;
   }
 
+  get isLock(): boolean {
+    return this.#kind === "lock";
+  }
+
   /** Whether entries carry a value, as those of candidates do. */
   get hasValues(): boolean {
     return this.#kind === "election";

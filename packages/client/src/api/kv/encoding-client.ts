@@ -1,7 +1,9 @@
 import {
   CodecError,
+  type Enqueue,
   encodeCompareAndSwap,
   encodeDelete,
+  encodeEnqueue,
   encodeKvWrite,
   encodePut,
   type KvCommand,
@@ -116,6 +118,11 @@ export abstract class EncodingClient extends AbstractKvClient {
     return this.#encoded(() => encodeKvWrite(this.slab, command), kvOutcome, options);
   }
 
+  /** Runs the transaction that joins a queue. Errors lack the caller's stack. @internal */
+  enqueue(entry: Enqueue, options?: CallOptions): Promise<Enqueued | undefined> {
+    return this.write(encodeEnqueue(this.slab, entry), enqueued, options);
+  }
+
   /** @internal */
   carry(command: Uint8Array, options?: CallOptions): Promise<KvWriteOutcome> {
     return this.write(command, writeOutcome, options);
@@ -140,6 +147,21 @@ export abstract class EncodingClient extends AbstractKvClient {
 export function encodingFailure(error: unknown): unknown {
   if (!(error instanceof CodecError)) return error;
   return new EngineError("INVALID_REQUEST", error.message, { cause: error });
+}
+
+/** The revision that created a queue's new key, and the number of keys in the queue. */
+interface Enqueued {
+  readonly revision: number;
+  readonly count: number;
+}
+
+function enqueued({ revision, detail }: KvWriteOutcome): Enqueued | undefined {
+  if (detail?.kind === "txn" && !detail.succeeded) return undefined;
+  const counted = detail?.kind === "txn" ? detail.results[1] : undefined;
+  if (counted?.kind === "range") return { revision, count: counted.count };
+  throw new EngineError("INVALID_RESPONSE", "transaction response has no count", {
+    outcome: "unknown",
+  });
 }
 
 function putResult({ revision }: KvWriteOutcome): PutResult {
