@@ -41,6 +41,21 @@ describe("KeyOrder", () => {
     for (const [view, expected] of views) expect(keysIn(view).join()).toBe(expected.join());
   });
 
+  it("refills an order that has become empty, without changing its snapshot views", () => {
+    const order = new KeyOrder();
+    const views = [];
+    for (let row = 0; row < 9; row++) {
+      order.add(keyOf(row), row);
+      expect(keysIn(order.present)).toEqual([keyOf(row)]);
+      if (row % 3 === 1) views.push(order.view());
+      order.remove(keyOf(row));
+      if (row % 3 === 2) views.push(order.view());
+    }
+    expect(views.map((view) => keysIn(view).join())).toEqual(
+      [1, 4, 7].flatMap((row) => [keyOf(row), ""]),
+    );
+  });
+
   it("walks a range, including across leaves and past both ends", () => {
     const order = new KeyOrder();
     expect(keysIn(order.present)).toEqual([]);

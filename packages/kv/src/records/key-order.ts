@@ -15,6 +15,8 @@ export class KeyOrder {
   readonly present = new OrderedRows(this.#branches);
   /** The number of snapshot views taken so far. */
   #epoch = 0;
+  /** The branch that was emptied last. A store that holds only locks is emptied all the time. */
+  #spare: RowBranch | undefined;
 
   /** The number of leaves, which determines memory use. */
   get leaves(): number {
@@ -23,7 +25,7 @@ export class KeyOrder {
 
   /** Adds the row of a new `key`. */
   add(key: string, row: Row): void {
-    if (this.#branches.length === 0) this.#branches.push(new RowBranch(this.#epoch));
+    if (this.#branches.length === 0) this.#branches.push(this.#spare ?? new RowBranch(this.#epoch));
     const at = this.#branches.length === 1 ? 0 : branchFor(this.#branches, key);
     const branch = this.#writable(at);
     branch.add(key, row);
@@ -37,7 +39,7 @@ export class KeyOrder {
     branch.remove(key);
     if (!branch.isSparse) return;
     if (this.#merge(at) || (at > 0 && this.#merge(at - 1))) return;
-    if (branch.size === 0) this.#branches.splice(at, 1);
+    if (branch.size === 0) [this.#spare] = this.#branches.splice(at, 1);
   }
 
   /** Returns an immutable view of the current order. */

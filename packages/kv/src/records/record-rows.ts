@@ -19,7 +19,7 @@ export interface RowReader {
  * page copies that page, which takes microseconds.
  */
 export class RecordRows implements RowReader {
-  /** An empty page is freed, and recreated when needed. */
+  /** An empty page is usually freed, and recreated when needed. */
   readonly #pages: (RecordPage | undefined)[] = [];
   /** The pages with free rows. The last one is filled first. */
   readonly #open: number[] = [];
@@ -63,10 +63,11 @@ export class RecordRows implements RowReader {
     if (page.isFull) this.#open.push(at);
     page.remove(slotOf(row));
     this.#size--;
-    if (page.size === 0) this.#free(at);
+    // Keep the only open page, or a key that comes and goes would allocate one each time.
+    if (page.size === 0 && this.#open.length > 1) this.#free(at);
   }
 
-  /** Moves the rows of the emptiest page to others, and returns how many. Requires `isWasteful`. */
+  /** Moves the rows of the emptiest page to others, and returns the work done. Requires `isWasteful`. */
   evacuate(onMoved: (row: Row) => void): number {
     const sizeOf = (at: number): number => this.#pages[at]!.size;
     const at = this.#open.reduce((best, other) => (sizeOf(other) < sizeOf(best) ? other : best));
@@ -74,7 +75,7 @@ export class RecordRows implements RowReader {
     this.#free(at);
     this.#size -= page.size;
     for (const slot of page.usedSlots()) onMoved(this.add(page.key(slot), page.record(slot)));
-    return page.size;
+    return Math.max(1, page.size);
   }
 
   /** Returns an immutable view of the current rows. */

@@ -16,6 +16,8 @@ export class RowBranch {
   #leaves: RowLeaf[] = [];
   /** The leaf sizes, stored contiguously so that summing them touches no leaf. */
   readonly #sizes = new Int32Array(branchLeaves);
+  /** The leaf that was emptied last. See `KeyOrder`. */
+  #spare: RowLeaf | undefined;
 
   constructor(epoch: number) {
     this.epoch = epoch;
@@ -48,7 +50,7 @@ export class RowBranch {
 
   /** Adds the row of `key`. The branch must not be full, but may become full. */
   add(key: string, row: Row): void {
-    if (this.#leaves.length === 0) this.#put(0, new RowLeaf(this.epoch, key));
+    if (this.#leaves.length === 0) this.#put(0, this.#spare ?? new RowLeaf(this.epoch, key));
     const at = leafFor(this.#leaves, key);
     const leaf = this.#writable(at);
     const place = leaf.lowerBound(key);
@@ -81,7 +83,9 @@ export class RowBranch {
     this.#sizes[at]!--;
     if (!leaf.isSparse) return;
     if (this.#merge(at) || (at > 0 && this.#merge(at - 1))) return;
-    if (leaf.size === 0) this.#drop(at);
+    if (leaf.size > 0) return;
+    this.#drop(at);
+    this.#spare = leaf;
   }
 
   /**
