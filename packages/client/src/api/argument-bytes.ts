@@ -52,6 +52,19 @@ const briefCopies = new Slab();
 export function briefCopy(value: Bytes, name: string): Uint8Array {
   if (typeof value !== "string") return briefCopies.copy(toBytes(value, name));
   const bytes = briefCopies.take(value.length);
-  // Only ASCII fits into one byte per character.
-  return encoder.encodeInto(value, bytes).read === value.length ? bytes : toBytes(value, name);
+  return copyAscii(value, bytes) ? bytes : toBytes(value, name);
+}
+
+/** Up to this length, a loop beats the fixed cost of calling `encodeInto`. */
+const copyByHandMax = 48;
+
+/** Returns whether `text` is ASCII, and so has been copied into `bytes`, which has its length. */
+function copyAscii(text: string, bytes: Uint8Array): boolean {
+  if (text.length > copyByHandMax) return encoder.encodeInto(text, bytes).read === text.length;
+  for (let at = 0; at < text.length; at++) {
+    const unit = text.charCodeAt(at);
+    if (unit >= 0x80) return false;
+    bytes[at] = unit;
+  }
+  return true;
 }
