@@ -328,6 +328,10 @@ describe("a lock client whose calls fail or go unanswered", () => {
     expect(a.calls.filter((kind) => kind === "txn")).toHaveLength(2);
     expect(holder.lock!.isHeld).toBe(true);
     expect(queue()).toHaveLength(1);
+    // A write succeeds only if the token is the revision of the first request.
+    const fenced = follow(holder.lock!.put("key", "value"));
+    await bed.clock.advance(20);
+    expect(fenced.value).toEqual({ revision: holder.lock!.token + 1 });
     // The first request could still be in flight, so the release writes a withdrawal marker.
     holder.done();
     await bed.clock.advance(20);

@@ -1,10 +1,5 @@
 import type { Bytes, CallOptions, KeySelection, Txn, TxnResult, TxnStep } from "@d-engine/client";
-import {
-  AbstractKvClient,
-  EncodingClient,
-  RELEASE_TIMEOUT_MS,
-  txnParts,
-} from "@d-engine/client/internal";
+import { AbstractKvClient, RELEASE_TIMEOUT_MS, txnParts } from "@d-engine/client/internal";
 import {
   Cancellation,
   type CancelSignal,
@@ -182,10 +177,10 @@ export class QueueEntry {
   }
 
   /** Sends the same request as `#joining`, but only covers a waiting lock's first attempt. */
-  #enqueue(options: CallOptions): ReturnType<EncodingClient["enqueue"]> | undefined {
+  #enqueue(options: CallOptions): ReturnType<AbstractKvClient["enqueue"]> | undefined {
     const { client, keys, mode } = this.#setup;
     const isPlain = this.#inDoubt === 1 && mode === "wait" && keys.isLock;
-    if (!isPlain || !(client instanceof EncodingClient)) return undefined;
+    if (!isPlain || !(client instanceof AbstractKvClient)) return undefined;
     const { key, ownership } = this;
     const entry = { unless: this.#withdrawal, key, lease: ownership.lease.id, queue: keys.queue };
     return client.enqueue(entry, options);

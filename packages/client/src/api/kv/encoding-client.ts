@@ -18,6 +18,7 @@ import { type Bytes, CALL_CHECKS, type CallOptions, type PutResult } from "../cl
 import type { PutOptions } from "../engine-client.js";
 import { traced } from "../traced.js";
 import { AbstractKvClient } from "./abstract-kv-client.js";
+import { type Enqueued, enqueued } from "./enqueue.js";
 import type { KvOutcome, KvWriteOutcome } from "./kv-port.js";
 import { isLease, leaseIdOf } from "./lease.js";
 import { checkKeepLease, checkTtl, expiresAtOf, isTime } from "./ttl.js";
@@ -118,8 +119,8 @@ export abstract class EncodingClient extends AbstractKvClient {
     return this.#encoded(() => encodeKvWrite(this.slab, command), kvOutcome, options);
   }
 
-  /** Runs the transaction that joins a queue. Errors lack the caller's stack. @internal */
-  enqueue(entry: Enqueue, options?: CallOptions): Promise<Enqueued | undefined> {
+  /** @internal */
+  override enqueue(entry: Enqueue, options?: CallOptions): Promise<Enqueued | undefined> {
     return this.write(encodeEnqueue(this.slab, entry), enqueued, options);
   }
 
@@ -147,21 +148,6 @@ export abstract class EncodingClient extends AbstractKvClient {
 export function encodingFailure(error: unknown): unknown {
   if (!(error instanceof CodecError)) return error;
   return new EngineError("INVALID_REQUEST", error.message, { cause: error });
-}
-
-/** The revision that created a queue's new key, and the number of keys in the queue. */
-interface Enqueued {
-  readonly revision: number;
-  readonly count: number;
-}
-
-function enqueued({ revision, detail }: KvWriteOutcome): Enqueued | undefined {
-  if (detail?.kind === "txn" && !detail.succeeded) return undefined;
-  const counted = detail?.kind === "txn" ? detail.results[1] : undefined;
-  if (counted?.kind === "range") return { revision, count: counted.count };
-  throw new EngineError("INVALID_RESPONSE", "transaction response has no count", {
-    outcome: "unknown",
-  });
 }
 
 function putResult({ revision }: KvWriteOutcome): PutResult {
