@@ -32,6 +32,15 @@ const count = 2 * chunkEvents + 10;
 const pairKey = (revision: number) => String(Math.ceil(revision / 2)).padStart(6, "0");
 
 describe("History", () => {
+  it("lists the keys of a range that are still deleted, across chunks and in both orders", () => {
+    const history = historyOf(count + 1, (revision) => pairKey(revision > count ? 3 : revision));
+    const all = Array.from({ length: count / 2 }, (_, at) => [pairKey(2 * at + 2), 2 * at + 2]);
+    // The first key is outside the range, and the second was created again.
+    const range = { from: pairKey(3), to: "z" };
+    expect([...history.tombstones(range, false)]).toEqual(all.slice(2));
+    expect([...history.tombstones(range, true)]).toEqual(all.slice(2).reverse());
+  });
+
   it("moves the compaction boundary immediately and frees memory in bounded steps", () => {
     const history = historyOf(count, pairKey);
     history.compact(2 * chunkEvents + 1);

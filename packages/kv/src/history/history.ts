@@ -185,6 +185,20 @@ export class History implements HistoryEvents {
     return this.#log.deletedSince(revision, range, descending);
   }
 
+  /**
+   * Lazily yields a range's deleted keys in order, each with the revision that deleted it.
+   * @deprecated Use `deletedSince` and `tombstone`.
+   */
+  *tombstones(
+    range: KeyRange,
+    descending: boolean,
+  ): Generator<readonly [key: string, revision: number]> {
+    for (const key of this.deletedSince(0, range, descending)) {
+      const revision = this.tombstone(key);
+      if (revision !== undefined) yield [key, revision];
+    }
+  }
+
   /** Returns how many more keys `range` had at `revision` than it has now. */
   keysLostSince(revision: number, range: KeyRange): number {
     return this.#log.keysLostSince(revision, range);
