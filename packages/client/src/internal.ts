@@ -29,6 +29,7 @@ export { afterPrefix, compareBytes, isKeys, spanOf } from "./api/key-selection.j
 export { AbstractKvClient } from "./api/kv/abstract-kv-client.js";
 export { CLIENT_CALLS } from "./api/kv/client-calls.js";
 export { checkPut, EncodingClient } from "./api/kv/encoding-client.js";
+export { type Enqueued, enqueue } from "./api/kv/enqueue.js";
 export type { KvOutcome, KvWriteOutcome } from "./api/kv/kv-port.js";
 export { isLease, leaseIdOf } from "./api/kv/lease.js";
 export { LeaseTime } from "./api/kv/lease-time.js";

@@ -181,7 +181,7 @@ describe.skipIf(process.platform !== "linux")("a cleanup job that deletes old fi
     { what: "the next log file", pattern: /\.log$/, at: -1 },
     { what: "the snapshots", pattern: /^snapshots\/.*\.pb$/, at: undefined },
   ])("stops both the host and the guest process if it deletes $what", async ({ pattern, at }) => {
-    // Without a tail, the oldest log file is purged after the snapshot, and nobody would miss it.
+    // Without a tail, the oldest log file is purged after the snapshot, so deleting it is harmless.
     const keeping = { snapshotEntries: 50, logTailBytes: 2 ** 30 };
     const { dataDir, host, guest, matching } = await usedDirectory(keeping);
     await expect.poll(() => host.lines.join()).toContain("snapshot up to");

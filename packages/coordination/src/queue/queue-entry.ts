@@ -1,5 +1,11 @@
 import type { Bytes, CallOptions, KeySelection, Txn, TxnResult, TxnStep } from "@d-engine/client";
-import { AbstractKvClient, RELEASE_TIMEOUT_MS, txnParts } from "@d-engine/client/internal";
+import {
+  AbstractKvClient,
+  type Enqueued,
+  enqueue,
+  RELEASE_TIMEOUT_MS,
+  txnParts,
+} from "@d-engine/client/internal";
 import {
   Cancellation,
   type CancelSignal,
@@ -177,13 +183,13 @@ export class QueueEntry {
   }
 
   /** Sends the same request as `#joining`, but only covers a waiting lock's first attempt. */
-  #enqueue(options: CallOptions): ReturnType<AbstractKvClient["enqueue"]> | undefined {
+  #enqueue(options: CallOptions): Promise<Enqueued | undefined> | undefined {
     const { client, keys, mode } = this.#setup;
     const isPlain = this.#inDoubt === 1 && mode === "wait" && keys.isLock;
     if (!isPlain || !(client instanceof AbstractKvClient)) return undefined;
     const { key, ownership } = this;
     const entry = { unless: this.#withdrawal, key, lease: ownership.lease.id, queue: keys.queue };
-    return client.enqueue(entry, options);
+    return enqueue(client, entry, options);
   }
 
   /** Builds one transaction that creates the entry if possible and returns the queue length. */

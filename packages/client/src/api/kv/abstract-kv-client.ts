@@ -1,4 +1,4 @@
-import type { Enqueue, KvCommand, KvQuery, KvQueryResult, LeasePutCommand } from "@d-engine/codec";
+import type { KvCommand, KvQuery, KvQueryResult, LeasePutCommand } from "@d-engine/codec";
 import { type Clock, EngineError, type NodeId } from "@d-engine/core";
 import { declareOptions } from "../arguments/declare-call.js";
 import {
@@ -22,7 +22,6 @@ import { systemClock } from "../system-clock.js";
 import { toBytes, toText } from "../to-bytes.js";
 import { traced } from "../traced.js";
 import type { Watch, WatchOptions } from "../watch-types.js";
-import { type Enqueued, enqueueCommand, enqueued } from "./enqueue.js";
 import type { KvOutcome, KvPort, KvWriteOutcome, WritePort } from "./kv-port.js";
 import {
   checkGrantLease,
@@ -212,11 +211,6 @@ export abstract class AbstractKvClient implements EngineClient, KvPort, WritePor
 
   txn(): Txn {
     return new Txn(this);
-  }
-
-  /** Runs the transaction that joins a queue. Resolves to `undefined` if it did nothing. @internal */
-  async enqueue(entry: Enqueue, options?: CallOptions): Promise<Enqueued | undefined> {
-    return enqueued(await this.execute(enqueueCommand(entry), options));
   }
 
   async deleteRange(selection: KeySelection, options?: CallOptions): Promise<number> {

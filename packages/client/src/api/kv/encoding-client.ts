@@ -1,9 +1,7 @@
 import {
   CodecError,
-  type Enqueue,
   encodeCompareAndSwap,
   encodeDelete,
-  encodeEnqueue,
   encodeKvWrite,
   encodePut,
   type KvCommand,
@@ -18,7 +16,6 @@ import { type Bytes, CALL_CHECKS, type CallOptions, type PutResult } from "../cl
 import type { PutOptions } from "../engine-client.js";
 import { traced } from "../traced.js";
 import { AbstractKvClient } from "./abstract-kv-client.js";
-import { type Enqueued, enqueued } from "./enqueue.js";
 import type { KvOutcome, KvWriteOutcome } from "./kv-port.js";
 import { isLease, leaseIdOf } from "./lease.js";
 import { checkKeepLease, checkTtl, expiresAtOf, isTime } from "./ttl.js";
@@ -35,7 +32,7 @@ const checkDelete = declareOptions<CallOptions>("delete", CALL_CHECKS);
 const checkCompareAndSwap = declareOptions<CallOptions>("compareAndSwap", CALL_CHECKS);
 
 /** Shared, or the log would retain a whole chunk for each command of a short-lived client. */
-const commands = new Slab();
+export const commandSlab = new Slab();
 
 /**
  * Base class for clients that send writes as bytes. Each write is encoded once, synchronously, so
@@ -43,7 +40,7 @@ const commands = new Slab();
  * @internal
  */
 export abstract class EncodingClient extends AbstractKvClient {
-  protected readonly slab = commands;
+  protected readonly slab = commandSlab;
 
   /**
    * Executes an encoded `WriteCommand` and resolves to `finish(outcome)`. The bytes must not be
@@ -117,11 +114,6 @@ export abstract class EncodingClient extends AbstractKvClient {
   /** @internal */
   execute(command: KvCommand | LeasePutCommand, options?: CallOptions): Promise<KvOutcome> {
     return this.#encoded(() => encodeKvWrite(this.slab, command), kvOutcome, options);
-  }
-
-  /** @internal */
-  override enqueue(entry: Enqueue, options?: CallOptions): Promise<Enqueued | undefined> {
-    return this.write(encodeEnqueue(this.slab, entry), enqueued, options);
   }
 
   /** @internal */
