@@ -6,7 +6,7 @@
  * `default` the output. Run Node.js with that condition to profile the unbundled modules.
  */
 import { existsSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs";
-import { dirname, join, relative } from "node:path";
+import { dirname, isAbsolute, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 
 const packages = join(join(dirname(fileURLToPath(import.meta.url)), "..", ".."), "packages");
@@ -29,7 +29,7 @@ export async function bundlePackages() {
         ]),
       ),
       // Other packages stay external, so each is loaded only once.
-      external: /^[^./]/,
+      external: isPackage,
       platform: "node",
       plugins: [typeScriptMaps],
       output: {
@@ -94,4 +94,9 @@ export function namesFor(folder, path) {
 /** @param {string} path */
 function modifiedMs(path) {
   return statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0;
+}
+
+/** Whether an import names a package, and not a path such as `C:\a.js`. @param {string} specifier */
+export function isPackage(specifier) {
+  return !specifier.startsWith(".") && !isAbsolute(specifier);
 }

@@ -14,6 +14,8 @@ import { ensureBuiltOrExit } from "./ensure-built.mjs";
 const nodeCount = 3;
 const colors = [36, 33, 35]; // cyan, yellow, magenta
 const killAfterMs = 10_000;
+/** Windows cannot signal a child, so there the nodes get Ctrl-C from the console that we share. */
+const sharesConsole = process.platform === "win32";
 
 const { values } = parseArgs({
   options: {
@@ -41,7 +43,7 @@ let readyCount = 0;
 let stopping = false;
 let exitCode = 0;
 
-for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => stopAll(signal));
+for (const signal of ["SIGINT", "SIGTERM", "SIGBREAK"]) process.on(signal, () => stopAll(signal));
 
 /** @param {number} id */
 function run(id) {
@@ -50,7 +52,7 @@ function run(id) {
   args.push("--data-dir", dataDir, "--initial-cluster", initialCluster);
   // Own process group, so Ctrl-C reaches only this process, which then stops the nodes.
   const child = spawn(process.execPath, [main, ...args], {
-    detached: true,
+    detached: !sharesConsole,
     stdio: ["ignore", "pipe", "pipe"],
   });
   createInterface({ input: child.stdout }).on("line", (line) => onEvent(id, line));
@@ -96,7 +98,9 @@ function printHints() {
   console.log(`  npx d-engine put greeting hello --endpoints ${endpoints}`);
   console.log(`  npx d-engine get greeting --endpoints ${endpoints}`);
   console.log(`  npx d-engine status --endpoints ${endpoints}`);
-  console.log(`  kill -9 ${running.get(Number(leader?.split("/")[0]))?.pid}    # the leader`);
+  console.log("and to kill the leader:");
+  const kill = sharesConsole ? "taskkill /f /pid" : "kill -9";
+  console.log(`  ${kill} ${running.get(Number(leader?.split("/")[0]))?.pid}`);
 }
 
 /** @param {number} id @param {number | null} code @param {string | null} signal */
@@ -115,7 +119,7 @@ function stopAll(signal) {
   }
   stopping = true;
   console.log(`\n${signal}: stopping ${running.size} nodes …`);
-  for (const child of running.values()) child.kill("SIGTERM");
+  if (!sharesConsole) for (const child of running.values()) child.kill("SIGTERM");
   setTimeout(() => {
     for (const child of running.values()) child.kill("SIGKILL");
   }, killAfterMs).unref();

@@ -116,7 +116,10 @@ function modifiedMs(path) {
  */
 function npm(args) {
   const script = process.env.npm_execpath;
-  return script?.endsWith(".js") ? [process.execPath, [script, ...args]] : ["npm", args];
+  if (script?.endsWith(".js")) return [process.execPath, [script, ...args]];
+  // On Windows, npm is a batch file, which only cmd.exe can run.
+  const shell = process.env.ComSpec;
+  return shell === undefined ? ["npm", args] : [shell, ["/d", "/c", "npm", ...args]];
 }
 
 /**

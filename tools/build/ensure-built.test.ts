@@ -55,7 +55,8 @@ function run(args: readonly string[] = [], env: Readonly<Record<string, string>>
   const result = spawnSync(process.execPath, ["tools/build/ensure-built.mjs", ...args], {
     cwd: checkout,
     encoding: "utf8",
-    env: { ...process.env, npm_execpath: join(checkout, "npm-cli.js"), ...env },
+    // Windows ignores the case of names, and vitest passes them on in upper case there.
+    env: { ...process.env, npm_execpath: npm, NPM_EXECPATH: npm, ...env },
   });
   const log = join(checkout, "calls.txt");
   const calls = existsSync(log) ? readFileSync(log, "utf8").trim().split("\n") : [];

@@ -73,6 +73,7 @@ function setVersion(version) {
   for (const path of [...withImage.map((name) => `deploy/${name}`), "docs/deployment.md"]) {
     edit(path, (text) => text.replaceAll(`d-engine:${before}`, `d-engine:${version}`));
   }
+  edit("README.md", (text) => text.replace(`d-engine-${before}.tgz`, `d-engine-${version}.tgz`));
   run("npm", ["install", "--package-lock-only", "--ignore-scripts"]);
 }
 

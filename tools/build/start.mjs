@@ -18,7 +18,7 @@ await import(pathToFileURL(main).href);
 /**
  * npm runs this script through a shell. SIGTERM to npm kills both but never reaches us, leaving an
  * orphan that holds the data directory and port. So a change of parent counts as SIGTERM. Ctrl-C
- * needs no help, because it goes to the whole process group.
+ * needs no help, because it goes to the whole process group. On Windows, the parent never changes.
  */
 function endWithParent() {
   const parent = process.ppid;

@@ -25,13 +25,14 @@ import {
 } from "./tidy/layers.js";
 import { findRepeatedSizes, findStrayConnections } from "./tidy/network.js";
 import { findImpurity } from "./tidy/purity.js";
-import type { Violation } from "./tidy/source.js";
+import { sourceFile, type Violation } from "./tidy/source.js";
 import {
   findDeadLinks,
   findDefaultExports,
   findLeftovers,
   findLockGaps,
   findMisplacedTests,
+  findPlatformChecks,
   findRegistryHosts,
   findStarExports,
 } from "./tidy/text-rules.js";
@@ -73,6 +74,12 @@ describe("the sources of this checkout", () => {
   it("import only the packages that the dependency table (ARROWS) allows", () => {
     expectNone(files.flatMap((file) => findForbiddenImports(file, manifests)));
     expectNone(manifests.flatMap((manifest) => findForbiddenDependencies(manifest, manifests)));
+  });
+
+  it("check the operating system only in the platform package", () => {
+    expectNone(files.flatMap(findPlatformChecks));
+    const check = sourceFile("packages/rpc/src/a.ts", "const name = process.platform;");
+    expect(findPlatformChecks(check)).toHaveLength(1);
   });
 
   it("have no import cycles", () => expectNone(findCycles(files)));

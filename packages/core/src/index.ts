@@ -25,6 +25,7 @@ export type {
   Payload,
 } from "./entry.js";
 export { entryBytes, NOOP } from "./entry.js";
+export { errnoOf } from "./errno.js";
 export type { EngineErrorCode, EngineErrorOptions, LeaderHint, Outcome } from "./errors.js";
 export { ENGINE_ERRORS, EngineError, isEngineError } from "./errors.js";
 export type { BatchId, LogId, LogIndex, NodeId, RequestId, Term } from "./ids.js";

@@ -28,9 +28,7 @@ async function consoleArgs(dataDir: string): Promise<string[]> {
   return ["console", "--data-dir", dataDir, "--listen", `127.0.0.1:${await freePort()}`];
 }
 
-const isSupported = process.platform !== "win32";
-
-describe.skipIf(!isSupported)("d-engine console", () => {
+describe("d-engine console", () => {
   it("listens on loopback by default", () => {
     const { commands } = buildProgram(capture().io, async () => undefined);
     expect(commands.find((one) => one.name() === "console")?.opts().listen).toBe("127.0.0.1:0");
@@ -62,7 +60,7 @@ describe.skipIf(!isSupported)("d-engine console", () => {
   });
 });
 
-describe.skipIf(!isSupported)("d-engine console next to an application", () => {
+describe("d-engine console next to an application", () => {
   let app: WatchedApp;
   let running: CommandProcess;
   let site: Awaited<ReturnType<typeof served>>;

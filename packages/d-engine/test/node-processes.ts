@@ -23,7 +23,9 @@ export class CommandProcess {
   #wake: () => void = () => undefined;
 
   constructor(args: readonly string[]) {
-    const child = spawn(launcher, args, { stdio: ["ignore", "pipe", "pipe"] });
+    const child = spawn(process.execPath, [launcher, ...args], {
+      stdio: ["ignore", "pipe", "pipe"],
+    });
     this.child = child;
     child.stdout.setEncoding("utf8").on("data", (text: string) => {
       this.stdout += text;

@@ -98,7 +98,7 @@ it("recovers a removed node with the commands that d-engine repair prints", asyn
 }, 240_000);
 
 it.skipIf(process.platform === "win32")(
-  "reports a log segment that the user has no permission to write",
+  "reports a log segment that the user has no permission to write (needs Unix signals)",
   async () => {
     const dataDir = mkdtempSync(join(tmpdir(), "repair-denied-"));
     onTestFinished(() => rmSync(dataDir, { recursive: true, force: true }));

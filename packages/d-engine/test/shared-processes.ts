@@ -9,6 +9,7 @@ export interface SharedLine {
   readonly added?: number;
   /** Set for a write whose outcome is unknown. */
   readonly unknown?: number;
+  readonly wrote?: string;
   readonly leads?: boolean;
   readonly read?: string | null;
   readonly closed?: boolean;

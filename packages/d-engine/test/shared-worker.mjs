@@ -1,6 +1,7 @@
 // A test process that shares a directory. It runs the tasks in its arguments in order and reports
 // on each as JSON lines.
 import cluster from "node:cluster";
+import { randomUUID } from "node:crypto";
 import { setTimeout as pause } from "node:timers/promises";
 import { runAsLeader } from "@d-engine/coordination";
 import { isEngineError, SharedEngine } from "d-engine";
@@ -28,6 +29,16 @@ async function count(client) {
   }
 }
 
+/** Writes new keys until it is killed, and prints each one that was acknowledged. */
+async function write(client) {
+  const prefix = `written/${randomUUID()}`;
+  for (let count = 0; ; count++) {
+    await client.put(`${prefix}/${count}`, "x".repeat(500), { timeoutMs: 60_000 });
+    say({ wrote: `${prefix}/${count}` });
+    await pause(1);
+  }
+}
+
 let brake;
 
 /** Blocks each iteration of the event loop for a while, as loading a large store would. */
@@ -49,6 +60,7 @@ async function run() {
   const client = engine.client();
   for (const task of tasks) {
     if (task === "count") await count(client);
+    if (task === "write") await write(client);
     if (task === "read") say({ read: (await client.getString("key")) ?? null });
     if (task === "lead") {
       void runAsLeader(

@@ -35,71 +35,77 @@ async function loseResponse(dataDir: string, host: EmbeddedEngine, key: string):
   renameSync(`${real}.proxy`, name);
 }
 
-describe.skipIf(process.platform === "win32")("a write through a SharedEngine", () => {
-  it.each([
-    { settings: {}, result: true },
-    { settings: { exactlyOnce: false }, result: "OUTCOME_UNKNOWN" },
-  ])(
-    "results in $result if its response is lost and the guest process uses the settings $settings",
-    async ({ settings, result }) => {
+describe.skipIf(process.platform === "win32")(
+  "a write through a SharedEngine (needs Unix signals)",
+  () => {
+    it.each([
+      { settings: {}, result: true },
+      { settings: { exactlyOnce: false }, result: "OUTCOME_UNKNOWN" },
+    ])(
+      "results in $result if its response is lost and the guest process uses the settings $settings",
+      async ({ settings, result }) => {
+        const dataDir = scratchFolder();
+        await using host = await EmbeddedEngine.start(dataDir, small);
+        await loseResponse(dataDir, host, "the-seat");
+        await using guest = await SharedEngine.start(dataDir, settings);
+        const swapped = guest.client().compareAndSwap("the-seat", undefined, "anna");
+        expect(await swapped.catch(({ code }) => code)).toBe(result);
+        expect((await host.client().range("the-seat")).entries).toMatchObject([{ version: 1 }]);
+      },
+    );
+
+    it.each([
+      { code: "CLOSED", outcome: "rejected", result: "written" },
+      { code: "CLOSED", outcome: "unknown", result: "CLOSED" },
+      { code: "OUTCOME_UNKNOWN", outcome: "unknown", result: "OUTCOME_UNKNOWN" },
+      { code: "STORAGE_IO_ERROR", outcome: "unknown", result: "STORAGE_IO_ERROR" },
+    ] as const)(
+      "is applied once if the host's own engine fails it with $code ($outcome)",
+      async ({ code, outcome, result }) => {
+        const dataDir = scratchFolder();
+        await using next = await EmbeddedEngine.start(dataDir, small);
+        const carry: AbstractKvClient["carry"] = async (command) => {
+          if (outcome === "unknown") await next.client().carry(command);
+          throw new EngineError(code, "the engine has ended", { outcome });
+        };
+        const place = {
+          hosted: { carry } as AbstractKvClient,
+          isClosed: false,
+          exactlyOnce: true,
+          hold: () => undefined,
+        };
+        const link = await openGuestLink(join(dataDir, "lock"));
+        onTestFinished(() => link.close());
+        await using client = new SharedClient(place, link.client(5_000));
+
+        const put = client.put("key", "value");
+        expect(
+          await put.then(
+            () => "written",
+            (error) => error.code,
+          ),
+        ).toBe(result);
+        expect((await next.client().range("key")).entries).toMatchObject([{ version: 1 }]);
+      },
+    );
+  },
+);
+
+describe.skipIf(process.platform === "win32")(
+  "leases that are tied to a process (needs Unix signals)",
+  () => {
+    it("are only those that have a generated ID and are kept alive by the process", async () => {
       const dataDir = scratchFolder();
-      await using host = await EmbeddedEngine.start(dataDir, small);
-      await loseResponse(dataDir, host, "the-seat");
-      await using guest = await SharedEngine.start(dataDir, settings);
-      const swapped = guest.client().compareAndSwap("the-seat", undefined, "anna");
-      expect(await swapped.catch(({ code }) => code)).toBe(result);
-      expect((await host.client().range("the-seat")).entries).toMatchObject([{ version: 1 }]);
-    },
-  );
-
-  it.each([
-    { code: "CLOSED", outcome: "rejected", result: "written" },
-    { code: "CLOSED", outcome: "unknown", result: "CLOSED" },
-    { code: "OUTCOME_UNKNOWN", outcome: "unknown", result: "OUTCOME_UNKNOWN" },
-    { code: "STORAGE_IO_ERROR", outcome: "unknown", result: "STORAGE_IO_ERROR" },
-  ] as const)(
-    "is applied once if the host's own engine fails it with $code ($outcome)",
-    async ({ code, outcome, result }) => {
-      const dataDir = scratchFolder();
-      await using next = await EmbeddedEngine.start(dataDir, small);
-      const carry: AbstractKvClient["carry"] = async (command) => {
-        if (outcome === "unknown") await next.client().carry(command);
-        throw new EngineError(code, "the engine has ended", { outcome });
-      };
-      const place = {
-        hosted: { carry } as AbstractKvClient,
-        isClosed: false,
-        exactlyOnce: true,
-        hold: () => undefined,
-      };
-      const link = await openGuestLink(join(dataDir, "lock"));
-      onTestFinished(() => link.close());
-      await using client = new SharedClient(place, link.client(5_000));
-
-      const put = client.put("key", "value");
-      expect(
-        await put.then(
-          () => "written",
-          (error) => error.code,
-        ),
-      ).toBe(result);
-      expect((await next.client().range("key")).entries).toMatchObject([{ version: 1 }]);
-    },
-  );
-});
-
-describe.skipIf(process.platform === "win32")("leases that are tied to a process", () => {
-  it("are only those that have a generated ID and are kept alive by the process", async () => {
-    const dataDir = scratchFolder();
-    await using engine = await SharedEngine.start(dataDir, small);
-    const client = engine.client();
-    await client.grantLease(60_000, { keepAlive: false });
-    // Another process may be using the same ID by the time this process is found dead.
-    await client.grantLease(60_000, { id: 4711 });
-    const own = await client.grantLease(60_000);
-    const list = readdirSync(join(dataDir, "lock")).find((name) => name.endsWith(".leases"))!;
-    expect(readFileSync(join(dataDir, "lock", list), "utf8").match(/^\d+$/gm)).toEqual([
-      `${own.id}`,
-    ]);
-  });
-});
+      await using engine = await SharedEngine.start(dataDir, small);
+      const client = engine.client();
+      await client.grantLease(60_000, { keepAlive: false });
+      // Another process may be using the same ID by the time this process is found dead.
+      await client.grantLease(60_000, { id: 4711 });
+      const own = await client.grantLease(60_000);
+      const list = readdirSync(join(dataDir, "lock")).find((name) => name.endsWith(".leases"))!;
+      expect(readFileSync(join(dataDir, "lock", list), "utf8").match(/^\d+$/gm)).toEqual([
+        `${own.id}`,
+      ]);
+    });
+  },
+);

@@ -6,7 +6,7 @@ import { capture } from "./captured-io.js";
 import { filesIn, scratchFolder } from "./engine-processes.js";
 
 describe.skipIf(process.platform === "win32")(
-  "a CLI command that temporarily hosts a directory",
+  "a CLI command that temporarily hosts a directory (needs Unix signals)",
   () => {
     it("leaves the history, snapshots and log files of the directory's usual engine intact", async () => {
       const dataDir = scratchFolder();

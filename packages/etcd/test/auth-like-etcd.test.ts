@@ -8,7 +8,7 @@ import { EtcdProcess, hasEtcd, isEtcd36 } from "./etcd-process.js";
 import { stepOf } from "./requests.js";
 
 /** Sends the same requests, as the same users, to etcd and to d-engine. */
-it.runIf(hasEtcd)("grants users the same access as etcd does", async () => {
+it.runIf(hasEtcd)("grants users the same access as etcd does (needs etcd)", async () => {
   const seed = Number(process.env.SEED ?? Math.floor(Math.random() * 2 ** 31));
   const numRuns = Number(process.env.STEPS ?? 300);
   await using etcd = await EtcdProcess.start();

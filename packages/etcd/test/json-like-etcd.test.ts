@@ -26,7 +26,7 @@ class JsonEtcd implements Pick<EtcdLike, "ask"> {
   }
 }
 
-it.runIf(hasEtcd)("writes the same JSON as etcd's gateway", async () => {
+it.runIf(hasEtcd)("writes the same JSON as etcd's gateway (needs etcd)", async () => {
   const seed = Number(process.env.SEED ?? Math.floor(Math.random() * 2 ** 31));
   await using etcd = await EtcdProcess.start();
   const ours = await Bed.start();

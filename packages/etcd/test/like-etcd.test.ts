@@ -6,7 +6,7 @@ import { EtcdProcess, hasEtcd } from "./etcd-process.js";
 import { steps } from "./requests.js";
 
 /** Both servers get the same requests from the start, so their revisions match. */
-it.runIf(hasEtcd)("responds to random requests exactly like etcd", async () => {
+it.runIf(hasEtcd)("responds to random requests exactly like etcd (needs etcd)", async () => {
   const seed = Number(process.env.SEED ?? Math.floor(Math.random() * 2 ** 31));
   const numRuns = Number(process.env.STEPS ?? 2_000);
   await using etcd = await EtcdProcess.start();

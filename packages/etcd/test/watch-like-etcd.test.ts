@@ -43,33 +43,36 @@ class Reader {
   }
 }
 
-it.runIf(hasEtcd)("sends each watch the same events as etcd does, in the same order", async () => {
-  const seed = Number(process.env.SEED ?? Math.floor(Math.random() * 2 ** 31));
-  await using etcd = await EtcdProcess.start();
-  const ours = await Bed.start();
-  const both = [etcd, ours];
-  const steps = fc.sample(changes, { numRuns: 300, seed });
-  const change = async (count: number): Promise<void> => {
-    for (const stepAt of steps.splice(0, count)) {
-      const step = stepAt(BigInt(ours.running.store.revision));
-      for (const one of both) await step.ask(one);
+it.runIf(hasEtcd)(
+  "sends each watch the same events as etcd does, in the same order (needs etcd)",
+  async () => {
+    const seed = Number(process.env.SEED ?? Math.floor(Math.random() * 2 ** 31));
+    await using etcd = await EtcdProcess.start();
+    const ours = await Bed.start();
+    const both = [etcd, ours];
+    const steps = fc.sample(changes, { numRuns: 300, seed });
+    const change = async (count: number): Promise<void> => {
+      for (const stepAt of steps.splice(0, count)) {
+        const step = stepAt(BigInt(ours.running.store.revision));
+        for (const one of both) await step.ask(one);
+      }
+    };
+    await change(100);
+    const [theirs, own] = [new Reader(etcd), new Reader(ours)];
+    for (const createRequest of fc.sample(watches, { numRuns: 30, seed })) {
+      const request = { requestUnion: { case: "createRequest", value: createRequest } } as const;
+      for (const [at, { stream, told }] of [theirs, own].entries()) {
+        const before = told.length;
+        stream.send(request);
+        await expect.poll(() => told.length, { message: `watch of ${at}` }).toBeGreaterThan(before);
+      }
+      await change(5);
     }
-  };
-  await change(100);
-  const [theirs, own] = [new Reader(etcd), new Reader(ours)];
-  for (const createRequest of fc.sample(watches, { numRuns: 30, seed })) {
-    const request = { requestUnion: { case: "createRequest", value: createRequest } } as const;
-    for (const [at, { stream, told }] of [theirs, own].entries()) {
-      const before = told.length;
-      stream.send(request);
-      await expect.poll(() => told.length, { message: `watch of ${at}` }).toBeGreaterThan(before);
-    }
-    await change(5);
-  }
-  await change(50);
-  await ours.running.clock.advance(100);
-  await expect.poll(() => theirs.story, { message: `SEED=${seed}` }).toEqual(own.story);
-  // Check that no further events arrive.
-  await ours.running.clock.advance(100);
-  expect(theirs.story).toEqual(own.story);
-});
+    await change(50);
+    await ours.running.clock.advance(100);
+    await expect.poll(() => theirs.story, { message: `SEED=${seed}` }).toEqual(own.story);
+    // Check that no further events arrive.
+    await ours.running.clock.advance(100);
+    expect(theirs.story).toEqual(own.story);
+  },
+);

@@ -1,6 +1,7 @@
 /** Internal API for this repository's packages, tests and tools. Do not depend on it. */
 
 export { decodeRequest, identityHeaders, readIdentity } from "@d-engine/node";
+export { nodeFileSystem } from "@d-engine/storage";
 export type { DirectoryClaim, DirectoryRef, HolderExit } from "@d-engine/storage/internal";
 export {
   atExit,

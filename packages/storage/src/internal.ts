@@ -13,7 +13,7 @@ export { lockDirectory } from "./node/directory-lock.js";
 export { DIRECTORY_CHECK_MS } from "./node/directory-monitor.js";
 export { FileLink } from "./node/file-link.js";
 export { HOST_SOCKET_NAME, removeHolderSync } from "./node/held-lock.js";
-export { processExists } from "./node/local-system.js";
+export { platformOf, processExists } from "./node/local-system.js";
 export type { HolderExit } from "./node/lock-holder.js";
 export { awaitHolderExit } from "./node/lock-holder.js";
 export { removeSocketSync } from "./node/lock-pointer.js";

@@ -1,10 +1,6 @@
-import { EngineError, InvariantViolation } from "@d-engine/core";
+import { EngineError, errnoOf, InvariantViolation } from "@d-engine/core";
 
-/** Returns an error's system code, such as `EIO`, if it has one. */
-export function errnoOf(error: unknown): string | undefined {
-  if (typeof error !== "object" || error === null || !("code" in error)) return undefined;
-  return typeof error.code === "string" ? error.code : undefined;
-}
+export { errnoOf };
 
 /** Whether an operation failed because the disk is full, which may be temporary. */
 export function isNoSpace(error: unknown): boolean {

@@ -5,6 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { beforeEach, describe, expect, it, onTestFinished } from "vitest";
+import { isWine } from "../../checks/platforms/skips.js";
 
 const lib = join(import.meta.dirname, "..", "..", "..", "lib");
 
@@ -45,7 +46,8 @@ function start(body: string, from = lib) {
 const megabyte = 1_000_000;
 
 describe("the all-in-one package", () => {
-  it("loads only what a process uses, and needs no files for a takeover", async () => {
+  it("loads only what a process uses, and needs no files for a takeover", async ({ skip }) => {
+    skip(isWine, "the script that is preloaded under Wine loads node:net");
     const copy = join(folder, "lib");
     cpSync(lib, copy, { recursive: true });
     const sharing = `

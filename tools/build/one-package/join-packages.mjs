@@ -5,7 +5,7 @@
  */
 import { cpSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { createRequire, isBuiltin } from "node:module";
-import { dirname, join } from "node:path";
+import { dirname, join, sep } from "node:path";
 import { fileURLToPath } from "node:url";
 import { entriesOf, packageName, peersOf, typesOf } from "./manifests.mjs";
 
@@ -56,6 +56,7 @@ async function joinModules(isForeign) {
       ...entriesOf(main, "d-engine-modules"),
       cli: join(main, "dist/cli/main.js"),
       "engine-worker": join(main, "dist/thread/engine-worker.js"),
+      "tree-guard": join(main, "dist/cli/held/tree-guard.js"),
     },
     external: (specifier) => isForeign(specifier) || specifier === grpcJs,
     platform: "node",
@@ -65,7 +66,8 @@ async function joinModules(isForeign) {
     output: { format: "cjs", preserveModules: true, comments: false, entryFileNames: "[name].cjs" },
   });
   const chunks = output.filter((file) => file.type === "chunk");
-  const modules = chunks.map(({ fileName: path, code, isEntry }) => {
+  const modules = chunks.map(({ fileName, code, isEntry }) => {
+    const path = fileName.replaceAll(sep, "/");
     const [, owner] = /^packages\/([^/]+)\/dist\//.exec(path) ?? [];
     return { path, code, isEntry, owner, isEager: eagerModules.test(path) };
   });

@@ -1,6 +1,6 @@
 /** Bundles the types of all packages: one file per entry point, plus one for shared types. */
 import { isBuiltin } from "node:module";
-import { dirname, relative } from "node:path";
+import { posix } from "node:path";
 import { Declarations } from "./declarations.mjs";
 
 /**
@@ -117,7 +117,7 @@ class Output {
 
   /** @param {string} home @param {string} name */
   importOwn(home, name) {
-    const path = relative(dirname(`/${this.name}`), `/${home}.cjs`);
+    const path = posix.relative(posix.dirname(`/${this.name}`), `/${home}.cjs`);
     this.#imports.add(`import { ${name} } from "${path.startsWith(".") ? path : `./${path}`}";`);
   }
 

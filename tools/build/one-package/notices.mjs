@@ -8,7 +8,7 @@ import { packageFolder, readManifest } from "./manifests.mjs";
  */
 export function noticesOf(files) {
   const folders = new Set(
-    files.filter((file) => file.includes("/node_modules/")).map((file) => packageFolder(file)),
+    files.filter((file) => /[\\/]node_modules[\\/]/.test(file)).map((file) => packageFolder(file)),
   );
   return [...folders]
     .sort()

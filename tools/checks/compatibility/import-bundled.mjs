@@ -2,6 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { build } from "rolldown";
+import { isPackage } from "../../build/bundle.mjs";
 
 /**
  * Imports a TypeScript module of these tools by bundling it first. Node.js 20 cannot load TypeScript,
@@ -21,7 +22,7 @@ export async function importBundled(input) {
     const file = join(folder, "main.js");
     await build({
       input,
-      external: /^[^./]/,
+      external: isPackage,
       platform: "node",
       logLevel: "warn",
       resolve: { extensionAlias: { ".js": [".ts", ".js"] } },

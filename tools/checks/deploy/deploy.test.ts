@@ -142,7 +142,7 @@ describe("deploy/d-engine.service", () => {
 
   const has = spawnSync("systemd-analyze", ["--version"]).status === 0;
   if (!has) process.stderr.write("systemd unit not verified: systemd-analyze is not installed\n");
-  it.runIf(has)("passes systemd-analyze verify", () => {
+  it.runIf(has)("passes systemd-analyze verify (needs systemd)", () => {
     const folder = mkdtempSync(join(tmpdir(), "deploy-"));
     onTestFinished(() => rmSync(folder, { recursive: true }));
     const file = join(folder, "d-engine.service");

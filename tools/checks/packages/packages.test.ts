@@ -92,7 +92,7 @@ describe("an installation", () => {
       await alone.install("@d-engine/client");
       const ours = alone.installed().filter((name) => name.includes("d-engine"));
       expect(ours).toEqual(
-        ["client", "codec", "core", "proto", "rpc"].map((name) => `@d-engine/${name}`),
+        ["client", "codec", "core", "platform", "proto", "rpc"].map((name) => `@d-engine/${name}`),
       );
     },
     timeoutMs,

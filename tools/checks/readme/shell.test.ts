@@ -2,6 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, it } from "vitest";
+import { isWindows } from "../platforms/skips.js";
 import { Shell } from "./shell.js";
 
 let base: string;
@@ -18,13 +19,19 @@ afterEach(() => {
   rmSync(base, { recursive: true, force: true });
 });
 
-it("keeps shell variables and background jobs from one script to the next", async () => {
-  expect(await shell.run("export A=$GIVEN\nsleep 600 &\necho $! > pid")).toEqual({ output: "" });
-  expect(await shell.run("kill $(cat pid); wait; echo $A")).toEqual({ output: "1\n" });
-});
+it.skipIf(isWindows)(
+  "keeps shell variables and background jobs from one script to the next (needs sh)",
+  async () => {
+    expect(await shell.run("export A=$GIVEN\nsleep 600 &\necho $! > pid")).toEqual({ output: "" });
+    expect(await shell.run("kill $(cat pid); wait; echo $A")).toEqual({ output: "1\n" });
+  },
+);
 
-it("stops at the first failing command and reports its output", async () => {
-  const { output, error } = await shell.run("echo one\nls /nowhere\necho two");
-  expect(output).toBe("one\n");
-  expect(error).toMatch(/^ended with code 2\none\n.*nowhere/s);
-});
+it.skipIf(isWindows)(
+  "stops at the first failing command and reports its output (needs sh)",
+  async () => {
+    const { output, error } = await shell.run("echo one\nls /nowhere\necho two");
+    expect(output).toBe("one\n");
+    expect(error).toMatch(/^ended with code 2\none\n.*nowhere/s);
+  },
+);

@@ -18,9 +18,11 @@ export const ARROWS: Readonly<Record<string, readonly string[]>> = {
   core: [],
   codec: ["core"],
   kv: ["core", "codec"],
-  storage: ["core", "codec"],
+  // The only package that knows which operating system it runs on.
+  platform: ["core"],
+  storage: ["core", "codec", "platform"],
   // gRPC over HTTP/2. It knows nothing about Raft or keys.
-  rpc: ["core", "proto"],
+  rpc: ["core", "proto", "platform"],
   client: ["core", "codec", "proto", "rpc"],
   // Recipes use core's clock and errors.
   coordination: ["core", "client"],
@@ -30,13 +32,14 @@ export const ARROWS: Readonly<Record<string, readonly string[]>> = {
   node: ["core", "codec", "kv", "proto", "rpc", "client"],
   // The etcd API on top of a node. It opens no sockets.
   etcd: ["core", "codec", "kv", "proto", "rpc", "client", "node"],
-  server: ["core", "codec", "kv", "storage", "proto", "rpc", "client", "node"],
+  server: ["core", "codec", "kv", "platform", "storage", "proto", "rpc", "client", "node"],
   // The console knows the recipes' key layout, which the server must not.
   console: ["core", "codec", "kv", "rpc", "client", "coordination", "server"],
   // Core's ids, errors and interfaces are public API. This package re-exports everything that users
   // need, such as `d-engine/testing`.
   "d-engine": [
     "core",
+    "platform",
     "rpc",
     "etcd",
     "server",
@@ -143,7 +146,7 @@ export function findUnusedFiles(
   const imported = new Set([...importGraph(files, () => true).values()].flat());
   return files
     .filter(({ path }) => !imported.has(path) && !entryPoints.has(path))
-    .filter(({ path }) => !/\.test\.ts$/.test(path))
+    .filter(({ path }) => !/\.(?:test|d)\.ts$/.test(path))
     .map(({ path }) => ({ path, line: 1, message: "is never imported" }));
 }
 

@@ -9,6 +9,7 @@ const allowedFolders: readonly RegExp[] = [
   /^packages\/server\/src\/wire\//,
   // Local sockets inside a data directory.
   /^packages\/storage\/src\/node\//,
+  /^packages\/platform\/src\//,
 ];
 
 /**

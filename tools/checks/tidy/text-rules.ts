@@ -102,3 +102,10 @@ export function findMisplacedTests({ path, imports }: SourceFile): Violation[] {
       message: `imports ${specifier}: move it to test/`,
     }));
 }
+
+/** Finds product code that checks the operating system instead of using the `Platform` interface. */
+export function findPlatformChecks(file: SourceFile): Violation[] {
+  const isProduct = /^packages\/(?!platform\/)[\w-]+\/src\/(?!.*\.test\.ts$)/.test(file.path);
+  if (!isProduct) return [];
+  return matches(file, "code", /\bprocess\.platform\b/g, () => "use thisPlatform() instead");
+}

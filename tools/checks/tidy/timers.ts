@@ -10,6 +10,10 @@ const exemptFiles: Readonly<Record<string, string>> = {
   "packages/server/src/peers/snapshot-learner.ts":
     "a fixed timeout of seconds, reset by each message",
   "packages/server/src/peers/snapshot-pull.ts": "a fixed timeout of seconds, reset by each message",
+  "packages/platform/src/unix/unix-locks.ts": "a fixed timeout of seconds",
+  "packages/platform/src/windows/busy-files.ts": "delays of at most 100 ms",
+  "packages/platform/src/windows/pipe-handshake.ts": "a fixed timeout of seconds",
+  "packages/d-engine/src/cli/held/end-process-tree.ts": "a fixed timeout of seconds",
   "packages/d-engine/src/cli/cli-io.ts": "a fixed timeout of seconds",
 };
 
@@ -28,7 +32,7 @@ export function findBareTimers(file: SourceFile): Violation[] {
 
 /** The code that runs in a user's process, next to that user's tests. */
 const library =
-  /^packages\/(?:rpc|client|coordination|storage|server|etcd|console|d-engine)\/src\//;
+  /^packages\/(?:platform|rpc|client|coordination|storage|server|etcd|console|d-engine)\/src\//;
 /** Code that has a process or thread of its own, or passes times to a library. */
 const ownTimers = /\/cli\/|\/engine-worker\.ts$|\/legacy\/grpc-calls\.ts$|\.test\.ts$|\/testing\//;
 

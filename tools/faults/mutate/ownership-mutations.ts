@@ -76,9 +76,9 @@ export const ownershipMutations: readonly Mutation[] = [
   {
     name: "refusal-is-death-everywhere",
     breaks: "on macOS and BSD, a refused connection does not prove death",
-    file: `${storage}/socket-path.ts`,
-    find: 'return platformOf(system) === "linux";',
-    replace: "return true;",
+    file: "packages/platform/src/unix/unix-platforms.ts",
+    find: "refusalProvesDeath: false,",
+    replace: "refusalProvesDeath: true,",
     tests: lock,
   },
   {
@@ -93,7 +93,7 @@ export const ownershipMutations: readonly Mutation[] = [
     name: "kernel-lock-not-taken",
     breaks: "the lock survives the deletion of its files",
     file: `${storage}/owned-directory.ts`,
-    find: "takeKernelLock: () => takeKernelLock(directory)",
+    find: "takeKernelLock: () => directory.lock()",
     replace: "takeKernelLock: undefined",
     tests: owned,
   },

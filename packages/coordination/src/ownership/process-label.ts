@@ -1,5 +1,5 @@
 import { hostname } from "node:os";
-import { basename } from "node:path";
+import { basename, sep } from "node:path";
 
 /** The process that holds or waits for a lock, or runs a scheduled job. */
 export interface ProcessInfo {
@@ -14,7 +14,9 @@ const partCharsMax = 63;
 
 /** Returns the suffix that names this process in the IDs that it creates: `@PID@MACHINE@NAME`. */
 export function processLabel(): string {
-  const { title, argv } = process;
+  const { argv } = process;
+  // On Windows, the title belongs to the console window. This package may not import `platform`.
+  const title = sep === "\\" ? process.argv0 : process.title;
   if (label?.title !== title) {
     const isDefault = /(?:^|[\\/])node(?:\.exe)?$/.test(title) || title === process.argv0;
     const name = isDefault ? basename(argv[1] ?? "node") : title;

@@ -1,8 +1,12 @@
 import { fsync } from "node:fs";
-import { constants, type FileHandle, open, readdir, rename, rm, stat } from "node:fs/promises";
+import { constants, type FileHandle, open, readdir, stat } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { EngineError, type EngineErrorCode } from "@d-engine/core";
+import { localSystem } from "@d-engine/server";
+import { nodeFileSystem } from "@d-engine/server/internal";
+
+const { files } = localSystem;
 
 /**
  * Writes `pieces` to a new file. The file gets its final name only after it is synced and `check`
@@ -23,13 +27,13 @@ export async function writeNewFile<Checked>(
     await writePieces(temporary, pieces);
     const checked = await check(temporary);
     await refuseExisting(file);
-    await rename(temporary, file);
-    await syncDirectory(dirname(file));
+    await files.rename(temporary, file);
+    await nodeFileSystem.syncDirectory(dirname(file));
     return checked;
   } catch (error) {
     throw isSystemError(error) ? cannotWrite(file, error) : error;
   } finally {
-    await rm(temporary, { force: true });
+    await files.rm(temporary, { force: true });
   }
 }
 
@@ -51,7 +55,7 @@ export async function withTemporaryFile<Result>(
   } catch (error) {
     throw isSystemError(error) ? cannotWrite(temporary, error) : error;
   } finally {
-    await rm(temporary, { force: true });
+    await files.rm(temporary, { force: true });
   }
 }
 
@@ -85,7 +89,7 @@ async function removeAbandoned(file: string): Promise<void> {
   for (const name of names) {
     const pid = /\.(\d+)\.part$/.exec(name)?.[1];
     if (pid === undefined || name !== basename(partName(file, Number(pid)))) continue;
-    if (!isRunning(Number(pid))) await rm(join(directory, name), { force: true });
+    if (!isRunning(Number(pid))) await files.rm(join(directory, name), { force: true });
   }
 }
 
@@ -99,17 +103,6 @@ function isRunning(pid: number): boolean {
     return true;
   } catch (error) {
     return (error as NodeJS.ErrnoException).code === "EPERM";
-  }
-}
-
-/** Makes the rename survive a power loss. Windows neither supports nor needs this. */
-async function syncDirectory(directory: string): Promise<void> {
-  if (process.platform === "win32") return;
-  const handle = await open(directory, "r");
-  try {
-    await sync(handle);
-  } finally {
-    await handle.close();
   }
 }
 

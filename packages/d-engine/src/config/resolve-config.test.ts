@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ENGINE_DEFAULTS } from "@d-engine/server";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { isWindows } from "../../../../tools/checks/platforms/skips.js";
 import { ConfigError, type ConfigProblem } from "./config-error.js";
 import { readEnvironment } from "./environment.js";
 import { readFlags, readOptions } from "./named-values.js";
@@ -45,7 +46,10 @@ describe("the parser for environment variable values", () => {
     expect(valuesOf(given("/var/lib/o'neil#1"))).toEqual({ dataDir: "/var/lib/o'neil#1" });
   });
 
-  it("still uses a malformed directory name if that directory already contains data", () => {
+  it("still uses a malformed directory name if that directory already contains data", ({
+    skip,
+  }) => {
+    skip(isWindows, "Windows allows no quotes in file names");
     const base = mkdtempSync(join(tmpdir(), "d-engine-config-"));
     onTestFinished(() => rmSync(base, { recursive: true }));
     const odd = `"${base}/data"`;

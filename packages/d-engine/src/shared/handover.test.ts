@@ -1,5 +1,6 @@
 import { seededRandom } from "@d-engine/storage/testing";
 import { describe, expect, it } from "vitest";
+import { isWindows, skipAllIf } from "../../../../tools/checks/platforms/skips.js";
 import { repeats } from "../../../../tools/checks/thorough.js";
 import { Exploration, type Fault, type World } from "./testing/exploration.js";
 
@@ -73,7 +74,9 @@ async function atEachStep(run: (afterSteps: number) => Promise<boolean>): Promis
   expect(steps).toBeGreaterThan(50);
 }
 
-describe.skipIf(process.platform === "win32")("host takeover in a shared directory", () => {
+describe("host takeover in a shared directory", () => {
+  skipAllIf(isWindows, "the model has Unix paths and sockets");
+
   it.each<World & { name: string }>([
     { name: "with a kernel lock", hasKernelLock: true },
     { name: "with sockets only" },

@@ -227,7 +227,7 @@ export class HostElection implements SharedSurroundings {
     try {
       failure = await this.#serve();
     } catch (error) {
-      if (!isEngineError(error, "DATA_DIR_LOCKED") || process.platform === "win32") throw error;
+      if (!isEngineError(error, "DATA_DIR_LOCKED")) throw error;
       const directory = await this.#joined.require();
       if (!this.#hasServed && (await isHostRemote(directory))) throw error;
       return await this.#visit(directory);

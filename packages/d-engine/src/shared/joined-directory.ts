@@ -46,8 +46,8 @@ export class JoinedDirectory {
   }
 
   async showPresence({ lockDirectory, system }: GuestDirectory): Promise<void> {
-    if (process.platform !== "win32") this.#presence ??= await Presence.show(lockDirectory, system);
-    this.#presence?.introduce(processLabel);
+    this.#presence ??= await Presence.show(lockDirectory, system);
+    this.#presence.introduce(processLabel);
   }
 
   /** The number of processes that should try to take over before this one. */

@@ -1,4 +1,5 @@
 import { EngineError } from "@d-engine/core";
+import { thisPlatform } from "@d-engine/platform";
 import { askLockHolder, type LockHolder, lockHolder } from "@d-engine/server";
 import type { GuestDirectory } from "@d-engine/server/internal";
 import { unresponsiveHostMessage } from "./silent-host.js";
@@ -66,8 +67,8 @@ export async function hiddenHostError(
   const holder = await lockHolder(lockDirectory, system);
   const message =
     holder === undefined
-      ? `another process has locked ${dataDir} and is not responding: find it with 'fuser ` +
-        `${dataDir}', then resume or kill it; deleting lock files does not release the lock`
+      ? `another process has locked ${dataDir} and is not responding: ` +
+        `${thisPlatform().lockedAdvice(dataDir)}; deleting lock files does not release the lock`
       : unresponsiveHostMessage(holder, dataDir);
   return new EngineError("DATA_DIR_LOCKED", message);
 }

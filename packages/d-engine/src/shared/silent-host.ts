@@ -1,4 +1,5 @@
 import { type Logger, sleep } from "@d-engine/core";
+import { thisPlatform } from "@d-engine/platform";
 import { type LockHolder, lockHolder } from "@d-engine/server";
 import type { GuestDirectory } from "@d-engine/server/internal";
 import type { HostInfo, HostSource } from "./host-source.js";
@@ -77,5 +78,5 @@ export class SilentHost {
 /** Builds the message that reports an unresponsive host and says how to fix it. */
 export function unresponsiveHostMessage(holder: LockHolder, dataDir: string): string {
   const who = `process ${holder.pid} (${holder.program})`;
-  return `${who} has ${dataDir} open but is not responding: resume it (kill -CONT) or kill it`;
+  return `${who} has ${dataDir} open but is not responding: ${thisPlatform().stalledAdvice}`;
 }

@@ -2,6 +2,7 @@ import { hostname } from "node:os";
 import { join } from "node:path";
 import { tryLock } from "@d-engine/coordination";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { isWindows } from "../../../../tools/checks/platforms/skips.js";
 import { freePort } from "../../../server/test/free-port.js";
 import { runCli } from "../../src/cli/run-cli.js";
 import { EmbeddedEngine } from "../../src/index.js";
@@ -14,7 +15,7 @@ async function run(...args: readonly string[]) {
   return { code: await runCli(args, io), ...result() };
 }
 
-describe.skipIf(process.platform === "win32")("locks and schedules with --data-dir", () => {
+describe("locks and schedules with --data-dir", () => {
   let app: WatchedApp;
   beforeAll(async () => {
     app = await startWatchedApp();
@@ -26,7 +27,8 @@ describe.skipIf(process.platform === "win32")("locks and schedules with --data-d
   const list = async (...args: readonly string[]) =>
     (await run(...args, "--data-dir", app.dataDir)).out;
 
-  it("names the process of every holder and waiter, the host and its guests", async () => {
+  it("names the process of every holder and waiter, the host and its guests", async ({ skip }) => {
+    skip(isWindows, "sets process.title, which on Windows belongs to the console");
     const { title } = process;
     onTestFinished(() => {
       process.title = title;

@@ -62,32 +62,35 @@ describe("a snapshot", () => {
     );
   });
 
-  it.runIf(hasEtcd)("restores into etcd with the same keys, revisions and leases", async () => {
-    const directory = mkdtempSync(join(tmpdir(), "snapshot-"));
-    try {
-      const file = join(directory, "saved.db");
-      writeFileSync(file, snapshot);
-      // etcdctl reports the revision of the newest key, and the latest revision only deleted keys.
-      const { revision } = JSON.parse(etcdctl("snapshot", "status", file, "-w=json"));
-      expect(revision).toBe(bed.running.store.revision - 1);
-      await using etcd = await EtcdProcess.start(file);
-      const look = async (at: EtcdLike) => {
-        const found: unknown[] = [];
-        for (const ID of leases) {
-          const lease = await at.ask(Lease.method.leaseTimeToLive, { ID, keys: true });
-          if (!("answer" in lease)) throw new Error(lease.text);
-          const { keys, grantedTTL } = lease.answer;
-          found.push(grantedTTL, keys.map((key) => Buffer.from(key).toString()).sort());
-        }
-        return [
-          plain(await at.ask(KV.method.range, everything)),
-          found,
-          plain(await at.ask(KV.method.put, { key: Buffer.from("next") })),
-        ];
-      };
-      expect(await look(etcd)).toEqual(await look(bed));
-    } finally {
-      rmSync(directory, { recursive: true, force: true });
-    }
-  });
+  it.runIf(hasEtcd)(
+    "restores into etcd with the same keys, revisions and leases (needs etcd)",
+    async () => {
+      const directory = mkdtempSync(join(tmpdir(), "snapshot-"));
+      try {
+        const file = join(directory, "saved.db");
+        writeFileSync(file, snapshot);
+        // etcdctl reports the revision of the newest key, and the latest revision only deleted keys.
+        const { revision } = JSON.parse(etcdctl("snapshot", "status", file, "-w=json"));
+        expect(revision).toBe(bed.running.store.revision - 1);
+        await using etcd = await EtcdProcess.start(file);
+        const look = async (at: EtcdLike) => {
+          const found: unknown[] = [];
+          for (const ID of leases) {
+            const lease = await at.ask(Lease.method.leaseTimeToLive, { ID, keys: true });
+            if (!("answer" in lease)) throw new Error(lease.text);
+            const { keys, grantedTTL } = lease.answer;
+            found.push(grantedTTL, keys.map((key) => Buffer.from(key).toString()).sort());
+          }
+          return [
+            plain(await at.ask(KV.method.range, everything)),
+            found,
+            plain(await at.ask(KV.method.put, { key: Buffer.from("next") })),
+          ];
+        };
+        expect(await look(etcd)).toEqual(await look(bed));
+      } finally {
+        rmSync(directory, { recursive: true, force: true });
+      }
+    },
+  );
 });

@@ -1,6 +1,7 @@
 import dns from "node:dns";
 import { connect, isIP, type LookupFunction, type NetConnectOpts, type Socket } from "node:net";
 import { connect as connectTls } from "node:tls";
+import { thisPlatform } from "@d-engine/platform";
 import { isSocket, parseHostPort } from "../endpoints.js";
 import type { TlsContext } from "./client-tls.js";
 
@@ -50,7 +51,8 @@ function dialPlain(place: NetConnectOpts): DialedSocket {
     socket.emit("data", chunk);
     return true;
   };
-  const socket = connect({ ...place, onread: { buffer, callback } });
+  const options = { ...place, onread: { buffer, callback } };
+  const socket = "path" in options ? thisPlatform().net.connect(options) : connect(options);
   return { socket, plain: socket, readyEvent: "connect" };
 }
 

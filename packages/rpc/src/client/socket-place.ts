@@ -1,4 +1,5 @@
 import { lstatSync, readFileSync } from "node:fs";
+import { thisPlatform } from "@d-engine/platform";
 
 const scheme = "unix:";
 
@@ -8,6 +9,7 @@ const scheme = "unix:";
  * @internal
  */
 export function socketPlace(endpoint: string): string {
+  if (thisPlatform().socketsAreFiles) return endpoint;
   const path = endpoint.slice(scheme.length);
   try {
     if (!lstatSync(path).isFile()) return endpoint;

@@ -1,4 +1,4 @@
-import { createServer, type Socket } from "node:net";
+import type { Server, Socket } from "node:net";
 import { PROGRAM } from "@d-engine/node";
 import type { LocalSystem } from "@d-engine/storage";
 import type { ControlPort } from "../control/control-calls.js";
@@ -26,7 +26,7 @@ export interface LocalPortOptions extends Omit<ServingOptions, "callers" | "secu
  */
 export class LocalPort {
   readonly #options: LocalPortOptions;
-  readonly #server = createServer((socket) => this.#accept(socket));
+  readonly #server: Server;
   #socket: HostSocket | undefined;
   #listening: Promise<void> | undefined;
   #served: ReturnType<typeof serveNode> | undefined;
@@ -35,6 +35,7 @@ export class LocalPort {
 
   constructor(options: LocalPortOptions) {
     this.#options = options;
+    this.#server = options.system.net.createServer((socket) => this.#accept(socket));
     // `listen()` reports listen errors itself.
     this.#server.once("listening", () =>
       this.#server.on("error", options.ports.events.acceptFailure),

@@ -24,8 +24,6 @@ export async function openLocalPort(
   timeoutMs: number,
   control?: ControlPort,
 ): Promise<OpenLocalPort | undefined> {
-  // Windows lacks Unix sockets, so a second process cannot share the directory.
-  if (process.platform === "win32") return undefined;
   // A stopped node has already released its directory.
   if (!node.driver.serving) return undefined;
   const { path = resolve(dataDir), system = localSystem, monitor } = directory ?? {};

@@ -1,7 +1,13 @@
 import { closeSync, constants, openSync, rmSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { isDead, type LocalSystem, localSystem, NamedSocket } from "@d-engine/storage";
-import { atExit, bestEffort, removeSocketSync, replaceFileSync } from "@d-engine/storage/internal";
+import {
+  atExit,
+  bestEffort,
+  platformOf,
+  removeSocketSync,
+  replaceFileSync,
+} from "@d-engine/storage/internal";
 import {
   formatLeaseList,
   guestEnding,
@@ -106,6 +112,7 @@ export class Presence {
    * host process still finds the leases.
    */
   #exit(): void {
+    if (platformOf(this.#system).socketsAreFiles && this.#leases.size > 0) return;
     const { pinned } = this.#system;
     const socket = this.#guest + guestEnding;
     removeSocketSync(this.#resolve(socket));
@@ -125,7 +132,9 @@ export class Presence {
   /** Never creates the file, because a new file would lack its header. */
   #append(line: string): void {
     const path = this.#resolve(this.#guest + leasesEnding);
-    const fd = openSync(path, constants.O_WRONLY | constants.O_APPEND);
+    const fd = platformOf(this.#system).whenFreeSync(() =>
+      openSync(path, constants.O_WRONLY | constants.O_APPEND),
+    );
     try {
       writeFileSync(fd, line);
     } finally {

@@ -188,9 +188,6 @@ export class SharedClient extends EncodingClient {
   /** Uses the socket even in the host, so that a watch resumes on the next host without a gap. */
   watch(selection: KeySelection, options?: WatchOptions): Watch {
     this.#checkOpen();
-    const { hosted } = this.#engine;
-    // Windows lacks Unix sockets, so no other process can become the host.
-    if (process.platform === "win32" && hosted) return hosted.watch(selection, options);
     const watch = this.#connection.client.watchFor(this, selection, options);
     const next = watch.next.bind(watch);
     watch.next = () =>

@@ -1,4 +1,5 @@
 import type { RoleKind } from "@d-engine/core";
+import { busyFileRetries } from "@d-engine/platform";
 import { outgoingConnectionErrors } from "@d-engine/rpc/http2";
 import { VERSION } from "../version.js";
 import {
@@ -263,6 +264,11 @@ export const METRICS: readonly MetricRow[] = [
     "requests_evicted_total",
     "calls aborted because unfinished requests used too much memory",
     ({ ports }) => ports.ended.requestsEvicted,
+  ),
+  counter(
+    "busy_file_retries_total",
+    "file operations retried on Windows because another program had the file open; for the whole thread",
+    busyFileRetries,
   ),
   counter(
     "connection_floods_total",

@@ -64,7 +64,7 @@ async function check(guests: DeadGuests): Promise<void> {
   await expect.poll(() => existsSync(join(lockDirectory, "z.guest"))).toBe(false);
 }
 
-describe.skipIf(process.platform !== "linux")("DeadGuests", () => {
+describe.skipIf(process.platform !== "linux")("DeadGuests (needs Unix sockets and /proc)", () => {
   it("revokes only the leases that belong to a dead guest process", async () => {
     await deadGuest("a", await listOf([1, 2]));
     await liveGuest("b", await listOf([3]));
@@ -148,7 +148,7 @@ describe.skipIf(process.platform !== "linux")("DeadGuests", () => {
   });
 });
 
-describe.skipIf(process.platform === "win32")("Presence", () => {
+describe.skipIf(process.platform === "win32")("Presence (needs Unix sockets and /proc)", () => {
   it("rewrites its lease list after a failed append, so that a truncated line is never completed", async () => {
     let isFull = false;
     const resolve = (path: string): string => {

@@ -1,20 +1,22 @@
-import { createHash } from "node:crypto";
-import * as fs from "node:fs/promises";
-import * as net from "node:net";
 import { sleep } from "@d-engine/core";
-import type { DirectoryLock, Held, LockOutcome } from "../file-system.js";
-import { errnoOf } from "../storage-errors.js";
+import type { KernelLock } from "@d-engine/platform";
+import type { Held } from "../file-system.js";
 import { HeldLock, HOST_SOCKET_NAME } from "./held-lock.js";
 import { isCopied, readRecords, recordFor } from "./holder-record.js";
-import type { KernelLock } from "./kernel-lock.js";
-import { type LocalSystem, localSystem } from "./local-system.js";
+import { type LocalSystem, localSystem, platformOf } from "./local-system.js";
 import { findRemoteHolder, heldBy, judgeContender } from "./lock-contender.js";
 import { LockHeartbeat } from "./lock-heartbeat.js";
 import { askOwner } from "./lock-inquiry.js";
 import { socketBehind } from "./lock-pointer.js";
 import { LockSocket, listContenders } from "./lock-socket.js";
 import { unfinishedSocket } from "./named-socket.js";
+import { isDead } from "./probe-socket.js";
 import { type Machine, thisMachine } from "./this-machine.js";
+
+interface Locked {
+  readonly kind: "locked";
+  readonly lock: HeldLock;
+}
 
 export interface LockOptions {
   /** Defaults to the machine that this process runs on. */
@@ -22,7 +24,7 @@ export interface LockOptions {
   /** False if the directory is known not to support sockets. */
   readonly takesSockets?: boolean;
   readonly system?: LocalSystem;
-  /** Tries to take the directory's kernel lock. If omitted, only the socket-based lock is used. */
+  /** Tries to take the kernel lock. The default does not know the data directory; see `LockTarget`. */
   readonly takeKernelLock?: (() => Promise<KernelLock | "held">) | undefined;
   /** Marks the holder as short-lived, like a CLI command. Called when an engine wants the lock. */
   readonly onYield?: (() => void) | undefined;
@@ -35,7 +37,7 @@ export interface LockOptions {
 const retryDelaysMs = [5, 10, 20, 40, 75, 150, 200, 250, 250, 250, 250, 250, 250, 250, 250];
 
 /**
- * Locks a directory in two steps. The kernel lock (`kernel-lock.ts`) excludes processes running
+ * Locks a directory in two steps. The kernel lock (`Platform.lock`) excludes processes running
  * this version, whatever happens to the files. The socket protocol excludes older versions, and is
  * the fallback on systems without a kernel lock. Its sockets also let other processes identify the
  * holder and wait for it to exit.
@@ -55,14 +57,14 @@ const retryDelaysMs = [5, 10, 20, 40, 75, 150, 200, 250, 250, 250, 250, 250, 250
 export async function lockDirectory(
   directory: string,
   options: LockOptions = {},
-): Promise<LockOutcome> {
+): Promise<Locked | Held> {
   const { system = localSystem } = options;
-  if (process.platform === "win32") return lockPipe(system.pinned?.resolve(directory) ?? directory);
+  const { takeKernelLock = () => platformOf(system).lock({ lockDirectory: directory }) } = options;
   const attempt = await attemptOn(directory, options);
   for (const delayMs of retryDelaysMs) {
     const held = await findLiveContender(attempt);
     if (held !== undefined) return held;
-    const kernelLock = await options.takeKernelLock?.();
+    const kernelLock = await takeKernelLock();
     if (kernelLock !== "held") return await contend(attempt, kernelLock);
     // The process that holds the kernel lock has lost its socket, or is about to either publish a
     // socket or release the lock.
@@ -110,10 +112,10 @@ async function findLiveContender(attempt: Attempt): Promise<Held | undefined> {
   return undefined;
 }
 
-async function contend(attempt: Attempt, kernelLock?: KernelLock): Promise<LockOutcome> {
+async function contend(attempt: Attempt, kernelLock: KernelLock): Promise<Locked | Held> {
   const { directory, machine, system } = attempt;
   const id = system.drawName();
-  const hasFlock = kernelLock?.hasFlock ?? false;
+  const { hasFlock } = kernelLock;
   let socket: LockSocket | undefined;
   let lock: HeldLock | undefined;
   try {
@@ -131,7 +133,7 @@ async function contend(attempt: Attempt, kernelLock?: KernelLock): Promise<LockO
     lock = new HeldLock({ directory, id, system, socket, heartbeat, kernelLock });
     return { kind: "locked", lock };
   } finally {
-    if (lock === undefined) await Promise.resolve(socket?.close()).finally(kernelLock?.release);
+    if (lock === undefined) await Promise.resolve(socket?.close()).finally(kernelLock.release);
   }
 }
 
@@ -139,36 +141,13 @@ async function contend(attempt: Attempt, kernelLock?: KernelLock): Promise<LockO
  * Removes unfinished files, which their owner will recreate if it is still alive. Also removes the
  * previous host's socket, which in a copied directory may lead to the original directory's host.
  */
-async function removeLeftovers(directory: string, { files }: LocalSystem): Promise<void> {
-  for (const name of await files.readdir(directory)) {
+async function removeLeftovers(directory: string, system: LocalSystem): Promise<void> {
+  for (const name of await system.files.readdir(directory)) {
+    const path = `${directory}/${name}`;
     const isUnfinished = name.endsWith(unfinishedSocket) || name.endsWith(".tmp");
     if (!isUnfinished && name !== HOST_SOCKET_NAME) continue;
-    await files.rm(`${directory}/${name}`, { force: true });
+    // Windows may keep a deleted file's name while it is open, so its owner could not recreate it.
+    const mayBeOpen = platformOf(system).socketsAreFiles && name.endsWith(unfinishedSocket);
+    if (!mayBeOpen || (await isDead(path, system))) await system.files.rm(path, { force: true });
   }
-}
-
-/** On Windows, a named pipe has a single owner and disappears when that process exits. */
-async function lockPipe(directory: string): Promise<LockOutcome> {
-  const real = (await fs.realpath(directory)).toLowerCase();
-  const name = createHash("sha256").update(real).digest("hex").slice(0, 32);
-  const server = net.createServer((socket) => socket.end(`${process.pid}\n`));
-  const outcome = await new Promise<"locked" | "held">((resolve, reject) => {
-    server.once("error", (error) => {
-      if (errnoOf(error) === "EADDRINUSE") resolve("held");
-      else reject(error);
-    });
-    server.listen({ path: `\\\\.\\pipe\\d-engine-${name}`, exclusive: true }, () => {
-      resolve("locked");
-    });
-  });
-  if (outcome === "held") return { kind: "held", holder: undefined };
-  server.unref();
-  const closed = new Promise<void>((resolve) => server.once("close", resolve));
-  const lock: DirectoryLock = {
-    release: () => {
-      server.close();
-      return closed;
-    },
-  };
-  return { kind: "locked", lock };
 }

@@ -4,7 +4,7 @@ import { LOCK_NAME } from "../directory/data-directory.js";
 import { IDENTITY_NAME } from "../directory/identity-file.js";
 import type { DirectoryLock, WatchedStore } from "../file-system.js";
 import { atExit } from "./at-exit.js";
-import { HeldLock, removeHolderSync } from "./held-lock.js";
+import { type HeldLock, removeHolderSync } from "./held-lock.js";
 import { ensureLegacyHolder, updateLegacyHolder } from "./legacy-holder.js";
 import { nodeClock } from "./node-clock.js";
 import { lostError, type PinnedDirectory } from "./pinned-directory.js";
@@ -20,7 +20,7 @@ export const DIRECTORY_CHECK_MS = 1_000;
 export interface MonitorSetup {
   readonly directory: PinnedDirectory;
   readonly files: PinnedFileSystem;
-  readonly lock: DirectoryLock;
+  readonly lock: HeldLock;
   readonly needsStore: boolean;
   readonly logger: Logger;
   readonly onReleased: () => void;
@@ -32,10 +32,9 @@ export interface MonitorSetup {
  */
 export class DirectoryMonitor implements DirectoryLock {
   readonly #setup: MonitorSetup;
-  /** `undefined` on Windows, where the lock is a pipe and has no files. */
-  readonly #lock: HeldLock | undefined;
+  readonly #lock: HeldLock;
   readonly #repairs = new Set<() => Promise<unknown>>();
-  readonly #cancelExit: (() => void) | undefined;
+  readonly #cancelExit: () => void;
   #store: WatchedStore | undefined;
   #identity: PinnedStore | undefined;
   #failure: Error | undefined;
@@ -48,17 +47,15 @@ export class DirectoryMonitor implements DirectoryLock {
   constructor(setup: MonitorSetup) {
     this.#setup = setup;
     const { directory, lock } = setup;
-    this.#lock = lock instanceof HeldLock ? lock : undefined;
-    if (lock instanceof HeldLock) {
-      const socket = `${directory.path}/${LOCK_NAME}/${lock.id}`;
-      this.#cancelExit = atExit(() => removeHolderSync(directory.resolve(socket)));
-    }
+    this.#lock = lock;
+    const socket = `${directory.path}/${LOCK_NAME}/${lock.id}`;
+    this.#cancelExit = atExit(() => removeHolderSync(directory.resolve(socket)));
     this.#schedule();
   }
 
   /** The real path of the lock socket, for the main thread to clean up after a worker. */
-  get lockSocket(): string | undefined {
-    return this.#lock && `${this.#setup.directory.realPath}/${LOCK_NAME}/${this.#lock.id}`;
+  get lockSocket(): string {
+    return `${this.#setup.directory.realPath}/${LOCK_NAME}/${this.#lock.id}`;
   }
 
   assertMayCreate(): void {
@@ -92,7 +89,7 @@ export class DirectoryMonitor implements DirectoryLock {
   fail(error: Error): void {
     if (this.#failure !== undefined) return;
     this.#failure = error;
-    if (isEngineError(error, "DATA_DIR_LOST")) this.#lock?.announceLoss(error.message);
+    if (isEngineError(error, "DATA_DIR_LOST")) this.#lock.announceLoss(error.message);
     this.#store?.onLost(error);
   }
 
@@ -108,9 +105,9 @@ export class DirectoryMonitor implements DirectoryLock {
     this.#check();
     this.#identity?.close();
     try {
-      await this.#setup.lock.release();
+      await this.#lock.release();
     } finally {
-      this.#cancelExit?.();
+      this.#cancelExit();
       this.#setup.onReleased();
     }
   }
@@ -147,7 +144,6 @@ export class DirectoryMonitor implements DirectoryLock {
   async #repair(): Promise<void> {
     const { directory, files, logger } = this.#setup;
     const lockDirectory = `${directory.path}/${LOCK_NAME}`;
-    if (this.#lock === undefined) return;
     try {
       const hasFolder = statSync(directory.resolve(lockDirectory), { throwIfNoEntry: false });
       if (!hasFolder) await files.mkdir(lockDirectory);

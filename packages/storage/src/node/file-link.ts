@@ -1,4 +1,5 @@
 import { type BigIntStats, fstatSync, readlinkSync, statSync } from "node:fs";
+import { thisPlatform } from "@d-engine/platform";
 import { errnoOf, isMissing } from "../storage-errors.js";
 
 /** Describes why an open file is no longer at its path. */
@@ -15,6 +16,7 @@ export class FileLink {
   /** The device and inode numbers. No other file can have them while the descriptor is open. */
   readonly id: string;
   readonly #fd: number | undefined;
+  readonly #isPinned: boolean;
   readonly #path: string;
   readonly #procPath: string;
   /** The original target of `#procPath`, on Linux. */
@@ -28,8 +30,11 @@ export class FileLink {
     this.#fd = fd;
     this.#path = path;
     this.#procPath = `/proc/self/fd/${fd}`;
-    this.id = idOf(fd === undefined ? statSync(path, asBigInt) : fstatSync(fd, asBigInt));
-    const target = fd !== undefined && process.platform === "linux" ? this.#read() : undefined;
+    const { hasProc, pinsByDescriptor } = thisPlatform();
+    // Some versions of Node.js for Windows report different devices for a path and a descriptor.
+    this.#isPinned = fd !== undefined && pinsByDescriptor;
+    this.id = idOf(this.#isPinned ? fstatSync(fd!, asBigInt) : statSync(path, asBigInt));
+    const target = fd !== undefined && hasProc ? this.#read() : undefined;
     // If the file is already gone from its path, later checks must use the slow method.
     this.#target = target !== undefined && this.check() === undefined ? target : undefined;
   }
@@ -51,6 +56,8 @@ export class FileLink {
 
   /** Reports whether the file was deleted or replaced. `undefined` means intact or unknown. */
   check(): LinkBreak | undefined {
+    // Windows may keep the name of a deleted file for as long as it is open.
+    if (!this.#isPinned && this.#isUnlinked()) return { kind: "deleted" };
     try {
       if (idOf(statSync(this.#path, asBigInt)) === this.id) return undefined;
     } catch (error) {
@@ -59,9 +66,12 @@ export class FileLink {
       if (!isMissing(error)) return undefined;
     }
     const target = this.#target === undefined ? undefined : this.#read();
-    const isUnlinked = this.#fd !== undefined && fstatSync(this.#fd).nlink === 0;
-    if (isUnlinked || target?.endsWith(" (deleted)")) return { kind: "deleted" };
+    if (this.#isUnlinked() || target?.endsWith(" (deleted)")) return { kind: "deleted" };
     return { kind: "moved", to: target === this.#target ? undefined : target };
+  }
+
+  #isUnlinked(): boolean {
+    return this.#fd !== undefined && fstatSync(this.#fd).nlink === 0;
   }
 
   #read(): string | undefined {

@@ -1,8 +1,8 @@
 import { existsSync, rmSync } from "node:fs";
 import { dirname } from "node:path";
+import type { KernelLock } from "@d-engine/platform";
 import type { DirectoryLock } from "../file-system.js";
 import { HOLDER_NAME } from "./holder-record.js";
-import type { KernelLock } from "./kernel-lock.js";
 import type { LocalSystem } from "./local-system.js";
 import type { LockHeartbeat } from "./lock-heartbeat.js";
 import { askOwner } from "./lock-inquiry.js";
@@ -18,7 +18,7 @@ interface HeldLockParts {
   readonly system: LocalSystem;
   readonly socket: LockSocket;
   readonly heartbeat: LockHeartbeat;
-  readonly kernelLock: KernelLock | undefined;
+  readonly kernelLock: KernelLock;
 }
 
 /** A directory lock that this process holds. */
@@ -68,7 +68,7 @@ export class HeldLock implements DirectoryLock {
     this.#released ??= heartbeat
       .stop()
       .finally(() => socket.close())
-      .finally(kernelLock?.release);
+      .finally(kernelLock.release);
     return this.#released;
   }
 }

@@ -1,7 +1,8 @@
 import { randomBytes } from "node:crypto";
 import * as fs from "node:fs/promises";
-import * as net from "node:net";
+import type * as net from "node:net";
 import type { Clock } from "@d-engine/core";
+import { type Platform, platformNamed, thisPlatform } from "@d-engine/platform";
 import { errnoOf } from "../storage-errors.js";
 import { nodeClock } from "./node-clock.js";
 
@@ -46,16 +47,32 @@ export interface PinnedPaths {
   adopt(path: string): void;
 }
 
+function whenFree<Call extends (...args: never[]) => Promise<unknown>>(call: Call): Call {
+  return ((...args) => thisPlatform().whenFree(() => call(...args))) as Call;
+}
+
 export const localSystem: LocalSystem = {
   pid: process.pid,
-  files: fs,
-  net,
+  files: {
+    chmod: whenFree(fs.chmod),
+    lstat: whenFree(fs.lstat),
+    mkdtemp: fs.mkdtemp,
+    open: whenFree(fs.open),
+    readdir: whenFree(fs.readdir),
+    readFile: whenFree(fs.readFile),
+    rename: whenFree(fs.rename),
+    rm: whenFree(fs.rm),
+    rmdir: whenFree(fs.rmdir),
+    writeFile: whenFree(fs.writeFile),
+  },
+  // Only the overloads for Unix sockets are used.
+  net: thisPlatform().net as LocalSystem["net"],
   clock: nodeClock,
   drawName: () => randomBytes(8).toString("hex"),
 };
 
-export function platformOf(system: LocalSystem): NodeJS.Platform {
-  return system.platform ?? process.platform;
+export function platformOf(system: LocalSystem): Platform {
+  return system.platform === undefined ? thisPlatform() : platformNamed(system.platform);
 }
 
 /**

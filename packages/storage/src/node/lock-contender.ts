@@ -8,11 +8,10 @@ import {
   readRecords,
   recordFor,
 } from "./holder-record.js";
-import { type LocalSystem, processExists } from "./local-system.js";
+import { type LocalSystem, platformOf, processExists } from "./local-system.js";
 import { awaitHeartbeat, heartbeatTimeoutMs } from "./lock-heartbeat.js";
 import { askOwner } from "./lock-inquiry.js";
 import { removeSocket, socketBehind } from "./lock-pointer.js";
-import { refusalProvesDeath } from "./socket-path.js";
 import type { Machine } from "./this-machine.js";
 
 /** One attempt to take a lock, by a process that has published its own socket. */
@@ -64,7 +63,7 @@ export async function judgeContender(contest: Contest, name: string): Promise<He
     // heartbeat.
     held = await heldIfBeating(contest, record.changedMs, heartbeatTimeoutMs);
   } else if (status.kind === "refused") {
-    if (!refusalProvesDeath(system) && !isCopy) {
+    if (!platformOf(system).refusalProvesDeath && !isCopy) {
       // The contender may have taken the lock since the records were read.
       const newest = recordFor(await readRecords(directory, system), name);
       if (mayBeAlive(contest, newest)) return heldBy(newest?.pid);

@@ -2,10 +2,12 @@ import { mkdtemp, readdir, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
+import { isWindows } from "../../../../tools/checks/platforms/skips.js";
 import { listenElsewhere } from "./lock-pointer.js";
 import { fitsSocket } from "./socket-path.js";
 
-it("limits socket paths to 103 bytes, as macOS does", () => {
+it("limits socket paths to 103 bytes, as macOS does", ({ skip }) => {
+  skip(isWindows, "a socket file on Windows may have any path");
   expect([fitsSocket("x".repeat(103)), fitsSocket("x".repeat(104))]).toEqual([true, false]);
   expect(fitsSocket("ü".repeat(52))).toBe(false);
 });

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import * as path from "node:path";
 import { EngineError } from "@d-engine/core";
 import { errnoOf } from "../storage-errors.js";
-import { type LocalSystem, localSystem } from "./local-system.js";
+import { type LocalSystem, localSystem, platformOf } from "./local-system.js";
 import { fitsSocket } from "./socket-path.js";
 
 /*
@@ -77,8 +77,10 @@ async function listenIn(
  */
 export async function socketBehind(
   name: string,
-  { files }: LocalSystem = localSystem,
+  system: LocalSystem = localSystem,
 ): Promise<string> {
+  if (platformOf(system).socketsAreFiles) return name;
+  const { files } = system;
   try {
     if (!(await files.lstat(name)).isFile()) return name;
     return (await files.readFile(name, "utf8")).trimEnd() || name;

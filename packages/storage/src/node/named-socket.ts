@@ -1,6 +1,6 @@
 import type { Server } from "node:net";
 import { errnoOf, isMissing, isResourceShortage } from "../storage-errors.js";
-import { type LocalSystem, localSystem } from "./local-system.js";
+import { type LocalSystem, localSystem, platformOf } from "./local-system.js";
 import { listenElsewhere, type SocketElsewhere } from "./lock-pointer.js";
 import { isShortEnough, withSocketPath } from "./socket-path.js";
 
@@ -147,7 +147,7 @@ export class NamedSocket {
       await withSocketPath(path, system, (short) => this.#listen(short));
       system.pinned?.adopt(path);
     } catch (cause) {
-      if (isResourceShortage(cause)) throw cause;
+      if (isResourceShortage(cause) || platformOf(system).socketsAreFiles) throw cause;
       this.#elsewhere = await listenElsewhere(
         path,
         (socket) => this.#listen(socket),
@@ -168,9 +168,9 @@ export class NamedSocket {
         server.off("listening", onListening);
         reject(error);
       };
-      server.once("error", onError);
       // Without `exclusive`, the `node:cluster` primary owns the socket, outliving the worker.
       server.listen({ path, exclusive: true }, onListening);
+      server.once("error", onError);
     });
   }
 }

@@ -4,6 +4,7 @@ import { syncBuiltinESMExports } from "node:module";
 import * as os from "node:os";
 import * as path from "node:path";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
+import { isWindows } from "../../../../tools/checks/platforms/skips.js";
 import type { FileSystem } from "../file-system.js";
 import { seededRandom } from "../testing/seeded-random.js";
 import { SimulatedDisk } from "../testing/simulated-disk.js";
@@ -116,7 +117,7 @@ describe.each([
 
 describe("nodeFileSystem.mkdir", () => {
   it.runIf(process.platform === "linux")(
-    "rejects instead of looping forever where no directory can be created",
+    "rejects instead of looping forever where no directory can be created (needs /proc)",
     async () => {
       const noPlace = "/proc/d-engine-test";
       await expect(nodeFileSystem.mkdir(noPlace)).rejects.toMatchObject({ code: "ENOENT" });
@@ -128,7 +129,7 @@ describe("nodeFileSystem.mkdir", () => {
 
   it.each([
     { name: "a file", below: "", code: "EEXIST" },
-    { name: "a path under a file", below: "/data", code: "ENOTDIR" },
+    { name: "a path under a file", below: "/data", code: isWindows ? "EEXIST" : "ENOTDIR" },
   ])("rejects $name", async ({ below, code }) => {
     const { root, remove } = await realPlace();
     await fs.writeFile(`${root}/file`, "");
@@ -138,7 +139,10 @@ describe("nodeFileSystem.mkdir", () => {
 });
 
 describe("nodeFileSystem", () => {
-  it("makes files readable only by their owner, because they contain all stored data", async () => {
+  it("makes files readable only by their owner, because they contain all stored data", async ({
+    skip,
+  }) => {
+    skip(isWindows, "Windows has no file modes");
     const { root, remove } = await realPlace();
     const file = await nodeFileSystem.open(`${root}/a`, { access: "create", durable: false });
     await file.close();
@@ -148,7 +152,7 @@ describe("nodeFileSystem", () => {
 });
 
 it.runIf(process.platform === "linux")(
-  "nodeFileSystem ignores a directory that does not support sync",
+  "nodeFileSystem ignores a directory that does not support sync (needs /proc)",
   async () => {
     await expect(nodeFileSystem.syncDirectory("/proc")).resolves.toBeUndefined();
   },
@@ -167,14 +171,17 @@ describe("durability in nodeFileSystem", () => {
     await fs.rm(folder, { recursive: true });
   });
 
-  it.runIf(process.platform === "linux")("opens only durable files with O_DSYNC", async () => {
-    for (const durable of [true, false]) {
-      const name = path.join(folder, `durable-${durable}`);
-      const file = await nodeFileSystem.open(name, { access: "create", durable });
-      expect((openFlags(name) & constants.O_DSYNC) !== 0).toBe(durable);
-      await file.close();
-    }
-  });
+  it.runIf(process.platform === "linux")(
+    "opens only durable files with O_DSYNC (needs /proc)",
+    async () => {
+      for (const durable of [true, false]) {
+        const name = path.join(folder, `durable-${durable}`);
+        const file = await nodeFileSystem.open(name, { access: "create", durable });
+        expect((openFlags(name) & constants.O_DSYNC) !== 0).toBe(durable);
+        await file.close();
+      }
+    },
+  );
 
   it("calls fsync to sync a file", async () => {
     const fsync = vi.spyOn(nodeFs, "fsync");

@@ -1,6 +1,7 @@
 import * as fs from "node:fs";
 import * as path from "node:path";
 import { promisify } from "node:util";
+import { thisPlatform } from "@d-engine/platform";
 import type { FileHandle, FileStatus, FileSystem, OpenFileOptions } from "../file-system.js";
 import { errnoOf } from "../storage-errors.js";
 import { lockDirectory } from "./directory-lock.js";
@@ -8,17 +9,17 @@ import { lockDirectory } from "./directory-lock.js";
 /** The real file system. It is stateless, so one instance serves the whole process. */
 export const nodeFileSystem: FileSystem = {
   open: openNodeFile,
-  rename: (from, to) => fs.promises.rename(from, to),
-  unlink: (file) => fs.promises.unlink(file),
-  readdir: (directory) => fs.promises.readdir(directory),
+  rename: (from, to) => whenFree(() => fs.promises.rename(from, to)),
+  unlink: (file) => whenFree(() => fs.promises.unlink(file)),
+  readdir: (directory) => whenFree(() => fs.promises.readdir(directory)),
   mkdir: makeDirectory,
   async rmdir(directory: string): Promise<void> {
-    await fs.promises.rmdir(directory);
+    await whenFree(() => fs.promises.rmdir(directory));
     await syncDirectory(path.dirname(directory));
   },
   async stat(file: string): Promise<FileStatus | undefined> {
     try {
-      const stats = await fs.promises.stat(file);
+      const stats = await whenFree(() => fs.promises.stat(file));
       const kind = stats.isFile() ? "file" : stats.isDirectory() ? "directory" : "other";
       return { kind, bytes: stats.size };
     } catch (error) {
@@ -46,22 +47,20 @@ export function freeBytes(file: string): number | undefined {
 
 const open = promisify(fs.open);
 
+function whenFree<T>(operation: () => Promise<T>): Promise<T> {
+  return thisPlatform().whenFree(operation);
+}
+
 export async function openNodeFile(
   file: string,
   options: OpenFileOptions,
 ): Promise<NodeFileHandle> {
+  const { dataSyncFlag } = thisPlatform();
   const durable = options.durable && options.access !== "read";
   const flags = accessFlags[options.access] | (durable ? (dataSyncFlag ?? 0) : 0);
-  const fd = await open(file, flags, ownerOnly);
+  const fd = await whenFree(() => open(file, flags, ownerOnly));
   return new NodeFileHandle(fd, durable && dataSyncFlag === undefined);
 }
-
-/**
- * The open flag that makes each write durable, on systems that have one. macOS does not guarantee
- * durability and Windows has no such flag, so on those systems each write is followed by a sync.
- */
-const dataSyncFlag: number | undefined =
-  process.platform === "darwin" || process.platform === "win32" ? undefined : fs.constants.O_DSYNC;
 
 const accessFlags = {
   read: fs.constants.O_RDONLY,
@@ -119,16 +118,16 @@ async function makeOne(full: string): Promise<boolean> {
 }
 
 async function syncDirectory(directory: string): Promise<void> {
-  // Windows cannot open a directory, and makes names durable without a sync.
-  if (process.platform === "win32") return;
+  const fd = await thisPlatform().openForSync(directory);
+  if (fd === undefined) return;
   // Use a raw descriptor, because the handles that Yarn substitutes for Node's cannot sync.
-  const handle = new NodeFileHandle(await open(directory, fs.constants.O_RDONLY), false);
+  const handle = new NodeFileHandle(fd, false);
   try {
     await handle.sync();
   } catch (error) {
     // Some shared folders in virtual machines do not support syncing a directory. Real file systems
-    // never return EINVAL here.
-    if (errnoOf(error) !== "EINVAL") throw error;
+    // never return EINVAL here, or EISDIR, which is what Windows calls it.
+    if (errnoOf(error) !== "EINVAL" && errnoOf(error) !== "EISDIR") throw error;
   } finally {
     await handle.close();
   }

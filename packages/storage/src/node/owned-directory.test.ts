@@ -27,7 +27,7 @@ async function open(claim: DirectoryClaim = {}) {
   return { session, fileSystem };
 }
 
-describe.skipIf(process.platform !== "linux")("OwnedDirectory", () => {
+describe.skipIf(process.platform !== "linux")("OwnedDirectory (needs /proc)", () => {
   it("stays locked even when no other process can find the holder's socket", async () => {
     await open();
     // The holder sees its socket as present, and so does not restore it.

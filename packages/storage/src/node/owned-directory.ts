@@ -6,7 +6,6 @@ import type { FileSystem, LockOutcome } from "../file-system.js";
 import { giveTo, ownerBesidesRoot } from "./data-owner.js";
 import { findHolder, lockDirectory } from "./directory-lock.js";
 import { DirectoryMonitor } from "./directory-monitor.js";
-import { takeKernelLock } from "./kernel-lock.js";
 import { type LocalSystem, localSystem } from "./local-system.js";
 import { freeBytes, nodeFileSystem } from "./node-file-system.js";
 import { type DirectoryRef, PinnedDirectory } from "./pinned-directory.js";
@@ -155,7 +154,7 @@ export class OwnedDirectory {
       // A repair builds its result in a subdirectory, which the outer lock already covers.
       if (path !== `${this.path}/${LOCK_NAME}`) return await lockDirectory(path, { system });
       const { onYield, needsStore = false } = this.#claim;
-      const options = { system, onYield, takeKernelLock: () => takeKernelLock(directory) };
+      const options = { system, onYield, takeKernelLock: () => directory.lock() };
       const outcome = await lockDirectory(path, options);
       if (outcome.kind === "held") return outcome;
       const onReleased = (): void => {

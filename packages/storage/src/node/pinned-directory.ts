@@ -1,8 +1,10 @@
 import { closeSync, open } from "node:fs";
-import * as fs from "node:fs/promises";
+import { realpath } from "node:fs/promises";
 import { sep } from "node:path";
 import { promisify } from "node:util";
 import { EngineError } from "@d-engine/core";
+import { type KernelLock, thisPlatform } from "@d-engine/platform";
+import { LOCK_NAME } from "../directory/data-directory.js";
 import { IDENTITY_NAME } from "../directory/identity-file.js";
 import { isMissing } from "../storage-errors.js";
 import { type DataOwner, giveTo, ownerBesidesRoot } from "./data-owner.js";
@@ -56,8 +58,8 @@ export class PinnedDirectory implements PinnedPaths, DirectoryRef {
     const lost = () => lostError(`the data directory ${path}`, { kind: "moved", to: undefined });
     let fd: number | undefined;
     try {
-      const realPath = expected?.realPath ?? (await fs.realpath(path));
-      fd = process.platform === "win32" ? undefined : await promisify(open)(realPath, "r");
+      const realPath = expected?.realPath ?? (await realpath(path));
+      fd = thisPlatform().pinsByDescriptor ? await promisify(open)(realPath, "r") : undefined;
       const directory = new PinnedDirectory(path, realPath, fd);
       if (expected !== undefined && directory.id !== expected.id) throw lost();
       return directory;
@@ -82,7 +84,7 @@ export class PinnedDirectory implements PinnedPaths, DirectoryRef {
   }
 
   /** Starts tracking a file that was opened at `path`. */
-  linkOf(fd: number, path: string): FileLink {
+  linkOf(fd: number | undefined, path: string): FileLink {
     return new FileLink(fd, this.realPath + path.slice(this.path.length));
   }
 
@@ -105,6 +107,14 @@ export class PinnedDirectory implements PinnedPaths, DirectoryRef {
       this.#operations -= 1;
       this.#closeIfUnused();
     }
+  }
+
+  /** Tries to take the directory's kernel lock. */
+  async lock(): Promise<KernelLock | "held"> {
+    return await thisPlatform().lock({
+      lockDirectory: this.resolve(`${this.path}/${LOCK_NAME}`),
+      directory: { id: this.id, use: (operation) => this.use(this.path, operation) },
+    });
   }
 
   adopt(path: string): void {
@@ -130,6 +140,7 @@ export class PinnedDirectory implements PinnedPaths, DirectoryRef {
   }
 
   #files(): LocalSystem["files"] {
+    const fs = localSystem.files;
     const bound = <Call extends (path: string, ...rest: never[]) => Promise<unknown>>(call: Call) =>
       ((path, ...rest) => this.use(path, (resolved) => call(resolved, ...rest))) as Call;
     return {

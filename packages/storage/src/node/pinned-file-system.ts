@@ -1,6 +1,7 @@
 import { constants, existsSync } from "node:fs";
 import { copyFile } from "node:fs/promises";
 import { dirname } from "node:path";
+import { thisPlatform } from "@d-engine/platform";
 import { LOG_NAME } from "../directory/data-directory.js";
 import { IDENTITY_NAME } from "../directory/identity-file.js";
 import type { FileHandle, FileSystem, OpenFileOptions } from "../file-system.js";
@@ -126,7 +127,9 @@ export class PinnedFileSystem implements Omit<FileSystem, "lock"> {
     const copy = `${path}.tmp`;
     const directory = this.#directory;
     await this.#use(path, (from) =>
-      copyFile(from, directory.resolve(copy), constants.COPYFILE_FICLONE),
+      thisPlatform().whenFree(() =>
+        copyFile(from, directory.resolve(copy), constants.COPYFILE_FICLONE),
+      ),
     );
     directory.adopt(copy);
     const file = await this.#open(copy, { access: "readWrite", durable: false });

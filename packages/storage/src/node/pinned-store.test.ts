@@ -2,6 +2,7 @@ import { mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
+import { isWine } from "../../../../tools/checks/platforms/skips.js";
 import { PinnedDirectory } from "./pinned-directory.js";
 import { PinnedStore } from "./pinned-store.js";
 
@@ -25,7 +26,10 @@ async function pinned() {
 }
 
 describe("PinnedStore", () => {
-  it("accepts a new identity while the member is replacing its outdated files", async () => {
+  it("accepts a new identity while the member is replacing its outdated files", async ({
+    skip,
+  }) => {
+    skip(isWine, "Wine reuses the IDs of deleted files, unlike NTFS");
     const { path, store, putIdentity } = await pinned();
     writeFileSync(join(path, "exchange.json"), "");
     rmSync(join(path, "identity.json"));

@@ -1,4 +1,5 @@
 import { closeSync, existsSync, openSync, readFileSync } from "node:fs";
+import { thisPlatform } from "@d-engine/platform";
 import { EXCHANGE_NAME } from "../directory/exchange.js";
 import { IDENTITY_NAME } from "../directory/identity-file.js";
 import { isMissing, isResourceShortage, storageError } from "../storage-errors.js";
@@ -6,7 +7,8 @@ import type { FileLink } from "./file-link.js";
 import { lostError, type PinnedDirectory } from "./pinned-directory.js";
 
 interface OpenIdentity {
-  readonly fd: number;
+  /** `undefined` where an open file could not be replaced. */
+  readonly fd: number | undefined;
   readonly link: FileLink;
   readonly clusterId: unknown;
   readonly instanceId: unknown;
@@ -38,13 +40,13 @@ export class PinnedStore {
     if (existsSync(this.#directory.resolve(`${this.#directory.path}/${EXCHANGE_NAME}`))) return;
     const [before, now] = [this.#identity, this.#reopen()];
     const isSuccessor = now.clusterId === before.clusterId && now.instanceId !== before.instanceId;
-    closeSync(isSuccessor ? before.fd : now.fd);
+    closeIdentity(isSuccessor ? before : now);
     if (!isSuccessor) throw this.#lost();
     this.#identity = now;
   }
 
   close(): void {
-    closeSync(this.#identity.fd);
+    closeIdentity(this.#identity);
   }
 
   /**
@@ -61,11 +63,13 @@ export class PinnedStore {
   #open(): OpenIdentity {
     let fd: number | undefined;
     try {
-      fd = openSync(this.#directory.resolve(this.#path), "r");
+      const { pinsByDescriptor, whenFreeSync } = thisPlatform();
+      const path = this.#directory.resolve(this.#path);
+      fd = pinsByDescriptor ? openSync(path, "r") : undefined;
       return {
         fd,
         link: this.#directory.linkOf(fd, this.#path),
-        ...idsIn(readFileSync(fd, "utf8")),
+        ...idsIn(whenFreeSync(() => readFileSync(fd ?? path, "utf8"))),
       };
     } catch (error) {
       if (fd !== undefined) closeSync(fd);
@@ -78,6 +82,10 @@ export class PinnedStore {
   #lost(): Error {
     return lostError(this.#path, { kind: "deleted" });
   }
+}
+
+function closeIdentity({ fd }: OpenIdentity): void {
+  if (fd !== undefined) closeSync(fd);
 }
 
 /**

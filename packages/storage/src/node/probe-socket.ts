@@ -1,7 +1,7 @@
 import { errnoOf, isResourceShortage } from "../storage-errors.js";
-import { type LocalSystem, localSystem } from "./local-system.js";
+import { type LocalSystem, localSystem, platformOf } from "./local-system.js";
 import { socketBehind } from "./lock-pointer.js";
-import { isRefusal, refusalProvesDeath, talkTo } from "./socket-path.js";
+import { isRefusal, talkTo } from "./socket-path.js";
 
 /**
  * - `alive`: the socket accepted a connection.
@@ -27,9 +27,12 @@ export async function probeSocket(name: string, system: LocalSystem): Promise<So
   if (isResourceShortage(error)) throw error;
   if (errnoOf(error) === "ENOENT") return "unreachable";
   if (!isRefusal(error)) return "unknown";
+  const { refusalProvesDeath, socketsAreFiles } = platformOf(system);
   // An exiting process replaces its socket with a plain file and keeps running briefly.
-  const isFile = (await system.files.lstat(path).catch(() => undefined))?.isFile() ?? true;
-  return refusalProvesDeath(system) && !isFile ? "dead" : "unreachable";
+  const isSocket = socketsAreFiles
+    ? errnoOf(error) === "ECONNREFUSED"
+    : (await system.files.lstat(path).catch(() => undefined))?.isFile() === false;
+  return refusalProvesDeath && isSocket ? "dead" : "unreachable";
 }
 
 /** Whether the socket alone proves that its owner is dead. */

@@ -1,4 +1,5 @@
 import { renameSync, rmSync, writeFileSync } from "node:fs";
+import { thisPlatform } from "@d-engine/platform";
 import type { PinnedPaths } from "./local-system.js";
 
 /**
@@ -17,5 +18,5 @@ export function replaceFileSync(
   rmSync(resolve(unfinished), { force: true });
   writeFileSync(resolve(unfinished), text, { mode, flag: "wx" });
   pinned?.adopt(unfinished);
-  renameSync(resolve(unfinished), resolve(path));
+  thisPlatform().whenFreeSync(() => renameSync(resolve(unfinished), resolve(path)));
 }

@@ -1,22 +1,17 @@
 import { mkdtemp, rm, symlink } from "node:fs/promises";
 import type { Socket } from "node:net";
 import { basename, dirname } from "node:path";
+import { thisPlatform } from "@d-engine/platform";
 import { errnoOf } from "../storage-errors.js";
 import { type LocalSystem, platformOf } from "./local-system.js";
 
-/**
- * Maximum socket path length on macOS, which has the lowest limit. Some Node.js versions silently
- * truncate a longer path.
- */
-const socketPathBytesMax = 103;
-
 export function fitsSocket(path: string): boolean {
-  return Buffer.byteLength(path) <= socketPathBytesMax;
+  return Buffer.byteLength(path) <= thisPlatform().socketPathBytesMax;
 }
 
 /** Whether `path` is short enough to be a socket path. */
 export function isShortEnough(path: string, system: LocalSystem): boolean {
-  return platformOf(system) === "linux" || fitsSocket(system.pinned?.resolve(path) ?? path);
+  return platformOf(system).hasProc || fitsSocket(system.pinned?.resolve(path) ?? path);
 }
 
 /** Calls `use` with an equivalent path that is short enough to bind or connect to. */
@@ -27,7 +22,7 @@ export async function withSocketPath<T>(
 ): Promise<T> {
   const resolved = system.pinned?.resolve(path) ?? path;
   if (fitsSocket(resolved)) return await use(resolved);
-  if (platformOf(system) === "linux") {
+  if (platformOf(system).hasProc) {
     const directory = await system.files.open(dirname(path), "r");
     return await use(`/proc/self/fd/${directory.fd}/${basename(path)}`).finally(() =>
       directory.close(),
@@ -60,12 +55,4 @@ export function talkTo<T>(
 export function isRefusal(error: unknown): boolean {
   const errno = errnoOf(error);
   return errno === "ECONNREFUSED" || errno === "ENOTSOCK";
-}
-
-/**
- * Linux reports a full backlog as EAGAIN, but macOS and the BSDs refuse the connection just as they
- * do for a dead owner.
- */
-export function refusalProvesDeath(system: LocalSystem): boolean {
-  return platformOf(system) === "linux";
 }

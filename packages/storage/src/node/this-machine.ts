@@ -2,7 +2,7 @@ import { lstatSync, mkdirSync } from "node:fs";
 import { hostname, uptime } from "node:os";
 import { errnoOf, isResourceShortage } from "../storage-errors.js";
 import { bestEffort } from "./at-exit.js";
-import { type LocalSystem, localSystem } from "./local-system.js";
+import { type LocalSystem, localSystem, platformOf } from "./local-system.js";
 
 /** Identifies a running machine. */
 export interface Machine {
@@ -13,26 +13,30 @@ export interface Machine {
   readonly legacyId?: string;
 }
 
-export async function thisMachine({ files, clock }: LocalSystem = localSystem): Promise<Machine> {
+export async function thisMachine(system: LocalSystem = localSystem): Promise<Machine> {
   const name = hostname();
+  const { hasProc, sharedTemp } = platformOf(system);
+  const bootId = hasProc ? await readBootId(system) : undefined;
+  if (bootId !== undefined) return { id: bootId, name };
+  const bootedMinute = Math.round((system.clock.wallMs() / 1_000 - uptime()) / 60);
+  const marker = sharedTemp && markerId(`${sharedTemp}/d-engine-machine`);
+  return { id: marker ?? name, name, legacyId: `${name} ${bootedMinute}` };
+}
+
+async function readBootId({ files }: LocalSystem): Promise<string | undefined> {
   try {
-    const bootId = await files.readFile("/proc/sys/kernel/random/boot_id", "utf8");
-    return { id: bootId.trim(), name };
+    return (await files.readFile("/proc/sys/kernel/random/boot_id", "utf8")).trim();
   } catch (error) {
     if (errnoOf(error) === undefined || isResourceShortage(error)) throw error;
-    const bootedMinute = Math.round((clock.wallMs() / 1_000 - uptime()) / 60);
-    return { id: markerId() ?? name, name, legacyId: `${name} ${bootedMinute}` };
+    return undefined;
   }
 }
 
 /**
- * An empty marker directory, shared by all users. If it is removed, a takeover may be delayed by
- * one heartbeat timeout.
+ * A substitute for a missing boot ID: the inode and creation time of an empty directory that all
+ * users share. If it is removed, a takeover may be delayed by one heartbeat timeout.
  */
-const markerPath = "/tmp/d-engine-machine";
-
-/** A substitute for a missing boot ID: the inode and creation time of a marker directory. */
-function markerId(): string | undefined {
+function markerId(markerPath: string): string | undefined {
   let id: string | undefined;
   bestEffort(() => mkdirSync(markerPath));
   bestEffort(() => {

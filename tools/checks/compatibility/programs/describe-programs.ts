@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { isWindows } from "../../platforms/skips.js";
 import { type Block, blocksOf } from "../../readme/blocks.js";
 import { listPages, readBlocks } from "../../readme/pages.js";
 import { Rehearsal } from "../../readme/rehearsal.js";
@@ -25,57 +26,60 @@ export function describePrograms(version: string): void {
   const release = releases[index]!;
   const { blocks, examples } = leftToRun(release, releases.slice(0, index));
 
-  describe(`programs of ${version} that no current page or example has`, () => {
-    let rehearsal: Rehearsal | undefined;
-    let compilerErrors: string[] = [];
+  describe.skipIf(isWindows)(
+    `programs of ${version} that no current page or example has (need sh and Unix signals)`,
+    () => {
+      let rehearsal: Rehearsal | undefined;
+      let compilerErrors: string[] = [];
 
-    beforeAll(async () => {
-      if (blocks.length + examples.length === 0) return;
-      const files = examples.length === 0 ? [] : typeCheckedFiles(release);
-      rehearsal = new Rehearsal(
-        blocks,
-        new Map(files.map(([path, text]) => [`${version}/${path}`, text])),
+      beforeAll(async () => {
+        if (blocks.length + examples.length === 0) return;
+        const files = examples.length === 0 ? [] : typeCheckedFiles(release);
+        rehearsal = new Rehearsal(
+          blocks,
+          new Map(files.map(([path, text]) => [`${version}/${path}`, text])),
+        );
+        compilerErrors = await rehearsal.compile();
+        writeExamples(release, join(rehearsal.folder, version));
+        rehearsal.start(lanes);
+      }, timeoutMs);
+      // Also fails when a program leaves a handle open.
+      afterAll(() => rehearsal?.end(), timeoutMs);
+
+      it("are selected from the complete release", () => {
+        expect(blocksIn(release).length).toBeGreaterThan(50);
+        expect(release.files.has("examples/quick-start/main.mjs")).toBe(true);
+      });
+
+      it("type-check against today's packages", () => expect(compilerErrors).toEqual([]));
+
+      // Skipped when there is nothing to check, because loading the CLI is slow.
+      it.runIf(blocks.length > 0)(
+        "have settings, data and command lines that are still accepted",
+        () => expectUnderstood(blocks),
+        timeoutMs,
       );
-      compilerErrors = await rehearsal.compile();
-      writeExamples(release, join(rehearsal.folder, version));
-      rehearsal.start(lanes);
-    }, timeoutMs);
-    // Also fails when a program leaves a handle open.
-    afterAll(() => rehearsal?.end(), timeoutMs);
 
-    it("are selected from the complete release", () => {
-      expect(blocksIn(release).length).toBeGreaterThan(50);
-      expect(release.files.has("examples/quick-start/main.mjs")).toBe(true);
-    });
+      it.each(blocks.filter(({ mark }) => mark === "run"))(
+        "print the documented output: $language in $page, line $line",
+        async (block) => {
+          const { output, error } = await rehearsal!.outcomeOf(block);
+          expect(error).toBe(undefined);
+          const expected = rehearsal!.expected(block);
+          if (expected !== undefined) expect(output).toBe(expected);
+        },
+        timeoutMs,
+      );
 
-    it("type-check against today's packages", () => expect(compilerErrors).toEqual([]));
-
-    // Skipped when there is nothing to check, because loading the CLI is slow.
-    it.runIf(blocks.length > 0)(
-      "have settings, data and command lines that are still accepted",
-      () => expectUnderstood(blocks),
-      timeoutMs,
-    );
-
-    it.each(blocks.filter(({ mark }) => mark === "run"))(
-      "print the documented output: $language in $page, line $line",
-      async (block) => {
-        const { output, error } = await rehearsal!.outcomeOf(block);
-        expect(error).toBe(undefined);
-        const expected = rehearsal!.expected(block);
-        if (expected !== undefined) expect(output).toBe(expected);
-      },
-      timeoutMs,
-    );
-
-    it.each(examples)(
-      "pass their released tests: examples/%s",
-      async (example) => {
-        expect(await runExample(release, example, join(rehearsal!.folder, version))).toEqual([]);
-      },
-      timeoutMs,
-    );
-  });
+      it.each(examples)(
+        "pass their released tests: examples/%s",
+        async (example) => {
+          expect(await runExample(release, example, join(rehearsal!.folder, version))).toEqual([]);
+        },
+        timeoutMs,
+      );
+    },
+  );
 }
 
 function leftToRun(release: Release, earlier: readonly Release[]) {

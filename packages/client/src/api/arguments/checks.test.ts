@@ -27,7 +27,8 @@ describe("an abort signal", () => {
   it("can be shared by more than ten calls without a listener leak warning", () => {
     const { signal } = new AbortController();
     check({ signal });
-    expect(getMaxListeners(signal)).toBe(Number.POSITIVE_INFINITY);
+    // Later versions of Node.js have no limit to begin with, and report that as 0.
+    expect(getMaxListeners(signal)).toBeOneOf([Number.POSITIVE_INFINITY, 0]);
   });
 
   it("keeps the listener limit that the caller set on it", () => {

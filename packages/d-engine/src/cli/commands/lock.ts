@@ -20,7 +20,10 @@ because the machine slept, they get SIGTERM, then SIGKILL 10 s later, and the ex
 --kill-after overrides these delays and also applies after Ctrl-C.
 
 Use --foreground for commands that prompt for a password, such as ssh and sudo. The lock is then
-released as soon as the command itself exits.`;
+released as soon as the command itself exits.
+
+On Windows, the command may be a .cmd or .bat file, such as npm. If the lock is lost, its whole process
+tree is ended at once. Otherwise, the lock is released when the command itself exits.`;
 
 const ELECT_HELP = `
 Examples:

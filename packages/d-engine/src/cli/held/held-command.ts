@@ -1,9 +1,12 @@
 import { systemClock } from "@d-engine/client/internal";
 import type { Held } from "@d-engine/coordination";
 import { sleep, type Timer } from "@d-engine/core";
+import { thisPlatform } from "@d-engine/platform";
 import type { CliIo } from "../cli-io.js";
 import type { ForwardedSignal, SignalTarget, StopSignal } from "./passed-signals.js";
-import { type CommandEnd, ProcessGroup } from "./process-group.js";
+import type { CommandEnd, ProcessGroup } from "./process-group.js";
+import { UnixProcessGroup } from "./unix-process-group.js";
+import { WindowsProcessTree } from "./windows-process-tree.js";
 
 export interface HeldCommandLimits {
   /** Delay between a stop request and SIGKILL. The default depends on the reason for stopping. */
@@ -47,7 +50,8 @@ export class HeldCommand implements SignalTarget {
     this.#held = held;
     this.#limits = limits;
     this.#io = io;
-    this.#group = new ProcessGroup(command, { env, foreground: limits.foreground });
+    const Group = thisPlatform().hasProcessGroups ? UnixProcessGroup : WindowsProcessTree;
+    this.#group = new Group(command, { env, foreground: limits.foreground });
   }
 
   /** @throws EngineError `INVALID_REQUEST` if the command cannot be started */

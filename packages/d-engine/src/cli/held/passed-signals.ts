@@ -1,7 +1,8 @@
+import { thisPlatform } from "@d-engine/platform";
 import { samePressMs } from "../stop-signals.js";
 
-/** Signals that ask the command to stop. */
-const STOPPING = ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT"] as const;
+/** Signals that ask the command to stop. Listening for one that a system lacks does nothing. */
+const STOPPING = ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT", "SIGBREAK"] as const;
 /** Signals that are only forwarded. An unhandled SIGUSR2 would kill us and orphan the command. */
 const FORWARDED = ["SIGUSR2", "SIGWINCH", "SIGTSTP", "SIGCONT"] as const;
 
@@ -32,7 +33,7 @@ export class PassedSignals {
 
   /** Starts the target command and forwards signals to it from the moment it exists. */
   passTo<Target extends SignalTarget>(start: () => Target): Target {
-    if (process.platform !== "win32") {
+    if (thisPlatform().hasProcessGroups) {
       for (const signal of FORWARDED) process.on(signal, this.#onForwarded);
     }
     const target = start();

@@ -2,54 +2,64 @@ import { spawn } from "node:child_process";
 import { closeSync, constants, open } from "node:fs";
 import { createServer, type Server } from "node:net";
 import { promisify } from "node:util";
-import { errnoOf } from "../storage-errors.js";
-import { nodeClock } from "./node-clock.js";
-import type { PinnedDirectory } from "./pinned-directory.js";
+import { errnoOf, realTime } from "@d-engine/core";
+import type { KernelLock, LockTarget } from "../platform.js";
 
-/** A lock that the kernel holds for this process until it is released or the process dies. */
-export interface KernelLock {
-  /** Whether the lock includes a `flock(2)`, which excludes every other process on this machine. */
-  readonly hasFlock: boolean;
-  release(): void;
-}
+/*
+ * Kernel locks on the data directory itself, which hold even if files are deleted or the holder
+ * hangs. Node.js has no `flock`, and a native add-on cannot be bundled, so these use what each
+ * system offers. If nothing works, the lock is a no-op and only the socket-based lock applies.
+ */
 
 type Attempt<T> = T | "held" | "unsupported";
 
 /**
- * Takes a kernel lock on the data directory itself, which holds even if files are deleted or the
- * holder hangs. Node.js has no `flock`, and a native add-on cannot be bundled, so this uses what
- * the system offers:
- *
- * - macOS and the BSDs lock a file as it is opened, with `O_EXLOCK`.
- * - Elsewhere, the `flock` program locks a descriptor that it inherits. The lock belongs to the
- *   open file, so it stays with this process after the program exits.
- * - Linux also has abstract sockets. They work without the `flock` program, which distroless images
- *   lack, but exclude only processes in the same network namespace.
- *
- * If none of these works, the returned lock is a no-op and only the socket-based lock applies.
- * Rejects if the process is out of descriptors.
+ * The `flock` program locks a descriptor that it inherits. The lock belongs to the open file, so it
+ * stays with this process after the program exits.
  */
-export async function takeKernelLock(directory: PinnedDirectory): Promise<KernelLock | "held"> {
-  const socket = process.platform === "linux" ? await bindAbstract(directory.id) : "unsupported";
+export function lockOnUnix(target: LockTarget): Promise<KernelLock | "held"> {
+  return lockWith(target, flockByProgram);
+}
+
+/** macOS and the BSDs lock a file as it is opened, with `O_EXLOCK`. */
+export function lockOnBsd(target: LockTarget): Promise<KernelLock | "held"> {
+  return lockWith(target, async (path) => {
+    const locked = await exlock(path);
+    return locked === "unsupported" ? await flockByProgram(path) : locked;
+  });
+}
+
+/**
+ * Adds an abstract socket. It works without the `flock` program, which distroless images lack, but
+ * excludes only processes in the same network namespace.
+ */
+export async function lockOnLinux(target: LockTarget): Promise<KernelLock | "held"> {
+  const socket = target.directory ? await bindAbstract(target.directory.id) : "unsupported";
   if (socket === "held") return socket;
-  const releaseSocket = (): void => {
-    if (socket !== "unsupported") socket.close();
-  };
-  const fd = await directory.use(directory.path, flock).catch((error: unknown) => {
-    releaseSocket();
+  if (socket === "unsupported") return await lockOnUnix(target);
+  const lock = await lockOnUnix(target).catch((error: unknown) => {
+    socket.close();
     throw error;
   });
-  if (fd === "held") {
-    releaseSocket();
-    return fd;
+  if (lock === "held") {
+    socket.close();
+    return lock;
   }
-  return {
-    hasFlock: fd !== "unsupported",
-    release: () => {
-      if (fd !== "unsupported") closeSync(fd);
-      releaseSocket();
-    },
+  const release = (): void => {
+    lock.release();
+    socket.close();
   };
+  return { ...lock, release };
+}
+
+async function lockWith(
+  { directory }: LockTarget,
+  flock: (path: string) => Promise<Attempt<number>>,
+): Promise<KernelLock | "held"> {
+  const fd = directory ? await directory.use(flock) : "unsupported";
+  if (fd === "held") return fd;
+  if (fd === "unsupported") return { hasFlock: false, release: () => undefined };
+  return { hasFlock: true, release: () => closeSync(fd) };
 }
 
 /** Node.js versions differ in whether they pad a shorter name, so always use the full length. */
@@ -66,15 +76,9 @@ function bindAbstract(id: string): Promise<Attempt<Server>> {
   }).catch((error: unknown) => (errnoOf(error) === "EADDRINUSE" ? "held" : unsupported(error)));
 }
 
-const openFile = promisify(open);
-const exlockPlatforms: ReadonlySet<string> = new Set(["darwin", "freebsd", "netbsd", "openbsd"]);
+const openFile = (path: string, flags: number | "r") => promisify(open)(path, flags);
 /** The value is the same on all BSD-derived systems. Node.js has no constant for it. */
 const O_EXLOCK = 0x20;
-
-async function flock(path: string): Promise<Attempt<number>> {
-  const locked = exlockPlatforms.has(process.platform) ? await exlock(path) : "unsupported";
-  return locked === "unsupported" ? await flockByProgram(path) : locked;
-}
 
 async function exlock(path: string): Promise<Attempt<number>> {
   const attempt = (): Promise<Attempt<number>> =>
@@ -116,17 +120,17 @@ function runFlock(fd: number): Promise<Attempt<"locked">> {
       env: { PATH: systemPath },
       cwd: "/",
     });
-    const timer = nodeClock.setTimer(programTimeoutMs, () => child.kill("SIGKILL"));
+    const timer = realTime.setTimeout(() => child.kill("SIGKILL"), programTimeoutMs).unref();
     let hasComplained = false;
     child.stderr?.on("data", () => {
       hasComplained = true;
     });
     child.on("error", (error) => {
-      timer.cancel();
+      realTime.clearTimeout(timer);
       reject(error);
     });
     child.on("close", (code) => {
-      timer.cancel();
+      realTime.clearTimeout(timer);
       // BusyBox exits with 1 for every failure, but prints nothing if the lock is merely taken.
       resolve(code === 0 ? "locked" : code === 1 && !hasComplained ? "held" : "unsupported");
     });

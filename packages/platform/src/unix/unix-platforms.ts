@@ -1,0 +1,40 @@
+import { constants, open } from "node:fs";
+import * as net from "node:net";
+import { promisify } from "node:util";
+import type { Platform } from "../platform.js";
+import { lockOnBsd, lockOnLinux, lockOnUnix } from "./unix-locks.js";
+
+/** A Unix about which nothing more is known. */
+export const unix: Platform = {
+  dataSyncFlag: constants.O_DSYNC,
+  hasProc: false,
+  pinsByDescriptor: true,
+  sharedTemp: "/tmp",
+  openForSync: (directory) => promisify(open)(directory, constants.O_RDONLY),
+  whenFree: (operation) => operation(),
+  whenFreeSync: (operation) => operation(),
+  lock: lockOnUnix,
+  net,
+  socketsAreFiles: false,
+  // The limit of macOS, which is the lowest. Some Node.js versions silently truncate a longer path.
+  socketPathBytesMax: 103,
+  // A live process with a full backlog also refuses connections.
+  refusalProvesDeath: false,
+  stopSignals: ["SIGINT", "SIGTERM"],
+  hasProcessGroups: true,
+  stalledAdvice: "resume it (kill -CONT) or kill it",
+  lockedAdvice: (dataDir) => `find it with 'fuser ${dataDir}', then resume or kill it`,
+};
+
+/** Linux reports a full backlog as EAGAIN. */
+export const linux: Platform = {
+  ...unix,
+  hasProc: true,
+  lock: lockOnLinux,
+  refusalProvesDeath: true,
+};
+
+export const bsd: Platform = { ...unix, lock: lockOnBsd };
+
+/** On macOS, `O_DSYNC` does not flush the drive's cache. */
+export const macOs: Platform = { ...bsd, dataSyncFlag: undefined };

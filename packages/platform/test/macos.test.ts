@@ -1,0 +1,55 @@
+import fs from "node:fs";
+import { syncBuiltinESMExports } from "node:module";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { isLinux, skipAllIf } from "../../../tools/checks/platforms/skips.js";
+import { type KernelLock, platformNamed } from "../src/index.js";
+import { scratch } from "./scratch.js";
+
+const O_EXLOCK = 0x20;
+
+function lock(path: string) {
+  const directory = { id: "unused", use: <T>(operation: (path: string) => T) => operation(path) };
+  return platformNamed("darwin").lock({ lockDirectory: `${path}/lock`, directory });
+}
+
+/** Makes `fs.open` honor `O_EXLOCK` as macOS does. Returns the descriptors that it has opened. */
+function honorExlock(): readonly number[] {
+  const opened: number[] = [];
+  const isOpen = (fd: number) => fs.existsSync(`/proc/self/fd/${fd}`);
+  const open = (path: string, flags: number, done: (error: Error | null, fd?: number) => void) => {
+    expect(flags & O_EXLOCK).toBe(O_EXLOCK);
+    // Without O_NONBLOCK, macOS would wait for the holder.
+    expect(flags & fs.constants.O_NONBLOCK).not.toBe(0);
+    if (opened.some(isOpen)) return done(Object.assign(new Error("EAGAIN"), { code: "EAGAIN" }));
+    opened.push(fs.openSync(path, "r"));
+    done(null, opened.at(-1));
+  };
+  const spy = vi.spyOn(fs, "open").mockImplementation(open as never);
+  syncBuiltinESMExports();
+  onTestFinished(() => {
+    spy.mockRestore();
+    syncBuiltinESMExports();
+  });
+  return opened;
+}
+
+describe("the lock on macOS", () => {
+  skipAllIf(!isLinux, "imitates macOS with the /proc and flock of Linux");
+
+  async function expectExclusive(): Promise<void> {
+    const folder = scratch();
+    const first = await lock(folder);
+    expect(first).toMatchObject({ hasFlock: true });
+    expect(await lock(folder)).toBe("held");
+    (first as KernelLock).release();
+    ((await lock(folder)) as KernelLock).release();
+  }
+
+  it("is one descriptor, opened with O_EXLOCK", async () => {
+    const opened = honorExlock();
+    await expectExclusive();
+    expect(opened).toHaveLength(2);
+  });
+
+  it("falls back to the flock program on a file system that ignores O_EXLOCK", expectExclusive);
+});
