@@ -38,6 +38,8 @@ const oneByOne = {
     "examples/!(three-nodes).test.ts",
     "examples/*/**/*.test.ts",
   ],
+  /** The packed product on Windows under Wine, on Bun and on Deno. */
+  platforms: ["tools/checks/platforms/*.test.ts"],
   /** Tests that inject faults, measure or load nodes, or wait to see that no election happens. */
   faults: [
     "tools/faults/{fuzz/hostile,fuzz/live,chaos/directories,chaos/disks,chaos/ownership,chaos/pods,chaos/scenarios,chaos/versions}/**/*.test.ts",

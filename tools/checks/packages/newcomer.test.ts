@@ -86,7 +86,9 @@ async function nextLine(...running: readonly Running[]): Promise<string> {
 function installationWith(manager: "npm" | "pnpm", source: "file" | "git URL"): string {
   const { code } = installation;
   const from =
-    source === "file" ? code : code.replace(/^package=.*$/m, `package=git+file://${root}`);
+    source === "file"
+      ? code
+      : code.replace(/^npm pack.*\n/m, "").replace(/\S+\.tgz/, `git+file://${root}`);
   if (manager === "npm") return from;
   return from.replace("npm init --yes", "pnpm init").replace("npm install", "pnpm add");
 }

@@ -1,0 +1,44 @@
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect } from "vitest";
+import { blocksOf } from "../readme/blocks.js";
+import { readText } from "../tidy/checkout.js";
+
+const blocks = blocksOf("README.md", readText("README.md"));
+export const installation = blocks.find(({ language }) => language === "sh")!.code;
+
+export interface Program {
+  readonly output: string;
+  readonly ended: Promise<unknown>;
+  readonly child: { kill(signal: NodeJS.Signals): unknown };
+}
+
+/** Ignores the layout of printed objects, which differs in Bun. */
+const wordsOf = (text: string) => text.trim().split(/[\s,]+/);
+
+/** Runs the README's programs in a project that has d-engine installed. */
+export async function expectReadmeToWork(project: string, start: (file: string) => Program) {
+  const [mailer, ...examples] = blocks.filter(({ language }) => language === "js");
+  writeFileSync(join(project, "app.mjs"), mailer!.code);
+  const both = [start("app.mjs"), start("app.mjs")];
+  const patience = { timeout: 60_000 };
+  const isWorking = ({ output }: Program) => output.includes("sends the mail");
+  try {
+    await expect
+      .poll(() => both.map(({ output }) => output).join(""), patience)
+      .toMatch(/(mail\n.*){3}/s);
+    expect(both.filter(isWorking)).toHaveLength(1);
+    const waiting = both.find((each) => !isWorking(each))!;
+    both.find(isWorking)!.child.kill("SIGKILL");
+    await expect.poll(() => waiting.output, patience).toMatch(/^process \d+ sends the mail/);
+  } finally {
+    for (const { child } of both) child.kill("SIGKILL");
+    await Promise.all(both.map(({ ended }) => ended));
+  }
+  expect(examples).not.toEqual([]);
+  for (const { code, prints } of examples) {
+    writeFileSync(join(project, "example.mjs"), code);
+    const example = start("example.mjs");
+    expect([await example.ended, wordsOf(example.output)]).toEqual([0, wordsOf(prints!)]);
+  }
+}
