@@ -135,7 +135,6 @@ describe.skipIf(process.platform === "win32")(
         const written = new Date(Date.now() - ageMs);
         await fs.utimes(path.join(directory, "holder"), written, written);
         const outcome = await lockDirectory(directory, {
-          machine: await thisMachine(),
           system: { ...localSystem, platform: "darwin", processExists: () => exists },
           takeKernelLock: async () => ({ hasFlock: flock, release: () => undefined }),
         });

@@ -1,6 +1,6 @@
 import { readlinkSync } from "node:fs";
 import type { LocalSystem } from "@d-engine/storage";
-import { bestEffort, errnoOf, platformOf, thisMachine } from "@d-engine/storage/internal";
+import { bestEffort, errnoOf, thisMachine } from "@d-engine/storage/internal";
 
 /*
  * Each process that shares a data directory has a socket `lock/ID.guest`, which lives as long as it does.
@@ -33,7 +33,7 @@ export interface LeaseList extends Partial<ListHeader> {
 export async function ownHeader(system: LocalSystem): Promise<ListHeader> {
   let pidNamespace = "";
   bestEffort(() => {
-    if (platformOf(system).hasProc) pidNamespace = readlinkSync("/proc/self/ns/pid");
+    pidNamespace = readlinkSync("/proc/self/ns/pid");
   });
   const origin = `${(await thisMachine(system)).id} ${system.pinned?.id ?? ""}`;
   return { pid: system.pid, pidNamespace, origin };

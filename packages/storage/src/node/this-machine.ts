@@ -15,8 +15,9 @@ export interface Machine {
 
 export async function thisMachine(system: LocalSystem = localSystem): Promise<Machine> {
   const name = hostname();
-  const { hasProc, sharedTemp } = platformOf(system);
-  const bootId = hasProc ? await readBootId(system) : undefined;
+  const { sharedTemp } = platformOf(system);
+  // Any Unix may have a /proc. On Windows, that path would be a folder that any user can create.
+  const bootId = sharedTemp === undefined ? undefined : await readBootId(system);
   if (bootId !== undefined) return { id: bootId, name };
   const bootedMinute = Math.round((system.clock.wallMs() / 1_000 - uptime()) / 60);
   const marker = sharedTemp && markerId(`${sharedTemp}/d-engine-machine`);
