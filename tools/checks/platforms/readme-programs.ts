@@ -1,6 +1,6 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { expect } from "vitest";
+import type { ExpectStatic } from "vitest";
 import { blocksOf } from "../readme/blocks.js";
 import { readText } from "../tidy/checkout.js";
 
@@ -17,7 +17,11 @@ export interface Program {
 const wordsOf = (text: string) => text.trim().split(/[\s,]+/);
 
 /** Runs the README's programs in a project that has d-engine installed. */
-export async function expectReadmeToWork(project: string, start: (file: string) => Program) {
+export async function expectReadmeToWork(
+  expect: ExpectStatic,
+  project: string,
+  start: (file: string) => Program,
+) {
   const [mailer, ...examples] = blocks.filter(({ language }) => language === "js");
   writeFileSync(join(project, "app.mjs"), mailer!.code);
   const both = [start("app.mjs"), start("app.mjs")];

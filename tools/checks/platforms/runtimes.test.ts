@@ -13,23 +13,27 @@ const root = join(import.meta.dirname, "..", "..", "..");
 it.for([
   { name: "Bun", spec: "@oven/bun-linux-x64@1.5.0", file: "bin/bun", args: [] },
   { name: "Deno", spec: "@deno/linux-x64-glibc@2.9.6", file: "deno", args: ["run", "--allow-all"] },
-])("the README's programs work on $name", { timeout: 300_000 }, async (runtime, { skip }) => {
-  skip(!isLinux || process.arch !== "x64", "downloads the runtime for Linux on x64");
-  const binary = await binaryOf(root, runtime.spec, runtime.file);
-  chmodSync(binary, 0o755);
-  const project = mkdtempSync(join(tmpdir(), "runtime-"));
-  onTestFinished(() => rmSync(project, { recursive: true }));
-  writeFileSync(join(project, "package.json"), '{ "dependencies": { "d-engine": "*" } }');
-  for (const name of ["package.json", "lib"]) {
-    cpSync(join(root, name), join(project, "node_modules/d-engine", name), { recursive: true });
-  }
-  const env = { ...process.env, NO_COLOR: "1", DENO_NO_UPDATE_CHECK: "1", DO_NOT_TRACK: "1" };
-  await expectReadmeToWork(project, (file) => {
-    const child = spawn(binary, [...runtime.args, file], { cwd: project, env });
-    const program = { child, output: "", ended: once(child, "close").then(([code]) => code) };
-    for (const stream of [child.stdout, child.stderr]) {
-      stream.on("data", (text) => (program.output += text));
+])(
+  "the README's programs work on $name",
+  { timeout: 300_000 },
+  async (runtime, { expect, skip }) => {
+    skip(!isLinux || process.arch !== "x64", "downloads the runtime for Linux on x64");
+    const binary = await binaryOf(root, runtime.spec, runtime.file);
+    chmodSync(binary, 0o755);
+    const project = mkdtempSync(join(tmpdir(), "runtime-"));
+    onTestFinished(() => rmSync(project, { recursive: true }));
+    writeFileSync(join(project, "package.json"), '{ "dependencies": { "d-engine": "*" } }');
+    for (const name of ["package.json", "lib"]) {
+      cpSync(join(root, name), join(project, "node_modules/d-engine", name), { recursive: true });
     }
-    return program;
-  });
-});
+    const env = { ...process.env, NO_COLOR: "1", DENO_NO_UPDATE_CHECK: "1", DO_NOT_TRACK: "1" };
+    await expectReadmeToWork(expect, project, (file) => {
+      const child = spawn(binary, [...runtime.args, file], { cwd: project, env });
+      const program = { child, output: "", ended: once(child, "close").then(([code]) => code) };
+      for (const stream of [child.stdout, child.stderr]) {
+        stream.on("data", (text) => (program.output += text));
+      }
+      return program;
+    });
+  },
+);

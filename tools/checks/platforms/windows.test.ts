@@ -50,8 +50,8 @@ describe.skipIf(obstacle)(`Windows (${obstacle ?? "under Wine"})`, { timeout }, 
     expect(await expectSuccess(clone, "node", ...vitest)).toMatch(/Tests +\d+ passed/);
   });
 
-  it.concurrent("runs the README's programs from the packed file", () =>
-    expectReadmeToWork(project, (file) => new WindowsProcess(project, ["node", file])));
+  it.concurrent("runs the README's programs from the packed file", ({ expect }) =>
+    expectReadmeToWork(expect, project, (file) => new WindowsProcess(project, ["node", file])));
 
   it.concurrent("closes a node cleanly on Ctrl-C", async ({ expect, onTestFinished }) => {
     const start = `start --data-dir server --listen 127.0.0.1:${await freePort()}`;
