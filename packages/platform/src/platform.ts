@@ -1,6 +1,6 @@
 import type { IpcNetConnectOpts, Server, Socket } from "node:net";
 
-/** Everything that differs between operating systems. No other code checks `process.platform`. */
+/** The operations and limits that differ between operating systems. */
 export interface Platform {
   /** The open flag that makes each write durable. Without one, a sync must follow each write. */
   readonly dataSyncFlag: number | undefined;

@@ -8,7 +8,7 @@ import { backoffMs, errnoOf, realTime } from "@d-engine/core";
 const busyCodes: ReadonlySet<string | undefined> = new Set(["EPERM", "EACCES", "EBUSY"]);
 const backoff = { firstMs: 1, maxMs: 100 };
 export const BUSY_WAIT_MS_MAX = 10_000;
-/** Only files that are rewritten a second later anyway are written synchronously. */
+/** A synchronous retry blocks the event loop, so it gives up much sooner. */
 const blockMsMax = 30;
 
 let retries = 0;

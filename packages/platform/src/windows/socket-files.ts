@@ -19,7 +19,7 @@ import { Admissions, GuardedSocket, systemError } from "./pipe-handshake.js";
  *
  * - Both ends prove that they have read the secret before any data flows (`pipe-handshake.ts`).
  * - The listener keeps the file open. If no process has it open, the listener is dead and connecting
- *   fails with ECONNREFUSED, whoever has the pipe's name by now.
+ *   fails with ECONNREFUSED, even if another process has taken the pipe's name.
  */
 const recordPattern = /^pipe ([0-9a-f]{32}) ([0-9a-f]{64})\n$/;
 /** How often a connection that has not been authenticated checks that the listener is alive. */
