@@ -201,8 +201,6 @@ async function etcdOver(
 /** Default limits that etcd clients rely on. Explicit settings take precedence. */
 export const ETCD_LIMITS = Object.freeze({
   valueBytesMax: 1.5 * 1024 * 1024,
-  // The etcd services enforce etcd's own operation limit separately.
-  txnOperationsMax: 10_000,
   // Kubernetes reads up to ten minutes of history.
   historyEventsMax: 1_000_000,
   historyBytesMax: 512 * 1024 * 1024,

@@ -84,7 +84,7 @@ export class Bed implements EtcdLike {
   }
 
   static async start(): Promise<Bed> {
-    const store = new KvStateMachine({ txnOperationsMax: 10_000 });
+    const store = new KvStateMachine();
     return new Bed(await startLeader({ store }));
   }
 

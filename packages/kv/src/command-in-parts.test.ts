@@ -38,7 +38,7 @@ const largeTxn = encoded({
  * Builds a store with 3,000 keys, 500 deleted keys, a lease with one key, and a lease with 1,500.
  */
 function filled(): KvStateMachine {
-  const machine = new KvStateMachine({ txnOperationsMax: 10_000 });
+  const machine = new KvStateMachine();
   for (let at = 0; at < 500; at += 1) applyNext(machine, put(`gone/${at}`, "old"));
   applyNext(
     machine,

@@ -108,10 +108,10 @@ describe("KvStateMachine.validate with transactions", () => {
   it("counts compares and the operations of both branches, including nested ones", () => {
     const puts = (count: number, from = 0) =>
       Array.from({ length: count }, (_, i) => putCommand(`k${from + i}`));
-    const within = txn(...puts(100), { ...txn(...puts(14, 100)), failure: puts(13, 200) });
+    const within = txn(...puts(9_972, 300), { ...txn(...puts(14, 100)), failure: puts(13, 200) });
     expect(refusalOf(write(within))).toBe("admitted");
-    const more = txn(...puts(100), { ...txn(...puts(14, 100)), failure: puts(14, 200) });
-    expect(refusalOf(write(more))).toMatch(/129 operations.*txnOperationsMax = 128/);
+    const more = txn(...puts(9_972, 300), { ...txn(...puts(14, 100)), failure: puts(14, 200) });
+    expect(refusalOf(write(more))).toMatch(/10001 operations.*txnOperationsMax = 10000/);
     const compare = {
       ...span("a"),
       target: "version",
@@ -119,8 +119,8 @@ describe("KvStateMachine.validate with transactions", () => {
       number: 0,
       value: bytes(""),
     } as const;
-    const compares = Array.from({ length: 129 }, () => compare);
-    expect(refusalOf(write({ ...txn(), compares }))).toMatch(/129 compares/);
+    const compares = Array.from({ length: 10_001 }, () => compare);
+    expect(refusalOf(write({ ...txn(), compares }))).toMatch(/10001 compares/);
   });
 
   it.each([

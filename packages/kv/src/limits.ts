@@ -36,7 +36,7 @@ export interface KvBounds {
   /**
    * Maximum operations per transaction, counting both branches and nested transactions, 1 to
    * 10,000. The same limit applies separately to compares.
-   * @defaultValue 128
+   * @defaultValue 10000
    */
   readonly txnOperationsMax: number;
   /**
@@ -63,7 +63,7 @@ export const KV_LIMITS_DEFAULTS: KvBounds = Object.freeze({
   keyBytesMax: 4096,
   valueBytesMax: 1_048_576,
   keysMax: 16_000_000,
-  txnOperationsMax: 128,
+  txnOperationsMax: 10_000,
   leasesMax: 1_000_000,
   historyEventsMax: 100_000,
   historyBytesMax: 67_108_864,

@@ -43,9 +43,9 @@ const ceilingMs = { first: 2, max: 500 };
  * `work` runs again after a short, random delay, so it must have no other side effects. If `work`
  * throws, nothing is written.
  *
- * A transaction may read up to `txnOperationsMax` keys (128 by default; a range of any size counts
- * as two) and write as many. It is never retried if its commit may have taken effect. With a
- * `SharedEngine` or a session that happens only if the engine stays unreachable.
+ * A transaction may read up to `txnOperationsMax` keys (10,000 by default; a range of any size
+ * counts as two) and write as many. It is never retried if its commit may have taken effect. With
+ * a `SharedEngine` or a session that happens only if the engine stays unreachable.
  *
  * @example
  * await transact(client, async (tx) => {

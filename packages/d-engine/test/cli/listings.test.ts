@@ -88,7 +88,6 @@ describe("locks and schedules with --endpoints", () => {
     const engine = await EmbeddedEngine.start(join(scratchFolder(), "data"), {
       listen,
       segmentBytes: 4 << 20,
-      txnOperationsMax: 10_000,
     });
     onTestFinished(() => engine.close());
     const putAll = (keys: readonly string[], value = "") =>

@@ -57,7 +57,7 @@ describe("a command that exceeds the decoding limits", () => {
 describe("the largest allowed transaction", () => {
   it("is admitted", () => {
     const command = txn({ compares: times(10_000, () => compare), success: times(10_000, putOf) });
-    expect(() => new KvStateMachine({ txnOperationsMax: 10_000 }).validate(command)).not.toThrow();
+    expect(() => new KvStateMachine().validate(command)).not.toThrow();
   });
 
   it("checks a lease's keys once, however many puts use the lease", () => {

@@ -21,4 +21,11 @@ export const REMOVED_ON_PURPOSE: readonly Removal[] = [
       "nothing that was accepted is now refused: a store may hold twice as many keys, and " +
       "its memory use has a separate limit. To keep the old limit, set keys_max = 8388608",
   },
+  {
+    list: "settings",
+    loss: 'txnOperationsMax, default: was "128", is now "10000"',
+    reason:
+      "nothing that was accepted is now refused, and job queues need larger transactions. " +
+      "To keep the old limit, set txn_operations_max = 128",
+  },
 ];
