@@ -1,9 +1,12 @@
-/** Internals shared with the console and the adapters. Not for use by applications. */
+/** Internals shared with the console, the adapters and job queues. Not for use by applications. */
 export { type ClaimOptions, claim } from "./claim/claim.js";
+export { PrefixFollower, type RecordChange } from "./follow/prefix-follower.js";
+export { LazySignal } from "./internal/lazy-signal.js";
 export { isPassing } from "./internal/passing-errors.js";
+export { retryBackoff, spread } from "./internal/retry-backoff.js";
 export { type ProcessInfo, processLabel, processOf } from "./ownership/process-label.js";
 export { type QueuePlaceKey, readPlaceKey } from "./queue/queue-keys.js";
 export { isClient } from "./recipe-checks.js";
-export { recipesRoot } from "./recipe-keys.js";
-export { dateMsOf } from "./recipe-ports.js";
+export { recipePrefix, recipesRoot } from "./recipe-keys.js";
+export { dateMsOf, internalsOf, runningOn, scopeOf } from "./recipe-ports.js";
 export { readSchedules, type ScheduleStanding, schedulesRoot } from "./schedule/read-schedules.js";

@@ -26,15 +26,16 @@ export const ARROWS: Readonly<Record<string, readonly string[]>> = {
   client: ["core", "codec", "proto", "rpc"],
   // Recipes use core's clock and errors.
   coordination: ["core", "client"],
+  jobs: ["core", "client", "coordination"],
   // Adapters receive a client and never start an engine.
-  adapters: ["core", "client", "coordination"],
+  adapters: ["core", "client", "coordination", "jobs"],
   // A cluster member that uses no sockets, files or clocks, so that the simulator can run it.
   node: ["core", "codec", "kv", "proto", "rpc", "client"],
   // The etcd API on top of a node. It opens no sockets.
   etcd: ["core", "codec", "kv", "proto", "rpc", "client", "node"],
   server: ["core", "codec", "kv", "platform", "storage", "proto", "rpc", "client", "node"],
   // The console knows the recipes' key layout, which the server must not.
-  console: ["core", "codec", "kv", "rpc", "client", "coordination", "server"],
+  console: ["core", "codec", "kv", "rpc", "client", "coordination", "jobs", "server"],
   // Core's ids, errors and interfaces are public API. This package re-exports everything that users
   // need, such as `d-engine/testing`.
   "d-engine": [
@@ -46,6 +47,7 @@ export const ARROWS: Readonly<Record<string, readonly string[]>> = {
     "console",
     "client",
     "coordination",
+    "jobs",
     "adapters",
     "testing",
   ],

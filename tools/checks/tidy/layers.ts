@@ -46,7 +46,7 @@ export function findLayerViolations(file: SourceFile, paths: ReadonlySet<string>
   });
 }
 
-const offline = /^packages\/(?:client\/src\/api|(?:node|coordination|simulator)\/src)\//;
+const offline = /^packages\/(?:client\/src\/api|(?:node|coordination|jobs|simulator)\/src)\//;
 const network = /^(?:node:(?:net|tls)|@d-engine\/rpc\/http2)$/;
 
 /** Keeps sockets out of code that is simulated, and the gRPC library out of everything but `legacy`. */

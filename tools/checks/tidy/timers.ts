@@ -32,7 +32,7 @@ export function findBareTimers(file: SourceFile): Violation[] {
 
 /** The code that runs in a user's process, next to that user's tests. */
 const library =
-  /^packages\/(?:platform|rpc|client|coordination|storage|server|etcd|console|d-engine)\/src\//;
+  /^packages\/(?:platform|rpc|client|coordination|jobs|storage|server|etcd|console|d-engine)\/src\//;
 /** Code that has a process or thread of its own, or passes times to a library. */
 const ownTimers = /\/cli\/|\/engine-worker\.ts$|\/legacy\/grpc-calls\.ts$|\.test\.ts$|\/testing\//;
 

@@ -1,0 +1,173 @@
+import type { EngineClient, KeyRecord, Lease } from "@d-engine/client";
+import { AbstractKvClient } from "@d-engine/client/internal";
+import {
+  internalsOf,
+  isPassing,
+  PrefixFollower,
+  processLabel,
+  type RecordChange,
+  retryBackoff,
+} from "@d-engine/coordination/internal";
+import { abortable, type Clock, EngineError, isEngineError, sleep } from "@d-engine/core";
+
+/** The part of a queue's keys that workers watch, and the workers' own keys within it. */
+export const LIVE = "live/";
+export const WORKERS = `${LIVE}worker/`;
+
+/** One registration of a worker. It ends with its lease; the worker then registers again. */
+export interface Membership {
+  /** Unique, and names the process. */
+  readonly id: string;
+  /** The key that exists for as long as the registration does. Claims must depend on it. */
+  readonly key: string;
+  readonly lease: Lease;
+}
+
+export interface PresenceSetup {
+  readonly client: EngineClient;
+  /** The queue's key prefix. */
+  readonly prefix: string;
+  readonly ttlMs: number;
+  /** Called after each registration, once `rank` is known. */
+  readonly onJoined: () => void;
+  /** Called when a registration ends, before any other worker can take its jobs. */
+  readonly onLost: (membership: Membership, reason: unknown) => void;
+  /** Called when a worker's key has disappeared, which may leave jobs to recover. */
+  readonly onDeparture: () => void;
+  /** Called with the changed keys under `live/`, including the prefix, and their revision. */
+  readonly onChanges: (changes: readonly RecordChange[], revision: number) => void;
+  /** Called when the worker cannot continue, for example because its client was closed. */
+  readonly onFailure: (error: unknown) => void;
+}
+
+/** Limits on the mirror of `live/`, which holds the workers and the permits of a rate limit. */
+const liveLimits = { entriesMax: 250_000, bytesMax: 256 * 1024 * 1024 };
+
+/**
+ * Keeps a worker registered under a lease and mirrors the queue's `live/` keys, which is the only
+ * watch that a worker needs.
+ */
+export class Presence {
+  /** This worker's position among all workers of the queue, and their number. */
+  rank = 0;
+  workers = 1;
+  readonly #setup: PresenceSetup;
+  readonly #clock: Clock;
+  readonly #follower: PrefixFollower;
+  readonly #closing = new AbortController();
+  readonly #ended: Promise<void>;
+  readonly #workerKeys = new Set<string>();
+  #registered: Membership | undefined;
+  #membership: Membership | undefined;
+
+  constructor(setup: PresenceSetup) {
+    this.#setup = setup;
+    const { client, prefix } = setup;
+    this.#clock = AbstractKvClient.clockOf(client);
+    this.#follower = new PrefixFollower({
+      ports: { client, clock: this.#clock },
+      prefix: prefix + LIVE,
+      ...liveLimits,
+      onChanges: (changes, revision) => this.#onChanges(changes, revision),
+      onLiveChange: () => undefined,
+      onFailure: setup.onFailure,
+    });
+    this.#ended = this.#stayRegistered().catch((error: unknown) => {
+      if (!this.#closing.signal.aborted) setup.onFailure(error);
+    });
+  }
+
+  /** The current registration, if its lease is certain to be held. */
+  get membership(): Membership | undefined {
+    return this.#membership?.lease.isHeld ? this.#membership : undefined;
+  }
+
+  /** The mirrored keys, by their full names. */
+  get records(): ReadonlyMap<string, KeyRecord> {
+    return this.#follower.records;
+  }
+
+  /** Whether the worker `id` was registered when the mirror was last updated. */
+  has(id: string): boolean {
+    return this.#workerKeys.has(this.#setup.prefix + WORKERS + id);
+  }
+
+  /** Ends a registration whose claims are in doubt, so that its jobs are recovered. */
+  abandon({ lease }: Membership, why: string): void {
+    lease.end(new EngineError("LOCK_LOST", why));
+  }
+
+  /** Ends the registration and the watch. Never rejects. */
+  close(): Promise<void> {
+    this.#closing.abort();
+    this.#follower.close();
+    if (this.#registered !== undefined) this.abandon(this.#registered, "the worker was closed");
+    return this.#ended;
+  }
+
+  async #stayRegistered(): Promise<void> {
+    const { signal } = this.#closing;
+    const backoff = retryBackoff(this.#clock);
+    while (!signal.aborted) {
+      try {
+        await this.#register();
+        backoff.reset();
+      } catch (error) {
+        if (!isPassing(error) && !isEngineError(error, "LEASE_NOT_FOUND")) throw error;
+      }
+      await sleep(this.#clock, backoff.nextMs(), { signal });
+    }
+  }
+
+  /** Resolves when the registration has ended. */
+  async #register(): Promise<void> {
+    const { client, prefix, ttlMs, onLost } = this.#setup;
+    const { signal } = this.#closing;
+    const owner = internalsOf(client).leaseOwner ?? client;
+    const lease = await owner.grantLease(ttlMs, { signal });
+    // Only real clocks have a date shift. A simulation must not depend on where it runs.
+    const label = this.#clock.dateShiftMs === undefined ? "" : processLabel();
+    const id = lease.id.toString(36) + label;
+    const membership = { id, key: prefix + WORKERS + id, lease };
+    const lost = new Promise<void>((resolve) => {
+      const end = (): void => {
+        const hadJoined = this.#membership === membership;
+        this.#registered = this.#membership = undefined;
+        if (hadJoined) onLost(membership, lease.lost.reason);
+        resolve();
+      };
+      if (lease.lost.aborted) resolve();
+      else lease.lost.addEventListener("abort", end, { once: true });
+    });
+    this.#registered = membership;
+    try {
+      await client.put(membership.key, "", { lease, signal });
+      await abortable(lost, signal);
+    } finally {
+      await lease[Symbol.asyncDispose]();
+    }
+  }
+
+  #onChanges(changes: readonly RecordChange[], revision: number): void {
+    const { prefix, onChanges, onDeparture, onJoined } = this.#setup;
+    const ofWorkers = changes.filter(({ key }) => key.startsWith(prefix + WORKERS));
+    for (const { key, after } of ofWorkers) {
+      if (after === undefined) this.#workerKeys.delete(key);
+      else this.#workerKeys.add(key);
+    }
+    onChanges(changes, revision);
+    if (ofWorkers.length === 0) return;
+    const own = this.#registered;
+    this.workers = Math.max(1, this.#workerKeys.size);
+    this.rank = Math.max(0, [...this.#workerKeys].sort().indexOf(own?.key ?? ""));
+    const change = ofWorkers.find(({ key }) => key === own?.key);
+    if (own !== undefined && change !== undefined) {
+      if (change.after === undefined) this.abandon(own, "the worker's lease has ended");
+      else if (this.#membership !== own) {
+        this.#membership = own;
+        onJoined();
+      }
+    }
+    if (ofWorkers.some(({ after }) => after === undefined)) onDeparture();
+  }
+}
