@@ -60,6 +60,24 @@ describe("the largest allowed transaction", () => {
     expect(() => new KvStateMachine().validate(command)).not.toThrow();
   });
 
+  it("may scan the store only a limited number of times", () => {
+    const machine = new KvStateMachine();
+    applyNext(machine, txn({ success: times(5_000, putOf) }));
+    applyNext(machine, put("other", "v"));
+    const flags = { limit: 1, keysOnly: true, countOnly: false, descending: false };
+    const past = { kind: "range", ...span, ...flags, revision: 1 } as const;
+    const scans = (count: number) => [
+      txn({ compares: times(count, () => compare) }),
+      txn({
+        failure: [{ kind: "txn", compares: [], success: times(count, () => past), failure: [] }],
+      }),
+    ];
+    for (const command of scans(2_500)) machine.validate(command);
+    for (const command of scans(2_600)) {
+      expect(() => machine.validate(command)).toThrow("more than 12800000 keys and events");
+    }
+  });
+
   it("checks a lease's keys once, however many puts use the lease", () => {
     const machine = new KvStateMachine();
     applyNext(machine, encoded({ kind: "leaseGrant", id: 7, ttlMs: 60_000, session: false }));

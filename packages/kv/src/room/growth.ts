@@ -1,14 +1,10 @@
 import {
-  type KeySpan,
   keyToString,
   type PutCommand,
-  type TxnCommand,
   type TxnOperation,
   type WriteCommand,
 } from "@d-engine/codec";
 import type { KvStore } from "../kv-store.js";
-import { spanRange } from "../prefix-range.js";
-import { KEY_OVERHEAD_BYTES } from "./store-memory.js";
 
 type Part = WriteCommand | TxnOperation;
 
@@ -63,81 +59,7 @@ export function putGrows(
   return valueBytes > to - from || (isBound && lease === 0);
 }
 
-/** The key prefixes of the coordination recipes and of the redlock adapter. */
-const lockPrefixes = ["_coordination/", "redlock/"];
-/** Maximum size of the key and value of a put that may use the reserve. */
-const smallPutBytes = 4_096;
-/** Maximum number of keys of a range delete that are counted as freed. */
-const freedKeysMax = 1_000;
-
-/**
- * Returns the fraction of a full store's reserve that a command may fill. Leases, sessions and
- * locks get all of it. Other leased keys and balanced transactions get half, so that they cannot
- * crowd out the locks and sessions that deleting depends on.
- */
-export function reserveFor(command: WriteCommand, store: KvStore): 0 | 0.5 | 1 {
-  if (command.kind === "leaseGrant") return 1;
-  if (command.kind !== "put" && command.kind !== "txn") return 0;
-  const txn: Branches = command.kind === "txn" ? command : { success: [command], failure: [] };
-  if (netGrowth(txn, store, isLockKey) <= 0) return isOnlyLocks(txn, store) ? 1 : 0.5;
-  return netGrowth(txn, store, (put) => isLockKey(put) || isSmallLeased(put)) <= 0 ? 0.5 : 0;
-}
-
-type Branches = Pick<TxnCommand, "success" | "failure">;
-
-function isOnlyLocks({ success, failure }: Branches, store: KvStore): boolean {
-  return [...success, ...failure].every((part) => {
-    if (part.kind === "txn") return isOnlyLocks(part, store);
-    return part.kind !== "put" || isLockKey(part) || !mayGrow(part, store);
-  });
-}
-
-/** Estimates the bytes that the costlier branch adds, minus those that it frees. */
-function netGrowth(txn: Branches, store: KvStore, isExempt: (put: PutCommand) => boolean): number {
-  const growthOf = (branch: readonly TxnOperation[]): number => {
-    const freed = new Set<string>();
-    let bytes = 0;
-    for (const part of branch) {
-      if (part.kind === "txn") bytes += netGrowth(part, store, isExempt);
-      else if (part.kind === "put" && !isExempt(part)) bytes += putGrowth(part, store);
-      else if (part.kind === "deleteRange") bytes -= bytesFreed(part, store, freed);
-    }
-    return bytes;
-  };
-  return Math.max(growthOf(txn.success), growthOf(txn.failure));
-}
-
-/** Skips the keys in `freed` and adds the others, since overlapping deletes free a key once. */
-function bytesFreed(span: KeySpan, store: KvStore, freed: Set<string>): number {
-  let bytes = 0;
-  let keys = 0;
-  store.records.walk(spanRange(span), (key, { from, to }) => {
-    if (!freed.has(key)) bytes += KEY_OVERHEAD_BYTES + key.length + to - from;
-    freed.add(key);
-    return ++keys < freedKeysMax;
-  });
-  return bytes;
-}
-
-function putGrowth({ key, value, keepValue }: PutCommand, store: KvStore): number {
-  const record = store.records.get(keyToString(key));
-  if (record === undefined) return KEY_OVERHEAD_BYTES + key.length + value.length;
-  return keepValue === true ? 0 : value.length - (record.to - record.from);
-}
-
-function isLockKey(put: PutCommand): boolean {
-  const key = keyToString(put.key);
-  return isSmall(put) && lockPrefixes.some((prefix) => key.startsWith(prefix));
-}
-
-function isSmallLeased(put: PutCommand): boolean {
-  return isSmall(put) && hasLease(put);
-}
-
-function isSmall({ key, value }: PutCommand): boolean {
-  return key.length + value.length <= smallPutBytes;
-}
-
-function hasLease({ lease = 0, leaseAlias }: PutCommand): boolean {
+/** Whether a put names a lease, by id or by alias. */
+export function hasLease({ lease = 0, leaseAlias }: PutCommand): boolean {
   return lease !== 0 || leaseAlias !== undefined;
 }

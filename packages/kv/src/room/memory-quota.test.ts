@@ -34,6 +34,17 @@ const move = (from: string, to: string, size: number, ...others: string[]) =>
     failure: [],
   });
 
+/** A transaction that puts values of the given sizes under a queue's prefix. */
+const queueTxn = (queue: string, sizes: Record<string, number>) =>
+  encodeKvWrite(slab, {
+    kind: "txn",
+    compares: [],
+    success: Object.entries(sizes).map(([key, size]) =>
+      putOf(`_coordination/${queue}/${key}`, "v".repeat(size)),
+    ),
+    failure: [],
+  });
+
 /** Builds a machine with `keys` keys of 1 KiB each and the given memory quota. */
 function machineOf(keys: number, totalBytes: number, heapBytes = totalBytes) {
   const room = new MemoryQuota({ heapBytes, totalBytes });
@@ -72,6 +83,9 @@ describe("a store that has exhausted its memory quota", () => {
     { name: "a large key under a lease", command: leased("new", 5 * KIB) },
     { name: "a move that adds more than it frees", command: move("key1", "new", 2 * KIB) },
     { name: "a move that frees one key twice", command: move("key1", "new", 2 * KIB, "key1") },
+    { name: "a new job", command: queueTxn("jobs/a", { "data/1": 2, "job/1": 9 }) },
+    { name: "a new BullMQ job", command: queueTxn("bullmq/a", { "data/1": 2, "job/1": 9 }) },
+    { name: "a job's large result", command: queueTxn("jobs/a", { "job/1": 17 * KIB }) },
     { name: "a move from a missing key", command: move("missing", "new", 0) },
   ])("rejects $name with DISK_FULL and says how to free space", ({ command }) => {
     expect(refusalOf(machine, command)).toMatch(/delete keys, or give .* store_bytes_max/);
@@ -85,6 +99,8 @@ describe("a store that has exhausted its memory quota", () => {
     { name: "a session", command: grant(true) },
     { name: "a lock", command: leased("_coordination/lock/a/queue/1", 10) },
     { name: "a move that frees as much as it adds", command: move("key1", "new1", KIB) },
+    { name: "a failed job's record", command: queueTxn("jobs/a", { "job/1": 9 * KIB }) },
+    { name: "a claim of a job named data", command: queueTxn("jobs/a", { "job/data/1": 9 }) },
     { name: "a compaction", command: encodeKvWrite(slab, { kind: "compact", revision: 9 }) },
     { name: "a keep-alive", command: stamped({ kind: "leaseKeepAlive", id: 1 }) },
     { name: "a revoke", command: encodeKvWrite(slab, { kind: "leaseRevoke", id: 1 }) },
@@ -108,6 +124,19 @@ describe("a store that has exhausted its memory quota", () => {
     }
     expect(refusalOf(machine, grant(false))).toBeDefined();
     expect(refusalOf(machine, del("key1"))).toBeUndefined();
+  });
+
+  it("keeps half of the reserve from the progress of jobs, for locks and workers", () => {
+    const { machine } = machineOf(200, 200 * KIB);
+    const record = (at: number) => queueTxn("jobs/a", { [`job/${at}`]: 4_000 });
+    let keys = 0;
+    for (; keys < 1_000 && !refusalOf(machine, record(keys)); keys++) {
+      applyNext(machine, record(keys));
+    }
+    expect((keys * 4_000) / (512 * KIB)).toBeCloseTo(0.95, 1);
+    for (const key of ["lock/a/queue/1", "jobs/a/live/worker/1"]) {
+      expect(refusalOf(machine, leased(`_coordination/${key}`, 10))).toBeUndefined();
+    }
   });
 
   it("still applies a command that a member with a larger quota admitted", () => {

@@ -1,0 +1,107 @@
+import {
+  type KeySpan,
+  keyToString,
+  type PutCommand,
+  type TxnCommand,
+  type TxnOperation,
+  type WriteCommand,
+} from "@d-engine/codec";
+import type { KvStore } from "../kv-store.js";
+import { spanRange } from "../prefix-range.js";
+import { hasLease, mayGrow } from "./growth.js";
+import { KEY_OVERHEAD_BYTES } from "./store-memory.js";
+
+/** A fraction of the reserve. */
+type Share = 0 | 0.5 | 1;
+type Branches = Pick<TxnCommand, "success" | "failure">;
+
+/** The key prefixes of the coordination recipes and of the redlock adapter. */
+const lockPrefixes = ["_coordination/", "redlock/"];
+/** Matches the keys of job queues. The group matches for a job's payload. */
+const queueKey = /^_coordination\/(?:jobs|bullmq)\/[^/]*\/(data\/)?/;
+/** Maximum size of the key and value of a put that may use the reserve. */
+const smallPutBytes = 4_096;
+/** The same for a queue's keys. The record of a failed job holds an error text. */
+const queuePutBytes = 16_384;
+/** Maximum number of keys that are counted as freed: by one range delete, and by one command. */
+const freedKeysMax = { range: 1_000, command: 20_000 };
+
+/**
+ * Returns the fraction of a full store's reserve that a command may fill. Leases, sessions and
+ * locks get all of it. Other leased keys, the progress of jobs and balanced transactions get half,
+ * so that they cannot crowd out the locks and sessions that deleting depends on.
+ */
+export function reserveFor(command: WriteCommand, store: KvStore): Share {
+  if (command.kind === "leaseGrant") return 1;
+  if (command.kind !== "put" && command.kind !== "txn") return 0;
+  const txn: Branches = command.kind === "txn" ? command : { success: [command], failure: [] };
+  if (isOnlyLocks(txn, store)) return 1;
+  return netGrowth(txn, store, { keys: freedKeysMax.command }) <= 0 ? 0.5 : 0;
+}
+
+/** Returns the fraction of the reserve that a put may fill even if nothing is freed for it. */
+function shareOf(put: PutCommand): Share {
+  const key = keyToString(put.key);
+  const bytes = key.length + put.value.length;
+  const isSmall = bytes <= smallPutBytes;
+  const [queue, payload] = queueKey.exec(key) ?? [];
+  if (payload !== undefined) return 0;
+  if (queue !== undefined) {
+    // A worker's key has a lease, and must exist before the worker can take any job.
+    if (isSmall && hasLease(put)) return 1;
+    return bytes <= queuePutBytes ? 0.5 : 0;
+  }
+  if (!isSmall) return 0;
+  if (lockPrefixes.some((prefix) => key.startsWith(prefix))) return 1;
+  return hasLease(put) ? 0.5 : 0;
+}
+
+function isOnlyLocks({ success, failure }: Branches, store: KvStore): boolean {
+  return [...success, ...failure].every((part) => {
+    if (part.kind === "txn") return isOnlyLocks(part, store);
+    return part.kind !== "put" || shareOf(part) === 1 || !mayGrow(part, store);
+  });
+}
+
+/** The number of deleted keys that may still be visited. */
+interface Budget {
+  keys: number;
+}
+
+/**
+ * Estimates the bytes that the costlier branch adds, minus those that it frees. Puts that have a
+ * share of their own do not count.
+ */
+function netGrowth(txn: Branches, store: KvStore, budget: Budget): number {
+  const growthOf = (branch: readonly TxnOperation[]): number => {
+    const freed = new Set<string>();
+    let bytes = 0;
+    for (const part of branch) {
+      if (part.kind === "txn") bytes += netGrowth(part, store, budget);
+      else if (part.kind === "put" && shareOf(part) === 0) bytes += putGrowth(part, store);
+      else if (part.kind === "deleteRange") bytes -= bytesFreed(part, store, freed, budget);
+    }
+    return bytes;
+  };
+  return Math.max(growthOf(txn.success), growthOf(txn.failure));
+}
+
+/** Skips the keys in `freed` and adds the others, since overlapping deletes free a key once. */
+function bytesFreed(span: KeySpan, store: KvStore, freed: Set<string>, budget: Budget): number {
+  if (budget.keys <= 0) return 0;
+  let bytes = 0;
+  let keys = 0;
+  store.records.walk(spanRange(span), (key, { from, to }) => {
+    if (!freed.has(key)) bytes += KEY_OVERHEAD_BYTES + key.length + to - from;
+    freed.add(key);
+    return ++keys < freedKeysMax.range;
+  });
+  budget.keys -= keys;
+  return bytes;
+}
+
+function putGrowth({ key, value, keepValue }: PutCommand, store: KvStore): number {
+  const record = store.records.get(keyToString(key));
+  if (record === undefined) return KEY_OVERHEAD_BYTES + key.length + value.length;
+  return keepValue === true ? 0 : value.length - (record.to - record.from);
+}
