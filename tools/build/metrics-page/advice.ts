@@ -43,6 +43,8 @@ export const ADVICE: Readonly<Record<string, string>> = {
   snapshot_sent_bytes_total: "rises often: followers fall behind the retained log",
   revision: "differs between nodes for a long time",
   oldest_revision: "reads and watches of earlier revisions fail with `COMPACTED`",
+  oldest_revision_age_seconds:
+    "shorter than a client may be disconnected: raise `history_events_max` and `history_bytes_max`",
   keys: "unbounded growth: keys written without a TTL",
   store_memory_bytes:
     "above 80 % of the limit: [delete keys or add memory](operations.md#the-store-is-full)",

@@ -31,6 +31,7 @@ import { WATCH_DEFAULTS, type WatchBounds } from "../watch/watch-bounds.js";
 import { WatchHub, type WatchMetrics } from "../watch/watch-hub.js";
 import { accessOf, type Caller, LOCAL_IDENTITY, throwDenial } from "./caller.js";
 import { AUTH_LEVEL, type FeatureGate, KV_COMMANDS_LEVEL, openGate } from "./feature-gate.js";
+import { HistorySpan } from "./history-span.js";
 import { KvIntake, type KvProposal } from "./kv-intake.js";
 import type {
   LocalMembership,
@@ -61,6 +62,7 @@ export class KvNode implements LocalNode {
   readonly store: KvStateMachine;
   readonly membership: LocalMembership;
   readonly auth: NodeAuth;
+  readonly #historySpan: HistorySpan;
   readonly #intake: KvIntake;
   readonly #wallClock: WallClockExpiry;
   readonly #maintenanceSlab = new Slab();
@@ -87,6 +89,8 @@ export class KvNode implements LocalNode {
     this.#startedMs = driver.time.clock.nowMs();
     this.#intake = new KvIntake(driver, store, features);
     this.#wallClock = this.#startMaintenance(features);
+    this.#historySpan = new HistorySpan(store, driver.time.clock);
+    driver.ticks.subscribe(() => this.#historySpan.tick());
     this.#watches = new WatchHub({
       source: store,
       clock: driver.time.clock,
@@ -110,6 +114,11 @@ export class KvNode implements LocalNode {
       subscribe: (listener) => driver.subscribeMembership(listener),
       change: (change, options) => driver.changeMembership(change, options),
     };
+  }
+
+  /** The age of the oldest readable revision, counted from this node's start at most. */
+  get historyAgeMs(): number {
+    return this.#historySpan.ageMs;
   }
 
   #startMaintenance(features: FeatureGate): WallClockExpiry {

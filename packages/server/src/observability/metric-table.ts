@@ -197,6 +197,11 @@ export const METRICS: readonly MetricRow[] = [
   ),
   gauge("revision", "current revision of the store", ({ store }) => store.revision),
   gauge("oldest_revision", "oldest revision that can be read", (r) => r.store.oldestRevision),
+  gauge(
+    "oldest_revision_age_seconds",
+    "how far back the history reaches; at most the time since the node started",
+    (r) => Math.round(r.historyAgeMs) / 1_000,
+  ),
   gauge("keys", "keys in the store", ({ store }) => store.keys),
   gauge("store_bytes", "total size of all keys and values", ({ store }) => store.bytes),
   {

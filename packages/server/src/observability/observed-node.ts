@@ -31,6 +31,8 @@ export interface NodeReading {
   /** Size of the latest snapshot. */
   readonly snapshotBytes: number;
   readonly logLinesDropped: number;
+  /** Age of the oldest readable revision. */
+  readonly historyAgeMs: number;
   readonly store: StoreReading;
   readonly room: RoomReading | undefined;
 }
@@ -83,6 +85,7 @@ export function readNode(
     diskSpace: diskSpace.read(),
     snapshotBytes: driver.newestSnapshot?.bytes ?? 0,
     logLinesDropped: logger.linesDropped ?? 0,
+    historyAgeMs: node.historyAgeMs,
     room: store.room,
     store: { revision, oldestRevision, lastApplied, keys, bytes, leases },
   };
