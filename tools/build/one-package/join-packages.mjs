@@ -31,12 +31,13 @@ export async function joinPackages() {
   const modules = await joinModules(isForeign);
   // Imported lazily: loading the bundler takes longer than the staleness check.
   const { joinTypes } = await import("./join-types.mjs");
+  const { withTabs } = await import("./shrink.mjs");
   const types = joinTypes(entriesOf(main, "types"), (specifier) =>
     isForeign(specifier) ? undefined : typesOf(root, specifier),
   );
   for (const [entry, text] of types) {
     mkdirSync(dirname(join(lib, entry)), { recursive: true });
-    writeFileSync(join(lib, `${entry}.d.cts`), text);
+    writeFileSync(join(lib, `${entry}.d.cts`), withTabs(text));
   }
   copyConsole();
   const { noticesOf } = await import("./notices.mjs");
@@ -51,6 +52,7 @@ async function joinModules(isForeign) {
   const { build } = await import("rolldown");
   const { linkModules } = await import("./link-modules.mjs");
   const { decodedDescriptors } = await import("./decoded-descriptors.mjs");
+  const { withoutProtoLoader } = await import("./shrink.mjs");
   const { output } = await build({
     input: {
       ...entriesOf(main, "d-engine-modules"),
@@ -79,6 +81,7 @@ async function joinModules(isForeign) {
     input: createRequire(join(packages, "client", "package.json")).resolve(grpcJs),
     external: isForeign,
     platform: "node",
+    plugins: [withoutProtoLoader],
     output: {
       file: join(lib, "grpc-js.cjs"),
       format: "cjs",

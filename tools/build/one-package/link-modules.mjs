@@ -10,6 +10,7 @@ import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { posix } from "node:path";
 import { withLazyImports } from "./lazy-imports.mjs";
+import { minified } from "./shrink.mjs";
 
 /**
  * @typedef {object} Module
@@ -90,6 +91,7 @@ function link(modules, renamed) {
       module.imports.add(imported);
       return `_$(${imported.id})`;
     });
+    if (module.path.startsWith("node_modules/")) module.code = minified(module.path, module.code);
   }
   return linked;
 }
