@@ -1,6 +1,9 @@
 import { type Clock, EngineError } from "@d-engine/core";
 import type { AbstractKvClient } from "./kv/abstract-kv-client.js";
 
+/** `timeoutMs` is how long the engine waits for running work. */
+type StopListener = (reason: EngineError, timeoutMs: number) => void;
+
 /**
  * What the locks, leaders and schedules of one engine have in common, whichever of its clients they
  * use: a supply of leases, and an orderly stop when the engine closes.
@@ -10,7 +13,7 @@ export class RecipeScope {
   /** Identifies the engine. Several scopes may share one engine. */
   readonly engine: object;
   readonly #newClient: () => AbstractKvClient;
-  readonly #listeners = new Set<(reason: EngineError) => void>();
+  readonly #listeners = new Set<StopListener>();
   #leaseOwner: AbstractKvClient | undefined;
   #running = 0;
   #onIdle: (() => void) | undefined;
@@ -40,7 +43,7 @@ export class RecipeScope {
   }
 
   /** Calls `listener` when `stop` is called, unless it already was. Returns how to unsubscribe. */
-  onStop(listener: (reason: EngineError) => void): () => void {
+  onStop(listener: StopListener): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   }
@@ -74,7 +77,7 @@ export class RecipeScope {
     if (this.#reason !== undefined) return this.#stopped;
     const reason = new EngineError("CLOSED", "the engine is closing");
     this.#reason = reason;
-    for (const listener of [...this.#listeners]) listener(reason);
+    for (const listener of [...this.#listeners]) listener(reason, timeoutMs);
     const abandon = (): void => this.#leaseOwner?.endLeases();
     if (this.#running === 0) return void abandon();
     const keepAlive = clock.keepProcess?.();

@@ -84,17 +84,21 @@ const ofClient = new WeakMap<CoordinationClient, Map<number, SharedLeasePool>>()
  * @throws EngineError `INVALID_REQUEST` if the TTL is out of range
  */
 export function leasePoolOf(client: CoordinationClient, ttlMs = TTL_MS_DEFAULT): SharedLeasePool {
-  if (!Number.isInteger(ttlMs) || ttlMs < ttlMsMin || ttlMs > ttlMsMax) {
-    throw new EngineError(
-      "INVALID_REQUEST",
-      `ttlMs must be an integer from ${ttlMsMin} to ${ttlMsMax}, got ${ttlMs}`,
-    );
-  }
+  checkLeaseTtl(ttlMs);
   return entryOf(ofClient, client, ttlMs, () => {
     const owner = internalsOf(client).leaseOwner ?? client;
     const idle = entryOf(idleOfOwner, owner, ttlMs, () => new Set<SharedLease>());
     return new SharedLeasePool(client, ttlMs, idle);
   });
+}
+
+/** Returns the TTL for a recipe's lease, or throws `INVALID_REQUEST` if it is out of range. */
+export function checkLeaseTtl(ttlMs = TTL_MS_DEFAULT): number {
+  if (Number.isInteger(ttlMs) && ttlMs >= ttlMsMin && ttlMs <= ttlMsMax) return ttlMs;
+  throw new EngineError(
+    "INVALID_REQUEST",
+    `ttlMs must be an integer from ${ttlMsMin} to ${ttlMsMax}, got ${ttlMs}`,
+  );
 }
 
 function entryOf<Entry>(

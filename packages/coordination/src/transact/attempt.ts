@@ -10,6 +10,7 @@ import {
   isOptions,
   isTime,
   leaseIdOf,
+  type TxnParts,
   toBytes,
   toText,
   txnParts,
@@ -61,6 +62,12 @@ type PutStep = Omit<Extract<TxnStep, { readonly kind: "put" }>, "value"> & {
   readonly value: Uint8Array;
 };
 
+/** A recipe's own share of a transaction. It must write only keys that nothing else in it writes. */
+export interface CommitPart {
+  /** Called once the function has returned. Returns conditions, and steps for when all hold. */
+  parts(): Promise<Required<TxnParts>>;
+}
+
 /** One run of a transaction's function: its reads, and the writes that it has buffered. */
 export class Attempt implements Transaction {
   readonly #client: CoordinationClient;
@@ -70,6 +77,7 @@ export class Attempt implements Transaction {
   readonly #writes = new Map<string, PutStep | undefined>();
   readonly #cleared: Span[] = [];
   readonly #validations: Promise<void>[] = [];
+  readonly #attached = new Map<string, CommitPart>();
   #isOver = false;
 
   constructor(client: CoordinationClient, bounds: () => CallOptions) {
@@ -171,6 +179,13 @@ export class Attempt implements Transaction {
     if (this.#validations.length > 0) await Promise.all(this.#validations);
   }
 
+  /** Returns the part named `name`, which `create` makes on first use. It is committed with the rest. */
+  attach<Part extends CommitPart>(name: string, create: () => Part): Part {
+    this.#checkOpen();
+    if (!this.#attached.has(name)) this.#attached.set(name, create());
+    return this.#attached.get(name) as Part;
+  }
+
   delete(key: Bytes): void {
     this.#checkOpen();
     checkDelete({ key });
@@ -191,14 +206,18 @@ export class Attempt implements Transaction {
 
   /** Applies the writes if nothing that was read has changed. Resolves to whether it did. */
   async commit(): Promise<boolean> {
+    const attached: Required<TxnParts>[] = [];
+    for (const part of this.#attached.values()) attached.push(await part.parts());
     const steps = [
       ...this.#cleared.flatMap((span) => this.#deletesAround(span)),
       ...[...this.#writes].map(
         ([name, put]): TxnStep => put ?? { kind: "delete", keys: bytesOf(name) },
       ),
+      ...attached.flatMap((part) => part.then),
     ];
     if (steps.length === 0) return true;
-    const txn = this.#client.txn().of(txnParts(this.#reads.conditions, steps));
+    const conditions = [...this.#reads.conditions, ...attached.flatMap((part) => part.if)];
+    const txn = this.#client.txn().of(txnParts(conditions, steps));
     return (await txn.commit(this.#bounds())).succeeded;
   }
 

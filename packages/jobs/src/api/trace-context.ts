@@ -1,0 +1,56 @@
+/*
+ * Carries the OpenTelemetry context from `add` to the handler. `@opentelemetry/api` 1.x registers
+ * its propagator and context manager on a global, so this needs no dependency, and does nothing in
+ * a program that does not trace.
+ */
+
+/** Headers such as `traceparent`. */
+export type TraceCarrier = Readonly<Record<string, string>>;
+
+interface Registered {
+  readonly context?: { active(): unknown; with<T>(context: unknown, run: () => T): T };
+  readonly propagation?: {
+    inject(context: unknown, carrier: object, setter: object): void;
+    extract(context: unknown, carrier: object, getter: object): unknown;
+  };
+}
+
+const registry = Symbol.for("opentelemetry.js.api.1");
+/** Larger headers, such as a long `baggage`, are not stored. */
+const carrierCharsMax = 1_024;
+
+const getter = {
+  get: (carrier: TraceCarrier, name: string) => carrier[name],
+  keys: (carrier: TraceCarrier) => Object.keys(carrier),
+};
+
+function registered(): Registered {
+  return (globalThis as { [registry]?: Registered })[registry] ?? {};
+}
+
+/** Returns the caller's trace context, if it has one. */
+export function currentTrace(): TraceCarrier | undefined {
+  const { context, propagation } = registered();
+  if (context === undefined || propagation === undefined) return undefined;
+  const carrier: Record<string, string> = {};
+  let chars = 0;
+  const set = (_: unknown, name: string, value: string): void => {
+    if (chars + name.length + value.length > carrierCharsMax) return;
+    chars += name.length + value.length;
+    carrier[name] = value;
+  };
+  propagation.inject(context.active(), carrier, { set });
+  return chars === 0 ? undefined : carrier;
+}
+
+/** Returns a function that runs its argument in the given trace, on top of the caller's context. */
+export function tracer(): <T>(carrier: TraceCarrier | undefined, run: () => T) => T {
+  // A handler starts from whichever callback woke the worker, whose context must not leak into it.
+  let base = registered().context?.active();
+  return (carrier, run) => {
+    const { context, propagation } = registered();
+    if (context === undefined || propagation === undefined) return run();
+    base ??= context.active();
+    return context.with(carrier ? propagation.extract(base, carrier, getter) : base, run);
+  };
+}

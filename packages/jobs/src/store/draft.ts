@@ -1,0 +1,58 @@
+import type {
+  EngineClient,
+  KeyRange,
+  KeySelection,
+  RangeOptions,
+  TxnCondition,
+  TxnStep,
+} from "@d-engine/client";
+import { txnParts } from "@d-engine/client/internal";
+import type { Clock } from "@d-engine/core";
+import type { QueueConfig } from "./queue-config.js";
+import type { QueueKeys } from "./queue-keys.js";
+
+/** What a change needs from its `QueueStore`. */
+export interface QueueReader {
+  readonly client: EngineClient;
+  readonly name: string;
+  readonly keys: QueueKeys;
+  readonly clock: Clock;
+  now(): number;
+  read(keys: KeySelection, options?: RangeOptions): Promise<KeyRange>;
+  values(keys: readonly string[]): Promise<(Uint8Array | undefined)[]>;
+}
+
+/** The settings that a change is based on, and a recent revision to order new index keys by. */
+export interface Basis {
+  readonly config: QueueConfig;
+  readonly revision: number;
+}
+
+/** The conditions and writes of a transaction that is being built. A key's last write counts. */
+export class Draft {
+  readonly conditions: TxnCondition[] = [];
+  readonly #writes = new Map<string, TxnStep>();
+  readonly #nested: TxnStep[] = [];
+
+  require(...conditions: readonly TxnCondition[]): void {
+    this.conditions.push(...conditions);
+  }
+
+  put(key: string, value: string, ttlMs?: number): void {
+    const step = { kind: "put", key, value } as const;
+    this.#writes.set(key, ttlMs === undefined ? step : { ...step, ttlMs });
+  }
+
+  delete(key: string): void {
+    this.#writes.set(key, { kind: "delete", keys: key });
+  }
+
+  /** Lets the store choose: `first` is applied if its conditions hold, and `otherwise` if not. */
+  either(first: Draft, otherwise: Draft): void {
+    this.#nested.push({ kind: "txn", ...txnParts(first.conditions, first.steps, otherwise.steps) });
+  }
+
+  get steps(): TxnStep[] {
+    return [...this.#writes.values(), ...this.#nested];
+  }
+}

@@ -1,0 +1,118 @@
+import { runningOn } from "@d-engine/coordination/internal";
+import { EngineError, isEngineError } from "@d-engine/core";
+import type { AddResult } from "../api/job-types.js";
+import type { PreparedJob } from "./queue-change.js";
+import type { QueueStore } from "./queue-store.js";
+
+/** Limits on one transaction. A larger `addMany` is split. */
+const batchJobsMax = 1_000;
+const batchBytesMax = 1_048_576;
+/** Maximum number of calls that wait for their turn. */
+const pendingMax = 100_000;
+
+interface Call {
+  readonly jobs: readonly PreparedJob[];
+  readonly resolve: (results: AddResult[]) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+/** Adds jobs in the order of the calls. Calls that arrive during a write share the next one. */
+export class JobAdder {
+  readonly #store: QueueStore;
+  #pending: Call[] = [];
+  #calls = 0;
+
+  constructor(store: QueueStore) {
+    this.#store = store;
+  }
+
+  async add(jobs: readonly PreparedJob[]): Promise<AddResult[]> {
+    if (this.#calls >= pendingMax) {
+      const message = `${pendingMax} adds to this queue are in flight; await some first, or use addMany`;
+      throw new EngineError("RATE_LIMITED", message);
+    }
+    return await new Promise((resolve, reject) => {
+      this.#pending.push({ jobs, resolve, reject });
+      if (++this.#calls === 1) void runningOn(this.#store.client, () => this.#drain());
+    });
+  }
+
+  async #drain(): Promise<void> {
+    // Let the rest of a synchronous burst of calls join.
+    await undefined;
+    while (this.#pending.length > 0) {
+      const calls = this.#pending;
+      this.#pending = [];
+      for (const batch of batchesOf(calls, (call) => call.jobs)) await this.#commit(batch);
+      this.#calls -= calls.length;
+    }
+  }
+
+  async #commit(calls: readonly Call[]): Promise<void> {
+    const jobs = calls.flatMap((call) => call.jobs);
+    try {
+      const results = await (calls.length === 1 ? this.#writeInParts(jobs) : this.#write(jobs));
+      for (const call of calls) call.resolve(results.splice(0, call.jobs.length));
+    } catch (error) {
+      // One job that is too large, or too many, must not fail the calls beside it.
+      if (calls.length > 1 && isAboutSize(error)) {
+        const half = calls.length >> 1;
+        await this.#commit(calls.slice(0, half));
+        await this.#commit(calls.slice(half));
+      } else for (const call of calls) call.reject(error);
+    }
+  }
+
+  async #writeInParts(jobs: readonly PreparedJob[]): Promise<AddResult[]> {
+    const parts = batchesOf(jobs, (job) => [job]);
+    if (parts.length === 1) return await this.#write(jobs);
+    await this.#store.change((change) => change.checkRoom(jobs.length));
+    const results: AddResult[] = [];
+    for (const part of parts) {
+      try {
+        results.push(...(await this.#write(part)));
+      } catch (cause) {
+        throw results.length === 0 ? cause : partlyAdded(results.length, jobs.length, cause);
+      }
+    }
+    return results;
+  }
+
+  #write(jobs: readonly PreparedJob[]): Promise<AddResult[]> {
+    return this.#store.change((change) => change.add(jobs));
+  }
+}
+
+function batchesOf<Item>(
+  items: readonly Item[],
+  jobsOf: (item: Item) => readonly PreparedJob[],
+): Item[][] {
+  const batches: Item[][] = [[]];
+  let [count, bytes] = [0, 0];
+  for (const item of items) {
+    const jobs = jobsOf(item);
+    const size = jobs.reduce((sum, { record }) => sum + record.bytes, 0);
+    if (count > 0 && (count + jobs.length > batchJobsMax || bytes + size > batchBytesMax)) {
+      batches.push([]);
+      [count, bytes] = [0, 0];
+    }
+    batches.at(-1)!.push(item);
+    count += jobs.length;
+    bytes += size;
+  }
+  return batches;
+}
+
+function isAboutSize(error: unknown): boolean {
+  const isRefusal = isEngineError(error, "INVALID_REQUEST") || isEngineError(error, "RATE_LIMITED");
+  return isRefusal && error.outcome === "rejected";
+}
+
+/** The call has had an effect, so it must not be reported as refused. */
+function partlyAdded(stored: number, total: number, cause: unknown): EngineError {
+  const why = cause instanceof Error ? cause.message : String(cause);
+  const message =
+    `addMany stored the first ${stored} of ${total} jobs, then failed: ${why}. ` +
+    "Give the jobs ids to make the call safe to repeat";
+  return new EngineError("OUTCOME_UNKNOWN", message, { cause });
+}

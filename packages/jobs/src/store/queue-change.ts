@@ -1,0 +1,298 @@
+import { type TxnParts, txnParts } from "@d-engine/client/internal";
+import { type CommitPart, spread } from "@d-engine/coordination/internal";
+import { assertNever, backoffMs, EngineError } from "@d-engine/core";
+import type { AddResult, JobError } from "../api/job-types.js";
+import { newOrder, sortable } from "../core/sortable.js";
+import { type Basis, Draft, type QueueReader } from "./draft.js";
+import { GroupChange } from "./group-change.js";
+import {
+  type ActiveEntry,
+  type ClaimedJob,
+  type Entry,
+  type JobRecord,
+  type NextEntry,
+  parse,
+  parseRecord,
+  type StoredJob,
+  type WaitingEntry,
+} from "./job-record.js";
+import { parseConfig } from "./queue-config.js";
+
+/** A validated job that is not stored yet. */
+export interface PreparedJob {
+  readonly id: string | undefined;
+  readonly json: string;
+  readonly record: JobRecord;
+}
+
+/** How an attempt has ended. A `released` job is handed back without counting the attempt. */
+export type Outcome =
+  | { readonly kind: "completed"; readonly result: string | undefined }
+  | { readonly kind: "failed"; readonly error: JobError; readonly isPermanent: boolean }
+  | { readonly kind: "crashed"; readonly error: JobError }
+  | { readonly kind: "released" };
+
+const defaultBackoff = { firstMs: 1_000, maxMs: 3_600_000 };
+
+/**
+ * All that one transaction does to a queue; every change of a job's state is here. Its reads are
+ * not from one snapshot, but each adds the conditions that make the commit check it.
+ */
+export class QueueChange implements CommitPart {
+  readonly draft = new Draft();
+  readonly #store: QueueReader;
+  readonly #groups = new Map<string, GroupChange>();
+  readonly #added = new Set<string>();
+  #reading: Promise<Basis> | undefined;
+  #basis: Basis | undefined;
+  #backlog: Promise<number> | undefined;
+
+  /** With a `basis`, ending the attempts of jobs that have no group needs no read. */
+  constructor(store: QueueReader, basis?: Basis) {
+    this.#store = store;
+    this.#basis = basis;
+  }
+
+  /** Reads a job, and makes the commit depend on it being unchanged. */
+  async load(id: string): Promise<StoredJob | undefined> {
+    const store = this.#store;
+    const [jobKey, activeKey] = [store.keys.job(id), store.keys.active(id)];
+    const [job, active] = await Promise.all([
+      store.read(jobKey),
+      store.read(activeKey),
+      this.basis(),
+    ]);
+    const [[stored], [claimed]] = [job.entries, active.entries];
+    if (stored === undefined) return undefined;
+    this.draft.require(
+      { key: jobKey, modRevision: stored.modRevision },
+      { key: activeKey, modRevision: claimed?.modRevision ?? 0 },
+    );
+    const claim = claimed && {
+      entry: parse<ActiveEntry>(claimed.value),
+      token: claimed.createRevision,
+    };
+    return { id, record: parseRecord(stored.value), claim };
+  }
+
+  /** @throws EngineError `RATE_LIMITED` unless the queue has room for `count` more jobs */
+  async checkRoom(count: number): Promise<void> {
+    const store = this.#store;
+    this.#backlog ??= store
+      .read({ prefix: store.keys.open }, { countOnly: true })
+      .then((open) => open.count);
+    const [backlog, { config }] = await Promise.all([this.#backlog, this.basis()]);
+    const jobs = backlog + this.#added.size;
+    if (count === 0 || jobs + count <= config.jobsMax) return;
+    throw new EngineError(
+      "RATE_LIMITED",
+      `queue ${JSON.stringify(store.name)} has ${jobs} unfinished jobs, and ${count} more would ` +
+        `exceed jobsMax = ${config.jobsMax}; add workers, retry later, or raise it with configure()`,
+    );
+  }
+
+  /** Adds the jobs whose ids are free. If it throws, it has added none. */
+  async add(jobs: readonly PreparedJob[]): Promise<AddResult[]> {
+    const { keys, clock } = this.#store;
+    const guardsOf = (id: string) => [keys.job(id), keys.unique(id)];
+    const ids = [...new Set(jobs.flatMap(({ id }) => id ?? []))];
+    const [stored] = await Promise.all([
+      ids.length === 0 ? [] : this.#store.values(ids.flatMap(guardsOf)),
+      this.checkRoom(0),
+    ]);
+    const isFree = (id: string, at: number) =>
+      !this.#added.has(id) && (stored[2 * at] ?? stored[2 * at + 1]) === undefined;
+    const free = new Set(ids.filter(isFree));
+    await this.checkRoom(free.size + jobs.filter(({ id }) => id === undefined).length);
+    return jobs.map(({ id: given, json, record }) => {
+      if (given !== undefined) {
+        if (!free.delete(given) || this.#added.has(given)) return { id: given, added: false };
+        this.draft.require(...guardsOf(given).map((key) => ({ key, exists: false })));
+      }
+      const id = given ?? newOrder(clock, this.#known.revision);
+      this.#added.add(id);
+      this.draft.put(keys.data(id), json);
+      if (record.runAt === undefined) this.#enqueue(id, record);
+      else this.#delay(id, record, record.runAt);
+      return { id, added: true };
+    });
+  }
+
+  /** Makes a delayed job wait for a worker. */
+  promote({ id, record }: StoredJob): void {
+    this.draft.delete(this.#store.keys.prefix + record.key);
+    this.#enqueue(id, record);
+  }
+
+  /** Gives a failed job a new set of attempts. */
+  revive(job: StoredJob): void {
+    const fresh = { attempts: 0, crashes: undefined, finishedAt: undefined };
+    this.promote({ id: job.id, record: { ...job.record, ...fresh } });
+  }
+
+  /** Ends the attempt of an active job. A job that was canceled meanwhile is removed. */
+  end({ id, record: before, claim }: ClaimedJob, outcome: Outcome): void {
+    const { keys } = this.#store;
+    this.draft.delete(keys.active(id));
+    const record: JobRecord = {
+      ...before,
+      hasSlot: before.group === undefined ? undefined : true,
+      startedAt: claim.entry.startedAt,
+      attempts: before.attempts + (outcome.kind === "released" ? 0 : 1),
+    };
+    const isLast = record.attempts >= record.attemptsMax;
+    const front = keys.prefix + claim.entry.from;
+    if (claim.entry.isCanceled) return this.#erase(id, record);
+    switch (outcome.kind) {
+      case "completed":
+        return this.#finish(id, { ...record, result: outcome.result }, "completed");
+      case "released":
+        return this.#enqueue(id, record, front);
+      case "crashed": {
+        const crashed = { ...record, error: outcome.error, crashes: (record.crashes ?? 0) + 1 };
+        return isLast ? this.#finish(id, crashed, "failed") : this.#enqueue(id, crashed, front);
+      }
+      case "failed": {
+        const failed = { ...record, error: outcome.error };
+        if (isLast || outcome.isPermanent) return this.#finish(id, failed, "failed");
+        return this.#delay(id, failed, this.#store.now() + retryDelayMs(record, claim));
+      }
+      default:
+        assertNever(outcome);
+    }
+  }
+
+  /** Tells the waiting workers that an active job has ended, if a limit holds them back. */
+  wakeIfLimited(): void {
+    if (this.#known.config.concurrency !== null) this.draft.put(this.#store.keys.wake, "");
+  }
+
+  /** Removes a job. An active job is only marked, and keeps its slot until its attempt ends. */
+  async remove({ id, record, claim }: StoredJob): Promise<void> {
+    const { keys } = this.#store;
+    if (claim !== undefined) {
+      this.draft.put(keys.active(id), JSON.stringify({ ...claim.entry, isCanceled: true }));
+      this.draft.put(keys.cancel, "");
+      return;
+    }
+    let key = keys.prefix + record.key;
+    if (record.group !== undefined && record.state === "waiting" && !record.hasSlot) {
+      const [stored] = await this.#store.values([keys.next(record.group)]);
+      const next = stored && parse<NextEntry>(stored);
+      if (next?.id === id) {
+        key = keys.prefix + next.key;
+        this.group(record.group).freeSlot(this.draft, id, { isNext: true });
+      } else this.group(record.group).withdraw(key);
+    }
+    this.draft.require({ key, exists: true });
+    this.draft.delete(key);
+    this.#erase(id, record);
+  }
+
+  group(name: string): GroupChange {
+    const group = this.#groups.get(name) ?? new GroupChange(this.#store, name);
+    this.#groups.set(name, group);
+    return group;
+  }
+
+  async parts(): Promise<Required<TxnParts>> {
+    if (this.#groups.size > 0) {
+      const basis = await this.basis();
+      await Promise.all([...this.#groups.values()].map((one) => one.writeTo(this.draft, basis)));
+    }
+    return txnParts(this.draft.conditions, this.draft.steps);
+  }
+
+  /**
+   * Reads the settings. The read's revision is later than any add that was acknowledged before this
+   * change began, so jobs are ordered as they were added, across processes.
+   */
+  async basis(): Promise<Basis> {
+    if (this.#basis !== undefined) return this.#basis;
+    this.#reading ??= this.#store.read(this.#store.keys.config).then(({ entries, revision }) => {
+      this.#basis = { config: parseConfig(entries[0]?.value), revision };
+      return this.#basis;
+    });
+    return await this.#reading;
+  }
+
+  /** `load` and `add` have read the basis by the time that a job is moved. */
+  get #known(): Basis {
+    return this.#basis!;
+  }
+
+  #order(): string {
+    return newOrder(this.#store.clock, this.#known.revision);
+  }
+
+  #enqueue(id: string, record: JobRecord, readyKey?: string): void {
+    const { keys } = this.#store;
+    const { bytes, priority } = record;
+    const group = record.hasSlot ? undefined : record.group;
+    const since = this.#store.now();
+    const entry: WaitingEntry = { id, bytes, priority, since, group, isSuspect: isSuspect(record) };
+    const prefix = group === undefined ? keys.readyAt(priority) : keys.standby(group);
+    const key = readyKey ?? prefix + this.#order();
+    this.#write(id, { ...record, state: "waiting", runAt: undefined }, key);
+    if (group !== undefined) return this.group(group).arrive(key, entry);
+    this.draft.put(key, JSON.stringify(entry));
+    this.draft.put(keys.wake, "");
+  }
+
+  #delay(id: string, record: JobRecord, runAt: number): void {
+    const { keys } = this.#store;
+    this.#index(id, { ...record, state: "delayed", runAt }, keys.delayed + sortable(runAt));
+    this.draft.put(keys.delay, "");
+    // Its first start may not have been followed by the next admission yet.
+    if (record.hasSlot && this.#known.config.groupConcurrency > 1)
+      this.group(record.group!).advance();
+  }
+
+  #finish(id: string, record: JobRecord, state: "completed" | "failed"): void {
+    const { keys } = this.#store;
+    const finishedAt = this.#store.now();
+    this.#leaveGroup(id, record);
+    const finished = { ...record, state, finishedAt, hasSlot: undefined, trace: undefined };
+    this.#index(id, finished, keys.finished(state) + sortable(finishedAt));
+    if (record.uniqueForMs) this.draft.put(keys.unique(id), "", record.uniqueForMs);
+  }
+
+  #erase(id: string, record: JobRecord): void {
+    const { keys } = this.#store;
+    this.#leaveGroup(id, record);
+    this.draft.delete(keys.job(id));
+    this.draft.delete(keys.data(id));
+  }
+
+  #leaveGroup(id: string, { group, hasSlot }: JobRecord): void {
+    if (hasSlot) this.group(group!).freeSlot(this.draft, id, { isNext: false });
+  }
+
+  #index(id: string, record: JobRecord, prefix: string): void {
+    const key = prefix + this.#order();
+    const entry: Entry = { id, bytes: record.bytes + (record.result?.length ?? 0) };
+    this.draft.put(key, JSON.stringify(entry));
+    this.#write(id, record, key);
+  }
+
+  #write(id: string, record: JobRecord, key: string): void {
+    const { keys } = this.#store;
+    this.draft.put(keys.job(id), JSON.stringify({ ...record, key: keys.relative(key) }));
+  }
+}
+
+function retryDelayMs({ backoff, attempts }: JobRecord, claim: ClaimedJob["claim"]): number {
+  const firstMs = backoff?.firstMs ?? defaultBackoff.firstMs;
+  const maxMs = backoff?.maxMs ?? Math.max(firstMs, defaultBackoff.maxMs);
+  // Jobs that were claimed together share a token, so their keys set them apart.
+  const seed = [...claim.entry.from].reduce((sum, one) => (sum * 31 + one.charCodeAt(0)) % 1e6, 0);
+  return Math.ceil(backoffMs({ firstMs, maxMs }, Math.min(attempts - 1, 64), spread(seed)));
+}
+
+/**
+ * A job that kills its process also costs the jobs beside it an attempt. They would be claimed
+ * together again and fail together, so they are kept apart before their attempts run out.
+ */
+function isSuspect({ crashes = 0, attempts, attemptsMax }: JobRecord): true | undefined {
+  return crashes >= 2 || (crashes === 1 && attempts + 1 >= attemptsMax) ? true : undefined;
+}

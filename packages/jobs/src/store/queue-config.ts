@@ -1,0 +1,54 @@
+import type { QueueSettings, Retention } from "../api/job-types.js";
+import { parse } from "./job-record.js";
+
+/** The settings of a queue, with the defaults filled in. */
+export interface QueueConfig {
+  readonly isPaused: boolean;
+  readonly concurrency: number | null;
+  readonly rate: { readonly max: number; readonly perMs: number } | null;
+  readonly groupConcurrency: number;
+  readonly jobsMax: number;
+  readonly keep: { readonly completed: Required<Retention>; readonly failed: Required<Retention> };
+}
+
+export type ConfigChange = QueueSettings & { readonly isPaused?: boolean };
+
+const hourMs = 3_600_000;
+
+const defaults: QueueConfig = {
+  isPaused: false,
+  concurrency: null,
+  rate: null,
+  groupConcurrency: 1,
+  jobsMax: 100_000,
+  keep: {
+    completed: { count: 1_000, forMs: hourMs },
+    failed: { count: 10_000, forMs: 7 * 24 * hourMs },
+  },
+};
+
+export function parseConfig(stored: Uint8Array | undefined): QueueConfig {
+  return stored === undefined ? defaults : parse(stored);
+}
+
+export function changedConfig(config: QueueConfig, change: ConfigChange): QueueConfig {
+  const { concurrency = config.concurrency, rate = config.rate, keep } = change;
+  return {
+    ...config,
+    isPaused: change.isPaused ?? config.isPaused,
+    concurrency,
+    rate: rate && { max: rate.max, perMs: rate.perMs },
+    groupConcurrency: change.groupConcurrency ?? config.groupConcurrency,
+    jobsMax: change.jobsMax ?? config.jobsMax,
+    keep: {
+      completed: changedRetention(config.keep.completed, keep?.completed),
+      failed: changedRetention(config.keep.failed, keep?.failed),
+    },
+  };
+}
+
+function changedRetention(old: Required<Retention>, change?: Retention): Required<Retention> {
+  // JSON has no Infinity.
+  const finite = (value: number) => Math.min(Math.floor(value), Number.MAX_SAFE_INTEGER);
+  return { count: finite(change?.count ?? old.count), forMs: finite(change?.forMs ?? old.forMs) };
+}

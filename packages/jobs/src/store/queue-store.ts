@@ -1,0 +1,55 @@
+import type { EngineClient, KeyRange, KeySelection, RangeOptions } from "@d-engine/client";
+import { AbstractKvClient } from "@d-engine/client/internal";
+import { type Transaction, transact } from "@d-engine/coordination";
+import { type Attempt, dateMsOf } from "@d-engine/coordination/internal";
+import type { Clock } from "@d-engine/core";
+import { type QueueSession, sessionOf } from "../core/queue-session.js";
+import { QueueChange } from "./queue-change.js";
+import { QueueKeys } from "./queue-keys.js";
+
+/** One queue in the store of a client. */
+export class QueueStore {
+  readonly client: EngineClient;
+  readonly name: string;
+  readonly keys: QueueKeys;
+  readonly clock: Clock;
+  readonly session: QueueSession;
+
+  constructor(client: EngineClient, name: string) {
+    this.client = client;
+    this.name = name;
+    this.keys = new QueueKeys(name);
+    this.clock = AbstractKvClient.clockOf(client);
+    this.session = sessionOf(client);
+  }
+
+  /** The time by this process's wall clock, in whole milliseconds. */
+  now(): number {
+    return Math.floor(dateMsOf(this.clock));
+  }
+
+  /** A linearizable read, whatever the client's default is. */
+  read(keys: KeySelection, options?: RangeOptions): Promise<KeyRange> {
+    return this.client.range(keys, { ...options, consistency: "linearizable" });
+  }
+
+  /** Reads the values of `keys` at one revision. */
+  values(keys: readonly string[], options?: RangeOptions): Promise<(Uint8Array | undefined)[]> {
+    return this.client.getMulti(keys, { ...options, consistency: "linearizable" });
+  }
+
+  /** Returns this queue's part of a transaction. */
+  changeIn(tx: Transaction): QueueChange {
+    return (tx as Attempt).attach(this.keys.prefix, () => new QueueChange(this));
+  }
+
+  /** Commits a change exactly once. `work` runs again after a conflict. */
+  change<T>(
+    work: (change: QueueChange, tx: Transaction) => Promise<T>,
+    signal?: AbortSignal,
+  ): Promise<T> {
+    return this.session.use((session) =>
+      transact(session, (tx) => work(this.changeIn(tx), tx), signal && { signal }),
+    );
+  }
+}

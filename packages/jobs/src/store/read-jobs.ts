@@ -1,0 +1,152 @@
+import type { CallOptions } from "@d-engine/client";
+import { processOf, scopeOf, WaitBounds } from "@d-engine/coordination/internal";
+import { EngineError, isEngineError } from "@d-engine/core";
+import { JobFailedError } from "../api/job-errors.js";
+import type { JobCounts, JobInfo, JobPage, JobState, ListOptions } from "../api/job-types.js";
+import {
+  type ActiveEntry,
+  type Entry,
+  type JobRecord,
+  parse,
+  parseRecord,
+  textOf,
+} from "./job-record.js";
+import type { QueueStore } from "./queue-store.js";
+
+const states = ["waiting", "delayed", "active", "completed", "failed"] as const;
+const pageBytesMax = 2 * 1024 * 1024;
+
+/** Reads jobs at one revision. */
+export async function readJobs(
+  store: QueueStore,
+  ids: readonly string[],
+  options?: CallOptions,
+): Promise<(JobInfo | undefined)[]> {
+  if (ids.length === 0) return [];
+  const { keys } = store;
+  const wanted = ids.flatMap((id) => [keys.job(id), keys.data(id), keys.active(id)]);
+  const values = await store.values(wanted, options);
+  return ids.map((id, at) => {
+    const [record, data, active] = values.slice(3 * at, 3 * at + 3);
+    if (record === undefined || data === undefined) return undefined;
+    return infoOf(id, parseRecord(record), parse(data), active && parse<ActiveEntry>(active));
+  });
+}
+
+function infoOf(id: string, record: JobRecord, data: unknown, active?: ActiveEntry): JobInfo {
+  const process = active && processOf(active.worker);
+  return {
+    id,
+    state: active === undefined ? record.state : "active",
+    data,
+    priority: record.priority,
+    group: record.group,
+    attempts: record.attempts + (active === undefined ? 0 : 1),
+    attemptsMax: record.attemptsMax,
+    addedAt: record.addedAt,
+    runAt: record.runAt,
+    startedAt: active?.startedAt ?? record.startedAt,
+    finishedAt: record.finishedAt,
+    worker: active && { id: active.worker, ...(process && { process }) },
+    error: record.error,
+    result: resultOf(record),
+  };
+}
+
+function resultOf({ result }: JobRecord): unknown {
+  return result === undefined ? undefined : JSON.parse(result);
+}
+
+export async function listJobs(
+  store: QueueStore,
+  state: JobState,
+  { limit, after, ...bounds }: ListOptions,
+): Promise<JobPage> {
+  const { keys } = store;
+  let { start, end } = keys.index(state);
+  const order = state === "completed" || state === "failed" ? "descending" : "ascending";
+  if (after !== undefined && after !== null) {
+    const key = keys.prefix + after;
+    if (key < start || key >= end) {
+      const message = `list: after must be the next of an earlier page of ${state} jobs`;
+      throw new EngineError("INVALID_REQUEST", message);
+    }
+    if (order === "ascending") start = `${key}\u0000`;
+    else end = key;
+  }
+  const page = await store.read({ start, end }, { ...bounds, order, limit: limit ?? 100 });
+  const ids: string[] = [];
+  for (let bytes = 0; ids.length < page.entries.length && bytes < pageBytesMax; ) {
+    const entry = parse<Entry>(page.entries[ids.length]!.value);
+    ids.push(entry.id);
+    bytes += entry.bytes;
+  }
+  const hasMore = page.more || ids.length < page.entries.length;
+  const jobs = await readJobs(store, ids, bounds);
+  return {
+    jobs: jobs.filter((job): job is JobInfo => job?.state === state),
+    next: hasMore ? keys.relative(textOf(page.entries[ids.length - 1]!.key)) : undefined,
+  };
+}
+
+/** Counts the jobs at one revision, so that none is missed or counted twice. */
+export async function countJobs(store: QueueStore, options?: CallOptions): Promise<JobCounts> {
+  const count = (state: JobState, at?: { readonly revision: number }) =>
+    store.read(store.keys.index(state), { ...options, ...at, countOnly: true });
+  const reads = await Promise.all(states.map((state) => count(state)));
+  const revision = Math.max(...reads.map((read) => read.revision));
+  const counts = states.map(async (state, at) => {
+    const read = reads[at]!.revision === revision ? reads[at]! : await count(state, { revision });
+    return [state, read.count] as const;
+  });
+  return Object.fromEntries(await Promise.all(counts)) as JobCounts;
+}
+
+/** Waits until a job has finished, and returns its result. */
+export async function awaitResult(
+  store: QueueStore,
+  id: string,
+  options: CallOptions,
+): Promise<unknown> {
+  const what = `job ${JSON.stringify(id)} did not finish`;
+  const bounds = new WaitBounds(store.clock, options, what, scopeOf(store.client));
+  try {
+    const record = await finishedRecord(store, id, bounds.signal);
+    if (record?.state === "completed") return resultOf(record);
+    if (record !== undefined) throw new JobFailedError(id, record.error);
+    const why = "it was never added, was canceled, or has been removed";
+    const message = `queue ${JSON.stringify(store.name)} has no job ${JSON.stringify(id)}; ${why}`;
+    throw new EngineError("KEY_NOT_FOUND", message);
+  } finally {
+    bounds.release();
+  }
+}
+
+/** Resolves to `undefined` if the job does not exist or is removed. */
+async function finishedRecord(
+  store: QueueStore,
+  id: string,
+  signal: AbortSignal,
+): Promise<JobRecord | undefined> {
+  const key = store.keys.job(id);
+  const isOpen = (record?: JobRecord) => record?.state === "waiting" || record?.state === "delayed";
+  for (;;) {
+    const { entries, revision } = await store.read(key, { signal });
+    const stored = entries[0] && parseRecord(entries[0].value);
+    if (!isOpen(stored)) return stored;
+    try {
+      for await (const { events } of store.client.watch(key, {
+        fromRevision: revision + 1,
+        signal,
+      })) {
+        for (const event of events) {
+          const record = event.kind === "put" ? parseRecord(event.record.value) : undefined;
+          if (!isOpen(record)) return record;
+        }
+      }
+      throw new EngineError("CLOSED", "the client was closed before the job finished");
+    } catch (error) {
+      if (!isEngineError(error, "COMPACTED")) throw error;
+    }
+  }
+}

@@ -1,0 +1,97 @@
+import type { EngineClient } from "@d-engine/client";
+import type { JobCounts } from "../api/job-types.js";
+import { parse, textOf, type WaitingEntry } from "./job-record.js";
+import { parseConfig } from "./queue-config.js";
+import { queuesRoot, spanOf } from "./queue-keys.js";
+import { QueueStore } from "./queue-store.js";
+import { countJobs } from "./read-jobs.js";
+
+/** A queue, as operators see it. */
+export interface QueueSummary {
+  readonly name: string;
+  readonly isPaused: boolean;
+  readonly counts: JobCounts;
+  /** The number of registered workers. */
+  readonly workers: number;
+  /** Since when the oldest job at the front of a priority has waited, in ms since the epoch. */
+  readonly oldestWaitingAt: number | undefined;
+}
+
+/** How many priorities are searched for the oldest job, besides the last one. */
+const prioritiesMax = 8;
+
+/** Summarizes the first `limit` queues, in the order of their keys. */
+export async function readQueues(
+  client: EngineClient,
+  { limit = 100 }: { readonly limit?: number } = {},
+): Promise<QueueSummary[]> {
+  const summaries: QueueSummary[] = [];
+  const { end } = spanOf(queuesRoot);
+  let start: string | Uint8Array = queuesRoot;
+  for (let seen = 0; seen < limit; seen++) {
+    const { entries } = await client.range({ start, end }, { limit: 1, keysOnly: true });
+    const key = entries[0]?.key;
+    if (key === undefined) break;
+    const slash = key.indexOf("/".charCodeAt(0), queuesRoot.length);
+    const prefix: Uint8Array = slash < 0 ? key : key.subarray(0, slash);
+    start = Buffer.concat([prefix, Buffer.from(slash < 0 ? "\u0000" : "0")]);
+    const name = slash < 0 ? undefined : nameOf(textOf(prefix).slice(queuesRoot.length));
+    if (name !== undefined) summaries.push(await summarize(new QueueStore(client, name)));
+  }
+  return summaries;
+}
+
+/** Summarizes one queue, unless it has never been used. */
+export async function readQueue(
+  client: EngineClient,
+  name: string,
+): Promise<QueueSummary | undefined> {
+  const store = new QueueStore(client, name);
+  const { count } = await store.read({ prefix: store.keys.prefix }, { countOnly: true });
+  return count === 0 ? undefined : await summarize(store);
+}
+
+/** Any client can write keys that look like ours. */
+function nameOf(escaped: string): string | undefined {
+  try {
+    const name = decodeURIComponent(escaped);
+    return name !== "" && escaped.length <= 400 && encodeURIComponent(name) === escaped
+      ? name
+      : undefined;
+  } catch (error) {
+    if (error instanceof URIError) return undefined;
+    throw error;
+  }
+}
+
+async function summarize(store: QueueStore): Promise<QueueSummary> {
+  const [counts, [config], workers, oldestWaitingAt] = await Promise.all([
+    countJobs(store),
+    store.values([store.keys.config]),
+    store.read({ prefix: store.keys.workers }, { countOnly: true }),
+    oldestWaiting(store),
+  ]);
+  const { isPaused } = parseConfig(config);
+  return { name: store.name, isPaused, counts, workers: workers.count, oldestWaitingAt };
+}
+
+async function oldestWaiting(store: QueueStore): Promise<number | undefined> {
+  const { keys } = store;
+  const waiting = keys.index("waiting");
+  const ready = spanOf(keys.ready);
+  const first = async (start: string, end: string, order?: "descending") => {
+    const { entries } = await store.read({ start, end }, { limit: 1, ...(order && { order }) });
+    return entries[0] && parse<WaitingEntry>(entries[0].value);
+  };
+  const fronts = [await first(ready.end, waiting.end)];
+  let front = await first(ready.start, ready.end);
+  for (let seen = 1; front !== undefined; seen++) {
+    fronts.push(front);
+    const last =
+      seen === prioritiesMax ? await first(ready.start, ready.end, "descending") : undefined;
+    if (seen > prioritiesMax) break;
+    front = await first(keys.readyAt(last?.priority ?? front.priority + 1), ready.end);
+  }
+  const times = fronts.flatMap((entry) => entry?.since ?? []);
+  return times.length === 0 ? undefined : Math.min(...times);
+}

@@ -1,0 +1,57 @@
+import { retryBackoff } from "@d-engine/coordination/internal";
+import type { Backoff, Clock, Timer } from "@d-engine/core";
+
+/** Background work that runs on request, one run at a time, and is retried with backoff. */
+export class Chore {
+  readonly #clock: Clock;
+  readonly #work: () => Promise<void>;
+  readonly #onError: (error: unknown) => void;
+  readonly #backoff: Backoff;
+  #dueMs = Number.POSITIVE_INFINITY;
+  #notBeforeMs = Number.NEGATIVE_INFINITY;
+  #timer: Timer | undefined;
+  #isRunning = false;
+  #isStopped = false;
+
+  constructor(clock: Clock, work: () => Promise<void>, onError: (error: unknown) => void) {
+    this.#clock = clock;
+    this.#work = work;
+    this.#onError = onError;
+    this.#backoff = retryBackoff(clock);
+  }
+
+  /** Runs the work within `delayMs`. Requests are merged, and the earliest counts. */
+  request(delayMs = 0): void {
+    const dueMs = Math.max(this.#notBeforeMs, this.#clock.nowMs() + delayMs);
+    if (dueMs >= this.#dueMs) return;
+    this.#dueMs = dueMs;
+    this.#schedule();
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#timer?.cancel();
+  }
+
+  #schedule(): void {
+    this.#timer?.cancel();
+    if (this.#isRunning || this.#isStopped || this.#dueMs === Number.POSITIVE_INFINITY) return;
+    const delayMs = Math.max(this.#dueMs, this.#notBeforeMs) - this.#clock.nowMs();
+    if (delayMs <= 0) void this.#run();
+    else this.#timer = this.#clock.setTimer(delayMs, () => void this.#run());
+  }
+
+  async #run(): Promise<void> {
+    this.#isRunning = true;
+    this.#dueMs = Number.POSITIVE_INFINITY;
+    try {
+      await this.#work();
+      this.#backoff.reset();
+    } catch (error) {
+      if (!this.#isStopped) this.#onError(error);
+      this.#notBeforeMs = this.#dueMs = this.#clock.nowMs() + this.#backoff.nextMs();
+    }
+    this.#isRunning = false;
+    this.#schedule();
+  }
+}
