@@ -1,6 +1,6 @@
 /** Internals shared with the BullMQ backend, the console and the command line. Not for applications. */
 export { LIVE, type Membership, Presence, WORKERS } from "./core/presence.js";
 export { type QueueSession, sessionOf } from "./core/queue-session.js";
-export { type Candidate, HEAD_START_MS, ReadyWindow } from "./core/ready-window.js";
+export { type Candidate, HEAD_START_MS, type Ranked, ReadyWindow } from "./core/ready-window.js";
 export { newOrder, numberAt, sortable } from "./core/sortable.js";
 export { type QueueSummary, readQueue, readQueues } from "./store/read-queues.js";

@@ -104,6 +104,16 @@ export class ReadyWindow<Entry extends Candidate> {
     return listed.filter((one) => chosen.has(one)).map(({ entry }) => entry);
   }
 
+  /** Returns a window with the same contents, to try out choices that may not be committed. */
+  copy(): ReadyWindow<Entry> {
+    const copy = new ReadyWindow<Entry>();
+    copy.revision = this.revision;
+    copy.hasMore = this.hasMore;
+    copy.#listed = this.#listed;
+    copy.#readMs = this.#readMs;
+    return copy;
+  }
+
   clear(): void {
     this.#listed = [];
     this.revision = 0;

@@ -1,0 +1,298 @@
+import type { Lease } from "@d-engine/client";
+import { internalsOf } from "@d-engine/coordination/internal";
+import type {
+  IQueueBackend,
+  KeepJobs,
+  MoveToDelayedOpts,
+  MoveToWaitingChildrenOpts,
+  RetryJobOpts,
+  WorkerOptions,
+} from "bullmq";
+import { BackendCommands, type JobHandle } from "./backend-commands.js";
+import { listClient } from "./clients.js";
+import { EventReader, type StreamEntry } from "./event-reader.js";
+import { emitIfDrained } from "./events.js";
+import { toJobJson } from "./jobs/job-record.js";
+import { countFinished } from "./jobs/metrics.js";
+import { StoredJob } from "./jobs/stored-job.js";
+import * as transitions from "./jobs/transitions.js";
+import { splitLast } from "./queue-keys.js";
+import type { Batcher } from "./store/batcher.js";
+import { type Claim, promoteDue } from "./worker/claim.js";
+import { Consumer } from "./worker/consumer.js";
+import { type Keep, Retention } from "./worker/retention.js";
+
+const { NO_TOKEN } = transitions;
+
+export interface BackendSetup {
+  readonly store: Batcher;
+  readonly qualifiedName: string;
+  /** The options of the BullMQ object that owns the backend. */
+  readonly options: Partial<WorkerOptions>;
+  readonly isWorker: boolean;
+  readonly ttlMs: number;
+}
+
+type KeepOption = boolean | number | KeepJobs | undefined;
+type Finished = { result: unknown[] | undefined; finishedOn: number };
+
+/** BullMQ's backend for one queue. Adds the lifecycle and a worker's methods to its base classes. */
+export class Backend extends BackendCommands implements IQueueBackend {
+  readonly keys = {};
+  readonly minimumBlockTimeout = 0.001;
+  closing: Promise<void> | undefined;
+  readonly #setup: BackendSetup;
+  readonly #consumer: Consumer;
+  readonly #retention: Retention;
+  #events: EventReader | undefined;
+  /** Resolves to the lease under which an event listener is listed. */
+  #listing: Promise<Lease> | undefined;
+
+  constructor(setup: BackendSetup) {
+    super(setup.store, setup.qualifiedName);
+    this.#setup = setup;
+    const { store, options, isWorker, ttlMs } = setup;
+    const { queue } = this;
+    const onError = (error: unknown) => void this.emit("error", error);
+    const workerName = isWorker ? this.clientName(options.name && `:w:${options.name}`) : undefined;
+    this.#consumer = new Consumer({ store, queue, options, workerName, ttlMs, onError });
+    this.#retention = new Retention(store, queue, onError);
+  }
+
+  forQueue(name: string, prefix = splitLast(this.qualifiedName)[0]): Backend {
+    const backend = new Backend({
+      ...this.#setup,
+      qualifiedName: `${prefix}:${name}`,
+      isWorker: false,
+    });
+    return backend.on("error", (error) => this.emit("error", error));
+  }
+
+  async waitUntilReady(): Promise<void> {
+    await this.#consumer.join();
+    if (this.#listing !== undefined) await this.#listing;
+  }
+
+  /** Only `QueueEvents` calls this, when it starts to listen. */
+  async setName(name: string): Promise<void> {
+    this.#listing ??= this.#list(name);
+    try {
+      await this.#listing;
+    } catch (error) {
+      this.#listing = undefined;
+      throw error;
+    }
+  }
+
+  close(): Promise<void> {
+    this.closing ??= this.#close();
+    return this.closing;
+  }
+
+  async disconnect(): Promise<void> {
+    this.#reader.close();
+    await this.disconnectBlocking();
+  }
+
+  disconnectBlocking(): Promise<void> {
+    this.#consumer.interrupt(true);
+    return Promise.resolve();
+  }
+
+  reconnectBlocking(): Promise<void> {
+    this.#consumer.interrupt(false);
+    return Promise.resolve();
+  }
+
+  /** Has no timeout, because a watch notices a lost connection by itself. */
+  async readEvents(id: string): Promise<[string, StreamEntry[]][]> {
+    return [[this.toKey("events"), await this.#reader.read(id)]];
+  }
+
+  async waitForJob(timeoutSeconds: number): Promise<{ member: string; score: number } | null> {
+    return (await this.#consumer.wait(timeoutSeconds * 1_000)) ? { member: "0", score: 0 } : null;
+  }
+
+  async moveToActive(token: string): Promise<unknown[]> {
+    return nextJobOf(await this.#consumer.next(token)) ?? [null, 0, 0, 0];
+  }
+
+  async moveToCompleted(
+    job: JobHandle,
+    value: unknown,
+    keep: KeepOption,
+    token: string,
+    fetchNext: boolean,
+  ): Promise<Finished> {
+    const outcome = JSON.stringify(value) ?? "null";
+    const kept = keepOf(keep ?? this.#setup.options.removeOnComplete);
+    return await this.#finish(
+      job,
+      { state: "completed", outcome, failure: {}, token },
+      kept,
+      fetchNext,
+    );
+  }
+
+  moveToFailed(
+    job: JobHandle,
+    reason: string,
+    keep: KeepOption,
+    token: string,
+    fetchNext: boolean,
+    fields?: transitions.Failure,
+  ): Promise<Finished> {
+    const outcome = reason === undefined ? "null" : String(reason);
+    const kept = keepOf(keep ?? this.#setup.options.removeOnFail);
+    const failure = failureOf(fields);
+    return this.#finish(job, { state: "failed", outcome, failure, token }, kept, fetchNext);
+  }
+
+  async moveToDelayed(
+    jobId: string,
+    now: number,
+    delay: number,
+    token = NO_TOKEN,
+    { skipAttempt, fieldsToUpdate, fetchNext }: MoveToDelayedOpts = {},
+  ): Promise<unknown[] | undefined> {
+    const how = { token, now, delay, isAttempt: !skipAttempt, failure: failureOf(fieldsToUpdate) };
+    const next = await this.#thenClaim(jobId, token, Boolean(fetchNext), (job, claimNext) => {
+      transitions.postpone(job, how);
+      return claimNext();
+    });
+    return next?.kind === "job" || next?.kind === "later" ? nextJobOf(next) : [];
+  }
+
+  retryJob(jobId: string, lifo: boolean, token = NO_TOKEN, opts?: RetryJobOpts): Promise<void> {
+    const how = { token, lifo, failure: failureOf(opts?.fieldsToUpdate) };
+    const now = Date.now();
+    return this.withJob(jobId, (job) => {
+      promoteDue(job.draft, job.queue, now);
+      transitions.retry(job, how);
+    });
+  }
+
+  moveToWaitingChildren(
+    id: string,
+    token: string,
+    opts?: MoveToWaitingChildrenOpts,
+  ): Promise<boolean> {
+    const childKey = opts?.child && `${opts.child.queue}:${opts.child.id}`;
+    const how = { token, childKey, now: Date.now() };
+    return this.withJob(id, (job) => transitions.waitForChildren(job, how));
+  }
+
+  moveJobFromActiveToWait(jobId: string, token = NO_TOKEN): Promise<number> {
+    return this.withJob(jobId, (job) => transitions.giveBack(job, token));
+  }
+
+  moveStalledJobsToWait(): Promise<string[]> {
+    return this.#consumer.checkStalled();
+  }
+
+  extendLock(jobId: string, token: string, durationMs: number): Promise<number> {
+    return this.withJob(jobId, (job) => Number(transitions.extendLock(job, token, durationMs)));
+  }
+
+  async extendLocks(jobIds: string[], tokens: string[], durationMs: number): Promise<string[]> {
+    const extensions = jobIds.map((id, at) => this.extendLock(id, tokens[at] ?? "", durationMs));
+    const extended = await Promise.all(extensions);
+    return jobIds.filter((_, at) => extended[at] === 0);
+  }
+
+  get #reader(): EventReader {
+    this.#events ??= new EventReader(this.store, this.queue);
+    return this.#events;
+  }
+
+  async #list(name: string): Promise<Lease> {
+    const { store, queue } = this;
+    await this.#reader.start();
+    const owner = internalsOf(store.client).leaseOwner ?? store.client;
+    const lease = await owner.grantLease(this.#setup.ttlMs);
+    try {
+      await listClient(store, queue, name, lease);
+      return lease;
+    } catch (error) {
+      await lease[Symbol.asyncDispose]();
+      throw error;
+    }
+  }
+
+  async #close(): Promise<void> {
+    await this.disconnect();
+    await this.#retention.flush();
+    await this.store.settled();
+    await this.#consumer.close();
+    // `setName` has reported any failure.
+    const [listing] = await Promise.allSettled([this.#listing]);
+    if (listing.status === "fulfilled") await listing.value?.[Symbol.asyncDispose]();
+    this.emit("close");
+  }
+
+  async #finish(
+    { id, opts }: JobHandle,
+    ending: Pick<transitions.Finish, "state" | "outcome" | "failure" | "token">,
+    keep: Keep,
+    fetchNext: boolean,
+  ): Promise<Finished> {
+    const { queue } = this;
+    const { state, token } = ending;
+    const now = Date.now();
+    const how = { ...ending, now, attempts: opts.attempts ?? 0, isKept: keep.count !== 0 };
+    const pointsMax = this.#setup.options.metrics?.maxDataPoints;
+    const { rank } = this.#consumer;
+    const next = await this.#thenClaim(id, token, fetchNext, (job, claimNext) => {
+      transitions.finish(job, how);
+      if (pointsMax) countFinished(job.draft, queue.metrics(state), { now, pointsMax, rank });
+      const claim = claimNext();
+      if (!isAnswer(claim)) emitIfDrained(job.draft, queue);
+      return claim;
+    });
+    if (how.isKept) await this.#retention.apply(state, keep, now);
+    return {
+      result: isAnswer(next) || next?.kind === "later" ? nextJobOf(next) : [],
+      finishedOn: now,
+    };
+  }
+
+  #thenClaim(
+    id: string | undefined,
+    token: string,
+    fetchNext: boolean,
+    operation: (job: StoredJob, claimNext: () => Claim | undefined) => Claim | undefined,
+  ): Promise<Claim | undefined> {
+    return this.#consumer.run(token, fetchNext && !this.closing, (draft, claimNext) => {
+      return operation(new StoredJob(draft, this.queue, id ?? ""), claimNext);
+    });
+  }
+}
+
+/** Whether the claim has something to report: a job, or a reason to wait for one. */
+function isAnswer(
+  claim: Claim | undefined,
+): claim is Claim & { kind: "job" | "limited" | "blocked" } {
+  if (claim === undefined || claim.kind === "later") return false;
+  return claim.kind !== "empty" || claim.dueAt !== undefined;
+}
+
+/**
+ * Returns BullMQ's tuple: the job, its id, the delay of the rate limit, and the next due time. Without
+ * a tuple, a worker asks again instead of reporting that it is drained.
+ */
+function nextJobOf(claim: Claim): unknown[] | undefined {
+  if (claim.kind === "later") return undefined;
+  if (claim.kind === "job")
+    return [toJobJson(claim.id, claim.record, claim.data.text), claim.id, 0, 0];
+  const dueAt = claim.kind === "empty" ? claim.dueAt : undefined;
+  return [null, 0, claim.kind === "limited" ? claim.forMs : 0, dueAt ?? 0];
+}
+
+function keepOf(option: KeepOption): Keep {
+  if (typeof option === "number") return { count: option };
+  return option === true ? { count: 0 } : option || {};
+}
+
+function failureOf(fields: transitions.Failure | undefined): transitions.Failure {
+  return fields ? { failedReason: fields.failedReason, stacktrace: fields.stacktrace } : {};
+}

@@ -1,0 +1,123 @@
+import type { KeySelection } from "@d-engine/client";
+import { txnParts } from "@d-engine/client/internal";
+import { LIVE, sessionOf } from "@d-engine/jobs/internal";
+import { unsupported } from "./errors.js";
+import { emit } from "./events.js";
+import { NO_PRIORITY } from "./jobs/job-record.js";
+import { isUpcoming, purge } from "./jobs/remove.js";
+import { StoredJob } from "./jobs/stored-job.js";
+import { INDEXES, type Index, type QueueKeys, sortKey } from "./queue-keys.js";
+import type { Meta } from "./queue-meta.js";
+import type { Batcher } from "./store/batcher.js";
+import { type Entry, endOf } from "./store/cache.js";
+import { readCounts, readEntries, readJson } from "./store/reads.js";
+
+// Operations on any number of jobs. Each job changes atomically, but they do not change together.
+
+const jobsPerStep = 250;
+
+/** Returns the keys of the jobs in one of BullMQ's states. */
+export function keysOfState(queue: QueueKeys, state: string): KeySelection {
+  const { ready } = queue.index;
+  if (state === "wait" || state === "waiting") return { prefix: ready + NO_PRIORITY };
+  if (state === "prioritized") return { start: endOf(ready + NO_PRIORITY), end: endOf(ready) };
+  if (state === "repeat") return { prefix: queue.schedulers };
+  // Since BullMQ 6, jobs stay where they are when their queue is paused. This prefix has no keys.
+  if (state === "paused") return { prefix: `${queue.root}paused/` };
+  if (state !== "ready" && Object.hasOwn(queue.index, state)) {
+    return { prefix: queue.index[state as Index] };
+  }
+  throw unsupported(`the job state ${state}`);
+}
+
+/** Returns the keys of an index that is sorted by time, up to and including `timestamp`. */
+export function keysUpTo(prefix: string, timestamp: number): KeySelection {
+  return { start: prefix, end: prefix + sortKey(Math.floor(timestamp) + 1, "timestamp") };
+}
+
+/**
+ * Calls `change` for each listed job that has not moved since. Resolves to the ids for which it did
+ * not return `false`.
+ */
+export async function changeEach(
+  store: Batcher,
+  queue: QueueKeys,
+  entries: readonly Entry[],
+  change: (job: StoredJob) => unknown,
+): Promise<string[]> {
+  const ids: string[] = [];
+  for (let from = 0; from < entries.length; from += jobsPerStep) {
+    const step = entries.slice(from, from + jobsPerStep);
+    const changes = step.map(({ key, text }) =>
+      store.run((draft) => {
+        const job = new StoredJob(draft, queue, text);
+        return job.isAt(key) && change(job) !== false;
+      }),
+    );
+    const changed = await Promise.all(changes);
+    ids.push(...step.filter((_, at) => changed[at]).map(({ text }) => text));
+  }
+  return ids;
+}
+
+export async function drain(store: Batcher, queue: QueueKeys, withDelayed: boolean): Promise<void> {
+  for (const prefix of [queue.index.ready, ...(withDelayed ? [queue.index.delayed] : [])]) {
+    const entries = await readEntries(store, { prefix });
+    await changeEach(store, queue, entries, (job) => !isUpcoming(job) && purge(job));
+  }
+}
+
+/** Removes those of the first `limit` jobs in `state` that were last touched by `timestamp`. */
+export async function clean(
+  store: Batcher,
+  queue: QueueKeys,
+  { state, timestamp, limit }: { state: string; timestamp: number; limit: number },
+): Promise<string[]> {
+  const isFinished = state === "completed" || state === "failed";
+  const keys = isFinished ? keysUpTo(queue.index[state], timestamp) : keysOfState(queue, state);
+  const entries = await readEntries(store, keys, limit > 0 ? { limit } : {});
+  if (state === "wait" || state === "active") entries.reverse();
+  const ids = await changeEach(store, queue, entries, (job) => {
+    const { processedOn, timestamp: addedOn } = job.record;
+    const touchedOn = state === "prioritized" ? addedOn : (processedOn ?? addedOn);
+    const isSpared = touchedOn > timestamp || job.lockToken !== undefined || isUpcoming(job);
+    return (isFinished || !isSpared) && purge(job);
+  });
+  await store.run((draft) => emit(draft, queue, { event: "cleaned", count: ids.length }));
+  return ids;
+}
+
+/** Removes up to `count` jobs, or else all that is left of the queue. Returns whether it is gone. */
+export async function obliterate(
+  store: Batcher,
+  queue: QueueKeys,
+  { force, count }: { force: boolean; count: number },
+): Promise<boolean> {
+  const meta = await readJson<Meta>(store, queue.meta);
+  if (meta?.paused === undefined) throw new Error("Cannot obliterate non-paused queue");
+  const indexes = INDEXES.map((index) => ({ prefix: queue.index[index] }));
+  const counts = await readCounts(store, indexes);
+  const at = counts.findIndex((jobs) => jobs > 0);
+  if (INDEXES[at] === "active" && !force)
+    throw new Error("Cannot obliterate queue with active jobs");
+  const keys = indexes[at];
+  if (keys !== undefined) {
+    // Jobs are removed one by one, because parents in other queues may be waiting for them.
+    const entries = await readEntries(store, keys, { limit: Math.max(1, count) });
+    if ((await changeEach(store, queue, entries, purge)).length > 0) return false;
+  }
+  // Running workers and listeners stay registered.
+  const live = queue.root + LIVE;
+  const spans = [
+    { start: queue.root, end: queue.clients },
+    { start: endOf(queue.clients), end: live },
+    queue.wake,
+    { start: endOf(live), end: endOf(queue.root) },
+  ];
+  const parts = txnParts(
+    [],
+    spans.map((span) => ({ kind: "delete", keys: span })),
+  );
+  await sessionOf(store.client).use((session) => session.txn().of(parts).commit());
+  return true;
+}

@@ -1,0 +1,46 @@
+import { EngineError } from "@d-engine/core";
+
+// Applications match on the codes and messages of these errors, so both are BullMQ's.
+
+function coded(code: number, message: string): Error {
+  return Object.assign(new Error(message), { code });
+}
+
+export const refusals = {
+  noJob: (id: string, command: string) => coded(-1, `Missing key for job ${id}. ${command}`),
+  noLock: (id: string, command: string) => coded(-2, `Missing lock for job ${id}. ${command}`),
+  notInState: (id: string, state: string, command: string) =>
+    coded(-3, `Job ${id} is not in the ${state} state. ${command}`),
+  pendingChildren: (id: string, command: string) =>
+    coded(-4, `Job ${id} has pending dependencies. ${command}`),
+  noParent: (key: string, command: string) =>
+    coded(-5, `Missing key for parent job ${key}. ${command}`),
+  otherLock: (id: string, command: string) =>
+    coded(-6, `Lock mismatch for job ${id}. Cmd ${command} from active`),
+  otherParent: (key: string) => coded(-7, `The parent job ${key} cannot be replaced. addJob`),
+  scheduled: (id: string) =>
+    coded(-8, `Job ${id} belongs to a job scheduler and cannot be removed directly. removeJob`),
+  failedChildren: (id: string, command: string) => {
+    const what = `Cannot complete job ${id} because it has at least one failed child. ${command}`;
+    // BullMQ recognizes this name and skips the remaining attempts.
+    return Object.assign(coded(-9, what), { name: "UnrecoverableError" });
+  },
+  iterationExists: () =>
+    coded(-10, "Cannot create job scheduler iteration - job ID already exists. addJobScheduler"),
+  slotsTaken: () => {
+    const why = "current and next time slots already have jobs";
+    return coded(-11, `Cannot create job scheduler iteration - ${why}. addJobScheduler`);
+  },
+};
+
+/** Ends a blocking call. BullMQ treats this message as an interruption and does not report it. */
+export function interrupted(): Error {
+  return new Error("Connection is closed.");
+}
+
+export function unsupported(what: string): EngineError {
+  return new EngineError(
+    "UNIMPLEMENTED",
+    `the d-engine backend for BullMQ does not support ${what}`,
+  );
+}

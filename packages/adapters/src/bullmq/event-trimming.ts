@@ -1,0 +1,71 @@
+import { isPassing } from "@d-engine/coordination/internal";
+import { isEngineError } from "@d-engine/core";
+import { warn } from "../warn.js";
+import type { QueueKeys } from "./queue-keys.js";
+import { readCounts, readEntries, readJson, type Store } from "./store/reads.js";
+
+const defaultMaxLength = 10_000;
+const eventsBetweenTrimsMin = 100;
+
+/** Deletes old events, keeping at least `maxLength`. Resolves to the number that it deleted. */
+export async function trimEvents(
+  store: Store,
+  queue: QueueKeys,
+  maxLength: number,
+): Promise<number> {
+  const newestFirst = { order: "descending", keysOnly: true } as const;
+  let kept = 0;
+  let deleted = 0;
+  let end: string | undefined;
+  for (const { key } of await readEntries(store, { prefix: queue.events }, newestFirst)) {
+    if (kept < maxLength) kept += eventCountOf(key);
+    else {
+      end ??= `${key}\0`;
+      deleted += eventCountOf(key);
+    }
+  }
+  if (end !== undefined) await store.client.deleteRange({ start: queue.events, end });
+  return deleted;
+}
+
+/**
+ * Counts events that were written, to keep their number near the limit. A client trims after its
+ * first write, in case it never makes many, and then whenever it has written a quarter of the limit.
+ */
+export function noteEvents(
+  store: Store,
+  queue: QueueKeys,
+  { count, maxLength }: { readonly count: number; readonly maxLength: number | undefined },
+): void {
+  const state = store.cache.memo(queue.events, () => ({ untilTrim: 0, isFirst: true }));
+  state.untilTrim -= count;
+  if (state.untilTrim <= 0) void trimInBackground(store, queue, state, maxLength);
+}
+
+/** A chunk's key ends with the number of its events. */
+function eventCountOf(key: string): number {
+  return Number(key.slice(key.lastIndexOf(".") + 1));
+}
+
+async function trimInBackground(
+  store: Store,
+  queue: QueueKeys,
+  state: { untilTrim: number; isFirst: boolean },
+  given: number | undefined,
+): Promise<void> {
+  let maxLength = defaultMaxLength;
+  state.untilTrim = Number.POSITIVE_INFINITY;
+  try {
+    const meta = await readJson<Record<string, string>>(store, queue.meta);
+    maxLength = Number(given ?? meta?.["opts.maxLenEvents"] ?? maxLength);
+    // Counting is cheap, so a short-lived client lists the keys only if they exceed the limit.
+    const [keys = 0] = state.isFirst ? await readCounts(store, [{ prefix: queue.events }]) : [];
+    if (!state.isFirst || keys > maxLength) await trimEvents(store, queue, maxLength);
+  } catch (error) {
+    const isLeftToNextTrim = isPassing(error) || isEngineError(error, "CLOSED");
+    if (!isLeftToNextTrim) warn(`cannot trim the events of ${queue.qualifiedName}`, error);
+  } finally {
+    state.isFirst = false;
+    state.untilTrim = Math.max(eventsBetweenTrimsMin, maxLength / 4);
+  }
+}

@@ -1,0 +1,201 @@
+import type { EngineClient } from "@d-engine/client";
+import { AbstractKvClient } from "@d-engine/client/internal";
+import { isPassing, spread } from "@d-engine/coordination/internal";
+import { type Clock, EngineError, isEngineError, sleep } from "@d-engine/core";
+import { Cache, type Read, rangeOf } from "./cache.js";
+import { commit } from "./commit.js";
+import { type Attempt, Draft } from "./draft.js";
+
+/** An atomic operation. It may run several times, so it must change nothing but the draft. */
+export type Operation<T> = (draft: Draft) => T;
+
+interface Pending {
+  readonly operation: Operation<unknown>;
+  readonly resolve: (result: unknown) => void;
+  readonly reject: (error: unknown) => void;
+  /** Settles the call with the outcome of the last run. */
+  settle?: () => void;
+}
+
+const pendingMax = 1_000_000;
+/** A batch takes no further operation once it has this size. */
+const batchMax = { changes: 2_000, chars: 512 * 1024 };
+const parallelReadsMax = 256;
+const retryForMs = 30_000;
+const retryDelayMsMax = 250;
+/** Jobs are queued by revision, so one that was seen longer ago than this is read again. */
+const revisionAgeMsMax = 50;
+
+/**
+ * Runs the operations of one client in call order, as a Redis connection would. Operations that
+ * arrive while a commit is in flight share the next transaction.
+ */
+export class Batcher {
+  readonly client: EngineClient;
+  readonly clock: Clock;
+  readonly cache = new Cache();
+  readonly #pending: Pending[] = [];
+  #last: Promise<unknown> | undefined;
+  #isRunning = false;
+  #round = 0;
+
+  constructor(client: EngineClient) {
+    this.client = client;
+    this.clock = AbstractKvClient.clockOf(client);
+  }
+
+  /** Resolves to the result of `operation` once the store has confirmed it. */
+  run<T>(operation: Operation<T>): Promise<T> {
+    if (this.#pending.length >= pendingMax) {
+      const message = `${pendingMax} BullMQ operations are already waiting; await some first`;
+      return Promise.reject(new EngineError("RATE_LIMITED", message));
+    }
+    const result = new Promise((resolve, reject) => {
+      this.#pending.push({ operation, resolve, reject });
+    });
+    this.#last = result;
+    if (!this.#isRunning) {
+      this.#isRunning = true;
+      queueMicrotask(() => void this.#drain());
+    }
+    return result as Promise<T>;
+  }
+
+  /** Resolves when the operations submitted so far have ended. Their callers get any errors. */
+  async settled(): Promise<void> {
+    if (this.#pending.length > 0) await Promise.allSettled([this.#last]);
+  }
+
+  async #drain(): Promise<void> {
+    // The number of operations that must run alone, to find out which of them the store refuses.
+    let suspects = 0;
+    while (this.#pending.length > 0) {
+      const batch = this.#pending.slice(0, suspects > 0 ? 1 : batchMax.changes);
+      suspects = Math.max(0, suspects - 1);
+      try {
+        await this.#commitWithRetries(batch);
+        for (const { settle } of batch) settle?.();
+      } catch (error) {
+        if (batch.length > 1 && isRefusal(error)) {
+          suspects = batch.length;
+          continue;
+        }
+        for (const { reject } of batch) reject(error);
+      }
+      this.#pending.splice(0, batch.length);
+      this.cache.shrink();
+      // Let the callers submit their next operations, so that these form one batch.
+      await new Promise<void>((resolve) => this.clock.defer(resolve));
+    }
+    this.#last = undefined;
+    this.#isRunning = false;
+  }
+
+  /** May shorten `batch`. The operations that it drops stay pending. */
+  async #commitWithRetries(batch: Pending[]): Promise<void> {
+    const { cache, clock } = this;
+    const deadlineMs = clock.nowMs() + retryForMs;
+    let stale: Read[] = [];
+    for (let conflicts = 0; ; conflicts++) {
+      let failure: unknown;
+      try {
+        const attempt = { store: this, cache, clock, conflicts, round: ++this.#round };
+        await this.#load(stale);
+        const draft = await this.#prepare(batch, attempt);
+        if (isSnapshotRead(draft) || (await commit(this.client, draft))) return;
+        stale = readsOf(draft);
+      } catch (error) {
+        if (!isPassing(error) || isRefusal(error) || mayHaveCommitted(error)) throw error;
+        failure = error;
+      }
+      if (clock.nowMs() >= deadlineMs) throw failure ?? tooManyConflicts(conflicts + 1);
+      // The first conflict usually means only that the cache was out of date.
+      if (conflicts === 0) continue;
+      await sleep(clock, Math.min(retryDelayMsMax, 2 ** conflicts) * spread(clock.nowMs()));
+    }
+  }
+
+  /** Runs the batch until the cache holds everything that it reads. */
+  async #prepare(batch: Pending[], attempt: Attempt): Promise<Draft> {
+    const isRevisionOld = this.clock.nowMs() - this.cache.contactMs > revisionAgeMsMax;
+    for (let isFirst = true; ; isFirst = false) {
+      const draft = runBatch(batch, attempt);
+      if (draft === undefined) continue;
+      const needsRevision = isRevisionOld && draft.hasQueued && !draft.isOrderChecked;
+      const needsReload = draft.changes === 0 || (isFirst && needsRevision);
+      // Reading again is cheaper than a commit that only checks conditions.
+      if (needsReload && draft.missing.size === 0) {
+        for (const read of readsOf(draft)) draft.refresh(read);
+      }
+      if (draft.missing.size === 0) return draft;
+      await this.#load([...draft.missing.values()]);
+    }
+  }
+
+  async #load(reads: readonly Read[]): Promise<void> {
+    const loadOne = async (read: Read): Promise<void> => {
+      const { keys, shape } = rangeOf(read);
+      const range = await this.client.range(keys, { ...shape, consistency: "linearizable" });
+      this.cache.learn(read, range, this.clock.nowMs(), this.#round);
+    };
+    for (let from = 0; from < reads.length; from += parallelReadsMax) {
+      await Promise.all(reads.slice(from, from + parallelReadsMax).map(loadOne));
+    }
+  }
+}
+
+/** Runs the operations that fit. Returns `undefined` if the shortened batch must run again. */
+function runBatch(batch: Pending[], attempt: Attempt): Draft | undefined {
+  const draft = new Draft(attempt);
+  for (const [at, pending] of batch.entries()) {
+    const { changes } = draft;
+    try {
+      const result = pending.operation(draft);
+      pending.settle = () => pending.resolve(result);
+    } catch (error) {
+      pending.settle = () => pending.reject(error);
+      if (draft.changes !== changes && draft.missing.size === 0) {
+        // Changes cannot be undone one by one, so this operation needs a batch of its own.
+        batch.length = Math.max(1, at);
+        if (at > 0) return undefined;
+        draft.discardChanges();
+      }
+    }
+    if (draft.changes >= batchMax.changes || draft.chars >= batchMax.chars) batch.length = at + 1;
+  }
+  return draft;
+}
+
+function readsOf({ used }: Draft): Read[] {
+  return Array.from(used.values(), ({ read }) => read);
+}
+
+/** Whether the draft changes nothing, and all that it read was true at one recent revision. */
+function isSnapshotRead({ changes, used, attempt }: Draft): boolean {
+  if (changes > 0) return false;
+  const facts = [...used.values()];
+  return facts.every((one) => one.round === attempt.round && one.revision === facts[0]?.revision);
+}
+
+/** Whether the store refused the request for its contents. */
+function isRefusal(error: unknown): boolean {
+  if (!isEngineError(error) || error.outcome !== "rejected") return false;
+  return error.code === "DISK_FULL" || !isPassing(error);
+}
+
+function mayHaveCommitted(error: unknown): boolean {
+  return isEngineError(error) && error.outcome !== "rejected";
+}
+
+function tooManyConflicts(attempts: number): EngineError {
+  const what = `a BullMQ operation conflicted with other writes in all ${attempts} attempts`;
+  return new EngineError("WAIT_TIMEOUT", `${what} within ${retryForMs} ms; nothing was written`);
+}
+
+const batchers = new WeakMap<EngineClient, Batcher>();
+
+export function batcherOf(client: EngineClient): Batcher {
+  const batcher = batchers.get(client) ?? new Batcher(client);
+  batchers.set(client, batcher);
+  return batcher;
+}

@@ -1,0 +1,81 @@
+import type { EngineClient, KeyRange, TxnResult, TxnStep } from "@d-engine/client";
+import { txnParts } from "@d-engine/client/internal";
+import { sessionOf } from "@d-engine/jobs/internal";
+import { nameOf, rangeOf, textOf } from "./cache.js";
+import type { Draft, Write } from "./draft.js";
+
+/** Commits a draft exactly once and updates the cache. Resolves to `false` after a conflict. */
+export async function commit(client: EngineClient, draft: Draft): Promise<boolean> {
+  for (const hook of draft.beforeCommit) hook();
+  const steps: TxnStep[] = draft.fetches.map(({ key }) => ({ kind: "range", keys: key }));
+  for (const [key, write] of draft.writes) steps.push(stepOf(key, write));
+  for (const step of draft.steps) steps.push(step);
+  for (const read of draft.prefetches.values()) {
+    const { keys, shape } = rangeOf(read);
+    steps.push({ kind: "range", keys, ...shape });
+  }
+  const parts = txnParts(draft.conditions, steps);
+  const result = await sessionOf(client).use((session) => session.txn().of(parts).commit());
+  if (!result.succeeded) return false;
+  draft.revision = result.revision;
+  learn(draft, result);
+  for (const hook of draft.afterCommit) hook();
+  return true;
+}
+
+function stepOf(key: string, write: Write): TxnStep {
+  if (write === undefined) return { kind: "delete", keys: key };
+  write.text ??= JSON.stringify(write.value);
+  const { text: value, ttlMs } = write;
+  return ttlMs === undefined ? { kind: "put", key, value } : { kind: "put", key, value, ttlMs };
+}
+
+function learn(draft: Draft, { results, revision }: TxnResult): void {
+  const { cache, clock } = draft.attempt;
+  const readMs = clock.nowMs();
+  const rangeAt = (at: number) => results[at] as KeyRange;
+  cache.noteContact(revision, readMs);
+  draft.fetches.forEach((fetched, at) => {
+    const [entry] = rangeAt(at).entries;
+    fetched.text = entry && textOf(entry.value);
+  });
+  for (const [key, write] of draft.writes) {
+    // Payloads and index keys are written without being read, and would only fill the cache.
+    if (write?.value === undefined && cache.get(key) === undefined) continue;
+    const entries = write === undefined ? [] : [{ key, text: write.text ?? "" }];
+    const count = entries.length;
+    const read = { kind: "key", key } as const;
+    const modRevision = count * revision;
+    const parsed = write?.value;
+    cache.set({
+      read,
+      entries,
+      count,
+      more: false,
+      modRevision,
+      revision,
+      readMs,
+      round: 0,
+      parsed,
+    });
+  }
+  learnSets(draft);
+  let at = results.length - draft.prefetches.size;
+  for (const read of draft.prefetches.values()) {
+    cache.learn(read, { ...rangeAt(at++), revision }, readMs, 0);
+  }
+}
+
+function learnSets({ attempt: { cache }, sets, writes }: Draft): void {
+  for (const [key, { growth, added }] of sets) {
+    const counted = cache.get(nameOf({ kind: "count", key }));
+    if (counted !== undefined) cache.set({ ...counted, count: counted.count + growth, round: 0 });
+    const head = cache.get(nameOf({ kind: "head", key }));
+    if (head === undefined) continue;
+    const last = head.more ? head.entries.at(-1)?.key : undefined;
+    const entries = head.entries.filter((entry) => !writes.has(entry.key));
+    const hasGrown = [...added.keys()].some((one) => last === undefined || one <= last);
+    if (hasGrown || (head.more && entries.length === 0)) cache.forget(nameOf(head.read));
+    else cache.set({ ...head, entries, round: 0 });
+  }
+}

@@ -1,0 +1,102 @@
+import { type Membership, numberAt } from "@d-engine/jobs/internal";
+import type { WorkerOptions } from "bullmq";
+import type { JobRecord } from "../jobs/job-record.js";
+import { StoredJob } from "../jobs/stored-job.js";
+import { NO_TOKEN, promote } from "../jobs/transitions.js";
+import { type QueueKeys, sortKey } from "../queue-keys.js";
+import { isMaxed, metaOf, rateDelayOf, rateWindowOf } from "../queue-meta.js";
+import type { Draft, Fetched } from "../store/draft.js";
+import type { Demand, JobPicker } from "./job-picker.js";
+
+/** The outcome of asking for the next job. */
+export type Claim =
+  | {
+      readonly kind: "job";
+      readonly id: string;
+      readonly record: JobRecord;
+      readonly data: Fetched;
+    }
+  /** The rate limit allows no job for `forMs`. */
+  | { readonly kind: "limited"; readonly forMs: number }
+  /** The queue is paused, or at its global concurrency. */
+  | { readonly kind: "blocked" }
+  /** No job is ready. `dueAt` is when the next delayed one is. */
+  | { readonly kind: "empty"; readonly dueAt: number | undefined }
+  /** Jobs are ready, but other workers go first. */
+  | { readonly kind: "later" };
+
+/** Who claims, and when. */
+export interface Claimant {
+  readonly queue: QueueKeys;
+  readonly picker: JobPicker;
+  readonly demand: Demand;
+  readonly options: Partial<WorkerOptions>;
+  readonly membership: Membership | undefined;
+  readonly token: string;
+  readonly now: number;
+}
+
+const promotedMax = 256;
+const defaultLockMs = 30_000;
+
+export function claim(draft: Draft, claimant: Claimant): Claim {
+  const { queue, picker, options, membership, token, now } = claimant;
+  const meta = metaOf(draft, queue);
+  promoteDue(draft, queue, now);
+  const max = Number(meta.max ?? options.limiter?.max);
+  const isLimited = !Number.isNaN(max);
+  const forMs = isLimited ? rateDelayOf(draft, queue, max) : 0;
+  if (forMs > 0) return { kind: "limited", forMs };
+  if (meta.paused !== undefined || isMaxed(draft, queue)) return { kind: "blocked" };
+  // Nothing would recover a job that was claimed after its worker's key had disappeared.
+  if (membership !== undefined && !draft.has(membership.key)) return { kind: "later" };
+  // Under a limit, claims conflict whichever jobs they take, so they keep the exact order.
+  const isShared = isLimited || meta.concurrency !== undefined;
+  const job = picker.pick(draft, { ...claimant.demand, ...(isShared && { rank: 0, workers: 1 }) });
+  if (job === "later") return { kind: "later" };
+  if (job === "none") return { kind: "empty", dueAt: nextDueAt(draft, queue) };
+  const wallMs = draft.attempt.clock.wallMs();
+  if (isLimited && job.record.deferredFailure === undefined) {
+    const duration = Math.abs(Number(meta.duration ?? options.limiter?.duration ?? 0));
+    const { count, until } = rateWindowOf(draft, queue) ?? { count: 0, until: wallMs + duration };
+    draft.put(queue.limiter, { count: count + 1, until });
+  }
+  const until = wallMs + (options.lockDuration ?? defaultLockMs);
+  job.moveTo("active", draft.newOrder(), {
+    lock: token === NO_TOKEN ? undefined : { token, until, worker: membership?.id },
+    processedOn: now,
+    attemptsStarted: (job.record.attemptsStarted ?? 0) + 1,
+    ...(options.name && { processedBy: options.name }),
+  });
+  job.emit("active", { prev: "waiting" });
+  const { id, record } = job;
+  return { kind: "job", id, record, data: draft.fetch(queue.of("data", id)) };
+}
+
+/** Makes the delayed jobs ready that are due at `now`, up to a limit per batch. */
+export function promoteDue(draft: Draft, queue: QueueKeys, now: number): void {
+  const { delayed } = queue.index;
+  const end = delayed + sortKey(now + 1, "time");
+  let head = draft.head(delayed, 1);
+  if ((head.entries[0]?.key ?? end) < end) head = draft.head(delayed, promotedMax);
+  draft.requireNoNewKeys(head, end);
+  for (const { key, text } of draft.current(head)) {
+    if (key >= end) break;
+    const job = new StoredJob(draft, queue, text);
+    if (job.isAt(key)) promote(job);
+    else {
+      draft.refresh({ kind: "key", key: job.key });
+      draft.refresh(head.read);
+    }
+  }
+  if (draft.sets.has(delayed)) draft.prefetch({ kind: "head", key: delayed, limit: 1 });
+}
+
+function nextDueAt(draft: Draft, queue: QueueKeys): number | undefined {
+  const { delayed } = queue.index;
+  const head = draft.head(delayed, 1);
+  // If the draft has promoted the whole head, the last time in it is a lower bound.
+  const first = draft.current(head)[0] ?? (head.more ? head.entries.at(-1) : undefined);
+  draft.requireNoNewKeys(head, first?.key);
+  return first && numberAt(first.key, delayed.length);
+}

@@ -1,0 +1,55 @@
+import { WORKERS } from "@d-engine/jobs/internal";
+import type { JobRecord } from "../jobs/job-record.js";
+import { StoredJob } from "../jobs/stored-job.js";
+import type { QueueKeys } from "../queue-keys.js";
+import type { Batcher } from "../store/batcher.js";
+import { parsed, readEntries, readTexts } from "../store/reads.js";
+
+const recordsPerRead = 500;
+
+/**
+ * Returns active jobs to the front if their lock has expired or their worker's lease has ended.
+ * `isAlive` may be out of date, because the store checks the workers that it reports as dead.
+ */
+export async function recoverStalled(
+  store: Batcher,
+  queue: QueueKeys,
+  { stallsMax, isAlive }: { stallsMax: number; isAlive: (worker: string) => boolean },
+): Promise<string[]> {
+  // Each job goes before those already returned, so the oldest must come last.
+  const active = await readEntries(store, { prefix: queue.index.active }, { order: "descending" });
+  const recovered: string[] = [];
+  for (let from = 0; from < active.length; from += recordsPerRead) {
+    const ids = active.slice(from, from + recordsPerRead).map(({ text }) => text);
+    const keys = ids.map((id) => queue.of("job", id));
+    const records = (await readTexts(store, keys)).map(parsed<JobRecord>);
+    const suspects = ids.filter((_, at) => {
+      const { index, lock } = records[at] ?? {};
+      if (lock === undefined) return index === "active";
+      return lock.until <= store.clock.wallMs() || (lock.worker && !isAlive(lock.worker));
+    });
+    const moved = await Promise.all(
+      suspects.map((id) =>
+        store.run((draft) => recover(new StoredJob(draft, queue, id), stallsMax)),
+      ),
+    );
+    recovered.push(...suspects.filter((_, at) => moved[at]));
+  }
+  return recovered.reverse();
+}
+
+function recover(job: StoredJob, stallsMax: number): boolean {
+  const { draft, queue } = job;
+  const { index, lock, repeatJobKey, stalledCounter = 0 } = job.record;
+  const isOrphan = lock?.worker !== undefined && !draft.has(queue.root + WORKERS + lock.worker);
+  if (index !== "active" || (job.lockToken !== undefined && !isOrphan)) return false;
+  job.update({ stalledCounter: stalledCounter + 1 });
+  const isScheduled = repeatJobKey !== undefined && draft.has(queue.of("scheduler", repeatJobKey));
+  if (stalledCounter >= stallsMax && !isScheduled) {
+    job.update({ deferredFailure: "job stalled more than allowable limit" });
+  }
+  job.makeReady({ priority: 0, isFirst: true });
+  job.emit("waiting", { prev: "active" });
+  job.emit("stalled");
+  return true;
+}

@@ -1,0 +1,2 @@
+/** Re-exports `@d-engine/adapters/bullmq` from the main package. */
+export * from "@d-engine/adapters/bullmq";
