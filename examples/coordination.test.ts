@@ -54,6 +54,16 @@ it.each<{ name: string; says: readonly (string | RegExp)[] }>([
       "request 9 of this minute is answered with 429",
     ],
   },
+  {
+    name: "jobs",
+    says: [
+      "the crashing worker mails anna@example.com, attempt 1",
+      "the healthy worker mails anna@example.com, attempt 2",
+      "anna@example.com: completed, order confirmed",
+      "no address: failed, order paid",
+      "bert@example.com: completed, order confirmed",
+    ],
+  },
   { name: "cron-once", says: ["cleans up for", "3 times, 3 runs"] },
   {
     name: "rate-limit",
