@@ -7,6 +7,7 @@ export type {
   ScheduleEntry,
 } from "./api-types.js";
 export { DirectoryConsole } from "./directory-console.js";
+export { QUEUE_METRICS, queueGauges } from "./queue-metrics.js";
 export { clientStore } from "./store/client-store.js";
 export { readLocks } from "./store/read-locks.js";
 export { readProcesses } from "./store/read-processes.js";

@@ -11,6 +11,7 @@ import { locksView } from "./locks-view.js";
 import { closedState, loginView } from "./login.js";
 import type { Page, View } from "./page.js";
 import { processesView } from "./processes-view.js";
+import { queuesView } from "./queues-view.js";
 import { schedulesView } from "./schedules-view.js";
 
 const VIEWS = {
@@ -19,6 +20,7 @@ const VIEWS = {
   keys: { title: "Keys", open: keysView, hasKeys: true },
   locks: { title: "Locks", open: locksView, hasKeys: true },
   schedules: { title: "Schedules", open: schedulesView, hasKeys: true },
+  queues: { title: "Queues", open: queuesView, hasKeys: true },
   leases: { title: "Leases", open: leasesView, hasKeys: true },
 } as const;
 
@@ -148,7 +150,7 @@ class Console implements Page {
 
 /** The tabs, of which the first is the default. Only a node measures the cluster. */
 function viewsOf({ directory }: SessionAnswer): readonly [ViewName, ...ViewName[]] {
-  const shared = ["processes", "keys", "locks", "schedules", "leases"] as const;
+  const shared = ["processes", "keys", "locks", "schedules", "queues", "leases"] as const;
   return directory === undefined ? ["cluster", ...shared] : shared;
 }
 

@@ -4,7 +4,10 @@ import type { Page, View } from "./page.js";
 const everyMs = 1_000;
 
 /** Creates a view that reloads once a second while the tab is visible. */
-export function pollingView(page: Page, draw: (root: HTMLElement) => Promise<void>): View {
+export function pollingView(
+  page: Page,
+  draw: (root: HTMLElement) => Promise<void>,
+): View & { readonly reload: () => void } {
   const root = document.createElement("div");
   root.append(emptyState("Loading …"));
   let isAsking = false;
@@ -21,5 +24,5 @@ export function pollingView(page: Page, draw: (root: HTMLElement) => Promise<voi
   };
   ask();
   const timer = setInterval(ask, everyMs);
-  return { root, close: () => clearInterval(timer) };
+  return { root, reload: ask, close: () => clearInterval(timer) };
 }

@@ -1,6 +1,7 @@
 import { isIP } from "node:net";
 import { EngineError } from "@d-engine/client";
 import { Console, type ConsoleLevel } from "@d-engine/console";
+import { queueGauges } from "@d-engine/console/internal";
 import { realTime } from "@d-engine/core";
 import type { EtcdApi, EtcdSetup } from "@d-engine/etcd";
 import { parseHostPort } from "@d-engine/rpc";
@@ -149,6 +150,7 @@ export async function openAdminPort(
       started,
       listen,
       site,
+      gauges: queueGauges(started, logger),
       nowMs: realTime.nowMs,
       onBug: (error, path) =>
         logger.error(`request for ${path} failed because of a bug in d-engine`, { error }),

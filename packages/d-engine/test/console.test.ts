@@ -2,12 +2,15 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { schedule, tryLock } from "@d-engine/coordination";
+import { queue } from "@d-engine/jobs";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { callsOf } from "../../console/src/api/calls.js";
+import type { QueuesAnswer } from "../../console/src/api-types.js";
 import type { Overview } from "../../console/src/cluster/overview.js";
 import type { EmbeddedEngine } from "../src/index.js";
 import { base64, consoleCall } from "./console-call.js";
 import { type ThreeEngines, threeEngines } from "./three-engines.js";
+import { addFailed } from "./troubled-queue.js";
 
 let folder: string;
 let cluster: ThreeEngines;
@@ -134,6 +137,32 @@ describe("the console without authentication", () => {
     });
     await job.close();
   });
+
+  it("pages through failed jobs, and retries one through a follower", async () => {
+    await using client = leader.client();
+    const jobs = queue(client, "mails");
+    await addFailed(
+      jobs,
+      Array.from({ length: 26 }, (_, at) => `job${at}`),
+    );
+    const call = async (path: string, fields: object) =>
+      (await consoleCall(follower.adminAddress, path, fields)).body;
+    await expect
+      .poll(() => call("queues", {}))
+      .toMatchObject({ queues: [{ counts: { failed: 26 } }] });
+    const { selected } = (await call("queues", {})) as unknown as QueuesAnswer;
+    expect(await call("queues", { name: "mails", after: selected?.next })).toMatchObject({
+      selected: { failed: [{ id: "job0", error: "Error: no luck" }], next: null },
+    });
+    const leases = await client.leases();
+    expect(await call("retry-job", { name: "mails", id: "job0" })).toEqual({ changed: true });
+    expect((await jobs.get("job0"))?.state).toBe("waiting");
+    expect(leases).toEqual(expect.arrayContaining([...(await client.leases())]));
+    expect(await call("retry-job", { name: "mails", id: "none" })).toEqual({ changed: false });
+    expect(await call("retry-job", { name: "", id: "a" })).toMatchObject({
+      code: "INVALID_REQUEST",
+    });
+  });
 });
 
 /** The access level and sample arguments of each call. `open` calls reveal nothing about keys. */
@@ -147,6 +176,8 @@ const CALLS: Readonly<Record<string, readonly ["open" | "user" | "keys" | "root"
   leases: ["user", {}],
   locks: ["root", {}],
   schedules: ["root", {}],
+  queues: ["root", {}],
+  "retry-job": ["root", { name: "mails", id: "none" }],
   put: ["keys", { key, value: key, modRevision: 0 }],
   delete: ["keys", { key, modRevision: 1 }],
   "revoke-lease": ["user", { id: 123_456 }],

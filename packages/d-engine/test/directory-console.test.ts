@@ -12,6 +12,7 @@ import { base64, consoleCall } from "./console-call.js";
 import { command, scratchFolder, small } from "./engine-processes.js";
 import { CommandProcess } from "./node-processes.js";
 import { ended } from "./shared-processes.js";
+import { TRICKY, troubledQueue } from "./troubled-queue.js";
 import { startWatchedApp, type WatchedApp } from "./watched-app.js";
 
 /** Waits for the URL that a console prints. */
@@ -42,6 +43,8 @@ describe("d-engine console", () => {
     expect((await call("processes")).body).toMatchObject({ host: { self: true }, guests: [] });
     const key = base64("key");
     expect(await call("put", { key, modRevision: 0 })).toMatchObject({ status: 403 });
+    expect(await call("retry-job", { name: "a", id: "1" })).toMatchObject({ status: 403 });
+    expect((await call("queues")).body).toEqual({ queues: [], more: false, selected: null });
 
     await using engine = await SharedEngine.start(dataDir, small);
     expect(engine.host?.isSelf).toBe(true);
@@ -203,8 +206,29 @@ describe("d-engine console next to an application", () => {
       expect((await app.guest.admin.status()).leases).toBe(leases - 1);
     });
 
+    it("shows running and failed jobs as text, and retries one", async () => {
+      const { page } = browser;
+      await using _ = await troubledQueue(app.guest.client(), "!first");
+      await using troubled = await troubledQueue(app.guest.client(), TRICKY, TRICKY);
+      const shown = String.raw`<b>"\\\n\u001b[2J\u202e`;
+      await open("Queues");
+      await page.getByRole("button", { name: shown }).click();
+      await page.getByRole("heading", { name: `Failed in ${shown}` }).waitFor();
+      await row(new RegExp(`^running.* pid ${process.pid} on`)).waitFor();
+      await row(`TypeError: ${shown}`).waitFor();
+      expect(await page.locator("main b").count()).toBe(0);
+      await picture("queues");
+      await page.getByRole("button", { name: "Retry…" }).click();
+      await page.getByRole("button", { name: "Retry", exact: true }).click();
+      await page.getByText("The job is back in its queue.").waitFor();
+      expect((await troubled.jobs.get(TRICKY))?.state).toBe("waiting");
+      await row("TypeError").waitFor({ state: "detached" });
+    });
+
     it("keeps showing changes when the host is killed", async () => {
       const { page } = browser;
+      await open("Keys");
+      await row("orders/1").waitFor();
       await ended(app.host, "SIGKILL");
       await app.guest.client().put("orders/1", "after the takeover");
       await row("after the takeover").waitFor();
@@ -213,6 +237,9 @@ describe("d-engine console next to an application", () => {
       await open("Locks");
       await row(new RegExp(`^leads.* pid ${process.pid} on`)).waitFor();
       await picture("locks-phone");
+      await open("Queues");
+      await row("TypeError").waitFor();
+      await picture("queues-phone");
       await open("Processes");
       await row(new RegExp(`^host.* pid ${process.pid} on`)).waitFor();
       expect(await page.locator("tbody tr").count()).toBe(2);

@@ -28,7 +28,7 @@ export { PlainPut } from "./plain-put.js";
 export type { KeyRange } from "./prefix-range.js";
 export { lowestByte, prefixRange, shortBound, shortSpan, spanRange } from "./prefix-range.js";
 export { answerRange } from "./query/answer-query.js";
-export { pairOf } from "./query/read-range.js";
+export { pairOf, readRange } from "./query/read-range.js";
 export { readRecords } from "./query/select-range.js";
 export { recordsInParts } from "./query-in-parts.js";
 export type { RecordReader, RecordVisitor } from "./records/ordered-index.js";

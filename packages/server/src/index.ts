@@ -55,6 +55,7 @@ export type {
   DiagnosticsSource,
 } from "./observability/diagnostics.js";
 export { guardedHooks, guardedLogger } from "./observability/guarded-hooks.js";
+export type { GaugeReading } from "./observability/metric-row.js";
 export type { NodeReading } from "./observability/observed-node.js";
 export { readNode } from "./observability/observed-node.js";
 export type { EngineSettings, EngineSettingsInput, ResolvedSettings } from "./options.js";

@@ -74,4 +74,10 @@ export const ADVICE: Readonly<Record<string, string>> = {
   sync_duration_seconds: "99th percentile above 0.01 on a good disk, or near the election timeout",
   commit_duration_seconds: "much more than a sync and a round trip: slow followers",
   apply_duration_seconds: "higher than the other stages: large transactions, or too little CPU",
+  queue_jobs:
+    "`waiting` keeps rising: add workers; `failed` above 0: `d-engine queue show` says why",
+  queue_oldest_waiting_age_seconds: "longer than your jobs may wait: too few workers, or a limit",
+  queue_last_failure_timestamp_seconds: "recent: a job has failed for good",
+  queue_workers: "0 while jobs are waiting",
+  queues_omitted: "1: use `d-engine queue list`; the log names an unreadable queue's error",
 };

@@ -1,3 +1,4 @@
+import { QUEUE_METRICS } from "@d-engine/console/internal";
 import { HISTOGRAMS, METRICS } from "@d-engine/server/internal";
 import { expect, it } from "vitest";
 import { readText } from "../../checks/tidy/checkout.js";
@@ -10,6 +11,8 @@ it("keeps docs/metrics.md in sync with the node's metrics (npm run metrics-page)
 });
 
 it("gives operating advice only for metrics that exist", () => {
-  const names = new Set([...METRICS, ...Object.values(HISTOGRAMS)].map(({ name }) => name));
+  const names = new Set(
+    [...METRICS, ...Object.values(HISTOGRAMS), ...QUEUE_METRICS].map(({ name }) => name),
+  );
   expect(Object.keys(ADVICE).filter((name) => !names.has(name))).toEqual([]);
 });

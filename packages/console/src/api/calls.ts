@@ -6,6 +6,7 @@ import { deleteKey, putKey, removeMember, revokeLease, transferLeadership } from
 import { listKeys, readKey } from "./keys.js";
 import { listLeases } from "./leases.js";
 import { listProcesses } from "./processes.js";
+import { listQueues, retryJob } from "./queues.js";
 import { openSession, readSession } from "./session.js";
 import { watchKeys } from "./watch.js";
 
@@ -22,6 +23,8 @@ export const STORE_CALLS: ReadonlyMap<string, Call<StoreContext>> = new Map<
   ["/api/leases", answer("readOnly", listLeases)],
   ["/api/locks", answer("readOnly", (_, { store }) => readLocks(store, locksShown))],
   ["/api/schedules", answer("readOnly", (_, { store }) => readScheduleList(store, ""))],
+  ["/api/queues", answer("readOnly", listQueues)],
+  ["/api/retry-job", answer("full", retryJob)],
   ["/api/put", answer("full", putKey)],
   ["/api/delete", answer("full", deleteKey)],
   ["/api/revoke-lease", answer("full", revokeLease)],

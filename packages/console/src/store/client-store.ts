@@ -9,6 +9,8 @@ export function clientStore(client: AbstractKvClient): Store {
     async query<Query extends KvQuery>(query: Query) {
       return (await client.query(query)) as ResultOf<Query>;
     },
+    getMulti: (keys) => client.getMulti(keys),
+    carry: (command) => client.carry(command),
     write: (command) => client.carry(encodeKvWrite(new Slab(), command)),
     watch: (prefix, fromRevision) => (sink) => {
       const watch = client.watch({ prefix }, { fromRevision, signal: sink.over });

@@ -1,6 +1,6 @@
 import { connectLazily } from "@d-engine/client";
-import { spanOf } from "@d-engine/client/internal";
-import { encodeKvWrite, type KvCommand, type KvQuery, Slab, stringToKey } from "@d-engine/codec";
+import { type KvWriteOutcome, spanOf } from "@d-engine/client/internal";
+import { encodeKvWrite, type KvQuery, Slab, stringToKey } from "@d-engine/codec";
 import { realTime } from "@d-engine/core";
 import { type KvEvent, recordValue, visibleLease } from "@d-engine/kv";
 import { type Actor, type LocalWatch, mayBeForwarded, type StartedKvNode } from "@d-engine/server";
@@ -21,12 +21,14 @@ export function timeoutOf({ node }: StartedKvNode): number {
 export function nodeStore(started: StartedKvNode, actor: Actor): Store {
   const { node } = started;
   const { caller } = actor;
+  const consistency = node.driver.options.allowClientOverride ? "eventual" : undefined;
   return {
     async query<Query extends KvQuery>(query: Query, bytesMax?: number) {
-      const consistency = node.driver.options.allowClientOverride ? "eventual" : undefined;
       return (await node.query(query, { consistency, caller, bytesMax })) as ResultOf<Query>;
     },
-    write: (command) => write(command, started, actor),
+    getMulti: (keys) => node.read(keys, { consistency, caller }),
+    carry: (command) => carry(command, started, actor),
+    write: (command) => carry(encodeKvWrite(new Slab(), command), started, actor),
     watch(prefix, startRevision) {
       const watch = node.watch({ ...spanOf({ prefix }), startRevision }, { caller });
       return (sink) => drain(watch, sink);
@@ -35,16 +37,16 @@ export function nodeStore(started: StartedKvNode, actor: Actor): Store {
 }
 
 /** Writes locally or forwards to the leader, in both cases with the caller's identity. */
-async function write(
-  command: KvCommand,
+async function carry(
+  bytes: Uint8Array,
   started: StartedKvNode,
   { caller, token }: Actor,
-): Promise<{ readonly succeeded: boolean }> {
+): Promise<KvWriteOutcome> {
   const { node, security } = started;
-  const bytes = encodeKvWrite(new Slab(), command);
   const options = { timeoutMs: timeoutOf(started) };
   try {
-    return await node.write(bytes, { ...options, caller });
+    const outcome = await node.write(bytes, { ...options, caller });
+    return { ...outcome, detail: outcome.detail };
   } catch (error) {
     const { configuration, nodeId } = node.status();
     const others = configuration.members.filter(({ id }) => id !== nodeId);

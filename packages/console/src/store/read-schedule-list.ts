@@ -35,6 +35,6 @@ export async function readScheduleList(
 }
 
 /** Any client can write a record, so its times may be beyond the range of `Date`. */
-function timeOf(ms: number | undefined): number | null {
+export function timeOf(ms: number | undefined): number | null {
   return ms === undefined || Number.isNaN(new Date(ms).getTime()) ? null : ms;
 }

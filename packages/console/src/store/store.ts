@@ -1,3 +1,4 @@
+import type { KvWriteOutcome } from "@d-engine/client/internal";
 import type { KeySpan, KvCommand, KvPair, KvQuery, KvQueryResult } from "@d-engine/codec";
 
 export type ResultOf<Query extends KvQuery> = Extract<
@@ -7,10 +8,18 @@ export type ResultOf<Query extends KvQuery> = Extract<
   }
 >;
 
-/** The store as one caller may use it: in the node that serves the page, or through a client. */
-export interface Store {
+/** The reads and writes that a `StoreClient` is built on. */
+export interface ClientStore {
   /** `bytesMax` lowers the node's limit for the response, where that is possible. */
   query<Query extends KvQuery>(query: Query, bytesMax?: number): Promise<ResultOf<Query>>;
+  /** Reads the values of `keys` at one revision. */
+  getMulti(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]>;
+  /** Executes an encoded command. */
+  carry(command: Uint8Array): Promise<KvWriteOutcome>;
+}
+
+/** The store as one caller may use it: in the node that serves the page, or through a client. */
+export interface Store extends ClientStore {
   write(command: KvCommand): Promise<{ readonly succeeded: boolean }>;
   /** Prepares a watch. The returned function delivers its changes until the sink ends. */
   watch(prefix: Uint8Array, fromRevision: number): (sink: ChangeSink) => void;

@@ -15,6 +15,7 @@ import { addLocksCommand, addSchedulesCommand } from "./commands/listings.js";
 import { addElectCommand, addLockCommand } from "./commands/lock.js";
 import { addMemberCommand } from "./commands/member.js";
 import { addPutCommand } from "./commands/put.js";
+import { addQueueCommand } from "./commands/queue.js";
 import { addRepairCommand } from "./commands/repair.js";
 import { addRoleCommand } from "./commands/role.js";
 import { addScanCommand } from "./commands/scan.js";
@@ -34,7 +35,7 @@ Exit codes:
   0  success
   1  the command failed and had no effect; stderr says why
   2  invalid arguments
-  3  the key or lease does not exist, a comparison did not match, or data is damaged
+  3  the key, lease or job does not exist, a comparison did not match, or data is damaged
   4  a write was sent, but no response arrived; it may have taken effect
   5  a lock was lost while its command ran (otherwise, lock and elect return the command's exit code)
   6  start only: restarting the node will not help until you fix its settings or data, or let it
@@ -99,6 +100,7 @@ export function buildProgram(io: CliIo, finish: Finish): Command {
   addElectCommand(program, io, finish);
   addLocksCommand(program, io, finish);
   addSchedulesCommand(program, io, finish);
+  addQueueCommand(program, io, finish);
   addConsoleCommand(program, io, finish);
   addCompactCommand(program, io, finish);
   addStatusCommand(program, io, finish);

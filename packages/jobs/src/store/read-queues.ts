@@ -1,5 +1,6 @@
 import type { EngineClient } from "@d-engine/client";
 import type { JobCounts } from "../api/job-types.js";
+import { numberAt } from "../core/sortable.js";
 import { parse, textOf, type WaitingEntry } from "./job-record.js";
 import { parseConfig } from "./queue-config.js";
 import { queuesRoot, spanOf } from "./queue-keys.js";
@@ -15,6 +16,8 @@ export interface QueueSummary {
   readonly workers: number;
   /** Since when the oldest job at the front of a priority has waited, in ms since the epoch. */
   readonly oldestWaitingAt: number | undefined;
+  /** When the newest of the failed jobs failed, in ms since the epoch. */
+  readonly lastFailedAt: number | undefined;
 }
 
 /** How many priorities are searched for the oldest job, besides the last one. */
@@ -65,14 +68,29 @@ function nameOf(escaped: string): string | undefined {
 }
 
 async function summarize(store: QueueStore): Promise<QueueSummary> {
-  const [counts, [config], workers, oldestWaitingAt] = await Promise.all([
+  const [counts, [config], workers, oldestWaitingAt, lastFailedAt] = await Promise.all([
     countJobs(store),
     store.values([store.keys.config]),
     store.read({ prefix: store.keys.workers }, { countOnly: true }),
     oldestWaiting(store),
+    lastFailure(store),
   ]);
   const { isPaused } = parseConfig(config);
-  return { name: store.name, isPaused, counts, workers: workers.count, oldestWaitingAt };
+  return {
+    name: store.name,
+    isPaused,
+    counts,
+    workers: workers.count,
+    oldestWaitingAt,
+    lastFailedAt,
+  };
+}
+
+async function lastFailure(store: QueueStore): Promise<number | undefined> {
+  const prefix = store.keys.finished("failed");
+  const options = { limit: 1, keysOnly: true, order: "descending" } as const;
+  const [newest] = (await store.read({ prefix }, options)).entries;
+  return newest && numberAt(textOf(newest.key), prefix.length);
 }
 
 async function oldestWaiting(store: QueueStore): Promise<number | undefined> {

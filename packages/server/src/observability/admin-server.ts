@@ -7,6 +7,7 @@ import { nodeClock } from "@d-engine/storage";
 import type { StartedKvNode } from "../start-kv-node.js";
 import { Http1Server } from "../wire/http1/http1-server.js";
 import { RequestTurns } from "../wire/request-turns.js";
+import type { GaugeReading } from "./metric-row.js";
 import { NodeRegistry } from "./node-registry.js";
 import { type NodeReading, readNode } from "./observed-node.js";
 
@@ -17,6 +18,8 @@ export interface AdminServerOptions {
   readonly nowMs: () => number;
   /** Serves additional paths on the same port. Closed along with the server. */
   readonly site?: AdminSite | undefined;
+  /** Reads further gauges for `/metrics`. Called once per scrape. */
+  readonly gauges?: (() => Promise<readonly GaugeReading[]>) | undefined;
   /** Called for an internal error. The client receives a 500 response. */
   readonly onBug: (error: unknown, path: string) => void;
 }
@@ -104,7 +107,7 @@ export class AdminServer implements AsyncDisposable {
 type Handler = (reading: NodeReading, health: Health) => Page | Promise<Page>;
 
 function pagesOf(options: AdminServerOptions) {
-  const { started, nowMs, onBug, site } = options;
+  const { started, nowMs, onBug, site, gauges } = options;
   const read = (): NodeReading => readNode(started, nowMs());
   const registry = new NodeRegistry(read);
   const pages: Readonly<Record<string, Handler>> = {
@@ -116,7 +119,7 @@ function pagesOf(options: AdminServerOptions) {
     "/metrics": async () => ({
       status: 200,
       contentType: registry.contentType,
-      body: await registry.text(),
+      body: await registry.text(await gauges?.()),
     }),
   };
   return (request: IncomingMessage, response: ServerResponse): void => {

@@ -18,6 +18,19 @@ export interface MetricRow {
   readonly read: (reading: NodeReading) => readonly Sample[];
 }
 
+/** The current values of a gauge that is defined outside the server. */
+export interface GaugeReading {
+  /** The name without the `d_engine_` prefix. */
+  readonly name: string;
+  readonly help: string;
+  /** The label names, separated by commas. */
+  readonly label?: string;
+  readonly samples: readonly {
+    readonly value: number;
+    readonly labels?: Readonly<Record<string, string>>;
+  }[];
+}
+
 export const gauge = (
   name: string,
   help: string,

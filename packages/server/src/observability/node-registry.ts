@@ -7,7 +7,7 @@ import {
   type MetricType,
   Registry,
 } from "prom-client";
-import type { MetricRow } from "./metric-row.js";
+import type { GaugeReading, MetricRow } from "./metric-row.js";
 import { HISTOGRAMS, METRICS } from "./metric-table.js";
 import type { NodeReading } from "./observed-node.js";
 
@@ -21,6 +21,7 @@ export const METRIC_PREFIX = "d_engine_";
 export class NodeRegistry {
   readonly #registry = new Registry();
   readonly #read: () => NodeReading;
+  readonly #labels: Readonly<Record<string, string>>;
   /** Taken once per scrape, so that all metrics in a response are consistent. */
   #reading: NodeReading;
 
@@ -28,7 +29,8 @@ export class NodeRegistry {
     this.#read = read;
     this.#reading = read();
     const { raft, clusterId } = this.#reading;
-    this.#registry.setDefaultLabels({ node: String(raft.id), cluster: clusterId });
+    this.#labels = { node: String(raft.id), cluster: clusterId };
+    this.#registry.setDefaultLabels(this.#labels);
     for (const row of METRICS) this.#register(row);
     for (const [field, { name, help }] of Object.entries(HISTOGRAMS)) {
       const histogram = () => this.#reading.latencies[field as keyof typeof HISTOGRAMS];
@@ -40,9 +42,27 @@ export class NodeRegistry {
     return this.#registry.contentType;
   }
 
-  async text(): Promise<string> {
+  /** Renders all metrics, and `gauges` with the same labels as the node's own. */
+  async text(gauges: readonly GaugeReading[] = []): Promise<string> {
     this.#reading = this.#read();
-    return `${await this.#registry.metrics()}\n${await processMetrics().metrics()}`;
+    const registries = [this.#registry, this.#registryOf(gauges), processMetrics()];
+    return (await Promise.all(registries.map((registry) => registry.metrics()))).join("\n");
+  }
+
+  #registryOf(gauges: readonly GaugeReading[]): Registry {
+    const registry = new Registry();
+    registry.setDefaultLabels(this.#labels);
+    for (const { name, help, label, samples } of gauges) {
+      const labelNames = label?.split(",") ?? [];
+      const gauge = new Gauge({
+        name: METRIC_PREFIX + name,
+        help,
+        labelNames,
+        registers: [registry],
+      });
+      for (const { labels = {}, value } of samples) gauge.set(labels, value);
+    }
+    return registry;
   }
 
   #register({ name, help, kind, label, read }: MetricRow): void {

@@ -17,7 +17,9 @@ contains a token that gives full access to the store, so keep it to yourself.`;
 export function addConsoleCommand(program: Command, io: CliIo, finish: Finish): void {
   program
     .command("console")
-    .description("show a data directory's processes, keys, locks and schedules in the browser")
+    .description(
+      "show a data directory's processes, keys, locks, schedules and queues in the browser",
+    )
     .addOption(directoryOption("-d, --data-dir <path>", "data directory").makeOptionMandatory())
     .addOption(
       new Option("-l, --listen <host:port>", "address to listen on")

@@ -15,7 +15,8 @@ export function table(titles: readonly string[], rows: readonly (readonly string
   );
 }
 
-/** Formats a time like `2030-01-31T18:00:00Z`. */
+/** Formats a time like `2030-01-31T18:00:00Z`. Returns "" if there is no valid time. */
 export function timeCell(ms: number | null): string {
-  return ms === null ? "" : new Date(ms).toISOString().replace(/\.\d+Z$/, "Z");
+  const date = new Date(ms ?? Number.NaN);
+  return Number.isNaN(date.getTime()) ? "" : date.toISOString().replace(/\.\d+Z$/, "Z");
 }

@@ -1,0 +1,77 @@
+import { type Command, Option } from "commander";
+import type { CliIo } from "../cli-io.js";
+import type { Finish } from "../finish.js";
+import { readCount } from "../numbers.js";
+import { removeJob, retryAll, retryJob } from "../queues/change-jobs.js";
+import { JOB_STATES } from "../queues/job-output.js";
+import { listQueues, type ShowQueueOptions, showJob, showQueue } from "../queues/show-queues.js";
+import { addRemoteOptions, type RemoteOptions } from "../remote-options.js";
+
+const EXAMPLES = `
+Examples:
+  d-engine queue list --data-dir ./data
+  d-engine queue show mails --state failed
+  d-engine queue show mails receipt-7 --json
+  d-engine queue retry mails receipt-7
+  d-engine queue retry mails --all
+  d-engine queue remove mails receipt-7
+
+Times are in UTC. The exit code is 3 if the queue or job does not exist, or if there is no failed
+job to retry.`;
+
+export function addQueueCommand(program: Command, io: CliIo, finish: Finish): void {
+  const queue = program.command("queue").description("show job queues, and retry or remove jobs");
+  queue.addHelpText("after", EXAMPLES);
+  addRemoteOptions(
+    queue.command("list").description("print each queue with its jobs by state, and its workers"),
+  ).action((options: RemoteOptions) => finish("reads", options, () => listQueues(options, io)));
+  addShow(queue, io, finish);
+  addRetry(queue, io, finish);
+  addRemoteOptions(
+    queue
+      .command("remove")
+      .description("remove a job in any state; a running job is canceled first")
+      .argument("<name>", "name of the queue")
+      .argument("<id>", "job id"),
+  ).action((name: string, id: string, options: RemoteOptions) =>
+    finish("writes", options, () => removeJob(name, id, options, io)),
+  );
+}
+
+function addShow(queue: Command, io: CliIo, finish: Finish): void {
+  const show = queue
+    .command("show")
+    .description("print a queue's counts and jobs, or everything about one job")
+    .argument("<name>", "name of the queue")
+    .argument("[id]", "job id")
+    .addOption(
+      new Option("--state <state>", "list only the jobs in this state").choices(JOB_STATES),
+    )
+    .option("--limit <count>", "jobs to list per state", readCount, 20);
+  addRemoteOptions(show).action(
+    (name: string, id: string | undefined, options: ShowQueueOptions) => {
+      if (id === undefined) return finish("reads", options, () => showQueue(name, options, io));
+      if (options.state !== undefined || show.getOptionValueSource("limit") !== "default") {
+        show.error("error: --state and --limit cannot be used with a job id");
+      }
+      return finish("reads", options, () => showJob(name, id, options, io));
+    },
+  );
+}
+
+function addRetry(queue: Command, io: CliIo, finish: Finish): void {
+  const retry = queue
+    .command("retry")
+    .description("put a failed job at the back of its queue, with all its attempts")
+    .argument("<name>", "name of the queue")
+    .argument("[id]", "job id")
+    .option("--all", "retry every failed job, in the order in which they failed", false);
+  addRemoteOptions(retry).action(
+    (name: string, id: string | undefined, options: RemoteOptions & { readonly all: boolean }) => {
+      if (options.all === (id !== undefined)) retry.error("error: give either a job id or --all");
+      return finish("writes", options, () =>
+        id === undefined ? retryAll(name, options, io) : retryJob(name, id, options, io),
+      );
+    },
+  );
+}

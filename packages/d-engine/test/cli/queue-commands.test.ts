@@ -1,0 +1,128 @@
+import { mkdtempSync, rmSync } from "node:fs";
+import { hostname, tmpdir } from "node:os";
+import { join } from "node:path";
+import { Queue, queue } from "@d-engine/jobs";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
+import { runCli } from "../../src/cli/run-cli.js";
+import { EmbeddedEngine, EngineError } from "../../src/index.js";
+import { capture } from "../captured-io.js";
+import { command, small } from "../engine-processes.js";
+import { addFailed, TRICKY, troubledQueue } from "../troubled-queue.js";
+
+let folder: string;
+let engine: EmbeddedEngine;
+let mails: AsyncDisposable;
+
+beforeAll(async () => {
+  folder = mkdtempSync(join(tmpdir(), "queues-"));
+  engine = await EmbeddedEngine.start(folder, small);
+  mails = await troubledQueue(engine.client(), "mails");
+});
+
+afterAll(async () => {
+  await mails?.[Symbol.asyncDispose]();
+  await engine?.close();
+  rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
+});
+
+async function run(...args: readonly string[]) {
+  const { io, result } = capture();
+  return { code: await runCli(["queue", ...args, "--data-dir", folder], io), ...result() };
+}
+
+const json = async (...args: readonly string[]) => JSON.parse((await run(...args, "--json")).out);
+const time = expect.stringMatching(/^\d{4}-.*Z$/);
+
+describe("queue list and show", () => {
+  it("counts the jobs of each queue", async () => {
+    const counts = { waiting: 1, delayed: 1, active: 1, completed: 1, failed: 1 };
+    expect(await json("list")).toEqual({
+      queues: [{ name: "mails", paused: false, counts, workers: 1, waitingSince: time }],
+      more: false,
+    });
+    expect((await run("list")).out).toMatch(/^NAME +WAITING .*\nmails( +1){6} +\d{4}-.*Z\n$/);
+  });
+
+  it("lists the jobs with their workers and errors", async () => {
+    const { out } = await run("show", "mails");
+    expect(out).toMatch(new RegExp(`^running +active +1/5 .* ${hostname()} +${process.pid} `, "m"));
+    expect(out).toMatch(/^failed +failed +1\/1 .* TypeError: <b>/m);
+    expect((await json("show", "mails", "--state", "delayed")).jobs).toMatchObject([
+      { id: "later", data: 5, runAt: time, error: null },
+    ]);
+  });
+
+  it("prints one job in full", async () => {
+    expect((await run("show", "mails", "done")).out).toMatch(/^data +1\nresult +"sent"\n$/m);
+    expect(await json("show", "mails", "failed")).toMatchObject({
+      state: "failed",
+      data: { text: TRICKY },
+      error: { name: "TypeError", message: TRICKY },
+    });
+  });
+
+  it("says when it lists only some jobs", async () => {
+    await queue(engine.client(), "many").addMany([1, 2, 3].map((data) => ({ data })));
+    const { out, err } = await run("show", "many", "--limit", "2", "--json");
+    expect(JSON.parse(out)).toMatchObject({ jobs: [{ data: 1 }, { data: 2 }], more: true });
+    expect(err).toContain("raise --limit");
+  });
+
+  it("keeps names, ids, data and errors from acting on the terminal", async () => {
+    await using _ = await troubledQueue(engine.client(), TRICKY, TRICKY);
+    const shown = String.raw`<b>"\\\n\u001b[2J\u202e`;
+    const calls = [["list"], ["show", TRICKY], ["show", TRICKY, TRICKY], ["retry", TRICKY, "no"]];
+    for (const args of calls) {
+      for (const { out, err } of [await run(...args), await run(...args, "--json")]) {
+        expect(out + err).toContain(String.raw`\n\u001b[2J\u202e`);
+        expect(out + err).not.toMatch(/(?!\n)[\p{Cc}\p{Cf}]|^\\u001b/mu);
+      }
+    }
+    expect((await run("show", TRICKY, TRICKY)).out).toContain(`error     TypeError: ${shown}\n`);
+  });
+});
+
+describe("queue retry and remove", () => {
+  const waiting = async (jobs: Queue) => (await jobs.list("waiting")).jobs.map(({ id }) => id);
+
+  it("retries one job, then all others in the order in which they failed", async () => {
+    const jobs = queue(engine.client(), "retried");
+    await addFailed(jobs, ["c", "a", "d", "b"]);
+    // A process of its own must exit although it has used a session.
+    const one = command("queue", "retry", "retried", "d", "--data-dir", folder);
+    expect(await one.ended).toMatchObject({ status: 0, stdout: "retried 1 job\n" });
+    expect(await json("retry", "retried", "--all")).toEqual({ retried: 3 });
+    expect(await waiting(jobs)).toEqual(["d", "c", "a", "b"]);
+    expect(await run("remove", "retried", "a")).toMatchObject({ code: 0, out: "removed 1 job\n" });
+    expect(await waiting(jobs)).toEqual(["d", "c", "b"]);
+  });
+
+  it("does not report a partial retry as having had no effect", async () => {
+    await addFailed(queue(engine.client(), "partly"), ["a", "b"]);
+    const retry = vi.spyOn(Queue.prototype, "retry");
+    onTestFinished(() => retry.mockRestore());
+    retry.mockRejectedValue(new EngineError("DISK_FULL", "no space")).mockResolvedValueOnce(true);
+    const { code, err } = await run("retry", "partly", "--all");
+    expect([code, err]).toEqual([4, expect.stringContaining("1 of 2 jobs: no space")]);
+    expect((await run("retry", "partly", "--all")).code).toBe(1);
+  });
+
+  it.each([
+    ["show none", 3, 'queue "none" not found'],
+    ["show mails none", 3, 'has no job "none"'],
+    ["remove mails none", 3, 'has no job "none"'],
+    ["retry mails done", 3, 'has no failed job "done"'],
+    ["retry none --all", 3, "has no failed jobs"],
+    ["retry mails", 2, "either a job id or --all"],
+    ["retry mails failed --all", 2, "either a job id or --all"],
+    ["show mails done --state failed", 2, "cannot be used with a job id"],
+    ["show mails --state lost", 2, "waiting, delayed"],
+    ["show ", 1, "name"],
+  ])("exits `queue %s` with %i", async (args, code, message) => {
+    expect(await run(...args.split(" "))).toMatchObject({
+      code,
+      out: "",
+      err: expect.stringContaining(message),
+    });
+  });
+});
