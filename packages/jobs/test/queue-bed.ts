@@ -1,0 +1,55 @@
+import { type SimulatedCluster, simulate } from "../../testing/src/index.js";
+import { type JobAttempt, type JobHandler, queue, type WorkOptions } from "../src/index.js";
+
+/** A queue on a simulated cluster, where time is virtual. */
+export class QueueBed {
+  readonly client;
+  readonly jobs;
+  /** What `onError` has reported. */
+  readonly failures: { error: unknown; job: JobAttempt<unknown> }[] = [];
+
+  constructor(readonly cluster: SimulatedCluster) {
+    this.client = cluster.client();
+    this.jobs = queue(this.client, "q");
+  }
+
+  get now(): number {
+    return this.cluster.clock.nowMs();
+  }
+
+  /** Starts a worker with a client of its own, like another process. */
+  work(
+    handler: JobHandler<unknown, unknown>,
+    options: WorkOptions<unknown> & { at?: number } = {},
+  ) {
+    const { at = 0, ...rest } = options;
+    const client = this.cluster.client({ at });
+    const onError = (error: unknown, job: JobAttempt<unknown>) =>
+      this.failures.push({ error, job });
+    return Object.assign(queue(client, "q").work(handler, { onError, ...rest }), { client });
+  }
+
+  /** Waits until no job is left to run. */
+  async drained(withinMs = 120_000): Promise<void> {
+    for (const endMs = this.now + withinMs; ; await this.cluster.advance(100)) {
+      const counts = await this.jobs.counts();
+      if (counts.waiting + counts.delayed + counts.active === 0) return;
+      if (this.now > endMs) throw new Error(`the queue did not drain: ${JSON.stringify(counts)}`);
+    }
+  }
+
+  /** The queue's keys, without their prefix. */
+  async keys(): Promise<string[]> {
+    const prefix = "_coordination/jobs/q/";
+    const { entries } = await this.client.range({ prefix }, { keysOnly: true });
+    return entries.map(({ key }) => Buffer.from(key).toString().slice(prefix.length));
+  }
+}
+
+export function withQueue(test: (bed: QueueBed) => Promise<void>, nodes = 1) {
+  const options = { seed: 1, nodes, electionTimeoutMs: 200, segmentBytes: 4 * 1024 * 1024 };
+  return async () => void (await simulate(options, (cluster) => test(new QueueBed(cluster))));
+}
+
+export const forever = () => new Promise<never>(() => undefined);
+export const numbers = (count: number) => Array.from({ length: count }, (_, at) => at);
