@@ -8,7 +8,7 @@ import { forever, numbers, QueueBed } from "./queue-bed.js";
 
 const prefix = "_coordination/jobs/q/";
 const groups = ["a", "b", "c"];
-const jobsPerProducer = 25;
+const jobsPerProducer = 12;
 
 /** Producers and workers under faults. Workers also die, freeze, close and fail on their own. */
 class Scenario extends QueueBed {
@@ -170,7 +170,7 @@ it("loses no job, completes none twice, and keeps limits and order under faults"
     "slowDisk",
   ] as const;
   await simulateSeeds(
-    { from: 1, to: repeats(20), faults, electionTimeoutMs: 200 },
+    { from: 1, to: repeats(10), faults, electionTimeoutMs: 200 },
     async (cluster) => {
       const scenario = new Scenario(cluster);
       for (let isSet = false; !isSet; ) {

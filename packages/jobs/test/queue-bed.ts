@@ -1,7 +1,7 @@
 import { type SimulatedCluster, simulate } from "../../testing/src/index.js";
 import { type JobAttempt, type JobHandler, queue, type WorkOptions } from "../src/index.js";
 
-/** A queue on a simulated cluster, where time is virtual. */
+/** A queue on a simulated cluster. Keep it small: the simulator's model scans all keys at each step. */
 export class QueueBed {
   readonly client;
   readonly jobs;
@@ -31,7 +31,7 @@ export class QueueBed {
 
   /** Waits until no job is left to run. */
   async drained(withinMs = 120_000): Promise<void> {
-    for (const endMs = this.now + withinMs; ; await this.cluster.advance(100)) {
+    for (const endMs = this.now + withinMs; ; await this.cluster.advance(250)) {
       const counts = await this.jobs.counts();
       if (counts.waiting + counts.delayed + counts.active === 0) return;
       if (this.now > endMs) throw new Error(`the queue did not drain: ${JSON.stringify(counts)}`);

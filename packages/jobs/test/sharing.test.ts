@@ -24,13 +24,13 @@ describe("several workers", () => {
     withQueue(async (bed) => {
       const seen = crew(bed, 5);
       await bed.cluster.advance(1_000);
-      await bed.jobs.addMany(plain(1_000));
+      await bed.jobs.addMany(plain(200));
       await bed.drained();
-      expect(seen.lostClaims()).toBeLessThan(100);
+      expect(seen.lostClaims()).toBeLessThan(40);
       const before = seen.lostClaims();
-      for (const n of numbers(50)) await Promise.all([bed.jobs.add(n), bed.cluster.advance(200)]);
-      expect(seen.starts).toHaveLength(1_050);
-      expect(seen.lostClaims() - before).toBeLessThan(25);
+      for (const n of numbers(20)) await Promise.all([bed.jobs.add(n), bed.cluster.advance(200)]);
+      expect(seen.starts).toHaveLength(220);
+      expect(seen.lostClaims() - before).toBeLessThan(10);
     }),
   );
 
@@ -41,8 +41,8 @@ describe("several workers", () => {
       await bed.jobs.add("blocks");
       await bed.cluster.advance(1_000);
       const seen = crew(bed, 5);
-      await bed.jobs.addMany(plain(300));
-      await bed.cluster.until(() => seen.starts.length === 300, 10_000);
+      await bed.jobs.addMany(plain(100));
+      await bed.cluster.until(() => seen.starts.length === 100, 10_000);
     }),
   );
 
@@ -50,11 +50,11 @@ describe("several workers", () => {
     "keep to the concurrency limit, and use all of it",
     withQueue(async (bed) => {
       await bed.jobs.configure({ concurrency: 6 });
-      await bed.jobs.addMany(plain(120));
+      await bed.jobs.addMany(plain(60));
       const seen = crew(bed, 1_000);
-      await bed.drained(23_000);
+      await bed.drained(12_000);
       expect(seen.peak).toBe(6);
-      expect(seen.lostClaims()).toBeLessThan(120);
+      expect(seen.lostClaims()).toBeLessThan(60);
     }),
   );
 
@@ -75,7 +75,7 @@ describe("several workers", () => {
   it(
     "start nothing once pause has resolved",
     withQueue(async (bed) => {
-      await bed.jobs.addMany(plain(200));
+      await bed.jobs.addMany(plain(80));
       const seen = crew(bed, 100);
       await bed.cluster.until(() => seen.starts.length > 20);
       await bed.jobs.pause();

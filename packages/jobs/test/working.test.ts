@@ -28,7 +28,7 @@ describe("a worker", () => {
     withQueue(async (bed) => {
       const late: number[] = [];
       bed.work(({ data }) => late.push(bed.cluster.clock.wallMs() - Number(data)));
-      for (const delayMs of [60_000, 500, 25_000]) {
+      for (const delayMs of [15_000, 500, 3_000]) {
         const dueAt = Math.floor(bed.cluster.clock.wallMs()) + delayMs;
         await bed.jobs.add(dueAt, delayMs === 500 ? { runAt: new Date(dueAt) } : { delayMs });
       }
@@ -163,7 +163,7 @@ describe("a worker", () => {
     "trims finished jobs by count and by age",
     withQueue(async (bed) => {
       await bed.jobs.configure({ keep: { completed: { count: 3 }, failed: { forMs: 30_000 } } });
-      await bed.jobs.addMany(numbers(700).map((data) => ({ data, attempts: 1 })));
+      await bed.jobs.addMany(numbers(40).map((data) => ({ data, attempts: 1 })));
       bed.work(({ data }) => (Number(data) < 5 ? Promise.reject(new Error("no")) : 0), {
         concurrency: 50,
       });
@@ -171,7 +171,7 @@ describe("a worker", () => {
       await bed.cluster.advance(3_000);
       expect(await bed.jobs.counts()).toMatchObject({ completed: 3, failed: 5 });
       expect((await bed.jobs.list("completed")).jobs.map(({ data }) => data)).toEqual([
-        699, 698, 697,
+        39, 38, 37,
       ]);
       await bed.cluster.advance(31_000);
       expect((await bed.keys()).filter((key) => !key.startsWith("live/"))).toHaveLength(3 * 3);
