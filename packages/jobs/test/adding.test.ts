@@ -124,6 +124,14 @@ describe("Queue.add", () => {
   );
 
   it(
+    "commits an add that the transaction did not await",
+    withQueue(async (bed) => {
+      await transact(bed.client, (tx) => void bed.jobs.add(1, { tx }));
+      expect(await bed.jobs.counts()).toMatchObject({ waiting: 1 });
+    }),
+  );
+
+  it(
     "orders jobs as they were added, whichever process added them",
     withQueue(async (bed) => {
       const adders = numbers(3).map(() => queue(bed.cluster.client(), "q"));

@@ -127,6 +127,16 @@ describe("a worker", () => {
   );
 
   it(
+    "fails an attempt whose onComplete cannot add to a full queue, instead of blocking its slot",
+    withQueue(async (bed) => {
+      await bed.jobs.configure({ jobsMax: 1 });
+      bed.work((job) => job.onComplete((tx) => bed.jobs.add(2, { tx })));
+      const { id } = await bed.jobs.add(1, { attempts: 1 });
+      await expect(bed.jobs.result(id, { timeoutMs: 500 })).rejects.toThrow(/jobsMax = 1/);
+    }),
+  );
+
+  it(
     "cancels jobs in every open state, and a running one once its handler has ended",
     withQueue(async (bed) => {
       const ran: unknown[] = [];
@@ -170,9 +180,7 @@ describe("a worker", () => {
       await bed.drained();
       await bed.cluster.advance(3_000);
       expect(await bed.jobs.counts()).toMatchObject({ completed: 3, failed: 5 });
-      expect((await bed.jobs.list("completed")).jobs.map(({ data }) => data)).toEqual([
-        39, 38, 37,
-      ]);
+      expect((await bed.jobs.list("completed")).jobs.map(({ data }) => data)).toEqual([39, 38, 37]);
       await bed.cluster.advance(31_000);
       expect((await bed.keys()).filter((key) => !key.startsWith("live/"))).toHaveLength(3 * 3);
     }),

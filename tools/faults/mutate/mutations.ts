@@ -6,6 +6,7 @@ import { coreMutations } from "./core-mutations.js";
 import { growthMutations } from "./growth-mutations.js";
 import { handoverMutations } from "./handover-mutations.js";
 import { identityMutations } from "./identity-mutations.js";
+import { jobMutations } from "./job-mutations.js";
 import { limitMutations } from "./limit-mutations.js";
 import type { Mutation } from "./mutation.js";
 import { nodeMutations } from "./node-mutations.js";
@@ -23,6 +24,7 @@ export const MUTATIONS: readonly Mutation[] = [
   ...growthMutations,
   ...configMutations,
   ...coordinationMutations,
+  ...jobMutations,
   ...authMutations,
   ...limitMutations,
   ...callMutations,

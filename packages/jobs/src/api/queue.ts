@@ -77,7 +77,7 @@ export class Queue<Data = unknown, Result = unknown> {
 
   /**
    * Adds a job, and resolves once it is durable. With `tx`, it is stored when that transaction
-   * commits; await the call inside the transaction.
+   * commits.
    *
    * @example
    * await mails.add({ to: "ann@example.com" }, { id: "welcome-ann", delayMs: 60_000 });

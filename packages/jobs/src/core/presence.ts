@@ -69,7 +69,10 @@ export class Presence {
       prefix: prefix + LIVE,
       ...liveLimits,
       onChanges: (changes, revision) => this.#onChanges(changes, revision),
-      onLiveChange: () => undefined,
+      // A worker may have come and gone unseen while the watch was down.
+      onLiveChange: (isLive) => {
+        if (isLive && this.#membership !== undefined) setup.onDeparture();
+      },
       onFailure: setup.onFailure,
     });
     this.#ended = this.#stayRegistered().catch((error: unknown) => {

@@ -43,6 +43,7 @@ export class QueueChange implements CommitPart {
   readonly #store: QueueReader;
   readonly #groups = new Map<string, GroupChange>();
   readonly #added = new Set<string>();
+  readonly #adding = new Set<Promise<unknown>>();
   #reading: Promise<Basis> | undefined;
   #basis: Basis | undefined;
   #backlog: Promise<number> | undefined;
@@ -93,6 +94,12 @@ export class QueueChange implements CommitPart {
 
   /** Adds the jobs whose ids are free. If it throws, it has added none. */
   async add(jobs: readonly PreparedJob[]): Promise<AddResult[]> {
+    const adding = this.#add(jobs);
+    this.#adding.add(adding);
+    return await adding.finally(() => this.#adding.delete(adding));
+  }
+
+  async #add(jobs: readonly PreparedJob[]): Promise<AddResult[]> {
     const { keys, clock } = this.#store;
     const guardsOf = (id: string) => [keys.job(id), keys.unique(id)];
     const ids = [...new Set(jobs.flatMap(({ id }) => id ?? []))];
@@ -196,6 +203,8 @@ export class QueueChange implements CommitPart {
   }
 
   async parts(): Promise<Required<TxnParts>> {
+    // An add that the caller did not await still belongs to the transaction.
+    if (this.#adding.size > 0) await Promise.all(this.#adding);
     if (this.#groups.size > 0) {
       const basis = await this.basis();
       await Promise.all([...this.#groups.values()].map((one) => one.writeTo(this.draft, basis)));

@@ -10,6 +10,9 @@ import type { RunningJob } from "./running-job.js";
 /** What became of an attempt's outcome. It is `unknown` if a commit got no response. */
 export type Ending = "recorded" | "canceled" | "lost" | "unknown";
 
+/** How often `onComplete` writes that throw a transient error are tried again. */
+const writeRetriesMax = 5;
+
 /**
  * Records the outcome of an attempt in a transaction of its own, with the job's `onComplete` writes
  * and the next admission of its group. Retries for as long as the worker's lease lasts.
@@ -33,8 +36,12 @@ export async function endAttempt(store: QueueStore, running: RunningJob): Promis
       isInDoubt ||= progress.hasCommitted && !isRefused;
       if (lost.aborted) break;
       const isTransient = isPassing(error) || isEngineError(error, "SESSION_EXPIRED");
-      // Waiting for room would take up a slot that the queue needs to drain the store.
-      const mustFail = !isTransient || isEngineError(error, "DISK_FULL");
+      // Waiting for room would take up a slot that the queue needs in order to make room.
+      const lacksRoom =
+        isEngineError(error, "DISK_FULL") ||
+        (isEngineError(error, "RATE_LIMITED") && error.retryAfterMs === undefined);
+      const hasTriedEnough = progress.isInWrites && backoff.failures >= writeRetriesMax;
+      const mustFail = !isTransient || lacksRoom || hasTriedEnough;
       if (mustFail && running.outcome?.kind === "completed") {
         running.failInstead(progress.isInWrites ? error : refusalOf(error));
       } else if (!isTransient && !isEngineError(error, "WAIT_TIMEOUT")) throw error;

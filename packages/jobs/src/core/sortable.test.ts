@@ -1,0 +1,13 @@
+import fc from "fast-check";
+import { expect, it } from "vitest";
+import { numberAt, sortable } from "./sortable.js";
+
+it("sorts like the numbers, whatever follows, and decodes again", () => {
+  const number = fc.oneof(fc.nat(2_000), fc.maxSafeNat());
+  fc.assert(
+    fc.property(number, number, fc.string(), (a, b, suffix) => {
+      if (a < b) expect(sortable(a) + suffix < sortable(b)).toBe(true);
+      expect(numberAt(`key/${sortable(a)}${suffix}`, 4)).toBe(a);
+    }),
+  );
+});

@@ -1,0 +1,72 @@
+import type { Mutation } from "./mutation.js";
+
+const src = "packages/jobs/src";
+const testsOf = (...names: string[]) => names.map((name) => `packages/jobs/test/${name}.test.ts`);
+
+/** Bugs in job queues. */
+export const jobMutations: readonly Mutation[] = [
+  {
+    name: "job-claim-unchecked",
+    breaks: "one attempt owns a job at a time",
+    file: `${src}/worker/claimer.ts`,
+    find: "txnParts([{ key, modRevision }], steps)",
+    replace: "txnParts([{ key, modRevision: { less: modRevision + 1 } }], steps)",
+    tests: testsOf("sharing", "faults"),
+  },
+  {
+    name: "job-claim-ignores-urgent-job",
+    breaks: "one worker runs jobs strictly by priority",
+    file: `${src}/worker/claimer.ts`,
+    find: "less: this.#window.revision + 1",
+    replace: "less: 2 ** 40",
+    tests: testsOf("working"),
+  },
+  {
+    name: "job-concurrency-unchecked",
+    breaks: "the concurrency limit holds across processes",
+    file: `${src}/worker/claimer.ts`,
+    find: "fitsIn(keys.actives, concurrency + ending)",
+    replace: "fitsIn(keys.actives, concurrency + ending + 9)",
+    tests: testsOf("sharing"),
+  },
+  {
+    name: "job-rate-unchecked",
+    breaks: "the rate limit holds across processes",
+    file: `${src}/worker/claimer.ts`,
+    find: "fitsIn(keys.permits, rate.max)",
+    replace: "fitsIn(keys.permits, rate.max + 9)",
+    tests: testsOf("sharing"),
+  },
+  {
+    name: "job-group-strands-an-arrival",
+    breaks: "a job that is added while its group's last job ends still runs",
+    file: `${src}/store/group-change.ts`,
+    find: "draft.require({ key: standby, count: this.#withdrawn.size })",
+    replace: "draft.require()",
+    tests: testsOf("races"),
+  },
+  {
+    name: "job-ended-by-former-owner",
+    breaks: "only the attempt that owns a job can end it",
+    file: `${src}/worker/end-attempt.ts`,
+    find: "job?.claim?.token !== claim.job.claim.token",
+    replace: "job?.claim === undefined",
+    tests: testsOf("races"),
+  },
+  {
+    name: "job-id-added-twice",
+    breaks: "an id is added once",
+    file: `${src}/store/queue-change.ts`,
+    find: "this.draft.require(...guardsOf(given).map((key) => ({ key, exists: false })));",
+    replace: "",
+    tests: testsOf("adding"),
+  },
+  {
+    name: "job-crash-fails-its-neighbors",
+    breaks: "a job that kills its worker does not fail the jobs beside it",
+    file: `${src}/store/queue-change.ts`,
+    find: "crashes >= 2 || (crashes === 1 &&",
+    replace: "crashes >= 99 || (crashes === 1 &&",
+    tests: testsOf("sharing"),
+  },
+];
