@@ -1,6 +1,11 @@
 import type { KvQuery } from "@d-engine/codec";
 import { invariant, realTime } from "@d-engine/core";
-import { type QueueSummary, readQueues } from "@d-engine/jobs/internal";
+import {
+  type BullmqSummary,
+  type QueueSummary,
+  readBullmqQueues,
+  readQueues,
+} from "@d-engine/jobs/internal";
 import { readRange } from "@d-engine/kv";
 import type { GaugeReading, Logger, StartedKvNode } from "@d-engine/server";
 import type { ClientStore, ResultOf } from "./store/store.js";
@@ -12,6 +17,7 @@ const rangeBytesMax = 64 * 1024;
 
 interface QueuesReading {
   readonly queues: readonly QueueSummary[];
+  readonly bullmq: readonly BullmqSummary[];
   readonly isComplete: boolean;
   readonly nowMs: number;
 }
@@ -34,16 +40,20 @@ function perQueue(
   };
 }
 
+function countSamples({ name, counts }: QueueSummary | BullmqSummary): GaugeReading["samples"] {
+  return Object.entries(counts).map(([state, value]) => ({
+    value,
+    labels: { queue: name, state },
+  }));
+}
+
 /** The gauges of the job queues. */
 export const QUEUE_METRICS: readonly QueueMetric[] = [
   {
     name: "queue_jobs",
     help: "jobs in a queue that are `waiting`, `delayed`, `active`, `completed` or `failed`",
     label: "queue,state",
-    read: ({ queues }) =>
-      queues.flatMap(({ name, counts }) =>
-        Object.entries(counts).map(([state, value]) => ({ value, labels: { queue: name, state } })),
-      ),
+    read: ({ queues }) => queues.flatMap(countSamples),
   },
   perQueue(
     "queue_oldest_waiting_age_seconds",
@@ -58,6 +68,12 @@ export const QUEUE_METRICS: readonly QueueMetric[] = [
   perQueue("queue_workers", "workers of a queue, in all processes", ({ workers }) => workers),
   perQueue("queue_paused", "1 if a queue is paused", ({ isPaused }) => Number(isPaused)),
   {
+    name: "bullmq_jobs",
+    help: "jobs in a BullMQ queue: the states of `queue_jobs`, and `waiting-children`",
+    label: "queue,state",
+    read: ({ bullmq }) => bullmq.flatMap(countSamples),
+  },
+  {
     name: "queues_omitted",
     help: `1 if queues are missing here, because there are more than ${queuesMax} or one is unreadable`,
     read: ({ isComplete }) => [{ value: Number(!isComplete) }],
@@ -70,22 +86,23 @@ export function queueGauges(
   logger: Pick<Logger, "warn">,
 ): () => Promise<readonly GaugeReading[]> {
   let isFailing = false;
-  const read = async (): Promise<readonly QueueSummary[] | undefined> => {
+  const read = async (): Promise<Omit<QueuesReading, "nowMs">> => {
+    const client = new StoreClient(viewOf(started));
     try {
-      const queues = await readQueues(new StoreClient(viewOf(started)), { limit: queuesMax + 1 });
+      const queues = await readQueues(client, { limit: queuesMax + 1 });
+      const bullmq = await readBullmqQueues(client, { limit: queuesMax + 1 });
       isFailing = false;
-      return queues;
+      const isComplete = Math.max(queues.length, bullmq.length) <= queuesMax;
+      return { queues: queues.slice(0, queuesMax), bullmq: bullmq.slice(0, queuesMax), isComplete };
     } catch (error) {
       // Any client can write a queue's keys, which must not take the node's other metrics down.
       if (!isFailing) logger.warn("cannot read the job queues for /metrics", { error });
       isFailing = true;
-      return undefined;
+      return { queues: [], bullmq: [], isComplete: false };
     }
   };
   return async () => {
-    const all = await read();
-    const queues = all?.slice(0, queuesMax) ?? [];
-    const reading = { queues, isComplete: all?.length === queues.length, nowMs: realTime.wallMs() };
+    const reading = { ...(await read()), nowMs: realTime.wallMs() };
     return QUEUE_METRICS.map(({ read, ...metric }) => ({ ...metric, samples: read(reading) }));
   };
 }

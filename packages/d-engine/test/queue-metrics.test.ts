@@ -1,14 +1,19 @@
 import { join } from "node:path";
+import { bullmqBackend } from "@d-engine/adapters/bullmq";
 import { queue } from "@d-engine/jobs";
+import { FlowProducer, Queue, setDefaultBackendFactory, Worker } from "bullmq";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { runCli } from "../src/cli/run-cli.js";
 import { EmbeddedEngine } from "../src/index.js";
+import { capture } from "./captured-io.js";
 import { scratchFolder, small } from "./engine-processes.js";
 import { TRICKY, troubledQueue } from "./troubled-queue.js";
 
 async function start() {
   const logger = { debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() };
   const config = { ...small, adminListen: "127.0.0.1:0", console: "off", logger } as const;
-  const engine = await EmbeddedEngine.start(join(scratchFolder(), "data"), config);
+  const dataDir = join(scratchFolder(), "data");
+  const engine = await EmbeddedEngine.start(dataDir, config);
   onTestFinished(() => engine.close());
   /** Returns the samples by name and labels, without the prefix and the node's labels. */
   const scrape = async (): Promise<Record<string, number>> => {
@@ -18,7 +23,7 @@ async function start() {
       [...samples].map(([, name, labels, value]) => [`${name}{${labels}}`, Number(value)]),
     );
   };
-  return { client: engine.client(), scrape, logger };
+  return { client: engine.client(), scrape, logger, dataDir };
 }
 
 describe("the metrics of job queues", () => {
@@ -44,6 +49,38 @@ describe("the metrics of job queues", () => {
     const { finishedAt = 0 } = (await troubled.jobs.get("failed")) ?? {};
     expect(samples[`queue_last_failure_timestamp_seconds{${label}}`]).toBe(finishedAt / 1_000);
     expect(samples["oldest_revision_age_seconds{}"]).toBeGreaterThanOrEqual(0);
+  });
+
+  it("count the jobs of BullMQ queues, as `queue list` does", async () => {
+    const { client, scrape, dataDir } = await start();
+    setDefaultBackendFactory(bullmqBackend(client));
+    const options = { connection: {} };
+    const [mails, flows] = [new Queue("mails", options), new FlowProducer(options)];
+    const worker = new Worker("mails", null, options);
+    onTestFinished(
+      async () => void (await Promise.all([worker.close(true), mails.close(), flows.close()])),
+    );
+    const job = { name: "a", queueName: "mails" };
+    await flows.add({ ...job, children: Array.from({ length: 7 }, () => job) });
+    await mails.add("later", {}, { delay: 3_600_000 });
+    await (await worker.getNextJob("t")).moveToCompleted("sent", "t", false);
+    await (await worker.getNextJob("t")).moveToFailed(new Error("no luck"), "t", false);
+    await worker.getNextJob("t");
+    const counts = {
+      waiting: 4,
+      delayed: 1,
+      active: 1,
+      completed: 1,
+      failed: 1,
+      "waiting-children": 1,
+    };
+    const samples = await scrape();
+    for (const [state, count] of Object.entries(counts)) {
+      expect(samples[`bullmq_jobs{queue="mails",state="${state}"}`], state).toBe(count);
+    }
+    const { io, result } = capture();
+    await runCli(["queue", "list", "--data-dir", dataDir], io);
+    expect(result().out).toMatch(/^BULLMQ QUEUE .*\nmails +4( +1){5}\n$/);
   });
 
   it("cover at most 100 queues, and count as no reads", async () => {

@@ -3,4 +3,5 @@ export { LIVE, type Membership, Presence, WORKERS } from "./core/presence.js";
 export { type QueueSession, sessionOf } from "./core/queue-session.js";
 export { type Candidate, HEAD_START_MS, type Ranked, ReadyWindow } from "./core/ready-window.js";
 export { newOrder, numberAt, sortable } from "./core/sortable.js";
+export { type BullmqSummary, readBullmqQueues } from "./store/read-bullmq-queues.js";
 export { type QueueSummary, readQueue, readQueues } from "./store/read-queues.js";

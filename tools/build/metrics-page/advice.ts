@@ -79,5 +79,6 @@ export const ADVICE: Readonly<Record<string, string>> = {
   queue_oldest_waiting_age_seconds: "longer than your jobs may wait: too few workers, or a limit",
   queue_last_failure_timestamp_seconds: "recent: a job has failed for good",
   queue_workers: "0 while jobs are waiting",
+  bullmq_jobs: "`completed` keeps rising: set `removeOnComplete`, because all jobs are in memory",
   queues_omitted: "1: use `d-engine queue list`; the log names an unreadable queue's error",
 };

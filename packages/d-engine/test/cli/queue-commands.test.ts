@@ -38,6 +38,7 @@ describe("queue list and show", () => {
     const counts = { waiting: 1, delayed: 1, active: 1, completed: 1, failed: 1 };
     expect(await json("list")).toEqual({
       queues: [{ name: "mails", paused: false, counts, workers: 1, waitingSince: time }],
+      bullmq: [],
       more: false,
     });
     expect((await run("list")).out).toMatch(/^NAME +WAITING .*\nmails( +1){6} +\d{4}-.*Z\n$/);

@@ -4,6 +4,7 @@ import { numberAt } from "../core/sortable.js";
 import { parse, textOf, type WaitingEntry } from "./job-record.js";
 import { parseConfig } from "./queue-config.js";
 import { queuesRoot, spanOf } from "./queue-keys.js";
+import { queueNames } from "./queue-names.js";
 import { QueueStore } from "./queue-store.js";
 import { countJobs } from "./read-jobs.js";
 
@@ -29,17 +30,8 @@ export async function readQueues(
   { limit = 100 }: { readonly limit?: number } = {},
 ): Promise<QueueSummary[]> {
   const summaries: QueueSummary[] = [];
-  const { end } = spanOf(queuesRoot);
-  let start: string | Uint8Array = queuesRoot;
-  for (let seen = 0; seen < limit; seen++) {
-    const { entries } = await client.range({ start, end }, { limit: 1, keysOnly: true });
-    const key = entries[0]?.key;
-    if (key === undefined) break;
-    const slash = key.indexOf("/".charCodeAt(0), queuesRoot.length);
-    const prefix: Uint8Array = slash < 0 ? key : key.subarray(0, slash);
-    start = Buffer.concat([prefix, Buffer.from(slash < 0 ? "\u0000" : "0")]);
-    const name = slash < 0 ? undefined : nameOf(textOf(prefix).slice(queuesRoot.length));
-    if (name !== undefined) summaries.push(await summarize(new QueueStore(client, name)));
+  for (const name of await queueNames(client, queuesRoot, limit)) {
+    summaries.push(await summarize(new QueueStore(client, name)));
   }
   return summaries;
 }
@@ -52,19 +44,6 @@ export async function readQueue(
   const store = new QueueStore(client, name);
   const { count } = await store.read({ prefix: store.keys.prefix }, { countOnly: true });
   return count === 0 ? undefined : await summarize(store);
-}
-
-/** Any client can write keys that look like ours. */
-function nameOf(escaped: string): string | undefined {
-  try {
-    const name = decodeURIComponent(escaped);
-    return name !== "" && escaped.length <= 400 && encodeURIComponent(name) === escaped
-      ? name
-      : undefined;
-  } catch (error) {
-    if (error instanceof URIError) return undefined;
-    throw error;
-  }
 }
 
 async function summarize(store: QueueStore): Promise<QueueSummary> {

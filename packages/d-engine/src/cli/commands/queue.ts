@@ -17,7 +17,7 @@ Examples:
   d-engine queue remove mails receipt-7
 
 Times are in UTC. The exit code is 3 if the queue or job does not exist, or if there is no failed
-job to retry.`;
+job to retry. Only list includes the queues of the BullMQ backend.`;
 
 export function addQueueCommand(program: Command, io: CliIo, finish: Finish): void {
   const queue = program.command("queue").description("show job queues, and retry or remove jobs");

@@ -1,5 +1,11 @@
 import { type JobInfo, type JobState, queue } from "@d-engine/jobs";
-import { type QueueSummary, readQueue, readQueues } from "@d-engine/jobs/internal";
+import {
+  type BullmqSummary,
+  type QueueSummary,
+  readBullmqQueues,
+  readQueue,
+  readQueues,
+} from "@d-engine/jobs/internal";
 import type { CliIo } from "../cli-io.js";
 import { EXIT, type ExitCode } from "../exit-codes.js";
 import { table, timeCell } from "../listings/table.js";
@@ -14,11 +20,17 @@ export interface ShowQueueOptions extends RemoteOptions {
 const queuesMax = 1_000;
 
 export async function listQueues(options: RemoteOptions, io: CliIo): Promise<ExitCode> {
-  const all = await withClient(options, (client) => readQueues(client, { limit: queuesMax + 1 }));
-  const queues = all.slice(0, queuesMax);
-  const more = all.length > queuesMax;
-  if (options.json) io.out(`${JSON.stringify({ queues: queues.map(jsonQueue), more })}\n`);
-  else print(queues.length === 0 ? ["there are no queues"] : queueTable(queues), io);
+  const bounds = { limit: queuesMax + 1 };
+  const [own, others] = await withClient(options, (client) =>
+    Promise.all([readQueues(client, bounds), readBullmqQueues(client, bounds)]),
+  );
+  const [queues, bullmq] = [own.slice(0, queuesMax), others.slice(0, queuesMax)];
+  const more = Math.max(own.length, others.length) > queuesMax;
+  if (options.json) io.out(`${JSON.stringify({ queues: queues.map(jsonQueue), bullmq, more })}\n`);
+  else {
+    const tables = [queueTable(queues), bullmqTable(bullmq)].filter((lines) => lines.length > 1);
+    io.out(`${tables.map((lines) => lines.join("\n")).join("\n\n") || "there are no queues"}\n`);
+  }
   if (more) io.err(`d-engine: only the first ${queuesMax} queues are listed`);
   return EXIT.ok;
 }
@@ -69,6 +81,14 @@ function queueTable(queues: readonly QueueSummary[]): string[] {
     isPaused ? "yes" : "",
   ]);
   return table(["NAME", ...counted, "WORKERS", "WAITING SINCE", "PAUSED"], rows);
+}
+
+function bullmqTable(queues: readonly BullmqSummary[]): string[] {
+  const states = [...JOB_STATES, "waiting-children"] as const;
+  return table(
+    ["BULLMQ QUEUE", ...states.map((state) => state.toUpperCase())],
+    queues.map(({ name, counts }) => [name, ...states.map((state) => String(counts[state]))]),
+  );
 }
 
 function jsonQueue({ name, isPaused, counts, workers, oldestWaitingAt }: QueueSummary): object {
