@@ -89,9 +89,11 @@ describe("queue retry and remove", () => {
   it("retries one job, then all others in the order in which they failed", async () => {
     const jobs = queue(engine.client(), "retried");
     await addFailed(jobs, ["c", "a", "d", "b"]);
-    // A process of its own must exit although it has used a session.
+    const startedMs = performance.now();
     const one = command("queue", "retry", "retried", "d", "--data-dir", folder);
     expect(await one.ended).toMatchObject({ status: 0, stdout: "retried 1 job\n" });
+    // The process must not wait for its idle session to be closed, which takes 20 seconds.
+    expect(performance.now() - startedMs).toBeLessThan(19_000);
     expect(await json("retry", "retried", "--all")).toEqual({ retried: 3 });
     expect(await waiting(jobs)).toEqual(["d", "c", "a", "b"]);
     expect(await run("remove", "retried", "a")).toMatchObject({ code: 0, out: "removed 1 job\n" });

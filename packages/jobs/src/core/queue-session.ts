@@ -19,6 +19,8 @@ export class QueueSession {
   constructor(client: EngineClient) {
     this.#client = client;
     this.#clock = AbstractKvClient.clockOf(client);
+    // The timer of a remote client would keep the process alive.
+    internalsOf(client).onClose?.(() => this.#idleTimer?.cancel());
   }
 
   /**
