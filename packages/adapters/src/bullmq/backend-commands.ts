@@ -12,7 +12,7 @@ import { changeEach, clean, drain, keysUpTo, obliterate } from "./bulk.js";
 import { unsupported } from "./errors.js";
 import { trimEvents } from "./event-trimming.js";
 import { emit, publish, wake } from "./events.js";
-import { add, addFlow, requestOf } from "./jobs/add.js";
+import { add, addFlow, optsText, requestOf } from "./jobs/add.js";
 import { release } from "./jobs/deduplication.js";
 import { addLog, trimLogs } from "./jobs/logs.js";
 import { remove, removeUnprocessedChildren } from "./jobs/remove.js";
@@ -85,7 +85,7 @@ export class BackendCommands extends BackendQueries {
     opts: JobsOptions,
   ): Promise<[string, number]> {
     const iteration = { schedulerId, millis, opts, now: Date.now() };
-    const template = { repeat, data, opts: JSON.stringify(templateOpts) };
+    const template = { repeat, data, opts: optsText(templateOpts) };
     return await this.store.run((draft) => upsertScheduler(draft, this.queue, iteration, template));
   }
 

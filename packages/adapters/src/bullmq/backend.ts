@@ -269,11 +269,9 @@ export class Backend extends BackendCommands implements IQueueBackend {
 }
 
 /** Whether the claim has something to report: a job, or a reason to wait for one. */
-function isAnswer(
-  claim: Claim | undefined,
-): claim is Claim & { kind: "job" | "limited" | "blocked" } {
+function isAnswer(claim: Claim | undefined): claim is Claim & { kind: "job" | "limited" | "idle" } {
   if (claim === undefined || claim.kind === "later") return false;
-  return claim.kind !== "empty" || claim.dueAt !== undefined;
+  return claim.kind !== "idle" || claim.isBlocked || claim.dueAt !== undefined;
 }
 
 /**
@@ -284,7 +282,7 @@ function nextJobOf(claim: Claim): unknown[] | undefined {
   if (claim.kind === "later") return undefined;
   if (claim.kind === "job")
     return [toJobJson(claim.id, claim.record, claim.data.text), claim.id, 0, 0];
-  const dueAt = claim.kind === "empty" ? claim.dueAt : undefined;
+  const dueAt = claim.kind === "idle" && !claim.isBlocked ? claim.dueAt : undefined;
   return [null, 0, claim.kind === "limited" ? claim.forMs : 0, dueAt ?? 0];
 }
 

@@ -104,7 +104,10 @@ export async function obliterate(
   if (keys !== undefined) {
     // Jobs are removed one by one, because parents in other queues may be waiting for them.
     const entries = await readEntries(store, keys, { limit: Math.max(1, count) });
-    if ((await changeEach(store, queue, entries, purge)).length > 0) return false;
+    await changeEach(store, queue, entries, purge);
+    // An index key that outlasts this belongs to no job, and must not keep the caller looping.
+    const [first] = await readEntries(store, keys, { limit: 1 });
+    if (first === undefined || first.key !== entries[0]?.key) return false;
   }
   // Running workers and listeners stay registered.
   const live = queue.root + LIVE;

@@ -18,13 +18,19 @@ export interface Request extends Omit<Addition, "id"> {
 /** The parents that a flow may release once all its jobs are added. `undefined` vetoes one. */
 type Releases = Map<string, StoredJob | undefined>;
 
+/** Returns options as JSON. Fields that are `null` are left out, as Redis's scripts do. */
+export function optsText(opts: JobsOptions): string {
+  const text = JSON.stringify(opts);
+  return text.includes(":null") ? JSON.stringify(opts, (_, value) => value ?? undefined) : text;
+}
+
 /** Returns the fields of a new job. Throws `INVALID_REQUEST` if it could not be queued. */
 export function fieldsOf(name: string, opts: JobsOptions, timestamp: number): NewJob {
   const delay = opts.delay ?? 0;
   const priority = opts.priority ?? 0;
   for (const [what, value] of Object.entries({ delay, priority, timestamp })) sortKey(value, what);
   const deduplicationId = opts.deduplication?.id;
-  return { name, opts: JSON.stringify(opts), timestamp, delay, priority, deduplicationId };
+  return { name, opts: optsText(opts), timestamp, delay, priority, deduplicationId };
 }
 
 export function requestOf(

@@ -1,9 +1,11 @@
 import type { JobsOptions, RepeatableOptions } from "bullmq";
 import { refusals } from "../errors.js";
 import type { QueueKeys } from "../queue-keys.js";
+import { metaOf } from "../queue-meta.js";
 import type { Draft } from "../store/draft.js";
 import { create, fieldsOf } from "./add.js";
 import { nextId } from "./job-ids.js";
+import { stateOf } from "./job-record.js";
 import { iterationId, purge } from "./remove.js";
 import { StoredJob } from "./stored-job.js";
 
@@ -40,6 +42,13 @@ function nextSlot({ every, offset, startDate }: Interval, now: number, previous?
   return offset > 0 ? Math.floor(upcoming) : now;
 }
 
+/** Whether an upsert removes this job. As in Redis, a paused queue keeps its waiting job. */
+function isReplaceable({ draft, queue, record }: StoredJob): boolean {
+  const state = stateOf(record);
+  if (state === "waiting") return metaOf(draft, queue).paused === undefined;
+  return state === "delayed" || state === "prioritized";
+}
+
 /** Creates or replaces a scheduler and its upcoming job. Returns that job's id and delay. */
 export function upsertScheduler(
   draft: Draft,
@@ -53,12 +62,12 @@ export function upsertScheduler(
   const jobAt = (millis: number) => new StoredJob(draft, queue, iterationId(schedulerId, millis));
   const old = draft.get<SchedulerRecord>(key);
   const oldJob = old && jobAt(old.next);
-  const isReplaced = oldJob?.record.index === "delayed" || oldJob?.record.index === "ready";
+  const isReplaced = oldJob !== undefined && isReplaceable(oldJob);
   if (isReplaced) purge(oldJob);
   let next = iteration.millis;
-  let offset = repeat.offset ?? undefined;
+  const given = repeat.offset ?? iteration.opts.repeat?.offset ?? 0;
+  let offset = isReplaced ? repeat.offset : given;
   if (every) {
-    const given = offset ?? iteration.opts.repeat?.offset ?? 0;
     const previous = Number(old?.fields.every) === every ? old?.next : undefined;
     const slot = nextSlot({ every, offset: given, startDate: Number(startDate) }, now, previous);
     next = isReplaced ? (previous ?? slot) : slot;

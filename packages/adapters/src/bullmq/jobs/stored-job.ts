@@ -75,8 +75,9 @@ export class StoredJob {
 
   /** Returns the prefix of the job's logs and children, allotting one if necessary. */
   ensureExtra(): string {
-    if (this.record.extra === undefined) this.update({ extra: this.draft.newOrder() });
-    return this.queue.extra(this.record.extra ?? "");
+    const prefixOf = (extra: string) => this.queue.extra(extra);
+    if (this.record.extra === undefined) this.update({ extra: this.draft.newSpace(prefixOf) });
+    return prefixOf(this.record.extra ?? "");
   }
 
   /** Moves the job to `index`, which ends any lock unless `fields` has a new one. */

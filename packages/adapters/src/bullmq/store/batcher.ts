@@ -21,6 +21,8 @@ const pendingMax = 1_000_000;
 /** A batch takes no further operation once it has this size. */
 const batchMax = { changes: 2_000, chars: 512 * 1024 };
 const parallelReadsMax = 256;
+/** Removing a flow takes a few rounds of reads for each of its levels. */
+const loadsMax = 2_000;
 const retryForMs = 30_000;
 const retryDelayMsMax = 250;
 /** Jobs are queued by revision, so one that was seen longer ago than this is read again. */
@@ -118,18 +120,21 @@ export class Batcher {
   /** Runs the batch until the cache holds everything that it reads. */
   async #prepare(batch: Pending[], attempt: Attempt): Promise<Draft> {
     const isRevisionOld = this.clock.nowMs() - this.cache.contactMs > revisionAgeMsMax;
-    for (let isFirst = true; ; isFirst = false) {
+    for (let loads = 0; loads <= loadsMax; ) {
       const draft = runBatch(batch, attempt);
       if (draft === undefined) continue;
       const needsRevision = isRevisionOld && draft.hasQueued && !draft.isOrderChecked;
-      const needsReload = draft.changes === 0 || (isFirst && needsRevision);
+      const needsReload = draft.changes === 0 || (loads === 0 && needsRevision);
       // Reading again is cheaper than a commit that only checks conditions.
       if (needsReload && draft.missing.size === 0) {
         for (const read of readsOf(draft)) draft.refresh(read);
       }
       if (draft.missing.size === 0) return draft;
       await this.#load([...draft.missing.values()]);
+      loads += 1;
     }
+    const what = `a BullMQ operation needs more than ${loadsMax} rounds of reads`;
+    throw new EngineError("INVALID_REQUEST", `${what}; is a flow nested too deeply?`);
   }
 
   async #load(reads: readonly Read[]): Promise<void> {

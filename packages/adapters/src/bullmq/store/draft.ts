@@ -62,6 +62,7 @@ export class Draft {
   isOrderChecked = false;
   readonly #counts = new Map<string, { min: number; max: number }>();
   readonly #spans = new Map<string, { end: string; revision: number }>();
+  readonly #newSpaces = new Set<string>();
   readonly #locals = new Map<unknown, unknown>();
 
   constructor(attempt: Attempt) {
@@ -85,7 +86,7 @@ export class Draft {
   /** Whether `set` has at least `count` keys. Only a change of that answer is a conflict. */
   atLeast(set: string, count: number): boolean {
     const needed = Math.ceil(count) - (this.sets.get(set)?.growth ?? 0);
-    if (needed <= 0) return true;
+    if (needed <= 0 || this.#isInNewSpace(set)) return needed <= 0;
     const isEnough = this.#use({ kind: "count", key: set }).count >= needed;
     const limits = this.#counts.get(set) ?? { min: 0, max: Number.MAX_SAFE_INTEGER };
     if (isEnough) limits.min = Math.max(limits.min, needed);
@@ -181,6 +182,13 @@ export class Draft {
     return newOrder(this.attempt.clock, this.attempt.cache.revision);
   }
 
+  /** Allots a key part that was never used, so that keys under `prefixOf(part)` need no reads. */
+  newSpace(prefixOf: (part: string) => string): string {
+    const part = this.newOrder();
+    this.#newSpaces.add(prefixOf(part));
+    return part;
+  }
+
   /** Returns state that the operations of this run share, creating it if necessary. */
   local<T>(owner: unknown, create: () => T): T {
     if (!this.#locals.has(owner)) this.#locals.set(owner, create());
@@ -215,11 +223,20 @@ export class Draft {
     const name = nameOf(read);
     let fact = this.used.get(name);
     if (fact !== undefined) return fact;
+    if (this.#isInNewSpace(read.key)) return { read, ...nothing, round: 0 };
     fact = this.attempt.cache.get(name);
     if (fact === undefined && !isLikelyNew) this.missing.set(name, read);
     fact ??= { read, ...nothing, round: 0 };
     this.used.set(name, fact);
     return fact;
+  }
+
+  #isInNewSpace(key: string): boolean {
+    if (this.#newSpaces.size === 0) return false;
+    for (let at = key.indexOf("/"); at >= 0; at = key.indexOf("/", at + 1)) {
+      if (this.#newSpaces.has(key.slice(0, at + 1))) return true;
+    }
+    return false;
   }
 
   #write(key: string, write: Write): void {

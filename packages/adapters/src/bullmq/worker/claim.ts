@@ -18,10 +18,11 @@ export type Claim =
     }
   /** The rate limit allows no job for `forMs`. */
   | { readonly kind: "limited"; readonly forMs: number }
-  /** The queue is paused, or at its global concurrency. */
-  | { readonly kind: "blocked" }
-  /** No job is ready. `dueAt` is when the next delayed one is. */
-  | { readonly kind: "empty"; readonly dueAt: number | undefined }
+  /**
+   * No job is ready, or the queue is blocked by a pause or its global concurrency. `dueAt` is when
+   * the next delayed job becomes ready.
+   */
+  | { readonly kind: "idle"; readonly isBlocked: boolean; readonly dueAt: number | undefined }
   /** Jobs are ready, but other workers go first. */
   | { readonly kind: "later" };
 
@@ -47,14 +48,14 @@ export function claim(draft: Draft, claimant: Claimant): Claim {
   const isLimited = !Number.isNaN(max);
   const forMs = isLimited ? rateDelayOf(draft, queue, max) : 0;
   if (forMs > 0) return { kind: "limited", forMs };
-  if (meta.paused !== undefined || isMaxed(draft, queue)) return { kind: "blocked" };
+  if (meta.paused !== undefined || isMaxed(draft, queue)) return idle(draft, queue, true);
   // Nothing would recover a job that was claimed after its worker's key had disappeared.
   if (membership !== undefined && !draft.has(membership.key)) return { kind: "later" };
   // Under a limit, claims conflict whichever jobs they take, so they keep the exact order.
   const isShared = isLimited || meta.concurrency !== undefined;
   const job = picker.pick(draft, { ...claimant.demand, ...(isShared && { rank: 0, workers: 1 }) });
   if (job === "later") return { kind: "later" };
-  if (job === "none") return { kind: "empty", dueAt: nextDueAt(draft, queue) };
+  if (job === "none") return idle(draft, queue, false);
   const wallMs = draft.attempt.clock.wallMs();
   if (isLimited && job.record.deferredFailure === undefined) {
     const duration = Math.abs(Number(meta.duration ?? options.limiter?.duration ?? 0));
@@ -92,11 +93,11 @@ export function promoteDue(draft: Draft, queue: QueueKeys, now: number): void {
   if (draft.sets.has(delayed)) draft.prefetch({ kind: "head", key: delayed, limit: 1 });
 }
 
-function nextDueAt(draft: Draft, queue: QueueKeys): number | undefined {
+function idle(draft: Draft, queue: QueueKeys, isBlocked: boolean): Claim {
   const { delayed } = queue.index;
   const head = draft.head(delayed, 1);
   // If the draft has promoted the whole head, the last time in it is a lower bound.
   const first = draft.current(head)[0] ?? (head.more ? head.entries.at(-1) : undefined);
   draft.requireNoNewKeys(head, first?.key);
-  return first && numberAt(first.key, delayed.length);
+  return { kind: "idle", isBlocked, dueAt: first && numberAt(first.key, delayed.length) };
 }

@@ -48,7 +48,7 @@ export class Consumer {
   #wakeRevision = 0;
   #wakes = 0;
   /** The last claim, if it found nothing and there was no wake-up since it began. */
-  #idle: Extract<Claim, { kind: "blocked" | "empty" }> | undefined;
+  #idle: Extract<Claim, { kind: "idle" }> | undefined;
   #hasTimedOut = false;
   /** Whether BullMQ checks for stalled jobs on this worker, and those it has not heard of yet. */
   #recovers = false;
@@ -121,8 +121,7 @@ export class Consumer {
       const result = await store.run((draft) => {
         return operation(draft, () => this.#claim(draft, token, now));
       });
-      const isIdle = result?.kind === "blocked" || result?.kind === "empty";
-      this.#idle = isIdle && wakes === this.#wakes ? result : undefined;
+      this.#idle = result?.kind === "idle" && wakes === this.#wakes ? result : undefined;
       return result;
     } finally {
       this.#claims -= 1;
@@ -173,7 +172,7 @@ export class Consumer {
   /** How long the queue is known to have no job for this worker, unless it is woken. */
   #idleForMs(): number {
     if (this.#idle === undefined) return 0;
-    const dueAt = this.#idle.kind === "empty" ? this.#idle.dueAt : undefined;
+    const { dueAt } = this.#idle;
     return dueAt === undefined ? Number.POSITIVE_INFINITY : dueAt - Date.now();
   }
 
