@@ -1,5 +1,6 @@
 import type { Lease } from "@d-engine/client";
-import { internalsOf } from "@d-engine/coordination/internal";
+import { internalsOf, isPassing } from "@d-engine/coordination/internal";
+import { isEngineError } from "@d-engine/core";
 import type {
   IQueueBackend,
   KeepJobs,
@@ -10,8 +11,10 @@ import type {
 } from "bullmq";
 import { BackendCommands, type JobHandle } from "./backend-commands.js";
 import { listClient } from "./clients.js";
+import { connectionClosed } from "./errors.js";
 import { EventReader, type StreamEntry } from "./event-reader.js";
 import { emitIfDrained } from "./events.js";
+import { type Failure, failureOf, shortened } from "./jobs/failure.js";
 import { toJobJson } from "./jobs/job-record.js";
 import { countFinished } from "./jobs/metrics.js";
 import { StoredJob } from "./jobs/stored-job.js";
@@ -80,12 +83,14 @@ export class Backend extends BackendCommands implements IQueueBackend {
       await this.#listing;
     } catch (error) {
       this.#listing = undefined;
-      throw error;
+      // If this call failed, `QueueEvents` would never start to listen.
+      if (!isPassing(error)) throw error;
+      this.emit("error", error);
     }
   }
 
-  close(): Promise<void> {
-    this.closing ??= this.#close();
+  close(force = false): Promise<void> {
+    this.closing ??= this.#close(force);
     return this.closing;
   }
 
@@ -140,9 +145,9 @@ export class Backend extends BackendCommands implements IQueueBackend {
     keep: KeepOption,
     token: string,
     fetchNext: boolean,
-    fields?: transitions.Failure,
+    fields?: Failure,
   ): Promise<Finished> {
-    const outcome = reason === undefined ? "null" : String(reason);
+    const outcome = reason === undefined ? "null" : shortened(String(reason));
     const kept = keepOf(keep ?? this.#setup.options.removeOnFail);
     const failure = failureOf(fields);
     return this.#finish(job, { state: "failed", outcome, failure, token }, kept, fetchNext);
@@ -219,10 +224,13 @@ export class Backend extends BackendCommands implements IQueueBackend {
     }
   }
 
-  async #close(): Promise<void> {
+  async #close(force: boolean): Promise<void> {
     await this.disconnect();
-    await this.#retention.flush();
-    await this.store.settled();
+    if (force) this.#retention.cancel();
+    else {
+      await this.#retention.flush();
+      await this.store.settled();
+    }
     await this.#consumer.close();
     // `setName` has reported any failure.
     const [listing] = await Promise.allSettled([this.#listing]);
@@ -256,15 +264,24 @@ export class Backend extends BackendCommands implements IQueueBackend {
     };
   }
 
-  #thenClaim(
+  async #thenClaim(
     id: string | undefined,
     token: string,
     fetchNext: boolean,
     operation: (job: StoredJob, claimNext: () => Claim | undefined) => Claim | undefined,
   ): Promise<Claim | undefined> {
-    return this.#consumer.run(token, fetchNext && !this.closing, (draft, claimNext) => {
-      return operation(new StoredJob(draft, this.queue, id ?? ""), claimNext);
-    });
+    try {
+      return await this.#consumer.run(token, fetchNext && !this.closing, (draft, claimNext) => {
+        return operation(new StoredJob(draft, this.queue, id ?? ""), claimNext);
+      });
+    } catch (error) {
+      const isOutage = isPassing(error) && !isEngineError(error, "DISK_FULL");
+      if (!isOutage || !this.#consumer.isWorking) throw error;
+      // BullMQ would fail the job with any other error, even if its processor has succeeded. With
+      // this one it tries again, which is safe: if the call did take effect, the lock is gone.
+      this.emit("error", error);
+      throw connectionClosed(error);
+    }
   }
 }
 
@@ -289,8 +306,4 @@ function nextJobOf(claim: Claim): unknown[] | undefined {
 function keepOf(option: KeepOption): Keep {
   if (typeof option === "number") return { count: option };
   return option === true ? { count: 0 } : option || {};
-}
-
-function failureOf(fields: transitions.Failure | undefined): transitions.Failure {
-  return fields ? { failedReason: fields.failedReason, stacktrace: fields.stacktrace } : {};
 }

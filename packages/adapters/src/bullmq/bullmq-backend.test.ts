@@ -1,5 +1,6 @@
 import { once } from "node:events";
 import type { EngineClient } from "@d-engine/client";
+import { EngineError } from "@d-engine/core";
 import {
   FlowProducer,
   type Job,
@@ -188,6 +189,25 @@ it("keeps only as many finished jobs as asked, also at a high rate", async () =>
   await collect([worker], "completed", 200);
   await worker.close();
   expect(await keys("data/")).toHaveLength(3);
+});
+
+it("fails a job whose error is larger than a value may be", async () => {
+  await queue.add("mail", {});
+  await collect([work(() => Promise.reject(new Error("x".repeat(1_100_000))))], "failed", 1);
+  const job = await queue.getJob("1");
+  expect([job?.failedReason.length, job?.stacktrace?.[0]?.length]).toEqual([16_384, 16_384]);
+});
+
+it("completes a job whose first completion has an unknown outcome", async () => {
+  await queue.add("mail", {});
+  const lost = new EngineError("OUTCOME_UNKNOWN", "no response");
+  const process = async () => {
+    vi.spyOn(Object.getPrototypeOf(client.txn()), "commit").mockRejectedValueOnce(lost);
+  };
+  const worker = work(process, { runRetryDelay: 1 });
+  expect(await once(worker, "error")).toEqual([lost]);
+  await collect([worker], "completed", 1);
+  expect(await queue.getJob("1")).toMatchObject({ attemptsStarted: 1, failedReason: undefined });
 });
 
 describe("events", () => {

@@ -33,9 +33,9 @@ export const refusals = {
   },
 };
 
-/** Ends a blocking call. BullMQ treats this message as an interruption and does not report it. */
-export function interrupted(): Error {
-  return new Error("Connection is closed.");
+/** BullMQ does not report an error with this message, and repeats the call unless it is closing. */
+export function connectionClosed(cause?: unknown): Error {
+  return new Error("Connection is closed.", { cause });
 }
 
 export function unsupported(what: string): EngineError {

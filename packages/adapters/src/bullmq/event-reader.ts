@@ -1,7 +1,7 @@
 import type { KeyRecord, Watch } from "@d-engine/client";
 import { isPassing } from "@d-engine/coordination/internal";
-import { EngineError, isEngineError } from "@d-engine/core";
-import { interrupted } from "./errors.js";
+import { EngineError, isEngineError, sleep } from "@d-engine/core";
+import { connectionClosed } from "./errors.js";
 import type { EventFields } from "./events.js";
 import type { QueueKeys } from "./queue-keys.js";
 import type { Batcher } from "./store/batcher.js";
@@ -16,6 +16,7 @@ interface Position {
 }
 
 const pageKeys = 1_000;
+const rewatchDelayMs = 100;
 const afterAll = Number.POSITIVE_INFINITY;
 
 /** Follows the events of a queue with a watch, and catches up from the stored ones. */
@@ -63,9 +64,10 @@ export class EventReader {
       return entries;
     } catch (error) {
       const hadWatch = await this.#unwatch();
-      if (signal.aborted) throw interrupted();
-      if (hadWatch && (isPassing(error) || isEngineError(error, "COMPACTED"))) return [];
-      throw error;
+      if (signal.aborted) throw connectionClosed();
+      if (!hadWatch || !(isPassing(error) || isEngineError(error, "COMPACTED"))) throw error;
+      await sleep(this.#store.clock, rewatchDelayMs);
+      return [];
     }
   }
 

@@ -4,16 +4,13 @@ import { rateWindowOf } from "../queue-meta.js";
 import { create } from "./add.js";
 import { hasChild, hasChildren, reportCompletion, reportFailure, reportRetry } from "./children.js";
 import { releaseOnFinish } from "./deduplication.js";
+import type { Failure } from "./failure.js";
 import { nextId } from "./job-ids.js";
-import type { JobRecord } from "./job-record.js";
 import { detach, expire } from "./remove.js";
 import { StoredJob } from "./stored-job.js";
 
 /** With this token, BullMQ neither takes nor checks a lock. */
 export const NO_TOKEN = "0";
-
-/** What BullMQ records about a failed attempt. */
-export type Failure = Pick<JobRecord, "failedReason" | "stacktrace">;
 
 export interface Finish {
   readonly state: "completed" | "failed";

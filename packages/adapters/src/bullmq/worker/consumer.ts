@@ -3,7 +3,7 @@ import { EngineError, type Timer } from "@d-engine/core";
 import { HEAD_START_MS, Presence } from "@d-engine/jobs/internal";
 import type { WorkerOptions } from "bullmq";
 import { listClient } from "../clients.js";
-import { interrupted } from "../errors.js";
+import { connectionClosed } from "../errors.js";
 import type { QueueKeys } from "../queue-keys.js";
 import type { Batcher } from "../store/batcher.js";
 import type { Draft } from "../store/draft.js";
@@ -64,6 +64,11 @@ export class Consumer {
 
   get rank(): number {
     return this.#presence?.rank ?? 0;
+  }
+
+  /** Whether this is a worker that is neither pausing nor closing. */
+  get isWorking(): boolean {
+    return this.#presence !== undefined && !this.#isInterrupted;
   }
 
   /** Registers a worker, and resolves when it may claim jobs. */
@@ -133,7 +138,7 @@ export class Consumer {
     const wakes = this.#wakes;
     const waitMs = Math.min(timeoutMs, this.#idleForMs());
     if (waitMs > 0 && !this.#isInterrupted) await this.#sleep(waitMs);
-    if (this.#isInterrupted) throw interrupted();
+    if (this.#isInterrupted) throw connectionClosed();
     this.#hasTimedOut = waitMs > 0 && wakes === this.#wakes;
     return !this.#hasTimedOut;
   }

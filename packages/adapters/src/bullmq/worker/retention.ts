@@ -72,6 +72,12 @@ export class Retention {
     return this.#trimming;
   }
 
+  /** Leaves the trims that are due to the next job that finishes. */
+  cancel(): void {
+    this.#timer?.cancel();
+    this.#due.clear();
+  }
+
   async #trim({ state, keep, now, finished }: Due): Promise<void> {
     const store = this.#store;
     const queue = this.#queue;
