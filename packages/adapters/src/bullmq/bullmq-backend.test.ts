@@ -207,7 +207,7 @@ it("completes a job whose first completion has an unknown outcome", async () => 
   const worker = work(process, { runRetryDelay: 1 });
   expect(await once(worker, "error")).toEqual([lost]);
   await collect([worker], "completed", 1);
-  expect(await queue.getJob("1")).toMatchObject({ attemptsStarted: 1, failedReason: undefined });
+  expect(await queue.getJob("1")).toMatchObject({ attemptsStarted: 1, stacktrace: [] });
 });
 
 describe("events", () => {

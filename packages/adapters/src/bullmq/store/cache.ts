@@ -1,4 +1,5 @@
-import type { KeyRange, KeySelection, RangeShape } from "@d-engine/client";
+import type { KeyRange, KeySelection } from "@d-engine/client";
+import type { RangeShape } from "@d-engine/client/internal";
 
 /** A key and its value, as text. */
 export interface Entry {

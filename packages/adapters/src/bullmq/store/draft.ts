@@ -134,7 +134,7 @@ export class Draft {
   }
 
   /** Reads a key as part of the commit, which needs neither the cache nor a condition. */
-  fetch(key: string): Fetched {
+  readAtCommit(key: string): Fetched {
     const fetched = { key, text: this.writes.get(key)?.text };
     if (!this.writes.has(key)) this.fetches.push(fetched);
     return fetched;

@@ -71,7 +71,7 @@ export function claim(draft: Draft, claimant: Claimant): Claim {
   });
   job.emit("active", { prev: "waiting" });
   const { id, record } = job;
-  return { kind: "job", id, record, data: draft.fetch(queue.of("data", id)) };
+  return { kind: "job", id, record, data: draft.readAtCommit(queue.of("data", id)) };
 }
 
 /** Makes the delayed jobs ready that are due at `now`, up to a limit per batch. */
