@@ -3,6 +3,7 @@ import { mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { readBenchResult } from "./bench-result.js";
+import { findValkey } from "./peers/valkey-server.js";
 
 const root = join(import.meta.dirname, "..");
 
@@ -35,5 +36,32 @@ it("npm run bench with --quick runs the single-node and events scenarios in full
     expect(readdirSync(dir)).toEqual([]);
   } finally {
     rmSync(folder, { recursive: true, force: true });
+  }
+}, 120_000);
+
+it("npm run bench -- jobs with --quick prints a figure for every subject, and cleans up", () => {
+  mkdirSync(join(root, ".tmp"), { recursive: true });
+  const dir = mkdtempSync(join(root, ".tmp", "bench-"));
+  try {
+    const hasValkey = findValkey() !== undefined;
+    if (!hasValkey) process.stderr.write("BullMQ on Valkey skipped: no valkey- or redis-server\n");
+    const subjects = hasValkey ? ["queue", "backend", "valkey"] : ["queue", "backend"];
+    const args = ["run", "-s", "bench", "--", "jobs", "throughput", "--quick", "--shapes", "1x4"];
+    const { status, stdout, stderr } = spawnSync(
+      "npm",
+      [...args, "--subjects", subjects.join(","), "--dir", dir],
+      { cwd: root, encoding: "utf8", timeout: 110_000 },
+    );
+    expect({ status, stderr: status === 0 ? "" : stderr }).toEqual({ status: 0, stderr: "" });
+    const cells =
+      stdout
+        .split("\n")
+        .find((line) => line.includes("Jobs/s"))
+        ?.split("|") ?? [];
+    const figures = cells.slice(2, 2 + subjects.length);
+    expect(figures).toEqual(subjects.map(() => expect.stringMatching(/^ *[1-9]/)));
+    expect(readdirSync(dir)).toEqual([]);
+  } finally {
+    rmSync(dir, { recursive: true, force: true });
   }
 }, 120_000);

@@ -1,6 +1,7 @@
 import { dirname } from "node:path";
 import { fileURLToPath } from "node:url";
 import { readBenchResult } from "./bench-result.js";
+import { JOBS_HELP, jobs } from "./jobs/jobs.js";
 import { judge } from "./judge/judge.js";
 import { regress } from "./regress.js";
 import { writePage } from "./report/page.js";
@@ -25,6 +26,7 @@ absolute figures.
 Usage: npm run bench -- [SCENARIO]… [options]
        npm run bench -- regress [SCENARIO… | NEW.json] [--against FILE] [options]
        npm run bench -- scale [--keys 10000,100000,1000000] [--repetitions N] [--dir PATH]
+       npm run bench -- jobs [ROW]… [options]
        npm run bench -- report FILE
 
 Default scenarios (35 minutes in total, longer on a busy machine):
@@ -54,7 +56,8 @@ regress   reruns the last release's scenarios from bench/results and compares th
           0 not slower, 1 slower, 2 nothing to compare with, 3 undecided because the machine was busy.
 scale     measures the cost of calls in stores of these sizes. Exits with 1 if a cost that should be
           constant grows with the store, or any cost grows faster than the number of keys.
-report    writes a run's tables and plots into docs/benchmarks.md.`;
+report    writes a run's tables and plots into docs/benchmarks.md.
+${JOBS_HELP}`;
 
 async function main(args: readonly string[]): Promise<number> {
   const root = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
@@ -65,6 +68,7 @@ async function main(args: readonly string[]): Promise<number> {
   const [command, ...rest] = args;
   if (command === "regress") return await regress(root, rest);
   if (command === "scale") return await scale(rest);
+  if (command === "jobs") return await jobs(rest);
   if (command === "report") {
     const [file] = rest;
     if (file === undefined || rest.length > 1)

@@ -118,7 +118,8 @@ function scenarioNames(names: readonly string[]): readonly ScenarioName[] {
   });
 }
 
-function positive(name: string, text: string): number {
+/** Parses the value of the option `name`. Throws a `RangeError` unless it is above 0. */
+export function positive(name: string, text: string): number {
   const value = Number(text);
   if (Number.isFinite(value) && value > 0) return value;
   throw new RangeError(`--${name} must be a positive number, got "${text}"`);

@@ -1,0 +1,155 @@
+/** A store, producer or worker of the job benchmark. */
+import { setTimeout as delay } from "node:timers/promises";
+import { connect, type EngineClient } from "@d-engine/client";
+import { EmbeddedEngine, type Engine, SharedEngine } from "d-engine";
+import type { QueueSettings } from "d-engine/jobs";
+import type { Redis } from "ioredis";
+import { answerRequests } from "../asked-process.js";
+import { memoryInUse } from "../load/memory.js";
+import {
+  type JobRequest,
+  machineMs,
+  PAYLOAD_BYTES,
+  type Store,
+  type Subject,
+} from "./job-calls.js";
+import {
+  type BenchQueue,
+  type BenchWorker,
+  openOwnQueue,
+  type Payload,
+  type WorkSettings,
+} from "./open-queue.js";
+
+const fillBatch = 500;
+const fillConcurrency = 4;
+
+let engine: Engine | undefined;
+let client: EngineClient | undefined;
+let redis: Redis | undefined;
+let jobs: BenchQueue;
+let worker: BenchWorker;
+/** When each handler of the current worker started, and how long after its `add`. */
+let runs: { startedMs: number; waitedMs: number }[] = [];
+let added = 0;
+
+/** Returns data whose JSON has `PAYLOAD_BYTES` bytes. */
+function payload(): Payload {
+  const addedMs = machineMs();
+  const overhead = JSON.stringify({ addedMs, text: "" }).length;
+  return { addedMs, text: "x".repeat(PAYLOAD_BYTES - overhead) };
+}
+
+const calls = {
+  async join(store: Store): Promise<void> {
+    if (store.kind === "valkey")
+      redis = new (await import("ioredis")).Redis(store.port, "127.0.0.1");
+    else if (store.kind === "cluster") client = await connect(store.addresses);
+    else {
+      engine = await SharedEngine.start({ dataDir: store.dataDir, mayHost: store.mayHost });
+      client = engine.client();
+    }
+  },
+
+  async startMember(dataDir: string, nodeId: number, initialCluster: string): Promise<void> {
+    engine = await EmbeddedEngine.start({ dataDir, nodeId, initialCluster });
+    await engine.waitReady({ timeoutMs: 30_000 });
+  },
+
+  async open(subject: Subject, name: string): Promise<void> {
+    if (subject === "queue()") jobs = openOwnQueue(client!, name);
+    else {
+      // BullMQ takes long to load, and most processes do not need it.
+      const { openBullQueue } = await import("./open-bull-queue.js");
+      jobs = openBullQueue(client ?? redis!.options.port!, name);
+    }
+  },
+
+  async configure(config: QueueSettings): Promise<void> {
+    await jobs.configure(config);
+  },
+
+  /** Adds `count` jobs, spread evenly over `groups` groups unless that is 0. */
+  async fill(count: number, groups = 0): Promise<void> {
+    const end = added + count;
+    const next = () => {
+      const number = added++;
+      return { data: payload(), ...(groups === 0 ? {} : { group: `group-${number % groups}` }) };
+    };
+    const addBatches = async (): Promise<void> => {
+      while (added < end) {
+        await jobs.addMany(Array.from({ length: Math.min(fillBatch, end - added) }, next));
+      }
+    };
+    // Concurrent batches would compete for the same groups.
+    await Promise.all(Array.from({ length: groups === 0 ? fillConcurrency : 1 }, addBatches));
+  },
+
+  /** Alternates single adds and puts, each after `gapMs` of rest. Returns the puts' durations. */
+  async trickle(count: number, gapMs: number): Promise<number[]> {
+    const value = "x".repeat(PAYLOAD_BYTES);
+    const putsMs: number[] = [];
+    while (putsMs.length < count) {
+      await delay(gapMs);
+      await jobs.add(payload());
+      await delay(gapMs);
+      const beganMs = machineMs();
+      await (client?.put("key", value) ?? redis!.set("key", value));
+      putsMs.push(machineMs() - beganMs);
+    }
+    return putsMs;
+  },
+
+  /** Starts a worker. Its handler returns at once, or never if `hangs` is set. */
+  async work(settings: WorkSettings, hangs = false): Promise<void> {
+    runs = [];
+    worker = jobs.work(async ({ addedMs }) => {
+      const startedMs = machineMs();
+      runs.push({ startedMs, waitedMs: startedMs - addedMs });
+      if (hangs) await new Promise(() => undefined);
+    }, settings);
+  },
+
+  /** Runs at least `count` jobs and leaves the others waiting. Returns how many ran. */
+  async workOff(count: number, settings: WorkSettings): Promise<number> {
+    let ran = 0;
+    await new Promise<void>((resolve) => {
+      worker = jobs.work(async () => {
+        if (++ran === count) resolve();
+      }, settings);
+    });
+    await worker.close();
+    return ran;
+  },
+
+  runCount: async () => runs.length,
+
+  async stop() {
+    await worker.close();
+    const { claimed = 0, lostClaims = 0 } = worker.stats ?? {};
+    return { runs, claimed, lostClaims };
+  },
+
+  async cpuMicros(): Promise<number> {
+    const { user, system } = process.cpuUsage();
+    return user + system;
+  },
+
+  /** Returns the memory in use by Valkey if this process is its client, and otherwise its own. */
+  async storeBytes(): Promise<number> {
+    if (redis !== undefined)
+      return Number(/used_memory:(\d+)/.exec(await redis.info("memory"))![1]);
+    const { heapBytes, arrayBytes } = await memoryInUse();
+    return heapBytes + arrayBytes;
+  },
+
+  /** Returns how many reads and writes the engine has served. */
+  async served() {
+    const { readsEventual, readsLease, readsLinearizable, proposals } = await engine!.metrics();
+    return { reads: readsEventual + readsLease + readsLinearizable, writes: proposals };
+  },
+};
+
+export type JobCalls = typeof calls;
+
+answerRequests<JobRequest, unknown>(({ name, args }) => Reflect.apply(calls[name], calls, args));

@@ -1,0 +1,132 @@
+import { parseArgs } from "node:util";
+import { describeMachine } from "../machine/describe.js";
+import { disturbances, MachineWatch, processorCount } from "../machine/machine-watch.js";
+import { findValkey } from "../peers/valkey-server.js";
+import { markdownTable } from "../report/page.js";
+import { positive } from "../settings.js";
+import { createWorkspace } from "../workspace.js";
+import { idle, memory } from "./at-rest.js";
+import { backlogCost, groupCost } from "./claim-cost.js";
+import { SUBJECTS, type Subject } from "./job-calls.js";
+import type { JobRow, Measure, Shape } from "./job-rows.js";
+import { latency } from "./latency.js";
+import { lostClaims } from "./lost-claims.js";
+import { recovery, valkeyRecovery } from "./recovery.js";
+import { throughput } from "./throughput.js";
+
+const DEFAULT_ROWS: Readonly<Record<string, Measure>> = {
+  throughput,
+  claims: lostClaims,
+  latency,
+  recovery,
+  backlog: backlogCost,
+  groups: groupCost,
+  memory,
+  idle,
+};
+const ROWS = new Map(Object.entries({ ...DEFAULT_ROWS, "valkey-recovery": valkeyRecovery }));
+
+const SUBJECT_NAMES = new Map<string, Subject>([
+  ["queue", "queue()"],
+  ["backend", "BullMQ backend"],
+  ["valkey", "BullMQ on Valkey"],
+]);
+
+const full = {
+  repetitions: "5",
+  seconds: "0.7",
+  backlog: "1000000",
+  shapes: "1x1,1x8,1x64,4x2,4x16",
+};
+const quick = { repetitions: "1", seconds: "0.05", backlog: "2000", shapes: "2x4" };
+
+export const JOBS_HELP = `jobs      measures job queues next to BullMQ on the valkey-server or redis-server in PATH, and prints
+          a Markdown table. Rows: ${Object.keys(DEFAULT_ROWS).join(", ")};
+          valkey-recovery takes a minute and runs only when named. It takes --quick, --repetitions,
+          --seconds (default ${full.seconds}), --profile and --dir, and:
+  --subjects A,B       any of ${[...SUBJECT_NAMES.keys()].join(", ")} (default all)
+  --shapes PxS,…       processes and slots of each, for throughput (default ${full.shapes})
+  --backlog N          jobs in the large backlog (default ${full.backlog}); memory uses a tenth as many
+                       jobs, and groups a hundredth as many groups`;
+
+/** Measures the named rows and prints them. Returns exit code 1 if any of them failed. */
+export async function jobs(args: readonly string[]): Promise<number> {
+  const { rows, dir, ...settings } = parseJobs(args);
+  const valkey = findValkey();
+  if (valkey === undefined && settings.subjects.includes("BullMQ on Valkey")) {
+    throw new RangeError(
+      "PATH has no valkey-server or redis-server; install one, or set --subjects",
+    );
+  }
+  using workspace = createWorkspace(dir);
+  const machine = new MachineWatch();
+  const measured: JobRow[] = [];
+  let hasFailed = false;
+  for (const [name, measure] of rows) {
+    const progress = (line: string) =>
+      console.error(`${process.uptime().toFixed(0).padStart(5)} s  ${name}: ${line}`);
+    progress("starting");
+    try {
+      measured.push(...(await measure({ ...settings, folder: workspace.path, progress })));
+    } catch (error) {
+      // Continue, so that one failure does not waste the other rows.
+      hasFailed = true;
+      progress(`FAILED: ${error instanceof Error ? error.stack : error}`);
+    }
+  }
+  const lines = measured.map(({ what, figures, target }) => [
+    what,
+    ...SUBJECTS.map((subject) => figures[subject] ?? "–"),
+    target,
+  ]);
+  console.log(markdownTable({ header: ["Measurement", ...SUBJECTS, "Target"], rows: lines }));
+  const { node, processors, processor } = describeMachine();
+  const peer = valkey === undefined ? "" : `, ${valkey.program} ${valkey.version}`;
+  console.log(`\nNode.js ${node}${peer}, ${processors} processors (${processor}).`);
+  for (const reason of disturbances(machine.end(), processorCount())) {
+    console.log(`Disturbed: ${reason}.`);
+  }
+  return hasFailed ? 1 : 0;
+}
+
+function parseJobs(args: readonly string[]) {
+  const text = { type: "string" } as const;
+  const { values, positionals } = parseArgs({
+    args: [...args],
+    allowPositionals: true,
+    options: {
+      quick: { type: "boolean", default: false },
+      subjects: { ...text, default: [...SUBJECT_NAMES.keys()].join(",") },
+      dir: { ...text, default: ".bench" },
+      repetitions: text,
+      seconds: text,
+      shapes: text,
+      backlog: text,
+      profile: text,
+    },
+  });
+  const given = { ...(values.quick ? quick : full), ...values };
+  const names = positionals.length > 0 ? positionals : Object.keys(DEFAULT_ROWS);
+  return {
+    rows: names.map((name) => [name, choose("row", ROWS, name)] as const),
+    dir: given.dir,
+    subjects: given.subjects.split(",").map((name) => choose("subject", SUBJECT_NAMES, name)),
+    repetitions: Math.ceil(positive("repetitions", given.repetitions)),
+    durationMs: 1000 * positive("seconds", given.seconds),
+    shapes: given.shapes.split(",").map(parseShape),
+    backlog: Math.ceil(positive("backlog", given.backlog)),
+    profileDir: given.profile,
+  };
+}
+
+function choose<Value>(what: string, known: ReadonlyMap<string, Value>, name: string): Value {
+  const value = known.get(name);
+  if (value !== undefined) return value;
+  throw new RangeError(`unknown ${what} ${name}; choose from ${[...known.keys()].join(", ")}`);
+}
+
+function parseShape(text: string): Shape {
+  const match = /^([1-9]\d*)x([1-9]\d*)$/.exec(text);
+  if (match === null) throw new RangeError(`--shapes must look like 4x16, got "${text}"`);
+  return { processes: Number(match[1]), slots: Number(match[2]) };
+}

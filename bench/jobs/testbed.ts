@@ -1,0 +1,126 @@
+import { mkdtempSync } from "node:fs";
+import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
+import { startValkey, type ValkeyServer } from "../peers/valkey-server.js";
+import { freeAddresses } from "../systems/free-addresses.js";
+import { JobProcess, type Store, type Subject } from "./job-calls.js";
+import type { JobContext } from "./job-rows.js";
+import type { WorkSettings } from "./open-queue.js";
+
+const pollMs = 50;
+/** Long enough for BullMQ on Valkey to find a stalled job. */
+const waitMsMax = 120_000;
+
+/** One subject's store and the processes that use it. Disposing of it ends them all. */
+export class Testbed implements AsyncDisposable {
+  readonly subject: Subject;
+  readonly #context: JobContext;
+  readonly #label: string;
+  readonly #folder: string;
+  readonly #processes: JobProcess[] = [];
+  #valkey: ValkeyServer | undefined;
+  #store: Store;
+
+  /** `label` starts the names of the processes and of their CPU profiles. */
+  constructor(context: JobContext, subject: Subject, label: string) {
+    this.subject = subject;
+    this.#context = context;
+    this.#label = `${label} ${subject}`;
+    this.#folder = mkdtempSync(join(context.folder, "store-"));
+    this.#store = { kind: "directory", dataDir: this.#folder, mayHost: false };
+  }
+
+  /** Starts the store in a process of its own. Returns the host, or a client of Valkey. */
+  async startStore(): Promise<JobProcess> {
+    if (this.subject === "BullMQ on Valkey") {
+      this.#valkey = await startValkey(this.#folder);
+      this.#store = { kind: "valkey", port: this.#valkey.port };
+    }
+    return await this.start("host", { mayHost: true });
+  }
+
+  /** Starts three nodes, each in a process of its own. */
+  async startCluster(): Promise<void> {
+    const addresses = await freeAddresses(3);
+    const members = addresses.map((address, at) => `${at + 1}=${address}`).join(",");
+    const start = (id: number) =>
+      this.#fork(`node ${id}`).call("startMember", join(this.#folder, `${id}`), id, members);
+    await Promise.all([1, 2, 3].map(start));
+    this.#store = { kind: "cluster", addresses };
+  }
+
+  /** Starts a process that has the queue open. */
+  async start(role: string, { mayHost = false } = {}): Promise<JobProcess> {
+    const child = this.#fork(role);
+    const store = this.#store;
+    await child.call("join", store.kind === "directory" ? { ...store, mayHost } : store);
+    await child.call("open", this.subject, "bench");
+    return child;
+  }
+
+  startWorkers(count: number): Promise<JobProcess[]> {
+    return Promise.all(Array.from({ length: count }, (_, at) => this.start(`worker ${at + 1}`)));
+  }
+
+  #fork(role: string): JobProcess {
+    const child = new JobProcess(`${this.#label} ${role}`, this.#context.profileDir);
+    this.#processes.push(child);
+    return child;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    // The store ends last, so that no other process reports its loss.
+    for (const child of this.#processes.reverse()) await child.end();
+    await this.#valkey?.[Symbol.asyncDispose]();
+  }
+}
+
+/** Runs `measure` with one testbed per subject, and ends them afterwards. */
+export async function withTestbeds<Result>(
+  context: JobContext,
+  subjects: readonly Subject[],
+  label: string,
+  measure: (testbeds: readonly Testbed[]) => Promise<Result>,
+): Promise<Result> {
+  const testbeds = subjects.map((subject) => new Testbed(context, subject, label));
+  try {
+    return await measure(testbeds);
+  } finally {
+    await Promise.all(testbeds.map((testbed) => testbed[Symbol.asyncDispose]()));
+  }
+}
+
+/** Waits until the workers have started `count` jobs in total. */
+export async function untilRun(workers: readonly JobProcess[], count: number): Promise<void> {
+  const untilMs = performance.now() + waitMsMax;
+  for (;;) {
+    const ran = sum(await Promise.all(workers.map((worker) => worker.call("runCount"))));
+    if (ran >= count) return;
+    if (performance.now() > untilMs) {
+      throw new Error(`${workers[0]?.name}: only ${ran} of ${count} jobs ran in ${waitMsMax} ms`);
+    }
+    await delay(pollMs);
+  }
+}
+
+/** Starts the workers, calls `meanwhile`, and stops them when they have run `count` jobs. */
+export async function runJobs(
+  workers: readonly JobProcess[],
+  settings: WorkSettings,
+  count: number,
+  meanwhile?: () => Promise<unknown>,
+) {
+  await Promise.all(workers.map((worker) => worker.call("work", settings)));
+  await meanwhile?.();
+  await untilRun(workers, count);
+  const reports = await Promise.all(workers.map((worker) => worker.call("stop")));
+  const lostClaims = sum(reports.map(({ lostClaims }) => lostClaims));
+  return {
+    runs: reports.flatMap(({ runs }) => runs),
+    lostPerJob: lostClaims / sum(reports.map(({ claimed }) => claimed)),
+  };
+}
+
+export function sum(values: readonly number[]): number {
+  return values.reduce((total, value) => total + value, 0);
+}
