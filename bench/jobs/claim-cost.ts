@@ -1,5 +1,5 @@
 import { times, whole } from "../report/text.js";
-import type { JobProcess } from "./job-calls.js";
+import type { JobChild } from "./job-child.js";
 import {
   counted,
   type JobContext,
@@ -79,6 +79,6 @@ async function prepare(context: JobContext, testbed: Testbed, { jobs, groups }: 
   };
 }
 
-async function cpuMicros(processes: readonly JobProcess[]): Promise<number> {
+async function cpuMicros(processes: readonly JobChild[]): Promise<number> {
   return sum(await Promise.all(processes.map((child) => child.call("cpuMicros"))));
 }

@@ -3,7 +3,8 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { startValkey, type ValkeyServer } from "../peers/valkey-server.js";
 import { freeAddresses } from "../systems/free-addresses.js";
-import { JobProcess, type Store, type Subject } from "./job-calls.js";
+import type { Store, Subject } from "./job-calls.js";
+import { JobChild } from "./job-child.js";
 import type { JobContext } from "./job-rows.js";
 import type { WorkSettings } from "./open-queue.js";
 
@@ -17,7 +18,7 @@ export class Testbed implements AsyncDisposable {
   readonly #context: JobContext;
   readonly #label: string;
   readonly #folder: string;
-  readonly #processes: JobProcess[] = [];
+  readonly #processes: JobChild[] = [];
   #valkey: ValkeyServer | undefined;
   #store: Store;
 
@@ -31,7 +32,7 @@ export class Testbed implements AsyncDisposable {
   }
 
   /** Starts the store in a process of its own. Returns the host, or a client of Valkey. */
-  async startStore(): Promise<JobProcess> {
+  async startStore(): Promise<JobChild> {
     if (this.subject === "BullMQ on Valkey") {
       this.#valkey = await startValkey(this.#folder);
       this.#store = { kind: "valkey", port: this.#valkey.port };
@@ -50,7 +51,7 @@ export class Testbed implements AsyncDisposable {
   }
 
   /** Starts a process that has the queue open. */
-  async start(role: string, { mayHost = false } = {}): Promise<JobProcess> {
+  async start(role: string, { mayHost = false } = {}): Promise<JobChild> {
     const child = this.#fork(role);
     const store = this.#store;
     await child.call("join", store.kind === "directory" ? { ...store, mayHost } : store);
@@ -58,12 +59,12 @@ export class Testbed implements AsyncDisposable {
     return child;
   }
 
-  startWorkers(count: number): Promise<JobProcess[]> {
+  startWorkers(count: number): Promise<JobChild[]> {
     return Promise.all(Array.from({ length: count }, (_, at) => this.start(`worker ${at + 1}`)));
   }
 
-  #fork(role: string): JobProcess {
-    const child = new JobProcess(`${this.#label} ${role}`, this.#context.profileDir);
+  #fork(role: string): JobChild {
+    const child = new JobChild(`${this.#label} ${role}`, this.#context.profileDir);
     this.#processes.push(child);
     return child;
   }
@@ -91,7 +92,7 @@ export async function withTestbeds<Result>(
 }
 
 /** Waits until the workers have started `count` jobs in total. */
-export async function untilRun(workers: readonly JobProcess[], count: number): Promise<void> {
+export async function untilRun(workers: readonly JobChild[], count: number): Promise<void> {
   const untilMs = performance.now() + waitMsMax;
   for (;;) {
     const ran = sum(await Promise.all(workers.map((worker) => worker.call("runCount"))));
@@ -105,7 +106,7 @@ export async function untilRun(workers: readonly JobProcess[], count: number): P
 
 /** Starts the workers, calls `meanwhile`, and stops them when they have run `count` jobs. */
 export async function runJobs(
-  workers: readonly JobProcess[],
+  workers: readonly JobChild[],
   settings: WorkSettings,
   count: number,
   meanwhile?: () => Promise<unknown>,

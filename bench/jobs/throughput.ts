@@ -1,6 +1,7 @@
 import { quantile } from "../judge/statistics.js";
 import { rate, times } from "../report/text.js";
-import type { JobProcess, Subject } from "./job-calls.js";
+import type { Subject } from "./job-calls.js";
+import type { JobChild } from "./job-child.js";
 import {
   type JobContext,
   type JobRow,
@@ -13,8 +14,8 @@ import { runJobs, withTestbeds } from "./testbed.js";
 
 interface Team {
   readonly subject: Subject;
-  readonly producer: JobProcess;
-  readonly workers: readonly JobProcess[];
+  readonly producer: JobChild;
+  readonly workers: readonly JobChild[];
 }
 
 /** Jobs per second of `durationMs` that let V8 compile the code and fill the completed list. */

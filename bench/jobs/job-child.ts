@@ -1,0 +1,21 @@
+import { fileURLToPath } from "node:url";
+import { AskedProcess } from "../asked-process.js";
+import type { JobRequest } from "./job-calls.js";
+import type { JobCalls } from "./job-process.js";
+
+const program = fileURLToPath(new URL("./job-process.js", import.meta.url));
+
+/** A child process that runs the functions of `job-process.ts`, one at a time. */
+export class JobChild extends AskedProcess<JobRequest, unknown> {
+  /** If `profileDir` is given, the process writes a CPU profile there when it ends. */
+  constructor(name: string, profileDir: string | undefined) {
+    const file = `${name.replaceAll(/\W+/g, "-")}.cpuprofile`;
+    const profiling = ["--cpu-prof", `--cpu-prof-dir=${profileDir}`, `--cpu-prof-name=${file}`];
+    const flags = ["--max-old-space-size=8192", "--expose-gc"];
+    super(name, program, profileDir === undefined ? flags : [...flags, ...profiling]);
+  }
+
+  call<Name extends keyof JobCalls>(name: Name, ...args: Parameters<JobCalls[Name]>) {
+    return this.ask({ name, args }) as ReturnType<JobCalls[Name]>;
+  }
+}
