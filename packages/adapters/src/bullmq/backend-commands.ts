@@ -177,7 +177,8 @@ export class BackendCommands extends BackendQueries {
   ): Promise<number> {
     const { store, queue } = this;
     const entries = await readEntries(store, keysUpTo(queue.index[state], timestamp), { limit });
-    await changeEach(store, queue, entries, (job) => reprocess(job, state, {}));
+    // As in Redis, and unlike `retryFinishedJob`, this ignores the priority.
+    await changeEach(store, queue, entries, (job) => reprocess(job, state, { priority: 0 }));
     return Number(entries.length >= limit);
   }
 

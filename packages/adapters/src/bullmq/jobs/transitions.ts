@@ -116,12 +116,18 @@ export function waitForChildren(
   return true;
 }
 
-/** Queues a finished job again. As in Redis, its priority no longer applies. */
+/** Queues a finished job again, with its own priority unless `how` has one. */
 export function reprocess(
   job: StoredJob,
   state: "completed" | "failed",
-  { lifo = false, resetAttemptsMade, resetAttemptsStarted }: RetryOptions & { lifo?: boolean },
+  how: RetryOptions & { lifo?: boolean; priority?: number },
 ): void {
+  const {
+    lifo = false,
+    priority = job.record.priority,
+    resetAttemptsMade,
+    resetAttemptsStarted,
+  } = how;
   const { index } = job.required("reprocessJob").record;
   if (index !== state) throw refusals.notInState(job.id, state, "reprocessJob");
   reportRetry(job);
@@ -132,7 +138,7 @@ export function reprocess(
     ...(resetAttemptsMade && { attemptsMade: 0 }),
     ...(resetAttemptsStarted && { attemptsStarted: 0 }),
   });
-  job.makeReady({ priority: 0, isFirst: lifo });
+  job.makeReady({ priority, isFirst: lifo && !priority });
   job.emit("waiting", { prev: state });
 }
 
