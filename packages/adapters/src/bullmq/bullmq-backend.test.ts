@@ -240,7 +240,9 @@ it("answers the calls of Bull Board", async () => {
   expect(await queue.getJobCounts()).toMatchObject({ waiting: 3, delayed: 1, failed: 0 });
   expect((await queue.getJobs(["waiting"], 0, 1)).map(({ id }) => id)).toEqual(["3", "2"]);
   expect(await queue.getJobLogs("2")).toEqual({ logs: ["a line"], count: 1 });
-  expect(await queue.getWorkers()).toMatchObject([{ rawname: "bull:bWFpbHM=:w:one" }]);
+  expect(await queue.getWorkers()).toMatchObject([
+    { rawname: "bull:bWFpbHM=:w:one", addr: expect.stringContaining(`:${process.pid}`) },
+  ]);
   expect(await queue.getJobSchedulers(0, -1)).toMatchObject([{ key: "nightly" }]);
   expect(await queue.getMetrics("completed")).toMatchObject({ data: [], count: 0 });
   expect(await queue.isPaused()).toBe(false);

@@ -1,18 +1,28 @@
 import type { Lease } from "@d-engine/client";
+import { processLabel, processOf } from "@d-engine/coordination/internal";
 import { isEngineError } from "@d-engine/core";
 import type { QueueKeys } from "./queue-keys.js";
 import type { Batcher } from "./store/batcher.js";
 import { readEntries } from "./store/reads.js";
 
+interface Listed {
+  readonly name: string;
+  /** Names the process. */
+  readonly label: string;
+  /** When the client was listed, in Unix time. */
+  readonly since: number;
+}
+
 /** Lists a worker or an event listener for as long as `lease` lasts. */
 export async function listClient(
-  { client }: Batcher,
+  { client, clock }: Batcher,
   queue: QueueKeys,
   name: string,
   lease: Lease,
 ): Promise<void> {
+  const listed: Listed = { name, label: processLabel(), since: clock.wallMs() };
   try {
-    await client.put(queue.clients + lease.id, name, { lease });
+    await client.put(queue.clients + lease.id, JSON.stringify(listed), { lease });
   } catch (error) {
     // There is nothing to list if the lease has already ended.
     if (!isEngineError(error, "LEASE_NOT_FOUND")) throw error;
@@ -23,7 +33,13 @@ export async function listClient(
 export async function clientList(store: Batcher, queue: QueueKeys): Promise<string> {
   const entries = await readEntries(store, { prefix: queue.clients });
   const lines = entries.map(({ key, text }) => {
-    return `id=${key.slice(queue.clients.length)} name=${text.replace(/\s/g, "_")}`;
+    const { name, label, since } = JSON.parse(text) as Listed;
+    const { machine = "unknown", pid = 0 } = processOf(label) ?? {};
+    const age = Math.max(0, Math.floor((store.clock.wallMs() - since) / 1_000));
+    // Bull Board leaves out clients without an address.
+    const fields = { id: key.slice(queue.clients.length), addr: `${machine}:${pid}`, name, age };
+    const pairs = Object.entries(fields).map(([field, value]) => `${field}=${value}`);
+    return pairs.map((pair) => pair.replace(/\s/g, "_")).join(" ");
   });
   return lines.join("\n");
 }
