@@ -51,8 +51,16 @@ class GroupedLoad {
     await this.jobs.addMany(GROUPS.map((group) => ({ ...job(group), backoff })));
   }
 
-  /** Kills a worker in the middle of a job. */
+  /** Keeps the queue supplied until `count` more handlers have returned. */
+  async run(count: number): Promise<void> {
+    const returned = () => this.#processes.said("returned").length;
+    const goal = returned() + count;
+    await this.until(() => returned() >= goal);
+  }
+
+  /** Lets the workers reach the limit, and then kills one of them in the middle of a job. */
   async kill(worker: ChildProcess): Promise<void> {
+    await this.run(30);
     await this.until(() => this.#processes.isBusy(worker));
     await this.#processes.kill(worker);
   }
@@ -124,8 +132,7 @@ describe.skipIf(isWindows)("workers in real processes", () => {
     await load.kill(victim!);
     await load.until(() => processes.isBusy(survivor!));
     nodes.signal((await client.getLeaderId())!, "SIGKILL");
-    const returned = processes.said("returned").length;
-    await load.until(() => processes.said("returned").length > returned + 20);
+    await load.run(20);
     await load.check();
   }, 120_000);
 
