@@ -1,0 +1,42 @@
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { findValkey, startValkey, type ValkeyServer } from "../../../bench/peers/valkey-server.js";
+import { repeats } from "../thorough.js";
+import { compareSeed } from "./bullmq/comparison.js";
+import { reportSkipped } from "./foreign-client.js";
+
+const stepsPerSeed = 80;
+
+/** `BULLMQ_SEEDS=17` runs one seed, and `BULLMQ_SEEDS=100-500` a range. */
+const [first = 1, last = first] = (process.env.BULLMQ_SEEDS ?? `1-${repeats(10)}`)
+  .split("-")
+  .map(Number);
+const seeds = Array.from({ length: last - first + 1 }, (_, at) => first + at);
+
+const hasRedis = findValkey() !== undefined;
+if (!hasRedis) reportSkipped("BullMQ", "no valkey-server or redis-server (Debian: redis-server)");
+
+describe.skipIf(!hasRedis)("BullMQ on d-engine and on Redis", () => {
+  let folder: string;
+  let redis: ValkeyServer;
+
+  beforeAll(async () => {
+    folder = mkdtempSync(join(tmpdir(), "d-engine-bullmq-"));
+    redis = await startValkey(folder, { isDurable: false });
+  });
+
+  afterAll(async () => {
+    await redis?.[Symbol.asyncDispose]();
+    rmSync(folder, { recursive: true, force: true });
+  });
+
+  it.each(seeds)(
+    "have the same results, jobs and events after each step of seed %i",
+    async (seed) => {
+      const report = await compareSeed(redis.port, seed, stepsPerSeed);
+      if (report !== undefined) expect.fail(report);
+    },
+  );
+});
