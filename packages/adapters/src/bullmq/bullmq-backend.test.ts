@@ -43,8 +43,10 @@ function closedLater<T extends { close(): Promise<void> }>(one: T): T {
 }
 
 /** Makes the objects created afterwards use a client of their own, as another process would. */
-function inNewProcess(): void {
-  setDefaultBackendFactory(bullmqBackend(engine.client()));
+function inNewProcess(): EngineClient {
+  const own = engine.client();
+  setDefaultBackendFactory(bullmqBackend(own));
+  return own;
 }
 
 function work(processor: Processor | null, options: Partial<WorkerOptions> = {}): Worker {
@@ -146,10 +148,11 @@ describe("several processes", () => {
 
 it("finishes a job and claims the next in one transaction, almost without reads", async () => {
   await queue.addBulk(numbered(100));
+  const own = inNewProcess();
   const worker = work(async () => undefined, { autorun: false });
   await worker.waitUntilReady();
   const before = (await client.range("x")).revision;
-  const range = vi.spyOn(client, "range");
+  const range = vi.spyOn(own, "range");
   void worker.run();
   await collect([worker], "completed", 100);
   expect(range.mock.calls.length).toBeLessThan(30);
