@@ -24,6 +24,17 @@ describe("a worker", () => {
   );
 
   it(
+    "claims a job that arrives on an idle queue without reading the queue",
+    withQueue(async (bed) => {
+      const { client } = bed.work(({ data }) => data);
+      await bed.cluster.advance(2_000);
+      const range = vi.spyOn(client, "range");
+      expect(await bed.jobs.result((await bed.jobs.add(7)).id)).toBe(7);
+      expect(range).not.toHaveBeenCalled();
+    }),
+  );
+
+  it(
     "starts a delayed job on time, and never early",
     withQueue(async (bed) => {
       const late: number[] = [];

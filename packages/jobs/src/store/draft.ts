@@ -43,6 +43,11 @@ export class Draft {
     this.#writes.set(key, ttlMs === undefined ? step : { ...step, ttlMs });
   }
 
+  /** Writes the wake key. If the draft makes only one job ready, the value may announce that job. */
+  wake(key: string, announcement = ""): void {
+    this.put(key, this.#writes.has(key) ? "" : announcement);
+  }
+
   delete(key: string): void {
     this.#writes.set(key, { kind: "delete", keys: key });
   }

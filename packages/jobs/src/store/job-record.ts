@@ -62,6 +62,13 @@ export interface ActiveEntry extends Entry {
   readonly isCanceled?: true;
 }
 
+/** The value of the wake key, if its transaction made exactly one job ready. Otherwise it is empty. */
+export interface Announcement {
+  /** The job's ready key, without the queue's prefix. */
+  readonly key: string;
+  readonly entry: WaitingEntry;
+}
+
 /** The value of `next/GROUP`. */
 export interface NextEntry {
   readonly id: string;

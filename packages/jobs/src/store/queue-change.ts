@@ -141,26 +141,28 @@ export class QueueChange implements CommitPart {
   end({ id, record: before, claim }: ClaimedJob, outcome: Outcome): void {
     const { keys } = this.#store;
     this.draft.delete(keys.active(id));
-    const record: JobRecord = {
-      ...before,
+    const record = changed(before, {
       hasSlot: before.group === undefined ? undefined : true,
       startedAt: claim.entry.startedAt,
       attempts: before.attempts + (outcome.kind === "released" ? 0 : 1),
-    };
+    });
     const isLast = record.attempts >= record.attemptsMax;
     const front = keys.prefix + claim.entry.from;
     if (claim.entry.isCanceled) return this.#erase(id, record);
     switch (outcome.kind) {
       case "completed":
-        return this.#finish(id, { ...record, result: outcome.result }, "completed");
+        return this.#finish(id, changed(record, { result: outcome.result }), "completed");
       case "released":
         return this.#enqueue(id, record, front);
       case "crashed": {
-        const crashed = { ...record, error: outcome.error, crashes: (record.crashes ?? 0) + 1 };
+        const crashed = changed(record, {
+          error: outcome.error,
+          crashes: (record.crashes ?? 0) + 1,
+        });
         return isLast ? this.#finish(id, crashed, "failed") : this.#enqueue(id, crashed, front);
       }
       case "failed": {
-        const failed = { ...record, error: outcome.error };
+        const failed = changed(record, { error: outcome.error });
         if (isLast || outcome.isPermanent) return this.#finish(id, failed, "failed");
         return this.#delay(id, failed, this.#store.now() + retryDelayMs(record, claim));
       }
@@ -171,7 +173,7 @@ export class QueueChange implements CommitPart {
 
   /** Tells the waiting workers that an active job has ended, if a limit holds them back. */
   wakeIfLimited(): void {
-    if (this.#known.config.concurrency !== null) this.draft.put(this.#store.keys.wake, "");
+    if (this.#known.config.concurrency !== null) this.draft.wake(this.#store.keys.wake);
   }
 
   /** Removes a job. An active job is only marked, and keeps its slot until its attempt ends. */
@@ -242,15 +244,16 @@ export class QueueChange implements CommitPart {
     const entry: WaitingEntry = { id, bytes, priority, since, group, isSuspect: isSuspect(record) };
     const prefix = group === undefined ? keys.readyAt(priority) : keys.standby(group);
     const key = readyKey ?? prefix + this.#order();
-    this.#write(id, { ...record, state: "waiting", runAt: undefined }, key);
+    this.#write(id, changed(record, { state: "waiting", runAt: undefined }), key);
     if (group !== undefined) return this.group(group).arrive(key, entry);
-    this.draft.put(key, JSON.stringify(entry));
-    this.draft.put(keys.wake, "");
+    const value = JSON.stringify(entry);
+    this.draft.put(key, value);
+    this.draft.wake(keys.wake, `{"key":"${keys.relative(key)}","entry":${value}}`);
   }
 
   #delay(id: string, record: JobRecord, runAt: number): void {
     const { keys } = this.#store;
-    this.#index(id, { ...record, state: "delayed", runAt }, keys.delayed + sortable(runAt));
+    this.#index(id, changed(record, { state: "delayed", runAt }), keys.delayed + sortable(runAt));
     this.draft.put(keys.delay, "");
     // Its first start may not have been followed by the next admission yet.
     if (record.hasSlot && this.#known.config.groupConcurrency > 1)
@@ -261,7 +264,7 @@ export class QueueChange implements CommitPart {
     const { keys } = this.#store;
     const finishedAt = this.#store.now();
     this.#leaveGroup(id, record);
-    const finished = { ...record, state, finishedAt, hasSlot: undefined, trace: undefined };
+    const finished = changed(record, { state, finishedAt, hasSlot: undefined, trace: undefined });
     this.#index(id, finished, keys.finished(state) + sortable(finishedAt));
     if (record.uniqueForMs) this.draft.put(keys.unique(id), "", record.uniqueForMs);
   }
@@ -286,8 +289,13 @@ export class QueueChange implements CommitPart {
 
   #write(id: string, record: JobRecord, key: string): void {
     const { keys } = this.#store;
-    this.draft.put(keys.job(id), JSON.stringify({ ...record, key: keys.relative(key) }));
+    this.draft.put(keys.job(id), JSON.stringify(changed(record, { key: keys.relative(key) })));
   }
+}
+
+/** Several times as fast as a spread that adds properties, in Node.js 20. */
+function changed(record: JobRecord, fields: Partial<JobRecord>): JobRecord {
+  return Object.assign({}, record, fields);
 }
 
 function retryDelayMs({ backoff, attempts }: JobRecord, claim: ClaimedJob["claim"]): number {

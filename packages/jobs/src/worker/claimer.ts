@@ -1,10 +1,12 @@
 import type { KeyRange, TxnBranch, TxnCondition, TxnStep, TxnStepResult } from "@d-engine/client";
 import { txnParts } from "@d-engine/client/internal";
+import type { RecordChange } from "@d-engine/coordination/internal";
 import type { Membership } from "../core/presence.js";
 import { HEAD_START_MS, type Ranked, ReadyWindow } from "../core/ready-window.js";
 import { newOrder } from "../core/sortable.js";
 import {
   type ActiveEntry,
+  type Announcement,
   parse,
   parseRecord,
   textOf,
@@ -91,6 +93,27 @@ export class Claimer {
   /** Notes that jobs may have become claimable at `revision`. */
   wake(revision: number): void {
     this.#wakeRevision = Math.max(this.#wakeRevision, revision);
+  }
+
+  /**
+   * Saves an idle worker a read. If the queue was empty and the only job since is the one that the
+   * wake key announces, then that job is the whole queue.
+   */
+  onAnnounced({ before, after }: RecordChange): void {
+    const window = this.#window;
+    if (after === undefined || after.value.length === 0 || this.isLimited) return;
+    if (this.isStale || window.size > 0 || window.revision >= after.modRevision) return;
+    if (after.version !== (before?.version ?? 0) + 1) return;
+    const { key, entry } = parse<Announcement>(after.value);
+    const { modRevision } = after;
+    const job = {
+      key: this.#store.keys.prefix + key,
+      priority: entry.priority,
+      modRevision,
+      entry,
+    };
+    window.fill([job], { revision: modRevision, more: false }, this.#store.clock.nowMs());
+    this.#revision = Math.max(this.#revision, modRevision);
   }
 
   /** Discards the candidates, so that they are read again. */

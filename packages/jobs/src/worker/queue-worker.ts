@@ -143,7 +143,9 @@ export class QueueWorker<Data> implements Worker {
   #onChanges(changes: readonly RecordChange[], revision: number): void {
     const { keys } = this.#store;
     let wakeRevision = 0;
-    for (const { key, after } of changes) {
+    for (const change of changes) {
+      const { key, after } = change;
+      if (key === keys.wake) this.#claimer.onAnnounced(change);
       if (key === keys.config) {
         this.#claimer.setConfig(after?.value, after?.modRevision ?? 0);
         this.#maintenance.trimSoon();
