@@ -34,12 +34,6 @@ export const lostClaims: Measure = async (context) => {
       target: `below ${target}`,
     });
 
-  const adds = Math.ceil(context.durationMs / 10);
-  const idle = await runJobs(workers, { slots: 2 }, adds, () =>
-    producer.call("trickle", adds, gapMs),
-  );
-  report("idle workers, single adds", 2, idle.lostPerJob, 0.5);
-
   const count = Math.ceil(3 * context.durationMs);
   for (const [at, { what, slots, config, target }] of backlogs.entries()) {
     context.progress(what);
@@ -48,5 +42,14 @@ export const lostClaims: Measure = async (context) => {
     await producer.call("fill", count);
     report(what, slots, (await runJobs(workers, { slots }, count)).lostPerJob, target);
   }
+
+  // This comes last, because code that is not compiled yet would miss its head start.
+  for (const child of [producer, ...workers]) await child.call("open", "queue()", "claims-idle");
+  const adds = Math.ceil(context.durationMs / 10);
+  const idle = await runJobs(workers, { slots: 2 }, adds, () =>
+    producer.call("trickle", adds, gapMs),
+  );
+  report("idle workers, single adds", 2, idle.lostPerJob, 0.5);
+
   return rows;
 };

@@ -13,6 +13,8 @@ export interface Ranked {
 
 /** How long the preferred worker has to claim a job before the others may take it. */
 export const HEAD_START_MS = 20;
+/** After this long, any worker may take a job, not only its second choice. */
+const openToAllMs = 4 * HEAD_START_MS;
 const windowMax = 2_048;
 
 interface Listed<Entry> {
@@ -92,11 +94,17 @@ export class ReadyWindow<Entry extends Candidate> {
       if (workers === 1) continue;
       if (!isFresh) break;
       // Waiting for the preferred worker would let a job of a later priority start first.
-      const dueMs = to < listed.length ? nowMs : nowMs - HEAD_START_MS;
+      if (to < listed.length) {
+        choose(from, to, (one) => standInOf(one.hash, workers) === rank);
+        choose(from, to, () => true);
+        continue;
+      }
       // A second hash spreads the share of a slow worker over the others. They go for all of it
-      // only when there is nothing else to do.
-      choose(from, to, (one) => one.seenMs <= dueMs && standInOf(one.hash, workers) === rank);
-      if (chosen.size === 0 || to < listed.length) choose(from, to, (one) => one.seenMs <= dueMs);
+      // only much later, and only when there is nothing else to do.
+      choose(from, to, ({ hash, seenMs }) => {
+        return nowMs - seenMs >= HEAD_START_MS && standInOf(hash, workers) === rank;
+      });
+      if (chosen.size === 0) choose(from, to, ({ seenMs }) => nowMs - seenMs >= openToAllMs);
     }
     if (chosen.size === 0) return [];
     this.#readMs = Number.NEGATIVE_INFINITY;
