@@ -80,7 +80,9 @@ export class ReadyWindow<Entry extends Candidate> {
   take(count: number, ranked: Ranked, nowMs: number, accept?: (entry: Entry) => boolean): Entry[] {
     const { rank, workers } = ranked;
     const listed = this.#listed;
-    const isFresh = nowMs - this.#readMs < HEAD_START_MS;
+    // A head start is over only if a read after it still found the job.
+    const readMs = this.#readMs;
+    const isFresh = nowMs - readMs < HEAD_START_MS;
     const chosen = new Set<Listed<Entry>>();
     const choose = (from: number, to: number, fits: (one: Listed<Entry>) => boolean): void => {
       for (let at = from; at < to && chosen.size < count; at++) {
@@ -102,9 +104,9 @@ export class ReadyWindow<Entry extends Candidate> {
       // A second hash spreads the share of a slow worker over the others. They go for all of it
       // only much later, and only when there is nothing else to do.
       choose(from, to, ({ hash, seenMs }) => {
-        return nowMs - seenMs >= HEAD_START_MS && standInOf(hash, workers) === rank;
+        return readMs - seenMs >= HEAD_START_MS && standInOf(hash, workers) === rank;
       });
-      if (chosen.size === 0) choose(from, to, ({ seenMs }) => nowMs - seenMs >= openToAllMs);
+      if (chosen.size === 0) choose(from, to, ({ seenMs }) => readMs - seenMs >= openToAllMs);
     }
     if (chosen.size === 0) return [];
     this.#readMs = Number.NEGATIVE_INFINITY;
