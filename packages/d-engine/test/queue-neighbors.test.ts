@@ -27,9 +27,10 @@ describe("a queue that shares its store", () => {
     await using _ = jobs.work(handler, { concurrency: 1, onError: () => undefined });
     await expect
       .poll(() => jobs.counts(), patience)
-      .toMatchObject({ waiting: 0, active: 0, delayed: 0, failed: 1 });
+      .toMatchObject({ waiting: 0, active: 0, delayed: 0, completed: 0, failed: 1 });
     expect((await jobs.get("bad"))?.error?.name).toBe("Error");
-    expect(await jobs.add("")).toMatchObject({ added: true });
+    // The removed payloads take up memory until the history that holds them is compacted.
+    await expect.poll(() => jobs.add(""), patience).toMatchObject({ added: true });
   });
 
   it("does not disturb locks, maps and discovery by compacting the history", async () => {

@@ -26,6 +26,11 @@ export interface MaintenanceSetup {
 
 /** The most jobs that one transaction moves or removes. */
 const batchMax = 500;
+/**
+ * The most data that one transaction trims. The history always keeps the values that its latest
+ * revision deleted, so removing everything at once would leave a full store full.
+ */
+const trimBytesMax = 256 * 1024;
 /** Finished jobs are trimmed after this many have accumulated, or after this long. */
 const trimEvery = { jobs: 200, ms: 1_000 };
 /** Timers do not follow the wall clock, so a long wait compares the two this often. */
@@ -201,8 +206,13 @@ export class Maintenance {
     const limit = expiresAt > now ? Math.min(this.#batch, front.count - count) : this.#batch;
     const page = await store.read({ prefix }, { limit });
     const old = page.entries.filter((one, at) => at < page.count - count || expiryOf(one) <= now);
-    if (old.length > 0) await this.#erase(prefix, old, page.revision);
-    if (old.length === this.#batch) this.#chores.trim.request();
+    let bytes = 0;
+    const part = old.filter(({ value }, at) => {
+      bytes += parse<Entry>(value).bytes;
+      return at === 0 || bytes <= trimBytesMax;
+    });
+    if (part.length > 0) await this.#erase(prefix, part, page.revision);
+    if (part.length < old.length || old.length === this.#batch) this.#chores.trim.request();
     else this.trimSoon();
   }
 
