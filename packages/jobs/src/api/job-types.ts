@@ -43,7 +43,7 @@ export interface JobOptions {
   readonly attempts?: number;
   /**
    * The delay before a retry, in milliseconds. It doubles from `firstMs` up to `maxMs`, and jitter
-   * takes up to half of it off.
+   * shortens it by up to half.
    * @defaultValue 1 second to 1 hour
    */
   readonly backoff?: { readonly firstMs?: number; readonly maxMs?: number };
@@ -105,7 +105,7 @@ export interface JobInfo<Data = unknown, Result = unknown> {
   readonly worker: JobWorker | undefined;
   /** The error of the last attempt that failed. */
   readonly error: JobError | undefined;
-  /** What the handler returned, once the job is completed. */
+  /** The handler's return value, once the job is completed. */
   readonly result: Result | undefined;
 }
 
@@ -216,7 +216,7 @@ export interface WorkOptions<Data> {
   readonly onError?: (error: unknown, job: JobAttempt<Data>) => unknown;
 }
 
-/** What a worker has done since it started. */
+/** A worker's counters since it started. */
 export interface WorkerStats {
   readonly claimed: number;
   /** Claims that failed, because another worker was faster or a limit was reached. */

@@ -26,7 +26,7 @@ export type Claim =
   /** Jobs are ready, but other workers go first. */
   | { readonly kind: "later" };
 
-/** Who claims, and when. */
+/** The worker that makes a claim, and the time of the claim. */
 export interface Claimant {
   readonly queue: QueueKeys;
   readonly picker: JobPicker;
