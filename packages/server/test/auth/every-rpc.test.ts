@@ -188,6 +188,8 @@ const consoleRows: Readonly<Record<string, { right: Right; fields?: object; filt
   locks: { right: "root" },
   processes: { right: "root" },
   schedules: { right: "root" },
+  queues: { right: "root" },
+  "retry-job": { right: "root", fields: { name: "mail", id: "1" } },
   put: { right: "keys", fields: change },
   delete: { right: "keys", fields: change },
   "revoke-lease": { right: "keys", fields: { id: Number(LEASE) } },
