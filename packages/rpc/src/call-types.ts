@@ -14,6 +14,8 @@ export interface CallEnd {
   readonly code: number;
   readonly details: string;
   readonly metadata: ReceivedHeaders;
+  /** Set if the server is known not to have processed the call. */
+  readonly isUntouched?: true;
 }
 
 /** Parameters for starting a call. @internal */

@@ -67,6 +67,7 @@ export class Driver<Result> {
   readonly #requests: Requests<Result>;
   readonly #lifecycle: Lifecycle;
   #closing: Promise<void> | undefined;
+  #resigning: { readonly term: number; readonly done: Promise<void> } | undefined;
 
   /**
    * Replays the log into the state machine and starts the node. Resolves once eventual reads can be
@@ -341,11 +342,30 @@ export class Driver<Result> {
     return this.#closing;
   }
 
+  /**
+   * Hands leadership to another voter ahead of a shutdown, if this node leads and one is ready. It
+   * tries once per term, and only logs a failure.
+   */
+  async resign(): Promise<void> {
+    await this.#resign();
+  }
+
+  #resign(): Promise<void> | undefined {
+    if (!this.serving) return undefined;
+    const { node, logger } = this.#parts;
+    if (this.leads) this.#logTime();
+    const status = node.status();
+    if (this.#resigning?.term === status.term) return this.#resigning.done;
+    const successor = successorOf(status);
+    if (successor === undefined) return undefined;
+    this.#resigning = { term: status.term, done: handOver(this, successor, logger) };
+    return this.#resigning.done;
+  }
+
   async #close(): Promise<void> {
-    const { node, logger, events } = this.#parts;
-    if (this.serving && this.leads) this.#logTime();
-    const successor = this.serving ? successorOf(node.status()) : undefined;
-    if (successor !== undefined) await handOver(this, successor, logger);
+    const { events } = this.#parts;
+    const resigning = this.#resign();
+    if (resigning !== undefined) await resigning;
     if (this.serving) {
       this.#requests.flush();
       this.#lifecycle.beginClose();

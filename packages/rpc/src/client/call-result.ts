@@ -11,6 +11,11 @@ export function localStatus(status: keyof typeof CALL_STATUS, details: string): 
   return { code: CALL_STATUS[status], details, metadata: nothing };
 }
 
+/** Builds the status of a call that never reached the server, or that the server refused. */
+export function untouched(details: string): CallEnd {
+  return { ...localStatus("UNAVAILABLE", details), isUntouched: true };
+}
+
 /** Extracts a call's status from its trailers. */
 export function endOfHeaders(headers: HeaderList): CallEnd {
   const status = headers.first("grpc-status");
@@ -50,7 +55,7 @@ function statusOfHttp(status: string): keyof typeof CALL_STATUS {
 
 /** Returns the status for a reset stream. The peer may have processed any part of the call. */
 export function statusOfReset({ code, isUntouched, reason }: BrokenStream): CallEnd {
-  if (isUntouched) return localStatus("UNAVAILABLE", "the node is not accepting new calls");
+  if (isUntouched) return untouched("the node is not accepting new calls");
   switch (code) {
     case undefined:
       return localStatus("UNAVAILABLE", `Connection dropped${reason ? `: ${reason}` : ""}`);

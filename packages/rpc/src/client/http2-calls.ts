@@ -2,7 +2,7 @@ import type { Socket } from "node:net";
 import { realTime } from "@d-engine/core";
 import { CALL_STATUS } from "../call-status.js";
 import type { CallChannel, CallEnd, CallListener, CallStart, OpenCall } from "../call-types.js";
-import { localStatus } from "./call-result.js";
+import { localStatus, untouched } from "./call-result.js";
 import type { ClientConnection } from "./client-connection.js";
 import type { TlsContext } from "./client-tls.js";
 import { ConnectAttempt, type FailedAttempt } from "./connect-attempt.js";
@@ -220,7 +220,7 @@ export class Http2Calls implements CallChannel, CallOwner {
   }
 
   #failWaiting(details: string): void {
-    const end = localStatus("UNAVAILABLE", details);
+    const end = untouched(details);
     for (const call of [...this.#waiting]) call.fail(end);
   }
 

@@ -129,8 +129,9 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
     this.socket.destroy();
   }
 
-  ping(): void {
-    this.writer.numbers(FRAME.ping, 0, 0, 0, 0);
+  /** Sends a PING. `onPingAck` gets `id` back. */
+  ping(id = 0): void {
+    this.writer.numbers(FRAME.ping, 0, 0, 0, id);
   }
 
   /**
@@ -184,6 +185,10 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
   /** Handles a stream error (RFC 9113, section 5.4.2). */
   protected streamError(stream: Http2Stream, code: H2Code): void {
     stream.reset(code);
+  }
+
+  protected onPingAck(_id: number): void {
+    // Any received bytes count as a sign of life, so keepalives need nothing more.
   }
 
   /** Handles GOAWAY. The peer will not process streams above `lastStream`. */
@@ -385,7 +390,7 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
   }
 
   #ping(payload: Buffer, flags: number): void {
-    if ((flags & FLAG.ack) !== 0) return;
+    if ((flags & FLAG.ack) !== 0) return this.onPingAck(payload.readUInt32BE(4));
     this.pings += 1;
     // Go's gRPC client pings after every response to size its flow-control windows. An immediate
     // ACK would cost a write per call.

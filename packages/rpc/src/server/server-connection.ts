@@ -1,14 +1,19 @@
 import type { Socket } from "node:net";
-import { realTime, TokenBucket } from "@d-engine/core";
+import { realTime, type Timer, TokenBucket } from "@d-engine/core";
 import { ConnectionFault } from "../http2/connection-fault.js";
 import { FRAME, H2_CODE, type H2Code, SETTING } from "../http2/frame-types.js";
 import { Http2Connection } from "../http2/http2-connection.js";
 import { Http2Stream, type StreamListener } from "../http2/http2-stream.js";
+import { quietTimer } from "../http2/timers.js";
 import { WINDOW_BYTES } from "../http2/windows.js";
 import { HTTP1_REFUSAL, Preface, startsHttp1 } from "./preface.js";
 import { RequestHeaders } from "./request-headers.js";
 
 const idsMax = 256;
+const streamIdMax = 2 ** 31 - 1;
+const drainPingId = 1;
+/** How long a client may take to acknowledge that the connection will be drained. */
+const drainGraceMs = 1_000;
 
 /** Shares the event loop among connections, so that a burst of requests cannot starve timers. */
 export interface RequestScheduler {
@@ -36,6 +41,8 @@ export interface ServerConnectionOptions {
   readonly receivesMuch: () => void;
   /** Returns how many requests are still being processed after their streams closed. */
   readonly lingering: () => number;
+  /** Called when a draining connection has finished its last call. */
+  readonly drained?: () => void;
   readonly closed: () => void;
   /** Called when an unexpected exception closes the connection. */
   readonly onError: (error: unknown) => void;
@@ -71,6 +78,7 @@ export class ServerConnection extends Http2Connection<RequestHeaders> {
   #lastStream = 0;
   #newestStream = 0;
   #isDraining = false;
+  #grace: Timer | undefined;
   /** The highest stream id received before the current socket read. */
   #newestOfEarlierReads = 0;
   #caller: "unknown" | "member" | "client" = "unknown";
@@ -104,6 +112,32 @@ export class ServerConnection extends Http2Connection<RequestHeaders> {
 
   protected get lastStream(): number {
     return this.#lastStream;
+  }
+
+  /** Whether the connection has carried peer RPCs and nothing else. */
+  get isOfMember(): boolean {
+    return this.#caller === "member";
+  }
+
+  /** Whether the connection has no calls and accepts no more. */
+  get isDrained(): boolean {
+    return this.isEnding;
+  }
+
+  /**
+   * Like `drain`, but still accepts the calls that the client sends before it sees the GOAWAY (RFC
+   * 9113, section 6.8). Not every client retries those if they are refused.
+   */
+  announceDrain(): void {
+    if (this.#isDraining || this.isEnding || this.#grace !== undefined) return;
+    if (!this.#preface.isComplete) return this.destroy();
+    this.writer.numbers(FRAME.goaway, 0, 0, streamIdMax, H2_CODE.noError);
+    this.ping(drainPingId);
+    this.#grace = quietTimer(drainGraceMs, () => this.guard(() => this.drain()));
+  }
+
+  protected override onPingAck(id: number): void {
+    if (id === drainPingId && this.#grace !== undefined) this.drain();
   }
 
   /** Sends GOAWAY, and closes the connection once the open streams have ended. */
@@ -234,6 +268,7 @@ export class ServerConnection extends Http2Connection<RequestHeaders> {
   }
 
   protected closed(): void {
+    this.#grace?.cancel();
     this.#options.closed();
   }
 
@@ -251,6 +286,7 @@ export class ServerConnection extends Http2Connection<RequestHeaders> {
     if (!this.#isDraining || this.isEnding || this.streams.size > 0) return;
     this.writer.flush();
     this.hangUp();
+    this.#options.drained?.();
   }
 }
 

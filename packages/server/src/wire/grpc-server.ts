@@ -124,6 +124,11 @@ export interface GrpcServer extends AsyncDisposable {
   /** The bound `host:port`. */
   readonly address: string;
   /**
+   * Prepares for closing the node: stops listening, tells clients to go elsewhere and ends their
+   * streams. Resolves when their calls have finished, or after `timeoutMs`. Peers stay connected.
+   */
+  drainClients(timeoutMs: number): Promise<void>;
+  /**
    * Stops accepting calls, ends streams with UNAVAILABLE, and lets pending calls finish, including
    * those on operation streams. Aborts whatever remains after `drainTimeoutMs`. Idempotent; never
    * rejects.
@@ -135,18 +140,18 @@ export interface GrpcServer extends AsyncDisposable {
 export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcServer> {
   const advertised = options.advertise && parseHostPort(options.advertise).text;
   let ownAddress: OwnAddress = (authority) => authority;
-  const { server, close } = serveNode(options, (authority) => ownAddress(authority));
+  const { server, drainClients, close } = serveNode(options, (authority) => ownAddress(authority));
   const bound = await bind(server, options.listen, listenerTls(options.security?.server));
   const known = advertised ?? (WILDCARDS.has(bound.host) ? undefined : bound.text);
   ownAddress = (authority) => known ?? authority;
-  return { address: bound.text, close, [Symbol.asyncDispose]: close };
+  return { address: bound.text, drainClients, close, [Symbol.asyncDispose]: close };
 }
 
 /** Sets up all of a node's services on a server that is not listening yet. */
 export function serveNode(
   options: ServingOptions,
   ownAddress: OwnAddress,
-): { readonly server: Http2Port; close(): Promise<void> } {
+): { readonly server: Http2Port } & Pick<GrpcServer, "drainClients" | "close"> {
   const limits: GrpcLimits = { ...GRPC_LIMITS, ...options.ports?.settings, ...options.limits };
   const nowMs = (): number => realTime.nowMs();
   const ports = completePorts(options.ports, limits, nowMs);
@@ -205,12 +210,18 @@ export function serveNode(
   const close = (): Promise<void> => {
     if (closed === undefined) {
       member.close();
-      relay.close();
-      closed = server.close(options.drainTimeoutMs ?? 5_000);
+      closed = server.close(options.drainTimeoutMs ?? 5_000).then(() => relay.close());
     }
     return closed;
   };
-  return { server, close };
+  let drained: Promise<void> | undefined;
+  const drainClients = (timeoutMs: number): Promise<void> => {
+    // GOAWAY comes first, so that clients do not reopen their streams on the same connection.
+    drained ??= closed ?? server.drainClients(timeoutMs);
+    member.close();
+    return drained;
+  };
+  return { server, drainClients, close };
 }
 
 /** Creates a port's server, and a function that registers its services. */

@@ -155,8 +155,7 @@ export class MemberRelay implements CallPassing {
     const channel = this.#channels.get(address) ?? this.#setup.open(address);
     this.#channels.set(address, channel);
     if (channel.isUp || (await channel.becomesUp(connectTimeoutMs))) return channel;
-    const why = await channel.noConnection();
-    throw new EngineError("CLUSTER_UNAVAILABLE", `cannot relay the call: ${why}`);
+    throw notRelayed(await channel.noConnection());
   }
 }
 
@@ -228,11 +227,16 @@ function startOf(call: ServedRequest) {
 }
 
 /** Converts the member's final status into the error for the client. */
-function errorOf({ code, details, metadata }: CallEnd): StatusError {
+function errorOf({ code, details, metadata, isUntouched }: CallEnd): Error {
+  if (isUntouched) return notRelayed(details);
   const trailers = [CODE_TRAILER, LEADER_TRAILER, RETRY_AFTER_TRAILER, CLUSTER_HEADER];
   const name = callStatusName(code);
   const status = Object.hasOwn(CALL_STATUS, name) ? (name as keyof typeof CALL_STATUS) : "UNKNOWN";
   return new StatusError(status, details, copied(metadata, trailers));
+}
+
+function notRelayed(why: string): EngineError {
+  return new EngineError("CLUSTER_UNAVAILABLE", `cannot relay the call: ${why}`);
 }
 
 function copied(headers: ReceivedHeaders, names: readonly string[]): CallHeaders {

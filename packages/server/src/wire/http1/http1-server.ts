@@ -19,6 +19,7 @@ export class Http1Server {
   readonly #parser: Server;
   readonly #connections = new Map<string, Http1Connection>();
   #timer: Timer | undefined;
+  #onEmpty: (() => void) | undefined;
 
   constructor(setup: Http1ServerSetup) {
     const { handle, requestBytesMax, headerBytesMax } = setup;
@@ -47,6 +48,7 @@ export class Http1Server {
     connection.once("close", () => {
       if (this.#connections.get(connection.name) !== connection) return;
       this.#connections.delete(connection.name);
+      if (this.#connections.size === 0) this.#onEmpty?.();
     });
     this.#parser.emit("connection", connection);
     connection.on("data", () => connection.parsed());
@@ -61,8 +63,13 @@ export class Http1Server {
     return this.#connections.get(connection)?.writableLength ?? 0;
   }
 
-  /** Closes each connection after its current response. */
-  drain(): void {
+  get isEmpty(): boolean {
+    return this.#connections.size === 0;
+  }
+
+  /** Closes each connection after its current response, and calls `onEmpty` after the last. */
+  drain(onEmpty?: () => void): void {
+    this.#onEmpty = onEmpty;
     for (const connection of this.#connections.values()) connection.drain();
   }
 

@@ -66,7 +66,9 @@ export class Http2Port {
   #timer: Timer | undefined;
   #isUrgent = false;
   #isClosing = false;
+  #stopped: Promise<void> | undefined;
   #onEmpty: (() => void) | undefined;
+  #onDrained: ((connection: ServerConnection) => void) | undefined;
 
   constructor(setup: Http2PortSetup) {
     this.#setup = setup;
@@ -110,13 +112,45 @@ export class Http2Port {
     return connection.unsentBytes + this.#callConnections.get(connection)!.reservedBytes;
   }
 
-  /** Refuses new calls, waits up to `drainTimeoutMs` for those in flight, then aborts the rest. */
-  async close(drainTimeoutMs: number): Promise<void> {
+  /**
+   * Stops listening and sends GOAWAY to clients. Resolves when their calls have ended, or after
+   * `timeoutMs`. Peers stay connected, because those calls depend on them.
+   */
+  async drainClients(timeoutMs: number): Promise<void> {
+    void this.#stopListening();
+    for (const socket of this.#silent) socket.destroy();
+    const clients = () => [...this.#connections.values()].filter((one) => !one.isOfMember);
+    for (const connection of clients()) connection.announceDrain();
+    let resolve = (): void => undefined;
+    const drained = new Promise<void>((done) => {
+      resolve = done;
+    });
+    const limit = nodeClock.setTimer(timeoutMs, resolve);
+    const pending = new Set(clients().filter(({ isDrained }) => !isDrained));
+    const check = (done?: ServerConnection): void => {
+      if (done !== undefined) pending.delete(done);
+      if (pending.size === 0 && this.#http1?.isEmpty !== false) resolve();
+    };
+    this.#onDrained = check;
+    this.#http1?.drain(check);
+    check();
+    await drained;
+    limit.cancel();
+  }
+
+  /** Resolves once the listener and all of its connections have closed. */
+  #stopListening(): Promise<void> {
     this.#isClosing = true;
-    const stopped = new Promise<void>((resolve) => {
+    this.#stopped ??= new Promise((resolve) => {
       if (this.#server === undefined) resolve();
       else this.#server.close(() => resolve());
     });
+    return this.#stopped;
+  }
+
+  /** Refuses new calls, waits up to `drainTimeoutMs` for those in flight, then aborts the rest. */
+  async close(drainTimeoutMs: number): Promise<void> {
+    const stopped = this.#stopListening();
     const force = nodeClock.setTimer(drainTimeoutMs, () => {
       for (const connection of this.#connections.values()) connection.destroy();
       this.#http1?.destroy();
@@ -170,6 +204,7 @@ export class Http2Port {
 
   /** Detects the connection's protocol if the port serves more than one. */
   #dispatch(socket: Socket): void {
+    if (this.#isClosing) return void socket.destroy();
     const http1 = this.#http1;
     if (http1 === undefined) return this.#serve(socket);
     this.#silent.add(socket);
@@ -199,8 +234,10 @@ export class Http2Port {
         return listener;
       },
       receivesMuch: () => this.#scheduleSweep(true),
+      drained: () => this.#onDrained?.(connection),
       closed: () => {
         handshake.cancel();
+        this.#onDrained?.(connection);
         if (this.#connections.get(callConnection.name) === connection)
           this.#connections.delete(callConnection.name);
         this.#rest();
