@@ -31,6 +31,8 @@ export interface TxnCommand {
   readonly compares: readonly Compare[];
   readonly success: readonly TxnOperation[];
   readonly failure: readonly TxnOperation[];
+  /** Lifts the limits on nesting and on deleted keys. Only the outermost transaction's counts. */
+  readonly unlimited?: boolean;
 }
 
 export type CompareTarget = "version" | "createRevision" | "modRevision" | "value" | "lease";
@@ -55,6 +57,8 @@ export type TxnOperation = PutCommand | DeleteRangeCommand | RangeQuery | TxnCom
 
 export interface DeleteRangeCommand extends KeySpan {
   readonly kind: "deleteRange";
+  /** Lifts the limit on deleted keys. Inside a transaction, only the transaction's counts. */
+  readonly unlimited?: boolean;
 }
 
 export interface LeaseGrantCommand {

@@ -4,7 +4,7 @@ import {
   type RangeResultDraft,
   readRangeResult,
 } from "./kv-range-result-decoder.js";
-import { txnDepthMax } from "./kv-txn-depth.js";
+import { TXN_DEPTH_BOUND } from "./kv-txn-depth.js";
 import { Reader } from "./reader.js";
 
 /**
@@ -66,8 +66,8 @@ function newTxnResult(): TxnResultDraft {
 
 /** `depth` is the nesting level, 1 for the outermost transaction. */
 function readTxnResult(reader: Reader, txn: TxnResultDraft, depth: number): void {
-  if (depth > txnDepthMax) {
-    reader.fail("TxnResult", `transactions nested deeper than ${txnDepthMax}`);
+  if (depth > TXN_DEPTH_BOUND) {
+    reader.fail("TxnResult", `transactions nested deeper than ${TXN_DEPTH_BOUND}`);
   }
   while (reader.hasMore()) {
     const tag = reader.tag("TxnResult");

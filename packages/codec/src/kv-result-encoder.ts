@@ -3,7 +3,7 @@ import { CodecError } from "./codec-error.js";
 import { flagSize, writeFlag, writeHeader } from "./fields.js";
 import type { CommandResult, TxnOperationResult, TxnResult } from "./kv-command.js";
 import { rangeResultSize, writeRangeResult } from "./kv-range-result-encoder.js";
-import { txnDepthMax } from "./kv-txn-depth.js";
+import { TXN_DEPTH_BOUND } from "./kv-txn-depth.js";
 import { delimitedSize, uintFieldSize, varintSize } from "./wire-type.js";
 import { Writer } from "./writer.js";
 
@@ -47,8 +47,8 @@ function resultSize(result: CommandResult): number {
 
 /** `depth` is the nesting level, 1 for the outermost transaction. */
 function txnResultSize(txn: TxnResult, depth: number): number {
-  if (depth > txnDepthMax) {
-    throw new CodecError("TxnResult", `transactions nested deeper than ${txnDepthMax}`);
+  if (depth > TXN_DEPTH_BOUND) {
+    throw new CodecError("TxnResult", `transactions nested deeper than ${TXN_DEPTH_BOUND}`);
   }
   let size = flagSize(txn.succeeded);
   for (const result of txn.results) size += delimitedSize(operationResultSize(result, depth));

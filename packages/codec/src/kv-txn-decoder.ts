@@ -2,7 +2,7 @@ import { assertNever } from "@d-engine/core";
 import { type Draft, noBytes } from "./draft.js";
 import type { Compare, DeleteRangeCommand, RangeQuery, TxnOperation } from "./kv-command.js";
 import { newRange, readRange } from "./kv-range.js";
-import { txnDepthMax } from "./kv-txn-depth.js";
+import { TXN_DEPTH_BOUND } from "./kv-txn-depth.js";
 import { compareResults, compareTargets } from "./kv-txn-encoder.js";
 import { newPut, type PutCommand, readPut } from "./put-command.js";
 import type { Reader } from "./reader.js";
@@ -15,6 +15,7 @@ export interface TxnDraft {
   readonly compares: Compare[];
   readonly success: TxnOperation[];
   readonly failure: TxnOperation[];
+  unlimited?: boolean;
 }
 
 export function newTxn(): TxnDraft {
@@ -42,11 +43,16 @@ export class TxnCounts {
 
 /** `depth` is the nesting level, 1 for the outermost transaction. */
 export function readTxn(reader: Reader, txn: TxnDraft, depth: number, counts?: TxnCounts): void {
-  if (depth > txnDepthMax) reader.fail("Txn", `transactions nested deeper than ${txnDepthMax}`);
+  if (depth > TXN_DEPTH_BOUND)
+    reader.fail("Txn", `transactions nested deeper than ${TXN_DEPTH_BOUND}`);
   while (reader.hasMore()) {
     const tag = reader.tag("Txn");
+    if (tag === 0x20) {
+      txn.unlimited = reader.flag("Txn.unlimited");
+      continue;
+    }
     if (tag !== 0x0a && tag !== 0x12 && tag !== 0x1a) {
-      refuseUnknownField(reader, "Txn", tag, tag >>> 3 <= 3);
+      refuseUnknownField(reader, "Txn", tag, tag >>> 3 <= 4);
     }
     counts?.add(tag === 0x0a);
     reader.allowFields(ITEM_FIELDS_MAX);
@@ -67,7 +73,8 @@ export function readDeleteRange(reader: Reader, range: Draft<DeleteRangeCommand>
     const tag = reader.tag("DeleteRange");
     if (tag === 0x0a) range.key = reader.byteField("DeleteRange.key");
     else if (tag === 0x12) range.rangeEnd = reader.byteField("DeleteRange.range_end");
-    else refuseUnknownField(reader, "DeleteRange", tag, tag >>> 3 <= 2);
+    else if (tag === 0x18) range.unlimited = reader.flag("DeleteRange.unlimited");
+    else refuseUnknownField(reader, "DeleteRange", tag, tag >>> 3 <= 3);
   }
 }
 

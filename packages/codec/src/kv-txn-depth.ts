@@ -1,2 +1,5 @@
-/** Maximum nesting depth of transactions and their results, which bounds recursion. */
-export const txnDepthMax = 8;
+/**
+ * The deepest nesting of transactions and their results that can be encoded, which bounds
+ * recursion. It is what etcd's default of 128 operations allows.
+ */
+export const TXN_DEPTH_BOUND = 129;

@@ -3,8 +3,10 @@ import { presentAliasSize, writePresentAlias } from "./alias.js";
 import { CodecError } from "./codec-error.js";
 import {
   bytesFieldSize,
+  flagSize,
   optionalBytesSize,
   writeBytesField,
+  writeFlag,
   writeHeader,
   writeOptionalBytes,
 } from "./fields.js";
@@ -16,7 +18,7 @@ import type {
   TxnOperation,
 } from "./kv-command.js";
 import { rangeSize, writeRange } from "./kv-range.js";
-import { txnDepthMax } from "./kv-txn-depth.js";
+import { TXN_DEPTH_BOUND } from "./kv-txn-depth.js";
 import { type LeasePutCommand, putSize, writePut } from "./put-command.js";
 import { delimitedSize, uintFieldSize } from "./wire-type.js";
 import type { Writer } from "./writer.js";
@@ -25,10 +27,10 @@ import type { Writer } from "./writer.js";
 
 /** `depth` is the nesting level, 1 for the outermost transaction. */
 export function txnSize(txn: TxnCommand, depth: number): number {
-  if (depth > txnDepthMax) {
-    throw new CodecError("Txn", `transactions nested deeper than ${txnDepthMax}`);
+  if (depth > TXN_DEPTH_BOUND) {
+    throw new CodecError("Txn", `transactions nested deeper than ${TXN_DEPTH_BOUND}`);
   }
-  let size = 0;
+  let size = flagSize(txn.unlimited === true);
   for (const compare of txn.compares) size += delimitedSize(compareSize(compare));
   for (const operation of txn.success) size += delimitedSize(operationSize(operation, depth));
   for (const operation of txn.failure) size += delimitedSize(operationSize(operation, depth));
@@ -42,15 +44,21 @@ export function writeTxn(writer: Writer, txn: TxnCommand, depth: number): void {
   }
   for (const operation of txn.success) writeOperation(writer, 0x12, operation, depth);
   for (const operation of txn.failure) writeOperation(writer, 0x1a, operation, depth);
+  writeFlag(writer, 0x20, txn.unlimited === true);
 }
 
 export function deleteRangeSize(range: DeleteRangeCommand): number {
-  return bytesFieldSize(range.key) + optionalBytesSize(range.rangeEnd);
+  return (
+    bytesFieldSize(range.key) +
+    optionalBytesSize(range.rangeEnd) +
+    flagSize(range.unlimited === true)
+  );
 }
 
 export function writeDeleteRange(writer: Writer, range: DeleteRangeCommand): void {
   writeBytesField(writer, 0x0a, range.key);
   writeOptionalBytes(writer, 0x12, range.rangeEnd);
+  writeFlag(writer, 0x18, range.unlimited === true);
 }
 
 /** Compare targets, indexed by their `Compare.Target` value. */

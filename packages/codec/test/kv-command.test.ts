@@ -166,23 +166,31 @@ describe("a command from a newer version", () => {
   });
 });
 
-describe("the transaction nesting limit of 8", () => {
+describe("the transaction nesting limit of 129", () => {
   it("is enforced in commands", () => {
-    const deepest = nestedTxn(8);
+    const deepest = nestedTxn(129);
     expect(decodeKvCommand(encodeKvCommand(deepest))).toEqual(deepest);
-    expect(() => encodeKvCommand(nestedTxn(9))).toThrow(/nested deeper than 8/);
-    const tooDeep = generated.generatedKvCommand(nestedTxn(9));
+    expect(() => encodeKvCommand(nestedTxn(130))).toThrow(/nested deeper than 129/);
+    const tooDeep = generated.generatedKvCommand(nestedTxn(130));
     expect(() => decodeKvCommand(tooDeep)).toThrow(CodecError);
-    expect(() => decodeKvCommand(tooDeep)).toThrow(/nested deeper than 8/);
+    expect(() => decodeKvCommand(tooDeep)).toThrow(/nested deeper than 129/);
   });
 
   it("is enforced in results", () => {
-    const deepest = nestedResult(8);
+    const deepest = nestedResult(129);
     expect(decodeCommandResult(encodeCommandResult(deepest))).toEqual(deepest);
-    expect(() => encodeCommandResult(nestedResult(9))).toThrow(/nested deeper than 8/);
-    const tooDeep = generated.generatedCommandResult(nestedResult(9));
-    expect(() => decodeCommandResult(tooDeep)).toThrow(/nested deeper than 8/);
+    expect(() => encodeCommandResult(nestedResult(130))).toThrow(/nested deeper than 129/);
+    const tooDeep = generated.generatedCommandResult(nestedResult(130));
+    expect(() => decodeCommandResult(tooDeep)).toThrow(/nested deeper than 129/);
   });
+});
+
+it("keeps the flag that lifts a command's limits", () => {
+  const range = { kind: "deleteRange", key: Uint8Array.of(1), rangeEnd: undefined } as const;
+  for (const limited of [range, nestedTxn(2)]) {
+    const command = { ...limited, unlimited: true };
+    expect(decodeKvCommand(encodeKvCommand(command))).toEqual(command);
+  }
 });
 
 it("decodes an explicit false flag as omitted, even after an explicit true", () => {

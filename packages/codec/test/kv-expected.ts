@@ -45,7 +45,7 @@ export function expectedKvCommand(bytes: Uint8Array): KvCommand {
     case "put":
       return expectedPut(operation.value);
     case "deleteRange":
-      return { kind: "deleteRange", key: operation.value.key, rangeEnd: operation.value.rangeEnd };
+      return expectedDeleteRange(operation.value);
     case "leaseGrant": {
       const { id, ttlMs, session, alias, keysMax } = operation.value;
       return {
@@ -153,7 +153,17 @@ function expectedTxn(txn: kv.Txn): TxnCommand {
     compares: txn.compares.map(expectedCompare),
     success: txn.success.map(expectedOperation),
     failure: txn.failure.map(expectedOperation),
+    ...(txn.unlimited !== undefined && { unlimited: txn.unlimited }),
   };
+}
+
+function expectedDeleteRange({ key, rangeEnd, unlimited }: kv.DeleteRange) {
+  return {
+    kind: "deleteRange",
+    key,
+    rangeEnd,
+    ...(unlimited !== undefined && { unlimited }),
+  } as const;
 }
 
 function expectedCompare(compare: kv.Compare): Compare {
@@ -175,7 +185,7 @@ function expectedOperation({ operation }: kv.TxnOperation): TxnOperation {
     case "put":
       return expectedPut(operation.value);
     case "deleteRange":
-      return { kind: "deleteRange", key: operation.value.key, rangeEnd: operation.value.rangeEnd };
+      return expectedDeleteRange(operation.value);
     case "range":
       return expectedRange(operation.value);
     case "txn":

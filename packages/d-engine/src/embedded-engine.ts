@@ -37,8 +37,9 @@ import {
 import { CustomEngine, type CustomEngineParts } from "./custom-engine.js";
 import type { Engine } from "./engine.js";
 import { EngineHandle } from "./engine-handle.js";
+import { etcdLimitsOf, withEtcdDefaults } from "./etcd-limits.js";
 import { limitsOf } from "./limits-in-force.js";
-import { ETCD_LIMITS, openAdminPort, openPort, type PortConfig, resolvePort } from "./node-port.js";
+import { openAdminPort, openPort, type PortConfig, resolvePort } from "./node-port.js";
 import { type StartArgument, startConfigOf } from "./start-config.js";
 
 /** The data directory and the settings. Only `dataDir` is required. */
@@ -167,13 +168,15 @@ export class EmbeddedEngine extends EngineHandle<WriteOutcome> implements Engine
       advertise: _advertise,
       adminListen: _adminListen,
       console: _console,
-      etcd = false,
+      etcd: _etcd,
+      etcdTxnOpsMax: _etcdTxnOpsMax,
+      etcdRequestBytesMax: _etcdRequestBytesMax,
       claim,
       storeCopies,
-      ...rest
-    } = given;
+      ...limits
+    } = withEtcdDefaults(given);
     const { nodeId, listen, address, advertise, reachedAt } = resolvePort(given);
-    const limits = etcd ? withLimits(rest) : rest;
+    const etcd = etcdLimitsOf(given);
     const settings = resolveSettings({ ...limits, nodeId, address });
     const hooks = { logger: givenLogger, onProgress: givenOnProgress };
     const { logger, onProgress } = guardedHooks(hooks);
@@ -324,10 +327,18 @@ export class EmbeddedEngine extends EngineHandle<WriteOutcome> implements Engine
     const stopping = this.#recipes.stop(nodeClock, this.#closeTimeoutMs);
     if (stopping !== undefined) await stopping;
     await this.#admin?.close();
+    if (this.#server !== undefined) await this.#drainClients(this.#server);
     // Close the socket before releasing the directory. Clients reconnect to the next host.
     await this.#localPort?.close(this.state === "running");
     await super.close();
     await this.#closePorts();
+  }
+
+  /** Sends clients to other members, and finishes their calls while the engine still runs. */
+  async #drainClients(server: GrpcServer): Promise<void> {
+    // Hand over first: the next leader must still be able to connect to this node.
+    await this.#started.node.driver.resign();
+    await server.drainClients(Math.min(drainClientsMsMax, this.#closeTimeoutMs));
   }
 
   async #closePorts(): Promise<void> {
@@ -340,13 +351,10 @@ export class EmbeddedEngine extends EngineHandle<WriteOutcome> implements Engine
   }
 }
 
-const checkStartInMemory = declareCall("startInMemory", { settings: optional(isObject) });
+/** Calls that take longer get the rest of their time while the engine closes. */
+const drainClientsMsMax = 2_000;
 
-/** Fills in unset limits with the defaults that etcd clients expect. */
-function withLimits<Settings extends object>(settings: Settings): Settings {
-  const given = Object.entries(settings).filter(([, value]) => value !== undefined);
-  return { ...ETCD_LIMITS, ...Object.fromEntries(given) } as Settings;
-}
+const checkStartInMemory = declareCall("startInMemory", { settings: optional(isObject) });
 
 interface OpenPorts {
   readonly server: GrpcServer | undefined;

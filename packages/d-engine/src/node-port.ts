@@ -3,7 +3,7 @@ import { EngineError } from "@d-engine/client";
 import { Console, type ConsoleLevel } from "@d-engine/console";
 import { queueGauges } from "@d-engine/console/internal";
 import { realTime } from "@d-engine/core";
-import type { EtcdApi, EtcdSetup } from "@d-engine/etcd";
+import type { EtcdApi, EtcdLimits, EtcdSetup } from "@d-engine/etcd";
 import { parseHostPort } from "@d-engine/rpc";
 import {
   AdminServer,
@@ -52,10 +52,22 @@ export interface PortConfig {
   readonly console?: ConsoleLevel | undefined;
   /**
    * Whether the port also serves the etcd v3 API. Use the same value on all members. It raises the
-   * default limits for value size, transaction size and history.
+   * default limits for key size, value size and history.
    * @defaultValue false
    */
   readonly etcd?: boolean | undefined;
+  /**
+   * Maximum operations in each list of a transaction sent through the etcd API, like etcd's
+   * `--max-txn-ops`. It raises the default of `txnOperationsMax` as needed.
+   * @defaultValue `txnOperationsMax` if that is set, otherwise 128
+   */
+  readonly etcdTxnOpsMax?: number | undefined;
+  /**
+   * Maximum size in bytes of a write sent through the etcd API, like etcd's `--max-request-bytes`.
+   * It raises the defaults of `valueBytesMax`, `requestBytesMax` and `segmentBytes` as needed.
+   * @defaultValue 1572864 (1.5 MiB), or more if `valueBytesMax` or `requestBytesMax` is raised
+   */
+  readonly etcdRequestBytesMax?: number | undefined;
 }
 
 interface Surroundings extends PortConfig, OwnMember {
@@ -168,13 +180,13 @@ export const CONSOLE_DEFAULT: ConsoleLevel = "status";
 export async function openPort(
   { node, attempts, peers, security, instances, founding, ports }: StartedKvNode,
   listen: string,
-  { advertise, etcd = false }: PortConfig,
+  { advertise, etcd }: { advertise: string | undefined; etcd: EtcdLimits | undefined },
   logger: Logger | undefined,
   snapshotBytesPerSecond: number,
 ): Promise<GrpcServer> {
   const isSecure = security.clientTls !== undefined;
   // Load the etcd API only if it is enabled.
-  const other = etcd ? await etcdOver({ node, isSecure }) : undefined;
+  const other = etcd && (await etcdOver({ node, isSecure, limits: etcd }));
   return await startGrpcServer({
     node,
     attempts,
@@ -194,16 +206,8 @@ export async function openPort(
 }
 
 async function etcdOver(
-  node: Pick<EtcdSetup, "node" | "isSecure">,
+  node: Pick<EtcdSetup, "node" | "isSecure" | "limits">,
 ): Promise<(member: Omit<EtcdSetup, keyof typeof node>) => EtcdApi> {
   const { etcdApi } = await loadEtcd();
   return (member) => etcdApi({ ...node, ...member });
 }
-
-/** Default limits that etcd clients rely on. Explicit settings take precedence. */
-export const ETCD_LIMITS = Object.freeze({
-  valueBytesMax: 1.5 * 1024 * 1024,
-  // Kubernetes reads up to ten minutes of history.
-  historyEventsMax: 1_000_000,
-  historyBytesMax: 512 * 1024 * 1024,
-});

@@ -1,6 +1,12 @@
-import { encodeKvWrite, Slab, type TxnCommand } from "@d-engine/codec";
+import { type DeleteRangeCommand, encodeKvWrite, Slab, type TxnCommand } from "@d-engine/codec";
 import { EngineError, isEngineError } from "@d-engine/core";
-import { type InParts, type ReadSource, rangesOf, type WriteOutcome } from "@d-engine/kv";
+import {
+  type InParts,
+  type ReadSource,
+  rangesOf,
+  TOO_MANY_DELETES,
+  type WriteOutcome,
+} from "@d-engine/kv";
 import {
   type CallPassing,
   type KvNode,
@@ -18,7 +24,19 @@ import { etcdAnswer } from "./wire/etcd-pair.js";
 import { Headers } from "./wire/header.js";
 import { encodeKvAnswer, type KvAnswer } from "./wire/kv-answers.js";
 
+/** The limits that etcd lets operators change. */
+export interface EtcdLimits {
+  /**
+   * Maximum length of a transaction's compare, success or failure list. Nested transactions are
+   * limited to what the longest list leaves over.
+   */
+  readonly txnOpsMax: number;
+  /** Maximum size of a write in bytes. */
+  readonly requestBytesMax: number;
+}
+
 export interface EtcdSetup {
+  readonly limits: EtcdLimits;
   readonly node: KvNode;
   /** Returns this node's client address, given the authority that the caller dialed. */
   readonly ownAddress: OwnAddress;
@@ -135,12 +153,31 @@ export class EtcdNode {
     bounds: CallOptions,
     finish: (outcome: WriteOutcome, store: ReadSource) => T,
   ): Promise<T> {
-    if (command.length > requestBytesMax) return Promise.reject(refusal("requestTooLarge"));
+    if (command.length > this.setup.limits.requestBytesMax) {
+      return Promise.reject(refusal("requestTooLarge"));
+    }
     const { node } = this;
     const options = { caller: bounds.caller, timeoutMs: bounds.timeoutMs };
     const applied = (outcome: WriteOutcome): T => finish(outcome, node.store.readSource);
     if (!this.#mustBeginFor(bounds.caller)) return node.writeWith(command, applied, options);
     return this.#beginHere().then(() => node.writeWith(command, applied, options));
+  }
+
+  /**
+   * Like `write`, for a command that may delete any number of keys. Lifting the store's limit
+   * requires a feature level, so that is done only after the store has refused the command.
+   */
+  writeDeleting<T>(
+    command: DeleteRangeCommand | TxnCommand,
+    encoded: Uint8Array,
+    bounds: CallOptions,
+    finish: (outcome: WriteOutcome, store: ReadSource) => T,
+  ): Promise<T> {
+    return this.write(encoded, bounds, finish).catch((error: unknown) => {
+      if (!isEngineError(error) || error.message !== TOO_MANY_DELETES.message) throw error;
+      const unlimited = encodeKvWrite(this.commands, { ...command, unlimited: true });
+      return this.write(unlimited, bounds, finish);
+    });
   }
 
   /** Runs incremental work, yielding to the event loop between steps. */
@@ -189,9 +226,6 @@ const ownCall: UnaryRequest = {
   signal: new AbortController().signal,
   timeoutMs: undefined,
 };
-
-/** Maximum request size, the same as in etcd. */
-const requestBytesMax = 1.5 * 1024 * 1024;
 
 /** Builds the response to an applied write. A failure here must not look like a rejection. */
 export async function finishResponse(answering: PendingResponse): Promise<Uint8Array> {

@@ -78,7 +78,16 @@ export class Bed implements EtcdLike {
       ...{ ownAddress, onBug, watchMetrics: { watchesRefused: 0 } },
     });
     const users = plainUsers(node);
-    const api = etcdApi({ node, isSecure: false, ownAddress, streams: shared, members, users });
+    const limits = { txnOpsMax: 128, requestBytesMax: 1.5 * 1024 * 1024 };
+    const api = etcdApi({
+      node,
+      limits,
+      isSecure: false,
+      ownAddress,
+      streams: shared,
+      members,
+      users,
+    });
     this.#services = api.services;
     this.http = api.http;
   }

@@ -117,7 +117,7 @@ describe("the JSON body parser", () => {
     ["/kv/txn", `{"compare":[${Array(50_000).fill("{}")}]}`, "too many operations in txn request"],
     ["/kv/put", "{}\n".repeat(10_001), "more than 10000 messages"],
     ["/kv/put", `{"a":[${Array(200_000).fill("[]")}]}`, "more than 300000 values"],
-    ["/kv/put", `{"a":${"[".repeat(200)}`, "more than 100 levels of nesting"],
+    ["/kv/put", `{"a":${"[".repeat(400)}`, "more than 390 levels of nesting"],
     ["/kv/put", `{"a":[1,${"9".repeat(129)}]}`, "more than 128 digits in a number"],
   ])("rejects an oversized body for %s without parsing it (%#)", (route, body, message) => {
     using parse = vi.spyOn(JSON, "parse");

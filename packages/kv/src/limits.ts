@@ -35,7 +35,7 @@ export interface KvBounds {
   readonly keysMax: number;
   /**
    * Maximum operations per transaction, counting both branches and nested transactions, 1 to
-   * 10,000. The same limit applies separately to compares.
+   * 100,000. The same limit applies separately to compares.
    * @defaultValue 10000
    */
   readonly txnOperationsMax: number;
@@ -76,7 +76,7 @@ export const KV_LIMIT_BOUNDS: {
   keyBytesMax: [1, 65_536],
   valueBytesMax: [0, 2 ** 30],
   keysMax: [1, 16_000_000],
-  txnOperationsMax: [1, 10_000],
+  txnOperationsMax: [1, 100_000],
   leasesMax: [1, 2 ** 23],
   historyEventsMax: [1, 10_000_000],
   historyBytesMax: [1024, 2 ** 36],

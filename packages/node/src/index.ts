@@ -121,7 +121,12 @@ export type { CallPassing } from "./streams/call-passing.js";
 export { PASSED_HEADER } from "./streams/call-passing.js";
 export { callerFirst, checkCaller, UNCHECKED_BYTES_MAX } from "./streams/caller-first.js";
 export { CarriedCall } from "./streams/carried-call.js";
-export { checkRequest, decodeLastingRequest, decodeRequest } from "./streams/decode-request.js";
+export {
+  checkRequest,
+  DECODE_OPTIONS,
+  decodeLastingRequest,
+  decodeRequest,
+} from "./streams/decode-request.js";
 export type { HttpCall, ServeHttp } from "./streams/http-call.js";
 export type { StreamLimits } from "./streams/limits.js";
 export { STREAM_DEFAULTS } from "./streams/limits.js";

@@ -58,3 +58,4 @@ export { PeerSecret } from "./security/peer-secret.js";
 export { sameHeapLimits } from "./settings/memory-limits.js";
 export { startMemoryNode } from "./start-kv-node.js";
 export { usableListenAddress } from "./wire/listen-address.js";
+export { REQUEST_OVERHEAD_BYTES } from "./wire/message-sizes.js";

@@ -6,6 +6,7 @@ import {
   resolveSettings,
   settingConflicts,
 } from "@d-engine/server";
+import { withEtcdDefaults } from "../etcd-limits.js";
 import { resolvePort } from "../node-port.js";
 import { ConfigError, type ConfigOrigin, type ConfigProblem } from "./config-error.js";
 import { isDuration } from "./duration.js";
@@ -125,9 +126,16 @@ function locationOf({
   return { key, origin, source };
 }
 
+/** Returns the settings that are set, and the limits that follow from them. */
+function givenValues(values: SourcedValues): Partial<ConfigValues> {
+  return withEtcdDefaults(
+    Object.fromEntries([...values].map(([name, { value }]) => [name, value])),
+  );
+}
+
 /** Returns all settings, with defaults for those that are not set. */
 export function mergedValues(values: SourcedValues): ConfigValues {
-  const given = Object.fromEntries([...values].map(([name, { value }]) => [name, value]));
+  const given = givenValues(values);
   const nodeId = isClusterPattern(given.initialCluster) ? "auto" : CONFIG_DEFAULTS.nodeId;
   // An unset lease duration is derived from the election timeout and so never conflicts with it.
   return { ...CONFIG_DEFAULTS, nodeId, leaseDurationMs: 0, ...given };
@@ -179,7 +187,7 @@ function originOf(origins: readonly (ConfigOrigin | undefined)[]): ConfigOrigin 
 
 /** Runs the engine's own validation, so that the engine accepts any configuration that passes. */
 function remainingProblems(values: SourcedValues): ConfigProblem[] {
-  const given = Object.fromEntries([...values].map(([name, { value }]) => [name, value]));
+  const given = givenValues(values);
   const settings = Object.entries(given).filter(([name]) => Object.hasOwn(ENGINE_DEFAULTS, name));
   try {
     const { nodeId, address } = resolvePort({ ...given, nodeId: anyNodeId(mergedValues(values)) });

@@ -6,6 +6,7 @@ import {
   type SettingRule,
 } from "@d-engine/server";
 import { LOG_LEVELS } from "../cli/log-levels.js";
+import { ETCD_LIMIT_RULES } from "../etcd-limits.js";
 import { CONSOLE_DEFAULT } from "../node-port.js";
 import {
   type ConfigName,
@@ -56,6 +57,7 @@ const OWN_RULES: { readonly [K in Exclude<ConfigName, SettingName> | "nodeId"]: 
   adminListen: { kind: "address", portMin: 0 },
   console: { kind: "choice", choices: CONSOLE_LEVELS },
   etcd: { kind: "choice", choices: [true, false] },
+  ...ETCD_LIMIT_RULES,
   initialCluster: { kind: "members" },
   join: { kind: "addresses" },
   foundWithout: { kind: "ids" },
@@ -72,6 +74,8 @@ export const CONFIG_DEFAULTS: ConfigValues = Object.freeze({
   adminListen: undefined,
   console: CONSOLE_DEFAULT,
   etcd: false,
+  etcdTxnOpsMax: undefined,
+  etcdRequestBytesMax: undefined,
   logLevel: undefined,
 });
 

@@ -154,6 +154,12 @@ export const SECTIONS = {
   },
   etcd: {
     etcd: "whether the node also serves the etcd v3 API on its port; must be the same on all members",
+    etcdTxnOpsMax:
+      "maximum operations in each list of a transaction, like etcd's --max-txn-ops; if not set, " +
+      "128, or txn_operations_max if that is set",
+    etcdRequestBytesMax:
+      "maximum size of a write, like etcd's --max-request-bytes; if not set, 1.5 MiB, or more if " +
+      "value_bytes_max or request_bytes_max is raised",
   },
   tls: {
     tlsCert: "path to the node's certificate (PEM); if set, the port accepts only TLS",
@@ -215,6 +221,8 @@ export const OWN_KEYS: { readonly [K in ConfigName]?: string } = {
   advertise: "advertise_address",
   adminListen: "admin_listen_address",
   etcd: "enabled",
+  etcdTxnOpsMax: "txn_ops_max",
+  etcdRequestBytesMax: "request_bytes_max",
   tlsCert: "cert",
   tlsKey: "key",
   tlsCa: "ca",

@@ -1,5 +1,5 @@
 import { JsonScanner, LimitError, REQUEST_FIELDS_MAX, Writer } from "@d-engine/codec";
-import { type InParts, KV_LIMIT_BOUNDS } from "@d-engine/kv";
+import { type InParts, KV_LIMITS_DEFAULTS } from "@d-engine/kv";
 import { REQUEST_DEPTH_MAX, REQUEST_STRING_BYTES_MAX, StatusError } from "@d-engine/node";
 import { type DescMessage, toBinary } from "@d-engine/proto";
 import { fromJson, ScalarType, TxnRequestSchema } from "@d-engine/proto/etcd";
@@ -16,8 +16,8 @@ export const JSON_MESSAGES_MAX = 10_000;
  * Maximum number of JSON objects per body. The largest transaction needs three objects, with 23
  * values in total, for each operation and its compare.
  */
-const objectsMax = 4 * KV_LIMIT_BOUNDS.txnOperationsMax[1];
-const valuesMax = 30 * KV_LIMIT_BOUNDS.txnOperationsMax[1];
+const objectsMax = 4 * KV_LIMITS_DEFAULTS.txnOperationsMax;
+const valuesMax = 30 * KV_LIMITS_DEFAULTS.txnOperationsMax;
 
 /** Maximum number of values parsed in one step. Only lists of messages may have more. */
 const pieceValuesMax = REQUEST_FIELDS_MAX;

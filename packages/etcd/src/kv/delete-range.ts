@@ -16,8 +16,10 @@ export function serveDeleteRange(etcd: EtcdNode): ServeUnary {
     const span = spanOf(request);
     const check = (): void => checkReader(etcd.node, call.caller, [span]);
     if (request.prevKv) check();
-    const command = encodeKvWrite(etcd.commands, { kind: "deleteRange", ...span });
-    const answering = await etcd.write(command, call, ({ revision, detail }, { history }) => {
+    const command = { kind: "deleteRange", ...span } as const;
+    const encoded = encodeKvWrite(etcd.commands, command);
+    const answering = await etcd.writeDeleting(command, encoded, call, (outcome, { history }) => {
+      const { revision, detail } = outcome;
       const deleted = detail?.kind === "deleted" ? detail.deleted : 0;
       if (!request.prevKv || deleted === 0) {
         return etcd.answer({ kind: "deleteRange", revision, deleted, previous: [] });

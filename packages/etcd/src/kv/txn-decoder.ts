@@ -1,6 +1,6 @@
 import { Reader } from "@d-engine/codec";
 import type { InParts } from "@d-engine/kv";
-import { checkRequest, decodeRequest } from "@d-engine/node";
+import { checkRequest, DECODE_OPTIONS, decodeRequest } from "@d-engine/node";
 import { create } from "@d-engine/proto";
 import {
   mergeFromBinary,
@@ -10,7 +10,6 @@ import {
   TxnRequestSchema,
 } from "@d-engine/proto/etcd";
 import { refusal } from "../errors.js";
-import { ETCD_TXN_OPERATIONS_MAX } from "./txn-request.js";
 
 /**
  * Number of bytes to decode per step, which takes the generated code a few milliseconds at worst.
@@ -21,14 +20,11 @@ export const TXN_PART_BYTES = 4_096;
  * Decodes a `TxnRequest`, incrementally if it is large. Nested transactions can have 10,000
  * operations and as many compares; decoding those in one step would delay heartbeats.
  *
- * @throws StatusError if there are more operations than the store or etcd allows; this is checked
+ * @throws StatusError if there are more than `itemsMax` operations and compares; this is checked
  *   before any are decoded
  * @throws EngineError `INVALID_REQUEST`, like `decodeRequest`
  */
-export function* decodeTxn(bytes: Uint8Array, txnOperationsMax: number): InParts<TxnRequest> {
-  // A read-only transaction without nesting bypasses the log, so only etcd's limit applies to its
-  // compare, success and failure lists.
-  const itemsMax = Math.max(2 * txnOperationsMax, 3 * ETCD_TXN_OPERATIONS_MAX);
+export function* decodeTxn(bytes: Uint8Array, itemsMax: number): InParts<TxnRequest> {
   const lists = { itemsMax, refusal: tooManyOperations };
   if (bytes.length <= TXN_PART_BYTES) return decodeRequest(TxnRequestSchema, bytes, lists);
   checkRequest(TxnRequestSchema, bytes, lists);
@@ -42,7 +38,6 @@ function tooManyOperations(): Error {
 }
 
 const [successTag, failureTag, requestTxnTag] = [0x12, 0x1a, 0x22];
-const dropUnknown = { readUnknownFields: false };
 
 class TxnParts {
   /** Bytes decoded since the last yield. */
@@ -54,7 +49,7 @@ class TxnParts {
         const operation = yield* this.#readOperation(payloadOf(field));
         (tag === successTag ? txn.success : txn.failure).push(operation);
       } else {
-        mergeFromBinary(TxnRequestSchema, txn, field, dropUnknown);
+        mergeFromBinary(TxnRequestSchema, txn, field, DECODE_OPTIONS);
         if (this.#endsPart(field)) yield;
       }
     }
@@ -69,7 +64,7 @@ class TxnParts {
         operation.request = { case: "requestTxn", value };
         yield* this.readTxn(payloadOf(field), value);
       } else {
-        mergeFromBinary(RequestOpSchema, operation, field, dropUnknown);
+        mergeFromBinary(RequestOpSchema, operation, field, DECODE_OPTIONS);
         if (this.#endsPart(field)) yield;
       }
     }

@@ -1,6 +1,6 @@
-import type { KeySpan, TxnCommand, TxnOperation } from "@d-engine/codec";
+import { type KeySpan, TXN_DEPTH_BOUND, type TxnCommand, type TxnOperation } from "@d-engine/codec";
 import { isEngineError } from "@d-engine/core";
-import { checkChanges, type InParts } from "@d-engine/kv";
+import { checkChanges, type InParts, TXN_DEPTH_MAX } from "@d-engine/kv";
 import type { RequestOp, TxnRequest } from "@d-engine/proto/etcd";
 import { refusal } from "../errors.js";
 import { bounded } from "../numbers.js";
@@ -10,19 +10,19 @@ import { checkRange } from "./range-query.js";
 import { spanOf } from "./spans.js";
 
 /**
- * Maximum length of a transaction's compare, success or failure list. Nested transactions are
- * limited to what the longest list leaves over.
- */
-export const ETCD_TXN_OPERATIONS_MAX = 128;
-
-/**
  * Converts an etcd transaction to a native command. With `isLarge`, yields after each nested
  * transaction.
  *
  * @throws StatusError if etcd would reject the transaction
  */
-export function* txnCommandOf(request: TxnRequest, isLarge: boolean): InParts<TxnCommand> {
-  checkTxn(request, ETCD_TXN_OPERATIONS_MAX);
+export function* txnCommandOf(
+  request: TxnRequest,
+  txnOpsMax: number,
+  isLarge: boolean,
+): InParts<TxnCommand> {
+  checkTxn(request, txnOpsMax);
+  const depth = depthOf(request);
+  if (depth > TXN_DEPTH_BOUND) throw refusal("tooManyOperations");
   const command = yield* commandOf(request, isLarge);
   try {
     checkChanges(command);
@@ -30,7 +30,17 @@ export function* txnCommandOf(request: TxnRequest, isLarge: boolean): InParts<Tx
     throw isEngineError(error, "INVALID_REQUEST") ? refusal("duplicateKey") : error;
   }
   if (isLarge) yield;
-  return command;
+  return depth > TXN_DEPTH_MAX ? { ...command, unlimited: true } : command;
+}
+
+function depthOf({ success, failure }: TxnRequest): number {
+  let inner = 0;
+  for (const branch of [success, failure]) {
+    for (const { request } of branch) {
+      if (request.case === "requestTxn") inner = Math.max(inner, depthOf(request.value));
+    }
+  }
+  return inner + 1;
 }
 
 /** Whether a transaction only reads and so needs no log entry. */
@@ -70,7 +80,7 @@ export function newestRead({ success, failure }: TxnCommand): number {
     if (operation.kind === "txn") return newestRead(operation);
     return operation.kind === "range" ? operation.revision : 0;
   });
-  return Math.max(0, ...revisions);
+  return revisions.reduce((newest, revision) => Math.max(newest, revision), 0);
 }
 
 function checkTxn({ compare, success, failure }: TxnRequest, left: number): void {

@@ -59,8 +59,12 @@ function* prepare(
   bytes: Uint8Array,
   isLarge: boolean,
 ): InParts<Prepared<Uint8Array | undefined>> {
-  const request = yield* decodeTxn(bytes, etcd.node.store.limits.txnOperationsMax);
-  const command = yield* txnCommandOf(request, isLarge);
+  const { txnOpsMax } = etcd.setup.limits;
+  const { txnOperationsMax } = etcd.node.store.limits;
+  // A read-only transaction without nesting bypasses the log, so only etcd's limit applies to its
+  // compare, success and failure lists.
+  const request = yield* decodeTxn(bytes, Math.max(2 * txnOperationsMax, 3 * txnOpsMax));
+  const command = yield* txnCommandOf(request, txnOpsMax, isLarge);
   const encoded = isReadOnly(request) ? undefined : encodeKvWrite(etcd.commands, command);
   if (isLarge) yield;
   return { request, command, encoded };
@@ -120,7 +124,7 @@ async function write(
   const shown = spansShown(request);
   const check = (): void => checkReader(etcd.node, bounds.caller, shown);
   check();
-  const applied = etcd.write(encoded, bounds, ({ detail }, store) => {
+  const applied = etcd.writeDeleting(command, encoded, bounds, ({ detail }, store) => {
     invariant(detail?.kind === "txn", "expected a transaction outcome for a transaction");
     checkStillReader(check);
     return answerTxn(etcd, store, request, detail);

@@ -1,11 +1,11 @@
-import type { TxnCommand, TxnOperation } from "@d-engine/codec";
+import { TXN_DEPTH_BOUND, type TxnCommand, type TxnOperation } from "@d-engine/codec";
 import { assertNever } from "@d-engine/core";
-import type { KvLimits } from "../limits.js";
+import { KV_LIMITS_DEFAULTS, type KvLimits } from "../limits.js";
 import { checkChanges } from "./check-changes.js";
 import { checkPut } from "./check-put.js";
 import { checkSpan, checkValue, refuse } from "./check-sizes.js";
 
-/** Maximum nesting depth of transactions, which bounds recursion. */
+/** Maximum nesting depth of transactions, unless they are `unlimited`. */
 export const TXN_DEPTH_MAX = 8;
 
 /**
@@ -14,7 +14,8 @@ export const TXN_DEPTH_MAX = 8;
  * share one revision, in which a key can only have one state.
  */
 export function checkTxn(txn: TxnCommand, limits: KvLimits): void {
-  const counts: Counts = { operations: 0, compares: 0, puts: 0, changes: 0 };
+  const depthMax = txn.unlimited ? TXN_DEPTH_BOUND : TXN_DEPTH_MAX;
+  const counts: Counts = { operations: 0, compares: 0, puts: 0, changes: 0, levels: 0, depthMax };
   checkParts(txn, 1, counts, limits);
   if (counts.puts > 0 && counts.changes > 1) checkChanges(txn);
 }
@@ -25,17 +26,25 @@ interface Counts {
   puts: number;
   /** Puts and deletes. */
   changes: number;
+  /** The sum of the operations' depths. An operation is checked once for each level above it. */
+  levels: number;
+  readonly depthMax: number;
 }
 
 function checkParts(txn: TxnCommand, depth: number, counts: Counts, limits: KvLimits): void {
-  if (depth > TXN_DEPTH_MAX) {
-    refuse(`transactions are nested deeper than ${TXN_DEPTH_MAX}`);
-  }
+  if (depth > counts.depthMax) refuse(`transactions are nested deeper than ${counts.depthMax}`);
   const { txnOperationsMax } = limits;
   counts.operations += txn.success.length + txn.failure.length;
   counts.compares += txn.compares.length;
   checkTxnCount("operations", counts.operations, txnOperationsMax);
   checkTxnCount("compares", counts.compares, txnOperationsMax);
+  counts.levels += depth * (txn.success.length + txn.failure.length);
+  const levelsMax = TXN_DEPTH_MAX * Math.max(txnOperationsMax, KV_LIMITS_DEFAULTS.txnOperationsMax);
+  if (counts.levels > levelsMax) {
+    refuse(
+      `the depths of the transaction's operations add up to more than ${levelsMax}; nest less, or raise txnOperationsMax`,
+    );
+  }
   for (const compare of txn.compares) {
     checkSpan(compare, limits);
     checkValue("value of a compare", compare.value.length, limits);

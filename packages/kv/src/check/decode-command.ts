@@ -7,7 +7,7 @@ import {
   type WriteCommand,
 } from "@d-engine/codec";
 import { EngineError, type LogIndex } from "@d-engine/core";
-import { KV_LIMIT_BOUNDS, type KvLimits } from "../limits.js";
+import { KV_LIMITS_DEFAULTS, type KvLimits } from "../limits.js";
 import { refuse } from "./check-sizes.js";
 import { checkTxnCount } from "./check-txn.js";
 
@@ -22,13 +22,14 @@ export function decodeLogged(bytes: Uint8Array, index: LogIndex): WriteCommand {
 
 /**
  * Decodes a command before it is proposed. Throws `INVALID_REQUEST` if the bytes are not a valid
- * command, and stops early once the command is too large for any node to accept. This node's own
- * size limit is checked later, because a follower must still redirect a transaction that exceeds
+ * command, and stops early once the command is too large for the default limit too. A lower limit
+ * is checked later, because a follower must still redirect a transaction that exceeds
  * its own limit but not the leader's.
  */
 export function decodeProposed(bytes: Uint8Array, limits: KvLimits): WriteCommand {
+  const operationsMax = Math.max(KV_LIMITS_DEFAULTS.txnOperationsMax, limits.txnOperationsMax);
   try {
-    return known(decodeWriteCommandWithin(bytes, KV_LIMIT_BOUNDS.txnOperationsMax[1]), undefined);
+    return known(decodeWriteCommandWithin(bytes, operationsMax), undefined);
   } catch (cause) {
     if (!(cause instanceof LimitError)) throw undecodable(cause, undefined);
     if (cause.what !== "fields") checkTxnCount(cause.what, cause.max + 1, limits.txnOperationsMax);

@@ -11,6 +11,8 @@ export interface CommandDemands {
   readonly etcd: boolean;
   /** All members must support wall-clock expiry and count compares. Omitted if false. */
   readonly expiryOrCount?: true;
+  /** All members must support the `unlimited` flag. Omitted if false. */
+  readonly unlimited?: true;
   /** The command renews a lease, which a busy or full node must still admit. Omitted if false. */
   readonly isRenewal?: true;
 }
@@ -28,7 +30,13 @@ export function demandsOf(command: WriteCommand): CommandDemands {
     etcd: hasPart(command, needsEtcdSupport),
   };
   if (command.kind === "leaseKeepAlive") return { ...demands, isRenewal: true };
+  if (hasPart(command, namesUnlimited)) return { ...demands, unlimited: true };
   return hasPart(command, usesExpiryOrCount) ? { ...demands, expiryOrCount: true } : demands;
+}
+
+/** Older builds cannot decode the field, whatever its value. */
+function namesUnlimited(part: WriteCommand | TxnOperation): boolean {
+  return (part.kind === "txn" || part.kind === "deleteRange") && part.unlimited !== undefined;
 }
 
 function keepsLease(part: WriteCommand | TxnOperation): boolean {

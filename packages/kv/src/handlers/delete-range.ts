@@ -17,7 +17,7 @@ export function* deleteRangeInParts(
   store: KvStore,
   command: DeleteRangeCommand,
 ): InParts<WriteOutcome> {
-  const refusal = deleteRefusal(store, [command]);
+  const refusal = command.unlimited ? undefined : deleteRefusal(store, [command]);
   if (refusal !== undefined) return refused(store, refusal);
   const deleted = yield* removeSpan(store, command);
   store.commit();
@@ -58,11 +58,7 @@ export function deleteRefusal(
   let keys = 0;
   for (const span of spans) {
     keys += keysIn(records, span);
-    if (keys <= DELETE_KEYS_MAX) continue;
-    const message =
-      `the command would delete more than ${DELETE_KEYS_MAX} keys, which would block all other calls; ` +
-      "delete several smaller ranges instead";
-    return { code: "INVALID_REQUEST", message };
+    if (keys > DELETE_KEYS_MAX) return TOO_MANY_DELETES;
   }
   return undefined;
 }
@@ -75,3 +71,11 @@ function keysIn(records: RecordReader, span: KeySpan): number {
 
 /** Maximum keys that one command may delete. A constant, because it is checked at apply time. */
 export const DELETE_KEYS_MAX = 100_000;
+
+/** The refusal of a command that exceeds `DELETE_KEYS_MAX` and is not `unlimited`. */
+export const TOO_MANY_DELETES: WriteRefusal = Object.freeze({
+  code: "INVALID_REQUEST",
+  message:
+    `the command would delete more than ${DELETE_KEYS_MAX} keys, which would block all other calls; ` +
+    "delete several smaller ranges instead",
+});

@@ -23,7 +23,7 @@ import { setKey } from "./put.js";
  */
 export function* txnInParts(store: KvStore, txn: TxnCommand): InParts<WriteOutcome> {
   const plan = yield* planInParts(store, txn);
-  const refusal = planRefusal(store, plan);
+  const refusal = planRefusal(store, plan, txn.unlimited);
   if (refusal !== undefined) return refused(store, refusal);
   const execution = new TxnExecution(store);
   const detail = yield* execution.run(plan);

@@ -52,7 +52,11 @@ export function* planInParts(
 }
 
 /** Returns why the plan cannot run, or `undefined` if every operation will succeed. */
-export function planRefusal(store: KvStore, plan: TxnPlan): WriteRefusal | undefined {
+export function planRefusal(
+  store: KvStore,
+  plan: TxnPlan,
+  isUnlimited = false,
+): WriteRefusal | undefined {
   const spans: DeleteRangeCommand[] = [];
   const keysByLease = new Map<number, string[]>();
   let refusedPut: WriteRefusal | undefined;
@@ -74,7 +78,7 @@ export function planRefusal(store: KvStore, plan: TxnPlan): WriteRefusal | undef
     const refusal = store.leases.attachRefusal(lease, keys);
     if (refusal !== undefined) return refusal;
   }
-  return deleteRefusal(store, spans);
+  return isUnlimited ? undefined : deleteRefusal(store, spans);
 }
 
 function forEachOperation(

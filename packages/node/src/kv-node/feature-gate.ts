@@ -10,6 +10,7 @@ import type { EngineError } from "@d-engine/core";
  * - 5: member addresses
  * - 6: commands used only by the etcd API
  * - 7: wall-clock expiry and count compares
+ * - 8: deep transactions and large deletes
  */
 export const KV_COMMANDS_LEVEL = 2;
 export const AUTH_LEVEL = 3;
@@ -17,8 +18,9 @@ export const KEEP_LEASE_LEVEL = 4;
 export const PLACES_LEVEL = 5;
 export const ETCD_LEVEL = 6;
 export const EXPIRY_LEVEL = 7;
+export const ETCD_PARITY_LEVEL = 8;
 
-export const FEATURE_LEVEL = 7;
+export const FEATURE_LEVEL = 8;
 
 /** Checks whether all members support a feature level. */
 export interface FeatureGate {

@@ -7,6 +7,7 @@ import { accessOf, type Caller, identityOf, throwDenial } from "./caller.js";
 import {
   AUTH_LEVEL,
   ETCD_LEVEL,
+  ETCD_PARITY_LEVEL,
   EXPIRY_LEVEL,
   type FeatureGate,
   KEEP_LEASE_LEVEL,
@@ -123,7 +124,9 @@ export class KvIntake {
 }
 
 /** Returns the feature level that the command's newer options require, if it uses any. */
-function levelOf({ expiryOrCount, etcd, keepLease }: CommandDemands): number | undefined {
+function levelOf(demands: CommandDemands): number | undefined {
+  const { unlimited, expiryOrCount, etcd, keepLease } = demands;
+  if (unlimited) return ETCD_PARITY_LEVEL;
   if (expiryOrCount) return EXPIRY_LEVEL;
   if (etcd) return ETCD_LEVEL;
   return keepLease ? KEEP_LEASE_LEVEL : undefined;

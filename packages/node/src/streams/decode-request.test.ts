@@ -24,7 +24,7 @@ describe("decodeRequest", () => {
     }
   });
 
-  const nested = Array.from({ length: 12 }).reduce<Buffer>(
+  const nested = Array.from({ length: 130 }).reduce<Buffer>(
     (inner) => field(2, field(4, inner)),
     Buffer.alloc(0),
   );
@@ -43,7 +43,7 @@ describe("decodeRequest", () => {
       field(1, filled("a", size)),
       '16384 bytes in "name"',
     ],
-    ["deep nesting", etcd.TxnRequestSchema, nested, "24 levels of nesting"],
+    ["deep nesting", etcd.TxnRequestSchema, nested, "260 levels of nesting"],
     [
       "one dense item after many sparse ones",
       etcd.TxnRequestSchema,

@@ -10,7 +10,7 @@ import {
 } from "@d-engine/codec";
 import { EngineError } from "@d-engine/core";
 import { client, type DescMessage, fromBinary, type MessageShape, toBinary } from "@d-engine/proto";
-import { LIST_ITEMS, scanRequest } from "./scan-request.js";
+import { LIST_ITEMS, REQUEST_DEPTH_MAX, scanRequest } from "./scan-request.js";
 
 /** Limits the total number of list items in a request. */
 export interface ListLimit {
@@ -29,7 +29,7 @@ export function decodeRequest<Desc extends DescMessage>(
 ): MessageShape<Desc> {
   checkRequest(schema, bytes, lists);
   try {
-    return fromBinary(schema, bytes, dropUnknown);
+    return fromBinary(schema, bytes, DECODE_OPTIONS);
   } catch (cause) {
     throw invalid(schema, bytes, cause);
   }
@@ -50,7 +50,9 @@ export function decodeLastingRequest<Desc extends DescMessage>(
 }
 
 const keptWholeBytesMax = 1_024;
-const dropUnknown = { readUnknownFields: false };
+
+/** Options for the generated decoder, for requests that have passed `checkRequest`. */
+export const DECODE_OPTIONS = { readUnknownFields: false, recursionLimit: REQUEST_DEPTH_MAX };
 
 /** Throws `INVALID_REQUEST` if the bytes do not match the schema or are too costly to decode. */
 export function checkRequest(schema: DescMessage, bytes: Uint8Array, lists: ListLimit): void {

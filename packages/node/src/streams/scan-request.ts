@@ -1,6 +1,12 @@
 import { ScalarType } from "@bufbuild/protobuf";
 import { WireType } from "@bufbuild/protobuf/wire";
-import { ITEM_FIELDS_MAX, LimitError, REQUEST_FIELDS_MAX, Reader } from "@d-engine/codec";
+import {
+  ITEM_FIELDS_MAX,
+  LimitError,
+  REQUEST_FIELDS_MAX,
+  Reader,
+  TXN_DEPTH_BOUND,
+} from "@d-engine/codec";
 import type { DescMessage } from "@d-engine/proto";
 
 type Field = DescMessage["fields"][number];
@@ -8,8 +14,8 @@ type Field = DescMessage["fields"][number];
 /** Maximum length of a string field (names, passwords, addresses). Keys and values are `bytes`. */
 export const REQUEST_STRING_BYTES_MAX = 16 * 1024;
 
-/** Maximum message nesting depth. Eight nested etcd transactions need 17 levels. */
-export const REQUEST_DEPTH_MAX = 24;
+/** Maximum message nesting depth. Each nested etcd transaction takes two levels. */
+export const REQUEST_DEPTH_MAX = 2 * TXN_DEPTH_BOUND + 2;
 
 /** The value of `LimitError.what` when a request has too many list items. */
 export const LIST_ITEMS = "list items";

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { silentLogger } from "@d-engine/core";
 import type { KvNode } from "@d-engine/node";
 import { vi } from "vitest";
+import { etcdLimitsOf } from "../../../d-engine/src/etcd-limits.js";
 import { openAdminPort, openPort } from "../../../d-engine/src/node-port.js";
 import { signToken } from "../../src/auth/token.js";
 import { resolveSettings } from "../../src/options.js";
@@ -40,7 +41,13 @@ export async function startFullNode(
   const logger = { ...silentLogger, warn: (line: string) => void warnings.push(line) };
   const settings = resolveSettings({ segmentBytes: 4 * 1024 * 1024, ...options, address });
   const started = await startKvNode(dataDir, settings, { logger, reachedAt: address });
-  const port = await openPort(started, address, { etcd: true }, logger, 0);
+  const port = await openPort(
+    started,
+    address,
+    { advertise: undefined, etcd: etcdLimitsOf({ etcd: true }) },
+    logger,
+    0,
+  );
   const adminPort = await openAdminPort(
     started,
     { adminListen: adminAddress, console: "full" },
