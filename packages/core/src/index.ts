@@ -34,6 +34,7 @@ export { assertNever, InvariantViolation, invariant } from "./invariant.js";
 export { startLongTimer, timerMsMax } from "./long-timer.js";
 export { changeConfiguration } from "./membership/change-configuration.js";
 export type { Member, MembershipConfiguration } from "./membership/configuration.js";
+export type { Promotion } from "./membership/promotion.js";
 export type {
   AppendEntries,
   AppendEntriesResponse,

@@ -25,6 +25,7 @@ import type { BatchId, LogIndex, NodeId, Term } from "./ids.js";
 import { assertNever, invariant } from "./invariant.js";
 import type { MembershipConfiguration } from "./membership/configuration.js";
 import { readyLearners } from "./membership/lead-membership.js";
+import type { Promotion } from "./membership/promotion.js";
 import type { Message } from "./message.js";
 import type { ReplicationState } from "./progress/progress.js";
 import { leaseUntilMs } from "./reads/lease.js";
@@ -97,6 +98,11 @@ export class RaftNode {
   get readyLearners(): readonly NodeId[] {
     const node = this.#state;
     return node.role.kind === "leader" ? readyLearners(node, node.role) : [];
+  }
+
+  /** Returns when a promotable learner becomes a voter, or `undefined` if that is not known yet. */
+  promotionOf(id: NodeId): Promotion | undefined {
+    return this.#state.promotionOf(id);
   }
 
   get commitIndex(): LogIndex {

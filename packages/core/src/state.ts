@@ -6,6 +6,7 @@ import { Durability } from "./log/durability.js";
 import { RaftLog } from "./log/raft-log.js";
 import type { MembershipConfiguration } from "./membership/configuration.js";
 import { ConfigurationLog } from "./membership/configuration-log.js";
+import type { Promotion } from "./membership/promotion.js";
 import type { Message } from "./message.js";
 import type { RaftOptions } from "./options.js";
 import { Outbox } from "./outbox.js";
@@ -52,6 +53,11 @@ export interface RaftNodeSetup {
   readonly zoneOf?: ((id: NodeId) => string | undefined) | undefined;
   /** Returns a member's recorded address if it has moved since it was added. By default none has. */
   readonly movedTo?: ((id: NodeId) => string | undefined) | undefined;
+  /**
+   * Returns when a promotable learner becomes a voter, or `undefined` if that is not known yet.
+   * @defaultValue `balanced` for all
+   */
+  readonly promotionOf?: ((id: NodeId) => Promotion | undefined) | undefined;
   /** A safe integer chosen randomly at each startup and included in every read-index id. */
   readonly nonce: number;
 }
@@ -73,6 +79,7 @@ export class RaftState {
   readonly #joinedAt: number;
   readonly zoneOf: (id: NodeId) => string | undefined;
   readonly movedTo: (id: NodeId) => string | undefined;
+  readonly promotionOf: (id: NodeId) => Promotion | undefined;
   readonly forwardedReads: ForwardedReads;
 
   /** The time of the current input (rule: monotonic-time). */
@@ -124,6 +131,7 @@ export class RaftState {
     this.#joinedAt = setup.joinedAt ?? 0;
     this.zoneOf = setup.zoneOf ?? (() => undefined);
     this.movedTo = setup.movedTo ?? (() => undefined);
+    this.promotionOf = setup.promotionOf ?? (() => "balanced");
     this.options = setup.options;
     this.random = setup.random;
     this.log = new RaftLog(setup);

@@ -30,6 +30,7 @@ const refusals = {
     "FAILED_PRECONDITION",
     "can only promote a learner member which is in sync with leader",
   ],
+  notForLearner: ["FAILED_PRECONDITION", "rpc not supported for learner"],
   quorumAtRisk: [
     "FAILED_PRECONDITION",
     "re-configuration failed due to not enough started members",

@@ -3,6 +3,7 @@ import {
   checkCaller,
   type ServedService,
   type ServeHttp,
+  type ServeStream,
   type ServeUnary,
 } from "@d-engine/node";
 import type { DescMethod, DescService } from "@d-engine/proto";
@@ -16,6 +17,7 @@ import {
   serveMemberRemove,
   serveMemberUpdate,
 } from "./cluster/change-members.js";
+import { checkLearnerServes } from "./cluster/learners.js";
 import { serveMemberList } from "./cluster/member-list.js";
 import { serveCampaign, serveLeader, serveProclaim, serveResign } from "./election/election.js";
 import { serveObserve } from "./election/observe.js";
@@ -28,6 +30,7 @@ import { servePut } from "./kv/put.js";
 import { serveRange } from "./kv/range.js";
 import { serveTxn } from "./kv/txn.js";
 import { atLeader } from "./leader/at-leader.js";
+import { RequiredLeader } from "./leader/required-leader.js";
 import { streamAtLeader } from "./leader/stream-at-leader.js";
 import { serveGrant } from "./lease/grant.js";
 import { serveKeepAlive } from "./lease/keep-alive.js";
@@ -139,7 +142,8 @@ function servicesOf(etcd: EtcdNode): readonly ServedService[] {
       streams: { Snapshot: countedStreams(serveSnapshot(etcd)) },
     },
   ];
-  return [...services, ...queues(etcd, services)].map((served) => guarded(etcd, served));
+  const leader = new RequiredLeader(etcd.node);
+  return [...services, ...queues(etcd, services)].map((served) => guarded(etcd, leader, served));
 }
 
 /** The Lock and Election services, which are built on the other services. */
@@ -163,18 +167,36 @@ function queues(etcd: EtcdNode, services: readonly ServedService[]): readonly Se
   ];
 }
 
-/** Makes a service's unary methods authenticate the caller first and fail with etcd's errors. */
-function guarded({ node }: EtcdNode, served: ServedService): ServedService {
+/**
+ * Refuses the calls that a learner does not serve, or that require a missing leader. Makes unary
+ * methods authenticate the caller first and fail with etcd's errors.
+ */
+function guarded(etcd: EtcdNode, leader: RequiredLeader, served: ServedService): ServedService {
+  const { node } = etcd;
   const toldOf = errorsOf(served.service);
   const fail = (error: unknown): Promise<never> => Promise.reject(toldOf(error));
   const unary: Record<string, ServeUnary> = {};
+  const streams: Record<string, ServeStream> = {};
   for (const method of served.service.methods) {
+    const open = served.streams?.[method.name];
+    if (open !== undefined) {
+      const openWithLeader = leader.guard(open);
+      streams[method.name] = (call) => {
+        checkLearnerServes(etcd, method);
+        return openWithLeader(call);
+      };
+    }
     const serve = served.unary?.[method.name];
     if (serve === undefined) continue;
     const checked = needsUser(method) ? callerFirst(node, serve) : serve;
-    unary[method.name] = (request, call) => promised(checked, request, call).catch(fail);
+    const admitted: ServeUnary = (request, call) => {
+      checkLearnerServes(etcd, method, request);
+      leader.check(call);
+      return checked(request, call);
+    };
+    unary[method.name] = (request, call) => promised(admitted, request, call).catch(fail);
   }
-  return { ...served, unary };
+  return { ...served, unary, streams };
 }
 
 function needsUser(method: DescMethod): boolean {

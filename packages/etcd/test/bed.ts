@@ -140,7 +140,7 @@ export class Bed implements EtcdLike {
   open<Request extends DescMessage, Response extends DescMessage>(
     { name, parent, input, output }: Method<Request, Response>,
     received: (answer: MessageShape<Response>) => void,
-    { caller = PROGRAM, failed }: OpenOptions = {},
+    { caller = PROGRAM, failed, headers }: OpenOptions = {},
   ): Stream<Request> {
     const served = this.#services.find(({ service }) => service.typeName === parent.typeName);
     const serve = served?.streams?.[name];
@@ -151,6 +151,7 @@ export class Bed implements EtcdLike {
       else this.unread.push(taken);
     }, caller);
     if (failed !== undefined) call.failed = failed;
+    if (headers !== undefined) call.headers = headers;
     call.begin(serve);
     return {
       send: (request) => call.received(toBinary(input, create(input, request))),
@@ -176,7 +177,11 @@ export class Bed implements EtcdLike {
   async begin<Request extends DescMessage, Response extends DescMessage>(
     { name, parent, input, output }: Method<Request, Response>,
     request: MessageInitShape<Request>,
-    { caller = PROGRAM, signal = new AbortController().signal }: BeginOptions = {},
+    {
+      caller = PROGRAM,
+      signal = new AbortController().signal,
+      headers = noHeaders,
+    }: BeginOptions = {},
   ): Promise<CallResult<Response>> {
     const served = this.#services.find(({ service }) => service.typeName === parent.typeName);
     const serve = served?.unary?.[name];
@@ -184,7 +189,7 @@ export class Bed implements EtcdLike {
     const bytes = toBinary(input, create(input, request));
     try {
       const path = `/${parent.typeName}/${name}`;
-      const { body } = await serve(bytes, new BedRequest({ path, caller, signal }));
+      const { body } = await serve(bytes, new BedRequest({ path, caller, signal, headers }));
       return { answer: fromBinary(output, body) };
     } catch (error) {
       if (!(error instanceof StatusError)) throw error;
@@ -193,13 +198,17 @@ export class Bed implements EtcdLike {
   }
 }
 
+const noHeaders: UnaryRequest["headers"] = { get: () => [] };
+
 interface OpenOptions {
+  readonly headers?: UnaryRequest["headers"];
   readonly caller?: Caller;
   /** Called if the stream ends with an error. If omitted, such an error fails the test. */
   readonly failed?: (error: unknown) => void;
 }
 
 interface BeginOptions {
+  readonly headers?: UnaryRequest["headers"];
   readonly caller?: Caller | undefined;
   readonly signal?: AbortSignal | undefined;
 }
@@ -217,7 +226,7 @@ class BedCall extends CarriedCall {
   readonly caller: Caller;
   readonly authority = "10.0.0.1:2379";
   readonly connection = "1";
-  readonly headers = { get: () => [] };
+  headers = noHeaders;
   readonly #received: (message: Uint8Array, taken: () => void) => void;
 
   constructor(received: (message: Uint8Array, taken: () => void) => void, caller: Caller) {

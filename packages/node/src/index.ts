@@ -81,6 +81,7 @@ export type {
 } from "./kv-node/local-node.js";
 export { membershipSnapshotOf, membershipSource } from "./kv-node/membership-source.js";
 export type { AuthOptions } from "./kv-node/node-auth.js";
+export { addNextMember } from "./members/add-next-member.js";
 export {
   ClusterBootstrap,
   /** @deprecated Use `ClusterBootstrap`. */

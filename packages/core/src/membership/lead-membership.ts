@@ -39,12 +39,18 @@ export function advanceMembership(node: RaftState, leader: LeaderRole): void {
 }
 
 /**
- * Promotes as many ready learners as possible while keeping the number of voters odd. All of them
- * have responded recently, so the quorum is not at risk.
+ * Promotes a ready `prompt` learner, or else as many ready learners as possible while keeping the
+ * number of voters odd. All of them have responded recently, so the quorum is not at risk.
  */
 export function promoteLearners(node: RaftState, leader: LeaderRole): void {
-  if (!node.options.autoPromote || node.changeOutstanding || !mayChange(node, leader)) return;
+  if (node.changeOutstanding || !mayChange(node, leader)) return;
   const ready = readyLearners(node, leader);
+  const nodeId = ready.find((id) => node.promotionOf(id) === "prompt");
+  if (nodeId !== undefined) {
+    appendChange(node, leader, { kind: "promoteLearner", nodeId, status: "active" });
+    return;
+  }
+  if (!node.options.autoPromote) return;
   const voters = node.voters.incoming.length;
   const count = (voters + ready.length) % 2 === 1 ? ready.length : ready.length - 1;
   if (count < 1) return;
@@ -53,13 +59,15 @@ export function promoteLearners(node: RaftState, leader: LeaderRole): void {
 }
 
 /**
- * Returns the learners that are ready for promotion, best first. Prefers the zone with the fewest
- * voters (counting learners earlier in the list), then the most up-to-date log, then the lowest id.
+ * Returns the learners that are ready for automatic promotion, best first. Prefers the zone with
+ * the fewest voters (counting learners earlier in the list), then the most up-to-date log, then the
+ * lowest id.
  */
 export function readyLearners(node: RaftState, leader: LeaderRole): readonly NodeId[] {
   const left = node.configuration.members
     .filter(({ id, status }) => status === "promotable" && lagOf(node, leader, id) === undefined)
     .map((member) => member.id)
+    .filter((id) => (node.promotionOf(id) ?? "manual") !== "manual")
     .sort((a, b) => matchOf(leader, b) - matchOf(leader, a) || a - b);
   const zones = node.voters.incoming.map(node.zoneOf);
   const votersInZoneOf = (id: NodeId): number => {

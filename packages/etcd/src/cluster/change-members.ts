@@ -1,5 +1,6 @@
-import { isEngineError, type Member, type NodeId, nodeId } from "@d-engine/core";
+import { isEngineError, type Member, type NodeId } from "@d-engine/core";
 import {
+  addNextMember,
   decodeRequest,
   isSameAddress,
   type ServeUnary,
@@ -20,22 +21,24 @@ import {
 import { parseHostPort } from "@d-engine/rpc";
 import { refusal } from "../errors.js";
 import type { EtcdNode } from "../etcd-node.js";
+import { isListedAsLearner } from "./learners.js";
 import { membersOf } from "./members.js";
 
 type Change = Parameters<EtcdNode["node"]["membership"]["change"]>[0];
 
 /**
- * Adds a member with the next ID. It joins as a learner and becomes a voter once it has caught up.
+ * Adds a member under an ID that was never used. Unless it is added as a learner, it gets its vote
+ * as soon as it has caught up.
  */
 export function serveMemberAdd(etcd: EtcdNode): ServeUnary {
   return async (bytes, call) => {
     checkMayChange(etcd, call);
-    const { peerURLs } = decodeRequest(MemberAddRequestSchema, bytes);
+    const { peerURLs, isLearner } = decodeRequest(MemberAddRequestSchema, bytes);
     const address = addressIn(peerURLs[0]);
     const { members } = etcd.node.driver.configuration;
     if (members.some((member) => member.address === address)) throw refusal("memberExists");
-    const id = nodeId(Math.max(...members.map((member) => member.id)) + 1);
-    await change(etcd, call, { kind: "addNode", nodeId: id, address, status: "promotable" });
+    const promotion = isLearner ? "manual" : "prompt";
+    const id = await addNextMember(etcd.node, address, promotion, { timeoutMs: call.timeoutMs });
     const all = membersOf(etcd, call.authority);
     const added = all.find(({ ID }) => ID === BigInt(id));
     const answer = create(MemberAddResponseSchema, {
@@ -60,9 +63,9 @@ export function serveMemberRemove(etcd: EtcdNode): ServeUnary {
 export function serveMemberPromote(etcd: EtcdNode): ServeUnary {
   return async (bytes, call) => {
     checkMayChange(etcd, call);
-    const { id, status } = memberOf(etcd, decodeRequest(MemberPromoteRequestSchema, bytes).ID);
-    if (status === "active") throw refusal("notLearner");
-    await change(etcd, call, { kind: "promoteLearner", nodeId: id, status: "active" });
+    const member = memberOf(etcd, decodeRequest(MemberPromoteRequestSchema, bytes).ID);
+    if (!isListedAsLearner(etcd, member)) throw refusal("notLearner");
+    await change(etcd, call, { kind: "promoteLearner", nodeId: member.id, status: "active" });
     const answer = { header: etcd.headerMessage(), members: membersOf(etcd, call.authority) };
     const schema = MemberPromoteResponseSchema;
     return { body: toBinary(schema, create(schema, answer)) };

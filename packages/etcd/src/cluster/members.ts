@@ -1,5 +1,6 @@
 import { addressOf } from "@d-engine/node";
 import type { EtcdNode } from "../etcd-node.js";
+import { isListedAsLearner } from "./learners.js";
 
 /**
  * Lists the members from this node's applied configuration. Clients and peers use the same port.
@@ -14,7 +15,7 @@ export function membersOf({ setup }: EtcdNode, authority: string) {
       name: `node-${member.id}`,
       peerURLs: urls,
       clientURLs: urls,
-      isLearner: member.status !== "active",
+      isLearner: isListedAsLearner(setup, member),
     };
   });
 }

@@ -9,14 +9,12 @@ import { leaderChange } from "./leader-change.js";
  * new one.
  *
  * A new stream waits for an election, because a JSON client such as Patroni opens one stream per
- * renewal and does not retry. Clients that set `hasleader` fail immediately instead.
+ * renewal and does not retry.
  */
 export function streamAtLeader(etcd: EtcdNode, serve: ServeStream): ServeStream {
   return (call) => {
     if (etcd.node.driver.leads) return serve(call);
-    const needsLeader = call.headers.get("hasleader")[0] === "true";
-    const isRefused = isForwarded(call) || (needsLeader && leaderAddress(etcd) === undefined);
-    if (isRefused) throw refusal("noLeader");
+    if (isForwarded(call)) throw refusal("noLeader");
     return new WaitingStream(etcd, call, serve);
   };
 }

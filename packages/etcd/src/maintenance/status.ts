@@ -1,6 +1,7 @@
 import type { ServeUnary } from "@d-engine/node";
 import { create, toBinary } from "@d-engine/proto";
 import { StatusResponseSchema } from "@d-engine/proto/etcd";
+import { isListedAsLearner } from "../cluster/learners.js";
 import type { EtcdNode } from "../etcd-node.js";
 import { ETCD_VERSION, STORAGE_VERSION } from "../version.js";
 
@@ -24,7 +25,7 @@ export function serveStatus(etcd: EtcdNode): ServeUnary {
       raftIndex: BigInt(commitIndex),
       raftAppliedIndex: BigInt(store.lastApplied),
       errors: leaderId === undefined ? ["etcdserver: no leader"] : [],
-      isLearner: own?.status !== "active",
+      isLearner: own === undefined || isListedAsLearner(etcd, own),
     });
     return { body: toBinary(StatusResponseSchema, message) };
   };

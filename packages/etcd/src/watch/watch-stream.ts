@@ -159,8 +159,7 @@ class EtcdWatches implements ServedStream, WatchHost {
     if (id === undefined) {
       return this.#refuse("mvcc: duplicate watch ID provided on the WatchStream");
     }
-    const needsLeader = this.#call.headers.get("hasleader")[0] === "true";
-    this.#open(id, { ...spec, needsLeader }, true);
+    this.#open(id, spec, true);
   }
 
   /**

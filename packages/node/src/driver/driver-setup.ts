@@ -14,6 +14,7 @@ import {
 import type { StampSource } from "./cluster-time.js";
 import type { BootstrapGate } from "./membership/bootstrap-gate.js";
 import type { AnnouncedPlaces, PlaceRecords } from "./membership/member-addresses.js";
+import { NO_RESERVED_IDS, promotionOf, type ReservedIds } from "./membership/reserved-ids.js";
 import type { DriverObserver } from "./observer.js";
 import type { ResolvedDriverOptions } from "./options.js";
 import type { LeaseFeed } from "./reads/lease-feed.js";
@@ -31,6 +32,8 @@ export interface DriverSetup<Result> {
    * Recorded addresses of members whose address changed after they were added. @defaultValue none
    */
   readonly places?: PlaceRecords | undefined;
+  /** The node IDs that the cluster has handed out. @defaultValue none */
+  readonly reservations?: ReservedIds | undefined;
   /** Addresses that members have announced but that are not recorded yet. @defaultValue none */
   readonly announcedPlaces?: AnnouncedPlaces | undefined;
   /** @defaultValue the node participates in the cluster immediately */
@@ -71,7 +74,14 @@ export interface DriverSetup<Result> {
 
 /** Creates the Raft core from the recovered state. */
 export function nodeOf<Result>(setup: DriverSetup<Result>, recovered: Recovered): RaftNode {
-  const { storage, raftOptions: options, clock, random, places } = setup;
+  const {
+    storage,
+    raftOptions: options,
+    clock,
+    random,
+    places,
+    reservations = NO_RESERVED_IDS,
+  } = setup;
   return new RaftNode({
     ...recovered,
     id: storage.identity.nodeId,
@@ -81,6 +91,7 @@ export function nodeOf<Result>(setup: DriverSetup<Result>, recovered: Recovered)
     random,
     zoneOf: (id) => places?.placeOf(id)?.zone || undefined,
     movedTo: (id) => places?.placeOf(id)?.address,
+    promotionOf: (id) => promotionOf(reservations, id),
     nonce: Math.floor(random.next() * Number.MAX_SAFE_INTEGER),
   });
 }

@@ -22,6 +22,7 @@ import { ReadyLeader } from "./leadership/ready-leader.js";
 import { handOver, successorOf } from "./leadership/successor.js";
 import type { Lifecycle, NodeState } from "./lifecycle.js";
 import type { MembershipListener } from "./membership/membership-feed.js";
+import { NO_RESERVED_IDS, type ReservedIds } from "./membership/reserved-ids.js";
 import type { Latencies } from "./metrics/latencies.js";
 import type { Counters, DriverMetrics } from "./metrics/metrics.js";
 import type { DriverOptions } from "./options.js";
@@ -60,6 +61,8 @@ export class Driver<Result> {
   readonly silence: LeaderSilence;
   readonly condition: NodeCondition;
   readonly counters: Counters;
+  readonly reservations: ReservedIds;
+  readonly electionTimeoutMs: number;
   /** See `DriverSetup.skipsMaintenance`. */
   readonly skipsMaintenance: boolean;
   readonly #log: LogStore;
@@ -111,6 +114,8 @@ export class Driver<Result> {
     this.silence = parts.silence;
     this.condition = parts.condition;
     this.counters = parts.counters;
+    this.reservations = setup.reservations ?? NO_RESERVED_IDS;
+    this.electionTimeoutMs = setup.raftOptions.electionTimeoutMs;
     this.#log = storage.log;
     this.#parts = parts;
     this.#requests = parts.requests;

@@ -10,7 +10,7 @@ import type { EngineError } from "@d-engine/core";
  * - 5: member addresses
  * - 6: commands used only by the etcd API
  * - 7: wall-clock expiry and count compares
- * - 8: deep transactions and large deletes
+ * - 8: deep transactions and large deletes, and reserved node IDs
  */
 export const KV_COMMANDS_LEVEL = 2;
 export const AUTH_LEVEL = 3;

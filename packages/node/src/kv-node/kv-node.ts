@@ -62,6 +62,7 @@ export class KvNode implements LocalNode {
   readonly store: KvStateMachine;
   readonly membership: LocalMembership;
   readonly auth: NodeAuth;
+  readonly features: FeatureGate;
   readonly #historySpan: HistorySpan;
   readonly #intake: KvIntake;
   readonly #wallClock: WallClockExpiry;
@@ -85,6 +86,7 @@ export class KvNode implements LocalNode {
     invariant(driver.time.follows, "the driver of a key-value store must be started with kvStamps");
     this.driver = driver;
     this.store = store;
+    this.features = features;
     this.#guard = guard;
     this.#startedMs = driver.time.clock.nowMs();
     this.#intake = new KvIntake(driver, store, features);

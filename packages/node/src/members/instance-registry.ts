@@ -1,5 +1,7 @@
 import type { LogIndex, MembershipConfiguration, NodeId } from "@d-engine/core";
 import type { Place } from "../driver/membership/system-command.js";
+import { ETCD_PARITY_LEVEL } from "../kv-node/feature-gate.js";
+import { MemberReservations } from "./member-reservations.js";
 
 /** The data directory that a node had when it was removed from the cluster. */
 export interface Removal {
@@ -18,6 +20,7 @@ export const REMOVALS_MAX = 256;
  * the feature level. This is replicated state and depends only on the log.
  */
 export class InstanceRegistry {
+  readonly reservations = new MemberReservations();
   #level = 1;
   readonly #instances = new Map<NodeId, string>();
   readonly #removals = new Map<NodeId, Removal>();
@@ -86,8 +89,14 @@ export class InstanceRegistry {
    * Forgets the instances of removed nodes, so that their IDs can be re-added with new directories.
    * Outgoing voters remain members until the joint configuration ends.
    */
-  configured({ logId, members, outgoingVoters = [] }: MembershipConfiguration): void {
+  configured(configuration: MembershipConfiguration): void {
+    const { logId, members, outgoingVoters = [] } = configuration;
     const current = new Set([...members.map(({ id }) => id), ...outgoingVoters]);
+    // Below this level, a member may be unable to read the snapshot record of a retired ID.
+    if (this.#level >= ETCD_PARITY_LEVEL) {
+      for (const id of this.#members ?? []) if (!current.has(id)) this.reservations.retire(id);
+    }
+    this.reservations.configured(configuration);
     this.#members = current;
     for (const [id, instanceId] of this.instances) {
       if (current.has(id)) continue;

@@ -41,7 +41,7 @@ export type PeerWayParts = Pick<
 export interface MemberSetup<Result, Way extends PeerWay>
   extends Omit<
     DriverSetup<Result>,
-    "transport" | "takingPart" | "places" | "announcedPlaces" | "onLogged"
+    "transport" | "takingPart" | "places" | "reservations" | "announcedPlaces" | "onLogged"
   > {
   readonly connect: (parts: PeerWayParts) => Way;
   /** Sends bootstrap handshakes to the other initial members. If omitted, none are sent. */
@@ -116,6 +116,7 @@ export async function startMember<Result, Way extends PeerWay>(
     stateMachine,
     transport: peers,
     places: stateMachine,
+    reservations: stateMachine,
     announcedPlaces,
     takingPart: founding,
     onLogged: (entries) => {

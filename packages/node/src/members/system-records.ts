@@ -16,6 +16,7 @@ import {
 import { create, systemSnapshot, toBinary } from "@d-engine/proto";
 import { fromHex, type Place, toHex } from "../driver/membership/system-command.js";
 import type { InstanceRegistry } from "./instance-registry.js";
+import type { Reservation } from "./member-reservations.js";
 
 /**
  * A system record in a snapshot. The key is the namespace, a kind byte and, except for the level
@@ -30,10 +31,19 @@ export type SystemRecord =
       readonly instanceId: string;
       readonly index: LogIndex;
     }
-  | ({ readonly kind: "place"; readonly nodeId: NodeId } & Place);
+  | ({ readonly kind: "place"; readonly nodeId: NodeId } & Place)
+  | ({ readonly kind: "reservation"; readonly nodeId: NodeId } & Reservation)
+  | { readonly kind: "highestId"; readonly nodeId: NodeId };
 
 const namespace = SNAPSHOT_NAMESPACE.system;
-const kinds = { instance: 1, removal: 2, level: 3, place: 4 } as const;
+const kinds = {
+  instance: 1,
+  removal: 2,
+  level: 3,
+  place: 4,
+  reservation: 5,
+  highestId: 6,
+} as const;
 const levelKeyBytes = 2;
 const levelTag = 0x08;
 const keyBytes = 6;
@@ -42,6 +52,7 @@ const instanceTag = 0x0a;
 const indexTag = 0x10;
 const addressTag = 0x0a;
 const zoneTag = 0x12;
+const staysLearnerTag = 0x08;
 
 /** Encodes the whole registry, in key order. */
 export function systemRecords(registry: InstanceRegistry): readonly SnapshotRecord[] {
@@ -58,7 +69,24 @@ export function systemRecords(registry: InstanceRegistry): readonly SnapshotReco
     key: keyOf(kinds.place, id),
     value: placeValue(place),
   }));
-  return [...instances, ...removals, ...levelRecords(registry.level), ...places];
+  return [
+    ...instances,
+    ...removals,
+    ...levelRecords(registry.level),
+    ...places,
+    ...reservationRecords(registry),
+  ];
+}
+
+function reservationRecords({ reservations }: InstanceRegistry): readonly SnapshotRecord[] {
+  if (reservations.highestId === 0) return [];
+  const schema = systemSnapshot.ReservationRecordSchema;
+  const open = reservations.open.map(([id, { promotion, index }]) => {
+    const record = create(schema, { staysLearner: promotion === "manual", index: BigInt(index) });
+    return { key: keyOf(kinds.reservation, id), value: toBinary(schema, record) };
+  });
+  const key = keyOf(kinds.highestId, reservations.highestId as NodeId);
+  return [...open, { key, value: new Uint8Array(0) }];
 }
 
 /** Level 1 has no record, so that versions without feature levels can read the snapshot. */
@@ -86,6 +114,11 @@ export function readSystemRecord({ key, value }: SnapshotRecord): SystemRecord {
   if (id === 0) corrupt("has node ID 0");
   const nodeId = id as NodeId;
   if (kind === kinds.place) return { kind: "place", nodeId, ...readPlace(value) };
+  if (kind === kinds.reservation) return { kind: "reservation", nodeId, ...readReservation(value) };
+  if (kind === kinds.highestId) {
+    if (value.length > 0) throw newerVersion("the snapshot has a highest node ID with a value");
+    return { kind: "highestId", nodeId };
+  }
   const { instanceId, index } = readValue(value, kind === kinds.removal);
   if (kind === kinds.instance) return { kind: "instance", nodeId, instanceId };
   return { kind: "removal", nodeId, instanceId, index };
@@ -167,6 +200,22 @@ function readPlace(value: Uint8Array): Place {
       else refuseUnknownField(reader, "PlaceRecord", tag, tag >>> 3 <= 2);
     }
     return { address, zone };
+  });
+}
+
+function readReservation(value: Uint8Array): Reservation {
+  const message = "ReservationRecord";
+  return reading(message, () => {
+    const reader = new Reader(value);
+    let staysLearner = false;
+    let index = 0;
+    while (reader.hasMore()) {
+      const tag = reader.tag(message);
+      if (tag === staysLearnerTag) staysLearner = reader.uint64(`${message}.stays_learner`) !== 0;
+      else if (tag === indexTag) index = reader.uint64(`${message}.index`);
+      else refuseUnknownField(reader, message, tag, tag >>> 3 <= 2);
+    }
+    return { promotion: staysLearner ? "manual" : "prompt", index: index as LogIndex };
   });
 }
 

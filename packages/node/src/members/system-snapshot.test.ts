@@ -339,7 +339,7 @@ describe("the system snapshot", () => {
   });
 
   it.each([
-    { name: "an unknown record kind", records: [instanceRecord(2, 5, 0, 0, 0, 1)] },
+    { name: "an unknown record kind", records: [instanceRecord(2, 99, 0, 0, 0, 1)] },
     { name: "an unsupported level", records: [levelRecord(0x08, FEATURE_LEVEL + 1)] },
     { name: "an unknown field in a level record", records: [levelRecord(0x10, 2)] },
     { name: "an unknown namespace", records: [instanceRecord(3)] },

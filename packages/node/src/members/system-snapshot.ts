@@ -112,6 +112,15 @@ export class SystemRestoration implements StateRestoration {
       this.#registry.place(nodeId, instanceId, { address, zone });
       return;
     }
+    if (read.kind === "reservation") {
+      const { nodeId, promotion, index } = read;
+      this.#registry.reservations.reserve(nodeId, { promotion, index });
+      return;
+    }
+    if (read.kind === "highestId") {
+      this.#registry.reservations.retire(read.nodeId);
+      return;
+    }
     const { nodeId, instanceId } = read;
     if (read.kind === "instance") {
       this.#registry.restoreInstance(nodeId, instanceId);

@@ -12,6 +12,7 @@ import {
   decodeSystemCommand,
   isSystemCommand,
   type Place,
+  type ReservedPromotion,
   type SystemCommand,
   unwrapOpaque,
 } from "../driver/membership/system-command.js";
@@ -93,6 +94,16 @@ export class SystemStateMachine<Result> implements StateMachine<Result> {
     return this.#registry.removalOf(id)?.instanceId;
   }
 
+  /** Includes the removals that are remembered from before IDs were retired. */
+  get highestFormerId(): number {
+    const { reservations, removals } = this.#registry;
+    return Math.max(reservations.highestId, ...removals.map(([id]) => id));
+  }
+
+  reservedPromotionOf(id: NodeId): ReservedPromotion | undefined {
+    return this.#registry.reservations.promotionOf(id);
+  }
+
   /** The feature level that all members have announced support for. */
   get level(): number {
     return this.#registry.level;
@@ -116,12 +127,12 @@ export class SystemStateMachine<Result> implements StateMachine<Result> {
       this.#hasData = true;
       return this.inner.apply(index, unwrapOpaque(command));
     }
-    this.#execute(decodeSystemCommand(command));
+    this.#execute(decodeSystemCommand(command), index);
     this.inner.skip(index);
     return undefined as Result;
   }
 
-  #execute(command: SystemCommand): void {
+  #execute(command: SystemCommand, index: LogIndex): void {
     switch (command.kind) {
       case "registerInstance":
         this.#registry.register(command.nodeId, command.instanceId);
@@ -136,6 +147,12 @@ export class SystemStateMachine<Result> implements StateMachine<Result> {
         this.onPlaced?.();
         return;
       }
+      case "reserveId":
+        this.#registry.reservations.reserve(command.nodeId, {
+          promotion: command.promotion,
+          index,
+        });
+        return;
       default:
         assertNever(command);
     }

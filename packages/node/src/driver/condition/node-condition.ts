@@ -88,11 +88,14 @@ export class NodeCondition {
   get awaitsVote(): boolean {
     const { node, storage, raftOptions } = this.#setup;
     const { id: self, last, configuration } = node.status();
-    if (!raftOptions.autoPromote) return false;
     // The node has not yet received the entry that added it, so it cannot know the members.
-    if (last.index < storage.identity.joinedAt) return true;
+    if (last.index < storage.identity.joinedAt) return raftOptions.autoPromote;
     const { members } = configuration;
     const isPromotable = members.some(({ id, status }) => id === self && status === "promotable");
-    return isPromotable && members.filter(({ status }) => status === "active").length % 2 === 0;
+    if (!isPromotable) return false;
+    const promotion = node.promotionOf(self);
+    if (promotion === "prompt" || promotion === "manual") return promotion === "prompt";
+    const voters = members.filter(({ status }) => status === "active");
+    return raftOptions.autoPromote && voters.length % 2 === 0;
   }
 }

@@ -1,8 +1,8 @@
-import { assertNever, EngineError, type NodeId, nodeId } from "@d-engine/core";
+import { assertNever, EngineError, type NodeId, nodeId, type Promotion } from "@d-engine/core";
 import { create, fromBinary, system, toBinary } from "@d-engine/proto";
 
 /** An internal command that a node writes to the log. */
-export type SystemCommand = RegisterInstance | RaiseLevel | PlaceMember;
+export type SystemCommand = RegisterInstance | RaiseLevel | PlaceMember | ReserveId;
 
 export interface RegisterInstance {
   readonly kind: "registerInstance";
@@ -24,6 +24,15 @@ export interface PlaceMember extends Place {
   /** 32 hexadecimal digits. */
   readonly instanceId: string;
 }
+
+/** Reserves a node ID for the member that the next membership change adds. */
+export interface ReserveId {
+  readonly kind: "reserveId";
+  readonly nodeId: NodeId;
+  readonly promotion: ReservedPromotion;
+}
+
+export type ReservedPromotion = Exclude<Promotion, "balanced">;
 
 /** The address and zone that a member announces. */
 export interface Place {
@@ -86,6 +95,10 @@ function messageOf(command: SystemCommand) {
       const value = { nodeId, address, zone, instanceId: fromHex(command.instanceId) };
       return { case: "placeMember", value } as const;
     }
+    case "reserveId": {
+      const value = { nodeId: command.nodeId, staysLearner: command.promotion === "manual" };
+      return { case: "reserveId", value } as const;
+    }
     default:
       return assertNever(command);
   }
@@ -127,6 +140,10 @@ function knownCommand(bytes: Uint8Array): SystemCommand | undefined {
       address,
       zone,
     };
+  }
+  if (command.case === "reserveId") {
+    const promotion = command.value.staysLearner ? "manual" : "prompt";
+    return { kind: "reserveId", nodeId: nodeId(command.value.nodeId), promotion };
   }
   return undefined;
 }

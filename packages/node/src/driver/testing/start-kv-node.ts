@@ -11,6 +11,7 @@ import { KvStateMachine } from "@d-engine/kv";
 import type { Logger } from "../../../../core/src/ports/logger.js";
 import { KvNode } from "../../kv-node/kv-node.js";
 import { kvStamps } from "../../kv-node/kv-stamps.js";
+import { SystemStateMachine } from "../../members/system-state-machine.js";
 import { Driver } from "../driver.js";
 import { NullTransport } from "../null-transport.js";
 import type { DriverObserver } from "../observer.js";
@@ -39,6 +40,8 @@ export interface KvNodeParts {
   readonly voters?: readonly string[];
   /** Index of the entry that added this node. @defaultValue 0 */
   readonly joinedAt?: number;
+  /** Whether the node applies system commands, as a cluster member does. @defaultValue false */
+  readonly hasSystemState?: boolean;
 }
 
 export interface RunningKvNode {
@@ -56,25 +59,30 @@ export async function startKvNode(parts: KvNodeParts = {}): Promise<RunningKvNod
   const store = parts.store ?? new KvStateMachine();
   const voters = parts.voters ?? ["127.0.0.1:9081"];
   const lease = new LeaseFeed();
-  const driver = await Driver.start({
-    storage: await storage.open({
-      createIdentity: () => ({
-        nodeId: (parts.id ?? 1) as NodeId,
-        clusterId: "c".repeat(32),
-        instanceId: "1".repeat(32),
-        bootstrap: {
-          logId: LOG_ORIGIN,
-          members: voters.map((address, at) => ({
-            id: (at + 1) as NodeId,
-            address,
-            status: "active",
-          })),
-          outgoingVoters: undefined,
-        },
-        joinedAt: (parts.joinedAt ?? 0) as LogIndex,
-      }),
+  const opened = await storage.open({
+    createIdentity: () => ({
+      nodeId: (parts.id ?? 1) as NodeId,
+      clusterId: "c".repeat(32),
+      instanceId: "1".repeat(32),
+      bootstrap: {
+        logId: LOG_ORIGIN,
+        members: voters.map((address, at) => ({
+          id: (at + 1) as NodeId,
+          address,
+          status: "active",
+        })),
+        outgoingVoters: undefined,
+      },
+      joinedAt: (parts.joinedAt ?? 0) as LogIndex,
     }),
-    stateMachine: store,
+  });
+  const system = parts.hasSystemState
+    ? new SystemStateMachine(store, opened.identity.bootstrap)
+    : undefined;
+  const driver = await Driver.start({
+    storage: opened,
+    stateMachine: system ?? store,
+    reservations: system,
     stamps: kvStamps(store),
     transport: parts.transport ?? new NullTransport(),
     clock: parts.driverClock ?? clock,
@@ -110,14 +118,17 @@ export interface Cluster {
 }
 
 /** Starts three nodes and waits for a leader, usually node 1. */
-export async function startCluster(options?: Partial<DriverOptions>): Promise<Cluster> {
+export async function startCluster(
+  options?: Partial<DriverOptions>,
+  shared?: Pick<KvNodeParts, "hasSystemState">,
+): Promise<Cluster> {
   const clock = new VirtualClock();
   const network = new VirtualNetwork(clock);
   const voters = ["a:1", "b:2", "c:3"];
   const nodes: RunningKvNode[] = [];
   for (const [at] of voters.entries()) {
     const transport = network.transport((at + 1) as NodeId);
-    const parts = { clock, transport, voters, id: at + 1, chance: at * 0.3 };
+    const parts = { ...shared, clock, transport, voters, id: at + 1, chance: at * 0.3 };
     nodes.push(await startKvNode(options === undefined ? parts : { ...parts, options }));
   }
   const leader = (): RunningKvNode | undefined => {

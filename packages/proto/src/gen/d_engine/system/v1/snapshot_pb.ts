@@ -15,7 +15,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file d_engine/system/v1/snapshot.proto.
  */
 export const file_d_engine_system_v1_snapshot: GenFile = /*@__PURE__*/
-  fileDesc("CiFkX2VuZ2luZS9zeXN0ZW0vdjEvc25hcHNob3QucHJvdG8SEmRfZW5naW5lLnN5c3RlbS52MSLEAQoNQ29uZmlndXJhdGlvbhImCgZsb2dfaWQYASABKAsyFi5kX2VuZ2luZS5jb21tb24uTG9nSWQSOAoHbWVtYmVycxgCIAMoCzInLmRfZW5naW5lLnN5c3RlbS52MS5Db25maWd1cmF0aW9uTWVtYmVyEhcKD291dGdvaW5nX3ZvdGVycxgDIAMoDRI4CgdsZWF2aW5nGAQgAygLMicuZF9lbmdpbmUuc3lzdGVtLnYxLkNvbmZpZ3VyYXRpb25NZW1iZXIiZAoTQ29uZmlndXJhdGlvbk1lbWJlchIPCgdub2RlX2lkGAEgASgNEg8KB2FkZHJlc3MYAiABKAkSKwoGc3RhdHVzGAMgASgOMhsuZF9lbmdpbmUuY29tbW9uLk5vZGVTdGF0dXMiJQoOSW5zdGFuY2VSZWNvcmQSEwoLaW5zdGFuY2VfaWQYASABKAwiMwoNUmVtb3ZhbFJlY29yZBITCgtpbnN0YW5jZV9pZBgBIAEoDBINCgVpbmRleBgCIAEoBCIcCgtMZXZlbFJlY29yZBINCgVsZXZlbBgBIAEoDSIsCgtQbGFjZVJlY29yZBIPCgdhZGRyZXNzGAEgASgJEgwKBHpvbmUYAiABKAliBnByb3RvMw", [file_common]);
+  fileDesc("CiFkX2VuZ2luZS9zeXN0ZW0vdjEvc25hcHNob3QucHJvdG8SEmRfZW5naW5lLnN5c3RlbS52MSLEAQoNQ29uZmlndXJhdGlvbhImCgZsb2dfaWQYASABKAsyFi5kX2VuZ2luZS5jb21tb24uTG9nSWQSOAoHbWVtYmVycxgCIAMoCzInLmRfZW5naW5lLnN5c3RlbS52MS5Db25maWd1cmF0aW9uTWVtYmVyEhcKD291dGdvaW5nX3ZvdGVycxgDIAMoDRI4CgdsZWF2aW5nGAQgAygLMicuZF9lbmdpbmUuc3lzdGVtLnYxLkNvbmZpZ3VyYXRpb25NZW1iZXIiZAoTQ29uZmlndXJhdGlvbk1lbWJlchIPCgdub2RlX2lkGAEgASgNEg8KB2FkZHJlc3MYAiABKAkSKwoGc3RhdHVzGAMgASgOMhsuZF9lbmdpbmUuY29tbW9uLk5vZGVTdGF0dXMiJQoOSW5zdGFuY2VSZWNvcmQSEwoLaW5zdGFuY2VfaWQYASABKAwiMwoNUmVtb3ZhbFJlY29yZBITCgtpbnN0YW5jZV9pZBgBIAEoDBINCgVpbmRleBgCIAEoBCIcCgtMZXZlbFJlY29yZBINCgVsZXZlbBgBIAEoDSIsCgtQbGFjZVJlY29yZBIPCgdhZGRyZXNzGAEgASgJEgwKBHpvbmUYAiABKAkiOQoRUmVzZXJ2YXRpb25SZWNvcmQSFQoNc3RheXNfbGVhcm5lchgBIAEoCBINCgVpbmRleBgCIAEoBGIGcHJvdG8z", [file_common]);
 
 /**
  * Key: byte 0x01. The membership as of the snapshot's last entry.
@@ -187,4 +187,34 @@ export type PlaceRecord = Message<"d_engine.system.v1.PlaceRecord"> & {
  */
 export const PlaceRecordSchema: GenMessage<PlaceRecord> = /*@__PURE__*/
   messageDesc(file_d_engine_system_v1_snapshot, 5);
+
+/**
+ * The reservation of a learner, or of a node that is about to be added. Key: bytes 0x02, 0x05, then
+ * the node id (4 bytes, big-endian).
+ *
+ * The highest id that cannot be reserved any more has a record with an empty value. Key: bytes 0x02,
+ * 0x06, then that id.
+ *
+ * @generated from message d_engine.system.v1.ReservationRecord
+ */
+export type ReservationRecord = Message<"d_engine.system.v1.ReservationRecord"> & {
+  /**
+   * @generated from field: bool stays_learner = 1;
+   */
+  staysLearner: boolean;
+
+  /**
+   * The index of the entry that reserved the id.
+   *
+   * @generated from field: uint64 index = 2;
+   */
+  index: bigint;
+};
+
+/**
+ * Describes the message d_engine.system.v1.ReservationRecord.
+ * Use `create(ReservationRecordSchema)` to create a new message.
+ */
+export const ReservationRecordSchema: GenMessage<ReservationRecord> = /*@__PURE__*/
+  messageDesc(file_d_engine_system_v1_snapshot, 6);
 

@@ -17,7 +17,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file d_engine/system/v1/system.proto.
  */
 export const file_d_engine_system_v1_system: GenFile = /*@__PURE__*/
-  fileDesc("Ch9kX2VuZ2luZS9zeXN0ZW0vdjEvc3lzdGVtLnByb3RvEhJkX2VuZ2luZS5zeXN0ZW0udjEi0wEKDVN5c3RlbUNvbW1hbmQSQQoRcmVnaXN0ZXJfaW5zdGFuY2UYZCABKAsyJC5kX2VuZ2luZS5zeXN0ZW0udjEuUmVnaXN0ZXJJbnN0YW5jZUgAEjUKC3JhaXNlX2xldmVsGGwgASgLMh4uZF9lbmdpbmUuc3lzdGVtLnYxLlJhaXNlTGV2ZWxIABI3CgxwbGFjZV9tZW1iZXIYbSABKAsyHy5kX2VuZ2luZS5zeXN0ZW0udjEuUGxhY2VNZW1iZXJIAEIJCgdjb21tYW5kSgQIZRBsIjgKEFJlZ2lzdGVySW5zdGFuY2USDwoHbm9kZV9pZBgBIAEoDRITCgtpbnN0YW5jZV9pZBgCIAEoDCIbCgpSYWlzZUxldmVsEg0KBWxldmVsGAEgASgNIlIKC1BsYWNlTWVtYmVyEg8KB25vZGVfaWQYASABKA0SEwoLaW5zdGFuY2VfaWQYAiABKAwSDwoHYWRkcmVzcxgDIAEoCRIMCgR6b25lGAQgASgJYgZwcm90bzM");
+  fileDesc("Ch9kX2VuZ2luZS9zeXN0ZW0vdjEvc3lzdGVtLnByb3RvEhJkX2VuZ2luZS5zeXN0ZW0udjEiiAIKDVN5c3RlbUNvbW1hbmQSQQoRcmVnaXN0ZXJfaW5zdGFuY2UYZCABKAsyJC5kX2VuZ2luZS5zeXN0ZW0udjEuUmVnaXN0ZXJJbnN0YW5jZUgAEjUKC3JhaXNlX2xldmVsGGwgASgLMh4uZF9lbmdpbmUuc3lzdGVtLnYxLlJhaXNlTGV2ZWxIABI3CgxwbGFjZV9tZW1iZXIYbSABKAsyHy5kX2VuZ2luZS5zeXN0ZW0udjEuUGxhY2VNZW1iZXJIABIzCgpyZXNlcnZlX2lkGG4gASgLMh0uZF9lbmdpbmUuc3lzdGVtLnYxLlJlc2VydmVJZEgAQgkKB2NvbW1hbmRKBAhlEGwiOAoQUmVnaXN0ZXJJbnN0YW5jZRIPCgdub2RlX2lkGAEgASgNEhMKC2luc3RhbmNlX2lkGAIgASgMIhsKClJhaXNlTGV2ZWwSDQoFbGV2ZWwYASABKA0iUgoLUGxhY2VNZW1iZXISDwoHbm9kZV9pZBgBIAEoDRITCgtpbnN0YW5jZV9pZBgCIAEoDBIPCgdhZGRyZXNzGAMgASgJEgwKBHpvbmUYBCABKAkiMwoJUmVzZXJ2ZUlkEg8KB25vZGVfaWQYASABKA0SFQoNc3RheXNfbGVhcm5lchgCIAEoCGIGcHJvdG8z");
 
 /**
  * @generated from message d_engine.system.v1.SystemCommand
@@ -44,6 +44,12 @@ export type SystemCommand = Message<"d_engine.system.v1.SystemCommand"> & {
      */
     value: PlaceMember;
     case: "placeMember";
+  } | {
+    /**
+     * @generated from field: d_engine.system.v1.ReserveId reserve_id = 110;
+     */
+    value: ReserveId;
+    case: "reserveId";
   } | { case: undefined; value?: undefined };
 };
 
@@ -140,4 +146,31 @@ export type PlaceMember = Message<"d_engine.system.v1.PlaceMember"> & {
  */
 export const PlaceMemberSchema: GenMessage<PlaceMember> = /*@__PURE__*/
   messageDesc(file_d_engine_system_v1_system, 3);
+
+/**
+ * Reserves a node id for the member that the next membership change adds. Has no effect unless the
+ * id is higher than all that were reserved before. Requires feature level 8.
+ *
+ * @generated from message d_engine.system.v1.ReserveId
+ */
+export type ReserveId = Message<"d_engine.system.v1.ReserveId"> & {
+  /**
+   * @generated from field: uint32 node_id = 1;
+   */
+  nodeId: number;
+
+  /**
+   * Whether the learner waits to be promoted. Otherwise it votes as soon as it has caught up.
+   *
+   * @generated from field: bool stays_learner = 2;
+   */
+  staysLearner: boolean;
+};
+
+/**
+ * Describes the message d_engine.system.v1.ReserveId.
+ * Use `create(ReserveIdSchema)` to create a new message.
+ */
+export const ReserveIdSchema: GenMessage<ReserveId> = /*@__PURE__*/
+  messageDesc(file_d_engine_system_v1_system, 4);
 

@@ -1,0 +1,29 @@
+import type { Member } from "@d-engine/core";
+import { decodeRequest } from "@d-engine/node";
+import type { DescMethod } from "@d-engine/proto";
+import { KV, Maintenance, RangeRequestSchema } from "@d-engine/proto/etcd";
+import { refusal } from "../errors.js";
+import type { EtcdNode } from "../etcd-node.js";
+
+type HasNode = Pick<EtcdNode, "node">;
+
+/** A member that was added as a voter is listed as one even while it catches up, as in etcd. */
+export function isListedAsLearner({ node }: HasNode, { id, status }: Member): boolean {
+  return status !== "active" && node.driver.reservations.reservedPromotionOf(id) !== "prompt";
+}
+
+/**
+ * Refuses the calls that etcd's learners refuse, if this node was added with `member add --learner`.
+ * Learners that joined in another way serve all calls.
+ */
+export function checkLearnerServes(
+  { node }: HasNode,
+  method: DescMethod,
+  request?: Uint8Array,
+): void {
+  if (node.driver.reservations.reservedPromotionOf(node.identity.nodeId) !== "manual") return;
+  if (method === Maintenance.method.status || method === Maintenance.method.snapshot) return;
+  const isRange = method === KV.method.range && request !== undefined;
+  if (isRange && decodeRequest(RangeRequestSchema, request).serializable) return;
+  throw refusal("notForLearner");
+}

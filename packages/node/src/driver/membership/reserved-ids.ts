@@ -1,0 +1,26 @@
+import type { NodeId, Promotion } from "@d-engine/core";
+import type { ReservedPromotion } from "./system-command.js";
+
+/** The applied record of the node IDs that the cluster has handed out (rule: reserved-ids). */
+export interface ReservedIds {
+  /** The highest ID known to have been reserved or removed, or 0. */
+  readonly highestFormerId: number;
+  /** Returns `undefined` for a voter, and for a learner that was added without a reservation. */
+  reservedPromotionOf(id: NodeId): ReservedPromotion | undefined;
+  /** Whether the node is a member of the applied configuration. */
+  isMember(id: NodeId): boolean;
+}
+
+/** For a state machine without system records. */
+export const NO_RESERVED_IDS: ReservedIds = {
+  highestFormerId: 0,
+  reservedPromotionOf: () => undefined,
+  isMember: () => true,
+};
+
+/** Returns when a learner becomes a voter, or `undefined` if that is not known yet. */
+export function promotionOf(reservations: ReservedIds, id: NodeId): Promotion | undefined {
+  // A reservation precedes the entry that adds its node. A new leader may have applied neither.
+  if (!reservations.isMember(id)) return undefined;
+  return reservations.reservedPromotionOf(id) ?? "balanced";
+}

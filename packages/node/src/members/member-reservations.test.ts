@@ -1,0 +1,81 @@
+import type { LogIndex, MembershipConfiguration, NodeId, Term } from "@d-engine/core";
+import { KvStateMachine } from "@d-engine/kv";
+import { describe, expect, it } from "vitest";
+import { promotionOf } from "../driver/membership/reserved-ids.js";
+import { encodeSystemCommand, type SystemCommand } from "../driver/membership/system-command.js";
+import { ETCD_PARITY_LEVEL } from "../kv-node/feature-gate.js";
+import { SystemStateMachine } from "./system-state-machine.js";
+
+type Machine = SystemStateMachine<unknown>;
+const four = 4 as NodeId;
+
+function configuration(
+  index: number,
+  voters: number[],
+  learners: number[],
+): MembershipConfiguration {
+  const members = [...voters, ...learners].map((id) => {
+    const status = voters.includes(id) ? "active" : "promotable";
+    return { id: id as NodeId, address: `a:${id}`, status } as const;
+  });
+  const logId = { term: 1 as Term, index: index as LogIndex };
+  return { logId, members, outgoingVoters: undefined };
+}
+
+function apply(machine: Machine, command: SystemCommand): void {
+  machine.apply((machine.lastApplied + 1) as LogIndex, encodeSystemCommand(command));
+}
+
+function configure(machine: Machine, voters: number[], learners: number[] = []): void {
+  machine.skip((machine.lastApplied + 1) as LogIndex);
+  machine.configured(configuration(machine.lastApplied, voters, learners));
+}
+
+function start(level = ETCD_PARITY_LEVEL): Machine {
+  const machine = new SystemStateMachine(new KvStateMachine(), configuration(0, [1, 2, 3], []));
+  apply(machine, { kind: "raiseLevel", level });
+  return machine;
+}
+
+function restored(machine: Machine): Machine {
+  const copy = new SystemStateMachine(new KvStateMachine());
+  const snapshot = machine.snapshot!();
+  const restoration = copy.restore!();
+  for (let records = snapshot.next(1_000); records.length > 0; records = snapshot.next(1_000)) {
+    for (const record of records) restoration.add(record);
+  }
+  restoration.finish(snapshot.lastApplied);
+  snapshot.release();
+  return copy;
+}
+
+describe("reserved node IDs", () => {
+  it("survive a snapshot that is taken before the node is added", () => {
+    const machine = start();
+    apply(machine, { kind: "reserveId", nodeId: four, promotion: "manual" });
+    const copy = restored(machine);
+    copy.configured(configuration(0, [1, 2, 3], []));
+    expect(promotionOf(copy, four)).toBeUndefined();
+    configure(copy, [1, 2, 3], [4]);
+    expect(promotionOf(copy, four)).toBe("manual");
+  });
+
+  it("stay used after the reservation has ended", () => {
+    const machine = start();
+    apply(machine, { kind: "reserveId", nodeId: four, promotion: "prompt" });
+    configure(machine, [1, 2, 3], [4]);
+    configure(machine, [1, 2, 3]);
+    const copy = restored(machine);
+    apply(copy, { kind: "reserveId", nodeId: four, promotion: "manual" });
+    expect([copy.highestFormerId, copy.reservedPromotionOf(four)]).toEqual([4, undefined]);
+  });
+
+  it.each([
+    { level: ETCD_PARITY_LEVEL, highest: 3 },
+    { level: ETCD_PARITY_LEVEL - 1, highest: 0 },
+  ])("include a removed member only if all can read that: level $level", ({ level, highest }) => {
+    const machine = start(level);
+    configure(machine, [1, 2]);
+    expect(restored(machine).highestFormerId).toBe(highest);
+  });
+});
