@@ -48,6 +48,11 @@ export interface EtcdSetup {
   readonly members: CallPassing;
   /** Manages passwords and tokens. */
   readonly users: UserAccounts;
+  /**
+   * The origins of the web pages that may use the JSON gateway, like etcd's `--cors`.
+   * @defaultValue none
+   */
+  readonly corsOrigins?: readonly string[] | undefined;
 }
 
 /** The call options that apply to reads and writes. */

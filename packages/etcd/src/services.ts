@@ -73,6 +73,7 @@ export function etcdApi(setup: EtcdSetup): EtcdApi {
   const http = jsonGateway({
     services,
     pages,
+    corsOrigins: setup.corsOrigins ?? [],
     inTurns: (parts) => etcd.inTurns(parts),
     onBug: setup.streams.onBug,
     checkCaller: async (method, call) => {

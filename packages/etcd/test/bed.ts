@@ -60,6 +60,7 @@ export class Bed implements EtcdLike {
     headers: { get: () => [] },
     signal: new AbortController().signal,
     reserve: () => undefined,
+    setHeader: (_name: string, _value: string): void => undefined,
     drop: () => undefined,
   };
   /** While set, clients do not read, and the pending write callbacks collect here. */

@@ -1,10 +1,10 @@
 import { ANONYMOUS, type Caller } from "@d-engine/node";
 import { create, fromBinary, toBinary } from "@d-engine/proto";
 import { Auth, fromJson, KV, type TxnRequest, TxnRequestSchema } from "@d-engine/proto/etcd";
-import { beforeEach, describe, expect, it, vi } from "vitest";
-import { field, filled, jsonShapes } from "../../../tools/faults/costly-requests/shapes.mjs";
+import { beforeEach, describe, expect, it } from "vitest";
+import { field, filled } from "../../../tools/faults/costly-requests/shapes.mjs";
 import { startCluster } from "../../node/src/driver/testing/start-kv-node.js";
-import { readJsonRequests } from "../src/json/json-requests.js";
+import { readJsonRequest } from "../src/json/json-requests.js";
 import { ROUTES } from "../src/json/routes.js";
 import { plainRangeOf } from "../src/kv/plain-range.js";
 import { decodeTxn } from "../src/kv/txn-decoder.js";
@@ -54,17 +54,14 @@ describe("a large transaction", () => {
   });
 
   it("converts from JSON to the same request incrementally as in one step", () => {
-    const body = Buffer.from(
-      `\ufeff${JSON.stringify({ success: [{ request_txn: nestedJson }] }, null, 1)}`,
-    );
-    const { count, value } = countParts(readJsonRequests(TxnRequestSchema, body));
+    const body = Buffer.from(JSON.stringify({ success: [{ request_txn: nestedJson }] }, null, 1));
+    const { count, value } = countParts(readJsonRequest(TxnRequestSchema, body));
     const outer = create(TxnRequestSchema, {
       success: [{ request: { case: "requestTxn", value: nested } }],
     });
     expect(count).toBeGreaterThan(5);
-    expect(
-      value.map((bytes) => toBinary(TxnRequestSchema, fromBinary(TxnRequestSchema, bytes))),
-    ).toEqual([toBinary(TxnRequestSchema, outer)]);
+    const encoded = toBinary(TxnRequestSchema, fromBinary(TxnRequestSchema, value));
+    expect(encoded).toEqual(toBinary(TxnRequestSchema, outer));
   });
 
   it("lets each range see only the puts before it", async () => {
@@ -110,39 +107,25 @@ it("a range request with repeated fields falls back to the decoder that enforces
 });
 
 describe("the JSON body parser", () => {
-  const refusalOf = (route: string, body: string | Buffer) => () =>
-    countParts(readJsonRequests(ROUTES[route]!.input, Buffer.from(body)));
+  it.each([
+    ["/kv/txn", `{"compare":[${Array(50_000).fill("{}")}]}`],
+    ["/kv/put", `{"a":[${Array(50_000).fill("[]")}]}`],
+    ["/kv/put", `{${times(50_000, (at) => `"k${at}":0`)}}`],
+    ["/watch", `{"create_request":{"filters":[${Array(50_000).fill(0)}]}}`],
+  ])("yields while it converts a body with many values for %s (%#)", (route, body) => {
+    const { count } = countParts(readJsonRequest(ROUTES[route]!.input, Buffer.from(body)));
+    expect(count).toBeGreaterThan(20);
+  });
 
   it.each([
     ["/kv/txn", `{"compare":[${Array(50_000).fill("{}")}]}`, "too many operations in txn request"],
-    ["/kv/put", "{}\n".repeat(10_001), "more than 10000 messages"],
-    ["/kv/put", `{"a":[${Array(200_000).fill("[]")}]}`, "more than 300000 values"],
-    ["/kv/put", `{"a":${"[".repeat(400)}`, "more than 390 levels of nesting"],
-    ["/kv/put", `{"a":[1,${"9".repeat(129)}]}`, "more than 128 digits in a number"],
-  ])("rejects an oversized body for %s without parsing it (%#)", (route, body, message) => {
-    using parse = vi.spyOn(JSON, "parse");
-    expect(refusalOf(route, body)).toThrow(message);
-    expect(parse).not.toHaveBeenCalled();
-  });
-
-  it.each([
-    [
-      "/watch",
-      `{"create_request":{"filters":[${Array(2_000).fill(0)}]}}`,
-      "1024 values in one WatchCreateRequest",
-    ],
-    ["/kv/put", `{${times(2_000, (at) => `"k${at}":0`)}}`, "1024 values in one PutRequest"],
-    ["/kv/txn", `{"compare":[{"version":"${"9".repeat(20_000)}"}]}`, '16384 bytes in "version"'],
-    ["/kv/txn", `{"compare":[${Array(1_000).fill("{}")}}`, "expected ']'"],
-    ["/kv/txn", `{"compare":[${Array(1_000).fill("{}")},]}`, "JSON"],
-    ["/kv/put", "{} }", "JSON"],
-  ])("rejects an invalid body for %s during conversion (%#)", (route, body, message) => {
-    expect(refusalOf(route, body)).toThrow(message);
-  });
-
-  it("does not treat Object.prototype's property names as fields or enum values", async () => {
-    const body = '{"key":"YQ==","__proto__":{"key":1},"constructor":1,"sort_order":"valueOf"}';
-    expect(await (await Bed.start()).post("/v3/kv/range", body)).toContain('"header"');
+    ["/kv/put", `{"a":${"[".repeat(2_000)}`, "more than 1000 levels of nesting"],
+    ["/kv/put", `{"lease":${"9".repeat(2_000_000)}}`, "invalid value for int64 field lease: 999"],
+    ["/watch", `{"create_request":{"filters":[${Array(2_000).fill(0)}]}}`, "more than 1024"],
+  ])("rejects an oversized request for %s with a short error (%#)", async (route, body, text) => {
+    const response = await (await Bed.start()).post(`/v3${route}`, body);
+    expect(response).toContain(text);
+    expect(response.length).toBeLessThan(300);
   });
 });
 
@@ -163,10 +146,10 @@ describe("the etcd API with authentication enabled", () => {
 
   it("rejects an anonymous caller before parsing a large body, on every route except login", async () => {
     leader.httpCall.caller = ANONYMOUS;
-    for (const [route, { input }] of Object.entries(ROUTES)) {
-      const [lines] = jsonShapes(input, 40_000);
-      const expected = route === "/auth/authenticate" ? "10000 messages" : "user name is empty";
-      expect(await leader.post(`/v3${route}`, `${lines?.body()}`), route).toContain(expected);
+    const body = `{"unknown":[${Array(20_000).fill("{}")}`;
+    for (const route of Object.keys(ROUTES)) {
+      const expected = route === "/auth/authenticate" ? "unexpected EOF" : "user name is empty";
+      expect(await leader.post(`/v3${route}`, body), route).toContain(expected);
     }
   });
 

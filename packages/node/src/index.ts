@@ -128,7 +128,7 @@ export {
   decodeLastingRequest,
   decodeRequest,
 } from "./streams/decode-request.js";
-export type { HttpCall, ServeHttp } from "./streams/http-call.js";
+export type { HttpCall, HttpInput, ServeHttp } from "./streams/http-call.js";
 export type { StreamLimits } from "./streams/limits.js";
 export { STREAM_DEFAULTS } from "./streams/limits.js";
 export { afterRequest } from "./streams/one-request.js";

@@ -68,7 +68,7 @@ describe("the etcd JSON gateway", () => {
     const drop = vi.fn();
     const reported = await new Promise((onBug) => {
       const setup = { services: [], pages: {}, inTurns: vi.fn(), checkCaller: vi.fn(), onBug };
-      jsonGateway(setup)({
+      jsonGateway({ ...setup, corsOrigins: [] })({
         ...{ ...bed.httpCall, method: "GET", path: "/v3/kv/put", body: new Uint8Array(0) },
         ...{ write: vi.fn(), end: vi.fn(), drop },
         answer: () => {
@@ -83,6 +83,34 @@ describe("the etcd JSON gateway", () => {
   it("returns an error status if a stream fails before its first message", async () => {
     const lines = [{ error: { code: 3, message: expect.any(String) } }];
     expect(await ask("/v3/lease/keepalive", "{")).toEqual({ status: 400, lines });
+  });
+
+  it("responds to the requests of a stream that precede an invalid one, as etcd does", async () => {
+    const { status, lines } = await ask("/v3/lease/keepalive", '{"ID":9}} {"ID":8}');
+    expect({ status, lines }).toMatchObject({ status: 200, lines: [{ result: { ID: "9" } }] });
+  });
+
+  it.each([
+    { origins: [], origin: "https://a.example", header: undefined, isAccepted: false },
+    { origins: [], origin: "http://node:2379", header: undefined, isAccepted: true },
+    { origins: ["*"], origin: "https://a.example", header: "*", isAccepted: true },
+    { origins: ["https://a.example"], origin: "https://b.example", isAccepted: false },
+    { origins: ["null"], origin: "null", header: "null", isAccepted: true },
+  ])("admits a page from $origin with origins $origins: $isAccepted", (given) => {
+    const { origins: corsOrigins, origin, header, isAccepted } = given;
+    const parts = { services: [], pages: {}, inTurns: vi.fn(), checkCaller: vi.fn() };
+    const gateway = jsonGateway({ ...parts, corsOrigins, onBug: vi.fn() });
+    const headers = {
+      get: (name: string) => ({ origin: [origin], host: ["node:2379"] })[name] ?? [],
+    };
+    const [sent, answer] = [new Map<string, string>(), vi.fn()];
+    gateway({
+      ...{ ...bed.httpCall, method: "OPTIONS", path: "/v3/kv/put", body: new Uint8Array(0) },
+      ...{ headers, answer, write: vi.fn(), end: vi.fn(), setHeader: sent.set.bind(sent) },
+    });
+    expect(answer).toHaveBeenCalledWith(200, expect.any(String), "");
+    expect(sent.get("access-control-allow-origin")).toBe(header);
+    expect(gateway.acceptsWebSocket?.("/v3/watch", headers)).toBe(isAccepted);
   });
 
   it("writes one line per stream message", async () => {
@@ -106,7 +134,10 @@ describe("the etcd JSON gateway", () => {
       "[+]data_corruption ok\n[+]serializable_read ok\n[+]linearizable_read ok\nok\n",
     ]);
     expect((await ask("/metrics", "", "GET")).lines[0]).toContain("\netcd_server_has_leader 1\n");
-    expect(await ask("/v3/kv/none", {})).toEqual({ status: 404, lines: ["Not Found\n"] });
+    const notFound = { code: 5, message: "Not Found" };
+    expect(await ask("/v3/kv/none", {})).toEqual({ status: 404, lines: [notFound] });
+    expect(await ask("/none", {})).toEqual({ status: 404, lines: ["404 page not found\n"] });
+    expect(await ask("/v3/maintenance/downgrade", {})).toMatchObject({ status: 501 });
     expect(await ask("/v3/kv/put", "", "GET")).toMatchObject({ status: 501 });
   });
 });

@@ -30,6 +30,7 @@ it("keeps messages in order after one that is slow to encode, then ends the resp
       ...{ caller: PROGRAM, authority: "", headers: { get: () => [] } },
       signal: new AbortController().signal,
       reserve: () => undefined,
+      setHeader: () => undefined,
       answer: () => undefined,
       write: (_, part) => told.push(JSON.parse(part).result.watch_id),
       end: resolve,
@@ -51,6 +52,7 @@ describe("a JSON stream", () => {
       ...{ method: "POST", path: "/", query: "", body: new Uint8Array(0), connection: "1" },
       ...{ caller: PROGRAM, authority: "", headers: { get: () => [] }, signal: gone.signal },
       ...{ reserve: vi.fn(), answer: vi.fn(), write: vi.fn(), end: vi.fn(), drop: vi.fn() },
+      setHeader: vi.fn(),
     };
     const service = { received: vi.fn(), inputEnded: vi.fn(), closed: vi.fn() };
     const setup = { inTurns: vi.fn(inTurns) as InTurns, onBug: vi.fn() };
@@ -58,8 +60,7 @@ describe("a JSON stream", () => {
     stream.begin(() => service);
     return { gone, http, service, setup, stream };
   }
-  const requests = (length: number) =>
-    Promise.resolve(Array.from({ length }, () => new Uint8Array(0)));
+  const requests = (length: number) => Array.from({ length }, () => new Uint8Array(0));
 
   it("delivers request messages in batches", async () => {
     const { service, setup, stream } = open();

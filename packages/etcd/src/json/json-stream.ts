@@ -49,10 +49,12 @@ export class JsonStream extends CarriedCall {
   }
 
   /** Feeds the service a few messages at a time, waiting while it is paused. Never rejects. */
-  async feed(requests: Promise<readonly Uint8Array[]>): Promise<void> {
+  async feed(requests: AsyncIterable<Uint8Array> | Iterable<Uint8Array>): Promise<void> {
     try {
-      for (const [at, request] of (await requests).entries()) {
-        if (at > 0 && at % FED_MESSAGES_MAX === 0) await this.#setup.inTurns(oneTurn());
+      let count = 0;
+      for await (const request of requests) {
+        if (count > 0 && count % FED_MESSAGES_MAX === 0) await this.#setup.inTurns(oneTurn());
+        count += 1;
         while (this.#isPaused && !this.isOver) {
           await new Promise<void>((resolve) => {
             this.#resume = resolve;

@@ -1,3 +1,4 @@
+import { posix } from "node:path";
 import type { DescMethod } from "@d-engine/proto";
 import { Auth, Cluster, Election, KV, Lease, Lock, Maintenance, Watch } from "@d-engine/proto/etcd";
 
@@ -48,14 +49,43 @@ export const ROUTES: Readonly<Record<string, DescMethod>> = {
   "/cluster/member/list": Cluster.method.memberList,
   "/maintenance/alarm": Maintenance.method.alarm,
   "/maintenance/defragment": Maintenance.method.defragment,
+  // etcd serves `Hash` here. Released versions serve `HashKV`, whose response has the same fields and more.
   "/maintenance/hash": Maintenance.method.hashKV,
+  "/maintenance/hashkv": Maintenance.method.hashKV,
   "/maintenance/snapshot": Maintenance.method.snapshot,
   "/maintenance/transfer-leadership": Maintenance.method.moveLeader,
   "/maintenance/status": Maintenance.method.status,
 };
 
+const prefix = /^\/v3(?:beta)?(?=\/)/;
+
+/** Whether the path belongs to the gateway, even if it has no route. */
+export function isGatewayPath(path: string): boolean {
+  return prefix.test(path);
+}
+
+/** Whether the path is a route of etcd whose method d-engine does not have. */
+export function isUnimplemented(path: string): boolean {
+  return relativePath(path) === "/maintenance/downgrade";
+}
+
 /** Returns the gRPC method for an HTTP path. */
 export function routeOf(path: string): DescMethod | undefined {
-  const [, rest = ""] = /^\/v3(?:beta)?(\/.*)$/.exec(path) ?? [];
+  const rest = relativePath(path);
   return Object.hasOwn(ROUTES, rest) ? ROUTES[rest] : undefined;
+}
+
+/**
+ * Returns the path without empty and dot segments. etcd redirects to it, which clients rely on if
+ * their endpoint ends with a slash.
+ */
+export function canonicalPath(path: string): string {
+  if (path === "/v3") return "/v3/";
+  return path.startsWith("/") ? posix.normalize(path) : path;
+}
+
+function relativePath(path: string): string {
+  if (!isGatewayPath(path)) return "";
+  const decoded = (_: string, hex: string): string => String.fromCharCode(Number.parseInt(hex, 16));
+  return path.replace(prefix, "").replace(/%([0-9a-f]{2})/gi, decoded);
 }

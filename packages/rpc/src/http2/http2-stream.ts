@@ -61,7 +61,7 @@ export class Http2Stream {
   readonly id: number;
   readonly openedMs: number;
   /** Whether the whole request must arrive within a time limit, as for unary calls. */
-  readonly mustComplete: boolean;
+  mustComplete: boolean;
   readonly owner: StreamOwner;
   listener: StreamListener | undefined;
   /** Called once when the stream closes, for any reason. */

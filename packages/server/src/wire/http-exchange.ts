@@ -1,8 +1,9 @@
 import type { EngineError } from "@d-engine/core";
 import type { HttpCall, ServeHttp } from "@d-engine/node";
 import type { ReceivedHeaders } from "@d-engine/rpc";
-import { ByteQueue } from "@d-engine/rpc/http2";
 import type { Callers } from "../auth/callers.js";
+import { timeoutOf } from "./http2/grpc-exchange.js";
+import { RequestBody } from "./request-body.js";
 import type { HeldRequest, RequestAccount } from "./request-memory.js";
 import { callerGone, type ResponseBudget } from "./response-budget.js";
 
@@ -34,8 +35,8 @@ export interface RequestHead {
 
 /** How one version of HTTP sends a response. */
 export interface HttpResponder {
-  /** `contentLength` is `undefined` for a streamed body. */
-  head(status: number, contentType: string, contentLength?: number): void;
+  /** `headers` has no `content-length` for a streamed body. */
+  head(status: number, headers: ReadonlyMap<string, string>): void;
   /** Sends part of the body. `taken` is called once the connection has accepted `part`. */
   body(part: Uint8Array, taken: (() => void) | undefined, isLast: boolean): void;
   drop(): void;
@@ -50,7 +51,8 @@ export class HttpExchange implements HeldRequest {
   readonly #connection: CallConnection;
   readonly #head: RequestHead;
   readonly #responder: HttpResponder;
-  readonly #body = new ByteQueue();
+  readonly #body = new RequestBody((bytes) => this.#connection.requests.set(this, bytes));
+  readonly #responseHeaders = new Map<string, string>();
   readonly #gone = new AbortController();
   #state: "receiving" | "serving" | "streaming" | "done" = "receiving";
   #reservedBytes = 0;
@@ -67,18 +69,29 @@ export class HttpExchange implements HeldRequest {
     this.#responder = responder;
   }
 
+  /** Called before the first part of the body. */
+  opened(): void {
+    if (this.#setup.serve.streamsBody?.(pathIn(this.#head.target))) this.serveNow();
+  }
+
+  /** Serves the request while its body arrives. */
+  serveNow(): void {
+    this.#state = "serving";
+    this.#setup.serve(this.#call(empty, this.#body));
+  }
+
   /** Buffers the next part of the body, and serves the request after the last part. */
   received(part: Buffer, isLast: boolean): void {
-    if (this.#state !== "receiving") return;
+    if (this.#body.hasEnded) return;
     const { requestBytesMax, serve } = this.#setup;
-    if (this.#body.length + part.length > requestBytesMax) {
-      return this.refuse(413, tooLarge(requestBytesMax));
+    if (this.#body.heldBytes + part.length > requestBytesMax) {
+      this.refuse(413, tooLarge(requestBytesMax));
+      return this.#gone.abort();
     }
-    this.#body.push(part);
-    this.#connection.requests.set(this, this.#body.length);
+    this.#body.push(part, isLast);
     if (!isLast || this.#state !== "receiving") return;
     this.#state = "serving";
-    serve(this.#call(this.#body.take(Buffer.allocUnsafe(this.#body.length))));
+    serve(this.#call(this.#body.take()));
   }
 
   /** Responds without serving the request. */
@@ -97,16 +110,18 @@ export class HttpExchange implements HeldRequest {
     this.#gone.abort();
   }
 
-  #call(body: Uint8Array): HttpCall {
-    const { method, target, authority, headers } = this.#head;
-    const mark = target.indexOf("?");
+  #call(body: Uint8Array, input?: RequestBody): HttpCall {
+    const { method, target, authority } = this.#head;
+    const headers = withMetadata(this.#head.headers);
+    const path = pathIn(target);
     return {
-      ...{ method, authority, headers, body, signal: this.#gone.signal },
-      path: mark < 0 ? target : target.slice(0, mark),
-      query: mark < 0 ? "" : target.slice(mark + 1),
+      ...{ method, path, authority, headers, body, input, signal: this.#gone.signal },
+      timeoutMs: timeoutOf(`${headers.get("grpc-timeout")[0] ?? ""}`),
+      query: target.slice(path.length + 1),
       caller: this.#setup.callers.of(headers),
       connection: this.#connection.name,
       reserve: (bytes) => this.#reserve(bytes),
+      setHeader: (name, value) => void this.#responseHeaders.set(name, value),
       answer: (status, contentType, text) => this.#answer(status, contentType, text),
       write: (contentType, part, taken) => this.#write(contentType, part, taken),
       end: () => this.#end(),
@@ -133,15 +148,20 @@ export class HttpExchange implements HeldRequest {
     if (this.#state === "streaming") return this.#responder.drop();
     if (!this.#finish()) return;
     const bytes = typeof body === "string" ? Buffer.from(body) : body;
-    this.#responder.head(status, contentType, bytes.length);
+    this.#responseHeaders.set("content-length", `${bytes.length}`);
+    this.#sendHead(status, contentType);
     this.#responder.body(this.#head.method === "HEAD" ? empty : bytes, undefined, true);
   }
 
   #write(contentType: string, part: string, taken: (() => void) | undefined): void {
     if (this.#state === "done") return;
-    if (this.#state !== "streaming") this.#responder.head(200, contentType);
+    if (this.#state !== "streaming") this.#sendHead(200, contentType);
     this.#state = "streaming";
     this.#responder.body(Buffer.from(part), taken, false);
+  }
+
+  #sendHead(status: number, contentType: string): void {
+    this.#responder.head(status, this.#responseHeaders.set("content-type", contentType));
   }
 
   #end(): void {
@@ -153,11 +173,21 @@ export class HttpExchange implements HeldRequest {
   #finish(): boolean {
     if (this.#state === "done") return false;
     this.#state = "done";
-    this.#body.clear();
-    this.#connection.requests.set(this, 0);
+    this.#body.discard();
     this.#connection.reservedBytes -= this.#reservedBytes;
     return true;
   }
+}
+
+/** Returns the path of a request target, without its query. */
+export function pathIn(target: string): string {
+  const mark = target.indexOf("?");
+  return mark < 0 ? target : target.slice(0, mark);
+}
+
+/** Makes `Grpc-Metadata-NAME` readable as `NAME`. Gateways pass gRPC metadata that way. */
+function withMetadata(headers: ReceivedHeaders): ReceivedHeaders {
+  return { get: (name) => [...headers.get(name), ...headers.get(`grpc-metadata-${name}`)] };
 }
 
 export function tooLarge(requestBytesMax: number): string {

@@ -1,6 +1,8 @@
-import { HttpExchange, type HttpSetup } from "../http-exchange.js";
+import type { ServerResponse } from "node:http";
+import { HttpExchange, type HttpResponder, type HttpSetup, pathIn } from "../http-exchange.js";
 import type { RequestMemory } from "../request-memory.js";
-import type { Http1ConnectionSetup } from "./http1-connection.js";
+import type { Http1Connection, Http1ConnectionSetup } from "./http1-connection.js";
+import { asksForWebSocket, handshakeProblem, WebSocketResponder } from "./web-socket.js";
 
 const empty = Buffer.alloc(0);
 
@@ -12,26 +14,39 @@ export function http1Calls(
   return (request, response, connection) => {
     const { url: target = "/", method = "" } = request;
     const headers = { get: (name: string) => valuesOf(request.rawHeaders, name) };
-    const exchange = new HttpExchange(
-      setup,
-      // A connection serves one request at a time.
-      { name: connection.name, requests: memory.account(), lingering: 0, reservedBytes: 0 },
-      { method, target, authority: request.headers.host ?? "", headers },
-      {
-        head: (status, contentType, contentLength) => {
-          const length = contentLength === undefined ? {} : { "content-length": contentLength };
-          response.writeHead(status, { "content-type": contentType, ...length });
-        },
-        body: (part, taken, isLast) => {
-          if (isLast) response.end(part);
-          else response.write(part, () => connection.guard(() => taken?.()));
-        },
-        drop: () => connection.destroy(),
-      },
-    );
+    const head = { method, target, authority: request.headers.host ?? "", headers };
+    // A connection serves one request at a time.
+    const { name } = connection;
+    const calls = { name, requests: memory.account(), lingering: 0, reservedBytes: 0 };
+    const isUpgrade =
+      asksForWebSocket(request.headers) &&
+      setup.serve.acceptsWebSocket?.(pathIn(target), headers) === true;
+    const problem = isUpgrade ? handshakeProblem(method, request.headers) : undefined;
+    if (isUpgrade && problem === undefined) {
+      const socket = new WebSocketResponder(connection, request.headers);
+      const post = { ...head, method: "POST", headers: socket.withToken(headers) };
+      const exchange = new HttpExchange(setup, calls, post, socket);
+      response.once("close", () => connection.guard(() => exchange.closed()));
+      socket.open(exchange);
+      return exchange.serveNow();
+    }
+    const exchange = new HttpExchange(setup, calls, head, responderOf(response, connection));
     request.on("data", (part: Buffer) => connection.guard(() => exchange.received(part, false)));
     request.on("end", () => connection.guard(() => exchange.received(empty, true)));
     response.once("close", () => connection.guard(() => exchange.closed()));
+    if (problem === undefined) exchange.opened();
+    else exchange.refuse(400, problem);
+  };
+}
+
+function responderOf(response: ServerResponse, connection: Http1Connection): HttpResponder {
+  return {
+    head: (status, headers) => void response.writeHead(status, Object.fromEntries(headers)),
+    body: (part, taken, isLast) => {
+      if (isLast) response.end(part);
+      else response.write(part, () => connection.guard(() => taken?.()));
+    },
+    drop: () => connection.destroy(),
   };
 }
 

@@ -55,6 +55,10 @@ export class Http1Connection extends Duplex {
   #isWaitingForTurn = false;
   #hasInputEnded = false;
   #isClosing = false;
+  /** Receives the input instead of `node:http`, after an upgrade to another protocol. */
+  #upgraded: ((bytes: Buffer) => void) | undefined;
+  /** Whether the connection was upgraded, and the client has sent nothing since. */
+  #isSilent = false;
   /** When the current request began to arrive; `undefined` between requests. */
   #receivingSinceMs: number | undefined;
   #isInHeaders = false;
@@ -99,10 +103,16 @@ export class Http1Connection extends Duplex {
     if (this.#requests.length === 1) this.#serveNext();
   }
 
+  /** Passes all further input to `received`. The current request lasts until the connection closes. */
+  upgrade(received: (bytes: Buffer) => void): void {
+    this.#upgraded = received;
+    this.#isSilent = true;
+  }
+
   /** Closes the connection after the current response. */
   drain(): void {
     this.#isClosing = true;
-    if (this.#requests.length === 0) this.destroy();
+    if (this.#isIdle) this.destroy();
   }
 
   /** Closes the connection if any timeout has expired. */
@@ -115,7 +125,7 @@ export class Http1Connection extends Duplex {
       this.destroy();
     } else if (this.writableEnded) {
       if (quietMs >= lingerMs) this.destroy();
-    } else if (this.#receivingSinceMs !== undefined && this.#requests.length <= 1) {
+    } else if (this.#receivingSinceMs !== undefined && this.#awaitsRequest) {
       if (nowMs - this.#receivingSinceMs < slowRequestMs) return;
       metrics.slowRequests += 1;
       // A 408 must not be mistaken for the response to an earlier request, which may have taken effect.
@@ -129,7 +139,18 @@ export class Http1Connection extends Duplex {
       if (quietMs < this.#setup.handshakeTimeoutMs) return;
       metrics.handshakes += 1;
       this.destroy();
-    } else if (this.#requests.length === 0 && quietMs >= connectionIdleMs) this.destroy();
+    } else if (this.#isIdle && quietMs >= connectionIdleMs) this.destroy();
+  }
+
+  get #isIdle(): boolean {
+    return this.#requests.length === 0 || this.#isSilent;
+  }
+
+  /** Whether a request is overdue if incomplete. Its body may stay open while a response streams. */
+  get #awaitsRequest(): boolean {
+    const response = this.#requests[0]?.[1];
+    const isDuplex = !this.#isInHeaders && response?.headersSent && !response.writableEnded;
+    return this.#requests.length <= 1 && !isDuplex;
   }
 
   override _read(): void {
@@ -150,7 +171,8 @@ export class Http1Connection extends Duplex {
 
   override _final(done: () => void): void {
     // Closing while a request is still arriving would reset the connection, and could lose the response.
-    if (this.#receivingSinceMs === undefined) this.#socket.destroySoon();
+    const mayReceive = this.#receivingSinceMs !== undefined || this.#upgraded !== undefined;
+    if (!mayReceive) this.#socket.destroySoon();
     else this.#socket.end();
     done();
   }
@@ -193,6 +215,11 @@ export class Http1Connection extends Duplex {
 
   #feed(unparsed: Buffer): void {
     this.#unparsed = unparsed.length > parseBytes ? unparsed.subarray(parseBytes) : undefined;
+    const upgraded = this.#upgraded;
+    if (upgraded !== undefined) {
+      this.#isSilent = false;
+      return this.guard(() => upgraded(unparsed.subarray(0, parseBytes)));
+    }
     if (this.#receivingSinceMs === undefined) {
       this.#receivingSinceMs = realTime.nowMs();
       this.#isInHeaders = true;

@@ -241,7 +241,7 @@ const unitMs: Readonly<Record<string, number>> = {
 };
 
 /** Parses a `grpc-timeout` header into whole milliseconds, at least 1. */
-function timeoutOf(header: string): number | undefined {
+export function timeoutOf(header: string): number | undefined {
   if (header === "") return undefined;
   const [, amount, unit = ""] = /^(\d{1,8})([HMSmun])$/.exec(header) ?? [];
   return amount === undefined ? undefined : Math.max(1, Math.floor(Number(amount) * unitMs[unit]!));

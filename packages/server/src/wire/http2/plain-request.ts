@@ -25,12 +25,11 @@ export function openPlainRequest(
     connection,
     { method, target, authority, headers },
     {
-      head: (status, contentType, contentLength) =>
-        stream.sendHeaders([
-          [":status", String(status)],
-          ["content-type", contentType],
-          ...(contentLength === undefined ? [] : [["content-length", `${contentLength}`] as const]),
-        ]),
+      head: (status, fields) => {
+        // The client may keep its side open for as long as the response is streamed.
+        if (!fields.has("content-length")) stream.mustComplete = false;
+        stream.sendHeaders([[":status", String(status)], ...fields]);
+      },
       body: (part, taken, isLast) => {
         // An empty part must not wait for flow-control credit.
         if (isLast && part.length === 0) stream.end();
@@ -41,6 +40,7 @@ export function openPlainRequest(
   );
   stream.onOver = () => exchange.closed();
   if (headers.isTooLarge) exchange.refuse(431, "the headers are larger than header_bytes_max");
+  else exchange.opened();
   return {
     received: (part, isLast) => {
       stream.read(part.length);

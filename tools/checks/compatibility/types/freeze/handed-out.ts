@@ -17,6 +17,7 @@ export const HANDED_OUT: ReadonlySet<string> = new Set([
   "Kv.KvReader",
   "Kv.ReadSource",
   "Node.HttpCall",
+  "Node.HttpInput",
   "Node.ServedCall",
   "Node.ServedRequest",
   "Node.SharedStreams",
