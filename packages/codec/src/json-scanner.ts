@@ -1,8 +1,7 @@
-import { TXN_DEPTH_BOUND } from "./kv-txn-depth.js";
 import { LimitError } from "./request-limits.js";
 
 /** Maximum nesting depth of objects and arrays. */
-const JSON_DEPTH_MAX = 3 * TXN_DEPTH_BOUND + 3;
+const JSON_DEPTH_MAX = 100;
 /** Limited because `JSON.parse` is ten times slower per digit than per string character. */
 const numberLengthMax = 128;
 
