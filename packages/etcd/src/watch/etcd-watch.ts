@@ -46,6 +46,10 @@ export class EtcdWatch extends PumpedWatch implements ProgressSource {
     this.#host = host;
   }
 
+  get requestedStart(): number {
+    return this.#spec.requestedStart;
+  }
+
   get isWanted(): boolean {
     return this.#host.has(this);
   }
@@ -89,8 +93,10 @@ export class EtcdWatch extends PumpedWatch implements ProgressSource {
 
   #encoded(events: readonly KvEvent[]): Uint8Array[] {
     const leases = this.#host.leaseNames();
-    const withPrevious = this.#spec.prevKv === true;
-    return events.map((event) => this.#host.events.encode(event, withPrevious, leases));
+    const { prevKv = false, compactedRevision } = this.#spec;
+    return events.map((event) =>
+      this.#host.events.encode(event, prevKv && event.revision > compactedRevision, leases),
+    );
   }
 
   #outgoing(message: WatchMessage, events: readonly Uint8Array[]): Outgoing {

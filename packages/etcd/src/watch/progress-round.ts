@@ -1,33 +1,44 @@
 /** A watch that takes part in a progress request. */
 export interface ProgressSource {
-  /** The first revision that the watch covers. The client expects no earlier events. */
-  readonly startRevision: number;
+  /** The start revision that the client asked for, or 0. It expects no earlier progress. */
+  readonly requestedStart: number;
   requestProgress(): void;
 }
 
+export interface ProgressHost<Watch> {
+  watches(): Iterable<Watch>;
+  /** Returns the store's current revision. */
+  revision(): number;
+  /** Sends the stream-wide progress response. */
+  report(revision: number): void;
+}
+
 /**
- * Finds the revision up to which every watch on a stream has delivered its events. Concurrent
- * progress requests share one response.
+ * Finds the revision up to which every watch on a stream has delivered its events. Requests that
+ * arrive during a round share the next one, so no response is older than its request.
  */
 export class ProgressRound<Watch extends ProgressSource> {
   readonly #waiting = new Set<Watch>();
-  readonly #done: (revision: number) => void;
+  readonly #host: ProgressHost<Watch>;
+  #isRequestedAgain = false;
   /** The revision that every watch must reach, and the lowest revision reported so far. */
   #from = 0;
   #least = Number.POSITIVE_INFINITY;
 
-  constructor(done: (revision: number) => void) {
-    this.#done = done;
+  constructor(host: ProgressHost<Watch>) {
+    this.#host = host;
   }
 
   /**
    * Requests progress from every watch. As in etcd, there is no response if there are no watches or
    * if any watch starts at a future revision.
    */
-  begin(watches: Iterable<Watch>, revision: number): void {
-    if (this.#waiting.size > 0) return;
-    const all = [...watches];
-    if (all.length === 0 || all.some(({ startRevision }) => startRevision > revision)) return;
+  begin(): void {
+    this.#isRequestedAgain = this.#waiting.size > 0;
+    if (this.#isRequestedAgain) return;
+    const all = [...this.#host.watches()];
+    const revision = this.#host.revision();
+    if (all.length === 0 || all.some(({ requestedStart }) => requestedStart > revision)) return;
     this.#from = revision;
     this.#least = Number.POSITIVE_INFINITY;
     for (const watch of all) this.#waiting.add(watch);
@@ -43,12 +54,17 @@ export class ProgressRound<Watch extends ProgressSource> {
   told(watch: Watch, revision: number): void {
     if (revision < this.#from || !this.#waiting.delete(watch)) return;
     this.#least = Math.min(this.#least, revision);
-    if (this.#waiting.size === 0) this.#done(this.#least);
+    if (this.#waiting.size === 0) this.#finish();
   }
 
   /** Removes a watch that has ended. The round completes with the remaining watches, if any. */
   left(watch: Watch): void {
     if (!this.#waiting.delete(watch) || this.#waiting.size > 0) return;
-    if (Number.isFinite(this.#least)) this.#done(this.#least);
+    this.#finish();
+  }
+
+  #finish(): void {
+    if (Number.isFinite(this.#least)) this.#host.report(this.#least);
+    if (this.#isRequestedAgain) this.begin();
   }
 }

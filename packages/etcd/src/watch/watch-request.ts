@@ -11,9 +11,14 @@ import { bounded } from "../numbers.js";
 /** The smallest key, used when a request gives none. */
 const firstKey = Uint8Array.of(0);
 
-/** A native watch spec, plus whether the client wants large responses split into fragments. */
+/** A native watch spec, plus the options that only etcd has. */
 export interface EtcdWatchSpec extends WatchSpec {
+  /** Whether the client wants large responses split into fragments. */
   readonly isSplit: boolean;
+  /** The start revision in the request, or 0. It stays the same when the watch is reopened. */
+  readonly requestedStart: number;
+  /** The compacted revision at the time of the request. As in etcd, its events have no `prev_kv`. */
+  readonly compactedRevision: number;
 }
 
 /** Converts an etcd watch request to a native spec. */
@@ -30,6 +35,8 @@ export function specOf(
     noDelete: filters.includes(Filter.NODELETE),
     progress: progressNotify,
     isSplit: request.fragment,
+    requestedStart: bounded(request.startRevision),
+    compactedRevision: store.oldestRevision,
   };
 }
 

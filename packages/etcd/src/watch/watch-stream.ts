@@ -42,9 +42,11 @@ class EtcdWatches implements ServedStream, WatchHost {
   readonly #pump: WatchPump;
   readonly #watches = new Map<number, EtcdWatch>();
   readonly #specs = new Map<number, EtcdWatchSpec>();
-  readonly #round = new ProgressRound<EtcdWatch>((revision) =>
-    this.#sendControl(noId, {}, revision),
-  );
+  readonly #round = new ProgressRound<EtcdWatch>({
+    watches: () => (this.#isClosed ? [] : this.#watches.values()),
+    revision: () => this.#etcd.node.store.revision,
+    report: (revision) => this.#sendControl(noId, {}, revision),
+  });
   /** Chains requests so that watches are created in request order. */
   #begun: Promise<unknown> | undefined;
   #nextId = 0;
@@ -117,7 +119,9 @@ class EtcdWatches implements ServedStream, WatchHost {
     const isAskedByAll = this.#round.has(watch);
     // Defer, so that the stream-wide progress response cannot overtake the events it covers.
     if (isAskedByAll) this.defer(() => this.#round.told(watch, revision));
-    return kind === "events" || (!isAskedByAll && this.#specs.get(watch.id)?.progress === true);
+    if (kind === "events") return true;
+    const hasStarted = this.#etcd.node.store.revision >= watch.requestedStart;
+    return !isAskedByAll && hasStarted && this.#specs.get(watch.id)?.progress === true;
   }
 
   ended(watch: EtcdWatch, error: unknown): void {
@@ -145,7 +149,7 @@ class EtcdWatches implements ServedStream, WatchHost {
         return this.#sendControl(watch.id, { canceled: true });
       }
       case "progressRequest":
-        return this.#round.begin(this.#watches.values(), this.#etcd.node.store.revision);
+        return this.#round.begin();
       default:
       // etcd ignores unknown requests.
     }
@@ -191,9 +195,7 @@ class EtcdWatches implements ServedStream, WatchHost {
     const own = new EtcdWatch(id, watch, spec, this);
     this.#watches.set(id, own);
     this.#specs.set(id, spec);
-    // If the connection breaks now, the client resumes after this response's revision.
-    const { revision } = this.#etcd.node.store;
-    if (isNew) this.#sendControl(id, { created: true }, Math.min(revision, watch.revision));
+    if (isNew) this.#sendControl(id, { created: true });
     this.#pump.add(own);
   }
 

@@ -32,12 +32,11 @@ describe("the etcd Watch service", () => {
     await put(a);
   });
 
-  it("labels each response with the last fully delivered revision", async () => {
+  it("confirms a watch with the current revision, and labels events with the last delivered one", async () => {
     await put(b);
     create({ key: a, rangeEnd: toLast, startRevision: 3n });
-    // A client that loses the connection now resumes after this revision.
     expect(await news()).toMatchObject([
-      { created: true, header: { revision: "2" } },
+      { created: true, header: { revision: "3" } },
       { header: { revision: "3" }, events: [{ kv: { key: "b" } }] },
     ]);
     await put(a);
@@ -72,16 +71,34 @@ describe("the etcd Watch service", () => {
     expect(await news()).toEqual([]);
     progress();
     expect(await news()).toMatchObject([{ watchId: "-1", events: [], header: { revision: "4" } }]);
+    for (let i = 0; i < 3; i++) progress();
+    expect(await news()).toMatchObject([{ watchId: "-1" }, { watchId: "-1" }]);
+  });
+
+  it("reports the progress of a new watch before anything is written", async () => {
+    create({ key: a });
     progress();
-    progress();
-    expect(await news()).toMatchObject([{ watchId: "-1" }]);
+    expect(await news()).toMatchObject([
+      { created: true },
+      { watchId: "-1", header: { revision: "2" } },
+    ]);
+  });
+
+  it("omits the previous value only from the event at the compacted revision", async () => {
+    for (let i = 0; i < 2; i++) await put(a);
+    await bed.ask(KV.method.compact, { revision: 3n });
+    create({ key: a, startRevision: 3n, prevKv: true });
+    await bed.running.clock.advance(50);
+    const events = told.flatMap((response) => response.events);
+    expect(events.map(({ prevKv }) => prevKv?.modRevision)).toEqual([undefined, 3n]);
   });
 
   it("reports no progress while a watch's start revision is still in the future", async () => {
     create({ key: a });
-    create({ key: a, startRevision: 9n });
+    create({ key: a, startRevision: 9n, progressNotify: true });
     await news();
     progress();
+    await bed.running.clock.advance(25_000);
     expect(await news()).toEqual([]);
   });
 
