@@ -31,7 +31,6 @@ import { serveRange } from "./kv/range.js";
 import { serveTxn } from "./kv/txn.js";
 import { atLeader } from "./leader/at-leader.js";
 import { RequiredLeader } from "./leader/required-leader.js";
-import { streamAtLeader } from "./leader/stream-at-leader.js";
 import { serveGrant } from "./lease/grant.js";
 import { serveKeepAlive } from "./lease/keep-alive.js";
 import { serveLeases, serveTimeToLive } from "./lease/read-leases.js";
@@ -109,7 +108,7 @@ function servicesOf(etcd: EtcdNode): readonly ServedService[] {
         LeaseTimeToLive: serveTimeToLive(etcd),
         LeaseLeases: serveLeases(etcd),
       },
-      streams: { LeaseKeepAlive: countedStreams(streamAtLeader(etcd, serveKeepAlive(etcd))) },
+      streams: { LeaseKeepAlive: countedStreams(serveKeepAlive(etcd)) },
     },
     { service: Watch, streams: { Watch: countedWatches(serveWatch(etcd, watch)) } },
     {

@@ -65,6 +65,8 @@ export class Bed implements EtcdLike {
   };
   /** While set, clients do not read, and the pending write callbacks collect here. */
   unread: (() => void)[] | undefined;
+  /** While set, calls that other members forward to this one get no response. */
+  isUnreachable = false;
   readonly #services: EtcdApi["services"];
 
   private constructor(running: RunningKvNode, members: CallPassing = noPeers) {
@@ -108,9 +110,6 @@ export class Bed implements EtcdLike {
       };
       return new Bed(running, {
         ask: (address, request, call) => at(address).#passed(request, call),
-        serve: () => {
-          throw new Error("the test bed does not forward streams");
-        },
       });
     });
     return beds;
@@ -135,6 +134,16 @@ export class Bed implements EtcdLike {
     const served = this.#services.find(({ service: { typeName } }) => typeName === service);
     const headers = { get: (header: string) => (header === PASSED_HEADER ? ["1"] : []) };
     const { path, caller, signal } = call;
+    if (this.isUnreachable) return await new Promise<never>(() => undefined);
+    const open = served?.streams?.[name];
+    if (open !== undefined) {
+      return await new Promise((resolve, reject) => {
+        const stream = new BedCall((body) => resolve({ body }), caller);
+        Object.assign(stream, { headers, failed: reject }).begin(open);
+        stream.received(request);
+        stream.inputEnded();
+      });
+    }
     return await served!.unary![name]!(request, new BedRequest({ path, caller, signal, headers }));
   }
 
@@ -151,6 +160,7 @@ export class Bed implements EtcdLike {
       if (this.unread === undefined) taken();
       else this.unread.push(taken);
     }, caller);
+    call.path = `/${parent.typeName}/${name}`;
     if (failed !== undefined) call.failed = failed;
     if (headers !== undefined) call.headers = headers;
     call.begin(serve);
@@ -216,14 +226,11 @@ interface BeginOptions {
 
 const noPeers: CallPassing = {
   ask: () => Promise.reject(new Error("there is no other member")),
-  serve: () => {
-    throw new Error("there is no other member");
-  },
 };
 
 /** The server side of a stream. */
 class BedCall extends CarriedCall {
-  readonly path = "/";
+  path = "/";
   readonly caller: Caller;
   readonly authority = "10.0.0.1:2379";
   readonly connection = "1";

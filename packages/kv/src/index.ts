@@ -16,7 +16,7 @@ export type { KvEntry, KvReader, KvScan } from "./kv-reader.js";
 export { KvStateMachine } from "./kv-state-machine.js";
 export { KvView } from "./kv-view.js";
 export { EXPIRE_LEASES_MAX, LEASE_KEYS_MOST } from "./leases/bounds.js";
-export { isAlias, visibleLease } from "./leases/lease.js";
+export { isAlias, type Lease, visibleLease } from "./leases/lease.js";
 export { rangesOf } from "./leases/overdue-keys.js";
 export type { KvBounds, KvLimits } from "./limits.js";
 export { KV_LIMIT_BOUNDS, KV_LIMITS_DEFAULTS, resolveKvLimits } from "./limits.js";

@@ -27,6 +27,7 @@ import { type KvReader, type KvScan, readMulti, readPrefix, readValue } from "./
 import { KvStore } from "./kv-store.js";
 import { KvView } from "./kv-view.js";
 import { EXPIRE_LEASES_MAX } from "./leases/bounds.js";
+import type { Lease } from "./leases/lease.js";
 import { OWN_LEASE_IDS_FROM } from "./leases/lease.js";
 import { overdueKeys, rangesOf } from "./leases/overdue-keys.js";
 import { type KvLimits, resolveKvLimits } from "./limits.js";
@@ -339,6 +340,16 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
    */
   expiredAt(nowMs: number, after?: LeaseDeadline): ExpireCommand | undefined {
     return this.#store.leases.expiredAt(nowMs, undefined, undefined, after);
+  }
+
+  /** Returns a client's lease, if it exists. */
+  grantedLease(id: number): Lease | undefined {
+    return this.#store.leases.granted(id);
+  }
+
+  /** Returns up to `countMax` client leases with an ID above `afterId`, in ascending order. */
+  grantedLeasesAfter(afterId: number, countMax: number): readonly Lease[] {
+    return this.#store.leases.grantedAfter(afterId, countMax);
   }
 
   /** Like `expiredAt`, for the keys whose wall-clock deadline is at or before `wallMs`. */

@@ -80,11 +80,11 @@ async function serveForwarded(
   }
 }
 
-export function isForwarded({ headers }: ServedRequest): boolean {
+export function isForwarded({ headers }: Pick<ServedRequest, "headers">): boolean {
   return headers.get(PASSED_HEADER)[0] !== undefined;
 }
 
-export function hadNoEffect(error: unknown): boolean {
+function hadNoEffect(error: unknown): boolean {
   if (error instanceof StatusError) return error.headers[CODE_TRAILER] === untouched;
   return mayBeForwarded(error);
 }

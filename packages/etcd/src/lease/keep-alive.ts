@@ -1,5 +1,3 @@
-import { encodeKvWrite } from "@d-engine/codec";
-import { isEngineError } from "@d-engine/core";
 import {
   decodeRequest,
   type ServedCall,
@@ -10,12 +8,12 @@ import { create, toBinary } from "@d-engine/proto";
 import { LeaseKeepAliveRequestSchema, LeaseKeepAliveResponseSchema } from "@d-engine/proto/etcd";
 import { toEtcdError } from "../errors.js";
 import type { EtcdNode } from "../etcd-node.js";
-import { leaseNamed } from "./lease-ids.js";
+import { type Renewer, renew } from "./renew.js";
 
 /** Maximum renewals in flight per stream. Reading pauses at this limit. */
 const renewalsMax = 256;
 
-/** Serves the lease keep-alive stream. */
+/** Serves the lease keep-alive stream on any member. The stream outlasts changes of leader. */
 export function serveKeepAlive(etcd: EtcdNode): ServeStream {
   return (call) => new Renewals(etcd, call);
 }
@@ -24,13 +22,17 @@ export function serveKeepAlive(etcd: EtcdNode): ServeStream {
 class Renewals implements ServedStream {
   readonly #etcd: EtcdNode;
   readonly #call: ServedCall;
+  readonly #renewer: Renewer;
   #newest: Promise<void> = Promise.resolve();
   #open = 0;
   #isEnding = false;
+  #isClosed = false;
 
   constructor(etcd: EtcdNode, call: ServedCall) {
     this.#etcd = etcd;
     this.#call = call;
+    const { path, caller, authority, headers } = call;
+    this.#renewer = { path, caller, authority, headers, isClosed: () => this.#isClosed };
   }
 
   received(message: Uint8Array): void {
@@ -38,7 +40,7 @@ class Renewals implements ServedStream {
     // Build the header before renewing, so that it never implies that the lease existed at a later
     // revision.
     const header = this.#etcd.headerMessage();
-    const renewal = this.#renew(id);
+    const renewal = renew(this.#etcd, id, this.#renewer);
     // Errors are handled below, in request order.
     renewal.catch(() => undefined);
     this.#open += 1;
@@ -62,22 +64,7 @@ class Renewals implements ServedStream {
   }
 
   closed(): void {
-    // Renewals still in flight are harmless.
-  }
-
-  /** Renews a lease and returns its TTL in seconds, or 0 if it does not exist. */
-  async #renew(id: bigint): Promise<bigint> {
-    if (id === 0n) return 0n;
-    const { commands } = this.#etcd;
-    const command = encodeKvWrite(commands, { kind: "leaseKeepAlive", ...leaseNamed(id) });
-    const bounds = { caller: this.#call.caller, timeoutMs: undefined };
-    try {
-      return await this.#etcd.write(command, bounds, ({ detail }) =>
-        detail?.kind === "lease" ? BigInt(Math.floor(detail.ttlMs / 1_000)) : 0n,
-      );
-    } catch (error) {
-      if (isEngineError(error, "LEASE_NOT_FOUND")) return 0n;
-      throw error;
-    }
+    // Renewals still in flight are harmless, but are not retried.
+    this.#isClosed = true;
   }
 }

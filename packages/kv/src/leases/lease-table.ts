@@ -39,7 +39,7 @@ export interface LeaseView {
  * The store's leases, their clock, and the keys attached to each.
  *
  * A lease ends only through a command, never by time alone, so all replicas agree. Only a
- * keep-alive moves a deadline; a leader change or restart never lengthens or shortens a lease.
+ * keep-alive moves a deadline; a leader change or restart by itself never changes one.
  *
  * Leases are immutable values in a copy-on-write B+tree, so a view takes microseconds and later
  * writes copy only the nodes they touch. Keys and the deadline order are derived and are not part
@@ -133,6 +133,16 @@ export class LeaseTable {
       if (id >= OWN_LEASE_IDS_FROM) return;
       yield id;
     }
+  }
+
+  /** Returns up to `countMax` client leases with an ID above `afterId`, in ascending order. */
+  grantedAfter(afterId: number, countMax: number): readonly Lease[] {
+    const leases: Lease[] = [];
+    for (const lease of this.#byId.values(afterId + 1)) {
+      if (lease.own || leases.length === countMax) break;
+      leases.push(lease);
+    }
+    return leases;
   }
 
   /** Adds a new lease whose TTL starts now. The ID must be unused. */

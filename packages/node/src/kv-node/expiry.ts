@@ -1,6 +1,8 @@
-import type { LeaseDeadline } from "@d-engine/codec";
+import type { ExpireCommand, LeaseDeadline } from "@d-engine/codec";
 import type { ClusterTime } from "../driver/cluster-time.js";
-import type { ProposeMaintenance, TimedStore } from "./timed-store.js";
+import type { TimedStore } from "./timed-store.js";
+
+type ProposeExpiry = (command: ExpireCommand, stampMs: number) => Promise<void>;
 
 /**
  * Maximum number of expire commands in flight. This allows a few thousand leases to expire per
@@ -17,7 +19,7 @@ const expiriesInFlightMax = 16;
 export class Expiry {
   readonly #store: Pick<TimedStore, "expiredAt">;
   readonly #time: Pick<ClusterTime, "nowMs">;
-  readonly #propose: ProposeMaintenance;
+  readonly #propose: ProposeExpiry;
   #inFlight = 0;
   /** The last lease whose expiry was proposed. It stays in the store until that is applied. */
   #after: LeaseDeadline | undefined;
@@ -28,7 +30,7 @@ export class Expiry {
   constructor(
     store: Pick<TimedStore, "expiredAt">,
     time: Pick<ClusterTime, "nowMs">,
-    propose: ProposeMaintenance,
+    propose: ProposeExpiry,
   ) {
     this.#store = store;
     this.#time = time;

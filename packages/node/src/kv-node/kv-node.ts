@@ -139,6 +139,11 @@ export class KvNode implements LocalNode {
       },
       propose: (command, stampMs) => this.#proposeMaintenance(command, stampMs),
       historyRetentionMs: options.historyRetentionMs,
+      renewal: {
+        store,
+        renew: (id) =>
+          this.write(encodeKvWrite(this.#maintenanceSlab, { kind: "leaseKeepAlive", id })),
+      },
     });
     const wallClock = new WallClockExpiry({
       store,

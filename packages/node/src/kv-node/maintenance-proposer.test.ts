@@ -1,4 +1,5 @@
 import { EngineError, type Term } from "@d-engine/core";
+import { KvStateMachine } from "@d-engine/kv";
 import { describe, expect, it } from "vitest";
 import { ClusterTime } from "../driver/cluster-time.js";
 import { Counters } from "../driver/metrics/metrics.js";
@@ -45,6 +46,7 @@ class Bench {
       allowed: () => this.allowed,
       propose: (command, stampMs) => this.#propose(command, stampMs),
       historyRetentionMs,
+      renewal: { store: new KvStateMachine(), renew: async () => undefined },
     });
   }
 

@@ -1,6 +1,7 @@
 import { type Clock, isEngineError, type Term } from "@d-engine/core";
 import type { ClusterTime } from "../driver/cluster-time.js";
 import type { Counters } from "../driver/metrics/metrics.js";
+import type { ElectionRenewalSetup } from "./election-renewal.js";
 import { HistoryAge } from "./history-age.js";
 import { StoreMaintenance } from "./store-maintenance.js";
 import type { MaintenanceCommand, ProposeMaintenance, TimedStore } from "./timed-store.js";
@@ -15,6 +16,7 @@ export interface MaintenanceProposerSetup {
   /** Whether history may be compacted, which requires every member to support the command. */
   readonly allowed: () => boolean;
   readonly propose: ProposeMaintenance;
+  readonly renewal: ElectionRenewalSetup;
   /** How long to keep history. With 0, only the store's size limits apply. */
   readonly historyRetentionMs: number;
 }
@@ -52,7 +54,7 @@ export class MaintenanceProposer {
 
   /** Clock time at which the next urgent `tick` is due. */
   get dueMs(): number {
-    if (this.#isReclaiming) return Number.NEGATIVE_INFINITY;
+    if (this.#isReclaiming || this.#setup.leadsIn() !== this.#term) return Number.NEGATIVE_INFINITY;
     return this.#maintenance?.dueMs ?? Number.POSITIVE_INFINITY;
   }
 

@@ -1,6 +1,7 @@
 import type { CompactCommand } from "@d-engine/codec";
 import type { Clock } from "@d-engine/core";
 import type { ClusterTime } from "../driver/cluster-time.js";
+import { ElectionRenewal, type ElectionRenewalSetup } from "./election-renewal.js";
 import { Expiry } from "./expiry.js";
 import type { HistoryAge } from "./history-age.js";
 import { stampGapMs } from "./time-entries.js";
@@ -18,32 +19,39 @@ export interface StoreMaintenanceSetup {
   readonly resumedMs: number;
   readonly allowed: () => boolean;
   readonly propose: ProposeMaintenance;
+  readonly renewal: ElectionRenewalSetup;
 }
 
 /** A leader's store maintenance for one term. A later tick retries anything that fails. */
 export class StoreMaintenance {
   readonly #setup: StoreMaintenanceSetup;
   readonly #expiry: Expiry;
+  readonly #renewal: ElectionRenewal;
   /** The kinds of command in flight, other than expiry. At most one of each kind is in flight. */
   readonly #inFlight = new Set<MaintenanceCommand["kind"]>();
   #pausedUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(setup: StoreMaintenanceSetup) {
     this.#setup = setup;
-    const propose: ProposeMaintenance = (command, stampMs) => this.#propose(command, stampMs);
-    this.#expiry = new Expiry(setup.store, setup.time, propose);
+    this.#renewal = new ElectionRenewal(setup.renewal, setup.time.nowMs());
+    this.#expiry = new Expiry(setup.store, setup.time, (command, stampMs) =>
+      this.#pausingOnFailure(this.#renewal.expire(command, (due) => setup.propose(due, stampMs))),
+    );
   }
 
   tick(): void {
     if (this.#setup.clock.nowMs() < this.#pausedUntilMs) return;
+    // A later tick retries a step that fails.
+    if (this.#renewal.isDue) this.#pausingOnFailure(this.#renewal.step()).catch(() => undefined);
     this.#expiry.pump();
     this.#writeTime();
     this.#compact();
   }
 
-  /** Clock time of the next lease expiry. Other maintenance is not urgent. */
+  /** Clock time of the next lease renewal or expiry. Other maintenance is not urgent. */
   get dueMs(): number {
     const { store, time, clock } = this.#setup;
+    if (this.#renewal.isDue) return this.#pausedUntilMs;
     const { nextDeadlineMs } = store;
     if (nextDeadlineMs === undefined) return Number.POSITIVE_INFINITY;
     return Math.max(this.#pausedUntilMs, clock.nowMs() + nextDeadlineMs - time.nowMs());
@@ -79,13 +87,13 @@ export class StoreMaintenance {
     const done = (): void => {
       this.#inFlight.delete(kind);
     };
-    this.#propose(command, stampMs).then(done, done);
+    this.#pausingOnFailure(this.#setup.propose(command, stampMs)).then(done, done);
   }
 
-  async #propose(command: MaintenanceCommand, stampMs: number): Promise<void> {
-    const { clock, propose } = this.#setup;
+  async #pausingOnFailure(proposal: Promise<void>): Promise<void> {
+    const { clock } = this.#setup;
     try {
-      await propose(command, stampMs);
+      await proposal;
     } catch (error) {
       this.#pausedUntilMs = clock.nowMs() + retryDelayMs;
       throw error;
