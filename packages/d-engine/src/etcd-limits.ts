@@ -7,13 +7,22 @@ import type { PortConfig } from "./node-port.js";
 type Settings = Pick<PortConfig, "etcd" | "etcdTxnOpsMax" | "etcdRequestBytesMax"> &
   Pick<
     EngineSettingsInput,
-    "keyBytesMax" | "valueBytesMax" | "txnOperationsMax" | "requestBytesMax" | "segmentBytes"
+    | "keyBytesMax"
+    | "valueBytesMax"
+    | "txnOperationsMax"
+    | "requestBytesMax"
+    | "segmentBytes"
+    | "answerBytesMax"
   >;
 
 const MIB = 1024 * 1024;
 
-/** etcd's defaults for `--max-txn-ops` and `--max-request-bytes`. */
-const ETCD_DEFAULTS: EtcdLimits = { txnOpsMax: 128, requestBytesMax: 1.5 * MIB };
+/** etcd's defaults for `--max-txn-ops` and `--max-request-bytes`, and its largest response. */
+const ETCD_DEFAULTS: EtcdLimits = {
+  txnOpsMax: 128,
+  requestBytesMax: 1.5 * MIB,
+  answerBytesMax: 2 ** 31 - 1,
+};
 
 /** The valid values of the etcd API's limits. */
 export const ETCD_LIMIT_RULES = {
@@ -45,6 +54,7 @@ export function etcdLimitsOf(settings: Settings): EtcdLimits | undefined {
     txnOpsMax: settings.etcdTxnOpsMax ?? settings.txnOperationsMax ?? ETCD_DEFAULTS.txnOpsMax,
     requestBytesMax:
       settings.etcdRequestBytesMax ?? Math.max(ETCD_DEFAULTS.requestBytesMax, ...raised),
+    answerBytesMax: settings.answerBytesMax ?? ETCD_DEFAULTS.answerBytesMax,
   };
 }
 

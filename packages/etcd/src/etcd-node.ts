@@ -2,12 +2,13 @@ import { type DeleteRangeCommand, encodeKvWrite, Slab, type TxnCommand } from "@
 import { EngineError, isEngineError } from "@d-engine/core";
 import {
   type InParts,
+  type KeyRange,
   type ReadSource,
-  rangesOf,
   TOO_MANY_DELETES,
   type WriteOutcome,
 } from "@d-engine/kv";
 import {
+  type Answer,
   type CallPassing,
   type KvNode,
   type OwnAddress,
@@ -19,6 +20,7 @@ import {
 import { create, toBinary } from "@d-engine/proto";
 import { TxnRequestSchema } from "@d-engine/proto/etcd";
 import { refusal } from "./errors.js";
+import { tooLarge, WAS_APPLIED } from "./kv/answer-limits.js";
 import { atLeader } from "./leader/at-leader.js";
 import { etcdAnswer } from "./wire/etcd-pair.js";
 import { Headers } from "./wire/header.js";
@@ -33,6 +35,8 @@ export interface EtcdLimits {
   readonly txnOpsMax: number;
   /** Maximum size of a write in bytes. */
   readonly requestBytesMax: number;
+  /** Maximum size of a response in bytes. */
+  readonly answerBytesMax: number;
 }
 
 export interface EtcdSetup {
@@ -62,7 +66,7 @@ export type CallOptions = Pick<UnaryRequest, "timeoutMs"> & Requester;
 type Requester = Pick<UnaryRequest, "caller"> & Partial<Pick<UnaryRequest, "headers">>;
 
 /** An encoded response, or a function that builds a large one across event-loop iterations. */
-export type PendingResponse = Uint8Array | (() => Promise<Uint8Array>);
+export type PendingResponse = Answer | (() => Promise<Answer>);
 
 /**
  * Adapts a node for the etcd services: initializes the store's revision and adds response headers.
@@ -79,10 +83,6 @@ export class EtcdNode {
     this.setup = setup;
     this.node = setup.node;
     this.headers = new Headers(setup.node.identity);
-  }
-
-  get answerBytesMax(): number {
-    return this.setup.streams.watch.limits.answerBytesMax;
   }
 
   /** An encoded `ResponseHeader`. */
@@ -104,9 +104,19 @@ export class EtcdNode {
     };
   }
 
-  answer(answer: KvAnswer): Uint8Array {
+  /** @throws StatusError if the response is too large */
+  answer(answer: KvAnswer): Answer {
     const told = etcdAnswer(answer, this.node.store.leaseNames);
-    return encodeKvAnswer(told, this.header(answer.revision), this.#answers);
+    const response = encodeKvAnswer(told, this.header(answer.revision), this.#answers);
+    const hint = answer.kind === "range" ? undefined : WAS_APPLIED;
+    this.checkAnswerSize(response.body.length + (response.rest?.bytes ?? 0), hint);
+    return response;
+  }
+
+  /** @throws StatusError if a response of this size is too large */
+  checkAnswerSize(bytes: number, hint = "ask for it in pages, with a limit"): void {
+    const { answerBytesMax } = this.setup.limits;
+    if (bytes > answerBytesMax) throw tooLarge(answerBytesMax, hint);
   }
 
   /** Encodes a response that contains only a header. */
@@ -187,20 +197,24 @@ export class EtcdNode {
 
   /** Runs incremental work, yielding to the event loop between steps. */
   async inTurns<Result>(parts: InParts<Result>): Promise<Result> {
-    const { clock } = this.setup.streams.watch;
     for (;;) {
       const part = parts.next();
       if (part.done === true) return part.value;
-      await new Promise<void>((resolve) => clock.defer(resolve));
+      await this.nextTurn();
     }
   }
 
-  /** Calls `serve` once the state meets the requested consistency for what `command` reads. */
+  /** Resolves in a later event-loop iteration. */
+  nextTurn(): Promise<void> {
+    return new Promise((resolve) => this.setup.streams.watch.clock.defer(resolve));
+  }
+
+  /** Calls `serve` once the state meets the requested consistency for the `ranges` that it reads. */
   async read<T>(
     isSerializable: boolean,
     bounds: CallOptions,
     serve: (store: ReadSource) => T,
-    command?: TxnCommand,
+    ranges?: () => Iterable<KeyRange>,
   ): Promise<T> {
     const begun = this.begun(bounds);
     if (begun !== undefined) await begun;
@@ -212,7 +226,7 @@ export class EtcdNode {
         consistency,
         timeoutMs,
       },
-      command && (() => rangesOf(command)),
+      ranges,
     );
   }
 }
@@ -233,8 +247,8 @@ const ownCall: UnaryRequest = {
 };
 
 /** Builds the response to an applied write. A failure here must not look like a rejection. */
-export async function finishResponse(answering: PendingResponse): Promise<Uint8Array> {
-  if (answering instanceof Uint8Array) return answering;
+export async function finishResponse(answering: PendingResponse): Promise<Answer> {
+  if (typeof answering !== "function") return answering;
   try {
     return await answering();
   } catch (cause) {

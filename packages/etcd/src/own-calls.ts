@@ -1,4 +1,9 @@
-import type { ServedRequest, ServedService, UnaryRequest } from "@d-engine/node";
+import {
+  type ServedRequest,
+  type ServedService,
+  type UnaryRequest,
+  wholeBody,
+} from "@d-engine/node";
 import type { DescMessage, MessageInitShape, MessageShape } from "@d-engine/proto";
 import { create, fromBinary, toBinary } from "@d-engine/proto";
 
@@ -30,10 +35,10 @@ export function ownCalls(services: readonly ServedService[]): InternalCall {
     const serve = served?.unary?.[name];
     if (serve === undefined) throw new TypeError(`this node does not serve ${name}`);
     const { caller, authority, headers, signal } = call;
-    const { body } = await serve(toBinary(input, create(input, request)), {
+    const answer = await serve(toBinary(input, create(input, request)), {
       ...{ path: `/${parent.typeName}/${name}`, caller, authority, headers, signal },
       ...{ greet: () => undefined, timeoutMs: undefined },
     });
-    return fromBinary(output, body);
+    return fromBinary(output, await wholeBody(answer));
   };
 }

@@ -28,6 +28,7 @@ import { serveCompact } from "./kv/compact.js";
 import { serveDeleteRange } from "./kv/delete-range.js";
 import { servePut } from "./kv/put.js";
 import { serveRange } from "./kv/range.js";
+import { serveRangeStream } from "./kv/range-stream.js";
 import { serveTxn } from "./kv/txn.js";
 import { atLeader } from "./leader/at-leader.js";
 import { RequiredLeader } from "./leader/required-leader.js";
@@ -99,6 +100,7 @@ function servicesOf(etcd: EtcdNode): readonly ServedService[] {
         Txn: serveTxn(etcd),
         Compact: atLeader(etcd, serveCompact(etcd), "hidden"),
       },
+      streams: { RangeStream: countedStreams(serveRangeStream(etcd)) },
     },
     {
       service: Lease,

@@ -12,6 +12,7 @@ import {
   STREAM_DEFAULTS,
   StatusError,
   type UnaryRequest,
+  wholeBody,
 } from "@d-engine/node";
 import type { DescMessage, MessageInitShape, MessageShape } from "@d-engine/proto";
 import { create, fromBinary, toBinary } from "@d-engine/proto";
@@ -81,7 +82,11 @@ export class Bed implements EtcdLike {
       ...{ ownAddress, onBug, watchMetrics: { watchesRefused: 0 } },
     });
     const users = plainUsers(node);
-    const limits = { txnOpsMax: 128, requestBytesMax: 1.5 * 1024 * 1024 };
+    const limits = {
+      txnOpsMax: 128,
+      requestBytesMax: 1.5 * 1024 * 1024,
+      answerBytesMax: 2 ** 31 - 1,
+    };
     const api = etcdApi({
       node,
       limits,
@@ -144,7 +149,8 @@ export class Bed implements EtcdLike {
         stream.inputEnded();
       });
     }
-    return await served!.unary![name]!(request, new BedRequest({ path, caller, signal, headers }));
+    const passed = new BedRequest({ path, caller, signal, headers });
+    return { body: await wholeBody(await served!.unary![name]!(request, passed)) };
   }
 
   open<Request extends DescMessage, Response extends DescMessage>(
@@ -200,8 +206,8 @@ export class Bed implements EtcdLike {
     const bytes = toBinary(input, create(input, request));
     try {
       const path = `/${parent.typeName}/${name}`;
-      const { body } = await serve(bytes, new BedRequest({ path, caller, signal, headers }));
-      return { answer: fromBinary(output, body) };
+      const answer = await serve(bytes, new BedRequest({ path, caller, signal, headers }));
+      return { answer: fromBinary(output, await wholeBody(answer)) };
     } catch (error) {
       if (!(error instanceof StatusError)) throw error;
       return { status: error.status, text: error.message };

@@ -134,6 +134,7 @@ export { STREAM_DEFAULTS } from "./streams/limits.js";
 export { afterRequest } from "./streams/one-request.js";
 export { ofCluster } from "./streams/own-cluster.js";
 export { REQUEST_DEPTH_MAX, REQUEST_STRING_BYTES_MAX } from "./streams/scan-request.js";
+export { sendPieces } from "./streams/send-pieces.js";
 export type {
   Answer,
   BugListener,
@@ -145,7 +146,13 @@ export type {
   ServeUnary,
   UnaryRequest,
 } from "./streams/served-call.js";
-export { isAnswer, StatusError } from "./streams/served-call.js";
+export {
+  type AnswerRest,
+  isAnswer,
+  STREAMED_ANSWER_BYTES,
+  StatusError,
+  wholeBody,
+} from "./streams/served-call.js";
 export { UnreadAnswers } from "./streams/unread-answers.js";
 export type { UserAccounts, UsersChange } from "./streams/user-accounts.js";
 export type { Outgoing } from "./streams/watch/watch-pump.js";

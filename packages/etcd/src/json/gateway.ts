@@ -6,6 +6,7 @@ import {
   type ServedService,
   type ServeHttp,
   type ServeUnary,
+  STREAMED_ANSWER_BYTES,
   StatusError,
   UNCHECKED_BYTES_MAX,
   type UnaryRequest,
@@ -16,11 +17,12 @@ import type { Page } from "../pages/page.js";
 import { addCorsHeaders, isOriginAllowed } from "./cors.js";
 import { httpStatusOf, jsonError } from "./json-errors.js";
 import { jsonMessages } from "./json-messages.js";
-import { type InTurns, jsonInParts } from "./json-parts.js";
+import { type InTurns, jsonInParts, streamedJson } from "./json-parts.js";
 import { readJsonRequest } from "./json-requests.js";
 import { JsonStream } from "./json-stream.js";
 import { InvalidJson } from "./json-tokens.js";
 import { canonicalPath, isGatewayPath, isUnimplemented, routeOf } from "./routes.js";
+import { sendStreamed } from "./send-streamed.js";
 
 export interface GatewaySetup {
   readonly services: readonly ServedService[];
@@ -132,8 +134,11 @@ async function answerOnce(
   const request = await onlyRequestOf(setup, call, method);
   const reserve = (bytes: number): void => call.reserve(Math.ceil(bytes * base64Growth));
   const asked = { path, caller, authority, headers, greet, reserve, signal, timeoutMs };
-  const { body } = await serveUnary(request, asked);
-  reserve(body.length);
+  const { body, rest } = await serveUnary(request, asked);
+  reserve(rest === undefined ? body.length : STREAMED_ANSWER_BYTES);
+  if (rest !== undefined) {
+    return await sendStreamed(setup, call, streamedJson(method.output, body, rest));
+  }
   call.answer(200, "application/json", await setup.inTurns(jsonInParts(method.output, body)));
 }
 

@@ -1,5 +1,7 @@
 import { Reader } from "@d-engine/codec";
+import { invariant } from "@d-engine/core";
 import type { InParts } from "@d-engine/kv";
+import { type AnswerRest, DECODE_OPTIONS } from "@d-engine/node";
 import { type DescMessage, fromBinary } from "@d-engine/proto";
 import { KeyValueSchema, toJson } from "@d-engine/proto/etcd";
 
@@ -9,92 +11,144 @@ const JSON_PART_LENGTH = 128 * 1024;
 /** The largest message to convert in one step. It can hold 1,000 transaction results. */
 export const JSON_WHOLE_BYTES_MAX = 8 * 1024;
 
+/** A tag and a length or number take at most this many bytes. */
+const fieldHeadBytes = 15;
+
 /** Runs incremental work, yielding to the event loop between steps. */
 export type InTurns = <Result>(parts: InParts<Result>) => Promise<Result>;
 
 /** Converts a message to JSON incrementally, because a response may list 100,000 keys. */
 export function* jsonInParts(schema: DescMessage, bytes: Uint8Array): InParts<Buffer> {
-  const json = new JsonParts();
-  yield* json.write(schema, bytes);
-  return json.finish();
-}
-
-class JsonParts {
-  readonly #parts: Buffer[] = [];
-  /** The text of the current chunk. */
-  #text = "";
-
-  finish(): Buffer {
-    this.#flush();
-    return Buffer.concat(this.#parts);
-  }
-
-  *write(schema: DescMessage, bytes: Uint8Array): InParts<void> {
-    const pair = schema === KeyValueSchema ? keyValueJson(bytes) : undefined;
-    if (pair === undefined && bytes.length > JSON_WHOLE_BYTES_MAX)
-      return yield* this.#writeFields(schema, bytes);
-    this.#text += pair ?? wholeJson(schema, bytes);
-    if (this.#text.length < JSON_PART_LENGTH) return;
-    this.#flush();
+  const json = new JsonWriter(bytes);
+  const parts: Buffer[] = [];
+  for (const _ of json.message(schema, bytes.length)) {
+    invariant(!json.needsBytes, "a response ends in the middle of a field");
+    parts.push(Buffer.from(json.takeText()));
     yield;
   }
+  return Buffer.concat([...parts, Buffer.from(json.takeText())]);
+}
 
-  #flush(): void {
-    this.#parts.push(Buffer.from(this.#text));
-    this.#text = "";
+/** Converts a streamed response to JSON, reading it only as far as the text is consumed. */
+export async function* streamedJson(
+  schema: DescMessage,
+  body: Uint8Array,
+  rest: AnswerRest,
+): AsyncGenerator<string, void> {
+  const json = new JsonWriter(body);
+  const pieces = rest.pieces[Symbol.asyncIterator]();
+  for (const _ of json.message(schema, body.length + rest.bytes)) {
+    if (json.needsBytes) {
+      const piece = await pieces.next();
+      invariant(piece.done !== true, "a response ends in the middle of a field");
+      json.add(piece.value);
+    } else {
+      yield json.takeText();
+    }
+  }
+  yield json.takeText();
+}
+
+/**
+ * Converts a message as its bytes arrive. It pauses when it has a part of the text or needs more
+ * bytes. The items of a list must be adjacent, as our encoders write them.
+ */
+class JsonWriter {
+  needsBytes = false;
+  #bytes: Uint8Array;
+  #text = "";
+
+  constructor(bytes: Uint8Array) {
+    this.#bytes = bytes;
   }
 
-  /** Writes the fields in field-number order, like the generated code. */
-  *#writeFields(schema: DescMessage, bytes: Uint8Array): InParts<void> {
-    const { messages, others } = fieldsOf(schema, bytes);
-    const plain = JSON.parse(wholeJson(schema, others)) as Readonly<Record<string, unknown>>;
-    let before = "{";
-    for (const field of [...schema.fields].sort((a, b) => a.number - b.number)) {
-      const found = messages.get(field);
-      if (found === undefined && !(field.name in plain)) continue;
-      this.#text += `${before}"${field.name}":`;
-      before = ",";
-      if (found === undefined) this.#text += JSON.stringify(plain[field.name]);
-      else if (field.fieldKind !== "list") yield* this.write(field.message!, found.at(-1)!);
-      else yield* this.#writeList(field.message!, found);
+  add(piece: Uint8Array): void {
+    this.#bytes = this.#bytes.length === 0 ? piece : Buffer.concat([this.#bytes, piece]);
+    this.needsBytes = false;
+  }
+
+  takeText(): string {
+    const text = this.#text;
+    this.#text = "";
+    return text;
+  }
+
+  *message(schema: DescMessage, size: number): InParts<void> {
+    if (size > JSON_WHOLE_BYTES_MAX && schema !== KeyValueSchema) {
+      return yield* this.#fields(schema, size);
     }
+    if (this.#bytes.length < size) yield* this.#await(size);
+    const bytes = this.#take(size);
+    const pair = schema === KeyValueSchema ? keyValueJson(bytes) : undefined;
+    this.#text += pair ?? wholeJson(schema, bytes);
+    if (this.#text.length >= JSON_PART_LENGTH) yield;
+  }
+
+  *#fields(schema: DescMessage, size: number): InParts<void> {
+    let before = "{";
+    let list: unknown;
+    /** Adjacent fields that are not messages. They are converted together, as they may be a list. */
+    let plain: Uint8Array[] = [];
+    const endMember = (): void => {
+      if (list !== undefined) this.#text += "]";
+      const members =
+        plain.length === 0 ? "" : wholeJson(schema, Buffer.concat(plain)).slice(1, -1);
+      if (members !== "") [this.#text, before] = [this.#text + before + members, ","];
+      [list, plain] = [undefined, []];
+    };
+    for (let left = size; left > 0; ) {
+      const headBytes = Math.min(left, fieldHeadBytes);
+      if (this.#bytes.length < headBytes) yield* this.#await(headBytes);
+      const { number, head, payload } = fieldAt(this.#bytes);
+      const field = schema.fields.find((one) => one.number === number);
+      left -= head + payload;
+      if (field?.message === undefined) {
+        yield* this.#await(head + payload);
+        plain.push(this.#take(head + payload));
+        continue;
+      }
+      if (field === list) {
+        this.#text += ",";
+      } else {
+        endMember();
+        list = field.fieldKind === "list" ? field : undefined;
+        this.#text += `${before}"${field.name}":${list === undefined ? "" : "["}`;
+        before = ",";
+      }
+      this.#take(head);
+      yield* this.message(field.message, payload);
+    }
+    endMember();
     this.#text += before === "{" ? "{}" : "}";
   }
 
-  *#writeList(schema: DescMessage, items: readonly Uint8Array[]): InParts<void> {
-    let before = "[";
-    for (const item of items) {
-      this.#text += before;
-      before = ",";
-      yield* this.write(schema, item);
+  *#await(size: number): InParts<void> {
+    while (this.#bytes.length < size) {
+      this.needsBytes = true;
+      yield;
     }
-    this.#text += "]";
+  }
+
+  #take(size: number): Uint8Array {
+    const taken = this.#bytes.subarray(0, size);
+    this.#bytes = this.#bytes.subarray(size);
+    return taken;
   }
 }
 
-/** Splits a message into its nested messages, grouped by field, and its remaining fields. */
-function fieldsOf(schema: DescMessage, bytes: Uint8Array) {
-  const messages = new Map<DescMessage["fields"][number], Uint8Array[]>();
-  const others: Uint8Array[] = [];
+/** Measures the field at the start of `bytes`. Responses have only varints and delimited fields. */
+function fieldAt(bytes: Uint8Array): { number: number; head: number; payload: number } {
   const reader = new Reader(bytes);
-  while (reader.hasMore()) {
-    const from = reader.position;
-    const tag = reader.tag(schema.name);
-    const field = schema.fields.find(({ number }) => number === tag >>> 3);
-    if (field?.message === undefined) {
-      reader.skipUnknown(schema.name, tag, false);
-      others.push(bytes.subarray(from, reader.position));
-      continue;
-    }
-    const found = messages.get(field) ?? [];
-    found.push(reader.byteField(field.name));
-    messages.set(field, found);
-  }
-  return { messages, others: Buffer.concat(others) };
+  const tag = reader.tag("response");
+  let payload = 0;
+  if ((tag & 7) === 2) payload = reader.uint64("response");
+  else reader.skipUnknown("response", tag, false);
+  return { number: tag >>> 3, head: reader.position, payload };
 }
 
 function wholeJson(schema: DescMessage, bytes: Uint8Array): string {
-  return JSON.stringify(toJson(schema, fromBinary(schema, bytes), { useProtoFieldName: true }));
+  const message = fromBinary(schema, bytes, DECODE_OPTIONS);
+  return JSON.stringify(toJson(schema, message, { useProtoFieldName: true }));
 }
 
 /** The field names of `KeyValue`, indexed by field number. */

@@ -1,12 +1,14 @@
 import type { TxnResult } from "@d-engine/codec";
 import { invariant } from "@d-engine/core";
 import { type ReadSource, runToCompletion, spanRange } from "@d-engine/kv";
-import { PROGRAM } from "@d-engine/node";
+import { type Answer, PROGRAM } from "@d-engine/node";
 import type { RangeRequest, TxnRequest } from "@d-engine/proto/etcd";
 import type { EtcdNode, PendingResponse } from "../etcd-node.js";
-import { PART_PAIRS } from "../wire/encoded-pairs.js";
+import { PART_PAIRS } from "../wire/streamed-pairs.js";
+import { LISTED_PAIRS_MAX, tooManyListed, WAS_APPLIED } from "./answer-limits.js";
+import { queryRange } from "./range-pages.js";
 import { type RangeFound, readingOf } from "./read-range.js";
-import { isPast, OPERATION_PAIRS, TxnComposer, type TxnState } from "./txn-answer.js";
+import { isPast, limitedTo, OPERATION_PAIRS, TxnComposer, type TxnState } from "./txn-answer.js";
 
 /**
  * Builds the response to a transaction that `store` has just applied. For a large response,
@@ -27,11 +29,7 @@ export function answerTxn(
   );
   const state = { revision, leases, events };
   if (workOf(store, request, result, changes) <= PART_PAIRS) {
-    const composer = new TxnComposer(
-      { ...state, records },
-      { kind: "atOnce", store },
-      etcd.answerBytesMax,
-    );
+    const composer = new TxnComposer({ ...state, records }, { kind: "atOnce", store });
     return etcd.answer(runToCompletion(composer.compose(request, result)));
   }
   const held = { ...state, records: etcd.node.store.view().state.records };
@@ -44,29 +42,28 @@ export async function answerInParts(
   state: TxnState,
   request: TxnRequest,
   result: TxnResult,
-): Promise<Uint8Array> {
+): Promise<Answer> {
   const past = await readPast(etcd, rangesIn(request, result), state.revision);
-  const composer = new TxnComposer(state, { kind: "inParts", past }, etcd.answerBytesMax);
+  const composer = new TxnComposer(state, { kind: "inParts", past });
   return etcd.answer(await etcd.inTurns(composer.compose(request, result)));
 }
 
 /** Reads the ranges that ask for past revisions, whose contents cannot change. */
 async function readPast(
-  { node, answerBytesMax }: EtcdNode,
+  etcd: EtcdNode,
   ranges: readonly RangeRequest[],
   revision: number,
 ): Promise<(request: RangeRequest) => RangeFound> {
   const found = new Map<RangeRequest, RangeFound>();
-  let bytesMax = answerBytesMax;
+  let pairsLeft = LISTED_PAIRS_MAX;
+  const options = { caller: PROGRAM, consistency: "eventual", bytesMax: Infinity } as const;
   for (const request of ranges) {
     if (request.revision <= 0n) continue;
     const { query } = readingOf(request);
     if (!isPast(query, { revision })) continue;
-    const options = { caller: PROGRAM, consistency: "eventual", bytesMax } as const;
-    const result = await node.query(query, options);
-    if (result.kind !== "range")
-      throw new TypeError(`a range query returned a result of kind ${result.kind}`);
-    for (const { key, value } of result.entries) bytesMax -= key.length + value.length;
+    const result = await queryRange(etcd, limitedTo(query, pairsLeft + 1), options);
+    pairsLeft -= result.entries.length;
+    if (pairsLeft < 0) throw tooManyListed(WAS_APPLIED);
     found.set(request, result);
   }
   return (request) => found.get(request)!;

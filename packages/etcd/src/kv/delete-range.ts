@@ -3,7 +3,7 @@ import { decodeRequest, type ServeUnary } from "@d-engine/node";
 import { DeleteRangeRequestSchema } from "@d-engine/proto/etcd";
 import { refusal } from "../errors.js";
 import { type EtcdNode, finishResponse } from "../etcd-node.js";
-import { encodePairs, PART_PAIRS } from "../wire/encoded-pairs.js";
+import { measurePairs, PART_PAIRS } from "../wire/streamed-pairs.js";
 import { checkStillReader } from "./put.js";
 import { checkReader, spanOf } from "./spans.js";
 import { previousPairs } from "./txn-answer.js";
@@ -25,14 +25,15 @@ export function serveDeleteRange(etcd: EtcdNode): ServeUnary {
         return etcd.answer({ kind: "deleteRange", revision, deleted, previous: [] });
       }
       checkStillReader(check);
-      const found = previousPairs(history.latest(), 0, deleted);
+      const events = history.latest();
+      const found = () => previousPairs(events, 0, deleted);
       const answer = { kind: "deleteRange", revision, deleted } as const;
-      if (deleted <= PART_PAIRS) return etcd.answer({ ...answer, previous: [...found] });
+      if (deleted <= PART_PAIRS) return etcd.answer({ ...answer, previous: [...found()] });
       return async () => {
-        const previous = await etcd.inTurns(encodePairs(0x1a, found, etcd.node.store.leaseNames));
+        const previous = await etcd.inTurns(measurePairs(found, etcd.node.store.leaseNames));
         return etcd.answer({ ...answer, previous });
       };
     });
-    return { body: await finishResponse(answering) };
+    return await finishResponse(answering);
   };
 }

@@ -22,7 +22,7 @@ export function servePut(etcd: EtcdNode): ServeUnary {
     checkReader(etcd.node, call.caller, span);
     return etcd.write(write, call, ({ revision }, store) => {
       checkStillReader(() => checkReader(etcd.node, call.caller, span));
-      return { body: etcd.answer({ kind: "put", revision, previous: previousOf(store) }) };
+      return etcd.answer({ kind: "put", revision, previous: previousOf(store) });
     });
   };
 }

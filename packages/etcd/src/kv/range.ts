@@ -1,81 +1,86 @@
-import type { KvPair, KvQueryResult, SelectiveRangeQuery } from "@d-engine/codec";
-import { isEngineError } from "@d-engine/core";
-import { decodeRequest, queryAnswerBytes, type ServeUnary, StatusError } from "@d-engine/node";
+import type { SelectiveRangeQuery } from "@d-engine/codec";
+import {
+  type Answer,
+  decodeRequest,
+  queryAnswerBytes,
+  type ServeUnary,
+  STREAMED_ANSWER_BYTES,
+  type UnaryRequest,
+} from "@d-engine/node";
 import { RangeRequestSchema } from "@d-engine/proto/etcd";
-import { refusal } from "../errors.js";
 import type { EtcdNode } from "../etcd-node.js";
-import { encodePairs, PART_PAIRS } from "../wire/encoded-pairs.js";
+import { measurePairs, PART_PAIRS, PairEncoder } from "../wire/streamed-pairs.js";
+import { LISTED_PAIRS_MAX, tooManyListed } from "./answer-limits.js";
 import { type PlainRange, plainRangeOf } from "./plain-range.js";
+import { queryRange, RangePages } from "./range-pages.js";
 import { checkRange } from "./range-query.js";
 import { type RangeFound, type RangeReading, readingOf } from "./read-range.js";
 
-/** Serves Range. Large reads use a snapshot view and yield to the event loop. */
+/** A range up to this size is read once, into a list. A larger one is read in pages, twice. */
+const listedBytesMax = 4 * 1024 * 1024;
+
+/** Serves Range. Large reads yield to the event loop, and are encoded as the client reads them. */
 export function serveRange(etcd: EtcdNode): ServeUnary {
-  const { node, answerBytesMax } = etcd;
+  const { node } = etcd;
   return async (bytes, call) => {
     const { caller, headers, timeoutMs } = call;
     const { query, serializable, answer }: AskedRange = plainRangeOf(bytes) ?? decoded(bytes);
     const begun = etcd.begun({ caller, headers });
     if (begun !== undefined) await begun;
     const consistency = serializable ? "eventual" : "linearizable";
-    let result: KvQueryResult;
-    try {
-      result = await node.query(query, {
-        caller,
-        timeoutMs,
-        consistency,
-        bytesMax: answerBytesMax,
-      });
-    } catch (error) {
-      const isToCome =
-        isEngineError(error, "INVALID_REQUEST") && query.revision > node.store.revision;
-      throw isToCome ? refusal("futureRevision") : error;
+    const options = { caller, timeoutMs, consistency, bytesMax: listedBytesMax } as const;
+    let result = await queryRange(etcd, query, options);
+    if (isCut(result, query)) {
+      call.reserve?.(STREAMED_ANSWER_BYTES);
+      const isInKeyOrder = answer === undefined && (query.selection?.sortTarget ?? "key") === "key";
+      if (isInKeyOrder) return await answerInPages(etcd, query, serializable, call);
+      if (Math.min(query.limit || result.count, result.count) > LISTED_PAIRS_MAX) {
+        throw tooManyListed("sort it by key, or ask for fewer with a limit");
+      }
+      result = await queryRange(etcd, query, { ...options, bytesMax: Number.POSITIVE_INFINITY });
     }
-    if (result.kind !== "range")
-      throw new TypeError(`a range query returned a result of kind ${result.kind}`);
-    if (isCut(result, query) || exceeds(result.entries[0], answerBytesMax)) {
-      throw tooLarge(answerBytesMax);
-    }
-    call.reserve?.(queryAnswerBytes(result));
+    call.reserve?.(Math.min(queryAnswerBytes(result), STREAMED_ANSWER_BYTES));
     // The header carries the current revision, even for a read of a past one.
     const revision = query.revision === 0 ? result.revision : node.store.revision;
     const { entries: found, count, more } = answer?.(result) ?? result;
     const entries =
       found.length <= PART_PAIRS
         ? found
-        : await etcd.inTurns(encodePairs(0x12, found, node.store.leaseNames));
-    return { body: etcd.answer({ kind: "range", revision, entries, count, more }) };
+        : await etcd.inTurns(measurePairs(() => found, node.store.leaseNames));
+    return etcd.answer({ kind: "range", revision, entries, count, more });
   };
 }
 
-/** If `answer` is absent, the query's result is the response. */
-type AskedRange = PlainRange & Partial<Pick<RangeReading, "answer">>;
+/** A message starts with its size, so the pages are read once to measure them, and again to send. */
+async function answerInPages(
+  etcd: EtcdNode,
+  query: SelectiveRangeQuery,
+  isSerializable: boolean,
+  call: UnaryRequest,
+): Promise<Answer> {
+  const pages = await RangePages.open(etcd, query, isSerializable, call);
+  const encoder = new PairEncoder(etcd.node.store.leaseNames);
+  let bytes = 0;
+  for await (const page of pages.read()) {
+    bytes += encoder.sizeOf(page);
+    etcd.checkAnswerSize(bytes);
+    await etcd.nextTurn();
+    call.signal.throwIfAborted();
+  }
+  const { revision, count, more } = pages;
+  const entries = { bytes, pieces: (tag: number) => encoder.encodeAll(tag, pages.read()) };
+  return etcd.answer({ kind: "range", revision, entries, count, more });
+}
+
+type AskedRange = PlainRange & Pick<RangeReading, "answer">;
 
 function decoded(bytes: Uint8Array): AskedRange {
   const request = decodeRequest(RangeRequestSchema, bytes);
   checkRange(request);
-  const { query, answer } = readingOf(request);
-  return { query, answer, serializable: request.serializable };
+  return { ...readingOf(request), serializable: request.serializable };
 }
 
 /** Whether a result was truncated by its size rather than by the query's limit. */
-export function isCut({ more, entries }: RangeFound, { limit }: SelectiveRangeQuery): boolean {
+function isCut({ more, entries }: RangeFound, { limit }: SelectiveRangeQuery): boolean {
   return more && (limit === 0 || entries.length < limit);
-}
-
-/** Whether the first pair alone is too large. Queries return it regardless of size. */
-function exceeds(first: KvPair | undefined, bytesMax: number): boolean {
-  return first !== undefined && first.key.length + first.value.length > bytesMax;
-}
-
-/**
- * Builds the error for an oversized response. Truncating it would go unnoticed, because etcd never
- * truncates and clients do not check.
- */
-export function tooLarge(
-  answerBytesMax: number,
-  hint = "ask for it in pages, with a limit",
-): StatusError {
-  const text = `etcdserver: the response has more than ${answerBytesMax} bytes; ${hint}`;
-  return new StatusError("RESOURCE_EXHAUSTED", text);
 }

@@ -7,8 +7,8 @@ export type RangeFound = Pick<RangeResult, "entries" | "count" | "more">;
 
 export interface RangeReading {
   readonly query: SelectiveRangeQuery;
-  /** Converts the query's result to the response. */
-  answer(found: RangeFound): RangeFound;
+  /** Converts the query's result to the response, if they differ. */
+  answer?(found: RangeFound): RangeFound;
 }
 
 /**
@@ -26,9 +26,7 @@ export function readingOf(request: RangeRequest): RangeReading {
     target !== "key" &&
     limit > 0 &&
     !isBounded;
-  if (!isOfFirst) {
-    return { query, answer: ({ entries, count, more }) => ({ entries, count, more }) };
-  }
+  if (!isOfFirst) return { query };
   const { selection: _, ...plain } = query;
   return {
     query: { ...plain, limit: limit + 1, keysOnly: keysOnly && target !== "value" },

@@ -12,13 +12,16 @@ import {
   recordsInParts,
 } from "@d-engine/kv";
 import type { RangeRequest, RequestOp, TxnRequest } from "@d-engine/proto/etcd";
-import { encodePairs, PART_PAIRS } from "../wire/encoded-pairs.js";
 import type { KvAnswer, Pairs, RangeAnswer, TxnAnswer } from "../wire/kv-answers.js";
-import { isCut, tooLarge } from "./range.js";
+import { measurePairs, PART_PAIRS } from "../wire/streamed-pairs.js";
+import { LISTED_PAIRS_MAX, tooManyListed, WAS_APPLIED } from "./answer-limits.js";
 import { type RangeFound, readingOf } from "./read-range.js";
 
 /** Building one operation's response costs as much as encoding this many key-value pairs. */
 export const OPERATION_PAIRS = 4;
+
+const shortListPairs = 4;
+const anySize = Number.POSITIVE_INFINITY;
 
 /** The state after a transaction. */
 export interface TxnState extends Omit<ReadSource, "history"> {
@@ -45,13 +48,10 @@ export class TxnComposer {
   #done = 0;
   /** Work done since the last yield, measured in key-value pairs. */
   #work = 0;
-  readonly #bytesMax: number;
-  #bytesLeft: number;
+  #pairsLeft = LISTED_PAIRS_MAX;
   #within: { readonly done: number; readonly records: RecordsWithin } | undefined;
 
-  constructor(state: TxnState, reading: TxnReading, bytesMax: number) {
-    this.#bytesMax = bytesMax;
-    this.#bytesLeft = bytesMax;
+  constructor(state: TxnState, reading: TxnReading) {
     this.#state = state;
     this.#reading = reading;
   }
@@ -81,12 +81,12 @@ export class TxnComposer {
       case "requestRange":
         return yield* this.#range(request.value);
       case "requestPut": {
-        const previous = yield* this.#take(1, request.value.prevKv, 0x12);
+        const previous = yield* this.#take(1, request.value.prevKv);
         return { kind: "put", revision: this.#revision, previous };
       }
       case "requestDeleteRange": {
         const deleted = result.kind === "deleted" ? result.deleted : 0;
-        const previous = yield* this.#take(deleted, request.value.prevKv, 0x1a);
+        const previous = yield* this.#take(deleted, request.value.prevKv);
         return { kind: "deleteRange", revision: this.#revision, deleted, previous };
       }
       default: {
@@ -101,31 +101,34 @@ export class TxnComposer {
   }
 
   /** Consumes the next `events` events. Returns their previous values if `isWanted`. */
-  *#take(events: number, isWanted: boolean, tag: number): InParts<Pairs> {
+  *#take(events: number, isWanted: boolean): InParts<Pairs> {
     const from = this.#done;
     this.#done += events;
     if (!isWanted || events === 0) return [];
     this.#work += events;
-    return yield* this.#pairs(tag, previousPairs(this.#state.events, from, this.#done));
+    const to = this.#done;
+    return yield* this.#pairs(() => previousPairs(this.#state.events, from, to), events);
   }
 
-  *#pairs(tag: number, pairs: Iterable<KvPair>): InParts<Pairs> {
-    if (this.#reading.kind === "atOnce") return [...pairs];
-    return yield* encodePairs(tag, pairs, this.#state.leases);
+  *#pairs(pairs: () => Iterable<KvPair>, count: number): InParts<Pairs> {
+    // Each streamed list takes an event-loop iteration to send, so short ones stay lists.
+    if (this.#reading.kind === "atOnce" || count <= shortListPairs) return [...pairs()];
+    return yield* measurePairs(pairs, this.#state.leases);
   }
 
   *#range(request: RangeRequest): InParts<RangeAnswer> {
     const { query, answer } = readingOf(request);
     const revision = this.#revision;
-    const found = yield* this.#find(request, query);
-    for (const { key, value } of found.entries) this.#bytesLeft -= key.length + value.length;
+    const found = yield* this.#find(request, limitedTo(query, this.#pairsLeft + 1));
+    this.#pairsLeft -= found.entries.length;
+    if (this.#pairsLeft < 0) throw tooManyListed(WAS_APPLIED);
     // Counting a range also examines the events of later operations, which the range must not see.
     const unseen =
       query.rangeEnd === undefined ? 0 : (this.#state.events?.length ?? 0) - this.#done;
     this.#work += found.entries.length + unseen;
-    if (isCut(found, query)) throw tooLarge(this.#bytesMax, "the transaction was applied");
-    const { entries, ...others } = answer(found);
-    return { kind: "range", revision, ...others, entries: yield* this.#pairs(0x12, entries) };
+    const { entries: list, count, more } = answer?.(found) ?? found;
+    const entries = yield* this.#pairs(() => list, list.length);
+    return { kind: "range", revision, entries, count, more };
   }
 
   *#find(request: RangeRequest, query: SelectiveRangeQuery): InParts<RangeFound> {
@@ -134,10 +137,10 @@ export class TxnComposer {
     const isOfPast = isPast(query, this.#state);
     if (reading.kind === "atOnce") {
       return isOfPast
-        ? answerRange(reading.store, query, this.#bytesLeft)
-        : readRecords(now, query, this.#bytesLeft);
+        ? answerRange(reading.store, query, anySize)
+        : readRecords(now, query, anySize);
     }
-    return isOfPast ? reading.past(request) : yield* recordsInParts(now, query, this.#bytesLeft);
+    return isOfPast ? reading.past(request) : yield* recordsInParts(now, query, anySize);
   }
 
   /** The records that the next operation sees. Consecutive ranges share the same view. */
@@ -151,6 +154,11 @@ export class TxnComposer {
     this.#within = { done: this.#done, records };
     return records;
   }
+}
+
+/** Lowers a query's limit to at most `pairsMax`. */
+export function limitedTo(query: SelectiveRangeQuery, pairsMax: number): SelectiveRangeQuery {
+  return { ...query, limit: Math.min(query.limit || pairsMax, pairsMax) };
 }
 
 /** Whether a range reads a revision older than the transaction's. */

@@ -4,11 +4,11 @@ import {
   type InParts,
   planInParts,
   type ReadSource,
-  revisionRefusal,
+  rangesOf,
   runToCompletion,
   type TxnPlan,
 } from "@d-engine/kv";
-import type { ServeUnary } from "@d-engine/node";
+import type { Answer, ServeUnary } from "@d-engine/node";
 import type { TxnRequest } from "@d-engine/proto/etcd";
 import { refusal } from "../errors.js";
 import {
@@ -20,6 +20,7 @@ import {
 import { atLeader } from "../leader/at-leader.js";
 import { answerInParts, answerTxn } from "./answer-txn.js";
 import { checkStillReader } from "./put.js";
+import { checkRevision } from "./range-pages.js";
 import { checkReader } from "./spans.js";
 import { decodeTxn, TXN_PART_BYTES } from "./txn-decoder.js";
 import {
@@ -39,10 +40,10 @@ export function serveTxn(etcd: EtcdNode): ServeUnary {
     const { request, command, encoded } = isLarge
       ? await etcd.inTurns(preparing)
       : runToCompletion(preparing);
-    if (encoded === undefined) return { body: await read(etcd, request, command, call) };
-    const writing = atLeader(etcd, async (_, bounds) => ({
-      body: await write(etcd, { request, command, encoded }, bounds),
-    }));
+    if (encoded === undefined) return await read(etcd, request, command, call);
+    const writing = atLeader(etcd, (_, bounds) =>
+      write(etcd, { request, command, encoded }, bounds),
+    );
     return await writing(bytes, call);
   };
 }
@@ -75,7 +76,7 @@ async function read(
   request: TxnRequest,
   command: TxnCommand,
   bounds: CallOptions,
-): Promise<Uint8Array> {
+): Promise<Answer> {
   const answering = await etcd.read(
     isSerializable(request),
     bounds,
@@ -92,9 +93,9 @@ async function read(
         return await answerInParts(etcd, { ...held, events: undefined }, request, result);
       };
     },
-    command,
+    () => rangesOf(command),
   );
-  return answering instanceof Uint8Array ? answering : await answering();
+  return typeof answering === "function" ? await answering() : answering;
 }
 
 const noEvents = { visitPutsBack: () => false };
@@ -109,18 +110,11 @@ function resultOf(store: ReadSource, { succeeded, operations }: TxnPlan): TxnRes
 
 const unchanged = { kind: "deleted", deleted: 0 } as const;
 
-/** @throws StatusError for a compacted or future revision */
-function checkRevision(store: ReadSource, revision: number): void {
-  const problem = revisionRefusal(store, revision);
-  if (problem === undefined) return;
-  throw refusal(problem.code === "COMPACTED" ? "compacted" : "futureRevision");
-}
-
 async function write(
   etcd: EtcdNode,
   { request, command, encoded }: Prepared<Uint8Array>,
   bounds: CallOptions,
-): Promise<Uint8Array> {
+): Promise<Answer> {
   const shown = spansShown(request);
   const check = (): void => checkReader(etcd.node, bounds.caller, shown);
   check();

@@ -8,8 +8,10 @@ export interface EtcdPair extends KvPair {
   readonly leaseAlias?: bigint;
 }
 
+export type AliasSource = Pick<LeaseNames, "aliasOf" | "hasNoAliases">;
+
 /** Adds the lease's alias to a pair, if it has one. */
-export function etcdPair(pair: KvPair, leases: LeaseNames): EtcdPair {
+export function etcdPair(pair: KvPair, leases: AliasSource): EtcdPair {
   if (pair.lease === 0 || leases.hasNoAliases) return pair;
   const leaseAlias = leases.aliasOf(pair.lease);
   return isAlias(leaseAlias) ? { ...pair, leaseAlias } : pair;

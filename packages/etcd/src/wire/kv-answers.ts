@@ -1,6 +1,6 @@
 import { type Slab, Writer } from "@d-engine/codec";
 import { assertNever } from "@d-engine/core";
-import type { EncodedPairs } from "./encoded-pairs.js";
+import { type Answer as Response, STREAMED_ANSWER_BYTES } from "@d-engine/node";
 import type { EtcdPair } from "./etcd-pair.js";
 import {
   beginNested,
@@ -12,6 +12,7 @@ import {
   writeNumber,
   writePairs,
 } from "./key-values.js";
+import { batchesOf, encodePairs, type StreamedPairs } from "./streamed-pairs.js";
 
 /**
  * A KV service response. It is encoded without the generated code, which would allocate an object
@@ -19,8 +20,8 @@ import {
  */
 export type KvAnswer = RangeAnswer | PutAnswer | DeleteAnswer | TxnAnswer;
 
-/** A list of key-value pairs. Large lists are encoded in advance. */
-export type Pairs = readonly EtcdPair[] | EncodedPairs;
+/** A list of key-value pairs. Long lists are measured in advance. */
+export type Pairs = readonly EtcdPair[] | StreamedPairs;
 
 /** The header of a response nested in a transaction. The outermost response has a full header. */
 interface Answer {
@@ -53,13 +54,50 @@ export interface TxnAnswer extends Answer {
   readonly answers: readonly KvAnswer[];
 }
 
-/** Encodes a response with the given encoded `ResponseHeader`. */
-export function encodeKvAnswer(answer: KvAnswer, header: Uint8Array, slab: Slab): Uint8Array {
-  const writer = new Writer(slab.take(nestedSize(header.length) + bodySize(answer)));
+/** Where a list of pairs belongs in the encoding of the rest of a response. */
+interface Gap {
+  readonly at: number;
+  readonly tag: number;
+  readonly pairs: Pairs;
+}
+
+/**
+ * Encodes a response with the given encoded `ResponseHeader`. The pairs of a large one are encoded
+ * later, as the client reads them.
+ */
+export function encodeKvAnswer(answer: KvAnswer, header: Uint8Array, slab: Slab): Response {
+  const size = nestedSize(header.length) + bodySize(answer);
+  const gaps: Gap[] | undefined =
+    size > STREAMED_ANSWER_BYTES || isStreamed(answer) ? [] : undefined;
+  const writer = new Writer(slab.take(gaps === undefined ? size : size - pairsBytes(answer)));
   beginNested(writer, headerTag, header.length);
   writer.raw(header);
-  writeBody(writer, answer);
-  return writer.finish();
+  writeBody(writer, answer, gaps);
+  const frame = writer.finish();
+  if (gaps === undefined || gaps.length === 0) return { body: frame };
+  const body = frame.subarray(0, gaps[0]!.at);
+  return { body, rest: { bytes: size - body.length, pieces: fillGaps(frame, gaps) } };
+}
+
+async function* fillGaps(frame: Uint8Array, gaps: readonly Gap[]): AsyncGenerator<Uint8Array> {
+  for (const [index, { at, tag, pairs }] of gaps.entries()) {
+    if ("pieces" in pairs) yield* pairs.pieces(tag);
+    else for (const batch of batchesOf(pairs)) yield encodePairs(tag, batch);
+    yield frame.subarray(at, gaps[index + 1]?.at);
+  }
+}
+
+function isStreamed(answer: KvAnswer): boolean {
+  return answer.kind === "txn" ? answer.answers.some(isStreamed) : "pieces" in pairsOf(answer);
+}
+
+function pairsBytes(answer: KvAnswer): number {
+  if (answer.kind !== "txn") return sizeOf(pairsOf(answer));
+  return answer.answers.reduce((sum, inner) => sum + pairsBytes(inner), 0);
+}
+
+function pairsOf(answer: Exclude<KvAnswer, TxnAnswer>): Pairs {
+  return answer.kind === "range" ? answer.entries : answer.previous;
 }
 
 const headerTag = 0x0a;
@@ -96,9 +134,12 @@ function sizeOf(pairs: Pairs): number {
   return "pieces" in pairs ? pairs.bytes : pairsSize(pairs);
 }
 
-function write(writer: Writer, tag: number, pairs: Pairs): void {
-  if ("pieces" in pairs) for (const piece of pairs.pieces) writer.raw(piece);
-  else writePairs(writer, tag, pairs);
+function write(writer: Writer, tag: number, pairs: Pairs, gaps: Gap[] | undefined): void {
+  if ("pieces" in pairs || (gaps !== undefined && pairs.length > 0)) {
+    gaps!.push({ at: writer.position, tag, pairs });
+  } else {
+    writePairs(writer, tag, pairs);
+  }
 }
 
 /** Encoded size of a response nested in a transaction, including its header. */
@@ -106,34 +147,34 @@ function innerSize(answer: KvAnswer): number {
   return nestedSize(numberSize(answer.revision)) + bodySize(answer);
 }
 
-function writeBody(writer: Writer, answer: KvAnswer): void {
+function writeBody(writer: Writer, answer: KvAnswer, gaps: Gap[] | undefined): void {
   switch (answer.kind) {
     case "range":
-      write(writer, 0x12, answer.entries);
+      write(writer, 0x12, answer.entries, gaps);
       writeFlag(writer, 0x18, answer.more);
       writeNumber(writer, 0x20, answer.count);
       return;
     case "put":
-      write(writer, 0x12, answer.previous);
+      write(writer, 0x12, answer.previous, gaps);
       return;
     case "deleteRange":
       writeNumber(writer, 0x10, answer.deleted);
-      write(writer, 0x1a, answer.previous);
+      write(writer, 0x1a, answer.previous, gaps);
       return;
     case "txn":
       writeFlag(writer, 0x10, answer.succeeded);
-      for (const inner of answer.answers) writeInner(writer, inner);
+      for (const inner of answer.answers) writeInner(writer, inner, gaps);
       return;
     default:
       assertNever(answer);
   }
 }
 
-function writeInner(writer: Writer, answer: KvAnswer): void {
+function writeInner(writer: Writer, answer: KvAnswer, gaps: Gap[] | undefined): void {
   const size = innerSize(answer);
   beginNested(writer, 0x1a, nestedSize(size));
   beginNested(writer, memberTags[answer.kind], size);
   beginNested(writer, headerTag, numberSize(answer.revision));
   writeNumber(writer, revisionTag, answer.revision);
-  writeBody(writer, answer);
+  writeBody(writer, answer, gaps);
 }

@@ -34,8 +34,33 @@ export interface UnaryRequest extends ServedRequest {
 
 export interface Answer {
   readonly body: Uint8Array;
+  /** Continues `body`, if the message is too large to be built at once. */
+  readonly rest?: AnswerRest | undefined;
   /** The leader to redirect to, sent in the `x-raft-leader` trailer. */
   readonly leader?: LeaderHint | undefined;
+}
+
+/** The remainder of a large response. It is encoded only as fast as the caller reads it. */
+export interface AnswerRest {
+  /** The total size of the pieces. */
+  readonly bytes: number;
+  readonly pieces: AsyncIterable<Uint8Array>;
+}
+
+/** A response with a `rest` counts as this many unread bytes, whatever its size. */
+export const STREAMED_ANSWER_BYTES = 1024 * 1024;
+
+/** Returns the whole message of a response. */
+export async function wholeBody({ body, rest }: Answer): Promise<Uint8Array> {
+  if (rest === undefined) return body;
+  const whole = new Uint8Array(body.length + rest.bytes);
+  whole.set(body);
+  let at = body.length;
+  for await (const piece of rest.pieces) {
+    whole.set(piece, at);
+    at += piece.length;
+  }
+  return whole;
 }
 
 /**

@@ -178,6 +178,7 @@ function etcdKeyRows(): readonly MethodRow[] {
   const leader = { name: prefix, key, rev: 2n, lease: LEASE };
   return [
     row(kv.range, "keys", { key }),
+    row(kv.rangeStream, "keys", { key }),
     row(kv.put, "keys", { key, value, prevKv: true, lease: LEASE }),
     row(kv.txn, "keys", { success: [{ request: { case: "requestRange", value: { key } } }] }),
     row(etcd.Watch.method.watch, "keys", {

@@ -170,6 +170,19 @@ export class GrpcExchange implements StreamListener, MessageListener, HeldReques
     });
   }
 
+  /** Sends the first part of a message of `size` bytes. `continueMessage` must send the rest. */
+  startMessage(size: number, part: Uint8Array): void {
+    this.begin();
+    const prefix = Buffer.alloc(5);
+    prefix.writeUInt32BE(size, 1);
+    this.#stream.sendBody(Buffer.concat([prefix, part]));
+  }
+
+  continueMessage(part: Uint8Array, taken: () => void): void {
+    if (part.length === 0) taken();
+    else this.#stream.sendBody(part, taken);
+  }
+
   /** From now on, flushes messages as soon as the callback that sends them returns. */
   hurry(): void {
     this.#isHurried = true;

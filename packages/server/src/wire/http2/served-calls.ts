@@ -12,6 +12,7 @@ import {
   type ServeHttp,
   type ServeStream,
   type ServeUnary,
+  STREAMED_ANSWER_BYTES,
   StatusError,
   type UnaryRequest,
 } from "@d-engine/node";
@@ -22,6 +23,7 @@ import type { CallConnection } from "../http-exchange.js";
 import { type AnsweredCall, callerGone, type ResponseBudget } from "../response-budget.js";
 import { type ExchangeListener, GrpcExchange } from "./grpc-exchange.js";
 import { openPlainRequest, serveNoPages, serveNotGrpc } from "./plain-request.js";
+import { StreamedAnswer } from "./streamed-answer.js";
 
 /** The dependencies shared by all calls. */
 export interface CallSetup {
@@ -120,6 +122,7 @@ class UnaryCall implements UnaryRequest, ExchangeListener, AnsweredCall {
   #request: Buffer | undefined;
   #abort: AbortController | undefined;
   #cancellation: Cancellation | undefined;
+  #streamed: StreamedAnswer | undefined;
   #isBroken = false;
   #hasStarted = false;
   #reservedBytes = 0;
@@ -220,6 +223,7 @@ class UnaryCall implements UnaryRequest, ExchangeListener, AnsweredCall {
     if (this.#isAtWork) this.#connection.lingering += 1;
     this.#abort?.abort(callerGone());
     this.#cancellation?.cancel(callerGone());
+    this.#streamed?.stop();
     this.#onOver?.();
   }
 
@@ -227,10 +231,16 @@ class UnaryCall implements UnaryRequest, ExchangeListener, AnsweredCall {
     this.#hasStarted = true;
     this.#isAtWork = true;
     try {
-      const { body, leader } = await this.#serve(request, this);
+      const { body, rest, leader } = await this.#serve(request, this);
       if (this.#isBroken) return;
-      this.reserve(body.length);
-      this.exchange.send([body], this.#onOver);
+      this.reserve(rest === undefined ? body.length : STREAMED_ANSWER_BYTES);
+      if (rest === undefined) {
+        this.exchange.send([body], this.#onOver);
+      } else {
+        this.#streamed = new StreamedAnswer(this.exchange);
+        await this.#streamed.send(body, rest);
+        this.#onOver?.();
+      }
       this.exchange.end(leader === undefined ? undefined : leaderTrailers(leader));
     } catch (error) {
       this.#onOver?.();
