@@ -11,6 +11,7 @@ import {
   type Answer,
   type CallPassing,
   type KvNode,
+  type Monitoring,
   type OwnAddress,
   PROGRAM,
   type SharedStreams,
@@ -52,6 +53,7 @@ export interface EtcdSetup {
   readonly members: CallPassing;
   /** Manages passwords and tokens. */
   readonly users: UserAccounts;
+  readonly monitoring: Monitoring;
   /**
    * The origins of the web pages that may use the JSON gateway, like etcd's `--cors`.
    * @defaultValue none
@@ -76,6 +78,8 @@ export class EtcdNode {
   readonly setup: EtcdSetup;
   readonly headers: Headers;
   readonly commands = new Slab();
+  /** Writes that found no leader, or lost it after they were forwarded. */
+  failedProposals = 0;
   readonly #answers = new Slab();
   #beginning: Promise<unknown> | undefined;
 

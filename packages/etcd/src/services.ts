@@ -41,9 +41,10 @@ import { serveAlarm, serveDefragment, serveMoveLeader } from "./maintenance/admi
 import { serveHash, serveHashKv } from "./maintenance/hash.js";
 import { serveSnapshot } from "./maintenance/snapshot.js";
 import { serveStatus } from "./maintenance/status.js";
+import { CallMetrics } from "./metrics/call-metrics.js";
+import { metricsPage } from "./metrics/metrics-page.js";
 import { ownCalls } from "./own-calls.js";
 import { healthPages } from "./pages/health.js";
-import { metricsPage } from "./pages/metrics.js";
 import { jsonPage } from "./pages/page.js";
 import { promised } from "./promised.js";
 import { ETCD_VERSION, STORAGE_VERSION } from "./version.js";
@@ -64,11 +65,12 @@ export function etcdApi(setup: EtcdSetup): EtcdApi {
     storage: STORAGE_VERSION,
   };
   const etcd = new EtcdNode(setup);
-  const services = servicesOf(etcd);
+  const calls = new CallMetrics(setup.streams.watch.clock);
+  const services = servicesOf(etcd).map((served) => calls.counted(served));
   const pages = {
     ...healthPages(setup.node),
     "/version": () => jsonPage(version),
-    "/metrics": metricsPage(setup.node),
+    "/metrics": metricsPage(etcd, calls),
   };
   const http = jsonGateway({
     services,

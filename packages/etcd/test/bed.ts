@@ -87,7 +87,9 @@ export class Bed implements EtcdLike {
       requestBytesMax: 1.5 * 1024 * 1024,
       answerBytesMax: 2 ** 31 - 1,
     };
+    const monitoring = { peers: async () => [], processText: async () => "" };
     const api = etcdApi({
+      monitoring,
       node,
       limits,
       isSecure: false,

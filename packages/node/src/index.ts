@@ -25,7 +25,7 @@ export { AppliedConfiguration } from "./driver/membership/applied-configuration.
 export type { MembershipListener } from "./driver/membership/membership-feed.js";
 export { isOpaque, isSystemCommand, wrapOpaque } from "./driver/membership/system-command.js";
 export type { LatencyReadings } from "./driver/metrics/latencies.js";
-export type { HistogramReading } from "./driver/metrics/latency-histogram.js";
+export { type HistogramReading, LatencyHistogram } from "./driver/metrics/latency-histogram.js";
 export type { DriverMetrics } from "./driver/metrics/metrics.js";
 export { NullTransport } from "./driver/null-transport.js";
 export type { DriverObserver } from "./driver/observer.js";
@@ -95,6 +95,7 @@ export { InstanceRegistrar } from "./members/instance-registrar.js";
 export type { MemberGuard } from "./members/member-guard.js";
 export { isSameAddress } from "./members/member-place.js";
 export type { GivenAddress } from "./members/member-search.js";
+export { type Monitoring, PeerTraffic } from "./members/monitoring.js";
 export type { Admission, PeerAdmissionOptions, Refused } from "./members/peer-admission.js";
 export { PeerAdmission } from "./members/peer-admission.js";
 export { PeerLinks } from "./members/peer-links.js";

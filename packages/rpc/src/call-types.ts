@@ -74,6 +74,11 @@ export interface CallChannel {
   ): () => void;
   /** Opens a streaming call. The listener is always called asynchronously. */
   open(call: CallStart, listener: CallListener): OpenCall;
+  /**
+   * Pings the node and calls `done` with the round-trip time in milliseconds. Returns false, doing
+   * nothing, if there is no connection or the previous probe is still unanswered. Optional.
+   */
+  probe?(done: (roundTripMs: number) => void): boolean;
   /** Cancels all in-flight calls. Idempotent. */
   close(): void;
 }

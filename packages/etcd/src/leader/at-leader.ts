@@ -36,7 +36,10 @@ export function atLeader(
   const findLeader = async (request: Uint8Array, call: UnaryRequest, endMs: number) => {
     for (;;) {
       const leftMs = endMs - clock.nowMs();
-      if (leftMs < 1) throw refusal("noLeader");
+      if (leftMs < 1) {
+        etcd.failedProposals += 1;
+        throw refusal("noLeader");
+      }
       const rest = new BoundedCall(call, leftMs);
       try {
         if (driver.leads) return await serve(request, rest);
@@ -47,6 +50,7 @@ export function atLeader(
         }
         if (!driver.serving) throw refusal("stopped");
       } catch (error) {
+        if (isLostInTransit(error)) etcd.failedProposals += 1;
         if (!hadNoEffect(error)) throw error;
       }
       await leaderChange(etcd, leftMs);
@@ -82,6 +86,11 @@ async function serveForwarded(
 
 export function isForwarded({ headers }: Pick<ServedRequest, "headers">): boolean {
   return headers.get(PASSED_HEADER)[0] !== undefined;
+}
+
+function isLostInTransit(error: unknown): boolean {
+  if (!(error instanceof StatusError) || hadNoEffect(error)) return false;
+  return error.status === "UNAVAILABLE" || error.status === "DEADLINE_EXCEEDED";
 }
 
 function hadNoEffect(error: unknown): boolean {

@@ -10,6 +10,7 @@ import {
 } from "@d-engine/proto/etcd";
 import { refusal } from "../errors.js";
 import type { EtcdNode } from "../etcd-node.js";
+import { hasNoSpace } from "./space.js";
 
 /**
  * Reports a NOSPACE alarm while this node rejects writes for lack of space. The node recovers
@@ -23,8 +24,8 @@ export function serveAlarm(etcd: EtcdNode): ServeUnary {
     if (action === Action.ACTIVATE) {
       throw new StatusError("UNIMPLEMENTED", "etcdserver: alarms are raised by the nodes alone");
     }
-    const { driver, store, identity } = etcd.node;
-    const isFull = driver.condition.refusesWrites || store.room?.level === "full";
+    const { identity } = etcd.node;
+    const isFull = hasNoSpace(etcd.node);
     const alarm = { memberID: BigInt(identity.nodeId), alarm: AlarmType.NOSPACE };
     const answer = { header: etcd.headerMessage(), alarms: isFull ? [alarm] : [] };
     return { body: toBinary(AlarmResponseSchema, create(AlarmResponseSchema, answer)) };

@@ -4,15 +4,17 @@ import { StatusResponseSchema } from "@d-engine/proto/etcd";
 import { isListedAsLearner } from "../cluster/learners.js";
 import type { EtcdNode } from "../etcd-node.js";
 import { ETCD_VERSION, STORAGE_VERSION } from "../version.js";
+import { hasNoSpace, spaceOf } from "./space.js";
 
-/** Reports this node's status. The sizes refer to the keys, values and history in memory. */
+/** Reports this node's status. */
 export function serveStatus(etcd: EtcdNode): ServeUnary {
   return async (_request, { caller, headers }) => {
     etcd.node.auth.checkUser(caller);
     await etcd.begun({ caller, headers });
     const { store, driver, identity } = etcd.node;
     const { term, leaderId, commitIndex, configuration } = driver.status();
-    const size = BigInt(store.bytes + store.readSource.history.size.bytes);
+    const { sizeBytes, quotaBytes } = spaceOf(etcd.node);
+    const size = BigInt(sizeBytes);
     const own = configuration.members.find(({ id }) => id === identity.nodeId);
     const message = create(StatusResponseSchema, {
       header: etcd.headerMessage(),
@@ -20,11 +22,15 @@ export function serveStatus(etcd: EtcdNode): ServeUnary {
       storageVersion: STORAGE_VERSION,
       dbSize: size,
       dbSizeInUse: size,
+      dbSizeQuota: BigInt(quotaBytes),
       leader: BigInt(leaderId ?? 0),
       raftTerm: BigInt(term),
       raftIndex: BigInt(commitIndex),
       raftAppliedIndex: BigInt(store.lastApplied),
-      errors: leaderId === undefined ? ["etcdserver: no leader"] : [],
+      errors: [
+        ...(leaderId === undefined ? ["etcdserver: no leader"] : []),
+        ...(hasNoSpace(etcd.node) ? [`memberID:${identity.nodeId} alarm:NOSPACE `] : []),
+      ],
       isLearner: own === undefined || isListedAsLearner(etcd, own),
     });
     return { body: toBinary(StatusResponseSchema, message) };

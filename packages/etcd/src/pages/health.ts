@@ -1,5 +1,6 @@
 import type { KvNode } from "@d-engine/node";
 import { toEtcdError } from "../errors.js";
+import { hasNoSpace } from "../maintenance/space.js";
 import { jsonPage, type Page, textPage } from "./page.js";
 
 /** Throws or rejects if the check fails. */
@@ -32,6 +33,9 @@ export function healthPages(node: KvNode): Readonly<Record<string, Page>> {
 }
 
 async function health(node: KvNode, query: URLSearchParams) {
+  if (hasNoSpace(node) && !query.getAll("exclude").includes("NOSPACE")) {
+    return jsonPage({ health: "false", reason: "ALARM NOSPACE" }, 503);
+  }
   const isLocal = query.get("serializable") === "true";
   if (!isLocal && node.driver.leader.current === undefined) {
     return jsonPage({ health: "false", reason: "RAFT NO LEADER" }, 503);

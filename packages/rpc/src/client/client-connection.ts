@@ -1,6 +1,6 @@
 import type { Socket } from "node:net";
 import { realTime } from "@d-engine/core";
-import { FRAME, H2_CODE, SETTING } from "../http2/frame-types.js";
+import { FRAME, H2_CODE, PROBE_PING_ID, SETTING } from "../http2/frame-types.js";
 import type { HeaderFields } from "../http2/header-encoder.js";
 import { HeaderList } from "../http2/header-list.js";
 import { Http2Connection } from "../http2/http2-connection.js";
@@ -30,6 +30,7 @@ export class ClientConnection extends Http2Connection {
   #nextStream = 1;
   #streamsMax = Number.POSITIVE_INFINITY;
   #isDraining = false;
+  #onProbeAck: (() => void) | undefined;
 
   /** Sends the connection preface immediately. `socket` must be connected. */
   constructor(socket: Socket, listener: ClientConnectionListener) {
@@ -70,6 +71,22 @@ export class ClientConnection extends Http2Connection {
     // Switch to a new connection long before the stream ids run out.
     if (this.#nextStream > 2 ** 30) this.leave();
     return stream;
+  }
+
+  /** Measures the round-trip time. Returns false if the previous probe is still unanswered. */
+  probe(done: (roundTripMs: number) => void): boolean {
+    if (this.#onProbeAck !== undefined || this.isEnding) return false;
+    const sentMs = realTime.nowMs();
+    this.#onProbeAck = () => done(realTime.nowMs() - sentMs);
+    this.ping(PROBE_PING_ID);
+    return true;
+  }
+
+  protected override onPingAck(id: number): void {
+    if (id !== PROBE_PING_ID) return;
+    const acked = this.#onProbeAck;
+    this.#onProbeAck = undefined;
+    acked?.();
   }
 
   /** Stops accepting calls, and closes once the open ones have ended. */

@@ -55,6 +55,10 @@ export class Http2Calls implements CallChannel, CallOwner {
     return this.#connection?.isUsable === true;
   }
 
+  probe(done: (roundTripMs: number) => void): boolean {
+    return this.#connection?.probe(done) === true;
+  }
+
   get bytesReceived(): number | undefined {
     return this.#socket?.bytesRead;
   }

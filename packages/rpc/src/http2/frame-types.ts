@@ -47,3 +47,6 @@ export const FRAME_HEADER_BYTES = 9;
 export const FRAME_PAYLOAD_BYTES = 16_384;
 export const WINDOW_BYTES_DEFAULT = 65_535;
 export const WINDOW_BYTES_MAX = 2 ** 31 - 1;
+
+/** The payload of a PING that measures the round-trip time. Keepalives carry 0. */
+export const PROBE_PING_ID = 2;

@@ -11,6 +11,7 @@ import {
   FRAME_PAYLOAD_BYTES,
   H2_CODE,
   type H2Code,
+  PROBE_PING_ID,
   SETTING,
   WINDOW_BYTES_DEFAULT,
   WINDOW_BYTES_MAX,
@@ -394,7 +395,9 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
     this.pings += 1;
     // Go's gRPC client pings after every response to size its flow-control windows. An immediate
     // ACK would cost a write per call.
-    const followsData = this.sending.frames !== this.#framesAtPing;
+    // Our own probes measure the round trip, so they must not wait.
+    const isProbe = payload.readUInt32BE(0) === 0 && payload.readUInt32BE(4) === PROBE_PING_ID;
+    const followsData = !isProbe && this.sending.frames !== this.#framesAtPing;
     this.#framesAtPing = this.sending.frames;
     if (followsData) this.writer.frameAlong(FRAME.ping, FLAG.ack, 0, payload);
     else this.writer.frame(FRAME.ping, FLAG.ack, 0, payload);

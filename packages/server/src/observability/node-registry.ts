@@ -93,6 +93,11 @@ export class NodeRegistry {
   }
 }
 
+/** Renders the metrics of the process. */
+export function processMetricsText(): Promise<string> {
+  return processMetrics().metrics();
+}
+
 let processRegistry: Registry | undefined;
 
 /** One registry for all nodes, because its event-loop and GC observers cannot be removed. */

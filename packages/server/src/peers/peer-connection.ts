@@ -81,6 +81,11 @@ export class PeerConnection {
     return this.#isEstablished;
   }
 
+  /** See `CallChannel.probe`. */
+  probe(done: (roundTripMs: number) => void): boolean {
+    return this.#calls?.probe?.(done) === true;
+  }
+
   /** Whether responses are so overdue that the next heartbeat may arrive too late. */
   get isStalled(): boolean {
     const sinceMs = this.#unansweredSinceMs;

@@ -16,6 +16,7 @@ import { beforeEach, describe, expect, it } from "vitest";
 import { AppendEncoder } from "./append-encoder.js";
 import { encodePreVoteResponse } from "./peer-codec.js";
 import { PeerLink } from "./peer-link.js";
+import { PeerTrafficTable } from "./peer-traffic-table.js";
 import { received } from "./testing/received-headers.js";
 import { RecordedChannel } from "./testing/recorded-channel.js";
 
@@ -77,6 +78,7 @@ beforeEach(() => {
       return channel;
     },
     appends: new AppendEncoder(),
+    traffic: new PeerTrafficTable(),
     admission: new PeerAdmission({
       identity: identityOf(nodeId(1)),
       directory: { lastApplied: lastLog.index, instanceOf: () => recorded },

@@ -12,7 +12,7 @@ import {
   type RequestVote,
   type TimeoutNow,
 } from "@d-engine/core";
-import type { PeerAdmission } from "@d-engine/node";
+import type { PeerAdmission, PeerTraffic } from "@d-engine/node";
 import type { ReceivedHeaders } from "@d-engine/rpc";
 import type { Dial } from "../wire/dial.js";
 import type { AppendEncoder } from "./append-encoder.js";
@@ -28,6 +28,7 @@ import {
 } from "./peer-codec.js";
 import { PeerConnection } from "./peer-connection.js";
 import { PEER_PATHS } from "./peer-methods.js";
+import { chunkBytesOf, type PeerTrafficTable } from "./peer-traffic-table.js";
 import { SnapshotCalls } from "./snapshot-calls.js";
 import { decodeSnapshotResponse } from "./snapshot-codec.js";
 
@@ -61,6 +62,7 @@ export interface PeerLinkOptions {
   readonly listener: PeerLinkListener;
   /** Shared by all links of a node. */
   readonly appends: AppendEncoder;
+  readonly traffic: PeerTrafficTable;
   readonly nowMs: () => number;
   readonly random: () => number;
   /** The node's election timeout, used as the timeout for unary calls and silent connections. */
@@ -83,6 +85,7 @@ export class PeerLink {
   readonly #heartbeats: HeartbeatChannel;
   readonly #snapshots: SnapshotCalls;
   readonly #appends: AppendEncoder;
+  readonly #traffic: PeerTraffic;
 
   constructor(peer: NodeId, address: string, options: PeerLinkOptions) {
     const { dial, admission, listener, electionTimeoutMs, setTimer } = options;
@@ -90,6 +93,7 @@ export class PeerLink {
     this.#self = admission.identity.nodeId;
     this.#listener = listener;
     this.#appends = options.appends;
+    this.#traffic = options.traffic.of(peer);
     const identityChecks = {
       headers: () => admission.ownHeaders(peer),
       refuse: (headers: ReceivedHeaders): string | undefined => {
@@ -142,11 +146,12 @@ export class PeerLink {
       case "appendEntries":
         if (message.entries.length === 0 && this.#connection.isStalled)
           this.#heartbeats.beat(message);
-        return this.#connection.append(this.#appends.encode(message));
+        return this.#append(message);
       case "installSnapshot":
+        this.#traffic.sentBytes += chunkBytesOf(message);
         return this.#snapshots.install(message);
       case "readIndex":
-        this.#connection.askReadIndex(encodeReadIndex(this.#self, message));
+        this.#connection.askReadIndex(this.#sent(encodeReadIndex(this.#self, message)));
         return true;
       case "requestVote": {
         const request = encodeRequestVote(this.#self, message);
@@ -169,6 +174,11 @@ export class PeerLink {
     }
   }
 
+  /** See `CallChannel.probe`. */
+  probe(done: (roundTripMs: number) => void): boolean {
+    return this.#connection.probe(done);
+  }
+
   /** Connects eagerly, unless already connected or backing off. */
   prepare(): void {
     this.#connection.prepare();
@@ -185,12 +195,25 @@ export class PeerLink {
     this.#snapshots.close();
   }
 
+  #append(message: AppendEntries): boolean {
+    const encoded = this.#appends.encode(message);
+    const isSent = this.#connection.append(encoded);
+    if (isSent) this.#traffic.sentBytes += encoded.length;
+    return isSent;
+  }
+
+  #sent(request: Uint8Array): Uint8Array {
+    this.#traffic.sentBytes += request.length;
+    return request;
+  }
+
   #call(path: string, request: Uint8Array, decode: (bytes: Uint8Array) => Message): boolean {
-    this.#connection.call(path, request, (bytes) => this.#answered(bytes, decode));
+    this.#connection.call(path, this.#sent(request), (bytes) => this.#answered(bytes, decode));
     return true;
   }
 
   #answered(bytes: Uint8Array, decode: (bytes: Uint8Array) => Message): void {
+    this.#traffic.receivedBytes += bytes.length;
     let answer: Message;
     try {
       answer = decode(bytes);

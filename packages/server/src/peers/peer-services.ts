@@ -200,8 +200,9 @@ function read<M extends Message>(
   bytes: Uint8Array,
   decode: (bytes: Uint8Array) => Addressed<M>,
   { nodeId: sender }: PeerIdentity,
-  { metrics }: PeerTransport,
+  { metrics, traffic }: PeerTransport,
 ): M {
+  traffic.of(sender).receivedBytes += bytes.length;
   let reason: string;
   try {
     const { from, message } = decode(bytes);

@@ -8,7 +8,7 @@ import {
   type Transport,
   type TransportListener,
 } from "@d-engine/core";
-import type { PeerIdentity } from "@d-engine/node";
+import type { PeerIdentity, PeerTraffic } from "@d-engine/node";
 import { isSameAddress, PeerAdmission, type PeerAdmissionOptions, PeerLinks } from "@d-engine/node";
 import type { ReceivedHeaders } from "@d-engine/rpc";
 import { nodeClock } from "@d-engine/storage";
@@ -18,6 +18,7 @@ import { AppendEncoder } from "./append-encoder.js";
 import { InboundStreams } from "./inbound-streams.js";
 import { PeerLink, type PeerLinkListener, type PeerLinkOptions } from "./peer-link.js";
 import { readIdTag } from "./peer-tags.js";
+import { chunkBytesOf, PeerTrafficTable } from "./peer-traffic-table.js";
 import { PendingAnswers } from "./pending-answers.js";
 import { snapshotTag } from "./snapshot-codec.js";
 
@@ -60,6 +61,7 @@ export class PeerTransport implements Transport {
   readonly admission: PeerAdmission;
   readonly inbound: InboundStreams;
   readonly pending = new PendingAnswers();
+  readonly traffic = new PeerTrafficTable();
   readonly metrics: PeerTransportMetrics = {
     messagesSent: 0,
     messagesDropped: 0,
@@ -105,6 +107,7 @@ export class PeerTransport implements Transport {
       admission,
       listener,
       appends,
+      traffic: this.traffic,
       snapshotCallTimeoutMs,
       setTimer,
     };
@@ -156,14 +159,28 @@ export class PeerTransport implements Transport {
   deliver(from: NodeId, message: Message): void {
     if (this.#closed) return;
     this.metrics.messagesReceived++;
+    if (message.kind === "installSnapshot") {
+      this.traffic.of(from).receivedBytes += chunkBytesOf(message);
+    }
     this.#prepareConnections();
     this.#listener?.receive(from, message);
   }
 
   send(envelope: Envelope): void {
     if (this.#closed) return;
-    if (this.#dispatch(envelope.to, envelope.message)) this.metrics.messagesSent++;
-    else this.metrics.messagesDropped++;
+    if (this.#dispatch(envelope.to, envelope.message)) {
+      this.metrics.messagesSent++;
+    } else {
+      this.metrics.messagesDropped++;
+      this.traffic.of(envelope.to).failures++;
+    }
+  }
+
+  /** Pings the other members, and returns the traffic with each. */
+  readTraffic(): Promise<readonly PeerTraffic[]> {
+    return this.traffic.read([...this.#links.members], (peer, done) => {
+      return this.#links.connected(peer)?.probe(done) === true;
+    });
   }
 
   async close(): Promise<void> {
@@ -199,10 +216,9 @@ export class PeerTransport implements Transport {
   #answerAppend(to: NodeId, message: AppendEntriesResponse): boolean {
     const tag = String(message.round ?? "");
     if (this.pending.resolve(to, message.kind, tag, message)) return true;
-    return this.inbound.send(
-      to,
-      encodeAppendEntriesResponse(this.identity.nodeId, message, this.#answers),
-    );
+    const response = encodeAppendEntriesResponse(this.identity.nodeId, message, this.#answers);
+    this.traffic.of(to).sentBytes += response.length;
+    return this.inbound.send(to, response);
   }
 
   /**
@@ -248,6 +264,7 @@ export class PeerTransport implements Transport {
 
   #lost(peer: NodeId, reason: string, wasGreeted: boolean): void {
     this.metrics.connectionsLost++;
+    this.traffic.of(peer).failures++;
     if (!wasGreeted) this.#links.failed(peer);
     // Log once per outage, not for every reconnect attempt.
     if (!this.#unreachable.has(peer))

@@ -6,6 +6,7 @@ import type {
   ClusterBootstrap,
   InstanceRecords,
   LocalNode,
+  Monitoring,
   OwnAddress,
   ServedService,
   ServeHttp,
@@ -19,6 +20,7 @@ import { Attempts } from "../auth/attempts.js";
 import { Callers } from "../auth/callers.js";
 import { makeChange } from "../auth/change-users.js";
 import { type Authentication, logIn, TOKEN_LIFETIME_MS } from "../auth/log-in.js";
+import { processMetricsText } from "../observability/node-registry.js";
 import { isPeerPath } from "../peers/peer-methods.js";
 import { peerServices } from "../peers/peer-services.js";
 import type { PeerTransport } from "../peers/peer-transport.js";
@@ -100,6 +102,7 @@ export interface MemberParts {
   readonly streams: SharedStreams;
   readonly members: CallPassing;
   readonly users: UserAccounts;
+  readonly monitoring: Monitoring;
 }
 
 /** Another system's API, served on the node's port. */
@@ -191,6 +194,10 @@ export function serveNode(
     ownAddress: (authority) => ownAddress(authority),
     streams: member.shared,
     members: relay,
+    monitoring: {
+      peers: async () => (await options.peers?.readTraffic()) ?? [],
+      processText: processMetricsText,
+    },
     users: userAccounts(node, authentication),
   });
   const services: readonly ServedService[] = [

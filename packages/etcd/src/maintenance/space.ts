@@ -1,0 +1,24 @@
+import type { KvNode } from "@d-engine/node";
+
+/** What stands for the size of etcd's database file, and for its quota. */
+export interface Space {
+  readonly sizeBytes: number;
+  /** 0 if the store has no quota. */
+  readonly quotaBytes: number;
+}
+
+/**
+ * Returns the store's memory use and quota. If the heap would run out first, the size is scaled up
+ * to match, so that the store is full when the size reaches the quota.
+ */
+export function spaceOf({ store }: KvNode): Space {
+  const { room } = store;
+  if (room === undefined) return { sizeBytes: store.bytes, quotaBytes: 0 };
+  const quotaBytes = Math.round(room.max.totalBytes);
+  return { sizeBytes: Math.round(room.share * quotaBytes), quotaBytes };
+}
+
+/** Whether the NOSPACE alarm is raised: this node rejects writes for lack of memory or disk. */
+export function hasNoSpace({ driver, store }: KvNode): boolean {
+  return driver.condition.refusesWrites || store.room?.level === "full";
+}
