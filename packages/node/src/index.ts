@@ -64,6 +64,7 @@ export {
   identityOf,
   LOCAL_IDENTITY,
   PROGRAM,
+  streamCaller,
   throwDenial,
 } from "./kv-node/caller.js";
 export type { FeatureGate } from "./kv-node/feature-gate.js";

@@ -1,4 +1,7 @@
-import type { AuthCommand } from "@d-engine/codec";
+import { type AuthCommand, encodeKvWrite, Slab, withIdentity } from "@d-engine/codec";
+import type { LogIndex } from "@d-engine/core";
+import { type AuthState, KvStateMachine } from "@d-engine/kv";
+import { LOCAL_IDENTITY } from "../../node/src/kv-node/caller.js";
 import type { NodeAuth } from "../../node/src/kv-node/node-auth.js";
 
 const bytes = (text: string) => new TextEncoder().encode(text);
@@ -44,4 +47,25 @@ export async function addUsers(auth: NodeAuth): Promise<void> {
   ]) {
     await auth.change(one);
   }
+}
+
+const slab = new Slab();
+export const TOKEN_KEY = new Uint8Array(32).fill(7);
+
+/** Builds a state with authentication enabled and the user `alice`. */
+export function guardedState() {
+  const machine = new KvStateMachine();
+  const change = (kind: AuthCommand["change"], given: GivenChange = {}): AuthState => {
+    const command = withIdentity(
+      slab,
+      encodeKvWrite(slab, authChange(kind, given)),
+      LOCAL_IDENTITY,
+    );
+    machine.apply((machine.lastApplied + 1) as LogIndex, command);
+    return machine.auth;
+  };
+  change("addUser", { user: "alice" });
+  change("grantRole", { user: "alice", role: "root" });
+  const auth = change("enable", { secret: TOKEN_KEY });
+  return { auth, change };
 }

@@ -3,6 +3,7 @@ import {
   type ServedCall,
   type ServedStream,
   type ServeStream,
+  streamCaller,
 } from "@d-engine/node";
 import { create, toBinary } from "@d-engine/proto";
 import { LeaseKeepAliveRequestSchema, LeaseKeepAliveResponseSchema } from "@d-engine/proto/etcd";
@@ -31,7 +32,8 @@ class Renewals implements ServedStream {
   constructor(etcd: EtcdNode, call: ServedCall) {
     this.#etcd = etcd;
     this.#call = call;
-    const { path, caller, authority, headers } = call;
+    const { path, authority, headers } = call;
+    const caller = streamCaller(call.caller);
     this.#renewer = { path, caller, authority, headers, isClosed: () => this.#isClosed };
   }
 

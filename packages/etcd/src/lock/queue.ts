@@ -1,5 +1,6 @@
 import { isEngineError } from "@d-engine/core";
 import type { KvEvent } from "@d-engine/kv";
+import { streamCaller } from "@d-engine/node";
 import type { MessageShape } from "@d-engine/proto";
 import {
   type KeyValue,
@@ -62,7 +63,9 @@ export class Queue {
 
   constructor(setup: QueueSetup, name: Uint8Array, call: OnBehalf) {
     this.#setup = setup;
-    this.#call = call;
+    // A transport's call object is a class instance, so spreading it would lose fields.
+    const { caller, authority, headers, signal } = call;
+    this.#call = { caller: streamCaller(caller), authority, headers, signal };
     this.#prefix = Buffer.concat([name, Buffer.from("/")]);
     this.span = { key: this.#prefix, rangeEnd: Buffer.concat([name, Buffer.from("0")]) };
   }
@@ -112,9 +115,7 @@ export class Queue {
 
   /** Removes an entry, even if the caller has disconnected. */
   async leave({ key, revision }: Pick<QueueEntry, "key" | "revision">): Promise<Header> {
-    // A transport's call object is a class instance, so spreading it would lose fields.
-    const { caller, authority, headers } = this.#call;
-    const call = { caller, authority, headers, signal: new AbortController().signal };
+    const call = { ...this.#call, signal: new AbortController().signal };
     const { header } = await this.#setup.ask(
       KV.method.txn,
       {

@@ -2,6 +2,7 @@ import { Slab } from "@d-engine/codec";
 import { isEngineError } from "@d-engine/core";
 import type { LeaseNames } from "@d-engine/kv";
 import {
+  type Caller,
   concernsWatch,
   decodeLastingRequest,
   type LocalWatch,
@@ -9,6 +10,7 @@ import {
   type ServedStream,
   type ServeStream,
   StatusError,
+  streamCaller,
   type WatchMessage,
   WatchPump,
   type WatchSetup,
@@ -39,6 +41,7 @@ class EtcdWatches implements ServedStream, WatchHost {
   readonly #etcd: EtcdNode;
   readonly #setup: WatchSetup;
   readonly #call: ServedCall;
+  readonly #caller: Caller;
   readonly #pump: WatchPump;
   readonly #watches = new Map<number, EtcdWatch>();
   readonly #specs = new Map<number, EtcdWatchSpec>();
@@ -60,6 +63,7 @@ class EtcdWatches implements ServedStream, WatchHost {
     this.#etcd = etcd;
     this.#setup = setup;
     this.#call = call;
+    this.#caller = streamCaller(call.caller);
     this.#pump = new WatchPump({
       write: (bytes, sent) => call.send(bytes, sent),
       writePieces: (pieces, sent) => call.send(Buffer.concat(pieces), sent),
@@ -179,10 +183,10 @@ class EtcdWatches implements ServedStream, WatchHost {
   /** Opens a watch, and confirms it to the client if `isNew`. */
   #open(id: number, spec: EtcdWatchSpec, isNew = false): void {
     const { node, quota } = this.#setup;
-    const { caller, connection } = this.#call;
+    const { connection } = this.#call;
     let watch: LocalWatch;
     try {
-      watch = quota.open(connection, () => node.watch(spec, { caller }));
+      watch = quota.open(connection, () => node.watch(spec, { caller: this.#caller }));
     } catch (error) {
       // As in etcd, a client that never logged in gets the error on the watch, not on the stream.
       if (!this.#isAuthenticated && isLogInMissing(error)) return this.#refuse(reasonOf(error));
@@ -237,7 +241,7 @@ function isLogInMissing(error: unknown): boolean {
   return isEngineError(error, "UNAUTHENTICATED");
 }
 
-/** The error for an expired login. It makes clients log in again and resume their watches. */
+/** The error for a revoked login. It makes clients log in again and resume their watches. */
 function loginEnded(): StatusError {
   return new StatusError("UNAVAILABLE", "etcdserver: the login has ended");
 }

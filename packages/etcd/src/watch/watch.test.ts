@@ -1,4 +1,4 @@
-import { ANONYMOUS, type Caller } from "@d-engine/node";
+import { ANONYMOUS, type Caller, PROGRAM } from "@d-engine/node";
 import { Auth, KV, Watch, type WatchCreateRequest, type WatchResponse } from "@d-engine/proto/etcd";
 import { beforeEach, describe, expect, it } from "vitest";
 import { Bed, type Stream } from "../../test/bed.js";
@@ -149,6 +149,12 @@ describe("the etcd Watch service", () => {
         "rpc error: code = InvalidArgument desc = etcdserver: user name is empty";
       expect(await news()).toMatchObject([{ created: true, canceled: true, cancelReason }]);
       expect(failures).toEqual([]);
+    });
+
+    it("keeps the login that it was opened with", async () => {
+      openAs({ ...ANONYMOUS, forStream: () => PROGRAM });
+      create({ key: a });
+      expect(await news()).toMatchObject([{ created: true, canceled: false }]);
     });
 
     it("makes clients log in again, without losing their watches, when their token is invalidated", async () => {

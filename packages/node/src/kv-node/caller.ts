@@ -14,6 +14,15 @@ export interface Caller {
    * @throws EngineError `UNAUTHENTICATED`, or `CLUSTER_UNAVAILABLE` if this node has not caught up
    */
   identityIn(auth: AuthState): Identity;
+  /** Returns a token for forwarding the call, if its own credentials would not do there. */
+  tokenForMembers?(): string | undefined;
+  /** Returns this caller for one stream, whose login does not expire once it has been accepted. */
+  forStream?(): Caller;
+}
+
+/** Returns the caller to use for the whole of a long call. See `Caller.forStream`. */
+export function streamCaller(caller: Caller): Caller {
+  return caller.forStream?.() ?? caller;
 }
 
 /** A caller that sent no credentials. */

@@ -8,7 +8,8 @@ export type UsersChange = Omit<AuthCommand, "secret">;
 /** A node's user accounts. The server implements password hashing and token signing. */
 export interface UserAccounts {
   /**
-   * Exchanges a password for a token. The token is empty while authentication is disabled.
+   * Exchanges a password for a token that lasts while it is used. The token is empty while
+   * authentication is disabled.
    *
    * @throws EngineError `UNAUTHENTICATED`, `RATE_LIMITED`, `INVALID_REQUEST`
    */

@@ -4,7 +4,7 @@ import { isEtcdName } from "@d-engine/kv";
 import type { DeadlineOptions, LocalNode } from "@d-engine/node";
 import type { Attempts } from "./attempts.js";
 import { PASSWORD_BYTES_MAX, passwordMatches } from "./password.js";
-import { signToken, type TokenPorts } from "./token.js";
+import { type LifetimeStart, signToken, type TokenPorts } from "./token.js";
 
 /** Login token lifetime. It balances the cost of renewals against the risk of a stolen token. */
 export const TOKEN_LIFETIME_MS = 3_600_000;
@@ -34,6 +34,7 @@ export async function logIn(
   { attempts, tokens, tokenLifetimeMs }: Authentication,
   { user: name, password }: { readonly user: string; readonly password: string },
   options: DeadlineOptions,
+  countedFrom?: LifetimeStart,
 ): Promise<GivenToken> {
   const user = keyToString(Buffer.from(name));
   const epochOf = async (): Promise<number | undefined> => {
@@ -53,7 +54,7 @@ export async function logIn(
   if (epoch === undefined && (await hasMissed(before, node, options))) epoch = await epochOf();
   if (epoch === undefined) throw wrongCredentials();
   const identity = { user, epoch, local: false };
-  const token = signToken(node.auth.state, identity, tokenLifetimeMs, tokens);
+  const token = signToken(node.auth.state, identity, tokenLifetimeMs, tokens, countedFrom);
   return { token, lifetimeMs: tokenLifetimeMs };
 }
 

@@ -1,33 +1,9 @@
-import type { AuthCommand } from "@d-engine/codec";
-import { encodeKvWrite, Slab, withIdentity } from "@d-engine/codec";
-import type { LogIndex } from "@d-engine/core";
-import { type AuthState, KvStateMachine } from "@d-engine/kv";
+import type { AuthState } from "@d-engine/kv";
 import { describe, expect, it } from "vitest";
-import { ANONYMOUS, LOCAL_IDENTITY } from "../../../node/src/kv-node/caller.js";
-import { authChange, type GivenChange } from "../../test/auth-changes.js";
+import { ANONYMOUS } from "../../../node/src/kv-node/caller.js";
+import { guardedState, TOKEN_KEY } from "../../test/auth-changes.js";
 import { Callers } from "./callers.js";
 import { newLongLivedToken, signToken, TokenCaller } from "./token.js";
-
-const slab = new Slab();
-const key = new Uint8Array(32).fill(7);
-
-/** Builds a state with authentication enabled and the user `alice`. */
-function guarded() {
-  const machine = new KvStateMachine();
-  const change = (kind: AuthCommand["change"], given: GivenChange = {}): AuthState => {
-    const command = withIdentity(
-      slab,
-      encodeKvWrite(slab, authChange(kind, given)),
-      LOCAL_IDENTITY,
-    );
-    machine.apply((machine.lastApplied + 1) as LogIndex, command);
-    return machine.auth;
-  };
-  change("addUser", { user: "alice" });
-  change("grantRole", { user: "alice", role: "root" });
-  const auth = change("enable", { secret: key });
-  return { auth, change };
-}
 
 function ports(nowMs = 1_000, clusterId = "c") {
   return { clusterId, nowMs: () => nowMs };
@@ -38,7 +14,7 @@ const unauthenticated = expect.objectContaining({ code: "UNAUTHENTICATED" });
 
 describe("a login token", () => {
   it("identifies the user until the token expires", () => {
-    const { auth } = guarded();
+    const { auth } = guardedState();
     let nowMs = 1_000;
     const clock = { clusterId: "c", nowMs: () => nowMs };
     const caller = new TokenCaller(signToken(auth, alice, 500, clock), clock);
@@ -50,19 +26,19 @@ describe("a login token", () => {
   });
 
   it("is rejected after the signing key or password changes, even if it is cached", () => {
-    const { auth, change } = guarded();
+    const { auth, change } = guardedState();
     const caller = new TokenCaller(signToken(auth, alice, 500, ports()), ports());
     expect(caller.identityIn(auth)).toEqual(alice);
-    const rekeyed = guarded().change("disable");
-    expect(rekeyed.tokenKey).toEqual(key);
-    const other = guarded().change("enable", { secret: new Uint8Array(32) });
+    const rekeyed = guardedState().change("disable");
+    expect(rekeyed.tokenKey).toEqual(TOKEN_KEY);
+    const other = guardedState().change("enable", { secret: new Uint8Array(32) });
     expect(() => caller.identityIn(other)).toThrow(unauthenticated);
     const changed = change("setPassword", { user: "alice" });
     expect(() => caller.identityIn(changed)).toThrow(unauthenticated);
   });
 
   it("causes a retryable error on a node that does not know the user yet", () => {
-    const { auth, change } = guarded();
+    const { auth, change } = guardedState();
     change("addUser", { user: "bob" });
     const newer = change("grantRole", { user: "bob", role: "root" });
     const bob = { user: "bob", epoch: 4, local: false };
@@ -79,7 +55,7 @@ describe("a login token", () => {
     },
     {
       name: "a token signed with another key",
-      made: () => signToken(guarded().change("enable"), alice, 500, ports()),
+      made: () => signToken(guardedState().change("enable"), alice, 500, ports()),
     },
     {
       name: "a token with forged claims",
@@ -103,7 +79,7 @@ describe("a login token", () => {
     { name: "a long-lived token with a malformed name", made: () => "det.e30.e30" },
     { name: "a long-lived token with invalid JSON", made: () => "det.AAAA.e30" },
   ])("is rejected without being echoed in the error: $name", ({ made }) => {
-    const { auth } = guarded();
+    const { auth } = guardedState();
     const token = made(auth);
     const caller = new TokenCaller(token, ports());
     expect(() => caller.identityIn(auth)).toThrow(unauthenticated);
@@ -125,7 +101,7 @@ function forged(token: string): string {
 
 describe("a long-lived token", () => {
   it("stays valid across password changes until it is deleted", () => {
-    const { change } = guarded();
+    const { change } = guardedState();
     const { token, hash } = newLongLivedToken("alice", "ci");
     const auth = change("addToken", { user: "alice", token: "ci", secret: hash });
     const caller = new TokenCaller(token, ports());
@@ -138,7 +114,7 @@ describe("a long-lived token", () => {
 });
 
 describe("Callers", () => {
-  const { auth } = guarded();
+  const { auth } = guardedState();
   const token = signToken(auth, alice, 500, ports(0));
   it.each([
     { name: "Bearer header from a d-engine client", headers: { authorization: `Bearer ${token}` } },

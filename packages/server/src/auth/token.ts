@@ -1,8 +1,9 @@
 import { createHash, createHmac, randomBytes, timingSafeEqual } from "node:crypto";
 import type { Identity } from "@d-engine/codec";
-import { EngineError } from "@d-engine/core";
+import { EngineError, isEngineError } from "@d-engine/core";
 import type { AuthState } from "@d-engine/kv";
 import { type Caller, LOCAL_IDENTITY } from "@d-engine/node";
+import type { ActiveLogins, LoginActivity } from "./active-logins.js";
 
 /**
  * There are two kinds of token. Both are ASCII and are sent as `authorization: Bearer TOKEN`:
@@ -11,6 +12,7 @@ import { type Caller, LOCAL_IDENTITY } from "@d-engine/node";
  *   the node's auth revision, and wall-clock expiry in ms. MAC is an HMAC-SHA256 of the cluster id
  *   and claims, with a key from the replicated state. Every node of this cluster accepts the token.
  *   No other cluster does, not even one restored from a backup.
+ *   A login through the etcd API has a fifth claim: the ms that it lasts after each use.
  * - `det.NAME.SECRET` is for programs and is valid until deleted. NAME is a base64url JSON array:
  *   user, token id. SECRET is 32 random bytes; the state stores their SHA-256.
  *
@@ -27,7 +29,12 @@ export interface TokenPorts {
   readonly clusterId: string;
   /** Returns the wall-clock time. */
   readonly nowMs: () => number;
+  /** If absent, every login ends at its signed expiry. */
+  readonly logins?: ActiveLogins;
 }
+
+/** The moment from which a token's lifetime is counted. */
+export type LifetimeStart = "login" | "lastUse";
 
 /** Signs a token for an authenticated user or for a node's embedding program. */
 export function signToken(
@@ -35,8 +42,10 @@ export function signToken(
   { user, epoch }: Identity,
   lifetimeMs: number,
   ports: TokenPorts,
+  countedFrom: LifetimeStart = "login",
 ): string {
   const claims = [user, epoch, auth.revision, ports.nowMs() + lifetimeMs];
+  if (countedFrom === "lastUse") claims.push(lifetimeMs);
   const encoded = Buffer.from(JSON.stringify(claims)).toString("base64url");
   const mac = macOf(auth.tokenKey, ports.clusterId, encoded).toString("base64url");
   return `${sessionPrefix}.${encoded}.${mac}`;
@@ -57,7 +66,7 @@ export function newLongLivedToken(
 export class TokenCaller implements Caller {
   readonly #token: string;
   readonly #ports: TokenPorts;
-  #known: { readonly auth: AuthState; readonly found: Found } | undefined;
+  #known: Known | undefined;
 
   constructor(token: string, ports: TokenPorts) {
     this.#token = token;
@@ -65,19 +74,85 @@ export class TokenCaller implements Caller {
   }
 
   identityIn(auth: AuthState): Identity {
-    if (this.#known?.auth !== auth) {
-      this.#known = { auth, found: verifyToken(this.#token, auth, this.#ports.clusterId) };
-    }
-    const { identity, untilMs } = this.#known.found;
-    if (this.#ports.nowMs() < untilMs) return identity;
-    throw unauthenticated("token has expired; sign in again");
+    return this.#use(auth, false);
   }
+
+  tokenForMembers(): string | undefined {
+    return this.#resign(this);
+  }
+
+  forStream(): Caller {
+    let isAdmitted = false;
+    const caller: Caller = {
+      identityIn: (auth) => {
+        const identity = this.#use(auth, isAdmitted);
+        isAdmitted = true;
+        return identity;
+      },
+      tokenForMembers: () => this.#resign(caller),
+    };
+    return caller;
+  }
+
+  #use(auth: AuthState, ignoresExpiry: boolean): Identity {
+    const { found, activity } = this.#verified(auth);
+    const nowMs = this.#ports.nowMs();
+    if (!ignoresExpiry && nowMs >= (activity ?? found).untilMs) {
+      throw unauthenticated("token has expired; sign in again");
+    }
+    if (activity !== undefined) activity.untilMs = Math.max(activity.untilMs, nowMs + found.idleMs);
+    return found.identity;
+  }
+
+  #verified(auth: AuthState): Known {
+    if (this.#known?.auth === auth) return this.#known;
+    const { clusterId, logins } = this.#ports;
+    const found = verifyToken(this.#token, auth, clusterId);
+    const { untilMs, idleMs } = found;
+    const activity = idleMs > 0 ? logins?.of(this.#token, untilMs, idleMs) : undefined;
+    this.#known = { auth, found, activity };
+    return this.#known;
+  }
+
+  /** The leader may not have seen this login in use, so it gets a token that it accepts anyway. */
+  #resign(caller: Caller): string | undefined {
+    const auth = this.#ports.logins?.auth();
+    if (auth?.enabled !== true) return undefined;
+    try {
+      const known = this.#verified(auth);
+      if (known.activity === undefined) return undefined;
+      const identity = caller.identityIn(auth);
+      const nowMs = this.#ports.nowMs();
+      if (known.forwarded === undefined || nowMs >= known.forwarded.renewAtMs) {
+        const token = signToken(auth, identity, forwardedLifetimeMs, this.#ports);
+        known.forwarded = { token, renewAtMs: nowMs + forwardedLifetimeMs / 2 };
+      }
+      return known.forwarded.token;
+    } catch (error) {
+      // This node may be behind, so the leader gets the original token and decides.
+      if (isEngineError(error)) return undefined;
+      throw error;
+    }
+  }
+}
+
+/** Long enough to cover any difference between the members' clocks. */
+const forwardedLifetimeMs = 3_600_000;
+
+/** The verification of a token under one auth state. */
+interface Known {
+  readonly auth: AuthState;
+  readonly found: Found;
+  readonly activity: LoginActivity | undefined;
+  forwarded?: { readonly token: string; readonly renewAtMs: number };
 }
 
 interface Found {
   readonly identity: Identity;
   /** Wall-clock expiry time. */
   readonly untilMs: number;
+  /** How long the login lasts after each use, or 0 if its expiry is fixed. */
+  readonly idleMs: number;
 }
 
 /** @throws EngineError `UNAUTHENTICATED` or `CLUSTER_UNAVAILABLE`. Errors never quote the token. */
@@ -89,14 +164,22 @@ function verifyToken(token: string, auth: AuthState, clusterId: string): Found {
   throw notAToken();
 }
 
+type LoginClaims = [
+  user: string,
+  epoch: number,
+  revision: number,
+  untilMs: number,
+  idleMs?: number,
+];
+
 function verifyLoginToken(claims: string, mac: string, auth: AuthState, clusterId: string): Found {
   const expected = macOf(auth.tokenKey, clusterId, claims);
   if (!isEqual(Buffer.from(mac, "base64url"), expected)) {
     throw unauthenticated("the token is from another cluster: sign in again");
   }
   // The MAC is valid, so we wrote these claims and can trust their shape.
-  const [user, epoch, revision, untilMs] = parsed(claims) as [string, number, number, number];
-  if (user === "") return { identity: LOCAL_IDENTITY, untilMs };
+  const [user, epoch, revision, untilMs, idleMs = 0] = parsed(claims) as LoginClaims;
+  if (user === "") return { identity: LOCAL_IDENTITY, untilMs, idleMs };
   const known = auth.users.get(user);
   if (known?.epoch !== epoch && revision > auth.revision) {
     const message = "this node does not know the user or its new password yet; try again";
@@ -105,7 +188,7 @@ function verifyLoginToken(claims: string, mac: string, auth: AuthState, clusterI
   if (known?.epoch !== epoch) {
     throw unauthenticated("the token's user was deleted or has a new password");
   }
-  return { identity: { user, epoch, local: false }, untilMs };
+  return { identity: { user, epoch, local: false }, untilMs, idleMs };
 }
 
 function verifyLongLivedToken(name: string, secret: string, auth: AuthState): Found {
@@ -117,7 +200,7 @@ function verifyLongLivedToken(name: string, secret: string, auth: AuthState): Fo
     throw unauthenticated("the token does not exist or was deleted");
   }
   const identity = { user: known.name, epoch: known.epoch, local: false };
-  return { identity, untilMs: Number.POSITIVE_INFINITY };
+  return { identity, untilMs: Number.POSITIVE_INFINITY, idleMs: 0 };
 }
 
 function parsed(encoded: string): readonly unknown[] {

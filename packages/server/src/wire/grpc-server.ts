@@ -16,6 +16,7 @@ import type {
 import { MemberServices, ofCluster } from "@d-engine/node";
 import { type HostPort, parseHostPort, pathOf } from "@d-engine/rpc";
 import { nodeClock } from "@d-engine/storage";
+import { ActiveLogins } from "../auth/active-logins.js";
 import { Attempts } from "../auth/attempts.js";
 import { Callers } from "../auth/callers.js";
 import { makeChange } from "../auth/change-users.js";
@@ -161,7 +162,8 @@ export function serveNode(
   const { metrics, answers } = ports;
   const onBug = options.onBug ?? warnOfBug;
   const { clusterId } = options.node.identity;
-  const tokens = { clusterId, nowMs: () => realTime.wallMs() };
+  const logins = new ActiveLogins(() => options.node.auth.state, realTime.wallMs());
+  const tokens = { clusterId, nowMs: () => realTime.wallMs(), logins };
   const callers = options.callers ?? new Callers(tokens);
   const attempts = options.attempts ?? new Attempts(nowMs);
   const tokenLifetimeMs = options.tokenLifetimeMs ?? TOKEN_LIFETIME_MS;
@@ -323,7 +325,8 @@ const REASONS: ReadonlyMap<string, string> = new Map([
 /** Exposes a node's login and user management to external services, such as the etcd API. */
 function userAccounts(node: LocalNode, authentication: Authentication): UserAccounts {
   return {
-    logIn: async (given, options) => (await logIn(node, authentication, given, options)).token,
+    logIn: async (given, options) =>
+      (await logIn(node, authentication, given, options, "lastUse")).token,
     change: async (change, password, options) => {
       await makeChange(node, authentication.attempts, { change, password }, options);
     },

@@ -216,10 +216,12 @@ class RelayedCall implements ServedStream {
 
 /** Builds the outbound call from the client's path and headers. */
 function startOf(call: ServedRequest) {
+  const token = call.caller.tokenForMembers?.();
   return {
     path: call.path,
     headers: {
       ...copied(call.headers, ["authorization", "token", FOR_CLUSTER_HEADER]),
+      ...(token === undefined ? {} : { authorization: `Bearer ${token}` }),
       [PASSED_HEADER]: "1",
     },
     greeted: (headers: ReceivedHeaders) => call.greet(copied(headers, [CLUSTER_HEADER])),
