@@ -39,7 +39,14 @@ import type { Engine } from "./engine.js";
 import { EngineHandle } from "./engine-handle.js";
 import { etcdLimitsOf, withEtcdDefaults } from "./etcd-limits.js";
 import { limitsOf } from "./limits-in-force.js";
-import { openAdminPort, openPort, type PortConfig, resolvePort } from "./node-port.js";
+import {
+  type AsEtcd,
+  type EtcdPages,
+  openAdminPort,
+  openPort,
+  type PortConfig,
+  resolvePort,
+} from "./node-port.js";
 import { type StartArgument, startConfigOf } from "./start-config.js";
 
 /** The data directory and the settings. Only `dataDir` is required. */
@@ -53,6 +60,7 @@ export interface ClaimingConfig extends EngineConfig {
   readonly claim?: DirectoryClaim;
   /** The number of in-memory copies of the store: 2 if another thread mirrors it. */
   readonly storeCopies?: number;
+  readonly asEtcd?: AsEtcd;
 }
 
 /**
@@ -173,6 +181,7 @@ export class EmbeddedEngine extends EngineHandle<WriteOutcome> implements Engine
       etcdRequestBytesMax: _etcdRequestBytesMax,
       claim,
       storeCopies,
+      asEtcd,
       ...limits
     } = withEtcdDefaults(given);
     const { nodeId, listen, address, advertise, reachedAt } = resolvePort(given);
@@ -180,19 +189,35 @@ export class EmbeddedEngine extends EngineHandle<WriteOutcome> implements Engine
     const settings = resolveSettings({ ...limits, nodeId, address });
     const hooks = { logger: givenLogger, onProgress: givenOnProgress };
     const { logger, onProgress } = guardedHooks(hooks);
-    const surroundings = { logger, onProgress, signal, reachedAt, claim, storeCopies };
+    const surroundings = {
+      logger,
+      onProgress,
+      signal,
+      reachedAt,
+      claim,
+      storeCopies,
+      ...asEtcd?.node,
+    };
     const started = await (dataDir === undefined
       ? startMemoryNode(settings, surroundings)
       : startKvNode(dataDir, settings, surroundings));
     let adminServer: AdminServer | undefined;
     try {
       const { snapshotBytesPerSecond, requestTimeoutMs } = settings.driver;
+      const etcdPages: EtcdPages = {};
+      const hasTls = settings.security.tlsCert !== "";
       // Open the admin port first: it reports progress while startup waits for the cluster.
-      adminServer = await openAdminPort(started, given, settings.security.tlsCert !== "", logger);
+      adminServer = await openAdminPort(started, { ...given, etcdPages }, hasTls, logger);
       const server =
         listen === undefined
           ? undefined
-          : await openPort(started, listen, { advertise, etcd }, logger, snapshotBytesPerSecond);
+          : await openPort(
+              started,
+              listen,
+              { advertise, etcd, etcdPages, asEtcd },
+              logger,
+              snapshotBytesPerSecond,
+            );
       const engine = new EmbeddedEngine(started, { server, adminServer }, settings, limits);
       if (started.node.isOnlyMember) await engine.elected(settings.raft.electionTimeoutMs);
       if (dataDir === undefined) return engine;

@@ -19,7 +19,11 @@ import {
   silentLogger,
   startGrpcServer,
 } from "@d-engine/server";
-import { usableListenAddress } from "@d-engine/server/internal";
+import {
+  type Listener,
+  type StartSurroundings,
+  usableListenAddress,
+} from "@d-engine/server/internal";
 import { loadEtcd } from "./load-etcd.js";
 
 /** A node's network settings. */
@@ -69,6 +73,18 @@ export interface PortConfig {
    */
   readonly etcdRequestBytesMax?: number | undefined;
 }
+
+/** What `d-engine etcd serve` configures beyond the settings. @internal */
+export interface AsEtcd {
+  /** They replace the port at `listen`. */
+  readonly listeners: readonly Listener[];
+  readonly corsOrigins: readonly string[];
+  readonly tokenLifetimeMs: number;
+  readonly node: Pick<StartSurroundings, "profile" | "tlsUse" | "quotaBytes">;
+}
+
+/** The etcd API's pages by path. `openPort` fills it in for the admin port, which opens earlier. */
+export type EtcdPages = Partial<EtcdApi["pages"]>;
 
 interface Surroundings extends PortConfig, OwnMember {
   readonly join?: readonly string[] | string | undefined;
@@ -150,7 +166,11 @@ function checkReachable(listen: string | undefined, advertise: string | undefine
 /** Opens the admin port, including the console, if `adminListen` is set. */
 export async function openAdminPort(
   started: StartedKvNode,
-  { adminListen, console: level = CONSOLE_DEFAULT }: PortConfig,
+  {
+    adminListen,
+    console: level = CONSOLE_DEFAULT,
+    etcdPages,
+  }: PortConfig & { readonly etcdPages?: EtcdPages },
   clientsNeedTls: boolean,
   logger: Logger = silentLogger,
 ): Promise<AdminServer | undefined> {
@@ -162,6 +182,7 @@ export async function openAdminPort(
       started,
       listen,
       site,
+      otherPages: etcdPages,
       gauges: queueGauges(started, logger),
       nowMs: realTime.nowMs,
       onBug: (error, path) =>
@@ -176,17 +197,26 @@ export async function openAdminPort(
 /** The default console level, which reveals no more than the unauthenticated `/metrics`. */
 export const CONSOLE_DEFAULT: ConsoleLevel = "status";
 
+interface PortApis {
+  readonly advertise: string | undefined;
+  readonly etcd: EtcdLimits | undefined;
+  readonly etcdPages?: EtcdPages;
+  readonly asEtcd?: AsEtcd | undefined;
+}
+
 /** Starts listening for clients and peers on behalf of a running node. */
 export async function openPort(
-  { node, attempts, peers, security, instances, founding, ports }: StartedKvNode,
+  { node, attempts, peers, security, instances, founding, ports, profileOf }: StartedKvNode,
   listen: string,
-  { advertise, etcd }: { advertise: string | undefined; etcd: EtcdLimits | undefined },
+  { advertise, etcd, etcdPages = {}, asEtcd }: PortApis,
   logger: Logger | undefined,
   snapshotBytesPerSecond: number,
 ): Promise<GrpcServer> {
   const isSecure = security.clientTls !== undefined;
+  const cors = asEtcd && { corsOrigins: asEtcd.corsOrigins };
   // Load the etcd API only if it is enabled.
-  const other = etcd && (await etcdOver({ node, isSecure, limits: etcd }));
+  const other =
+    etcd && (await etcdOver({ node, isSecure, limits: etcd, profileOf, ...cors }, etcdPages));
   return await startGrpcServer({
     node,
     attempts,
@@ -199,6 +229,7 @@ export async function openPort(
     founding,
     other,
     listen,
+    ...(asEtcd && { listeners: asEtcd.listeners, tokenLifetimeMs: asEtcd.tokenLifetimeMs }),
     ...(advertise === undefined ? {} : { advertise }),
     onBug: (error, method) =>
       logger?.error(`call to ${method} failed because of a bug in d-engine`, { error }),
@@ -206,8 +237,13 @@ export async function openPort(
 }
 
 async function etcdOver(
-  node: Pick<EtcdSetup, "node" | "isSecure" | "limits">,
+  node: Pick<EtcdSetup, "node" | "isSecure" | "limits" | "profileOf" | "corsOrigins">,
+  pages: EtcdPages,
 ): Promise<(member: Omit<EtcdSetup, keyof typeof node>) => EtcdApi> {
   const { etcdApi } = await loadEtcd();
-  return (member) => etcdApi({ ...node, ...member });
+  return (member) => {
+    const api = etcdApi({ ...node, ...member });
+    Object.assign(pages, api.pages);
+    return api;
+  };
 }

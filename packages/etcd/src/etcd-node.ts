@@ -1,5 +1,5 @@
 import { type DeleteRangeCommand, encodeKvWrite, Slab, type TxnCommand } from "@d-engine/codec";
-import { EngineError, isEngineError } from "@d-engine/core";
+import { EngineError, isEngineError, type NodeId } from "@d-engine/core";
 import {
   type InParts,
   type KeyRange,
@@ -47,6 +47,8 @@ export interface EtcdSetup {
   readonly ownAddress: OwnAddress;
   /** Whether this node and all other members require TLS. */
   readonly isSecure: boolean;
+  /** Returns a member's profile: empty if it has none, `undefined` if it has not been heard of. */
+  readonly profileOf?: ((id: NodeId) => string | undefined) | undefined;
   /** State that etcd streams share with the streams of the node's native services. */
   readonly streams: SharedStreams;
   /** Forwards calls that only the leader can serve. */

@@ -1,6 +1,7 @@
 /** The etcd v3 API on top of a d-engine node. */
 
 export type { FileBytes } from "./bolt/bolt-reader.js";
+export { encodeProfile } from "./cluster/member-profile.js";
 export type { EtcdLimits, EtcdSetup } from "./etcd-node.js";
 export type { EtcdClientSetup } from "./import/etcd-client.js";
 export { EtcdClient } from "./import/etcd-client.js";

@@ -45,7 +45,7 @@ import { CallMetrics } from "./metrics/call-metrics.js";
 import { metricsPage } from "./metrics/metrics-page.js";
 import { ownCalls } from "./own-calls.js";
 import { healthPages } from "./pages/health.js";
-import { jsonPage } from "./pages/page.js";
+import { jsonPage, type Page } from "./pages/page.js";
 import { promised } from "./promised.js";
 import { ETCD_VERSION, STORAGE_VERSION } from "./version.js";
 import { serveWatch } from "./watch/watch-stream.js";
@@ -55,6 +55,8 @@ export interface EtcdApi {
   readonly services: readonly ServedService[];
   /** The JSON gateway over HTTP/1.1, plus the health, version and metrics pages. */
   readonly http: ServeHttp;
+  /** Those pages by path, for serving them on another port as well. */
+  readonly pages: Readonly<Record<string, Page>>;
 }
 
 /** Creates the etcd v3 API for a node, to be served on its port. */
@@ -86,7 +88,7 @@ export function etcdApi(setup: EtcdSetup): EtcdApi {
       }
     },
   });
-  return { services, http };
+  return { services, http, pages };
 }
 
 function servicesOf(etcd: EtcdNode): readonly ServedService[] {

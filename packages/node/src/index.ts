@@ -51,6 +51,8 @@ export {
   /** @deprecated Use `MemberSlotSetup`. */
   type MemberSlotSetup as PlaceSetup,
 } from "./joining/claim-member-slot.js";
+export type { FindMemberOptions } from "./joining/find-added-member.js";
+export { findAddedMember } from "./joining/find-added-member.js";
 export type { Connect } from "./joining/join-caller.js";
 export type { JoinAs, Joined, JoinOptions } from "./joining/join-cluster.js";
 export { joinCluster } from "./joining/join-cluster.js";
@@ -94,7 +96,7 @@ export type { InstanceDirectory, PeerIdentity } from "./members/handshake.js";
 export { identityHeaders, NO_INSTANCES, readIdentity, refusePeer } from "./members/handshake.js";
 export { InstanceRegistrar } from "./members/instance-registrar.js";
 export type { MemberGuard } from "./members/member-guard.js";
-export { isSameAddress } from "./members/member-place.js";
+export { isSameAddress, PROFILE_CHARS_MAX } from "./members/member-place.js";
 export type { GivenAddress } from "./members/member-search.js";
 export { type Monitoring, PeerTraffic } from "./members/monitoring.js";
 export type { Admission, PeerAdmissionOptions, Refused } from "./members/peer-admission.js";

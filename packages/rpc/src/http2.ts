@@ -2,7 +2,9 @@
 
 export { endOfHeaders } from "./client/call-result.js";
 export {
+  attachDialPolicy,
   type ClientTls,
+  type DialPolicy,
   type TlsContext,
   type TlsSource,
   type TlsVersion,
@@ -33,6 +35,6 @@ export {
 export type { HeaderField } from "./http2/static-table.js";
 export { WINDOW_BYTES } from "./http2/windows.js";
 export { type ConnectionLimits, ConnectionMonitor } from "./server/connection-monitor.js";
-export { GRPC_ONLY, startsHttp1 } from "./server/preface.js";
+export { GRPC_ONLY, NO_ETCD_API, startsHttp1 } from "./server/preface.js";
 export { RequestHeaders } from "./server/request-headers.js";
 export { ServerConnection } from "./server/server-connection.js";

@@ -1,6 +1,6 @@
 /** Internal API for this repository's packages, tests and tools. Do not depend on it. */
 
-export { decodeRequest, identityHeaders, readIdentity } from "@d-engine/node";
+export { decodeRequest, identityHeaders, PROFILE_CHARS_MAX, readIdentity } from "@d-engine/node";
 export { nodeFileSystem } from "@d-engine/storage";
 export type { DirectoryClaim, DirectoryRef, HolderExit } from "@d-engine/storage/internal";
 export {
@@ -23,6 +23,7 @@ export { adminOver, authOver } from "./control/control-client.js";
 export { ControlServer } from "./control/control-server.js";
 export { callHost } from "./control/control-service.js";
 export { EngineFailure } from "./engine-failure.js";
+export { lookUpMember } from "./join/look-up-member.js";
 export { DeadGuests } from "./local/dead-guests.js";
 export type { GuestDirectory } from "./local/guest-directory.js";
 export { openGuestDirectory } from "./local/guest-directory.js";
@@ -54,8 +55,12 @@ export {
   encodeChunk,
   encodeSnapshotResponse,
 } from "./peers/snapshot-codec.js";
+export { NodeSecurity, type TlsUse } from "./security/node-security.js";
 export { PeerSecret } from "./security/peer-secret.js";
+export type { ListenerTls } from "./security/server-tls.js";
 export { sameHeapLimits } from "./settings/memory-limits.js";
 export { startMemoryNode } from "./start-kv-node.js";
+export type { StartSurroundings } from "./start-node.js";
 export { usableListenAddress } from "./wire/listen-address.js";
+export type { Listener } from "./wire/listeners.js";
 export { REQUEST_OVERHEAD_BYTES } from "./wire/message-sizes.js";

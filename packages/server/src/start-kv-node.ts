@@ -12,7 +12,7 @@ import type { ResolvedSettings } from "./options.js";
 import type { PeerTransport } from "./peers/peer-transport.js";
 import type { NodeSecurity } from "./security/node-security.js";
 import { settingAdvice } from "./settings/setting-conflicts.js";
-import { ownQuota, watchHeap } from "./settings/store-quota.js";
+import { lowered, ownQuota, watchHeap } from "./settings/store-quota.js";
 import { keepingStoredFiles } from "./settings/stored-files.js";
 import {
   givenAddresses,
@@ -34,6 +34,8 @@ export interface StartedKvNode {
   readonly instances: Member<unknown, PeerTransport>["instances"];
   readonly founding: Member<unknown, PeerTransport>["founding"];
   readonly search: Member<unknown, PeerTransport>["search"];
+  /** @internal */
+  readonly profileOf: Member<unknown, PeerTransport>["profileOf"];
   /** Limits and counters shared by the node's listeners. */
   readonly ports: NodePorts;
   readonly logger: Logger;
@@ -142,7 +144,9 @@ async function assembleKvNode(
 ): Promise<Omit<StartedKvNode, "diskSpace" | "logCounters">> {
   const logger = hooks.logger ?? silentLogger;
   for (const line of settingAdvice(settings.limits, settings.ports)) logger.warn(line);
-  const room = new MemoryQuota(ownQuota(settings.room, hooks.storeCopies));
+  const room = new MemoryQuota(
+    lowered(ownQuota(settings.room, hooks.storeCopies), hooks.quotaBytes, logger),
+  );
   const store = new KvStateMachine({ ...settings.limits, room });
   store.appliesInParts = true;
   const stamps = kvStamps(store);
@@ -168,7 +172,7 @@ async function assembleKvNode(
   });
   const attempts = new Attempts(nowMs);
   const running = { node, lease, attempts, peers, security, instances, founding, search };
-  return { ...running, ports, logger };
+  return { ...running, profileOf: started.profileOf, ports, logger };
 }
 
 function syncQuota({

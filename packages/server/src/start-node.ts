@@ -32,7 +32,7 @@ import type { JoinSettings, ResolvedSettings } from "./options.js";
 import { PeerTransport } from "./peers/peer-transport.js";
 import { ProcessRef } from "./process-ref.js";
 import { loggingHandshakes } from "./security/handshake-log.js";
-import { NodeSecurity } from "./security/node-security.js";
+import { NodeSecurity, type TlsUse } from "./security/node-security.js";
 import { dialer, dialNowhere } from "./wire/dial.js";
 import { messageSizes } from "./wire/message-sizes.js";
 
@@ -63,6 +63,12 @@ export interface StartSurroundings extends StartHooks {
    * @internal
    */
   readonly storeCopies?: number | undefined;
+  /** Text about this node that every member records, such as its name and URLs. @internal */
+  readonly profile?: string | undefined;
+  /** Set if the certificate in the settings is only used to call other members. @internal */
+  readonly tlsUse?: TlsUse | undefined;
+  /** Lowers the store's quota. Unlike `storeBytesMax`, it cannot raise it. @internal */
+  readonly quotaBytes?: number | undefined;
 }
 
 export interface StartNodeSetup<Result> extends StartSurroundings {
@@ -106,7 +112,7 @@ export async function startNode<Result>(
       'grpc_framing = "library" has no effect: d-engine always uses its own gRPC stack. Remove the setting.',
     );
   }
-  const security = await NodeSecurity.open(settings.security, logger);
+  const security = await NodeSecurity.open(settings.security, logger, setup.tlsUse);
   try {
     return await startSecured(setup, security, logger);
   } catch (error) {
@@ -156,8 +162,7 @@ async function startSecured<Result>(
     secret: security.secret,
     isAuthEnabled: setup.isAuthEnabled,
     room: setup.room,
-    place:
-      setup.reachedAt === undefined ? undefined : { address: setup.reachedAt, zone: settings.zone },
+    place: ownPlace(setup),
     addresses: givenAddresses(settings),
     foundWithout: settings.foundWithout,
     replaceAfterMs: settings.replaceAfterMs,
@@ -170,6 +175,11 @@ async function startSecured<Result>(
   diagnostics.follow(member.driver);
   void member.driver.closed.then(() => security.close());
   return { ...member, security, diagnostics, lease };
+}
+
+function ownPlace<Result>({ reachedAt: address, settings, profile }: StartNodeSetup<Result>) {
+  if (address === undefined) return undefined;
+  return { address, zone: settings.zone, ...(profile === undefined ? {} : { profile }) };
 }
 
 /** Returns the addresses of the other members according to the settings. */

@@ -38,8 +38,8 @@ Exit codes:
   3  the key, lease or job does not exist, a comparison did not match, or data is damaged
   4  a write was sent, but no response arrived; it may have taken effect
   5  a lock was lost while its command ran (otherwise, lock and elect return the command's exit code)
-  6  start only: restarting the node will not help until you fix its settings or data, or let it
-     rejoin its cluster; stderr says which
+  6  start and etcd serve only: restarting the node will not help until you fix its settings or data,
+     or let it rejoin its cluster; stderr says which
 
 Examples:
   d-engine start --data-dir ./data
@@ -59,6 +59,14 @@ export async function runCli(args: readonly string[], streams: CliIo): Promise<E
       exitCode = reportError(error, io, { json, effect });
     }
   };
+  // etcd's flags follow Go's syntax and include --version, so Commander must not see them.
+  if (args[0] === "etcd" && args[1] === "serve") {
+    await finish("serves", { json: false }, async () => {
+      const { serveAsEtcd } = await import("./etcd/serve/serve.js");
+      return await serveAsEtcd(args.slice(2), io, version());
+    });
+    return exitCode;
+  }
   const program = buildProgram(io, finish);
   try {
     await program.parseAsync(args, { from: "user" });

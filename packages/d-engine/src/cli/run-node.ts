@@ -1,6 +1,4 @@
 import { resolve } from "node:path";
-import type { LeaderInfo } from "@d-engine/client";
-import { isEngineError } from "@d-engine/core";
 import { type Logger, tuneRuntime } from "@d-engine/server";
 import {
   engineConfigOf,
@@ -11,9 +9,11 @@ import {
 import { StandaloneEngine } from "../standalone-engine.js";
 import type { CliIo } from "./cli-io.js";
 import { cliLogger } from "./cli-logger.js";
+import { refuseEtcdDirectory } from "./etcd/serve/data-directory.js";
+import { etcdVariables } from "./etcd/serve/etcd-variables.js";
 import { EXIT, type ExitCode } from "./exit-codes.js";
+import { untilClosed, untilStopSignal, waitForLeader } from "./node-lifetime.js";
 import { humanReport, jsonReport, type StartReport } from "./start-report.js";
-import { onStopSignal } from "./stop-signals.js";
 
 export interface RunNodeOptions {
   /** Path to the configuration file. */
@@ -35,21 +35,13 @@ export async function runNode(options: RunNodeOptions, io: CliIo): Promise<ExitC
   });
   const config = engineConfigOf(settings);
   const report = options.json ? jsonReport(io) : humanReport(io, tlsFlags(config));
-  const stop = new AbortController();
-  const unlisten = onStopSignal((signal) => {
-    report.closing(signal);
-    stop.abort(new StopRequested());
+  const logger = cliLogger(logLevelOf(settings), io);
+  warnOfEtcdVariables(io, logger);
+  refuseEtcdDirectory(config.dataDir);
+  await untilStopSignal(io, report.closing, (signal) => {
+    report.starting(resolve(config.dataDir));
+    return serve(config, logger, report, signal);
   });
-  report.starting(resolve(config.dataDir));
-  try {
-    await serve(config, cliLogger(logLevelOf(settings), io), report, stop.signal);
-  } catch (error) {
-    // A stop request during startup is still a clean shutdown.
-    if (!(error instanceof StopRequested)) throw error;
-  } finally {
-    unlisten();
-    io.exitWithin(flushTimeoutMs);
-  }
   report.closed();
   return EXIT.ok;
 }
@@ -75,11 +67,7 @@ async function serve(
   if (!alone) report.listening({ address, nodeId });
   const { leaderId, term } = await waitForLeader(server, signal);
   report.ready({ address, dataDir, nodeId, leaderId, term });
-  const close = (): void => void server.close();
-  signal.addEventListener("abort", close, { once: true });
-  if (signal.aborted) close();
-  const error = await server.closed;
-  if (error !== undefined) throw error;
+  await untilClosed(server, signal);
 }
 
 /** Returns the flags that other commands need to trust this node's certificate. */
@@ -88,23 +76,12 @@ function tlsFlags({ tlsCert, tlsCa }: LoadedConfig): string {
   return tlsCa === undefined ? " --tls" : ` --ca ${tlsCa}`;
 }
 
-/** Waits without a deadline, since the other members may start much later. */
-async function waitForLeader(server: StandaloneEngine, signal: AbortSignal): Promise<LeaderInfo> {
-  for (;;) {
-    try {
-      return await server.engine.waitReady({ signal });
-    } catch (error) {
-      if (isEngineError(error, "CLUSTER_UNAVAILABLE")) continue;
-      // Throw the root cause: it is more informative and determines the exit code.
-      throw isEngineError(error, "CLOSED") ? (error.cause ?? error) : error;
-    }
-  }
-}
-
-/** How long to wait at exit for a stalled reader to consume the remaining output. */
-const flushTimeoutMs = 5_000;
-
-/** The abort reason for a stop signal that arrives during startup. */
-class StopRequested extends Error {
-  override readonly name = "StopRequested";
+/** Otherwise a node that was meant to replace an etcd member would start alone and without TLS. */
+function warnOfEtcdVariables(io: CliIo, logger: Logger): void {
+  const names = etcdVariables(io.environment).known.map(({ from }) => from.key);
+  if (names.length === 0) return;
+  logger.warn(
+    `"d-engine start" ignores ${names.join(", ")}; to run with etcd's configuration, use ` +
+      '"d-engine etcd serve"',
+  );
 }

@@ -1,20 +1,28 @@
+import type { NodeId } from "@d-engine/core";
 import { addressOf } from "@d-engine/node";
 import type { EtcdNode } from "../etcd-node.js";
 import { isListedAsLearner } from "./learners.js";
+import { decodeProfile } from "./member-profile.js";
 
 /**
- * Lists the members from this node's applied configuration. Clients and peers use the same port.
+ * Lists the members from this node's applied configuration. A member that was not configured with
+ * etcd's flags has no name of its own, and one port for clients and peers.
  */
 export function membersOf({ setup }: EtcdNode, authority: string) {
-  const { node, ownAddress, isSecure } = setup;
-  const scheme = isSecure ? "https" : "http";
+  const { node, ownAddress, isSecure, profileOf } = setup;
+  const self = node.identity.nodeId;
+  const describe = (id: NodeId, url: string) => {
+    const text = profileOf?.(id);
+    // etcd's tools recognize a member that has not started by its empty name.
+    if (text === undefined && profileOf?.(self))
+      return { name: "", peerURLs: [url], clientURLs: [] };
+    return decodeProfile(text ?? "") ?? { name: `node-${id}`, peerURLs: [url], clientURLs: [url] };
+  };
   return node.driver.configuration.members.map((member) => {
-    const urls = [`${scheme}://${addressOf(member, node.identity.nodeId, ownAddress(authority))}`];
+    const address = addressOf(member, self, ownAddress(authority));
     return {
       ID: BigInt(member.id),
-      name: `node-${member.id}`,
-      peerURLs: urls,
-      clientURLs: urls,
+      ...describe(member.id, `${isSecure ? "https" : "http"}://${address}`),
       isLearner: isListedAsLearner(setup, member),
     };
   });

@@ -21,14 +21,14 @@ export interface CallNodeOptions {
   readonly timeoutMs: number;
   readonly signal: CancelSignal | undefined;
   /** The caller's identity, which `secret` signs. */
-  readonly who: Proven;
+  readonly who?: Proven;
   /** Proves that the caller knows the cluster secret. `undefined` if there is no secret. */
-  readonly secret: PeerProof | undefined;
+  readonly secret?: PeerProof | undefined;
   /** The target cluster. If unknown, it is set from the first response that names one. */
   readonly cluster: { id: string | undefined };
 }
 
-type Method = "discoverLeader" | "joinCluster";
+type Method = "discoverLeader" | "getClusterMetadata" | "joinCluster";
 
 /** Makes one call on behalf of a node that is not a member yet. */
 export async function callNode<Name extends Method>(
@@ -48,7 +48,7 @@ export async function callNode<Name extends Method>(
         const id = received.get(CLUSTER_HEADER)[0];
         if (typeof id === "string") meant.id ??= id;
       };
-      const headers = secret?.sign(own, who) ?? own;
+      const headers = (who && secret?.sign(own, who)) ?? own;
       const call = { path: pathOf(method), headers, timeoutMs, greeted };
       const cancel = calls.ask(call, request, (answer) => {
         signal?.removeEventListener("abort", cancel);

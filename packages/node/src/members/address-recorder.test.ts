@@ -12,6 +12,7 @@ let leads: boolean;
 let refusal: EngineError | undefined;
 /** Number of calls to the feature gate. */
 let asked: number;
+let levelMax: number;
 let proposed: string[];
 /** Settles the proposal in flight. */
 let answer: { resolve(): void; reject(error: Error): void };
@@ -24,6 +25,7 @@ beforeEach(() => {
   leads = true;
   refusal = undefined;
   asked = 0;
+  levelMax = 8;
   proposed = [];
   recorder = new AddressRecorder({
     announced: (id) => announced.get(id),
@@ -32,16 +34,16 @@ beforeEach(() => {
     instanceOf: (id) => (id === 3 ? undefined : String(id).repeat(32)),
     leads: () => leads,
     gate: {
-      refusal: () => {
+      refusal: (level) => {
         asked += 1;
-        return refusal;
+        return level > levelMax ? new EngineError("VERSION_MISMATCH", "too old") : refusal;
       },
     },
     propose: (command) => {
       const decoded = decodeSystemCommand(command);
       if (decoded.kind !== "placeMember") throw new Error(decoded.kind);
-      const { nodeId: id, address, zone } = decoded;
-      proposed.push(`${id}@${address}/${zone}`);
+      const { nodeId: id, address, zone, profile = "" } = decoded;
+      proposed.push(`${id}@${address}/${zone}${profile}`);
       return new Promise<void>((resolve, reject) => {
         const apply = (): void => {
           members = members.map((member) =>
@@ -66,6 +68,18 @@ async function pass(ms: number): Promise<void> {
 }
 
 describe("AddressRecorder", () => {
+  it("records a profile only once all members can read it, and the address before that", async () => {
+    levelMax = 7;
+    announced.set(1, { address: "b:1", zone: "", profile: "p" });
+    await pass(1_000);
+    answer.resolve();
+    await pass(1_000);
+    expect(proposed).toEqual(["1@b:1/"]);
+    levelMax = 8;
+    await pass(1_000);
+    expect(proposed).toEqual(["1@b:1/", "1@b:1/p"]);
+  });
+
   it("records one address change at a time and ignores members whose address is unchanged", async () => {
     announced.set(1, { address: "A:1", zone: "" });
     await pass(1_000);

@@ -5,8 +5,9 @@ import {
   encodeSystemCommand,
   type Place,
   type PlaceMember,
+  placeOf,
 } from "../driver/membership/system-command.js";
-import { type FeatureGate, PLACES_LEVEL } from "../kv-node/feature-gate.js";
+import { ETCD_PARITY_LEVEL, type FeatureGate, PLACES_LEVEL } from "../kv-node/feature-gate.js";
 import { isSameAddress } from "./member-place.js";
 
 export interface AddressRecorderSetup extends AnnouncedPlaces {
@@ -14,6 +15,8 @@ export interface AddressRecorderSetup extends AnnouncedPlaces {
   readonly members: () => readonly Member[];
   /** Returns a member's recorded instance ID. */
   readonly instanceOf: (id: NodeId) => string | undefined;
+  /** Returns a member's recorded profile, if any. */
+  readonly profileOf?: (id: NodeId) => string | undefined;
   /** Whether this node is a ready leader. */
   readonly leads: () => boolean;
   readonly gate: FeatureGate;
@@ -69,10 +72,15 @@ export class AddressRecorder {
 
   /** Returns a member's new address and zone, or `undefined` if there is nothing to record. */
   #newAddressOf({ id, address, zone = "" }: Member, isAlone: boolean): Place | undefined {
-    const place = this.#setup.announced(id);
-    if (place === undefined) return undefined;
+    const { announced, profileOf, gate } = this.#setup;
+    const shown: Place | undefined = announced(id);
+    if (shown === undefined) return undefined;
+    const recorded = profileOf?.(id);
+    // A profile that some member could not read yet must not hold back the address.
+    const isNews = shown.profile !== recorded && gate.refusal(ETCD_PARITY_LEVEL) === undefined;
+    const place = placeOf(shown.address, shown.zone, isNews ? shown.profile : recorded);
     const hasMoved = !isSameAddress(place.address, address);
-    if (!hasMoved) return place.zone === zone ? undefined : place;
+    if (!hasMoved) return place.zone === zone && !isNews ? undefined : place;
     return isAlone || this.#setup.isReachedAt(id, place.address) ? place : undefined;
   }
 

@@ -1,23 +1,31 @@
 import { type CallHeaders, parseHostPort, type ReceivedHeaders } from "@d-engine/rpc";
-import type { Place } from "../driver/membership/system-command.js";
+import { type Place, placeOf } from "../driver/membership/system-command.js";
 
 const addressKey = "x-d-engine-address";
 const zoneKey = "x-d-engine-zone";
+const profileKey = "x-d-engine-profile";
+/** Maximum length of a profile after `encodeURIComponent`. */
+export const PROFILE_CHARS_MAX = 3_000;
 /** Maximum length of an address or an encoded zone. */
 const textMax = 512;
 
 /** Encodes the address and zone as headers. Empty for a member without an address. */
-export function placeHeaders({ address, zone }: Partial<Place>): CallHeaders {
+export function placeHeaders({ address, zone, profile }: Partial<Place>): CallHeaders {
   if (address === undefined) return {};
   // Header values must be ASCII.
-  return { [addressKey]: address, ...(zone ? { [zoneKey]: encodeURIComponent(zone) } : {}) };
+  return {
+    [addressKey]: address,
+    ...(zone ? { [zoneKey]: encodeURIComponent(zone) } : {}),
+    ...(profile ? { [profileKey]: encodeURIComponent(profile) } : {}),
+  };
 }
 
 /** Parses the address and zone, ignoring malformed or missing values. Older versions send none. */
 export function readPlace(headers: ReceivedHeaders): Partial<Place> {
   const address = hostPortOf(headers.get(addressKey)[0]);
   if (address === undefined) return {};
-  return { address, zone: labelOf(headers.get(zoneKey)[0]) };
+  const profile = labelOf(headers.get(profileKey)[0], PROFILE_CHARS_MAX);
+  return placeOf(address, labelOf(headers.get(zoneKey)[0], textMax), profile);
 }
 
 /** Compares addresses case-insensitively, as host names require. */
@@ -35,8 +43,8 @@ export function hostPortOf(text: unknown): string | undefined {
   }
 }
 
-function labelOf(text: unknown): string {
-  if (typeof text !== "string" || text.length > textMax) return "";
+function labelOf(text: unknown, charsMax: number): string {
+  if (typeof text !== "string" || text.length > charsMax) return "";
   try {
     return decodeURIComponent(text);
   } catch {

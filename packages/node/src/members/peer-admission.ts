@@ -1,7 +1,7 @@
 import type { DirectoryStart, Logger, LogIndex, NodeId } from "@d-engine/core";
 import type { MemorySize } from "@d-engine/kv";
 import type { CallHeaders, ReceivedHeaders } from "@d-engine/rpc";
-import type { Place } from "../driver/membership/system-command.js";
+import { type Place, placeOf } from "../driver/membership/system-command.js";
 import { StatusError } from "../streams/served-call.js";
 import {
   formerHeaders,
@@ -212,8 +212,11 @@ export class PeerAdmission {
   #admit(peer: PeerIdentity): Admission {
     this.#refusals.clear(peer.nodeId);
     this.#peers.set(peer.nodeId, peer);
-    const { address, zone = "" } = peer;
-    this.#places.set(peer.nodeId, address === undefined ? undefined : { address, zone });
+    const { address, zone = "", profile } = peer;
+    this.#places.set(
+      peer.nodeId,
+      address === undefined ? undefined : placeOf(address, zone, profile),
+    );
     if (this.#peers.size > peersMax) this.#forgetUnrecorded();
     this.#options.starts?.met(peer);
     this.#options.onContact(peer);

@@ -74,6 +74,8 @@ export interface Member<Result, Way extends PeerWay> {
   readonly founding: ClusterBootstrap | undefined;
   /** Finds members that have moved. */
   readonly search: MemberSearch | undefined;
+  /** Returns a member's profile: empty if it has none, `undefined` if it has not been heard of. */
+  readonly profileOf: (id: NodeId) => string | undefined;
 }
 
 /**
@@ -106,9 +108,8 @@ export async function startMember<Result, Way extends PeerWay>(
   directories.onAdded = (id) => peers.reconnect?.(id);
   const founding = bootstrapOf(setup, { applied: stateMachine, starts, guard });
   const search = searchOf(setup, { directory: stateMachine, starts, founding, peers });
-  const { place } = setup;
   const announcedPlaces: AnnouncedPlaces = {
-    announced: (id) => (id === nodeId ? place : peers.admission.placeOf(id)),
+    announced: (id) => (id === nodeId ? setup.place : peers.admission.placeOf(id)),
     isReachedAt: (id, address) => peers.isReachedAt?.(id, address) ?? true,
   };
   const driver = await Driver.start({
@@ -160,8 +161,17 @@ export async function startMember<Result, Way extends PeerWay>(
     instances.close();
     search?.close();
   });
-  recordAddresses(setup, { ...announcedPlaces, driver, instances, gate: features });
-  return { driver, peers, instances, features, founding, search };
+  recordAddresses(setup, stateMachine, { ...announcedPlaces, driver, instances, gate: features });
+  const profileOf = profilesOf(announcedPlaces, stateMachine);
+  return { driver, peers, instances, features, founding, search, profileOf };
+}
+
+/** A member's latest handshake is at least as new as its record. */
+function profilesOf<Result>({ announced }: AnnouncedPlaces, records: SystemStateMachine<Result>) {
+  return (id: NodeId): string | undefined => {
+    const known: Place | undefined = announced(id) ?? records.placeOf(id);
+    return known && (known.profile ?? "");
+  };
 }
 
 function successionOf<Result, Way extends PeerWay>(
@@ -241,6 +251,7 @@ function replaceSilentVoters<Result, Way extends PeerWay>(
 /** Starts recording member addresses, and logs a message if this node's address has changed. */
 function recordAddresses<Result, Way extends PeerWay>(
   { place, clock, logger = silentLogger }: MemberSetup<Result, Way>,
+  records: SystemStateMachine<Result>,
   {
     driver,
     instances,
@@ -252,6 +263,7 @@ function recordAddresses<Result, Way extends PeerWay>(
     ...known,
     members: () => driver.recordedMembers,
     instanceOf: (id) => instances.instanceOf(id),
+    profileOf: (id) => records.placeOf(id)?.profile,
     leads: () => driver.leads,
     propose: (command) => driver.proposeSystem(command),
     ...{ clock, logger },

@@ -14,7 +14,7 @@ import {
   type SnapshotRecord,
 } from "@d-engine/core";
 import { create, systemSnapshot, toBinary } from "@d-engine/proto";
-import { fromHex, type Place, toHex } from "../driver/membership/system-command.js";
+import { fromHex, type Place, placeOf, toHex } from "../driver/membership/system-command.js";
 import type { InstanceRegistry } from "./instance-registry.js";
 import type { Reservation } from "./member-reservations.js";
 
@@ -52,6 +52,7 @@ const instanceTag = 0x0a;
 const indexTag = 0x10;
 const addressTag = 0x0a;
 const zoneTag = 0x12;
+const profileTag = 0x1a;
 const staysLearnerTag = 0x08;
 
 /** Encodes the whole registry, in key order. */
@@ -181,10 +182,10 @@ function readValue(
   });
 }
 
-function placeValue({ address, zone }: Place): Uint8Array {
+function placeValue({ address, zone, profile = "" }: Place): Uint8Array {
   return toBinary(
     systemSnapshot.PlaceRecordSchema,
-    create(systemSnapshot.PlaceRecordSchema, { address, zone }),
+    create(systemSnapshot.PlaceRecordSchema, { address, zone, profile }),
   );
 }
 
@@ -193,13 +194,15 @@ function readPlace(value: Uint8Array): Place {
     const reader = new Reader(value);
     let address = "";
     let zone = "";
+    let profile = "";
     while (reader.hasMore()) {
       const tag = reader.tag("PlaceRecord");
       if (tag === addressTag) address = textOf(reader, "PlaceRecord.address");
       else if (tag === zoneTag) zone = textOf(reader, "PlaceRecord.zone");
-      else refuseUnknownField(reader, "PlaceRecord", tag, tag >>> 3 <= 2);
+      else if (tag === profileTag) profile = textOf(reader, "PlaceRecord.profile");
+      else refuseUnknownField(reader, "PlaceRecord", tag, tag >>> 3 <= 3);
     }
-    return { address, zone };
+    return placeOf(address, zone, profile);
   });
 }
 

@@ -119,6 +119,15 @@ describe("a member's address record", () => {
     expect(machine.placeOf(nodeId(3))).toBeUndefined();
   });
 
+  it("keeps a profile across a snapshot", () => {
+    const other = newMachine();
+    const full = { address: "a:1", zone: "", profile: '["é"]' };
+    const ids = { nodeId: nodeId(1), instanceId: instance("a") };
+    applyNext(other, register(1, instance("a")));
+    applyNext(other, encodeSystemCommand({ kind: "placeMember", ...ids, ...full }));
+    expect(restoredFrom(readOut(other.snapshot!())).placeOf(nodeId(1))).toEqual(full);
+  });
+
   it("survives a snapshot and is dropped when the member is removed", () => {
     const restored = restoredFrom(readOut(machine.snapshot!()));
     expect(restored.placeOf(nodeId(1))).toEqual({ address: "new:1", zone: "zürich" });

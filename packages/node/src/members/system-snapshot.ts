@@ -7,6 +7,7 @@ import {
   type StateRestoration,
   type StateSnapshot,
 } from "@d-engine/core";
+import { placeOf } from "../driver/membership/system-command.js";
 import { checkLevel } from "./feature-levels.js";
 import { InstanceRegistry, REMOVALS_MAX } from "./instance-registry.js";
 import { readSystemRecord, systemRecords } from "./system-records.js";
@@ -105,11 +106,11 @@ export class SystemRestoration implements StateRestoration {
       return;
     }
     if (read.kind === "place") {
-      const { nodeId, address, zone } = read;
+      const { nodeId, address, zone, profile } = read;
       const instanceId = this.#registry.instanceOf(nodeId);
       if (instanceId === undefined)
         corrupt(`have an address for node ${nodeId} but no instance ID`);
-      this.#registry.place(nodeId, instanceId, { address, zone });
+      this.#registry.place(nodeId, instanceId, placeOf(address, zone, profile));
       return;
     }
     if (read.kind === "reservation") {

@@ -12,6 +12,7 @@ import {
   decodeSystemCommand,
   isSystemCommand,
   type Place,
+  placeOf,
   type ReservedPromotion,
   type SystemCommand,
   unwrapOpaque,
@@ -142,8 +143,8 @@ export class SystemStateMachine<Result> implements StateMachine<Result> {
         this.#registry.raiseLevel(command.level);
         return;
       case "placeMember": {
-        const { nodeId, instanceId, address, zone } = command;
-        this.#registry.place(nodeId, instanceId, { address, zone });
+        const { nodeId, instanceId, address, zone, profile } = command;
+        this.#registry.place(nodeId, instanceId, placeOf(address, zone, profile));
         this.onPlaced?.();
         return;
       }

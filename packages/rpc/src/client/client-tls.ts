@@ -1,4 +1,4 @@
-import { createSecureContext, type SecureContext } from "node:tls";
+import { createSecureContext, type SecureContext, type SecureContextOptions } from "node:tls";
 import { EngineError, kindOfGiven, nameOfThrown } from "@d-engine/core";
 
 /** TLS settings for a client. Certificates and keys are in PEM format. */
@@ -26,10 +26,25 @@ export interface ClientTls {
 /** A TLS protocol version. */
 export type TlsVersion = "1.2" | "1.3";
 
+/** TLS settings that only a node has, for its connections to other members. @internal */
+export interface DialPolicy {
+  readonly options: Pick<SecureContextOptions, "maxVersion" | "ciphers">;
+  /** Whether to accept any certificate, because members sign their own. */
+  readonly skipsVerification: boolean;
+}
+
+const policies = new WeakMap<ClientTls, DialPolicy>();
+
+/** Attaches a policy to this very object, which keeps it out of the public options. @internal */
+export function attachDialPolicy(tls: ClientTls, policy: DialPolicy): void {
+  policies.set(tls, policy);
+}
+
 /** Validated TLS settings, reusable across connections. @internal */
 export interface TlsContext {
   readonly context: SecureContext;
   readonly serverName: string | undefined;
+  readonly skipsVerification?: boolean | undefined;
 }
 
 /** Supplies the current TLS settings. */
@@ -124,12 +139,14 @@ function contextOfClient(given: ClientTls): TlsContext {
   if (minVersion !== "1.2" && minVersion !== "1.3") {
     throw invalidTls(`tls.minVersion must be "1.2" or "1.3", got ${JSON.stringify(minVersion)}`);
   }
+  const policy = policies.get(given);
   const context = contextOf("tls", {
+    ...policy?.options,
     ...(ca === undefined ? {} : { ca: pem(ca) }),
     ...(cert === undefined || key === undefined ? {} : { cert: pem(cert), key: pem(key) }),
     minVersion: `TLSv${minVersion}`,
   });
-  return { context, serverName };
+  return { context, serverName, skipsVerification: policy?.skipsVerification };
 }
 
 function contextOf(

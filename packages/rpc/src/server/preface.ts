@@ -16,11 +16,15 @@ export function startsHttp1(bytes: Buffer): boolean | undefined {
 /** The HTTP/2 client connection preface. */
 const expected = Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", "latin1");
 
+/** What to tell a client of etcd that reaches a node without that API. */
+export const NO_ETCD_API =
+  "this d-engine node does not serve the etcd API; start it with --etcd true, or set " +
+  "enabled = true in the section [etcd] of its settings";
+
 /** The response for browsers and scripts that connect to the wrong port. */
 export const GRPC_ONLY =
   "This port serves gRPC, which requires HTTP/2. The web console and metrics are on a " +
-  "separate port (admin_listen_address), and etcd's JSON gateway requires the setting " +
-  "etcd = true.\n";
+  `separate port (admin_listen_address). For clients of etcd: ${NO_ETCD_API}.\n`;
 
 export const HTTP1_REFUSAL = `HTTP/1.1 400 Bad Request\r\ncontent-type: text/plain\r\nconnection: close\r\n\r\n${GRPC_ONLY}`;
 

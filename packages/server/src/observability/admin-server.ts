@@ -18,11 +18,18 @@ export interface AdminServerOptions {
   readonly nowMs: () => number;
   /** Serves additional paths on the same port. Closed along with the server. */
   readonly site?: AdminSite | undefined;
+  /**
+   * The pages of another API by path, looked up at each request. They serve the paths that this
+   * server lacks, and their `/metrics` are appended to the node's.
+   */
+  readonly otherPages?: Readonly<Partial<Record<string, OtherPage>>> | undefined;
   /** Reads further gauges for `/metrics`. Called once per scrape. */
   readonly gauges?: (() => Promise<readonly GaugeReading[]>) | undefined;
   /** Called for an internal error. The client receives a 500 response. */
   readonly onBug: (error: unknown, path: string) => void;
 }
+
+type OtherPage = (query: URLSearchParams) => Page | Promise<Page>;
 
 /** Additional pages on the admin port, such as the web console. Responses may be long-lived. */
 export interface AdminSite {
@@ -107,7 +114,7 @@ export class AdminServer implements AsyncDisposable {
 type Handler = (reading: NodeReading, health: Health) => Page | Promise<Page>;
 
 function pagesOf(options: AdminServerOptions) {
-  const { started, nowMs, onBug, site, gauges } = options;
+  const { started, nowMs, onBug, site, gauges, otherPages = {} } = options;
   const read = (): NodeReading => readNode(started, nowMs());
   const registry = new NodeRegistry(read);
   const pages: Readonly<Record<string, Handler>> = {
@@ -119,14 +126,20 @@ function pagesOf(options: AdminServerOptions) {
     "/metrics": async () => ({
       status: 200,
       contentType: registry.contentType,
-      body: await registry.text(await gauges?.()),
+      body: withFamilies(
+        await registry.text(await gauges?.()),
+        (await otherPages["/metrics"]?.(new URLSearchParams()))?.body ?? "",
+      ),
     }),
   };
   return (request: IncomingMessage, response: ServerResponse): void => {
     // Avoid `new URL()`, which can throw on untrusted input.
     const [path = "/"] = (request.url ?? "/").split("?", 1);
     if (site?.has(path)) return site.answer(request, response, path);
-    answer(request, path, pages, read, () => started.node.health()).then(
+    const other = Object.hasOwn(otherPages, path) ? otherPages[path] : undefined;
+    const query = (): URLSearchParams => new URLSearchParams(request.url?.slice(path.length));
+    const all = other === undefined ? pages : { [path]: () => other(query()), ...pages };
+    answer(request, path, all, read, () => started.node.health()).then(
       (page) => send(request, response, page),
       (error: unknown) => {
         onBug(error, path);
@@ -138,6 +151,19 @@ function pagesOf(options: AdminServerOptions) {
       },
     );
   };
+}
+
+/** Appends the metric families that `own` lacks. Prometheus rejects a page that repeats one. */
+function withFamilies(own: string, more: string): string {
+  const typed = new Set(Array.from(own.matchAll(/^# TYPE (\S+)/gm), ([, name]) => name));
+  const isNew = (line: string): boolean => {
+    const [, name = ""] = /^(?:# \w+ )?([^\s{]+)/.exec(line) ?? [];
+    return (
+      name !== "" && !typed.has(name) && !typed.has(name.replace(/_(?:bucket|sum|count)$/, ""))
+    );
+  };
+  const added = more.split("\n").filter(isNew);
+  return added.length === 0 ? own : `${own.trimEnd()}\n${added.join("\n")}\n`;
 }
 
 async function answer(

@@ -2,7 +2,12 @@ import { stat } from "node:fs/promises";
 import type { ClientTls } from "@d-engine/client";
 import { EngineError, type Logger, type RealTimer, realTime } from "@d-engine/core";
 import { PeerWarnings } from "@d-engine/node";
-import { type TlsContext, tlsContextOf } from "@d-engine/rpc/http2";
+import {
+  attachDialPolicy,
+  type DialPolicy,
+  type TlsContext,
+  tlsContextOf,
+} from "@d-engine/rpc/http2";
 import { type CertificateProblem, certificateProblems } from "./certificate-problems.js";
 import { PeerSecret } from "./peer-secret.js";
 import type { SecuritySettings } from "./security-settings.js";
@@ -22,6 +27,13 @@ export interface SecurityMetrics {
   readonly certificatesRefused: number;
 }
 
+/** Describes a certificate that has only some of a node's roles. @internal */
+export interface TlsUse {
+  /** The problems that matter in those roles. */
+  readonly checks: readonly CertificateProblem["kind"][];
+  readonly policy?: DialPolicy | undefined;
+}
+
 /** Holds a node's TLS configuration and cluster secret, for inbound and outbound connections. */
 export class NodeSecurity {
   /** The cluster secret. Without it, any caller with a member's identity is trusted. */
@@ -30,6 +42,7 @@ export class NodeSecurity {
   readonly handshakeWarnings: PeerWarnings;
   readonly #settings: SecuritySettings;
   readonly #logger: Logger;
+  readonly #tlsUse: TlsUse | undefined;
   readonly #server: ServerTls | undefined;
   #tls: ClientTls = {};
   #context: TlsContext | undefined;
@@ -49,7 +62,9 @@ export class NodeSecurity {
     logger: Logger,
     seen: string,
     material: TlsMaterial | undefined,
+    use?: TlsUse,
   ) {
+    this.#tlsUse = use;
     this.#settings = settings;
     this.#logger = logger;
     this.#seen = seen;
@@ -64,12 +79,16 @@ export class NodeSecurity {
   }
 
   /** @throws EngineError `INVALID_REQUEST` if the TLS files are unusable */
-  static async open(settings: SecuritySettings, logger: Logger): Promise<NodeSecurity> {
+  static async open(
+    settings: SecuritySettings,
+    logger: Logger,
+    use?: TlsUse,
+  ): Promise<NodeSecurity> {
     if (settings.tlsCert === "") return new NodeSecurity(settings, logger, "", undefined);
     const seen = await stampOf(settings);
     const material = await readTlsFiles(settings, realTime.wallMs());
-    const problems = await certificateProblems(settings, material);
-    const security = new NodeSecurity(settings, logger, seen, material);
+    const problems = await problemsIn(use, settings, material);
+    const security = new NodeSecurity(settings, logger, seen, material, use);
     // Only warn: there is no older certificate to fall back on, and this one may be good enough,
     // for example on a single node.
     security.#tolerate(problems);
@@ -111,7 +130,7 @@ export class NodeSecurity {
     if (seen === this.#seen) return;
     try {
       const material = await readTlsFiles(this.#settings, realTime.wallMs());
-      const problems = await certificateProblems(this.#settings, material);
+      const problems = await problemsIn(this.#tlsUse, this.#settings, material);
       if (this.#closed) return;
       // A problem that the current certificate also has must not block renewal.
       const added = problems.find(({ kind }) => !this.#problems.some((old) => old.kind === kind));
@@ -146,6 +165,7 @@ export class NodeSecurity {
   #use({ cert, key, ca, expiresMs }: TlsMaterial): void {
     const { tlsMinVersion: minVersion } = this.#settings;
     this.#tls = { cert, key, minVersion, ...(ca === undefined ? {} : { ca }) };
+    if (this.#tlsUse?.policy !== undefined) attachDialPolicy(this.#tls, this.#tlsUse.policy);
     this.#context = tlsContextOf(this.#tls);
     this.#expiresMs = expiresMs;
     this.#warnOfExpiry();
@@ -164,6 +184,15 @@ export class NodeSecurity {
     const when = new Date(expiresMs).toISOString();
     this.#logger.warn(`the TLS certificate expires at ${when}; renew ${this.#settings.tlsCert}`);
   }
+}
+
+async function problemsIn(
+  use: TlsUse | undefined,
+  settings: SecuritySettings,
+  material: TlsMaterial,
+): Promise<readonly CertificateProblem[]> {
+  const problems = await certificateProblems(settings, material);
+  return problems.filter(({ kind }) => use?.checks.includes(kind) !== false);
 }
 
 /** Returns a fingerprint that changes whenever a TLS file is modified or replaced. */

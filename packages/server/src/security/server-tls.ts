@@ -1,4 +1,4 @@
-import type { SecureContextOptions, TlsOptions } from "node:tls";
+import type { SecureContextOptions, TLSSocket, TlsOptions } from "node:tls";
 import type { SecuritySettings } from "./security-settings.js";
 import type { TlsMaterial } from "./tls-files.js";
 
@@ -10,6 +10,8 @@ export interface ListenerTls {
   options(): TlsOptions;
   /** Registers a callback for each renewed certificate. */
   onRenewal(listener: (context: SecureContextOptions) => void): void;
+  /** Checks a caller after the handshake. Resolves to the reason for refusing it. Never rejects. */
+  readonly refusal?: ((socket: TLSSocket) => Promise<string | undefined>) | undefined;
 }
 
 /** A node's own TLS configuration. Replacing the certificate keeps existing connections open. */

@@ -1,5 +1,5 @@
 import { getHeapStatistics } from "node:v8";
-import { integer, type SettingRules } from "@d-engine/core";
+import { integer, type Logger, type SettingRules } from "@d-engine/core";
 import type { MemorySize } from "@d-engine/kv";
 import { type MemoryLimits, memoryLimits } from "./memory-limits.js";
 
@@ -54,6 +54,19 @@ export function ownQuota({ storeBytesMax }: RoomSettings, copies = 1): MemorySiz
   // Each thread has its own heap, but they all share the machine's memory.
   const { heapBytes, totalBytes } = quotaFor(memoryLimits());
   return { heapBytes, totalBytes: Math.floor(totalBytes / copies) };
+}
+
+/** Limits a quota to `bytes`, and warns if the process has too little memory for that much. */
+export function lowered(quota: MemorySize, bytes: number | undefined, logger: Logger): MemorySize {
+  if (bytes === undefined) return quota;
+  const { heapBytes, totalBytes } = quota;
+  if (bytes > totalBytes) {
+    logger.warn(
+      `the quota is ${Math.floor(totalBytes / MIB)} MiB instead of ${Math.floor(bytes / MIB)} ` +
+        "MiB, because the store is kept in memory; give the process more memory to raise it",
+    );
+  }
+  return { heapBytes: Math.min(heapBytes, bytes), totalBytes: Math.min(totalBytes, bytes) };
 }
 
 /** The old-generation usage at which V8 is about to abort the process. */

@@ -1,4 +1,4 @@
-import { EngineError, realTime } from "@d-engine/core";
+import { realTime } from "@d-engine/core";
 import type {
   AdminNode,
   BugListener,
@@ -14,31 +14,28 @@ import type {
   UserAccounts,
 } from "@d-engine/node";
 import { MemberServices, ofCluster } from "@d-engine/node";
-import { type HostPort, parseHostPort, pathOf } from "@d-engine/rpc";
+import { parseHostPort } from "@d-engine/rpc";
 import { nodeClock } from "@d-engine/storage";
 import { ActiveLogins } from "../auth/active-logins.js";
 import { Attempts } from "../auth/attempts.js";
 import { Callers } from "../auth/callers.js";
+import { CertificateCaller } from "../auth/certificate-caller.js";
 import { makeChange } from "../auth/change-users.js";
 import { type Authentication, logIn, TOKEN_LIFETIME_MS } from "../auth/log-in.js";
 import { processMetricsText } from "../observability/node-registry.js";
-import { isPeerPath } from "../peers/peer-methods.js";
 import { peerServices } from "../peers/peer-services.js";
 import type { PeerTransport } from "../peers/peer-transport.js";
 import type { SnapshotSource } from "../peers/snapshot-source.js";
 import type { NodeSecurity } from "../security/node-security.js";
 import { type LibraryCredentials, type ListenerTls, listenerTls } from "../security/server-tls.js";
 import { adminService, authService } from "../services/operator-services.js";
-import { http1Calls } from "./http1/http1-calls.js";
-import { Http1Server } from "./http1/http1-server.js";
-import { Http2Port } from "./http2/http2-port.js";
-import { type CallSetup, ServedCalls } from "./http2/served-calls.js";
+import { bind, bindListener } from "./bind.js";
+import type { Http2Port } from "./http2/http2-port.js";
 import { GRPC_LIMITS, type GrpcLimits } from "./limits.js";
-import { usableListenAddress } from "./listen-address.js";
+import type { Listener } from "./listeners.js";
 import { memberRelay } from "./member-relay.js";
 import { completePorts, type LegacyPorts, type NodePorts } from "./node-ports.js";
-import { RequestTurns } from "./request-turns.js";
-import { ResponseBudget } from "./response-budget.js";
+import { portServers } from "./port-servers.js";
 
 export interface ServingOptions {
   /** The node to serve. It must outlive the server. */
@@ -84,6 +81,11 @@ export interface ServingOptions {
    * @defaultValue none
    */
   readonly other?: ((member: MemberParts) => OtherApi) | undefined;
+  /**
+   * Separate listeners, which replace the one port for all callers and its TLS settings.
+   * @internal
+   */
+  readonly listeners?: readonly Listener[] | undefined;
   /**
    * How long `close` waits for calls in flight, in milliseconds.
    * @defaultValue 5000
@@ -144,18 +146,34 @@ export interface GrpcServer extends AsyncDisposable {
 export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcServer> {
   const advertised = options.advertise && parseHostPort(options.advertise).text;
   let ownAddress: OwnAddress = (authority) => authority;
-  const { server, drainClients, close } = serveNode(options, (authority) => ownAddress(authority));
+  const { server, servers, ...ends } = serveNode(options, (authority) => ownAddress(authority));
+  const { drainClients, close } = ends;
+  if (options.listeners !== undefined) {
+    // Each listener has another address, so the node names itself by the one that was dialed.
+    try {
+      for (const [at, listener] of options.listeners.entries())
+        await bindListener(servers[at]!, listener);
+    } catch (error) {
+      await close();
+      throw error;
+    }
+    return { address: options.listen, drainClients, close, [Symbol.asyncDispose]: close };
+  }
   const bound = await bind(server, options.listen, listenerTls(options.security?.server));
   const known = advertised ?? (WILDCARDS.has(bound.host) ? undefined : bound.text);
   ownAddress = (authority) => known ?? authority;
   return { address: bound.text, drainClients, close, [Symbol.asyncDispose]: close };
 }
 
+interface ServedNode extends Pick<GrpcServer, "drainClients" | "close"> {
+  /** One server for each of the listeners, or a single one for all callers. */
+  readonly servers: readonly Http2Port[];
+  /** The first of `servers`. */
+  readonly server: Http2Port;
+}
+
 /** Sets up all of a node's services on a server that is not listening yet. */
-export function serveNode(
-  options: ServingOptions,
-  ownAddress: OwnAddress,
-): { readonly server: Http2Port } & Pick<GrpcServer, "drainClients" | "close"> {
+export function serveNode(options: ServingOptions, ownAddress: OwnAddress): ServedNode {
   const limits: GrpcLimits = { ...GRPC_LIMITS, ...options.ports?.settings, ...options.limits };
   const nowMs = (): number => realTime.nowMs();
   const ports = completePorts(options.ports, limits, nowMs);
@@ -202,57 +220,35 @@ export function serveNode(
     },
     users: userAccounts(node, authentication),
   });
-  const services: readonly ServedService[] = [
-    ...forClients.map((service) => relay.serving(service)),
-    ...(other?.services ?? []),
-    ...(options.peers === undefined ? [] : peerServices(options.peers, snapshotSource(options))),
-  ];
-  const { server, calls } = portServer(limits, ports, openEnded(services), other?.http);
-  const room = new ResponseBudget({
-    ...limits,
-    answers,
-    unsentBytes: (connection) => server.unsentBytes(connection),
-    metrics,
-  });
-  calls(services, { callers, room, onBug, requestBytesMax: limits.requestBytesMax });
+  const services = {
+    own: forClients.map((service) => relay.serving(service)),
+    other: other?.services ?? [],
+    raft: options.peers === undefined ? [] : peerServices(options.peers, snapshotSource(options)),
+  };
+  const userNamed = (name: string) => new CertificateCaller(name, () => node.auth.state, tokens);
+  const setup = { limits, ports, services, http: other?.http, callers, userNamed, onBug };
+  const servers = portServers(setup, options.listeners ?? [undefined]);
+  const onAll = async (act: (server: Http2Port) => Promise<void>): Promise<void> => {
+    await Promise.all(servers.map(act));
+  };
   let closed: Promise<void> | undefined;
   const close = (): Promise<void> => {
     if (closed === undefined) {
       member.close();
-      closed = server.close(options.drainTimeoutMs ?? 5_000).then(() => relay.close());
+      closed = onAll((server) => server.close(options.drainTimeoutMs ?? 5_000)).then(() =>
+        relay.close(),
+      );
     }
     return closed;
   };
   let drained: Promise<void> | undefined;
   const drainClients = (timeoutMs: number): Promise<void> => {
     // GOAWAY comes first, so that clients do not reopen their streams on the same connection.
-    drained ??= closed ?? server.drainClients(timeoutMs);
+    drained ??= closed ?? onAll((server) => server.drainClients(timeoutMs));
     member.close();
     return drained;
   };
-  return { server, drainClients, close };
-}
-
-/** Creates a port's server, and a function that registers its services. */
-function portServer(
-  limits: GrpcLimits,
-  { clients: gate, metrics, events, requests }: NodePorts,
-  isOpenEnded: (path: string) => boolean,
-  http: ServeHttp | undefined,
-): {
-  readonly server: Http2Port;
-  readonly calls: (services: readonly ServedService[], setup: CallSetup) => void;
-} {
-  const shared = { ...limits, metrics, events, turns: new RequestTurns(nodeClock, metrics) };
-  const server = new Http2Port({ ...shared, gate, requests, isOpenEnded, isOfMember: isPeerPath });
-  return {
-    server,
-    calls: (services, setup) => {
-      const handle = http && http1Calls({ ...setup, serve: http }, requests);
-      const http1 = handle && new Http1Server({ ...shared, handle });
-      server.serve(new ServedCalls(services, setup, http), http1);
-    },
-  };
+  return { server: servers[0]!, servers, drainClients, close };
 }
 
 const WILDCARDS: ReadonlySet<string> = new Set(["0.0.0.0", "::"]);
@@ -272,55 +268,12 @@ function snapshotSource(options: ServingOptions): SnapshotSource | undefined {
   };
 }
 
-/** Returns a predicate that matches client-streaming methods. Unknown methods do not match. */
-function openEnded(services: readonly ServedService[]): (path: string) => boolean {
-  const methods = services
-    .flatMap(({ service }) => service.methods)
-    .filter(
-      ({ methodKind }) => methodKind === "client_streaming" || methodKind === "bidi_streaming",
-    );
-  const paths = new Set(methods.map(pathOf));
-  return (path) => paths.has(path);
-}
-
 function warnOfBug(error: unknown, method: string): void {
   process.emitWarning(error instanceof Error ? error : String(error), {
     code: "D_ENGINE_BUG",
     detail: `while serving ${method}`,
   });
 }
-
-/**
- * Binds the server to `listen` (port 0 picks a free port) and resolves to the bound address.
- * Rejects with `INVALID_ADDRESS`, giving the address, the problem and a suggested fix.
- */
-async function bind(
-  server: Http2Port,
-  listen: string,
-  tls: ListenerTls | undefined,
-): Promise<HostPort> {
-  const wanted = parseHostPort(usableListenAddress(listen), { portMin: 0 });
-  try {
-    const port = await server.listen(wanted, tls);
-    return parseHostPort(wanted.text.replace(/:\d+$/, `:${port}`));
-  } catch (error) {
-    const cause = error as NodeJS.ErrnoException;
-    const reason = REASONS.get(cause.code ?? "") ?? cause.message;
-    const message = `cannot listen on ${wanted.text}: ${reason}`;
-    throw new EngineError("INVALID_ADDRESS", message, { cause });
-  }
-}
-
-const REASONS: ReadonlyMap<string, string> = new Map([
-  ["EADDRINUSE", "another process is using this port; stop it or choose another port"],
-  ["EACCES", "this user may not bind this port; choose port 1024 or higher"],
-  [
-    "EADDRNOTAVAIL",
-    "this address does not belong to this machine; use one that does, or 127.0.0.1",
-  ],
-  ["ENOTFOUND", "the host name cannot be resolved"],
-  ["EAI_AGAIN", "the host name cannot be resolved at the moment"],
-]);
 
 /** Exposes a node's login and user management to external services, such as the etcd API. */
 function userAccounts(node: LocalNode, authentication: Authentication): UserAccounts {

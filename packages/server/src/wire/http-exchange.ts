@@ -1,5 +1,5 @@
 import type { EngineError } from "@d-engine/core";
-import type { HttpCall, ServeHttp } from "@d-engine/node";
+import type { Caller, HttpCall, ServeHttp } from "@d-engine/node";
 import type { ReceivedHeaders } from "@d-engine/rpc";
 import type { Callers } from "../auth/callers.js";
 import { timeoutOf } from "./http2/grpc-exchange.js";
@@ -19,6 +19,8 @@ export interface CallConnection {
   /** Unique among open connections. */
   readonly name: string;
   readonly requests: RequestAccount;
+  /** The user in the client's certificate, if the listener takes users from certificates. */
+  readonly certified?: Caller | undefined;
   /** Calls that are still running after their client has gone away. */
   lingering: number;
   /** Bytes of responses that are still being built. */

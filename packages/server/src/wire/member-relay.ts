@@ -171,10 +171,7 @@ class RelayedCall implements ServedStream {
     this.#call = call;
     // Do not read from the client until the member is connected.
     call.setPaused(true);
-    connected.then(
-      (channel) => this.#open(channel),
-      (error: unknown) => call.end(error),
-    );
+    connected.then((channel) => this.#open(channel)).catch((error: unknown) => call.end(error));
   }
 
   received(message: Uint8Array): void {

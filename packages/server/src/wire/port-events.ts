@@ -1,4 +1,5 @@
 import type { Logger } from "@d-engine/core";
+import { NO_ETCD_API } from "@d-engine/rpc/http2";
 import type { PortMetrics } from "./port-metrics.js";
 import { throttledLog } from "./throttled-log.js";
 
@@ -9,6 +10,8 @@ export interface PortEvents {
   /** A connection was closed for flooding the node with frames. */
   flood(peer: string, reason: string): void;
   tlsFailure(peer: string, reason: string): void;
+  /** A client of etcd has called a node without that API. */
+  readonly noEtcdApi: (peer: string) => void;
   /** The listening socket could not accept a connection. */
   acceptFailure(error: Error): void;
 }
@@ -17,6 +20,7 @@ export interface PortEvents {
 export function portEvents(metrics: PortMetrics, logger: Logger, nowMs: () => number): PortEvents {
   const warner = () => throttledLog(nowMs, (line) => logger.warn(line));
   const [warnOfFlood, warnOfTls, warnOfAccept] = [warner(), warner(), warner()];
+  const warnOfEtcd = warner();
   const logBug = throttledLog(nowMs, (line, error: unknown) => logger.error(line, { error }));
   return {
     bug: (peer, error) => {
@@ -31,6 +35,7 @@ export function portEvents(metrics: PortMetrics, logger: Logger, nowMs: () => nu
       metrics.tlsFailures += 1;
       warnOfTls(`TLS handshake with ${peer} failed: ${reason}`);
     },
+    noEtcdApi: (peer) => warnOfEtcd(`refused a client of etcd at ${peer}: ${NO_ETCD_API}`),
     acceptFailure: (error) => warnOfAccept(`cannot accept a connection: ${error.message}`),
   };
 }

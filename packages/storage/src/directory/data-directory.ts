@@ -71,4 +71,6 @@ const ownNames = new Set([
   LOCK_NAME,
   IDENTITY_TEMPORARY_NAME,
   "lost+found",
+  // The self-signed certificates of `etcd serve`, under the name that etcd uses.
+  "fixtures",
 ]);

@@ -24,7 +24,12 @@ The file contains all keys with their revisions and versions, the leases, and th
 passwords. It does not contain the history. The cluster does not need to have the etcd API enabled.`;
 
 export function addEtcdCommand(program: Command, io: CliIo, finish: Finish): void {
-  const etcd = program.command("etcd").description("migrate data from or to etcd");
+  const etcd = program.command("etcd").description("replace etcd, or migrate data from or to it");
+  // Only listed here: `runCli` runs this command itself.
+  etcd
+    .command("serve")
+    .description("run a node with etcd's flags, variables or configuration file")
+    .addHelpText("after", '\nRun "d-engine etcd serve --help" to list the flags.');
   addImport(etcd, io, finish);
   const command = etcd
     .command("export")

@@ -40,6 +40,13 @@ export interface Place {
   readonly address: string;
   /** A label such as a data center name. Empty if not set. */
   readonly zone: string;
+  /** Text that the member publishes about itself, such as its name and URLs. Never empty. */
+  readonly profile?: string;
+}
+
+/** Builds a place, which has a profile only if `profile` is not empty. */
+export function placeOf(address: string, zone: string, profile = ""): Place {
+  return profile === "" ? { address, zone } : { address, zone, profile };
 }
 
 /**
@@ -91,8 +98,8 @@ function messageOf(command: SystemCommand) {
     case "raiseLevel":
       return { case: "raiseLevel", value: { level: command.level } } as const;
     case "placeMember": {
-      const { nodeId, address, zone } = command;
-      const value = { nodeId, address, zone, instanceId: fromHex(command.instanceId) };
+      const { nodeId, address, zone, profile = "" } = command;
+      const value = { nodeId, address, zone, profile, instanceId: fromHex(command.instanceId) };
       return { case: "placeMember", value } as const;
     }
     case "reserveId": {
@@ -132,13 +139,12 @@ function knownCommand(bytes: Uint8Array): SystemCommand | undefined {
   }
   if (command.case === "raiseLevel") return { kind: "raiseLevel", level: command.value.level };
   if (command.case === "placeMember" && command.value.instanceId.length === instanceBytes) {
-    const { address, zone, instanceId, nodeId: id } = command.value;
+    const { address, zone, profile, instanceId, nodeId: id } = command.value;
     return {
       kind: "placeMember",
       nodeId: nodeId(id),
       instanceId: toHex(instanceId),
-      address,
-      zone,
+      ...placeOf(address, zone, profile),
     };
   }
   if (command.case === "reserveId") {

@@ -1,6 +1,7 @@
 import { createServer, type Server, type Socket } from "node:net";
-import { createServer as createTlsServer, type TLSSocket } from "node:tls";
+import { createServer as createTlsServer, TLSSocket } from "node:tls";
 import { realTime, type Timer } from "@d-engine/core";
+import type { Caller } from "@d-engine/node";
 import type { HostPort } from "@d-engine/rpc";
 import { type ConnectionLimits, ConnectionMonitor, ServerConnection } from "@d-engine/rpc/http2";
 import { nodeClock } from "@d-engine/storage";
@@ -38,6 +39,8 @@ export interface Http2PortSetup extends ConnectionLimits {
   readonly headerBytesMax: number;
   readonly isOpenEnded: (path: string) => boolean;
   readonly isOfMember: (path: string) => boolean;
+  /** Returns the user that a connection's certificate stands for, if any. */
+  readonly callerOf?: (socket: TLSSocket) => Caller | undefined;
 }
 
 /**
@@ -84,17 +87,22 @@ export class Http2Port {
   }
 
   /** Resolves to the bound port, or rejects with the OS error. Without `tls`, uses plaintext. */
-  async listen({ host, port }: HostPort, tls: ListenerTls | undefined): Promise<number> {
+  async listen(
+    at: HostPort | { readonly path: string },
+    tls: ListenerTls | undefined,
+  ): Promise<number> {
     const server = tls
       ? this.#secureServer(tls)
       : createServer({ noDelay: true }, (socket) => this.take(socket));
     this.#server = server;
+    if ("path" in at) nameConnections(server, at.path);
+    const place = "path" in at ? at : { host: at.host, port: at.port };
     return await new Promise((resolve, reject) => {
       server.once("error", reject);
-      server.listen({ host, port, exclusive: true }, () => {
+      server.listen({ ...place, exclusive: true }, () => {
         server.off("error", reject).on("error", this.#setup.events.acceptFailure);
         const address = server.address();
-        resolve(typeof address === "object" && address !== null ? address.port : port);
+        resolve(typeof address === "object" && address !== null ? address.port : 0);
       });
     });
   }
@@ -179,11 +187,12 @@ export class Http2Port {
     const server = createTlsServer(
       {
         ...tls.options(),
-        ALPNProtocols: this.#http1 === undefined ? ["h2"] : ["h2", "http/1.1"],
+        // Without `#http1`, HTTP/1.1 only gets a response that says what the port serves.
+        ALPNProtocols: ["h2", "http/1.1"],
         noDelay: true,
         handshakeTimeout: this.#setup.handshakeTimeoutMs,
       },
-      (socket: TLSSocket) => this.#dispatch(socket),
+      (socket: TLSSocket) => void this.#admitSecure(socket, tls),
     );
     tls.onRenewal((context) => server.setSecureContext(context));
     // Apply the connection limits before the TLS handshake, which is the expensive part.
@@ -200,6 +209,19 @@ export class Http2Port {
       socket.destroy();
     });
     return server;
+  }
+
+  /** Reads nothing from a connection until the listener has accepted its certificate. */
+  async #admitSecure(socket: TLSSocket, { refusal }: ListenerTls): Promise<void> {
+    if (refusal === undefined) return this.#dispatch(socket);
+    const name = nameOf(socket);
+    // A failed socket is destroyed, which is checked below.
+    socket.on("error", () => undefined);
+    const reason = await refusal(socket);
+    if (socket.destroyed) return;
+    if (reason === undefined) return this.#dispatch(socket);
+    this.#setup.events.tlsFailure(name, reason);
+    socket.destroy();
   }
 
   /** Detects the connection's protocol if the port serves more than one. */
@@ -221,7 +243,9 @@ export class Http2Port {
     const { metrics, events, requests, handshakeTimeoutMs, callsPerConnectionMax, ...bounds } =
       this.#setup;
     const name = nameOf(socket);
-    const callConnection = { name, requests: requests.account(), lingering: 0, reservedBytes: 0 };
+    const certified = socket instanceof TLSSocket ? bounds.callerOf?.(socket) : undefined;
+    const counts = { requests: requests.account(), lingering: 0, reservedBytes: 0 };
+    const callConnection = { name, certified, ...counts };
     const connection = new ServerConnection(socket, {
       ...bounds,
       streamsMax: callsPerConnectionMax,
@@ -276,6 +300,24 @@ export class Http2Port {
   }
 }
 
+/** Connections are keyed by remote address, which Unix sockets lack, so make one up. */
+function nameConnections(server: Server, path: string): void {
+  let count = 0;
+  const name = (socket: Socket, port: number | undefined): Socket =>
+    Object.defineProperties(socket, {
+      remoteAddress: { value: path },
+      remotePort: { value: port },
+    });
+  server.prependListener("connection", (socket: Socket) => name(socket, ++count));
+  server.prependListener("secureConnection", (socket: TLSSocket) => {
+    name(socket, plainSocketOf(socket).remotePort);
+  });
+}
+
+function plainSocketOf(socket: TLSSocket): Socket {
+  return (socket as { _parent?: Socket })._parent ?? socket;
+}
+
 function nameOf({ remoteAddress, remotePort }: Socket): string {
   return `${remoteAddress}:${remotePort}`;
 }
@@ -289,7 +331,7 @@ function tlsFailureOf(
   socket: TLSSocket,
 ): { readonly peer: string; readonly reason: string } | undefined {
   // The TLS socket may be closed by now, but the TCP socket under it remembers its peer.
-  const plain = (socket as { _parent?: Socket })._parent ?? socket;
+  const plain = plainSocketOf(socket);
   // Node.js rejects a client certificate by closing the socket, which would look like a hang-up.
   const code = String(socket.authorizationError ?? error.code ?? error.name);
   if (/ECONNRESET|TIMEOUT/.test(code) && plain.bytesRead === 0) return undefined;

@@ -1,5 +1,6 @@
 import type { EngineError } from "@d-engine/core";
 import {
+  ANONYMOUS,
   type BugListener,
   type Caller,
   Cancellation,
@@ -17,7 +18,12 @@ import {
   type UnaryRequest,
 } from "@d-engine/node";
 import { type CallHeaders, pathOf, type ReceivedHeaders } from "@d-engine/rpc";
-import type { Http2Stream, RequestHeaders, StreamListener } from "@d-engine/rpc/http2";
+import {
+  type Http2Stream,
+  NO_ETCD_API,
+  type RequestHeaders,
+  type StreamListener,
+} from "@d-engine/rpc/http2";
 import type { Callers } from "../../auth/callers.js";
 import type { CallConnection } from "../http-exchange.js";
 import { type AnsweredCall, callerGone, type ResponseBudget } from "../response-budget.js";
@@ -31,6 +37,8 @@ export interface CallSetup {
   readonly room: ResponseBudget;
   readonly onBug: BugListener;
   readonly requestBytesMax: number;
+  /** Set on a node without the etcd API, and called for each call to that API. */
+  readonly onNoEtcd?: ((peer: string) => void) | undefined;
 }
 
 interface Method {
@@ -91,10 +99,21 @@ export class ServedCalls {
       return call.exchange;
     }
     const refused = exchange(ignoringListener);
-    const message = `this node has no method ${headers.path}`;
+    const { onNoEtcd } = this.#setup;
+    const lacksEtcd = onNoEtcd !== undefined && etcdPaths.test(headers.path);
+    if (lacksEtcd) onNoEtcd(callConnection.name);
+    const message = lacksEtcd ? NO_ETCD_API : `this node has no method ${headers.path}`;
     refused.fail(endOf(refusal ?? new StatusError("UNIMPLEMENTED", message)));
     return refused;
   }
+}
+
+const etcdPaths = /^\/(?:etcdserverpb|v3lockpb|v3electionpb)\./;
+
+/** A token takes precedence over the connection's certificate. */
+function callerOf({ callers }: CallSetup, headers: ReceivedHeaders, { certified }: CallConnection) {
+  const caller = callers.of(headers);
+  return caller === ANONYMOUS ? (certified ?? caller) : caller;
 }
 
 const ignoringListener: ExchangeListener = {
@@ -141,7 +160,7 @@ class UnaryCall implements UnaryRequest, ExchangeListener, AnsweredCall {
     this.#endOf = end;
     this.#setup = setup;
     this.#connection = callConnection;
-    this.caller = setup.callers.of(this.headers);
+    this.caller = callerOf(setup, this.headers, callConnection);
   }
 
   get path(): string {
@@ -265,7 +284,7 @@ class StreamCall extends CarriedCall implements ExchangeListener {
     this.exchange = open(this);
     this.#endOf = end;
     this.connection = callConnection.name;
-    this.caller = setup.callers.of(this.headers);
+    this.caller = callerOf(setup, this.headers, callConnection);
   }
 
   get path(): string {

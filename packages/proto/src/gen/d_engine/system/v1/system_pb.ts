@@ -17,7 +17,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file d_engine/system/v1/system.proto.
  */
 export const file_d_engine_system_v1_system: GenFile = /*@__PURE__*/
-  fileDesc("Ch9kX2VuZ2luZS9zeXN0ZW0vdjEvc3lzdGVtLnByb3RvEhJkX2VuZ2luZS5zeXN0ZW0udjEiiAIKDVN5c3RlbUNvbW1hbmQSQQoRcmVnaXN0ZXJfaW5zdGFuY2UYZCABKAsyJC5kX2VuZ2luZS5zeXN0ZW0udjEuUmVnaXN0ZXJJbnN0YW5jZUgAEjUKC3JhaXNlX2xldmVsGGwgASgLMh4uZF9lbmdpbmUuc3lzdGVtLnYxLlJhaXNlTGV2ZWxIABI3CgxwbGFjZV9tZW1iZXIYbSABKAsyHy5kX2VuZ2luZS5zeXN0ZW0udjEuUGxhY2VNZW1iZXJIABIzCgpyZXNlcnZlX2lkGG4gASgLMh0uZF9lbmdpbmUuc3lzdGVtLnYxLlJlc2VydmVJZEgAQgkKB2NvbW1hbmRKBAhlEGwiOAoQUmVnaXN0ZXJJbnN0YW5jZRIPCgdub2RlX2lkGAEgASgNEhMKC2luc3RhbmNlX2lkGAIgASgMIhsKClJhaXNlTGV2ZWwSDQoFbGV2ZWwYASABKA0iUgoLUGxhY2VNZW1iZXISDwoHbm9kZV9pZBgBIAEoDRITCgtpbnN0YW5jZV9pZBgCIAEoDBIPCgdhZGRyZXNzGAMgASgJEgwKBHpvbmUYBCABKAkiMwoJUmVzZXJ2ZUlkEg8KB25vZGVfaWQYASABKA0SFQoNc3RheXNfbGVhcm5lchgCIAEoCGIGcHJvdG8z");
+  fileDesc("Ch9kX2VuZ2luZS9zeXN0ZW0vdjEvc3lzdGVtLnByb3RvEhJkX2VuZ2luZS5zeXN0ZW0udjEiiAIKDVN5c3RlbUNvbW1hbmQSQQoRcmVnaXN0ZXJfaW5zdGFuY2UYZCABKAsyJC5kX2VuZ2luZS5zeXN0ZW0udjEuUmVnaXN0ZXJJbnN0YW5jZUgAEjUKC3JhaXNlX2xldmVsGGwgASgLMh4uZF9lbmdpbmUuc3lzdGVtLnYxLlJhaXNlTGV2ZWxIABI3CgxwbGFjZV9tZW1iZXIYbSABKAsyHy5kX2VuZ2luZS5zeXN0ZW0udjEuUGxhY2VNZW1iZXJIABIzCgpyZXNlcnZlX2lkGG4gASgLMh0uZF9lbmdpbmUuc3lzdGVtLnYxLlJlc2VydmVJZEgAQgkKB2NvbW1hbmRKBAhlEGwiOAoQUmVnaXN0ZXJJbnN0YW5jZRIPCgdub2RlX2lkGAEgASgNEhMKC2luc3RhbmNlX2lkGAIgASgMIhsKClJhaXNlTGV2ZWwSDQoFbGV2ZWwYASABKA0iYwoLUGxhY2VNZW1iZXISDwoHbm9kZV9pZBgBIAEoDRITCgtpbnN0YW5jZV9pZBgCIAEoDBIPCgdhZGRyZXNzGAMgASgJEgwKBHpvbmUYBCABKAkSDwoHcHJvZmlsZRgFIAEoCSIzCglSZXNlcnZlSWQSDwoHbm9kZV9pZBgBIAEoDRIVCg1zdGF5c19sZWFybmVyGAIgASgIYgZwcm90bzM");
 
 /**
  * @generated from message d_engine.system.v1.SystemCommand
@@ -138,6 +138,13 @@ export type PlaceMember = Message<"d_engine.system.v1.PlaceMember"> & {
    * @generated from field: string zone = 4;
    */
   zone: string;
+
+  /**
+   * Text that the member publishes about itself, such as its name and URLs. Requires feature level 8.
+   *
+   * @generated from field: string profile = 5;
+   */
+  profile: string;
 };
 
 /**

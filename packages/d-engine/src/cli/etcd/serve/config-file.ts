@@ -1,0 +1,77 @@
+import { readFileSync } from "node:fs";
+import { parse } from "yaml";
+import { EtcdFlags, flagError } from "./etcd-flags.js";
+import { findFlag, type KnownFlag } from "./flag-table.js";
+import { VALUE_FORMS } from "./flag-values.js";
+
+/** The flags behind the keys of the two TLS sections, where their names differ. */
+const SECTIONS: Readonly<Record<string, (key: string) => string>> = {
+  "client-transport-security": (key) => key.replace(/^allowed-/, "client-cert-$&"),
+  "peer-transport-security": (key) => `peer-${key.replace(/^allowed-/, "cert-$&")}`,
+};
+
+/**
+ * Reads etcd's YAML (or JSON) file. Like etcd, it accepts unknown keys, but not in a TLS section.
+ *
+ * @throws ConfigError
+ */
+export function readConfigFile(path: string): { flags: EtcdFlags; unknown: readonly string[] } {
+  const flags = new EtcdFlags();
+  const unknown: string[] = [];
+  const at = (key: string) => ({ key, origin: "file", source: path }) as const;
+  const set = (flag: KnownFlag, key: string, value: unknown): void => {
+    if (value === null) return;
+    const text = textOf(flag, value);
+    if (text !== undefined) flags.set(flag, text, at(key));
+    else throw flagError(at(key), "has a value of the wrong type", `use ${VALUE_FORMS[flag.type]}`);
+  };
+  for (const [key, value] of Object.entries(readMapping(path))) {
+    const flag = findFlag(key);
+    if (flag !== undefined) set(flag, key, value);
+    else if (key === "discovery-config") set(findFlag("discovery")!, key, endpointsIn(value));
+    else if (!Object.hasOwn(SECTIONS, key)) unknown.push(key);
+    else if (value !== null && !isMapping(value)) {
+      throw flagError(at(key), "is not a mapping", "put keys such as cert-file under it");
+    }
+    const section = Object.hasOwn(SECTIONS, key) && isMapping(value) ? value : {};
+    for (const [inner, given] of Object.entries(section)) {
+      const found = findFlag(SECTIONS[key]!(inner));
+      if (found !== undefined) set(found, `${key}.${inner}`, given);
+      else if (given) throw flagError(at(`${key}.${inner}`), "is unknown", "correct or remove it");
+    }
+  }
+  return { flags, unknown };
+}
+
+function readMapping(path: string): Readonly<Record<string, unknown>> {
+  const from = { key: "--config-file", origin: "file", source: path } as const;
+  let content: unknown;
+  try {
+    // etcd reads YAML 1.1, in which `yes` and `no` are booleans.
+    const options = { version: "1.1", uniqueKeys: false, logLevel: "error" } as const;
+    content = parse(readFileSync(path, "utf8"), { ...options, intAsBigInt: true }) ?? {};
+  } catch (error) {
+    const [reason] = (error as Error).message.split(/:?\n/);
+    throw flagError(from, `cannot be read (${reason})`, "specify a readable YAML file");
+  }
+  if (isMapping(content)) return content;
+  throw flagError(from, "is not a YAML mapping", 'write lines such as "name: infra1"');
+}
+
+function isMapping(value: unknown): value is Readonly<Record<string, unknown>> {
+  return typeof value === "object" && value !== null && !Array.isArray(value);
+}
+
+function endpointsIn(section: unknown): string | null {
+  return isMapping(section) && section.endpoints ? String(section.endpoints) : null;
+}
+
+/** Converts a YAML value to the text of a flag. A duration without a unit is in nanoseconds. */
+function textOf({ type }: KnownFlag, value: unknown): string | undefined {
+  if (Array.isArray(value)) {
+    return type === "list" && !value.some(isMapping) ? value.join(",") : undefined;
+  }
+  if (isMapping(value)) return undefined;
+  const isNumber = typeof value === "bigint" || typeof value === "number";
+  return type === "duration" && isNumber ? `${value}ns` : String(value);
+}

@@ -1,0 +1,87 @@
+import { ConfigError } from "../../../config/config-error.js";
+import type { Environment } from "../../../config/environment.js";
+import { resolveCommandConfig } from "../../../config/load-config.js";
+import type { EngineConfig } from "../../../embedded-engine.js";
+import type { EtcdFlags } from "./etcd-flags.js";
+import { parseDuration } from "./flag-values.js";
+
+type Settings = Omit<EngineConfig, "dataDir">;
+
+/** How much history to keep. 0 keeps all that fits in the limits on memory. */
+export interface Retention {
+  readonly ms: number;
+  readonly revisions: number;
+}
+
+/** @throws ConfigError */
+export function retentionOf(flags: EtcdFlags): Retention {
+  const mode = flags.get("auto-compaction-mode") ?? "periodic";
+  const text = flags.get("auto-compaction-retention") ?? "0";
+  if (mode !== "periodic" && mode !== "revision") {
+    throw flags.error("auto-compaction-mode", `is ${mode}`, "use periodic or revision");
+  }
+  const count = /^\+?\d{1,15}$/.test(text) ? Number(text) : undefined;
+  if (mode === "revision" && count !== undefined) return { ms: 0, revisions: count };
+  const ms = count === undefined ? parseDuration(text) : count * 3_600_000;
+  if (ms === undefined || ms < 0) {
+    const fix = "use a number of hours or revisions, or a duration such as 30m";
+    throw flags.error("auto-compaction-retention", `is ${JSON.stringify(text)}`, fix);
+  }
+  // In revision mode, etcd takes the nanoseconds of a duration as the number of revisions.
+  if (mode === "revision") return { ms: 0, revisions: Math.round(ms * 1e6) };
+  return { ms: Math.min(Math.ceil(ms), 2 ** 40), revisions: 0 };
+}
+
+/**
+ * Translates the flags for timeouts, limits and history. The variables `D_ENGINE__*` supply the
+ * settings that etcd has no flag for.
+ *
+ * @throws ConfigError
+ */
+export function engineSettings(flags: EtcdFlags, environment: Environment): Settings {
+  const within = (value: number | undefined, min: number, max: number): number | undefined =>
+    value === undefined ? undefined : Math.min(Math.max(Math.ceil(value), min), max);
+  // etcd turns keepalive pings off if either value is 0.
+  const pings = [flags.get("grpc-keepalive-interval"), flags.get("grpc-keepalive-timeout")];
+  const [pingMs, pongMs] = pings.includes(0) ? [Number.POSITIVE_INFINITY] : pings;
+  const translated: Settings = {
+    ...raftTimes(flags),
+    historyRetentionMs: retentionOf(flags).ms || undefined,
+    etcdTxnOpsMax: flags.get("max-txn-ops") || undefined,
+    etcdRequestBytesMax: flags.get("max-request-bytes") || undefined,
+    callsPerConnectionMax: within(flags.get("max-concurrent-streams") || undefined, 4, 1_000_000),
+    keepaliveIntervalMs: within(pingMs, 1_000, 2 ** 31 - 2),
+    keepaliveTimeoutMs: within(pongMs, 10, 3_600_000),
+    watchProgressMs: within(flags.get("watch-progress-notify-interval") || undefined, 100, 3.6e6),
+  };
+  const given = Object.entries(translated).filter(([, value]) => value !== undefined);
+  return { historyRetentionMs: 0, ...ownSettings(environment), ...Object.fromEntries(given) };
+}
+
+function raftTimes(flags: EtcdFlags): Settings {
+  const [heartbeat, election] = [flags.get("heartbeat-interval"), flags.get("election-timeout")];
+  if (heartbeat === undefined && election === undefined) return {};
+  const [heartbeatIntervalMs, electionTimeoutMs] = [heartbeat ?? 100, election ?? 1_000];
+  if (heartbeatIntervalMs === 0) throw flags.error("heartbeat-interval", "is 0", "use 1 or more");
+  const least = Math.max(10, 5 * heartbeatIntervalMs);
+  if (electionTimeoutMs < least || electionTimeoutMs > 50_000) {
+    const fix = `use ${least} to 50000; it must be at least five times --heartbeat-interval`;
+    throw flags.error("election-timeout", `is ${electionTimeoutMs} ms`, fix);
+  }
+  return { heartbeatIntervalMs, electionTimeoutMs };
+}
+
+/** Settings that follow from etcd's flags even if those are not set. */
+const decidedByFlags =
+  /^(?:dataDir|nodeId|listen|advertise|initialCluster|join|clusterToken|tls.*|etcd|logLevel)$/;
+
+function ownSettings(environment: Environment): Settings {
+  const own = Object.entries(environment).filter(([name]) => name.startsWith("D_ENGINE__"));
+  const values = [...resolveCommandConfig({ environment: Object.fromEntries(own), flags: {} })];
+  const problems = values.flatMap(([name, { key, origin, source }]) => {
+    const advice = { problem: 'does not apply to "etcd serve"', fix: "use etcd's flag instead" };
+    return decidedByFlags.test(name) ? { key, value: undefined, origin, source, ...advice } : [];
+  });
+  if (problems.length > 0) throw new ConfigError(problems);
+  return Object.fromEntries(values.map(([name, { value }]) => [name, value]));
+}

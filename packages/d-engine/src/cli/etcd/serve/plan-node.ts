@@ -1,0 +1,103 @@
+import { resolve } from "node:path";
+import type { Logger } from "@d-engine/core";
+import { encodeProfile } from "@d-engine/etcd";
+import { PROFILE_CHARS_MAX } from "@d-engine/server/internal";
+import type { Environment } from "../../../config/environment.js";
+import type { ClaimingConfig } from "../../../embedded-engine.js";
+import { hasNodeData, refuseEtcdDirectory } from "./data-directory.js";
+import { engineSettings } from "./engine-settings.js";
+import type { EtcdFlags } from "./etcd-flags.js";
+import { type ListenUrls, listenersOf, listenUrls } from "./listen-urls.js";
+import { type MemberSettings, memberName, memberSettings } from "./member-settings.js";
+import { bootstrapping, firstMembers, joining, joinsExisting, restarting } from "./membership.js";
+import { dialing, type OpenTls, openTls, type TlsSetup } from "./tls/open-tls.js";
+import { protocolLimits } from "./tls/protocol-limits.js";
+import { type SideTls, sideTls } from "./tls/tls-sides.js";
+import { refuseUnsupported } from "./unsupported.js";
+import type { EtcdUrl } from "./urls.js";
+
+export interface PlanSetup {
+  readonly flags: EtcdFlags;
+  readonly environment: Environment;
+  readonly logger: Logger;
+  readonly signal: AbortSignal;
+  /** Registers what to release when the node has stopped or has failed to start. */
+  readonly defer: (release: () => void) => void;
+}
+
+/**
+ * Turns etcd's flags into the engine's configuration. Checks all flags before it writes a file or
+ * calls another member.
+ *
+ * @throws ConfigError, or EngineError for an unusable file or directory or an unreachable cluster
+ */
+export async function planNode(
+  setup: PlanSetup,
+): Promise<{ readonly config: ClaimingConfig; readonly member: MemberSettings }> {
+  const { flags, logger, signal } = setup;
+  const dataDir = resolve(flags.get("data-dir") ?? `${memberName(flags)}.etcd`);
+  const isNew = !hasNodeData(dataDir);
+  const urls = listenUrls(flags);
+  const member = await memberSettings(flags, isNew);
+  refuseEtcdDirectory(dataDir, firstMembers(member));
+  const ignored = refuseUnsupported(flags, isNew);
+  const settings = engineSettings(flags, setup.environment);
+  const joins = joinsExisting(flags);
+  const profile = profileOf(flags, member);
+  const tlsSetup = { flags, limits: protocolLimits(flags), dataDir, logger };
+  const tls = await openBothSides(tlsSetup, urls, member, setup.defer);
+  if (ignored.length > 0) logger.warn(`these flags have no effect here: ${ignored.join(", ")}`);
+  const first = () =>
+    joins ? joining(flags, member, tls.dialing, signal) : bootstrapping(flags, member);
+  const tokenSeconds = flags.get("auth-token-ttl") || 300;
+  const quotaBytes = Math.max(0, flags.get("quota-backend-bytes") ?? 0) || undefined;
+  const config: ClaimingConfig = {
+    ...{ ...settings, ...tls.dialing?.settings, dataDir, etcd: true, logger, signal },
+    ...{ listen: member.dialed.address, advertise: member.dialed.address },
+    ...(isNew ? await first() : restarting(dataDir)),
+    asEtcd: {
+      listeners: listenersOf(flags, urls, tls),
+      corsOrigins: flags.get("cors") ?? ["*"],
+      tokenLifetimeMs: tokenSeconds * 1_000,
+      node: { profile, tlsUse: tls.dialing?.use, quotaBytes },
+    },
+  };
+  return { config, member };
+}
+
+function profileOf(flags: EtcdFlags, { name, peerUrls, clientUrls }: MemberSettings): string {
+  const texts = (urls: readonly EtcdUrl[]): string[] => urls.map(({ text }) => text);
+  const profile = encodeProfile({ name, peerURLs: texts(peerUrls), clientURLs: texts(clientUrls) });
+  if (encodeURIComponent(profile).length <= PROFILE_CHARS_MAX) return profile;
+  const problem = `and the advertised URLs take more than ${PROFILE_CHARS_MAX} characters, encoded`;
+  throw flags.error("name", problem, "advertise fewer URLs");
+}
+
+async function openBothSides(
+  setup: TlsSetup,
+  urls: ListenUrls,
+  { dialed }: MemberSettings,
+  defer: PlanSetup["defer"],
+) {
+  const { flags, logger } = setup;
+  const warn = (line: string): void => logger.warn(line);
+  const forClients = { listened: [...urls.client, ...urls["client-http"]], others: urls.metrics };
+  const clientSide = sideTls(flags, "client", forClients, warn);
+  const peerSide = sideTls(flags, "peer", { listened: urls.peer, others: [dialed] }, warn);
+  if (clientSide?.rules !== undefined && peerSide?.rules === undefined) {
+    warn(
+      "clients need a certificate, but anyone who reaches a peer URL can act as a member; use " +
+        "https there with --peer-client-cert-auth, or keep the peer URLs private",
+    );
+  }
+  const open = async (side: SideTls | undefined, at: readonly EtcdUrl[]) => {
+    const hosts = at.map(({ tcp }) => tcp?.host ?? "localhost");
+    const opened: OpenTls | undefined = side && (await openTls(setup, side, hosts));
+    if (opened !== undefined) defer(opened.close);
+    return opened;
+  };
+  const client = await open(clientSide, forClients.listened);
+  const peer = await open(peerSide, urls.peer);
+  const dials = dialed.isSecure && peerSide !== undefined && peer !== undefined;
+  return { client, peer, dialing: dials ? await dialing(setup, peerSide, peer.files) : undefined };
+}

@@ -1,0 +1,36 @@
+import { ETCD_VERSION } from "@d-engine/etcd";
+import { HONORED_FLAGS } from "./flag-table.js";
+
+const PLACEHOLDERS = {
+  text: " TEXT",
+  bool: "",
+  uint: " NUMBER",
+  int: " NUMBER",
+  duration: " DURATION",
+  list: " A,B,...",
+} as const;
+
+export function helpText(): string {
+  const flags = Object.entries(HONORED_FLAGS).map(([name, type]) => {
+    return `  --${name}${PLACEHOLDERS[type]}`;
+  });
+  return `Usage: d-engine etcd serve [flags]
+
+Runs a node with the configuration of etcd 3.6: its flags, its ETCD_* variables, or its YAML file.
+
+These flags mean what they mean to etcd:
+${flags.join("\n")}
+
+etcd's tuning flags are accepted and ignored. A flag that asks for something that d-engine does not
+do, such as discovery, stops the start. Variables named D_ENGINE__* set what etcd has no flag for.
+
+Example:
+  d-engine etcd serve --name infra1 --data-dir /var/lib/d-engine \\
+    --listen-client-urls http://10.0.0.1:2379 --advertise-client-urls http://10.0.0.1:2379
+`;
+}
+
+/** Installers read the first line to decide which flags to pass. */
+export function versionText(ownVersion: string): string {
+  return `etcd Version: ${ETCD_VERSION}\nd-engine Version: ${ownVersion}\n`;
+}

@@ -1,0 +1,132 @@
+import { join } from "node:path";
+import { EngineError, isEngineError, type Logger } from "@d-engine/core";
+import { type ListenerTls, NodeSecurity, type TlsUse } from "@d-engine/server/internal";
+import type { EtcdFlags } from "../etcd-flags.js";
+import { certificateRefusal } from "./certificate-rules.js";
+import type { ProtocolLimits } from "./protocol-limits.js";
+import { selfSignedFiles } from "./self-signed.js";
+import { type KeyPairFiles, keyPair, SIDE_FLAGS, type SideTls } from "./tls-sides.js";
+
+export interface TlsSetup {
+  readonly flags: EtcdFlags;
+  readonly limits: ProtocolLimits;
+  readonly dataDir: string;
+  readonly logger: Logger;
+}
+
+/** The engine's TLS settings for connections to other members. */
+export interface Dialing {
+  readonly settings: Omit<Parameters<typeof NodeSecurity.open>[0], "clusterSecret">;
+  readonly use: TlsUse;
+}
+
+/** The certificate of one side's listeners. It is reloaded when its files change. */
+export interface OpenTls {
+  readonly listener: ListenerTls;
+  readonly files: KeyPairFiles;
+  close(): void;
+}
+
+/**
+ * Loads or creates the certificate for listeners on `hosts`.
+ *
+ * @throws EngineError `INVALID_REQUEST` if a file is unusable
+ */
+export async function openTls(
+  setup: TlsSetup,
+  tls: SideTls,
+  hosts: readonly string[],
+): Promise<OpenTls> {
+  const { flags, limits } = setup;
+  const { side, rules } = tls;
+  const names = SIDE_FLAGS[side];
+  await rules?.revocations?.serials().catch((error: Error) => {
+    throw flags.error(
+      names.crl,
+      `cannot be used (${error.message})`,
+      "specify a CRL in DER or PEM",
+    );
+  });
+  const files = tls.files ?? signOwn(setup, tls, hosts);
+  // The CA of the client side signs clients, and need not have signed the server.
+  const checks =
+    side === "peer" ? (["serverAuth", "untrusted"] as const) : (["serverAuth"] as const);
+  const security = await openSecurity(setup, names, settingsOf(setup, tls, files), { checks });
+  const server = security.server!;
+  const listener: ListenerTls = {
+    options: () => ({ ...server.options(), ...limits.options }),
+    onRenewal: (renew) => server.onRenewal((context) => renew({ ...context, ...limits.options })),
+    refusal:
+      rules &&
+      ((socket) =>
+        certificateRefusal(rules, socket.getPeerCertificate(true), socket.remoteAddress ?? "")),
+  };
+  return { listener, files, close: () => security.close() };
+}
+
+/**
+ * Returns the settings with which this member calls the others, after checking their files.
+ *
+ * @throws EngineError `INVALID_REQUEST` if a file is unusable
+ */
+export async function dialing(setup: TlsSetup, tls: SideTls, own: KeyPairFiles): Promise<Dialing> {
+  const names = { cert: "peer-client-cert-file", key: "peer-client-key-file" } as const;
+  const separate = keyPair(setup.flags, names.cert, names.key);
+  const settings = settingsOf(setup, tls, separate ?? own);
+  if (separate !== undefined) {
+    const flagNames = { ...SIDE_FLAGS.peer, ...names };
+    (await openSecurity(setup, flagNames, settings, { checks: [] })).close();
+  }
+  // As in etcd, self-signed certificates encrypt, but nobody can verify them.
+  const policy = { options: setup.limits.options, skipsVerification: tls.files === undefined };
+  const tlsClientAuth = tls.ca === undefined ? "none" : "require";
+  return { settings: { ...settings, tlsClientAuth }, use: { checks: ["clientAuth"], policy } };
+}
+
+function settingsOf({ limits }: TlsSetup, { ca, rules }: SideTls, files: KeyPairFiles) {
+  return {
+    tlsCert: files.cert,
+    tlsKey: files.key,
+    tlsCa: ca ?? "",
+    tlsClientAuth: rules === undefined ? "none" : "require",
+    tlsMinVersion: limits.minVersion,
+  } as const;
+}
+
+function signOwn({ flags, dataDir }: TlsSetup, { side }: SideTls, hosts: readonly string[]) {
+  const years = flags.get("self-signed-cert-validity") ?? 1;
+  if (years < 1 || years > 1_000) {
+    throw flags.error("self-signed-cert-validity", `is ${years}`, "use 1 to 1000 years");
+  }
+  const folder = join(dataDir, "fixtures", side);
+  try {
+    return selfSignedFiles(folder, hosts, years);
+  } catch (error) {
+    const problem = `cannot keep its certificate in ${folder} (${(error as Error).message})`;
+    throw flags.error(SIDE_FLAGS[side].auto, problem, "make it writable, or delete it");
+  }
+}
+
+/** Opens the files. Messages about them name etcd's flags instead of d-engine's settings. */
+async function openSecurity(
+  { flags, logger }: TlsSetup,
+  names: Readonly<Record<"cert" | "key" | "ca", string>>,
+  settings: Dialing["settings"],
+  use: TlsUse,
+): Promise<NodeSecurity> {
+  const renamed = (text: string): string =>
+    text.replace(/\btls_(cert|key|ca)\b/g, (_, file: keyof typeof names) =>
+      flags.keyOf(names[file]),
+    );
+  const renaming: Logger = {
+    info: (message) => logger.info(renamed(message)),
+    warn: (message) => logger.warn(renamed(message)),
+    error: (message) => logger.error(renamed(message)),
+  };
+  try {
+    return await NodeSecurity.open({ ...settings, clusterSecret: "" }, renaming, use);
+  } catch (cause) {
+    if (!isEngineError(cause)) throw cause;
+    throw new EngineError(cause.code, renamed(cause.message), { cause });
+  }
+}

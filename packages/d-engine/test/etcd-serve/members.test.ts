@@ -1,0 +1,69 @@
+import { silentLogger } from "@d-engine/core";
+import { Cluster, KV } from "@d-engine/proto/etcd";
+import { describe, expect, it, vi } from "vitest";
+import {
+  COMPACT_EVERY_MS,
+  compactByRevision,
+} from "../../src/cli/etcd/serve/compact-by-revision.js";
+import { bytes, memberLines, ServeBed } from "./serve-bed.js";
+
+describe("a member of etcd serve", () => {
+  it("joins only after member add, and keeps its names in the list while it is down", async () => {
+    await using bed = new ServeBed();
+    const [a, b] = [await bed.member("a"), await bed.member("b")];
+    const first = await bed.start(a.flags);
+    const client = bed.grpc(a.clientUrl);
+    const joining = [
+      ...[...b.flags, `--initial-cluster=a=${a.peerUrl},b=${b.peerUrl}`],
+      ...["--initial-cluster-state=existing", `--advertise-client-urls=${b.clientUrl},http://b:1`],
+    ];
+    await expect(bed.start(joining)).rejects.toThrow(`member add b --peer-urls=${b.peerUrl}`);
+    await client.ask(Cluster.method.memberAdd, { peerURLs: [b.peerUrl], isLearner: true });
+    const lineOfA = `a ${a.peerUrl} ${a.clientUrl}`;
+    expect(await memberLines(client)).toEqual([` ${b.peerUrl}  learner`, lineOfA]);
+    const second = await bed.start(joining);
+    const lines = [lineOfA, `b ${b.peerUrl} ${b.clientUrl},http://b:1 learner`];
+    await expect.poll(() => memberLines(client)).toEqual(lines);
+    await expect.poll(() => bed.notes).toContainEqual(expect.stringContaining("node 2 is at"));
+    await second.close();
+    await first.close();
+    // The flags of the first start have no effect any more.
+    await bed.start([...a.flags, "--discovery-srv=example.com", "--initial-cluster=x=http://x:1"]);
+    expect(await memberLines(bed.grpc(a.clientUrl))).toEqual(lines);
+  });
+
+  it("lowers its quota to --quota-backend-bytes, but cannot raise it beyond its memory", async () => {
+    await using bed = new ServeBed();
+    const { flags, clientUrl } = await bed.member("a");
+    const server = await bed.start([...flags, "--quota-backend-bytes=1000000"]);
+    const client = bed.grpc(clientUrl);
+    const put = (key: string) =>
+      client.ask(KV.method.put, { key: bytes(key), value: new Uint8Array(1_100_000) });
+    await put("a");
+    expect(await put("b")).toHaveProperty("status", "RESOURCE_EXHAUSTED");
+    await server.close();
+    await bed.start([...flags, `--quota-backend-bytes=${2 ** 50}`]);
+    expect(bed.warnings).toContainEqual(expect.stringMatching(/^the quota is \d+ MiB instead of/));
+  });
+
+  it("keeps the given number of revisions", async () => {
+    await using bed = new ServeBed();
+    const { flags, clientUrl } = await bed.member("a");
+    const { engine } = await bed.start(flags);
+    const client = engine.client();
+    for (const value of "abcde") await client.put("k", value);
+    vi.useFakeTimers({ toFake: ["setInterval"] });
+    try {
+      compactByRevision(engine, 2, silentLogger);
+      vi.advanceTimersByTime(COMPACT_EVERY_MS);
+    } finally {
+      vi.useRealTimers();
+    }
+    const { revision } = engine.localNode.status();
+    const reader = bed.grpc(clientUrl);
+    const readAt = (back: number) =>
+      reader.ask(KV.method.range, { key: bytes("k"), revision: BigInt(revision - back) });
+    await expect.poll(() => readAt(3)).toHaveProperty("status", "OUT_OF_RANGE");
+    expect(await readAt(2)).toHaveProperty("answer");
+  });
+});

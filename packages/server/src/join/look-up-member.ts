@@ -1,0 +1,26 @@
+import { silentLogger } from "@d-engine/core";
+import { type FindMemberOptions, findAddedMember } from "@d-engine/node";
+import { nodeClock } from "@d-engine/storage";
+import { ProcessRef } from "../process-ref.js";
+import { NodeSecurity, type TlsUse } from "../security/node-security.js";
+import { SECURITY_DEFAULTS, type SecuritySettings } from "../security/security-settings.js";
+import { joinTransport } from "../start-node.js";
+
+/** Runs `findAddedMember` over the network, before the node has started. @internal */
+export async function lookUpMember(
+  options: Omit<FindMemberOptions, "connect" | "clock">,
+  tls: { readonly settings: Partial<SecuritySettings>; readonly use: TlsUse } | undefined,
+): ReturnType<typeof findAddedMember> {
+  // The node opens the same files next, and logs their problems then.
+  const settings = { ...SECURITY_DEFAULTS, ...tls?.settings };
+  const security = await NodeSecurity.open(settings, silentLogger, tls?.use);
+  try {
+    const { connect } = joinTransport(security);
+    // Nothing else keeps the process alive between attempts.
+    return await new ProcessRef().during(
+      findAddedMember({ ...options, connect, clock: nodeClock }),
+    );
+  } finally {
+    security.close();
+  }
+}
