@@ -1,3 +1,4 @@
+import { DECODE_OPTIONS } from "@d-engine/node";
 import type { DescMessage, MessageInitShape, MessageShape } from "@d-engine/proto";
 import { create, fromBinary, toBinary } from "@d-engine/proto";
 import { type CallHeaders, callStatusName, type NodeChannel } from "@d-engine/rpc";
@@ -43,11 +44,11 @@ export class EtcdChannel implements EtcdLike {
     const path = `/${parent.typeName}/${name}`;
     return new Promise((resolve) => {
       this.#channel.ask(
-        { path, timeoutMs: 10_000, headers: this.#headers },
+        { path, timeoutMs: 30_000, headers: this.#headers },
         toBinary(input, create(input, request)),
         (end) => {
           if (end instanceof Uint8Array)
-            resolve({ answer: fromBinary(output, Uint8Array.from(end)) });
+            resolve({ answer: fromBinary(output, Uint8Array.from(end), DECODE_OPTIONS) });
           else resolve({ status: String(callStatusName(end.code)), text: end.details });
         },
       );

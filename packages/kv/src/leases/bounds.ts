@@ -10,8 +10,8 @@ export const SESSION_TTL_MS_MIN = 1_000;
  */
 export const LEASE_KEYS_MAX = 1_000;
 
-/** Upper bound for a lease's key limit. Expiring a larger lease would take too long. */
-export const LEASE_KEYS_MOST = 10_000;
+/** Upper bound for a lease's key limit. Its keys are sorted in one step when it ends. */
+export const LEASE_KEYS_MOST = 100_000;
 
 /** Maximum aliases kept for ended leases, since compaction drops them all without yielding. */
 export const ENDED_ALIASES_MAX = 20_000;
