@@ -4,6 +4,7 @@ import {
   type RangeQuery,
   type RangeResult,
   Slab,
+  type TxnCommand,
   type TxnOperation,
 } from "@d-engine/codec";
 import { describe, expect, it } from "vitest";
@@ -194,7 +195,37 @@ it("enforces a lease's custom key limit", () => {
   const machine = machineWith(write({ ...grant, keysMax: 1 }), write({ ...putOf("a"), lease: 1 }));
   const { refusal } = applyNext(machine, write({ ...putOf("b"), lease: 1 }));
   expect(refusal?.message).toMatch(/would exceed 1;/);
-  expect(() => machine.validate(write({ ...grant, keysMax: 10_001 }))).toThrow(
-    /from 1 to 10000 keys/,
+  expect(() => machine.validate(write({ ...grant, keysMax: 100_001 }))).toThrow(
+    /from 1 to 100000 keys/,
   );
+});
+
+describe("an unlimited transaction", () => {
+  const nested = (depth: number, ...innermost: TxnOperation[]): TxnCommand => ({
+    ...{ kind: "txn", compares: [], failure: [] },
+    success: depth === 1 ? innermost : [nested(depth - 1, ...innermost)],
+  });
+  const validate = (command: TxnCommand) => () => new KvStateMachine().validate(write(command));
+
+  it("may be nested deeper than others", () => {
+    expect(validate(nested(9))).toThrow(/nested deeper than 8/);
+    expect(validate({ ...nested(129), unlimited: true })).not.toThrow();
+  });
+
+  it("cannot make its checks more costly by putting many operations deep inside", () => {
+    const puts = Array.from({ length: 1_000 }, (_, at) => putOf(`${at}`));
+    expect(validate({ ...nested(70, ...puts), unlimited: true })).not.toThrow();
+    expect(validate({ ...nested(100, ...puts), unlimited: true })).toThrow(
+      /add up to more than 80000/,
+    );
+  });
+
+  it("needs the support of all members, as does an unlimited delete", () => {
+    const machine = new KvStateMachine();
+    const remove = { kind: "deleteRange", key: bytes("a"), rangeEnd: bytes("b") } as const;
+    for (const command of [nested(1), remove]) {
+      expect(machine.demandsOf(write(command)).unlimited).toBeUndefined();
+      expect(machine.demandsOf(write({ ...command, unlimited: true })).unlimited).toBe(true);
+    }
+  });
 });
