@@ -5,6 +5,7 @@ export { encodeProfile } from "./cluster/member-profile.js";
 export type { EtcdLimits, EtcdSetup } from "./etcd-node.js";
 export type { EtcdClientSetup } from "./import/etcd-client.js";
 export { EtcdClient } from "./import/etcd-client.js";
+export { readEtcdVoters } from "./import/etcd-members.js";
 export type { EtcdState } from "./import/etcd-state.js";
 export { readEtcdState } from "./import/etcd-state.js";
 export type { Copy, FollowerSetup, Progress, Switched } from "./import/follower.js";

@@ -9,7 +9,7 @@ import {
 import { StandaloneEngine } from "../standalone-engine.js";
 import type { CliIo } from "./cli-io.js";
 import { cliLogger } from "./cli-logger.js";
-import { refuseEtcdDirectory } from "./etcd/serve/data-directory.js";
+import { etcdDirectoryError, isEtcdDirectory } from "./etcd/serve/data-directory.js";
 import { etcdVariables } from "./etcd/serve/etcd-variables.js";
 import { EXIT, type ExitCode } from "./exit-codes.js";
 import { untilClosed, untilStopSignal, waitForLeader } from "./node-lifetime.js";
@@ -37,7 +37,7 @@ export async function runNode(options: RunNodeOptions, io: CliIo): Promise<ExitC
   const report = options.json ? jsonReport(io) : humanReport(io, tlsFlags(config));
   const logger = cliLogger(logLevelOf(settings), io);
   warnOfEtcdVariables(io, logger);
-  refuseEtcdDirectory(config.dataDir);
+  if (isEtcdDirectory(config.dataDir)) throw etcdDirectoryError(config.dataDir);
   await untilStopSignal(io, report.closing, (signal) => {
     report.starting(resolve(config.dataDir));
     return serve(config, logger, report, signal);
@@ -78,7 +78,8 @@ function tlsFlags({ tlsCert, tlsCa }: LoadedConfig): string {
 
 /** Otherwise a node that was meant to replace an etcd member would start alone and without TLS. */
 function warnOfEtcdVariables(io: CliIo, logger: Logger): void {
-  const names = etcdVariables(io.environment).known.map(({ from }) => from.key);
+  const { known } = etcdVariables(io.environment);
+  const names = known.filter(({ flag }) => flag.type !== "obsolete").map(({ from }) => from.key);
   if (names.length === 0) return;
   logger.warn(
     `"d-engine start" ignores ${names.join(", ")}; to run with etcd's configuration, use ` +

@@ -13,6 +13,8 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { Cluster, KV } from "@d-engine/proto/etcd";
 import { describe, expect, it } from "vitest";
+import { BoltFile } from "../../../etcd/src/bolt/bolt-file.js";
+import { leafElement } from "../../../etcd/src/bolt/pages.js";
 import { Authority, hasOpenssl } from "../../../server/test/certificates.js";
 import { freePort } from "../../../server/test/free-port.js";
 import { notifySystemd } from "../../src/cli/etcd/serve/notify-systemd.js";
@@ -240,6 +242,24 @@ describe.runIf(canPlaySystemd)("systemd (needs python3 and Linux)", () => {
 });
 
 describe("a data directory of etcd", () => {
+  it("supplies the members to import for, since --initial-cluster may be outdated", async () => {
+    await using bed = new ServeBed();
+    const stored = [1, 2, 3].map((id) => {
+      const member = { peerURLs: [`http://127.0.0.1:${id}`], isLearner: id === 3 };
+      return leafElement(bytes(String(id)), bytes(JSON.stringify(member)));
+    });
+    const plan = BoltFile.plan([{ name: "members", elements: () => stored }]);
+    let step = plan.next();
+    while (!step.done) step = plan.next();
+    mkdirSync(join(bed.folder, "member", "snap"), { recursive: true });
+    const pages = Array.from(step.value.pieces(), (page) => Buffer.from(page));
+    writeFileSync(join(bed.folder, "member", "snap", "db"), Buffer.concat(pages));
+    const own = [`--data-dir=${bed.folder}`, "--initial-cluster=default=http://127.0.0.1:2"];
+    await expect(bed.plan(own)).rejects.toThrow(
+      "--node-id 2 --initial-cluster 1=127.0.0.1:1,2=127.0.0.1:2\n",
+    );
+  });
+
   it("is left untouched, and the command in the error makes one that starts", async () => {
     await using bed = new ServeBed();
     const [source, target] = [await bed.member("source"), await bed.member("old")];

@@ -43,9 +43,15 @@ describe("etcd's flags", () => {
   });
 
   it("come from variables too, and unknown ones are named without their values", () => {
-    const environment = { ETCD_NAME: "a", ETCD_CORS: "", ETCD_PASS: "x", ETCD_ENABLE_V2: "true" };
+    const environment = {
+      ETCD_NAME: "a",
+      ETCD_CORS: "",
+      ETCD_PASS: "x",
+      ETCD_SNAPSHOT: "/a",
+      ETCD_ENABLE_V2: "true",
+    };
     const { values, warnings } = flagsOf("--experimental-max-learners=2", environment);
-    expect(values).toEqual({ name: "a", "max-learners": 2 });
+    expect(values).toEqual({ name: "a", "max-learners": 2, snapshot: "/a" });
     expect(warnings).toEqual([
       "unknown variables: ETCD_PASS",
       "ETCD_ENABLE_V2 is ignored: there is no v2 API",

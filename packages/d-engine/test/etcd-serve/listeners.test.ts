@@ -2,6 +2,7 @@ import { execFileSync } from "node:child_process";
 import { X509Certificate } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { connect } from "@d-engine/client";
 import { FOR_MEMBER_HEADER, nodeChannel } from "@d-engine/client/internal";
 import { cluster, peer } from "@d-engine/proto";
 import { Auth, KV } from "@d-engine/proto/etcd";
@@ -167,6 +168,48 @@ describe.runIf(hasOpenssl)("the TLS flags of etcd serve (needs openssl)", () => 
     await server.close();
     await bed.start([...all, "--experimental-peer-skip-client-san-verification"]);
     expect(await at(peerUrl)).toEqual([200, 200, 200, 0]);
+  });
+
+  it("keep a member from calling one whose certificate is not allowed", async () => {
+    await using bed = new ServeBed();
+    const ca = new Authority(bed.folder);
+    const members = [
+      await bed.member("a", { peer: "https" }),
+      await bed.member("b", { peer: "https" }),
+    ];
+    const list = `--initial-cluster=${members.map(({ name, peerUrl }) => `${name}=${peerUrl}`)}`;
+    for (const { name, flags } of members) {
+      const own = certFlags("peer-", ca.issue(name, "IP:127.0.0.1"), ca);
+      await bed.start([...flags, list, ...own, "--peer-cert-allowed-cn=a"]);
+    }
+    const refusal = `TLS handshake with ${new URL(members[1]!.peerUrl).host} failed`;
+    await expect
+      .poll(() => bed.warnings.find((line) => line.startsWith(refusal)))
+      .toContain('"b" is not one');
+  });
+
+  it("serve d-engine's own client, which the peer URLs refuse, at every member", async () => {
+    await using bed = new ServeBed();
+    const ca = new Authority(bed.folder);
+    const own = ca.issue("server", "IP:127.0.0.1");
+    const { cert, key } = ca.issue("app", "email:app@example", "extendedKeyUsage=clientAuth");
+    const members = [await bed.member("a", secure), await bed.member("b", secure)];
+    const list = `--initial-cluster=${members.map(({ name, peerUrl }) => `${name}=${peerUrl}`)}`;
+    const more = [
+      list,
+      ...certFlags("", own, ca),
+      ...certFlags("peer-", own, ca),
+      "--election-timeout=500",
+    ];
+    const servers = await Promise.all(members.map(({ flags }) => bed.start([...flags, ...more])));
+    await Promise.all(servers.map(({ engine }) => engine.waitReady()));
+    for (const { clientUrl } of members) {
+      await using client = await connect([new URL(clientUrl).host], {
+        tls: { ca: ca.ca, cert, key },
+      });
+      await client.put("k", clientUrl);
+      expect(await client.get("k")).toEqual(bytes(clientUrl));
+    }
   });
 
   it("make a certificate's common name the user, also in forwarded calls", async () => {

@@ -18,11 +18,13 @@ describe("a member of etcd serve", () => {
       ...["--initial-cluster-state=existing", `--advertise-client-urls=${b.clientUrl},http://b:1`],
     ];
     await expect(bed.start(joining)).rejects.toThrow(`member add b --peer-urls=${b.peerUrl}`);
-    await client.ask(Cluster.method.memberAdd, { peerURLs: [b.peerUrl], isLearner: true });
+    const peerURLs = [b.peerUrl, "http://b:2"];
+    const added = await client.ask(Cluster.method.memberAdd, { peerURLs, isLearner: true });
+    expect(added).toHaveProperty("answer.member.peerURLs", peerURLs);
     const lineOfA = `a ${a.peerUrl} ${a.clientUrl}`;
     expect(await memberLines(client)).toEqual([` ${b.peerUrl}  learner`, lineOfA]);
-    const second = await bed.start(joining);
-    const lines = [lineOfA, `b ${b.peerUrl} ${b.clientUrl},http://b:1 learner`];
+    const second = await bed.start([...joining, `--initial-advertise-peer-urls=${peerURLs}`]);
+    const lines = [lineOfA, `b ${peerURLs} ${b.clientUrl},http://b:1 learner`];
     await expect.poll(() => memberLines(client)).toEqual(lines);
     await expect.poll(() => bed.notes).toContainEqual(expect.stringContaining("node 2 is at"));
     await second.close();
@@ -30,6 +32,13 @@ describe("a member of etcd serve", () => {
     // The flags of the first start have no effect any more.
     await bed.start([...a.flags, "--discovery-srv=example.com", "--initial-cluster=x=http://x:1"]);
     expect(await memberLines(bed.grpc(a.clientUrl))).toEqual(lines);
+  });
+
+  it("starts with the highest request limits if the flags ask for more", async () => {
+    await using bed = new ServeBed();
+    const { flags } = await bed.member("a");
+    await bed.start([...flags, "--max-request-bytes=2000000000", "--max-txn-ops=4000000000"]);
+    expect(bed.warnings).toContain("--max-txn-ops is lowered to 1000000, the highest possible");
   });
 
   it("lowers its quota to --quota-backend-bytes, but cannot raise it beyond its memory", async () => {

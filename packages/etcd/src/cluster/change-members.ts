@@ -39,7 +39,10 @@ export function serveMemberAdd(etcd: EtcdNode): ServeUnary {
     if (members.some((member) => member.address === address)) throw refusal("memberExists");
     const promotion = isLearner ? "manual" : "prompt";
     const id = await addNextMember(etcd.node, address, promotion, { timeoutMs: call.timeoutMs });
-    const all = membersOf(etcd, call.authority);
+    // Only the first URL is recorded, but etcdctl prints the new member's flags from this list.
+    const all = membersOf(etcd, call.authority).map((member) =>
+      member.ID === BigInt(id) ? { ...member, peerURLs } : member,
+    );
     const added = all.find(({ ID }) => ID === BigInt(id));
     const answer = create(MemberAddResponseSchema, {
       ...{ header: etcd.headerMessage(), members: all },

@@ -1,4 +1,9 @@
-import { createSecureContext, type SecureContext, type SecureContextOptions } from "node:tls";
+import {
+  type ConnectionOptions,
+  createSecureContext,
+  type SecureContext,
+  type SecureContextOptions,
+} from "node:tls";
 import { EngineError, kindOfGiven, nameOfThrown } from "@d-engine/core";
 
 /** TLS settings for a client. Certificates and keys are in PEM format. */
@@ -29,8 +34,8 @@ export type TlsVersion = "1.2" | "1.3";
 /** TLS settings that only a node has, for its connections to other members. @internal */
 export interface DialPolicy {
   readonly options: Pick<SecureContextOptions, "maxVersion" | "ciphers">;
-  /** Whether to accept any certificate, because members sign their own. */
-  readonly skipsVerification: boolean;
+  /** Replaces the usual checks of the other member's certificate. */
+  readonly verification: Pick<ConnectionOptions, "checkServerIdentity" | "rejectUnauthorized">;
 }
 
 const policies = new WeakMap<ClientTls, DialPolicy>();
@@ -44,7 +49,7 @@ export function attachDialPolicy(tls: ClientTls, policy: DialPolicy): void {
 export interface TlsContext {
   readonly context: SecureContext;
   readonly serverName: string | undefined;
-  readonly skipsVerification?: boolean | undefined;
+  readonly verification?: DialPolicy["verification"] | undefined;
 }
 
 /** Supplies the current TLS settings. */
@@ -146,7 +151,7 @@ function contextOfClient(given: ClientTls): TlsContext {
     ...(cert === undefined || key === undefined ? {} : { cert: pem(cert), key: pem(key) }),
     minVersion: `TLSv${minVersion}`,
   });
-  return { context, serverName, skipsVerification: policy?.skipsVerification };
+  return { context, serverName, verification: policy?.verification };
 }
 
 function contextOf(

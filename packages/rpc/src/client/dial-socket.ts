@@ -28,7 +28,7 @@ export function dialSocket(address: string, tls: TlsContext | undefined): Dialed
     host: serverName,
     ...(isIP(serverName) === 0 ? { servername: serverName } : {}),
     secureContext: context,
-    ...(tls.skipsVerification === true ? { rejectUnauthorized: false } : {}),
+    ...tls.verification,
     ALPNProtocols: ["h2"],
   });
   return { socket, plain, readyEvent: "secureConnect" };

@@ -122,7 +122,7 @@ async function verifyChecksum(path: string): Promise<string> {
   );
 }
 
-function withFile<Result>(path: string, use: (file: FileBytes) => Result): Result {
+export function withFile<Result>(path: string, use: (file: FileBytes) => Result): Result {
   let file: number;
   try {
     file = openSync(path, "r");

@@ -14,30 +14,34 @@ export interface FirstMembers {
   readonly initialCluster: Readonly<Record<number, string>>;
 }
 
-/**
- * Refuses a directory that holds etcd's data. Starting in it would look like the loss of all keys.
- *
- * @throws EngineError `INVALID_REQUEST` with the command that imports the data
- */
-export function refuseEtcdDirectory(dataDir: string, members?: FirstMembers): void {
+/** Whether a directory holds etcd's data. Starting in it would look like the loss of all keys. */
+export function isEtcdDirectory(dataDir: string): boolean {
+  const hasMember = ["snap", "wal"].some((name) => existsSync(join(dataDir, "member", name)));
+  return hasMember && !hasNodeData(dataDir);
+}
+
+export function etcdDatabaseIn(dataDir: string): string {
+  return join(dataDir, "member", "snap", "db");
+}
+
+/** The error for a directory of etcd, with the command that imports its data. */
+export function etcdDirectoryError(dataDir: string, members?: FirstMembers): EngineError {
   const path = resolve(dataDir);
-  const isOfEtcd = ["snap", "wal"].some((name) => existsSync(join(path, "member", name)));
-  if (!isOfEtcd || hasNodeData(path)) return;
   const target = quoted(`${path}.d-engine`);
   const listed = Object.entries(members?.initialCluster ?? {}).map((member) => member.join("="));
   const isAlone = listed.length <= 1;
   const command = [
     "d-engine etcd import",
-    `--from ${isAlone ? quoted(join(path, "member", "snap", "db")) : "snapshot.db"}`,
+    `--from ${isAlone ? quoted(etcdDatabaseIn(path)) : "snapshot.db"}`,
     `--data-dir ${target}`,
     ...(members === undefined ? [] : [`--node-id ${members.nodeId}`]),
     ...(members === undefined ? [] : [`--initial-cluster ${quoted(listed.join(","))}`]),
   ];
   const first = isAlone
     ? "Stop etcd with SIGTERM, so that it writes all data to its file. Then run:"
-    : 'Stop all writes, run "etcdctl snapshot save snapshot.db" once, and copy that file to ' +
-      "every member. Each member prints its own command; for this one, run:";
-  throw new EngineError(
+    : 'With etcd running and all writers stopped, run "etcdctl snapshot save snapshot.db" once, ' +
+      "and copy that file to every member. Each member prints its own command; for this one, run:";
+  return new EngineError(
     "INVALID_REQUEST",
     `${path} is a data directory of etcd, and was left untouched. ${first}\n` +
       `  ${command.join(" ")}\n` +

@@ -1,7 +1,10 @@
+import type { Logger } from "@d-engine/core";
+import type { SettingRule } from "@d-engine/server";
 import { ConfigError } from "../../../config/config-error.js";
 import type { Environment } from "../../../config/environment.js";
 import { resolveCommandConfig } from "../../../config/load-config.js";
 import type { EngineConfig } from "../../../embedded-engine.js";
+import { ETCD_LIMIT_RULES } from "../../../etcd-limits.js";
 import type { EtcdFlags } from "./etcd-flags.js";
 import { parseDuration } from "./flag-values.js";
 
@@ -38,24 +41,36 @@ export function retentionOf(flags: EtcdFlags): Retention {
  *
  * @throws ConfigError
  */
-export function engineSettings(flags: EtcdFlags, environment: Environment): Settings {
+export function engineSettings(
+  flags: EtcdFlags,
+  environment: Environment,
+  logger: Logger,
+): Settings {
   const within = (value: number | undefined, min: number, max: number): number | undefined =>
     value === undefined ? undefined : Math.min(Math.max(Math.ceil(value), min), max);
+  const limit = (flag: "max-txn-ops" | "max-request-bytes", rule: SettingRule) => {
+    const max = "max" in rule ? rule.max : Number.POSITIVE_INFINITY;
+    const value = flags.get(flag) ?? 0;
+    if (value > max) logger.warn(`${flags.keyOf(flag)} is lowered to ${max}, the highest possible`);
+    return Math.min(value, max) || undefined;
+  };
   // etcd turns keepalive pings off if either value is 0.
   const pings = [flags.get("grpc-keepalive-interval"), flags.get("grpc-keepalive-timeout")];
   const [pingMs, pongMs] = pings.includes(0) ? [Number.POSITIVE_INFINITY] : pings;
   const translated: Settings = {
     ...raftTimes(flags),
     historyRetentionMs: retentionOf(flags).ms || undefined,
-    etcdTxnOpsMax: flags.get("max-txn-ops") || undefined,
-    etcdRequestBytesMax: flags.get("max-request-bytes") || undefined,
+    etcdTxnOpsMax: limit("max-txn-ops", ETCD_LIMIT_RULES.etcdTxnOpsMax),
+    etcdRequestBytesMax: limit("max-request-bytes", ETCD_LIMIT_RULES.etcdRequestBytesMax),
     callsPerConnectionMax: within(flags.get("max-concurrent-streams") || undefined, 4, 1_000_000),
     keepaliveIntervalMs: within(pingMs, 1_000, 2 ** 31 - 2),
     keepaliveTimeoutMs: within(pongMs, 10, 3_600_000),
     watchProgressMs: within(flags.get("watch-progress-notify-interval") || undefined, 100, 3.6e6),
   };
   const given = Object.entries(translated).filter(([, value]) => value !== undefined);
-  return { historyRetentionMs: 0, ...ownSettings(environment), ...Object.fromEntries(given) };
+  // etcd keeps all history by default. Here, only the limit on its memory remains.
+  const history = { historyRetentionMs: 0, historyEventsMax: 10_000_000 };
+  return { ...history, ...ownSettings(environment), ...Object.fromEntries(given) };
 }
 
 function raftTimes(flags: EtcdFlags): Settings {

@@ -67,11 +67,11 @@ export type HonoredFlag = keyof typeof HONORED_FLAGS;
 
 /** Flags that tune parts of etcd which d-engine does not have, by the type of their values. */
 const IGNORED_FLAGS: Readonly<Record<FlagType, string>> = {
-  bool: `initial-election-tick-advance socket-reuse-port socket-reuse-address pre-vote debug
+  bool: `initial-election-tick-advance socket-reuse-port socket-reuse-address pre-vote
     strict-reconfig-check enable-log-rotation enable-pprof enable-distributed-tracing memory-mlock
     unsafe-no-fsync initial-corrupt-check compact-hash-check-enabled enable-lease-checkpoint
     enable-lease-checkpoint-persist txn-mode-write-with-shared-buffer stop-grpc-service-on-defrag
-    discovery-insecure-transport discovery-insecure-skip-tls-verify force snapshot v vv`,
+    discovery-insecure-transport discovery-insecure-skip-tls-verify`,
   uint: `max-snapshots max-wals snapshot-count snapshot-catchup-entries snapshot-catch-up-entries
     bootstrap-defrag-threshold-megabytes proxy-failure-wait proxy-refresh-interval
     proxy-dial-timeout proxy-write-timeout proxy-read-timeout`,
@@ -86,10 +86,11 @@ const IGNORED_FLAGS: Readonly<Record<FlagType, string>> = {
     log-package-levels metrics v2-deprecation distributed-tracing-address
     distributed-tracing-service-name distributed-tracing-instance-id client-cert-file
     client-key-file discovery-fallback discovery-proxy discovery-srv-name discovery-token
-    discovery-cert discovery-key discovery-cacert discovery-user discovery-password
-    cluster-active-size cluster-remove-delay cluster-sync-interval config max-result-buffer
-    max-retry-attempts peer-heartbeat-interval peer-election-timeout retry-interval`,
+    discovery-cert discovery-key discovery-cacert discovery-user discovery-password`,
   list: "feature-gates",
+  obsolete: `debug force snapshot v vv config cluster-active-size cluster-remove-delay
+    cluster-sync-interval max-result-buffer max-retry-attempts peer-heartbeat-interval
+    peer-election-timeout retry-interval`,
 };
 
 /** A flag that would change what the node does, in a way that d-engine does not offer. */

@@ -6,6 +6,8 @@ export interface FlagValues {
   readonly int: number;
   readonly duration: number;
   readonly list: readonly string[];
+  /** A flag that needs no value, and takes any. */
+  readonly obsolete: string;
 }
 
 export type FlagType = keyof FlagValues;
@@ -20,12 +22,14 @@ export const VALUE_FORMS: Readonly<Record<FlagType, string>> = {
   int: "an integer",
   duration: "a duration with a unit, such as 500ms, 5s or 1h30m",
   list: "a comma-separated list",
+  obsolete: "any value",
 };
 
 /** Parses a value in the syntax of Go's flags. Returns `undefined` if it is malformed. */
 export function parseValue(type: FlagType, text: string): FlagValue | undefined {
   switch (type) {
     case "text":
+    case "obsolete":
       return text;
     case "bool":
       if (/^(?:1|t|T|true|TRUE|True)$/.test(text)) return true;

@@ -8,7 +8,7 @@ export interface MemberSettings {
   readonly name: string;
   readonly clientUrls: readonly EtcdUrl[];
   readonly peerUrls: readonly EtcdUrl[];
-  /** The one of `peerUrls` that other members dial. */
+  /** The peer URL that other members dial. */
   readonly dialed: EtcdUrl;
   /** The peer address of each member in `--initial-cluster`, in the same order on all members. */
   readonly initialAddresses: readonly string[];
@@ -34,8 +34,8 @@ export async function memberSettings(flags: EtcdFlags, isNew: boolean): Promise<
   const advertised = urlsOf(flags, "initial-advertise-peer-urls") ?? listed ?? ownPeerUrls(flags);
   const agrees = listed !== undefined && (await areSameUrls(listed, advertised));
   if (isNew && cluster.size > 0 && !agrees) throw disagreement(flags, listed, advertised);
-  const peerUrls = agrees ? listed : advertised;
-  const members = agrees ? [...cluster.values()] : [peerUrls];
+  const own = agrees ? listed : advertised;
+  const members = agrees ? [...cluster.values()] : [own];
   const isSecure = [true, false].find((wanted) =>
     members.every((urls) => urls.some((url) => url.isSecure === wanted)),
   );
@@ -50,7 +50,8 @@ export async function memberSettings(flags: EtcdFlags, isNew: boolean): Promise<
     throw flags.error("initial-cluster", `has ${twice} twice`, "give each member its own URL");
   }
   const clientUrls = ownClientUrls(flags);
-  return { name, clientUrls, peerUrls, dialed: dialedOf(peerUrls), initialAddresses };
+  const peerUrls = own.length < advertised.length ? advertised : own;
+  return { name, clientUrls, peerUrls, dialed: dialedOf(own), initialAddresses };
 }
 
 /** Parses `name=URL,name=URL`, in which a name is repeated for each of its URLs. */

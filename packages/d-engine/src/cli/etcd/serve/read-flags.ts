@@ -54,7 +54,8 @@ function readArguments(args: readonly string[], flags: EtcdFlags): "help" | "ver
     const from = onCommandLine(`--${written}`);
     const flag = findFlag(written);
     if (flag === undefined) throw flagError(from, "is not a flag of etcd", hintFor(written));
-    const text = inline ?? (flag.type === "bool" ? "true" : rest.shift());
+    const isSwitch = flag.type === "bool" || flag.type === "obsolete";
+    const text = inline ?? (isSwitch ? "true" : rest.shift());
     if (text === undefined) throw flagError(from, "has no value", `write --${written}=VALUE`);
     flags.set(flag, text, from);
   }

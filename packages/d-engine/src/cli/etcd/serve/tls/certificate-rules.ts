@@ -17,22 +17,37 @@ export interface CertificateRules {
 
 const serverAuthOid = "1.3.6.1.5.5.7.3.1";
 
-/** Resolves to the reason for refusing a verified certificate, if any. Never rejects. */
-export async function certificateRefusal(
+/** Returns the reason for refusing a verified certificate on either end of a connection, if any. */
+export function identityRefusal(
+  rules: CertificateRules,
+  shown: DetailedPeerCertificate,
+): string | undefined {
+  try {
+    return revocationOf(rules, shown) ?? nameRefusal(rules, shown);
+  } catch (error) {
+    return uncheckable(error);
+  }
+}
+
+/** Resolves to the reason for refusing a caller's verified certificate, if any. Never rejects. */
+export async function callerRefusal(
   rules: CertificateRules,
   shown: DetailedPeerCertificate,
   remoteAddress: string,
 ): Promise<string | undefined> {
-  try {
-    return (await revocationOf(rules, shown)) ?? (await nameRefusal(rules, shown, remoteAddress));
-  } catch (error) {
-    return `its certificate cannot be checked: ${(error as Error).message}`;
-  }
+  return (
+    identityRefusal(rules, shown) ??
+    (await originRefusal(rules, shown, remoteAddress).catch(uncheckable))
+  );
 }
 
-async function revocationOf({ revocations }: CertificateRules, leaf: DetailedPeerCertificate) {
+function uncheckable(error: unknown): string {
+  return `its certificate cannot be checked: ${(error as Error).message}`;
+}
+
+function revocationOf({ revocations }: CertificateRules, leaf: DetailedPeerCertificate) {
   if (revocations === undefined) return undefined;
-  const serials = await revocations.serials();
+  const serials = revocations.serials();
   const chain = new Set([leaf]);
   // A root is its own issuer. It is trusted as such, and shares no serial numbers with the list.
   for (const { issuerCertificate: issuer } of chain) {
@@ -42,7 +57,7 @@ async function revocationOf({ revocations }: CertificateRules, leaf: DetailedPee
   return found && `the certificate with serial ${found.serialNumber} is in ${revocations.path}`;
 }
 
-async function nameRefusal(rules: CertificateRules, shown: DetailedPeerCertificate, from: string) {
+function nameRefusal(rules: CertificateRules, shown: DetailedPeerCertificate) {
   const { allowedCommonNames, allowedHostnames } = rules;
   const certificate = new X509Certificate(shown.raw);
   const commonName = commonNameOf(shown);
@@ -52,12 +67,22 @@ async function nameRefusal(rules: CertificateRules, shown: DetailedPeerCertifica
   if (allowedHostnames?.some((host) => isValidFor(certificate, host)) === false) {
     return "its certificate is valid for none of the allowed host names";
   }
+  return undefined;
+}
+
+async function originRefusal(
+  rules: CertificateRules,
+  shown: DetailedPeerCertificate,
+  from: string,
+) {
+  if (!rules.checksAddress && !rules.refusesClients) return undefined;
+  const certificate = new X509Certificate(shown.raw);
   const names = (certificate.subjectAltName ?? "").split(", ");
   if (!names.some((name) => /^(?:DNS|IP Address):/.test(name))) {
     const usages: readonly string[] | undefined = certificate.keyUsage;
     if (!rules.refusesClients || usages?.includes(serverAuthOid) !== false) return undefined;
     return (
-      `${JSON.stringify(commonName)} is a client's certificate; if it is a member's, allow it ` +
+      `${JSON.stringify(commonNameOf(shown))} is a client's certificate; if it is a member's, allow it ` +
       "with --peer-cert-allowed-cn"
     );
   }

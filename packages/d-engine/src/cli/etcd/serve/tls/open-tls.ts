@@ -1,8 +1,13 @@
 import { join } from "node:path";
+import {
+  checkServerIdentity as checkHostName,
+  type DetailedPeerCertificate,
+  type PeerCertificate,
+} from "node:tls";
 import { EngineError, isEngineError, type Logger } from "@d-engine/core";
 import { type ListenerTls, NodeSecurity, type TlsUse } from "@d-engine/server/internal";
 import type { EtcdFlags } from "../etcd-flags.js";
-import { certificateRefusal } from "./certificate-rules.js";
+import { callerRefusal, identityRefusal } from "./certificate-rules.js";
 import type { ProtocolLimits } from "./protocol-limits.js";
 import { selfSignedFiles } from "./self-signed.js";
 import { type KeyPairFiles, keyPair, SIDE_FLAGS, type SideTls } from "./tls-sides.js";
@@ -40,13 +45,12 @@ export async function openTls(
   const { flags, limits } = setup;
   const { side, rules } = tls;
   const names = SIDE_FLAGS[side];
-  await rules?.revocations?.serials().catch((error: Error) => {
-    throw flags.error(
-      names.crl,
-      `cannot be used (${error.message})`,
-      "specify a CRL in DER or PEM",
-    );
-  });
+  try {
+    rules?.revocations?.serials();
+  } catch (error) {
+    const problem = `cannot be used (${(error as Error).message})`;
+    throw flags.error(names.crl, problem, "specify a revocation list in DER or PEM");
+  }
   const files = tls.files ?? signOwn(setup, tls, hosts);
   // The CA of the client side signs clients, and need not have signed the server.
   const checks =
@@ -59,7 +63,7 @@ export async function openTls(
     refusal:
       rules &&
       ((socket) =>
-        certificateRefusal(rules, socket.getPeerCertificate(true), socket.remoteAddress ?? "")),
+        callerRefusal(rules, socket.getPeerCertificate(true), socket.remoteAddress ?? "")),
   };
   return { listener, files, close: () => security.close() };
 }
@@ -77,8 +81,15 @@ export async function dialing(setup: TlsSetup, tls: SideTls, own: KeyPairFiles):
     const flagNames = { ...SIDE_FLAGS.peer, ...names };
     (await openSecurity(setup, flagNames, settings, { checks: [] })).close();
   }
+  const { rules } = tls;
+  // A member that may not call this one must not be sent its data either.
+  const checkServerIdentity = (host: string, shown: PeerCertificate): Error | undefined => {
+    const reason = rules && identityRefusal(rules, shown as DetailedPeerCertificate);
+    return reason === undefined ? checkHostName(host, shown) : new Error(reason);
+  };
   // As in etcd, self-signed certificates encrypt, but nobody can verify them.
-  const policy = { options: setup.limits.options, skipsVerification: tls.files === undefined };
+  const verification = { checkServerIdentity, rejectUnauthorized: tls.files !== undefined };
+  const policy = { options: setup.limits.options, verification };
   const tlsClientAuth = tls.ca === undefined ? "none" : "require";
   return { settings: { ...settings, tlsClientAuth }, use: { checks: ["clientAuth"], policy } };
 }

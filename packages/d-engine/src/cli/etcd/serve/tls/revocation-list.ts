@@ -1,4 +1,4 @@
-import { readFile, stat } from "node:fs/promises";
+import { readFileSync, statSync } from "node:fs";
 import { type DerElement, decodeDer, TAG } from "./der.js";
 
 /**
@@ -14,12 +14,12 @@ export class RevocationList {
     this.path = path;
   }
 
-  /** Resolves to the revoked serial numbers. Rejects if the file is unreadable or malformed. */
-  async serials(): Promise<ReadonlySet<bigint>> {
-    const { ctimeNs, size, ino } = await stat(this.path, { bigint: true });
+  /** Returns the revoked serial numbers. Throws if the file is unreadable or malformed. */
+  serials(): ReadonlySet<bigint> {
+    const { ctimeNs, size, ino } = statSync(this.path, { bigint: true });
     const stamp = `${ctimeNs} ${size} ${ino}`;
     if (this.#read?.stamp !== stamp) {
-      this.#read = { stamp, serials: new Set(listsIn(await readFile(this.path)).flatMap(revoked)) };
+      this.#read = { stamp, serials: new Set(listsIn(readFileSync(this.path)).flatMap(revoked)) };
     }
     return this.#read.serials;
   }
