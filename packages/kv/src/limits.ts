@@ -103,13 +103,8 @@ export function resolveKvLimits({ room, ...given }: Partial<KvLimits> = {}): KvL
   return Object.freeze({
     ...limits,
     room,
-    // History keeps deleted values. If it could fill the quota, deletes would free no memory.
     get historyBytesMax(): number {
-      const share = Math.floor(room.reading.max.totalBytes * historyShare);
-      return Math.min(limits.historyBytesMax, Math.max(bytesMin, share));
+      return Math.min(limits.historyBytesMax, Math.max(bytesMin, room.historyBytesMax));
     },
   });
 }
-
-/** The history's share of the memory quota. */
-const historyShare = 1 / 4;

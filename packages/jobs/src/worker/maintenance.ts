@@ -26,10 +26,7 @@ export interface MaintenanceSetup {
 
 /** The most jobs that one transaction moves or removes. */
 const batchMax = 500;
-/**
- * The most data that one transaction trims. The history always keeps the values that its latest
- * revision deleted, so removing everything at once would leave a full store full.
- */
+/** The most data that one transaction trims, since the history keeps it until the next write. */
 const trimBytesMax = 256 * 1024;
 /** Finished jobs are trimmed after this many have accumulated, or after this long. */
 const trimEvery = { jobs: 200, ms: 1_000 };

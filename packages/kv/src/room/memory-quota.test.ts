@@ -176,7 +176,9 @@ describe("MemoryQuota", () => {
 
   it("measures the same usage for a restored store as for the original", () => {
     const { machine } = machineOf(300, 2 ** 40);
-    const restored = new KvStateMachine({ room: new MemoryQuota({ heapBytes: 1, totalBytes: 1 }) });
+    const restored = new KvStateMachine({
+      room: new MemoryQuota({ heapBytes: 1, totalBytes: 2 ** 40 }),
+    });
     const restoration = restored.restore();
     const snapshot = machine.snapshot();
     for (let next = snapshot.next(KIB); next.length > 0; next = snapshot.next(KIB)) {
@@ -185,4 +187,14 @@ describe("MemoryQuota", () => {
     restoration.finish(machine.lastApplied);
     expect(restored.room!.used).toEqual(machine.room!.used);
   });
+});
+
+it("accepts writes again after one delete has emptied a full store", () => {
+  const { machine } = machineOf(100, 100 * KIB);
+  expect(refusalOf(machine, put("new", "v"))).toBeDefined();
+  const everything = { kind: "deleteRange", key: bytes("key"), rangeEnd: bytes("kez") } as const;
+  applyNext(machine, encodeKvWrite(slab, everything));
+  compact(machine);
+  expect(machine.room?.level).toBe("ample");
+  expect(refusalOf(machine, put("new", "v"))).toBeUndefined();
 });

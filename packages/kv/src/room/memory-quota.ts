@@ -49,6 +49,11 @@ export class MemoryQuota {
     return { level: this.#level, used: this.#used, max: this.#max, share, refused: this.#refused };
   }
 
+  /** The history's share of the quota. If it could fill it, deletes would free no memory. */
+  get historyBytesMax(): number {
+    return Math.floor(this.#max.totalBytes * historyShare);
+  }
+
   /** Whether commands that would grow the store must be rejected. */
   get isFull(): boolean {
     return this.#level === "full";
@@ -84,7 +89,9 @@ export class MemoryQuota {
 
   #measure(store: KvStore): void {
     this.#seen = { revision: store.revision, bytes: store.bytes, leases: store.leases.size };
-    this.#used = memoryOf(store);
+    // The latest revision cannot be compacted until another write follows it. If a large delete
+    // counted in full, that write would be refused forever.
+    this.#used = memoryOf(store, this.historyBytesMax);
     this.#updateLevel();
   }
 
@@ -136,6 +143,7 @@ export class MemoryQuota {
 
 const neverSeen = { revision: Number.NEGATIVE_INFINITY, bytes: 0, leases: 0 };
 
+const historyShare = 1 / 4;
 const reserveShare = 0.01;
 const reserveBytesMin = 1024 * 1024;
 

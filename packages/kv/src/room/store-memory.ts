@@ -18,10 +18,13 @@ export interface MemorySize {
  * The constants were measured with a million items each, and rounded up to allow for half-full
  * leaves and for a map whose capacity has just doubled. They exclude the gaps that deletes and
  * overwrites leave, which `KvStore.reclaim` keeps below half of the estimate.
+ *
+ * The history counts as at most `historyBytesMax`, because the next compaction drops the excess.
  */
-export function memoryOf(store: KvStore): MemorySize {
+export function memoryOf(store: KvStore, historyBytesMax: number): MemorySize {
   const { records, history, leases, sessions, auth } = store;
-  const { events, bytes: historyBytes } = history.size;
+  const { events, bytes } = history.size;
+  const historyBytes = Math.min(bytes, historyBytesMax);
   const heapBytes =
     records.size * cost.keyHeap +
     store.keyBytes +
