@@ -3,10 +3,8 @@ import { presentAliasSize, writePresentAlias } from "./alias.js";
 import { CodecError } from "./codec-error.js";
 import {
   bytesFieldSize,
-  flagSize,
   optionalBytesSize,
   writeBytesField,
-  writeFlag,
   writeHeader,
   writeOptionalBytes,
 } from "./fields.js";
@@ -30,7 +28,7 @@ export function txnSize(txn: TxnCommand, depth: number): number {
   if (depth > TXN_DEPTH_BOUND) {
     throw new CodecError("Txn", `transactions nested deeper than ${TXN_DEPTH_BOUND}`);
   }
-  let size = flagSize(txn.unlimited === true);
+  let size = unlimitedSize(txn);
   for (const compare of txn.compares) size += delimitedSize(compareSize(compare));
   for (const operation of txn.success) size += delimitedSize(operationSize(operation, depth));
   for (const operation of txn.failure) size += delimitedSize(operationSize(operation, depth));
@@ -44,21 +42,32 @@ export function writeTxn(writer: Writer, txn: TxnCommand, depth: number): void {
   }
   for (const operation of txn.success) writeOperation(writer, 0x12, operation, depth);
   for (const operation of txn.failure) writeOperation(writer, 0x1a, operation, depth);
-  writeFlag(writer, 0x20, txn.unlimited === true);
+  writeUnlimited(writer, 0x20, txn);
 }
 
 export function deleteRangeSize(range: DeleteRangeCommand): number {
-  return (
-    bytesFieldSize(range.key) +
-    optionalBytesSize(range.rangeEnd) +
-    flagSize(range.unlimited === true)
-  );
+  return bytesFieldSize(range.key) + optionalBytesSize(range.rangeEnd) + unlimitedSize(range);
 }
 
 export function writeDeleteRange(writer: Writer, range: DeleteRangeCommand): void {
   writeBytesField(writer, 0x0a, range.key);
   writeOptionalBytes(writer, 0x12, range.rangeEnd);
-  writeFlag(writer, 0x18, range.unlimited === true);
+  writeUnlimited(writer, 0x18, range);
+}
+
+function unlimitedSize({ unlimited }: TxnCommand | DeleteRangeCommand): number {
+  return unlimited === undefined ? 0 : 2;
+}
+
+/** The field has presence, because older builds cannot decode it even if it is false. */
+function writeUnlimited(
+  writer: Writer,
+  tag: number,
+  command: TxnCommand | DeleteRangeCommand,
+): void {
+  if (command.unlimited === undefined) return;
+  writer.byte(tag);
+  writer.byte(Number(command.unlimited));
 }
 
 /** Compare targets, indexed by their `Compare.Target` value. */

@@ -3,6 +3,7 @@ import { callMutations } from "./call-mutations.js";
 import { configMutations } from "./config-mutations.js";
 import { coordinationMutations } from "./coordination-mutations.js";
 import { coreMutations } from "./core-mutations.js";
+import { etcdLimitMutations } from "./etcd-limit-mutations.js";
 import { growthMutations } from "./growth-mutations.js";
 import { handoverMutations } from "./handover-mutations.js";
 import { identityMutations } from "./identity-mutations.js";
@@ -25,6 +26,7 @@ export const MUTATIONS: readonly Mutation[] = [
   ...configMutations,
   ...coordinationMutations,
   ...jobMutations,
+  ...etcdLimitMutations,
   ...authMutations,
   ...limitMutations,
   ...callMutations,

@@ -1,12 +1,10 @@
 import type { PeerTraffic } from "@d-engine/node";
 import type { EtcdNode } from "../etcd-node.js";
 import { spaceOf } from "../maintenance/space.js";
-import type { Page } from "../pages/page.js";
+import { type Page, textPage } from "../pages/page.js";
 import { ETCD_VERSION, STORAGE_VERSION } from "../version.js";
 import type { CallMetrics } from "./call-metrics.js";
 import { histogram, metric, type Sample } from "./metric-text.js";
-
-const contentType = "text/plain; version=0.0.4; charset=utf-8";
 
 /** The metrics that etcd's alerts and dashboard use. d-engine's own are on the admin port. */
 export function metricsPage(etcd: EtcdNode, calls: CallMetrics): Page {
@@ -14,7 +12,7 @@ export function metricsPage(etcd: EtcdNode, calls: CallMetrics): Page {
   return async () => {
     const [peers, process] = await Promise.all([monitoring.peers(), monitoring.processText()]);
     const parts = [...raft(etcd), ...storage(etcd), ...network(peers), calls.text(), process];
-    return { status: 200, contentType, body: parts.join("") };
+    return textPage(parts.join(""));
   };
 }
 
