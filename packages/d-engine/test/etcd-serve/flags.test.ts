@@ -62,16 +62,23 @@ describe("etcd's flags", () => {
     await using bed = new ServeBed();
     const file = join(bed.folder, "etcd.yml");
     const lines = [
-      ...["name: infra1", "wal-dir:", "proxy: 'off'", "pre-vote: yes", "colour: red"],
+      ...[
+        "name: twice",
+        "name: 2024-01-01",
+        "wal-dir:",
+        "proxy: 'off'",
+        "pre-vote: yes",
+        "colour: red",
+      ],
       ...["quota-backend-bytes: 8589934592", "watch-progress-notify-interval: 5000000000"],
-      ...["auto-compaction-retention: 1", "log-outputs: [stderr, stdout]"],
+      ...["auto-compaction-retention: 1", "log-outputs: [\n  stderr, stdout\n]"],
       ...["client-transport-security:", "  cert-file: c.pem", "  allowed-hostname: [a]"],
-      ...["peer-transport-security:", "  client-cert-auth: true", "  allowed-cn: [b, c]"],
+      ...["peer-transport-security:", "  <<: {client-cert-auth: true}", "  allowed-cn: [b, c]"],
     ];
     writeFileSync(file, lines.join("\n"));
     const { values, warnings } = flagsOf("--name=x", { ETCD_CONFIG_FILE: file, ETCD_NAME: "y" });
     expect(values).toEqual({
-      ...{ name: "infra1", proxy: "off", "pre-vote": true, "quota-backend-bytes": 2 ** 33 },
+      ...{ name: "2024-01-01", proxy: "off", "pre-vote": true, "quota-backend-bytes": 2 ** 33 },
       ...{ "watch-progress-notify-interval": 5_000, "auto-compaction-retention": "1" },
       ...{ "log-outputs": ["stderr", "stdout"], "cert-file": "c.pem" },
       ...{ "client-cert-allowed-hostname": ["a"], "peer-client-cert-auth": true },

@@ -1,5 +1,5 @@
 import { readFileSync } from "node:fs";
-import { parse } from "yaml";
+import { CORE_SCHEMA, load, Type } from "js-yaml";
 import { EtcdFlags, flagError } from "./etcd-flags.js";
 import { findFlag, type KnownFlag } from "./flag-table.js";
 import { VALUE_FORMS } from "./flag-values.js";
@@ -9,6 +9,13 @@ const SECTIONS: Readonly<Record<string, (key: string) => string>> = {
   "client-transport-security": (key) => key.replace(/^allowed-/, "client-cert-$&"),
   "peer-transport-security": (key) => `peer-${key.replace(/^allowed-/, "cert-$&")}`,
 };
+
+/** The default schema would turn a name such as 2024-01-01 into a date. Merge keys are kept. */
+const schema = CORE_SCHEMA.extend({
+  implicit: [
+    new Type("tag:yaml.org,2002:merge", { kind: "scalar", resolve: (text) => text === "<<" }),
+  ],
+});
 
 /**
  * Reads etcd's YAML (or JSON) file. Like etcd, it accepts unknown keys, but not in a TLS section.
@@ -47,9 +54,8 @@ function readMapping(path: string): Readonly<Record<string, unknown>> {
   const from = { key: "--config-file", origin: "file", source: path } as const;
   let content: unknown;
   try {
-    // etcd reads YAML 1.1, in which `yes` and `no` are booleans.
-    const options = { version: "1.1", uniqueKeys: false, logLevel: "error" } as const;
-    content = parse(readFileSync(path, "utf8"), { ...options, intAsBigInt: true }) ?? {};
+    // With `json`, the last of two equal keys wins, as in etcd.
+    content = load(readFileSync(path, "utf8"), { schema, json: true }) ?? {};
   } catch (error) {
     const [reason] = (error as Error).message.split(/:?\n/);
     throw flagError(from, `cannot be read (${reason})`, "specify a readable YAML file");
@@ -69,9 +75,14 @@ function endpointsIn(section: unknown): string | null {
 /** Converts a YAML value to the text of a flag. A duration without a unit is in nanoseconds. */
 function textOf({ type }: KnownFlag, value: unknown): string | undefined {
   if (Array.isArray(value)) {
-    return type === "list" && !value.some(isMapping) ? value.join(",") : undefined;
+    return type === "list" && value.every((item) => typeof item !== "object")
+      ? value.join(",")
+      : undefined;
   }
   if (isMapping(value)) return undefined;
-  const isNumber = typeof value === "bigint" || typeof value === "number";
-  return type === "duration" && isNumber ? `${value}ns` : String(value);
+  const text = String(value);
+  // etcd reads YAML 1.1, which has more words for booleans.
+  if (type === "bool")
+    return text.replace(/^(?:y|yes|on)$/i, "true").replace(/^(?:n|no|off)$/i, "false");
+  return type === "duration" && typeof value === "number" ? `${text}ns` : text;
 }
