@@ -22,6 +22,10 @@ export function compareOf(given: GivenCompare): Compare {
   const { targetUnion: union } = given;
   const result = results[given.result];
   const [target, member] = targets[given.target] ?? [];
+  // etcd lets an unknown result hold, except that a compare of values fails if there is no key.
+  if (result === undefined && target === "value") {
+    return { key, rangeEnd, target: "version", result: "greater", number: 0, value: noBytes };
+  }
   if (result === undefined) return constant({ key, rangeEnd }, true);
   if (target === undefined) return constant({ key, rangeEnd }, result === "equal");
   const same = { target, result, key, rangeEnd };
