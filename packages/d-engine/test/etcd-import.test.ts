@@ -1,13 +1,16 @@
+import { spawn } from "node:child_process";
+import { once } from "node:events";
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { nodeChannel } from "@d-engine/client/internal";
-import { KV, Lease } from "@d-engine/proto/etcd";
-import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { nodeChannel, systemClock } from "@d-engine/client/internal";
+import { EtcdClient, RevisionFeed } from "@d-engine/etcd";
+import { Auth, KV, Lease } from "@d-engine/proto/etcd";
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import type { EtcdLike } from "../../etcd/test/bed.js";
 import { plain } from "../../etcd/test/comparable.js";
 import { EtcdChannel } from "../../etcd/test/etcd-channel.js";
-import { EtcdProcess, hasEtcd } from "../../etcd/test/etcd-process.js";
+import { EtcdProcess, hasEtcd, hasReference } from "../../etcd/test/etcd-process.js";
 import { freePort } from "../../server/test/free-port.js";
 import { runCli } from "../src/cli/run-cli.js";
 import { EmbeddedEngine } from "../src/index.js";
@@ -158,5 +161,79 @@ describe("d-engine etcd import", () => {
       err: expect.stringContaining("checksum mismatch in"),
     });
     expect(existsSync(other)).toBe(false);
+
+    writeFileSync(second, readFileSync(first).subarray(0, -1));
+    const refusals = {
+      [second]: "it was truncated or extended",
+      [directory]: "not a regular file",
+    };
+    for (const [from, reason] of Object.entries(refusals)) {
+      const { err } = await run("etcd", "import", "--from", from, "--data-dir", other);
+      expect(err).toContain(reason);
+    }
   });
+
+  it.runIf(hasReference)(
+    "logs in again when a change of users outdates its JWT (needs npm run etcd-reference)",
+    async () => {
+      const key = join(directory, "jwt.key");
+      writeFileSync(key, "0123456789abcdef0123456789abcdef");
+      const flag = `--auth-token=jwt,priv-key=${key},sign-method=HS256`;
+      await using old = await EtcdProcess.startReference(flag);
+      const user = { name: "root", password: "secret" };
+      await old.ask(Auth.method.userAdd, user);
+      await old.ask(Auth.method.userGrantRole, { user: "root", role: "root" });
+      await old.ask(Auth.method.authEnable, {});
+      const asRoot = async () => {
+        const login = await old.ask(Auth.method.authenticate, user);
+        if (!("answer" in login)) throw new Error(login.text);
+        return old.as(login.answer.token);
+      };
+      const client = new EtcdClient({
+        ...{ name: "etcd", endpoints: [old.address], user, clock: systemClock },
+        openChannel: (address) => nodeChannel(address, { answerBytesMax: -1 }),
+      });
+      onTestFinished(() => client.close());
+      expect(await client.revision()).toBe(1);
+      await (await asRoot()).ask(Auth.method.roleAdd, { name: "one" });
+      expect(await client.revision()).toBe(1);
+
+      // etcd refuses a watch with a response, not with a status.
+      await (await asRoot()).ask(Auth.method.roleAdd, { name: "two" });
+      await (await asRoot()).ask(KV.method.put, { key: Buffer.from("k") });
+      const feed = new RevisionFeed(client, systemClock, 2);
+      onTestFinished(() => feed.close());
+      await expect.poll(() => feed.take(1, 100)).toMatchObject([{ number: 2 }]);
+    },
+  );
+
+  it.runIf(hasReference)(
+    "prints a command that starts a node with everything (needs npm run etcd-reference)",
+    async () => {
+      await using old = await EtcdProcess.startReference("--max-request-bytes=8000000");
+      const large = { key: Buffer.alloc(10_000, "k"), value: Buffer.alloc(3_000_000) };
+      await old.ask(KV.method.put, large);
+      const { out } = await run(
+        ...["etcd", "import", "--once", "--from", old.address, "--node-id", "2"],
+        ...["--data-dir", join(directory, "it's $new"), "--initial-cluster", `2=${listen}`],
+      );
+      const [, flags] = /start it with: d-engine (.*)/.exec(out) ?? [];
+      const program = join(import.meta.dirname, "../bin/d-engine.js");
+      const node = spawn("sh", ["-c", `exec "$0" "$1" ${flags}`, process.execPath, program], {
+        stdio: "ignore",
+      });
+      const exited = once(node, "exit");
+      const channel = new EtcdChannel(nodeChannel(listen, { answerBytesMax: -1 }));
+      try {
+        const rewritten = async () => "answer" in (await channel.ask(KV.method.put, large));
+        await expect.poll(rewritten, { timeout: 40_000 }).toBe(true);
+        const found = await channel.ask(KV.method.range, { key: large.key, keysOnly: true });
+        expect(found).toMatchObject({ answer: { kvs: [{ createRevision: 2n, version: 2n }] } });
+      } finally {
+        channel.close();
+        node.kill("SIGKILL");
+        await exited;
+      }
+    },
+  );
 });

@@ -3,6 +3,7 @@
 export type { FileBytes } from "./bolt/bolt-reader.js";
 export { encodeProfile } from "./cluster/member-profile.js";
 export type { EtcdLimits, EtcdSetup } from "./etcd-node.js";
+export { openEtcdFile } from "./import/etcd-buckets.js";
 export type { EtcdClientSetup } from "./import/etcd-client.js";
 export { EtcdClient } from "./import/etcd-client.js";
 export { readEtcdVoters } from "./import/etcd-members.js";

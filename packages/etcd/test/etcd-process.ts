@@ -1,5 +1,5 @@
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
-import { mkdtempSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
@@ -8,11 +8,12 @@ import type { NodeChannel } from "@d-engine/rpc";
 import { freePort } from "../../server/test/free-port.js";
 import { EtcdChannel } from "./etcd-channel.js";
 
-/** Detects whether a real etcd is installed to compare against. */
-const installed = spawnSync("etcd", ["--version"], { encoding: "utf8" });
-export const hasEtcd = installed.status === 0;
-/** Whether the installed etcd is version 3.6 or later. */
-export const isEtcd36 = /Version: 3\.([6-9]|\d\d)/.test(installed.stdout ?? "");
+/** Whether any version of etcd is installed. */
+export const hasEtcd = spawnSync("etcd", ["--version"]).status === 0;
+
+/** etcd 3.6, which the differential tests compare with. `npm run etcd-reference` builds it. */
+const reference = join(import.meta.dirname, "../../../.tmp/etcd-reference/etcd");
+export const hasReference = existsSync(reference);
 
 /** Runs etcdctl and returns its output. */
 export function etcdctl(...args: readonly string[]): string {
@@ -43,6 +44,19 @@ export class EtcdProcess extends EtcdChannel implements AsyncDisposable {
 
   /** Starts etcd, restored from the `snapshot` file if given. */
   static async start(snapshot?: string): Promise<EtcdProcess> {
+    return await EtcdProcess.#start("etcd", [], snapshot);
+  }
+
+  /** Starts the reference version, with additional flags. */
+  static async startReference(...flags: readonly string[]): Promise<EtcdProcess> {
+    return await EtcdProcess.#start(reference, ["--unsafe-no-fsync", ...flags]);
+  }
+
+  static async #start(
+    program: string,
+    more: readonly string[],
+    snapshot?: string,
+  ): Promise<EtcdProcess> {
     const [client, peer] = [await freePort(), await freePort()];
     const directory = mkdtempSync(join(tmpdir(), "etcd-"));
     const urls = (kind: string, port: number) => [
@@ -54,7 +68,7 @@ export class EtcdProcess extends EtcdChannel implements AsyncDisposable {
     const place = [`--data-dir=${join(directory, "data")}`, cluster, advertise];
     if (snapshot !== undefined) etcdctl("snapshot", "restore", snapshot, ...place);
     const flags = [...place, listen, ...urls("client", client), "--bcrypt-cost=4"];
-    const etcd = spawn("etcd", flags, { stdio: "ignore" });
+    const etcd = spawn(program, [...flags, ...more], { stdio: "ignore" });
     const address = `127.0.0.1:${client}`;
     const channel = nodeChannel(address, { answerBytesMax: -1 });
     const started = new EtcdProcess(etcd, directory, address, channel);

@@ -1,4 +1,5 @@
 import type { RepairReport } from "@d-engine/server";
+import { shellWord } from "./shell-word.js";
 
 /** Formats a repair report for humans, one finding per line. */
 export function reportLines(report: RepairReport): readonly string[] {
@@ -158,11 +159,6 @@ function ownerOf({ nodeId, members }: RepairReport): string {
 
 function shortened<T>(items: readonly T[]): readonly T[] {
   return items.slice(0, shownMax);
-}
-
-/** Quotes `text` so that it can be pasted into a shell. */
-function shellWord(text: string): string {
-  return /^[\w./:@%+=-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }
 
 const shownMax = 10;

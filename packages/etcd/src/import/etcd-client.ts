@@ -39,6 +39,14 @@ export type Messages<Request extends DescMessage, Response extends DescMessage> 
 
 const answerTimeoutMs = 10_000;
 const connectTimeoutMs = 2_000;
+/** Logins per call, for a token that is outdated again before it is used. */
+const loginsMax = 3;
+/**
+ * The token has expired, is a JWT from before the last change of users, or is missing because
+ * authentication was off at the last login.
+ */
+const staleToken =
+  /invalid auth token|revision (?:of auth store|in header) is old|user name is empty/;
 
 /** etcd's notation for the range of all keys. */
 export const everyKey = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
@@ -66,7 +74,25 @@ export class EtcdClient {
     method: Method<Request, Response>,
     request: MessageInitShape<Request>,
   ): Promise<MessageShape<Response>> {
-    return await this.#ask(method, request, await this.#headers());
+    for (let logins = 1; ; logins++) {
+      try {
+        return await this.#ask(method, request, await this.#headers());
+      } catch (error) {
+        // A call that was refused for its token had no effect.
+        const isStale = isEngineError(error) && this.dropStaleToken(error.message);
+        if (!isStale || logins === loginsMax) throw error;
+      }
+    }
+  }
+
+  /**
+   * Returns whether etcd's error text means that a new login may help. If so, the next call logs in
+   * again.
+   */
+  dropStaleToken(text: string): boolean {
+    if (this.#setup.user === undefined || !staleToken.test(text)) return false;
+    this.#token = undefined;
+    return true;
   }
 
   async #ask<Request extends DescMessage, Response extends DescMessage>(
@@ -140,10 +166,8 @@ export class EtcdClient {
 
   /** Converts a call's final status to an error, and fails over if the endpoint is unavailable. */
   #failure({ code: status, details }: CallEnd, at: number): EngineError {
-    const isOver = status === CALL_STATUS.UNAUTHENTICATED && this.#token !== undefined;
-    // The token has expired; the next call logs in again.
-    if (isOver) this.#token = undefined;
-    const code = (isOver ? undefined : codeByStatus.get(status)) ?? "CLUSTER_UNAVAILABLE";
+    const isStale = this.dropStaleToken(details);
+    const code = (isStale ? undefined : codeByStatus.get(status)) ?? "CLUSTER_UNAVAILABLE";
     if (code === "CLUSTER_UNAVAILABLE") this.#failOver(at);
     const told = details === "" ? callStatusName(status) : details;
     const isOther = status === CALL_STATUS.UNIMPLEMENTED;

@@ -6,10 +6,10 @@ import {
   type ForeignState,
   LEASE_KEYS_MOST,
 } from "@d-engine/kv";
-import { fromBinary } from "@d-engine/proto";
-import { KeyValueSchema, StoredLeaseSchema } from "@d-engine/proto/etcd";
-import { BoltReader, corrupt, type FileBytes } from "../bolt/bolt-reader.js";
+import { type KeyValue, KeyValueSchema, StoredLeaseSchema } from "@d-engine/proto/etcd";
+import { type BoltReader, corrupt, type FileBytes } from "../bolt/bolt-reader.js";
 import { leaseNamed } from "../lease/lease-ids.js";
+import { decodeRecord, openEtcdFile } from "./etcd-buckets.js";
 import { readEtcdUsers } from "./etcd-users.js";
 
 /** The contents of an etcd database file. */
@@ -23,13 +23,14 @@ export interface EtcdState extends ForeignState {
  * Reads an etcd snapshot, or the `member/snap/db` file of a stopped etcd. Returns the keys at the
  * latest revision, the leases, and the users without their passwords.
  *
- * @throws EngineError `DATA_CORRUPTION` if the file was not written by etcd, `INVALID_REQUEST` if
- *   our store cannot represent its state
+ * @throws EngineError `DATA_CORRUPTION` if the file is damaged or was not written by etcd,
+ *   `INVALID_REQUEST` if our store cannot represent its state
  */
 export function readEtcdState(file: FileBytes): EtcdState {
-  const reader = new BoltReader(file);
+  const reader = openEtcdFile(file);
   const leases = readLeases(reader);
-  const { records, newest } = readKeys(reader, leases);
+  const compacted = compactedAt(reader);
+  const { records, newest } = readKeys(reader, leases, compacted);
   checkLeases(records, leases);
   let [keyBytesMax, valueBytesMax] = [0, 0];
   for (const [key, record] of records) {
@@ -37,7 +38,7 @@ export function readEtcdState(file: FileBytes): EtcdState {
     valueBytesMax = Math.max(valueBytesMax, record.value.length);
   }
   return {
-    revision: Math.max(newest, compactedAt(reader), 1),
+    revision: Math.max(newest, compacted, 1),
     ...{ records, leases: [...leases.values()], keyBytesMax, valueBytesMax },
     auth: readEtcdUsers(reader),
   };
@@ -47,23 +48,34 @@ export function readEtcdState(file: FileBytes): EtcdState {
 function readKeys(
   reader: BoltReader,
   leases: ReadonlyMap<bigint, ForeignLease>,
+  compacted: number,
 ): { records: Map<string, ForeignRecord>; newest: number } {
   const records = new Map<string, ForeignRecord>();
+  // Without that bucket, it is unknown where the history starts.
+  const completeAfter = reader.bucketNames.includes("meta") ? Math.max(compacted, 1) : Infinity;
   let newest = 0;
   for (const { key: revision, value } of reader.entries("key")) {
-    const pair = fromBinary(KeyValueSchema, value);
-    const key = keyToString(pair.key);
+    const next = Math.max(newest, completeAfter) + 1;
     newest = revisionOf(revision);
-    if (revision.length > deleteAt) {
+    // `etcdutl snapshot restore --bump-revision` writes a revision without a key.
+    if (value.length === 0) continue;
+    if (newest > next) throw corrupt(`lacks revision ${next}, which was not compacted`);
+    const pair = decodeRecord(KeyValueSchema, value, `key at revision ${newest}`);
+    const isDeleted = revision.length > deleteAt;
+    if (!isPlausible(pair, isDeleted ? undefined : BigInt(newest))) {
+      throw corrupt(`has a damaged key at revision ${newest}`);
+    }
+    const key = keyToString(pair.key);
+    if (isDeleted) {
       records.delete(key);
       continue;
     }
     records.set(key, {
       // Copy the value so that it does not keep its whole page alive.
       value: Uint8Array.from(pair.value),
-      createRevision: numberOf(pair.createRevision),
-      modRevision: numberOf(pair.modRevision),
-      version: numberOf(pair.version),
+      createRevision: Number(pair.createRevision),
+      modRevision: newest,
+      version: Number(pair.version),
       // Like etcd, keep a key whose lease no longer exists.
       lease: leases.get(pair.lease)?.id ?? 0,
     });
@@ -71,15 +83,26 @@ function readKeys(
   return { records, newest };
 }
 
+/** Whether etcd can have written the record: at this revision, or else as a tombstone. */
+function isPlausible(pair: KeyValue, revision: bigint | undefined): boolean {
+  const { key, createRevision, modRevision, version, $unknown } = pair;
+  if (key.length === 0 || $unknown !== undefined) return false;
+  if (revision === undefined) return version === 0n;
+  const isCreated = createRevision > 0n && createRevision <= revision;
+  return modRevision === revision && isCreated && version > 0n && version <= largestNumber;
+}
+
 /** Reads the leases, keyed by etcd ID. An ID that is not a valid native ID becomes an alias. */
 function readLeases(reader: BoltReader): ReadonlyMap<bigint, ForeignLease> {
   const leases = new Map<bigint, ForeignLease>();
   // Allocate IDs downward, as the store does for aliased leases.
   let free = highestId;
-  for (const { value } of reader.entries("lease")) {
-    const { ID: number, TTL: seconds } = fromBinary(StoredLeaseSchema, value);
+  for (const { key, value } of reader.entries("lease")) {
+    const { ID: number, TTL: seconds } = decodeRecord(StoredLeaseSchema, value, "lease");
+    const isIntact = key.length === 8 && key.readBigInt64BE(0) === number && seconds > 0n;
+    if (!isIntact || number === 0n) throw corrupt("has a damaged lease");
     const { id, alias } = leaseNamed(number);
-    const ttlMs = Math.min(Math.max(1, Number(seconds)) * 1_000, ttlMsMax);
+    const ttlMs = Math.min(Number(seconds) * 1_000, ttlMsMax);
     const lease = alias === undefined ? { id } : { id: free--, alias };
     leases.set(number, { ...lease, ttlMs, keysMax: LEASE_KEYS_MOST });
   }
@@ -113,19 +136,14 @@ function compactedAt(reader: BoltReader): number {
   return Math.max(0, ...marks.map(({ value }) => revisionOf(value)));
 }
 
-/** An encoded revision has 17 bytes, plus one for a tombstone. */
+/** An encoded revision is two 8-byte numbers with `_` between them, and `t` for a tombstone. */
 const deleteAt = 17;
+const revisionSyntax = /^.{8}_.{8}t?$/s;
+const largestNumber = BigInt(Number.MAX_SAFE_INTEGER);
 
 function revisionOf(bytes: Buffer): number {
-  if (bytes.length < deleteAt) throw corrupt("has a key without a revision");
-  return numberOf(bytes.readBigUInt64BE(0));
-}
-
-function numberOf(value: bigint): number {
-  const number = Number(value);
-  if (number >= 0 && Number.isSafeInteger(number)) return number;
-  throw new EngineError(
-    "INVALID_REQUEST",
-    `etcd contains a number that is too large for d-engine: ${value}`,
-  );
+  if (!revisionSyntax.test(bytes.toString("latin1"))) throw corrupt("has a damaged revision");
+  const revision = bytes.readBigUInt64BE(0);
+  if (revision <= largestNumber) return Number(revision);
+  throw corrupt(`has revision ${revision}, which is damaged or too large for d-engine`);
 }

@@ -106,8 +106,9 @@ export class RevisionFeed {
 
   #add({ canceled, compactRevision, cancelReason, events }: WatchResponse): void {
     if (canceled) {
-      if (compactRevision === 0n) throw new EngineError("PERMISSION_DENIED", cancelReason);
-      throw compacted(this.#next, compactRevision);
+      if (compactRevision !== 0n) throw compacted(this.#next, compactRevision);
+      const isStale = this.#source.dropStaleToken(cancelReason);
+      throw new EngineError(isStale ? "CLUSTER_UNAVAILABLE" : "PERMISSION_DENIED", cancelReason);
     }
     const byNumber = new Map<number, Change[]>();
     for (const event of events) {

@@ -55,8 +55,8 @@ describe("a snapshot", () => {
 
   it("rejects a file with a missing or corrupt page", () => {
     const { size, read } = checkedBytes(snapshot);
-    const cut = new BoltReader({ size, read: (at, length) => read(at, at > 20_000 ? 0 : length) });
-    expect(() => [...cut.entries("key")]).toThrow(/is missing page/);
+    const cut = { size, read: (at: number, length: number) => read(at, at > 20_000 ? 0 : length) };
+    expect(() => new BoltReader(cut)).toThrow(/is missing page/);
     expect(() => new BoltReader({ size, read: () => Buffer.alloc(80) })).toThrow(
       /no valid meta page/,
     );

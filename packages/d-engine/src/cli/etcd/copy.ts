@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { closeSync, createReadStream, fstatSync, openSync, readSync } from "node:fs";
+import { closeSync, createReadStream, fstatSync, openSync, readSync, statSync } from "node:fs";
 import { systemClock } from "@d-engine/client/internal";
 import { EngineError } from "@d-engine/core";
 import {
@@ -7,6 +7,7 @@ import {
   type EtcdClient,
   type EtcdState,
   type FileBytes,
+  openEtcdFile,
   RevisionFeed,
   readEtcdState,
   snapshotPieces,
@@ -22,6 +23,7 @@ import {
 } from "@d-engine/server";
 import type { CliIo } from "../cli-io.js";
 import { withTemporaryFile } from "../new-file.js";
+import { shellWord } from "../shell-word.js";
 
 /** Options for the data directory that an import creates. */
 export interface CopyOptions {
@@ -42,6 +44,8 @@ export interface Copied {
 
 /** Creates a data directory from an etcd snapshot or from etcd's own database file. */
 export async function copyFile(path: string, options: CopyOptions, io: CliIo): Promise<Copied> {
+  // Refuse a foreign or truncated file before reading all of it.
+  withFile(path, openEtcdFile);
   const checksum = await verifyChecksum(path);
   const state = withFile(path, (file) => readEtcdState(file));
   if (!options.withoutPasswords) refuseUsers(state);
@@ -110,6 +114,13 @@ async function verifyChecksum(path: string): Promise<string> {
     size,
     end: size % 512 === digestBytes ? read(size - digestBytes, digestBytes) : undefined,
   }));
+  if (end === undefined && size % 512 !== 0) {
+    const message = `${path} has ${size} bytes, which is not the size of an etcd snapshot`;
+    throw new EngineError(
+      "DATA_CORRUPTION",
+      `${message}: it was truncated or extended; save a new one`,
+    );
+  }
   const hash = createHash("sha256");
   const dataBytes = end === undefined ? size : size - digestBytes;
   const pieces = createReadStream(path, { end: Math.max(0, dataBytes - 1) });
@@ -123,21 +134,33 @@ async function verifyChecksum(path: string): Promise<string> {
 }
 
 export function withFile<Result>(path: string, use: (file: FileBytes) => Result): Result {
-  let file: number;
-  try {
-    file = openSync(path, "r");
-  } catch (cause) {
-    const message = `cannot read ${path}: ${(cause as Error).message}`;
-    throw new EngineError("INVALID_REQUEST", message, { cause });
-  }
+  const file = reading(path, () => {
+    // Opening a pipe would block, and the reader needs random access.
+    if (statSync(path).isFile()) return openSync(path, "r");
+    throw new Error(
+      "not a regular file; pass a snapshot, or member/snap/db of etcd's data directory",
+    );
+  });
   try {
     const read = (at: number, length: number): Buffer => {
       const bytes = Buffer.allocUnsafe(length);
-      return bytes.subarray(0, readSync(file, bytes, 0, length, at));
+      return bytes.subarray(
+        0,
+        reading(path, () => readSync(file, bytes, 0, length, at)),
+      );
     };
     return use({ size: fstatSync(file).size, read });
   } finally {
     closeSync(file);
+  }
+}
+
+function reading<Result>(path: string, read: () => Result): Result {
+  try {
+    return read();
+  } catch (cause) {
+    const message = `cannot read ${path}: ${(cause as Error).message}`;
+    throw new EngineError("INVALID_REQUEST", message, { cause });
   }
 }
 
@@ -167,9 +190,14 @@ function summaryLines(
   const isPlacedByTo = wanted !== undefined && !isSocket(wanted);
   const own = isPlacedByTo ? wanted : members.find(({ id }) => id === nodeId)?.address;
   const place = isClusterPattern(initialCluster)
-    ? `--initial-cluster "${initialCluster}"`
-    : `--listen ${own}`;
-  const start = ["d-engine start --etcd true", `--data-dir ${dataDir}`, place, ...limits];
+    ? `--initial-cluster "${initialCluster}" --node-id ${nodeId}`
+    : `--listen ${shellWord(`${own}`)}`;
+  const start = [
+    "d-engine start --etcd true",
+    `--data-dir ${shellWord(dataDir)}`,
+    place,
+    ...limits,
+  ];
   return [
     `ok, ${dataDir} has ${records.size} keys and ${leases.length} leases of etcd, at revision ${revision}`,
     ...(members.length > 1 ? ["now import the same file for the other members"] : []),
