@@ -25,6 +25,7 @@ const oneByOne = {
   nodes: [
     "packages/{rpc,client,server,d-engine}/test/**/*.test.ts",
     "packages/server/src/repair/data-repair.test.ts",
+    "packages/etcd/test/*like-etcd.test.ts",
     "tools/build/npm-start.test.ts",
   ],
   /**

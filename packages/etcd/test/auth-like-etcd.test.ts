@@ -4,41 +4,40 @@ import { expect, it } from "vitest";
 import { userSteps } from "./auth-requests.js";
 import { Bed, type CallResult } from "./bed.js";
 import { comparable, plain } from "./comparable.js";
-import { EtcdProcess, hasEtcd, isEtcd36 } from "./etcd-process.js";
+import { EtcdProcess, hasReference } from "./etcd-process.js";
 import { stepOf } from "./requests.js";
 
 /** Sends the same requests, as the same users, to etcd and to d-engine. */
-it.runIf(hasEtcd)("grants users the same access as etcd does (needs etcd)", async () => {
-  const seed = Number(process.env.SEED ?? Math.floor(Math.random() * 2 ** 31));
-  const numRuns = Number(process.env.STEPS ?? 300);
-  await using etcd = await EtcdProcess.start();
-  const ours = await Bed.start();
-  const tokens = new Map<string, { readonly theirs: string; readonly own: string }>();
-  const { userAdd, userGrantRole, authEnable, authenticate } = Auth.method;
-  const first = [
-    stepOf(userAdd, { name: "root", password: "one" }),
-    stepOf(userGrantRole, { user: "root", role: "root" }),
-    stepOf(authEnable, {}),
-    stepOf(authenticate, { name: "root", password: "one" }),
-  ].map((step) => ({ user: undefined, at: () => step }));
-  for (const [at, one] of [
-    ...first,
-    ...fc.sample(userSteps(isEtcd36), { numRuns, seed }),
-  ].entries()) {
-    const { name, request, ask } = one.at(BigInt(Math.max(1, ours.running.store.revision)));
-    // Older etcd versions reject a login that carries an invalid token.
-    const token = name === "Authenticate" ? undefined : tokens.get(one.user ?? "");
-    // etcd accepts an empty transaction from any caller.
-    if (token === undefined && name === "Txn") continue;
-    const theirs = await ask(etcd.as(token?.theirs));
-    const own = await ask(ours.as(token?.own));
-    const where = `SEED=${seed}, step ${at}, ${one.user}: ${name} ${JSON.stringify(plain(request))}`;
-    expect(shown(name, own, request), where).toEqual(shown(name, theirs, request));
-    const [given, givenHere] = [tokenIn(theirs), tokenIn(own)];
-    if (given === undefined || givenHere === undefined) continue;
-    tokens.set((request as { name: string }).name, { theirs: given, own: givenHere });
-  }
-});
+it.runIf(hasReference)(
+  "grants users the same access as etcd does (needs npm run etcd-reference)",
+  async () => {
+    const seed = Number(process.env.SEED ?? Math.floor(Math.random() * 2 ** 31));
+    const numRuns = Number(process.env.STEPS ?? 300);
+    await using etcd = await EtcdProcess.startReference();
+    const ours = await Bed.start();
+    const tokens = new Map<string, { readonly theirs: string; readonly own: string }>();
+    const { userAdd, userGrantRole, authEnable, authenticate } = Auth.method;
+    const first = [
+      stepOf(userAdd, { name: "root", password: "one" }),
+      stepOf(userGrantRole, { user: "root", role: "root" }),
+      stepOf(authEnable, {}),
+      stepOf(authenticate, { name: "root", password: "one" }),
+    ].map((step) => ({ user: undefined, at: () => step }));
+    for (const [at, one] of [...first, ...fc.sample(userSteps, { numRuns, seed })].entries()) {
+      const { name, request, ask } = one.at(BigInt(Math.max(1, ours.running.store.revision)));
+      const token = tokens.get(one.user ?? "");
+      // etcd accepts an empty transaction from any caller.
+      if (token === undefined && name === "Txn") continue;
+      const theirs = await ask(etcd.as(token?.theirs));
+      const own = await ask(ours.as(token?.own));
+      const where = `SEED=${seed}, step ${at}, ${one.user}: ${name} ${JSON.stringify(plain(request))}`;
+      expect(shown(name, own, request), where).toEqual(shown(name, theirs, request));
+      const [given, givenHere] = [tokenIn(theirs), tokenIn(own)];
+      if (given === undefined || givenHere === undefined) continue;
+      tokens.set((request as { name: string }).name, { theirs: given, own: givenHere });
+    }
+  },
+);
 
 function tokenIn(told: CallResult<never>): string | undefined {
   return "answer" in told ? (told.answer as { token?: string }).token : undefined;

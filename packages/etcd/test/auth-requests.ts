@@ -92,35 +92,19 @@ export interface UserStep {
   readonly at: StepAt;
 }
 
-/**
- * Whether etcd 3.4 behaves the same for this step. It lets any user manage leases, shows the root
- * role without its permission, and accepts inverted ranges.
- */
-function isOld(at: StepAt): boolean {
-  const { name, request } = at(1n);
-  const { role, perm } = request as { role?: string; perm?: { rangeEnd: Uint8Array } };
-  if (name === "RoleGrantPermission") return perm?.rangeEnd[0] !== bytes("b")[0];
-  return !name.startsWith("Lease") && !(name === "RoleGet" && role === "root");
-}
+const logins = fc.record({ name: users, password }).map(
+  (one): StepAt =>
+    () =>
+      stepOf(method.authenticate, one),
+);
 
-/**
- * Generates logins, user changes and authorized requests. `isNew` adds steps that etcd 3.4 handles
- * differently.
- */
-export function userSteps(isNew: boolean): fc.Arbitrary<UserStep> {
-  const signIns = fc.record({ name: users, password }).map(
-    (one): StepAt =>
-      () =>
-        stepOf(method.authenticate, one),
-  );
-  const at = fc.oneof(
+/** Logins, user changes and authorized requests. */
+export const userSteps: fc.Arbitrary<UserStep> = fc.record({
+  user: fc.constantFrom("root", "root", "root", "alice", "system:node/ä b", undefined),
+  at: fc.oneof(
     { weight: 3, arbitrary: ofUsers },
-    { weight: isNew ? 1 : 0, arbitrary: others },
+    { weight: 1, arbitrary: others },
     { weight: 2, arbitrary: changes },
-    { weight: 2, arbitrary: signIns },
-  );
-  return fc.record({
-    user: fc.constantFrom("root", "root", "root", "alice", "system:node/ä b", undefined),
-    at: isNew ? at : at.filter(isOld),
-  });
-}
+    { weight: 2, arbitrary: logins },
+  ),
+});

@@ -34,6 +34,11 @@ export type CallResult<Response extends DescMessage> =
   | { readonly answer: MessageShape<Response> }
   | { readonly status: string; readonly text: string };
 
+export interface HttpResult {
+  readonly status: number;
+  readonly text: string;
+}
+
 export interface Stream<Request extends DescMessage> {
   send(request: MessageInitShape<Request>): void;
   close(): void;
@@ -122,15 +127,28 @@ export class Bed implements EtcdLike {
     return beds;
   }
 
-  /** Posts JSON and resolves to the response text. */
+  /** Posts JSON and resolves to the response text, or to the first line of a stream. */
   async post(path: string, body: string): Promise<string> {
-    const answering = new Promise<string>((resolve) => {
+    return (await this.request("POST", path, Buffer.from(body), true)).text;
+  }
+
+  /** Makes an HTTP request and resolves to its response. */
+  async request(
+    method: string,
+    path: string,
+    body: Uint8Array,
+    isFirstLineEnough = false,
+  ): Promise<HttpResult> {
+    const answering = new Promise<HttpResult>((resolve) => {
+      let lines = "";
+      const end = (): void => resolve({ status: 200, text: lines });
       this.http({
-        ...this.httpCall,
-        ...{ method: "POST", path, body: Buffer.from(body) },
-        answer: (_status, _contentType, text) => resolve(`${text}`),
-        write: (_contentType, part) => resolve(part),
-        end: () => undefined,
+        ...{ ...this.httpCall, method, path, body, end },
+        answer: (status, _contentType, text) => resolve({ status, text: `${text}` }),
+        write: (_contentType, part) => {
+          lines += part;
+          if (isFirstLineEnough) end();
+        },
       });
     });
     return await resolved(this.running.clock, answering);

@@ -1,54 +1,109 @@
-import { create, type DescMessage, type MessageInitShape } from "@d-engine/proto";
-import { toJson } from "@d-engine/proto/etcd";
+import { ANONYMOUS } from "@d-engine/node";
+import { create } from "@d-engine/proto";
+import { KV, toJson } from "@d-engine/proto/etcd";
 import fc from "fast-check";
-import { expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
 import { ROUTES } from "../src/json/routes.js";
-import { Bed, type CallResult, type EtcdLike, type Method } from "./bed.js";
-import { plain } from "./comparable.js";
-import { EtcdProcess, hasEtcd } from "./etcd-process.js";
-import { type Step, steps } from "./requests.js";
+import { Bed, type HttpResult } from "./bed.js";
+import { isEitherError } from "./comparable.js";
+import { EtcdProcess, hasReference } from "./etcd-process.js";
+import { type Draw, JsonSpelling } from "./json-spelling.js";
+import { oddSteps } from "./odd-requests.js";
+import { steps } from "./requests.js";
 
-/** Sends requests over HTTP and returns the raw response text. */
-class JsonEtcd implements Pick<EtcdLike, "ask"> {
-  readonly #post: (path: string, body: string) => Promise<string>;
+/**
+ * The documented cases in which d-engine refuses what etcd accepts: an unknown enum name, and a put
+ * and a delete that overlap. These requests are not sent to etcd, so that the stores stay equal.
+ */
+const stricter = /invalid value for enum field \w+: \\"|duplicate key given/;
 
-  constructor(post: (path: string, body: string) => Promise<string>) {
-    this.#post = post;
-  }
-
-  async ask<Request extends DescMessage, Response extends DescMessage>(
-    { name, input }: Method<Request, Response>,
-    request: MessageInitShape<Request>,
-  ): Promise<CallResult<Response>> {
-    const [path = ""] = Object.entries(ROUTES).find(([, method]) => method.name === name) ?? [];
-    const body = JSON.stringify(toJson(input, create(input, request)));
-    return { status: "", text: await this.#post(`/v3${path}`, body) };
-  }
+async function fetchFrom(etcd: EtcdProcess, method: string, path: string, text: string) {
+  const body = text === "" ? null : text;
+  const response = await fetch(`http://${etcd.address}${path}`, {
+    method,
+    body,
+    redirect: "manual",
+  });
+  return { status: response.status, text: await response.text() };
 }
 
-it.runIf(hasEtcd)("writes the same JSON as etcd's gateway (needs etcd)", async () => {
-  const seed = Number(process.env.SEED ?? Math.floor(Math.random() * 2 ** 31));
-  await using etcd = await EtcdProcess.start();
-  const ours = await Bed.start();
-  const theirs = new JsonEtcd(async (path, body) => {
-    return await (await fetch(`http://${etcd.address}${path}`, { method: "POST", body })).text();
+describe.runIf(hasReference)("the JSON gateway (needs npm run etcd-reference)", () => {
+  it("responds to random requests, valid and invalid, like etcd's", async () => {
+    const seed = Number(process.env.SEED ?? Math.floor(Math.random() * 2 ** 31));
+    const numRuns = Number(process.env.STEPS ?? 1_000);
+    await using etcd = await EtcdProcess.startReference();
+    const ours = await Bed.start();
+    const draws = fc.sample(fc.noBias(fc.nat()), { numRuns: 10_007, seed });
+    let drawn = 0;
+    const draw: Draw = (count) => draws[drawn++ % draws.length]! % count;
+    const mixed = fc.oneof({ weight: 6, arbitrary: steps }, { weight: 1, arbitrary: oddSteps });
+    for (const [at, stepAt] of fc.sample(mixed, { numRuns, seed }).entries()) {
+      const { method, request } = stepAt(BigInt(Math.max(1, ours.running.store.revision)));
+      const [route] = Object.entries(ROUTES).find(([, { name }]) => name === method.name)!;
+      const message = create(method.input, request as never);
+      const json = toJson(method.input, message, { useProtoFieldName: true });
+      // In other services, a fault could ask for a lease with a random ID, or wait for a lock.
+      const faults = method.parent === KV ? [0, 20, 200][draw(3)]! : 0;
+      const body = new JsonSpelling(draw, faults).body(method.input, json);
+      const own = await ours.request("POST", `/v3${route}`, Buffer.from(body));
+      if (stricter.test(own.text)) continue;
+      const theirs = await fetchFrom(etcd, "POST", `/v3${route}`, body);
+      const where = `SEED=${seed}, step ${at}, ${route} ${body.slice(0, 4_000)}`;
+      expect.soft(shown(own, body), where).toEqual(shown(theirs, body));
+    }
   });
-  const own = new JsonEtcd((path, body) => ours.post(path, body));
-  for (const [at, stepAt] of fc.sample(steps, { numRuns: 600, seed }).entries()) {
-    const step = stepAt(BigInt(Math.max(1, ours.running.store.revision)));
-    const [one, other] = [await step.ask(theirs as never), await step.ask(own as never)];
-    if (!("text" in one) || !("text" in other)) throw new Error("expected a text response");
-    // Error formats differ between etcd versions.
-    if (one.text.includes('"code"') || hasNoOrder(step)) continue;
-    expect(withoutIds(other.text), `SEED=${seed}, step ${at}`).toBe(withoutIds(one.text));
-  }
+
+  it("has the routes, methods and stream formats of etcd's", async () => {
+    await using etcd = await EtcdProcess.startReference();
+    const ours = await Bed.start();
+    const routes = Object.entries(ROUTES);
+    const withOneRequest = routes.filter(([, { methodKind }]) => methodKind !== "bidi_streaming");
+    const paths = ["/", "/v3", "/v3/", "/v3/kv", "/v3/kv/put/", "/v3/KV/put", "/v3alpha/kv/put"];
+    const requests = [
+      ...routes.map(([route]) => ["GET", `/v3${route}`, ""]),
+      ...withOneRequest.map(([route]) => ["POST", `/v3beta${route}`, "[]"]),
+      ...[...paths, "//v3/kv/put", "/v3/kv//put", "/v3/kv/%70ut"].map((path) => ["POST", path, ""]),
+      ...["PUT", "DELETE", "OPTIONS"].map((method) => [method, "/v3/kv/range", ""]),
+      ...["/version", "/health", "/readyz"].map((path) => ["POST", path, ""]),
+      ["POST", "/v3/lease/grant", '{"ID":7587822556486125057,"TTL":600}'],
+      ["POST", "/v3/lease/keepalive", ""],
+      ["POST", "/v3/lease/keepalive", '{"ID":7587822556486125057}{"ID":2}\n{"ID":"x"}{"ID":3}'],
+      ["POST", "/v3/auth/user/add", '{"name":"root","password":"one"}'],
+      ["POST", "/v3/auth/user/grant", '{"user":"root","role":"root"}'],
+      ["POST", "/v3/auth/enable", ""],
+      ["POST", "/v3/maintenance/snapshot", ""],
+      ["POST", "/v3/maintenance/hashkv", ""],
+      ["POST", "/v3/lease/keepalive", '{"ID":2}'],
+    ] as const;
+    for (const [method = "", path = "", body = ""] of requests) {
+      const own = await ours.request(method, path, Buffer.from(body));
+      const theirs = await fetchFrom(etcd, method, path, body);
+      expect.soft(shown(own, body), `${method} ${path} ${body}`).toEqual(shown(theirs, body));
+      if (path === "/v3/auth/enable") ours.httpCall.caller = ANONYMOUS;
+    }
+  });
 });
 
-/** etcd's order is unspecified for leases and for ties in a descending sort. */
-function hasNoOrder({ name, request }: Step): boolean {
-  return name === "LeaseLeases" || JSON.stringify(plain(request)).includes('"sortOrder":2');
-}
-
-function withoutIds(text: string): string {
-  return text.replace(/"(?:cluster_id|member_id|raft_term)":"\d+",?/g, "").replaceAll(",}", "}");
+/** Normalizes white space, which etcd varies on purpose, but keeps the order of fields. */
+function shown({ status, text }: HttpResult, request: string): unknown {
+  if (!text.startsWith("{")) return { status, text };
+  if (isEitherError(request, text)) return "a state error";
+  // etcd's order is unspecified for ties in a descending sort.
+  const mayHaveTies = /"sort_?order"\s*:\s*(?:"DESCEND"|2)/i.test(request);
+  const normalized = (name: string, value: unknown): unknown => {
+    if (["cluster_id", "member_id", "raft_term"].includes(name)) return undefined;
+    if (name === "kvs" && mayHaveTies) return (value as unknown[]).length;
+    if (name === "leases" || name === "keys")
+      return (value as unknown[]).map((one) => JSON.stringify(one)).sort();
+    // The remaining time of a lease depends on the clock.
+    if (name === "TTL") return Math.sign(Number(value));
+    // Each parser has its own words for invalid JSON.
+    const isParseError =
+      name === "message" && /^(?:proto:|invalid character|unexpected EOF)/.test(`${value}`);
+    return isParseError ? "invalid JSON" : value;
+  };
+  const lines = text
+    .split("\n")
+    .map((line) => line && JSON.stringify(JSON.parse(line), normalized));
+  return { status, lines };
 }

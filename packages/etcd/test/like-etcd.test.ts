@@ -2,20 +2,25 @@ import fc from "fast-check";
 import { expect, it } from "vitest";
 import { Bed } from "./bed.js";
 import { comparable, plain } from "./comparable.js";
-import { EtcdProcess, hasEtcd } from "./etcd-process.js";
+import { EtcdProcess, hasReference } from "./etcd-process.js";
+import { oddSteps } from "./odd-requests.js";
 import { steps } from "./requests.js";
 
 /** Both servers get the same requests from the start, so their revisions match. */
-it.runIf(hasEtcd)("responds to random requests exactly like etcd (needs etcd)", async () => {
-  const seed = Number(process.env.SEED ?? Math.floor(Math.random() * 2 ** 31));
-  const numRuns = Number(process.env.STEPS ?? 2_000);
-  await using etcd = await EtcdProcess.start();
-  const ours = await Bed.start();
-  for (const [at, stepAt] of fc.sample(steps, { numRuns, seed }).entries()) {
-    const { name, request, ask } = stepAt(BigInt(Math.max(1, ours.running.store.revision)));
-    const theirs = comparable(await ask(etcd), request);
-    const own = comparable(await ask(ours), request);
-    const where = `SEED=${seed}, step ${at}, ${name} ${JSON.stringify(plain(request))}`;
-    expect(own, where).toEqual(theirs);
-  }
-});
+it.runIf(hasReference)(
+  "responds to random requests exactly like etcd (needs npm run etcd-reference)",
+  async () => {
+    const seed = Number(process.env.SEED ?? Math.floor(Math.random() * 2 ** 31));
+    const numRuns = Number(process.env.STEPS ?? 2_000);
+    await using etcd = await EtcdProcess.startReference();
+    const ours = await Bed.start();
+    const mixed = fc.oneof({ weight: 4, arbitrary: steps }, { weight: 1, arbitrary: oddSteps });
+    for (const [at, stepAt] of fc.sample(mixed, { numRuns, seed }).entries()) {
+      const { name, request, ask } = stepAt(BigInt(Math.max(1, ours.running.store.revision)));
+      const theirs = comparable(await ask(etcd), request);
+      const own = comparable(await ask(ours), request);
+      const where = `SEED=${seed}, step ${at}, ${name} ${JSON.stringify(plain(request)).slice(0, 4_000)}`;
+      expect.soft(own, where).toEqual(theirs);
+    }
+  },
+);

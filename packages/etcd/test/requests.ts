@@ -28,6 +28,7 @@ type Txn = MessageInitShape<typeof TxnRequestSchema>;
 /** A request built for the store's current revision. */
 export interface Step {
   readonly name: string;
+  readonly method: Method<DescMessage, DescMessage>;
   readonly request: unknown;
   ask(etcd: Pick<EtcdLike, "ask">): Promise<CallResult<never>>;
 }
@@ -216,7 +217,7 @@ export function stepOf<Request extends DescMessage, Response extends DescMessage
 ): Step {
   const ask = (etcd: Pick<EtcdLike, "ask">) =>
     etcd.ask(method, request) as Promise<CallResult<never>>;
-  return { name: method.name, request, ask };
+  return { name: method.name, method, request, ask };
 }
 
 /** Lease requests, with TTLs long enough not to expire during the test. */

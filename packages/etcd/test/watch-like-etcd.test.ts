@@ -7,7 +7,7 @@ import fc from "fast-check";
 import { expect, it } from "vitest";
 import { Bed, type EtcdLike, type Stream } from "./bed.js";
 import { plain } from "./comparable.js";
-import { EtcdProcess, hasEtcd } from "./etcd-process.js";
+import { EtcdProcess, hasReference } from "./etcd-process.js";
 import { changes } from "./requests.js";
 
 const bytes = (text: string): Uint8Array => Buffer.from(text, "latin1");
@@ -43,11 +43,11 @@ class Reader {
   }
 }
 
-it.runIf(hasEtcd)(
-  "sends each watch the same events as etcd does, in the same order (needs etcd)",
+it.runIf(hasReference)(
+  "sends each watch the same events as etcd does, in the same order (needs npm run etcd-reference)",
   async () => {
     const seed = Number(process.env.SEED ?? Math.floor(Math.random() * 2 ** 31));
-    await using etcd = await EtcdProcess.start();
+    await using etcd = await EtcdProcess.startReference();
     const ours = await Bed.start();
     const both = [etcd, ours];
     const steps = fc.sample(changes, { numRuns: 300, seed });
