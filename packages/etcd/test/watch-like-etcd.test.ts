@@ -1,10 +1,13 @@
+import type { MessageInitShape } from "@d-engine/proto";
 import {
+  KV,
   Watch,
   type WatchCreateRequest_FilterType,
+  type WatchCreateRequestSchema,
   type WatchResponse,
 } from "@d-engine/proto/etcd";
 import fc from "fast-check";
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import { Bed, type EtcdLike, type Stream } from "./bed.js";
 import { plain } from "./comparable.js";
 import { EtcdProcess, hasReference } from "./etcd-process.js";
@@ -15,10 +18,10 @@ const bytes = (text: string): Uint8Array => Buffer.from(text, "latin1");
 const watches = fc.record({
   key: fc.constantFrom("", "a", "ab", "b", "c", "d").map(bytes),
   rangeEnd: fc.constantFrom("", "\0", "b", "c").map(bytes),
-  startRevision: fc.constantFrom(0n, 0n, 1n, 2n, 20n, 60n, 400n),
-  filters: fc.uniqueArray(fc.constantFrom<WatchCreateRequest_FilterType>(0, 1)),
+  startRevision: fc.constantFrom(0n, 0n, 1n, 2n, 20n, 60n, 400n, -1n),
+  filters: fc.uniqueArray(fc.constantFrom<WatchCreateRequest_FilterType>(0, 1, 7 as never)),
   prevKv: fc.boolean(),
-  watchId: fc.constantFrom(0n, 0n, 0n, 0n, 3n, 40n),
+  watchId: fc.constantFrom(0n, 0n, 0n, 0n, 3n, 40n, -5n),
 });
 
 /** A client that records the responses of many watches on one stream. */
@@ -30,13 +33,22 @@ class Reader {
     this.stream = etcd.open(Watch.method.watch, (answer) => this.told.push(answer));
   }
 
+  /** Resolves once the server has created or refused the watch. */
+  async create(value: MessageInitShape<typeof WatchCreateRequestSchema>): Promise<void> {
+    const count = (): number => this.told.filter(({ created }) => created).length;
+    const before = count();
+    this.stream.send({ requestUnion: { case: "createRequest", value } });
+    await expect.poll(count, { interval: 2 }).toBeGreaterThan(before);
+  }
+
   /** Each watch's creation, events and cancellation, regardless of batching. */
   get story(): unknown {
     const stories: Record<string, unknown[]> = {};
-    for (const { watchId, created, canceled, cancelReason, events } of this.told) {
+    for (const { watchId, events, header, fragment: _, ...control } of this.told) {
       stories[`${watchId}`] ??= [];
       const story = stories[`${watchId}`]!;
-      if (created || canceled) story.push({ created, canceled, cancelReason });
+      if (control.created || control.canceled) story.push(plain(control));
+      if (control.created) story.push(header?.revision);
       story.push(...events.map(plain));
     }
     return stories;
@@ -51,6 +63,7 @@ it.runIf(hasReference)(
     const ours = await Bed.start();
     const both = [etcd, ours];
     const steps = fc.sample(changes, { numRuns: 300, seed });
+    const wanted = fc.sample(watches, { numRuns: 35, seed });
     const change = async (count: number): Promise<void> => {
       for (const stepAt of steps.splice(0, count)) {
         const step = stepAt(BigInt(ours.running.store.revision));
@@ -59,20 +72,30 @@ it.runIf(hasReference)(
     };
     await change(100);
     const [theirs, own] = [new Reader(etcd), new Reader(ours)];
-    for (const createRequest of fc.sample(watches, { numRuns: 30, seed })) {
-      const request = { requestUnion: { case: "createRequest", value: createRequest } } as const;
-      for (const [at, { stream, told }] of [theirs, own].entries()) {
-        const before = told.length;
-        stream.send(request);
-        await expect.poll(() => told.length, { message: `watch of ${at}` }).toBeGreaterThan(before);
+    const create = async (count: number): Promise<void> => {
+      for (const value of wanted.splice(0, count)) {
+        for (const reader of [theirs, own]) await reader.create(value);
+        await change(5);
       }
-      await change(5);
+    };
+    const compare = async (): Promise<void> => {
+      const stories = async () => {
+        await ours.running.clock.advance(100);
+        expect(own.story, `SEED=${seed}`).toEqual(theirs.story);
+      };
+      await vi.waitFor(stories, { timeout: 15_000 });
+    };
+    await create(20);
+    // Cancel and compact only after all watches have caught up, so that no event depends on timing.
+    await compare();
+    for (const watchId of [0n, 2n, 3n, 3n, 999n]) {
+      const request = { requestUnion: { case: "cancelRequest", value: { watchId } } } as const;
+      for (const { stream } of [theirs, own]) stream.send(request);
     }
-    await change(50);
-    await ours.running.clock.advance(100);
-    await expect.poll(() => theirs.story, { message: `SEED=${seed}` }).toEqual(own.story);
-    // Check that no further events arrive.
-    await ours.running.clock.advance(100);
-    expect(theirs.story).toEqual(own.story);
+    await compare();
+    for (const one of both) await one.ask(KV.method.compact, { revision: 20n, physical: true });
+    await create(15);
+    await change(25);
+    await compare();
   },
 );

@@ -2,7 +2,7 @@ import type { HttpInput } from "@d-engine/node";
 import { ByteQueue } from "@d-engine/rpc/http2";
 
 /** The most that one `read` returns, which bounds the reader's work per chunk. */
-const readBytesMax = 64 * 1024;
+const bodyChunkBytesMax = 64 * 1024;
 
 /** Buffers the body of an HTTP request, for a handler that takes it whole or while it arrives. */
 export class RequestBody implements HttpInput {
@@ -43,7 +43,7 @@ export class RequestBody implements HttpInput {
         this.#wake = resolve;
       });
     }
-    return this.#queue.length === 0 ? undefined : this.take(readBytesMax);
+    return this.#queue.length === 0 ? undefined : this.take(bodyChunkBytesMax);
   }
 
   release(bytes: number): void {
