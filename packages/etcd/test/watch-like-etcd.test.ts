@@ -21,7 +21,7 @@ const watches = fc.record({
   startRevision: fc.constantFrom(0n, 0n, 1n, 2n, 20n, 60n, 400n, -1n),
   filters: fc.uniqueArray(fc.constantFrom<WatchCreateRequest_FilterType>(0, 1, 7 as never)),
   prevKv: fc.boolean(),
-  watchId: fc.constantFrom(0n, 0n, 0n, 0n, 3n, 40n, -5n),
+  watchId: fc.constantFrom(0n, 0n, 0n, 0n, 3n, 40n, -5n, 2n ** 62n + 1n),
 });
 
 /** A client that records the responses of many watches on one stream. */

@@ -4,6 +4,7 @@ import { type LocalWatch, type Outgoing, PumpedWatch, type WatchMessage } from "
 import type { ProgressSource } from "./progress-round.js";
 import type { RecentEvents } from "./recent-events.js";
 import { encodeEvents, encodeInFragments } from "./watch-answers.js";
+import type { WatchId } from "./watch-id.js";
 import type { WatchPace } from "./watch-pace.js";
 import type { EtcdWatchSpec } from "./watch-request.js";
 
@@ -28,7 +29,7 @@ const eventsPerTurn = 2_000;
 
 /** One watch on a stream. Encodes its events for the client. */
 export class EtcdWatch extends PumpedWatch implements ProgressSource {
-  readonly id: number;
+  readonly id: WatchId;
   readonly watch: LocalWatch;
   readonly startRevision: number;
   /** All events up to this revision have been sent. */
@@ -36,7 +37,7 @@ export class EtcdWatch extends PumpedWatch implements ProgressSource {
   readonly #spec: EtcdWatchSpec;
   readonly #host: WatchHost;
 
-  constructor(id: number, watch: LocalWatch, spec: EtcdWatchSpec, host: WatchHost) {
+  constructor(id: WatchId, watch: LocalWatch, spec: EtcdWatchSpec, host: WatchHost) {
     super();
     this.id = id;
     this.watch = watch;

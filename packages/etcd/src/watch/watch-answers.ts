@@ -13,6 +13,7 @@ import {
   writeNumber,
   writePair,
 } from "../wire/key-values.js";
+import { type WatchId, watchIdSize, writeWatchId } from "./watch-id.js";
 
 /** Encodes a watch response without events: created, canceled or progress. */
 export function encodeControl(answer: MessageInitShape<typeof WatchResponseSchema>): Uint8Array {
@@ -49,16 +50,16 @@ export function encodeEvent(event: KvEvent, withPrevious: boolean, leases: Lease
 export function encodeEvents(
   slab: Slab,
   header: Uint8Array,
-  watchId: number,
+  watchId: WatchId,
   events: readonly Uint8Array[],
   isFragment = false,
 ): Uint8Array {
-  let size = nestedSize(header.length) + numberSize(watchId) + flagSize(isFragment);
+  let size = nestedSize(header.length) + watchIdSize(watchId) + flagSize(isFragment);
   for (const event of events) size += event.length;
   const writer = new Writer(slab.take(size));
   beginNested(writer, 0x0a, header.length);
   writer.raw(header);
-  writeNumber(writer, 0x10, watchId);
+  writeWatchId(writer, 0x10, watchId);
   writeFlag(writer, 0x38, isFragment);
   for (const event of events) writer.raw(event);
   return writer.finish();
@@ -71,7 +72,7 @@ export function encodeEvents(
 export function encodeInFragments(
   slab: Slab,
   header: Uint8Array,
-  watchId: number,
+  watchId: WatchId,
   events: readonly Uint8Array[],
 ): readonly Uint8Array[] {
   const answers: Uint8Array[] = [];

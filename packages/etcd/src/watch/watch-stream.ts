@@ -22,6 +22,7 @@ import { EtcdWatch, type WatchHost } from "./etcd-watch.js";
 import { ProgressRound } from "./progress-round.js";
 import { RecentEvents } from "./recent-events.js";
 import { encodeControl } from "./watch-answers.js";
+import { type WatchId, watchIdOf } from "./watch-id.js";
 import { WatchPace } from "./watch-pace.js";
 import { type EtcdWatchSpec, isEmptyRange, specOf } from "./watch-request.js";
 
@@ -43,8 +44,8 @@ class EtcdWatches implements ServedStream, WatchHost {
   readonly #call: ServedCall;
   readonly #caller: Caller;
   readonly #pump: WatchPump;
-  readonly #watches = new Map<number, EtcdWatch>();
-  readonly #specs = new Map<number, EtcdWatchSpec>();
+  readonly #watches = new Map<WatchId, EtcdWatch>();
+  readonly #specs = new Map<WatchId, EtcdWatchSpec>();
   readonly #round = new ProgressRound<EtcdWatch>({
     watches: () => (this.#isClosed ? [] : this.#watches.values()),
     revision: () => this.#etcd.node.store.revision,
@@ -147,7 +148,7 @@ class EtcdWatches implements ServedStream, WatchHost {
       case "createRequest":
         return this.#create(request.value);
       case "cancelRequest": {
-        const watch = this.#watches.get(Number(request.value.watchId));
+        const watch = this.#watches.get(watchIdOf(request.value.watchId));
         if (watch === undefined) return;
         this.#forget(watch);
         return this.#sendControl(watch.id, { canceled: true });
@@ -163,7 +164,7 @@ class EtcdWatches implements ServedStream, WatchHost {
     const spec = specOf(request, this.#etcd.node.store);
     if (request.startRevision < 0n) return this.#refuse(refusal("compacted").message);
     if (isEmptyRange(spec)) return this.#refuse("mvcc: watcher range is empty");
-    const id = this.#idFor(Number(request.watchId));
+    const id = this.#idFor(watchIdOf(request.watchId));
     if (id === undefined) {
       return this.#refuse("mvcc: duplicate watch ID provided on the WatchStream");
     }
@@ -173,7 +174,7 @@ class EtcdWatches implements ServedStream, WatchHost {
   /**
    * Returns the requested ID, or the next free one for 0. Returns `undefined` if the ID is taken.
    */
-  #idFor(asked: number): number | undefined {
+  #idFor(asked: WatchId): WatchId | undefined {
     if (asked !== 0) return this.#watches.has(asked) ? undefined : asked;
     while (this.#watches.has(this.#nextId)) this.#nextId += 1;
     this.#nextId += 1;
@@ -181,7 +182,7 @@ class EtcdWatches implements ServedStream, WatchHost {
   }
 
   /** Opens a watch, and confirms it to the client if `isNew`. */
-  #open(id: number, spec: EtcdWatchSpec, isNew = false): void {
+  #open(id: WatchId, spec: EtcdWatchSpec, isNew = false): void {
     const { node, quota } = this.#setup;
     const { connection } = this.#call;
     let watch: LocalWatch;
@@ -204,7 +205,7 @@ class EtcdWatches implements ServedStream, WatchHost {
   }
 
   /** Cancels a watch, or ends the stream if the error affects all watches. */
-  #cancel(id: number, error: unknown): void {
+  #cancel(id: WatchId, error: unknown): void {
     if (isLogInMissing(error)) return this.#call.end(loginEnded());
     if (!concernsWatch(error)) return this.#call.end(toEtcdError(error));
     if (!isEngineError(error, "COMPACTED")) {
@@ -219,7 +220,7 @@ class EtcdWatches implements ServedStream, WatchHost {
   }
 
   #sendControl(
-    id: number,
+    id: WatchId,
     answer: Omit<Parameters<typeof encodeControl>[0], "$typeName" | "header" | "watchId">,
     revision = this.#etcd.node.store.revision,
   ): void {
