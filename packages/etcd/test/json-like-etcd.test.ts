@@ -49,7 +49,7 @@ describe.runIf(hasReference)("the JSON gateway (needs npm run etcd-reference)", 
       if (stricter.test(own.text)) continue;
       const theirs = await fetchFrom(etcd, "POST", `/v3${route}`, body);
       const where = `SEED=${seed}, step ${at}, ${route} ${body.slice(0, 4_000)}`;
-      expect.soft(shown(own, body), where).toEqual(shown(theirs, body));
+      expect(shown(own, body), where).toEqual(shown(theirs, body));
     }
   });
 

@@ -20,7 +20,7 @@ it.runIf(hasReference)(
       const theirs = comparable(await ask(etcd), request);
       const own = comparable(await ask(ours), request);
       const where = `SEED=${seed}, step ${at}, ${name} ${JSON.stringify(plain(request)).slice(0, 4_000)}`;
-      expect.soft(own, where).toEqual(theirs);
+      expect(own, where).toEqual(theirs);
     }
   },
 );
