@@ -60,7 +60,7 @@ describe("leases during an election", () => {
 
   it("are renewed over a stream that stays open", async () => {
     await leader().ask(leaseGrant, { ID: 1n, TTL: 5n });
-    const follower = beds.findLast((bed) => bed !== leader())!;
+    const follower = beds.filter((bed) => bed !== leader()).at(-1)!;
     const renewed: unknown[] = [];
     const stream = follower.open(leaseKeepAlive, ({ TTL, header }) =>
       renewed.push([TTL, Number(header?.memberId)]),

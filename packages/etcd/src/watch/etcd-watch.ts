@@ -61,9 +61,14 @@ export class EtcdWatch extends PumpedWatch implements ProgressSource {
 
   override take(bytesMax: number): WatchMessage | undefined {
     const { pace } = this.#host;
-    const message = pace.holdsBack(this.watch) ? undefined : this.watch.take(bytesMax);
-    if (message !== undefined) pace.told(this.watch, isMerged(message));
-    return message;
+    if (pace.holdsBack(this.watch)) return undefined;
+    // A message has at least one revision. Like etcd, merge those that are replayed from the history.
+    const isSingle = this.sentRevision >= this.#spec.requestedAt && pace.isQuiet;
+    const message = this.watch.take(isSingle ? 1 : bytesMax);
+    if (message === undefined) return undefined;
+    pace.told(this.watch, isMerged(message));
+    // Revision 1, which begins the store, has no event, so the watch has not noticed it.
+    return message.revision === 0 ? { ...message, revision: 1 } : message;
   }
 
   encode(message: WatchMessage, later: (outgoing: Outgoing) => void): Outgoing | undefined {

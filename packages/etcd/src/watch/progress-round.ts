@@ -52,7 +52,10 @@ export class ProgressRound<Watch extends ProgressSource> {
 
   /** Records that a watch has delivered all events up to `revision`. */
   told(watch: Watch, revision: number): void {
-    if (revision < this.#from || !this.#waiting.delete(watch)) return;
+    if (!this.#waiting.has(watch)) return;
+    // The watch is still replaying the history, which may contain no more events for it.
+    if (revision < this.#from) return watch.requestProgress();
+    this.#waiting.delete(watch);
     this.#least = Math.min(this.#least, revision);
     if (this.#waiting.size === 0) this.#finish();
   }

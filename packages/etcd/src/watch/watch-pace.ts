@@ -9,6 +9,9 @@ const spansMax = 3;
 /** How long pacing stays off after a delay that merged nothing. Doubles while that repeats. */
 const pauseMs = { first: 1_000, max: 60_000 };
 
+/** A stream is quiet for this many responses after it has been idle for this long. */
+const quiet = { answersMax: 8, idleMs: 1_000 };
+
 type Paced = Pick<LocalWatch, "onReadable">;
 
 /**
@@ -26,6 +29,8 @@ export class WatchPace {
   readonly #waiting = new Set<Paced>();
   #sinceMs = Number.NEGATIVE_INFINITY;
   #answers = 0;
+  #lastAnswerMs = Number.NEGATIVE_INFINITY;
+  #answersSinceIdle = 0;
   #timer: Timer | undefined;
   /** Whether a delay has ended, and no response since then has had several revisions. */
   #wasUseless = false;
@@ -34,6 +39,11 @@ export class WatchPace {
 
   constructor(clock: Pick<Clock, "nowMs" | "setTimer">) {
     this.#clock = clock;
+  }
+
+  /** Whether the stream can afford one response per revision, which is what etcd sends. */
+  get isQuiet(): boolean {
+    return this.#answersSinceIdle < quiet.answersMax || this.#isIdleAt(this.#clock.nowMs());
   }
 
   /** Whether the watch must wait. If so, its `onReadable` is called when the window ends. */
@@ -61,12 +71,18 @@ export class WatchPace {
     }
     const nowMs = this.#clock.nowMs();
     if (nowMs >= this.#endMs) this.#begin(nowMs);
+    this.#answersSinceIdle = this.#isIdleAt(nowMs) ? 1 : this.#answersSinceIdle + 1;
+    this.#lastAnswerMs = nowMs;
     this.#answers += 1;
     this.#served.add(watch);
   }
 
   close(): void {
     this.#timer?.cancel();
+  }
+
+  #isIdleAt(nowMs: number): boolean {
+    return nowMs - this.#lastAnswerMs >= quiet.idleMs;
   }
 
   get #endMs(): number {

@@ -17,6 +17,8 @@ export interface EtcdWatchSpec extends WatchSpec {
   readonly isSplit: boolean;
   /** The start revision in the request, or 0. It stays the same when the watch is reopened. */
   readonly requestedStart: number;
+  /** The store's revision at the time of the request. */
+  readonly requestedAt: number;
   /** The compacted revision at the time of the request. As in etcd, its events have no `prev_kv`. */
   readonly compactedRevision: number;
 }
@@ -24,7 +26,7 @@ export interface EtcdWatchSpec extends WatchSpec {
 /** Converts an etcd watch request to a native spec. */
 export function specOf(
   request: WatchCreateRequest,
-  store: Pick<KvStateMachine, "oldestRevision" | "oldestEventRevision">,
+  store: Pick<KvStateMachine, "revision" | "oldestRevision" | "oldestEventRevision">,
 ): EtcdWatchSpec {
   const { key, rangeEnd, filters, prevKv, progressNotify } = request;
   return {
@@ -36,6 +38,7 @@ export function specOf(
     progress: progressNotify,
     isSplit: request.fragment,
     requestedStart: bounded(request.startRevision),
+    requestedAt: store.revision,
     compactedRevision: store.oldestRevision,
   };
 }

@@ -84,6 +84,31 @@ describe("the etcd Watch service", () => {
     ]);
   });
 
+  it("reports the progress of a watch that finds no events in the history", async () => {
+    create({ key: b, startRevision: 2n });
+    progress();
+    expect(await news()).toMatchObject([
+      { created: true },
+      { watchId: "-1", header: { revision: "2" } },
+    ]);
+  });
+
+  it("reports progress at revision 1 of an empty store", async () => {
+    bed = await Bed.start();
+    stream = bed.open(Watch.method.watch, (answer) => told.push(answer));
+    create({ key: a, startRevision: 1n, progressNotify: true });
+    await bed.running.clock.advance(11_000);
+    expect(await news()).toMatchObject([{ created: true }, { header: { revision: "1" } }]);
+  });
+
+  it("sends one response per revision until the stream is busy", async () => {
+    create({ key: a });
+    await news();
+    for (let i = 0; i < 20; i++) void bed.begin(KV.method.put, { key: a });
+    await bed.running.clock.advance(50);
+    expect(told.map(({ events }) => events.length)).toEqual([1, 1, 1, 1, 1, 1, 1, 1, 12]);
+  });
+
   it("omits the previous value only from the event at the compacted revision", async () => {
     for (let i = 0; i < 2; i++) await put(a);
     await bed.ask(KV.method.compact, { revision: 3n });
