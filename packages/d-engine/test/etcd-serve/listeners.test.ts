@@ -255,7 +255,8 @@ describe.runIf(hasOpenssl)("the TLS flags of etcd serve (needs openssl)", () => 
     const { certFile: tlsCert, keyFile: tlsKey } = ca.issue("node", "IP:127.0.0.1");
     const listen = "127.0.0.1:0";
     await using engine = await EmbeddedEngine.startInMemory({ listen, tlsCert, tlsKey });
-    const { body } = await http(`https://${engine.address}/version`, { ca: ca.ca });
+    const offer = { ca: ca.ca, ALPNProtocols: ["http/1.1"] };
+    const { body } = await http(`https://${engine.address}/version`, offer);
     expect(body).toContain("--etcd true");
   });
 });
