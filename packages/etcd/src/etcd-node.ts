@@ -40,8 +40,15 @@ export interface EtcdLimits {
   readonly answerBytesMax: number;
 }
 
+const DEFAULT_LIMITS: EtcdLimits = {
+  txnOpsMax: 128,
+  requestBytesMax: 1.5 * 1024 * 1024,
+  answerBytesMax: 2 ** 31 - 1,
+};
+
 export interface EtcdSetup {
-  readonly limits: EtcdLimits;
+  /** @defaultValue etcd's defaults */
+  readonly limits?: EtcdLimits | undefined;
   readonly node: KvNode;
   /** Returns this node's client address, given the authority that the caller dialed. */
   readonly ownAddress: OwnAddress;
@@ -52,10 +59,11 @@ export interface EtcdSetup {
   /** State that etcd streams share with the streams of the node's native services. */
   readonly streams: SharedStreams;
   /** Forwards calls that only the leader can serve. */
-  readonly members: CallPassing;
+  readonly members: Pick<CallPassing, "ask"> & Partial<CallPassing>;
   /** Manages passwords and tokens. */
   readonly users: UserAccounts;
-  readonly monitoring: Monitoring;
+  /** Without it, `/metrics` has no samples for peers and the process. */
+  readonly monitoring?: Monitoring | undefined;
   /**
    * The origins of the web pages that may use the JSON gateway, like etcd's `--cors`.
    * @defaultValue none
@@ -78,6 +86,7 @@ export type PendingResponse = Answer | (() => Promise<Answer>);
 export class EtcdNode {
   readonly node: KvNode;
   readonly setup: EtcdSetup;
+  readonly limits: EtcdLimits;
   readonly headers: Headers;
   readonly commands = new Slab();
   /** Writes that found no leader, or lost it after they were forwarded. */
@@ -87,6 +96,7 @@ export class EtcdNode {
 
   constructor(setup: EtcdSetup) {
     this.setup = setup;
+    this.limits = setup.limits ?? DEFAULT_LIMITS;
     this.node = setup.node;
     this.headers = new Headers(setup.node.identity);
   }
@@ -121,7 +131,7 @@ export class EtcdNode {
 
   /** @throws StatusError if a response of this size is too large */
   checkAnswerSize(bytes: number, hint = "ask for it in pages, with a limit"): void {
-    const { answerBytesMax } = this.setup.limits;
+    const { answerBytesMax } = this.limits;
     if (bytes > answerBytesMax) throw tooLarge(answerBytesMax, hint);
   }
 
@@ -174,7 +184,7 @@ export class EtcdNode {
     bounds: CallOptions,
     finish: (outcome: WriteOutcome, store: ReadSource) => T,
   ): Promise<T> {
-    if (command.length > this.setup.limits.requestBytesMax) {
+    if (command.length > this.limits.requestBytesMax) {
       return Promise.reject(refusal("requestTooLarge"));
     }
     const { node } = this;

@@ -75,7 +75,7 @@ export class Bed implements EtcdLike {
   isUnreachable = false;
   readonly #services: EtcdApi["services"];
 
-  private constructor(running: RunningKvNode, members: CallPassing = noPeers) {
+  private constructor(running: RunningKvNode, members: Pick<CallPassing, "ask"> = noPeers) {
     this.running = running;
     const { node } = running;
     const ownAddress = () => "10.0.0.1:2379";
@@ -87,16 +87,8 @@ export class Bed implements EtcdLike {
       ...{ ownAddress, onBug, watchMetrics: { watchesRefused: 0 } },
     });
     const users = plainUsers(node);
-    const limits = {
-      txnOpsMax: 128,
-      requestBytesMax: 1.5 * 1024 * 1024,
-      answerBytesMax: 2 ** 31 - 1,
-    };
-    const monitoring = { peers: async () => [], processText: async () => "" };
     const api = etcdApi({
-      monitoring,
       node,
-      limits,
       isSecure: false,
       ownAddress,
       streams: shared,
@@ -250,7 +242,7 @@ interface BeginOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-const noPeers: CallPassing = {
+const noPeers: Pick<CallPassing, "ask"> = {
   ask: () => Promise.reject(new Error("there is no other member")),
 };
 

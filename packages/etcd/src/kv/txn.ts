@@ -60,7 +60,7 @@ function* prepare(
   bytes: Uint8Array,
   isLarge: boolean,
 ): InParts<Prepared<Uint8Array | undefined>> {
-  const { txnOpsMax } = etcd.setup.limits;
+  const { txnOpsMax } = etcd.limits;
   const { txnOperationsMax } = etcd.node.store.limits;
   // A read-only transaction without nesting bypasses the log, so only etcd's limit applies to its
   // compare, success and failure lists.

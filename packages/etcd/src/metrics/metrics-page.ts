@@ -10,7 +10,10 @@ import { histogram, metric, type Sample } from "./metric-text.js";
 export function metricsPage(etcd: EtcdNode, calls: CallMetrics): Page {
   const { monitoring } = etcd.setup;
   return async () => {
-    const [peers, process] = await Promise.all([monitoring.peers(), monitoring.processText()]);
+    const [peers = [], process = ""] = await Promise.all([
+      monitoring?.peers(),
+      monitoring?.processText(),
+    ]);
     const parts = [...raft(etcd), ...storage(etcd), ...network(peers), calls.text(), process];
     return textPage(parts.join(""));
   };

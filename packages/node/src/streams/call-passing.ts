@@ -1,4 +1,4 @@
-import type { Answer, UnaryRequest } from "./served-call.js";
+import type { Answer, ServedCall, ServedStream, UnaryRequest } from "./served-call.js";
 
 /** Marks a call that another member has forwarded, so that it is not forwarded again. */
 export const PASSED_HEADER = "x-d-engine-passed";
@@ -12,4 +12,12 @@ export interface CallPassing {
    *   effect), or a `StatusError` with the member's status
    */
   ask(address: string, request: Uint8Array, call: UnaryRequest): Promise<Answer>;
+  /** Forwards a streaming call. */
+  serve(address: string, call: ServedCall): ServedStream;
+  /**
+   * Resolves once the member is connected.
+   *
+   * @throws EngineError `CLUSTER_UNAVAILABLE`
+   */
+  reach?(address: string): Promise<unknown>;
 }

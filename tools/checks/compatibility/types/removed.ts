@@ -40,6 +40,12 @@ export const REMOVED: readonly Removal[] = [
     reason:
       "a comparison can now count the keys of a range, which an exhaustive switch must handle",
   },
+  {
+    from: "@d-engine/node",
+    name: "readSystemRecord",
+    changedIn: "0.3.0",
+    reason: "snapshots can now hold reserved member IDs, which an exhaustive switch must handle",
+  },
 ];
 
 /** Returns the unlisted findings, plus the listed removals that match no finding. */
