@@ -1,4 +1,5 @@
 import { CommanderError } from "commander";
+import { readFlags } from "../../../packages/d-engine/src/cli/etcd/serve/read-flags.js";
 import { buildProgram } from "../../../packages/d-engine/src/cli/run-cli.js";
 import { capture } from "../../../packages/d-engine/test/captured-io.js";
 
@@ -55,6 +56,7 @@ function npmScript([, verb = "", name]: readonly string[]): string | undefined {
 
 /** Parses the arguments with the real CLI, without running the command. */
 async function parseOnly(args: readonly string[]): Promise<string | undefined> {
+  if (args[0] === "etcd" && args[1] === "serve") return problemOfEtcdFlags(args.slice(2));
   const { io, result } = capture();
   try {
     await buildProgram(io, async () => undefined).parseAsync(args, { from: "user" });
@@ -62,5 +64,15 @@ async function parseOnly(args: readonly string[]): Promise<string | undefined> {
   } catch (error) {
     if (!(error instanceof CommanderError)) throw error;
     return error.exitCode === 0 ? undefined : (result().err.split("\n")[0] ?? error.message);
+  }
+}
+
+/** `etcd serve` has its own parser, for Go's flag syntax. */
+function problemOfEtcdFlags(args: readonly string[]): string | undefined {
+  try {
+    readFlags(args, {});
+    return undefined;
+  } catch (error) {
+    return (error as Error).message;
   }
 }
