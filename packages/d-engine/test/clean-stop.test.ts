@@ -48,6 +48,9 @@ describe.each(["follower", "leader"] as const)("closing a %s", (role) => {
     const closing = engine.close();
     const [code, lastStream] = await once(session, "goaway");
     expect([code, lastStream]).toEqual([0, 2 ** 31 - 1]);
+    // The second GOAWAY follows a round trip, and names the last call that the node accepted.
+    const [, lastAccepted] = await once(session, "goaway");
+    expect([lastAccepted, engine.state]).toEqual([3, "running"]);
     expect(await finish()).toBe("OK");
     await closing;
     const other = cluster.engines.find((one) => one !== engine)!;
