@@ -55,6 +55,17 @@ class Reader {
   }
 }
 
+/**
+ * Resolves once etcd has replayed the history to all of its watches, including those that find no
+ * events in it. etcd serves them together every 100 ms, so it is enough to wait for a newer one.
+ */
+async function caughtUp(etcd: EtcdLike): Promise<void> {
+  const reader = new Reader(etcd);
+  await reader.create({ key: bytes("\0"), rangeEnd: bytes("\0"), startRevision: 1n });
+  const hasEvents = () => reader.told.some(({ events }) => events.length > 0);
+  await expect.poll(hasEvents, { timeout: 15_000 }).toBe(true);
+}
+
 it.runIf(hasReference)(
   "sends each watch the same events as etcd does, in the same order (needs npm run etcd-reference)",
   async () => {
@@ -88,6 +99,7 @@ it.runIf(hasReference)(
     await create(20);
     // Cancel and compact only after all watches have caught up, so that no event depends on timing.
     await compare();
+    await caughtUp(etcd);
     for (const watchId of [0n, 2n, 3n, 3n, 999n]) {
       const request = { requestUnion: { case: "cancelRequest", value: { watchId } } } as const;
       for (const { stream } of [theirs, own]) stream.send(request);
