@@ -74,7 +74,7 @@ export interface PortConfig {
   readonly etcdRequestBytesMax?: number | undefined;
 }
 
-/** What `d-engine etcd serve` configures beyond the settings. @internal */
+/** Extra configuration from `d-engine etcd serve`. @internal */
 export interface AsEtcd {
   /** They replace the port at `listen`. */
   readonly listeners: readonly Listener[];

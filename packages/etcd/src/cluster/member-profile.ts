@@ -1,4 +1,4 @@
-/** What a member that was configured with etcd's flags publishes about itself. */
+/** The name and URLs that a member publishes if it was configured with etcd's flags. */
 export interface MemberProfile {
   readonly name: string;
   readonly peerURLs: string[];

@@ -6,7 +6,7 @@ import { StatusError } from "@d-engine/node";
  */
 export const LISTED_PAIRS_MAX = 1_000_000;
 
-/** What to tell a client whose response fails after its write has succeeded. */
+/** The hint for a client whose response fails after its write has succeeded. */
 export const WAS_APPLIED = "the request was applied";
 
 /**

@@ -1,6 +1,6 @@
 import type { KvNode } from "@d-engine/node";
 
-/** What stands for the size of etcd's database file, and for its quota. */
+/** The counterparts of etcd's database size and quota. */
 export interface Space {
   readonly sizeBytes: number;
   /** 0 if the store has no quota. */

@@ -16,7 +16,7 @@ export function startsHttp1(bytes: Buffer): boolean | undefined {
 /** The HTTP/2 client connection preface. */
 const expected = Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", "latin1");
 
-/** What to tell a client of etcd that reaches a node without that API. */
+/** The error message for an etcd client that reaches a node without that API. */
 export const NO_ETCD_API =
   "this d-engine node does not serve the etcd API; start it with --etcd true, or set " +
   "enabled = true in the section [etcd] of its settings";

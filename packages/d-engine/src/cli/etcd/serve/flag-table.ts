@@ -96,7 +96,7 @@ const IGNORED_FLAGS: Readonly<Record<FlagType, string>> = {
 /** A flag that would change what the node does, in a way that d-engine does not offer. */
 export interface Unsupported {
   readonly type: FlagType;
-  /** What to do instead. */
+  /** The alternative that the error suggests. */
   readonly fix: string;
   /** Whether the flag only matters while the data directory is empty. */
   readonly isForBootstrap?: boolean;

@@ -5,7 +5,7 @@ import { EtcdFlags, type FlagSource, flagError } from "./etcd-flags.js";
 import { etcdVariables } from "./etcd-variables.js";
 import { findFlag, flagNames, isSecurityFlag } from "./flag-table.js";
 
-/** What the command line asks for. `warnings` lists what was given but has no effect. */
+/** The parsed command line. `warnings` lists the settings that have no effect. */
 export type ServeRequest =
   | { readonly kind: "help" | "version" }
   | { readonly kind: "serve"; readonly flags: EtcdFlags; readonly warnings: readonly string[] };

@@ -4,7 +4,7 @@ import { isIP } from "node:net";
 import type { DetailedPeerCertificate } from "node:tls";
 import type { RevocationList } from "./revocation-list.js";
 
-/** What a listener demands of a certificate, beyond a valid chain to its CA. */
+/** A listener's requirements for a certificate, beyond a valid chain to its CA. */
 export interface CertificateRules {
   readonly revocations: RevocationList | undefined;
   readonly allowedCommonNames: readonly string[] | undefined;
