@@ -85,6 +85,22 @@ describe("onlyOne", () => {
     expect(runs).toEqual(["a"]);
   });
 
+  it("does not count a claim whose response is read after the claim has expired", async () => {
+    const { runs, errors, runA, runB } = jobs(10_000);
+    b.fate = (kind) => ({ thereMs: 1, backMs: kind === "txn" ? 100 : 1 });
+    void runB();
+    await bed.clock.advance(50);
+    expect(bed.keys()).toHaveLength(1);
+    b.stop();
+    await bed.clock.advance(11_000);
+    void runA();
+    await bed.clock.advance(100);
+    b.resume();
+    await bed.clock.advance(100);
+    expect(runs).toEqual(["a"]);
+    expect(errors).toEqual([expect.objectContaining({ code: "OUTCOME_UNKNOWN" })]);
+  });
+
   it("measures the withinMs window from the call, so a delayed claim does not suppress the next run", async () => {
     const { runs, runA, runB } = jobs();
     bed.goDown();

@@ -111,4 +111,28 @@ export const coordinationMutations: readonly Mutation[] = [
     replace: "",
     tests: [`${recipes}/test/once.test.ts`],
   },
+  {
+    name: "late-claim-counts",
+    breaks: "onlyOne does not run on a claim that may have expired",
+    file: `${recipes}/src/claim/claim.ts`,
+    find: "if (clock.nowMs() - calledMs <= timeoutMs) return true;",
+    replace: "if (timeoutMs > 0) return true;",
+    tests: [`${recipes}/test/only-one.test.ts`],
+  },
+  {
+    name: "redlock-counts-from-response",
+    breaks: "a redlock ends for its holder before it ends in the cluster",
+    file: "packages/adapters/src/redlock/attempts.ts",
+    find: "attempts, sentMs };",
+    replace: "attempts, sentMs: time.nowMs() };",
+    tests: ["packages/adapters/src/redlock/redlock.test.ts"],
+  },
+  {
+    name: "late-leave-deletes-successor",
+    breaks: "leaving etcd's lock queue removes only the caller's own entry",
+    file: "packages/etcd/src/lock/queue.ts",
+    find: "compare: [createdAt(key, revision)],",
+    replace: "compare: [],",
+    tests: ["packages/etcd/src/lock/queue.test.ts"],
+  },
 ];

@@ -18,6 +18,14 @@ const clusters: readonly Mutation[] = [
     tests: [scenes, `${node}/streams/own-cluster.test.ts`],
   },
   {
+    name: "relay-drops-cluster-id",
+    breaks: "a relayed call takes effect only in the intended cluster",
+    file: "packages/server/src/wire/member-relay.ts",
+    find: '["authorization", "token", FOR_CLUSTER_HEADER]',
+    replace: '["authorization", "token"]',
+    tests: ["packages/server/src/wire/member-relay.test.ts"],
+  },
+  {
     name: "client-means-no-cluster",
     breaks: "a client stays with the cluster that it first reached",
     file: `${client}/connections/known-cluster.ts`,
@@ -59,6 +67,14 @@ const founding: readonly Mutation[] = [
     file: `${node}/members/cluster-bootstrap.ts`,
     find: "if (from.term === 0)",
     replace: "if (from.term >= 0)",
+    tests: [`${node}/members/cluster-bootstrap.test.ts`],
+  },
+  {
+    name: "unapplied-data-counts-as-new",
+    breaks: "a member with logged but unapplied data does not count as new",
+    file: `${node}/members/cluster-bootstrap.ts`,
+    find: " || this.#logged.hasData",
+    replace: "",
     tests: [`${node}/members/cluster-bootstrap.test.ts`],
   },
   {
@@ -152,6 +168,22 @@ const directories: readonly Mutation[] = [
     find: "if (known === undefined) throw notAdded(id);",
     replace: "if (known === undefined) return true;",
     tests: [`${node}/services/join-cluster.test.ts`],
+  },
+  {
+    name: "directory-given-up-without-secret",
+    breaks: "only a peer with the secret can make a node give up its directory",
+    file: `${node}/members/cluster-bootstrap.ts`,
+    find: " || secret?.refuse(heard.headers, from) !== undefined",
+    replace: "",
+    tests: [`${node}/members/cluster-bootstrap.test.ts`],
+  },
+  {
+    name: "restart-forgets-logged-additions",
+    breaks: "a former directory stays refused after a restart",
+    file: `${node}/driver/driver-parts.ts`,
+    find: "    setup.onLogged?.(tail);\n",
+    replace: "",
+    tests: [`${node}/members/start-member.test.ts`],
   },
   {
     name: "former-directory-speaks",

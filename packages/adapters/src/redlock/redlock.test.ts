@@ -113,6 +113,17 @@ describe("Redlock", () => {
     expect([done.isSettled, done.error, runs, most]).toEqual([true, undefined, 8, 1]);
   });
 
+  it("counts a lock's duration from the request, so that it ends before another can begin", async () => {
+    a.fate = () => ({ thereMs: 1, backMs: 1_500 });
+    const slow = (await within(1_600, redlock.acquire(["a"], 2_000))).value!;
+    const next = await within(
+      1_000,
+      other.acquire(["a"], 60_000, { retryDelay: 50, retryCount: 99 }),
+    );
+    expect(next.value?.token).toBeGreaterThan(slow.token);
+    expect(slow.expiration).toBeLessThan(bed.clock.wallMs());
+  });
+
   it("recognizes its own lock after a lost response", async () => {
     let losses = 0;
     a.fate = () => ({ thereMs: 1, backMs: losses++ < 1 ? undefined : 1 });

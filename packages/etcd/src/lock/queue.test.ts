@@ -139,6 +139,16 @@ describe("the etcd Election service", () => {
     });
   });
 
+  it("ignores a late resignation when the same lease has been elected again", async () => {
+    const first = await elected("a");
+    await bed.ask(resign, { leader: first });
+    await bed.ask(campaign, { name, lease: first.lease, value: bytes("b") });
+    expect(await bed.ask(resign, { leader: first })).toHaveProperty("answer");
+    expect(plain(await bed.ask(leader, { name }))).toMatchObject({
+      answer: { kv: { key: Buffer.from(first.key).toString(), value: "b" } },
+    });
+  });
+
   it("reports every leader and value to an observer", async () => {
     const seen: string[] = [];
     const observing = bed.open(observe, (answer) => seen.push(valueIn(answer)));

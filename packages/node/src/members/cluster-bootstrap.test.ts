@@ -1,3 +1,4 @@
+import { encodePut, Slab } from "@d-engine/codec";
 import {
   type EngineError,
   LOG_ORIGIN,
@@ -342,6 +343,34 @@ describe("ClusterBootstrap", () => {
     third.applied.instances.set(1, instance(1));
     await members.clock.advance(2_000);
     expect(first.refusal).toBeUndefined();
+  });
+
+  it("does not count a member as new while its data is logged but not yet applied", async () => {
+    const members = new Members();
+    const third = members.start(3, { isEmpty: false }).founding;
+    const payload = {
+      kind: "command",
+      command: encodePut(new Slab(), Buffer.from("key"), Buffer.from("value")),
+    } as const;
+    third.logged([{ index: 2 as LogIndex, term: 1 as Term, payload }]);
+    const wiped = [1, 2].map((id) => members.start(id, { life: 7 }).founding);
+    await members.clock.advance(5_000);
+    const waiting = expect.stringContaining("node 3 (node-3:1): it has data");
+    expect(wiped.map(({ refusal }) => refusal?.message)).toEqual([waiting, waiting]);
+  });
+
+  it("gives up its directory only on the word of a peer that knows the secret", async () => {
+    const members = new Members();
+    const { applied } = members.start(3, { isEmpty: false });
+    applied.former.set(1, instance(1));
+    applied.removalOf = () => 7 as LogIndex;
+    const objection = (refusal: string | undefined) => {
+      const secret = { sign: () => ({}), refuse: () => refusal };
+      const { founding } = members.start(1, { isEmpty: false, mayReplace: true, secret });
+      return founding.objection(membersOf({ 1: "active", 2: "active", 3: "active" }).members);
+    };
+    expect(await objection("it has another cluster_secret")).toBeUndefined();
+    expect(await objection(undefined)).toMatch(/^node 3 at node-3:1 says: .* was removed/);
   });
 
   it("ignores peers that cannot prove their membership", async () => {

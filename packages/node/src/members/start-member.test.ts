@@ -1,42 +1,54 @@
 import { crc32 } from "node:zlib";
 import {
+  type BatchId,
+  type Entry,
   LOG_ORIGIN,
   type LogIndex,
   type NodeId,
+  type NodeIdentity,
   nodeId,
   resolveRaftOptions,
   silentLogger,
+  type Term,
 } from "@d-engine/core";
 import { KvStateMachine } from "@d-engine/kv";
 import { describe, expect, it } from "vitest";
 import { received } from "../../../server/src/peers/testing/received-headers.js";
-import type { Place } from "../driver/membership/system-command.js";
+import { encodeSystemCommand, type Place } from "../driver/membership/system-command.js";
 import { DRIVER_DEFAULTS } from "../driver/options.js";
 import { ManualStorage } from "../driver/testing/manual-storage.js";
 import { VirtualClock } from "../driver/testing/virtual-clock.js";
 import { VirtualNetwork } from "../driver/testing/virtual-network.js";
 import { kvStamps } from "../kv-node/kv-stamps.js";
+import { formerReason } from "./handshake.js";
 import { PeerAdmission } from "./peer-admission.js";
 import { startMember } from "./start-member.js";
 
 const [one, two] = [nodeId(1), nodeId(2)];
 
-/** Starts one of two voters. */
-async function start(id: NodeId, clock: VirtualClock, network: VirtualNetwork, place?: Place) {
-  const stateMachine = new KvStateMachine();
+function identityOf(id: NodeId): NodeIdentity {
   const members = [one, two].map((voter) => {
     return { id: voter, address: `${voter}:1`, status: "active" as const };
   });
+  return {
+    nodeId: id,
+    clusterId: "c".repeat(32),
+    instanceId: String(id).repeat(32),
+    bootstrap: { logId: LOG_ORIGIN, members, outgoingVoters: undefined },
+    joinedAt: 0 as LogIndex,
+  };
+}
+
+/** Starts one of two voters. */
+async function start(
+  id: NodeId,
+  clock: VirtualClock,
+  network: VirtualNetwork,
+  { place, disk = new ManualStorage(clock) }: { place?: Place; disk?: ManualStorage } = {},
+) {
+  const stateMachine = new KvStateMachine();
   return await startMember({
-    storage: await new ManualStorage(clock).open({
-      createIdentity: () => ({
-        nodeId: id,
-        clusterId: "c".repeat(32),
-        instanceId: String(id).repeat(32),
-        bootstrap: { logId: LOG_ORIGIN, members, outgoingVoters: undefined },
-        joinedAt: 0 as LogIndex,
-      }),
-    }),
+    storage: await disk.open({ createIdentity: () => identityOf(id) }),
     stateMachine,
     stamps: kvStamps(stateMachine),
     connect: (parts) => {
@@ -71,11 +83,44 @@ describe("startMember", () => {
     });
   });
 
+  it("refuses a member's former directory after a restart, before its re-addition is applied", async () => {
+    const clock = new VirtualClock();
+    const disk = new ManualStorage(clock);
+    const term = 1 as Term;
+    const instanceId = "2".repeat(32);
+    const command = encodeSystemCommand({ kind: "registerInstance", nodeId: two, instanceId });
+    const payloads: Entry["payload"][] = [
+      { kind: "command", command },
+      { kind: "config", change: { kind: "removeNode", nodeId: two } },
+      {
+        kind: "config",
+        change: { kind: "addNode", nodeId: two, address: "2:1", status: "promotable" },
+      },
+    ];
+    const { log } = await disk.open({ createIdentity: () => identityOf(one) });
+    log.write({
+      batch: 1 as BatchId,
+      hardState: { term, votedFor: undefined, minElectionTimeoutMs: 0 },
+      entries: payloads.map((payload, at) => ({ index: (at + 1) as LogIndex, term, payload })),
+      commitIndex: 1 as LogIndex,
+    });
+    disk.sync();
+    disk.crash();
+
+    const restarted = await start(one, clock, new VirtualNetwork(clock), { disk });
+    const former = await start(two, clock, new VirtualNetwork(clock));
+    expect(restarted.instances.instanceOf(two)).toBe(instanceId);
+    const headers = received(former.peers.admission.ownHeaders());
+    expect(restarted.peers.admission.admitCaller(headers)).toEqual({
+      reason: formerReason(former.peers.admission.identity),
+    });
+  });
+
   it("records the node's new address once all members support address records", async () => {
     const clock = new VirtualClock();
     const network = new VirtualNetwork(clock);
     const place = { address: "elsewhere:1", zone: "west" };
-    const leader = await start(one, clock, network, place);
+    const leader = await start(one, clock, network, { place });
     const follower = await start(two, clock, network);
     await clock.advanceUntil(() => leader.driver.status().leaderReady);
     const shown = () => follower.driver.status().configuration.members[0];
