@@ -234,6 +234,11 @@ describe("an idle leader", () => {
     expect([beats(impatient, 149), beats(impatient, 1)]).toEqual([0, 2]);
   });
 
+  it("sends heartbeats faster than its own interval for a peer with a shorter election timeout", () => {
+    const leader = resting(90);
+    expect([beats(leader, 29), beats(leader, 1)]).toEqual([0, 2]);
+  });
+
   it("returns to the normal heartbeat interval when a peer misses a round", () => {
     const leader = resting();
     leader.tick(250);

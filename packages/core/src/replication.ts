@@ -22,6 +22,8 @@ const stepBytesMax = 4 * 1024 * 1024;
 
 /** How many heartbeats an idle leader sends per election timeout. */
 const roundsPerTimeout = 4;
+/** The fewest heartbeats per election timeout that a member's own settings allow. */
+const roundsPerTimeoutMin = 3;
 
 /** Starts a new round by sending every peer a heartbeat, whose responses confirm leadership. */
 export function beginRound(node: RaftState, leader: LeaderRole): void {
@@ -35,16 +37,18 @@ export function beginRound(node: RaftState, leader: LeaderRole): void {
  * Returns the delay until the next round. If all peers are up to date, know the commit index and
  * acknowledged the last round, heartbeats carry no news and only wake members up, so they are sent
  * less often. A peer that responds late, or promises no timeout (as older versions do), restores
- * the normal interval.
+ * the normal interval. That interval shrinks for a peer whose election timeout is too short for it.
  */
 function roundIntervalMs({ log, options }: RaftState, { progress, rounds }: LeaderRole): number {
   let shortestMs = Number.POSITIVE_INFINITY;
+  let areAllIdle = true;
   for (const { ackedRound, matchIndex, sentCommit, promisedTimeoutMs } of progress.values()) {
     const isIdle = ackedRound === rounds.current && sentCommit === log.lastIndex;
-    if (!isIdle || matchIndex !== log.lastIndex) return options.heartbeatIntervalMs;
-    if (promisedTimeoutMs < shortestMs) shortestMs = promisedTimeoutMs;
+    if (!isIdle || matchIndex !== log.lastIndex || promisedTimeoutMs === 0) areAllIdle = false;
+    if (promisedTimeoutMs > 0 && promisedTimeoutMs < shortestMs) shortestMs = promisedTimeoutMs;
   }
-  return Math.max(options.heartbeatIntervalMs, shortestMs / roundsPerTimeout);
+  const normalMs = Math.min(options.heartbeatIntervalMs, shortestMs / roundsPerTimeoutMin);
+  return areAllIdle ? Math.max(normalMs, shortestMs / roundsPerTimeout) : normalMs;
 }
 
 /**

@@ -18,7 +18,7 @@ export { KvView } from "./kv-view.js";
 export { EXPIRE_LEASES_MAX, LEASE_KEYS_MOST } from "./leases/bounds.js";
 export { isAlias, type Lease, visibleLease } from "./leases/lease.js";
 export { rangesOf } from "./leases/overdue-keys.js";
-export type { KvBounds, KvLimits } from "./limits.js";
+export type { KvBounds, KvLimits, LoweredLimits } from "./limits.js";
 export { KV_LIMIT_BOUNDS, KV_LIMITS_DEFAULTS, resolveKvLimits } from "./limits.js";
 export {
   type InParts,

@@ -30,7 +30,7 @@ import { EXPIRE_LEASES_MAX } from "./leases/bounds.js";
 import type { Lease } from "./leases/lease.js";
 import { OWN_LEASE_IDS_FROM } from "./leases/lease.js";
 import { overdueKeys, rangesOf } from "./leases/overdue-keys.js";
-import { type KvLimits, resolveKvLimits } from "./limits.js";
+import { type KvLimits, type LoweredLimits, resolveKvLimits } from "./limits.js";
 import type { InParts } from "./parts.js";
 import { PlainPut } from "./plain-put.js";
 import { type KeyRange, spanRange } from "./prefix-range.js";
@@ -209,6 +209,15 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
    */
   validate(bytes: Uint8Array): void {
     this.#admission.check(bytes, this.#store);
+  }
+
+  /**
+   * Makes `validate` use these limits of other members instead of this store's own. Each call
+   * replaces the previous one. Reads and `apply` are not affected.
+   * @internal
+   */
+  lowerLimits(lowered: LoweredLimits): void {
+    this.#admission.lower(lowered);
   }
 
   /**

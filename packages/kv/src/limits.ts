@@ -59,6 +59,39 @@ export interface KvBounds {
   readonly historyBytesMax: number;
 }
 
+/** The limits that refuse commands. The others only decide when the history is compacted. */
+const writeLimits = [
+  "keyBytesMax",
+  "valueBytesMax",
+  "keysMax",
+  "txnOperationsMax",
+  "leasesMax",
+] as const;
+
+type WriteLimit = (typeof writeLimits)[number];
+
+/** The limits that other members of the cluster have set lower, each with that member's id. */
+export type LoweredLimits = Readonly<
+  Partial<Record<WriteLimit, { readonly value: number; readonly setBy: number }>>
+>;
+
+/** A node's own limits, with some replaced by those of other members. */
+export interface AdmissionLimits extends KvLimits {
+  readonly lowered?: LoweredLimits;
+}
+
+export function withLowered(own: KvLimits, lowered: LoweredLimits): AdmissionLimits {
+  const limits = { ...own, lowered };
+  for (const name of writeLimits) limits[name] = lowered[name]?.value ?? own[name];
+  return limits;
+}
+
+/** Returns " on node 2" if the limit is that of another member, for use in error messages. */
+export function originOf({ lowered }: AdmissionLimits, name: WriteLimit): string {
+  const setBy = lowered?.[name]?.setBy;
+  return setBy === undefined ? "" : ` on node ${setBy}`;
+}
+
 export const KV_LIMITS_DEFAULTS: KvBounds = Object.freeze({
   keyBytesMax: 4096,
   valueBytesMax: 1_048_576,

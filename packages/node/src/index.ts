@@ -43,6 +43,7 @@ export { trialStart } from "./driver/recovery/trial-start.js";
 export type { DeadlineOptions, MembershipChangeOptions } from "./driver/request-options.js";
 export { loadNewestSnapshot } from "./driver/snapshots/load-newest-snapshot.js";
 export { TurnBudget } from "./driver/turn-budget.js";
+export { commandBytesWithin, REQUEST_OVERHEAD_BYTES } from "./driver/writes/command-size.js";
 export type { MemberSlotSetup, PendingInstance } from "./joining/claim-member-slot.js";
 export {
   claimMemberSlot,
@@ -85,6 +86,7 @@ export type {
 export { membershipSnapshotOf, membershipSource } from "./kv-node/membership-source.js";
 export type { AuthOptions } from "./kv-node/node-auth.js";
 export { addNextMember } from "./members/add-next-member.js";
+export type { AnnouncedLimits } from "./members/announced-limits.js";
 export {
   ClusterBootstrap,
   /** @deprecated Use `ClusterBootstrap`. */
@@ -96,6 +98,7 @@ export type { InstanceDirectory, PeerIdentity } from "./members/handshake.js";
 export { identityHeaders, NO_INSTANCES, readIdentity, refusePeer } from "./members/handshake.js";
 export { InstanceRegistrar } from "./members/instance-registrar.js";
 export type { MemberGuard } from "./members/member-guard.js";
+export type { MemberLimits } from "./members/member-limits.js";
 export { isSameAddress, PROFILE_CHARS_MAX } from "./members/member-place.js";
 export type { GivenAddress } from "./members/member-search.js";
 export { type Monitoring, PeerTraffic } from "./members/monitoring.js";

@@ -161,6 +161,7 @@ async function assembleKvNode(
   const { driver, peers, security, instances, founding, search } = started;
   const { features, diagnostics, lease } = started;
   const node = new KvNode(driver, store, features, settings.watch, peers.admission.guard);
+  node.shareLimits(started.limits);
   syncQuota({ node, peers, logger });
   const nowMs = (): number => nodeClock.nowMs();
   const ports = nodePorts(settings.ports, logger, nowMs, {

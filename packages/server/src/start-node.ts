@@ -131,7 +131,7 @@ async function startSecured<Result>(
   const storage = await new ProcessRef().during(openStorage(setup, security, logger));
   const { raft, driver: options, storage: files, ports } = settings;
   const sizes = messageSizes({ ...raft, ...options, ...files, ...ports });
-  const { appendBytesMax, snapshotChunkBytes, commandBytesMax, peerQueueBytesMax } = sizes;
+  const { appendBytesMax, snapshotChunkBytes, peerQueueBytesMax } = sizes;
   const diagnostics = new Diagnostics(storage.identity);
   const lease = new LeaseFeed();
   const isTemporary = setup.claim?.onYield !== undefined;
@@ -156,7 +156,7 @@ async function startSecured<Result>(
     crc32,
     raftOptions: { ...raft, appendBytesMax },
     options: { ...options, snapshotChunkBytes },
-    commandBytesMax,
+    limits: { ...settings.limits, ...files, ...ports },
     skipsMaintenance: isTemporary,
     greet: isTemporary ? undefined : greeter(joinTransport(security).connect),
     secret: security.secret,

@@ -5,7 +5,7 @@ import type { FileSystem } from "./file-system.js";
 import { SECTOR_BYTES, SEGMENT_OVERHEAD_BYTES } from "./format/log-format.js";
 import type { LogContext } from "./log/log-context.js";
 import { LogCounters } from "./log/log-counters.js";
-import { SEGMENT_BYTES_MIN } from "./log/segment-sizes.js";
+import { SEGMENT_BYTES_MAX, SEGMENT_BYTES_MIN } from "./log/segment-sizes.js";
 import type { NewSha256 } from "./sha256.js";
 import { type SnapshotContext, SYNC_BYTES } from "./snapshots/snapshot-context.js";
 
@@ -76,7 +76,7 @@ export const STORAGE_DEFAULTS = Object.freeze({
 
 /** The valid range of each setting. */
 export const STORAGE_BOUNDS: SettingRules<Required<FileStorageTuning>> = Object.freeze({
-  segmentBytes: integer(4096, 1024 * 1024 * 1024, SECTOR_BYTES),
+  segmentBytes: integer(4096, SEGMENT_BYTES_MAX, SECTOR_BYTES),
   batchBytesMax: integer(1024, 1024 * 1024 * 1024, SECTOR_BYTES),
   sealAfterMs: integer(1, 60_000),
   spareSegmentsMax: integer(0, 1024),

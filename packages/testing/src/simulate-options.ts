@@ -29,8 +29,8 @@ export interface SimulationOptions {
    */
   readonly electionTimeoutMs?: number;
   /**
-   * Size of a log segment in bytes: a multiple of 512, from 16 KiB to 16 MiB. It must be slightly
-   * larger than the largest value that the test writes. Larger segments slow the simulation down.
+   * Size of a log segment in bytes: a multiple of 512, from 16 KiB to 16 MiB. Larger segments slow
+   * the simulation down.
    * @defaultValue 131_072
    */
   readonly segmentBytes?: number;

@@ -130,11 +130,11 @@ describe("simulate", () => {
     expect(error.message).toContain("no simulated events are left");
   });
 
-  it("suggests raising segmentBytes for a value larger than a log segment", async () => {
-    const run = simulate({ seed: 1, segmentBytes: 16_384 }, async (cluster) => {
+  it("stores a value larger than a log segment", async () => {
+    await simulate({ seed: 1, segmentBytes: 16_384 }, async (cluster) => {
       await cluster.client().put("a", new Uint8Array(20_000));
+      expect(await cluster.client().get("a")).toHaveLength(20_000);
     });
-    expect((await failureOf(run)).message).toContain("raise segmentBytes");
   });
 
   it("reports all invalid options in one error", async () => {

@@ -55,7 +55,7 @@ export class Overview {
       term: status.term,
       version: Math.min(status.configuration.logId.index, status.commitIndex),
       ready,
-      reasons: [...reasons, ...room],
+      reasons: [...reasons, ...room, ...(status.limitWarnings ?? [])],
       asksForUsers: node.auth.state.enabled,
       members: membersOf(status, (id) => this.#others.lastResultOf(id)),
     };

@@ -44,7 +44,7 @@ A node does not start with an unknown key, a duplicate key or an invalid value; 
 variables are ignored, and relative paths are resolved against the working directory. The data directory may also be a
 \`file://\` URL. In flags and variables, settings that end in \`_ms\` also take a unit: \`500ms\`, \`30s\`, \`5m\`, \`2h\` or \`1d\`.
 
-Members may have different settings unless the tables say otherwise; [change them](upgrade.md#new-settings) one node
+Members may have [different settings](upgrade.md#members-with-different-settings), so you can change them one node
 at a time. Settings marked "first start only" are stored when the data directory is created, and ignored later.
 Where a flag is named differently from its key, it appears in parentheses.
 

@@ -183,7 +183,7 @@ export const SECTIONS = {
     watchesPerConnectionMax:
       "maximum number of watches per connection; further watches are rejected with RATE_LIMITED",
     requestBytesMax:
-      "maximum size of a request from a client or peer; must be the same on all members",
+      "maximum size of a request from a client, which also limits the size of a write",
     answerBytesMax: "maximum bytes of keys and values in one response",
     unsentBytesMax:
       "maximum bytes of unread responses per connection; further calls fail with OUTCOME_UNKNOWN",

@@ -1,21 +1,25 @@
 import type { KeySpan } from "@d-engine/codec";
 import { EngineError } from "@d-engine/core";
-import type { KvLimits } from "../limits.js";
+import { type KvLimits, originOf } from "../limits.js";
 
 /**
  * Like the other size checks, throws `INVALID_REQUEST` naming the field, its size and the limit.
  */
 
-export function checkKey(keyBytes: number, { keyBytesMax }: KvLimits): void {
+export function checkKey(keyBytes: number, limits: KvLimits): void {
+  const { keyBytesMax } = limits;
   if (keyBytes === 0) refuse(`the key is empty; it must have 1 to ${keyBytesMax} bytes`);
   if (keyBytes > keyBytesMax) {
-    refuse(`the key has ${keyBytes} bytes, more than keyBytesMax = ${keyBytesMax}`);
+    const origin = originOf(limits, "keyBytesMax");
+    refuse(`the key has ${keyBytes} bytes, more than keyBytesMax = ${keyBytesMax}${origin}`);
   }
 }
 
-export function checkValue(what: string, valueBytes: number, { valueBytesMax }: KvLimits): void {
+export function checkValue(what: string, valueBytes: number, limits: KvLimits): void {
+  const { valueBytesMax } = limits;
   if (valueBytes > valueBytesMax) {
-    refuse(`the ${what} has ${valueBytes} bytes, more than valueBytesMax = ${valueBytesMax}`);
+    const limit = `valueBytesMax = ${valueBytesMax}${originOf(limits, "valueBytesMax")}`;
+    refuse(`the ${what} has ${valueBytes} bytes, more than ${limit}`);
   }
 }
 
@@ -25,7 +29,8 @@ export function checkSpan({ key, rangeEnd }: KeySpan, limits: KvLimits): void {
   const bytesMax = limits.keyBytesMax + 1;
   const longest = Math.max(key.length, rangeEnd.length);
   if (longest <= bytesMax) return;
-  refuse(`a range bound has ${longest} bytes, more than keyBytesMax + 1 = ${bytesMax}`);
+  const origin = originOf(limits, "keyBytesMax");
+  refuse(`a range bound has ${longest} bytes, more than keyBytesMax + 1 = ${bytesMax}${origin}`);
 }
 
 export function refuse(message: string): never {

@@ -1,6 +1,6 @@
 import { TXN_DEPTH_BOUND, type TxnCommand, type TxnOperation } from "@d-engine/codec";
 import { assertNever } from "@d-engine/core";
-import { KV_LIMITS_DEFAULTS, type KvLimits } from "../limits.js";
+import { KV_LIMITS_DEFAULTS, type KvLimits, originOf } from "../limits.js";
 import { checkChanges } from "./check-changes.js";
 import { checkPut } from "./check-put.js";
 import { checkSpan, checkValue, refuse } from "./check-sizes.js";
@@ -36,8 +36,8 @@ function checkParts(txn: TxnCommand, depth: number, counts: Counts, limits: KvLi
   const { txnOperationsMax } = limits;
   counts.operations += txn.success.length + txn.failure.length;
   counts.compares += txn.compares.length;
-  checkTxnCount("operations", counts.operations, txnOperationsMax);
-  checkTxnCount("compares", counts.compares, txnOperationsMax);
+  checkTxnCount("operations", counts.operations, limits);
+  checkTxnCount("compares", counts.compares, limits);
   counts.levels += depth * (txn.success.length + txn.failure.length);
   const levelsMax = TXN_DEPTH_MAX * Math.max(txnOperationsMax, KV_LIMITS_DEFAULTS.txnOperationsMax);
   if (counts.levels > levelsMax) {
@@ -80,10 +80,11 @@ function checkOperation(
   }
 }
 
-export function checkTxnCount(what: string, count: number, txnOperationsMax: number): void {
+export function checkTxnCount(what: string, count: number, limits: KvLimits): void {
+  const { txnOperationsMax } = limits;
   if (count <= txnOperationsMax) return;
   refuse(
     `the transaction has at least ${count} ${what}, including nested ones, more than ` +
-      `txnOperationsMax = ${txnOperationsMax}`,
+      `txnOperationsMax = ${txnOperationsMax}${originOf(limits, "txnOperationsMax")}`,
   );
 }

@@ -4,7 +4,7 @@ import type { Access } from "../auth/access.js";
 import { denialOf } from "../auth/authorize.js";
 import type { KvStore } from "../kv-store.js";
 import { checkLeaseLimit } from "../leases/check-lease.js";
-import type { KvLimits } from "../limits.js";
+import { type KvLimits, type LoweredLimits, originOf, withLowered } from "../limits.js";
 import { PlainPut } from "../plain-put.js";
 import { keysCreated, mayGrow, putGrows } from "../room/growth.js";
 import { reserveFor } from "../room/reserve.js";
@@ -22,14 +22,20 @@ const rememberedBytesMax = 64 * 1024;
 
 /** Decides which commands enter the log. Runs before a command is proposed, never on apply. */
 export class CommandAdmission {
-  readonly #limits: KvLimits;
+  readonly #ownLimits: KvLimits;
+  #limits: KvLimits;
   readonly #plainPut = new PlainPut();
   /** The small command that `checkClient` decoded last, which `check` usually gets next. */
   #checked: Uint8Array | undefined;
   #decoded: WriteCommand | undefined;
 
   constructor(limits: KvLimits) {
+    this.#ownLimits = limits;
     this.#limits = limits;
+  }
+
+  lower(lowered: LoweredLimits): void {
+    this.#limits = withLowered(this.#ownLimits, lowered);
   }
 
   /**
@@ -75,7 +81,9 @@ export class CommandAdmission {
     const command = known ?? decodeProposed(bytes, this.#limits);
     checkCommand(command, this.#limits);
     if (command.kind === "txn") checkScans(command, store);
-    if (command.kind === "leaseGrant") checkLeaseLimit(store.leases, this.#limits.leasesMax);
+    if (command.kind === "leaseGrant") {
+      checkLeaseLimit(store.leases, this.#limits.leasesMax, originOf(this.#limits, "leasesMax"));
+    }
     if (hasRoom && !this.#hasAllKeys(store)) return;
     const reserve = reserveFor(command, store);
     if (this.#hasAllKeys(store, reserve * reserveKeys)) {
@@ -91,9 +99,10 @@ export class CommandAdmission {
   #checkKeys(store: KvStore, key: string): void {
     if (store.find(key) !== undefined) return;
     const { keysMax } = this.#limits;
+    const origin = originOf(this.#limits, "keysMax");
     throw new EngineError(
       "RATE_LIMITED",
-      `key limit reached: the store has ${store.records.size} keys (keysMax = ${keysMax}); delete keys before adding more`,
+      `key limit reached: the store has ${store.records.size} keys (keysMax = ${keysMax}${origin}); delete keys before adding more`,
     );
   }
 }

@@ -32,7 +32,7 @@ export function decodeProposed(bytes: Uint8Array, limits: KvLimits): WriteComman
     return known(decodeWriteCommandWithin(bytes, operationsMax), undefined);
   } catch (cause) {
     if (!(cause instanceof LimitError)) throw undecodable(cause, undefined);
-    if (cause.what !== "fields") checkTxnCount(cause.what, cause.max + 1, limits.txnOperationsMax);
+    if (cause.what !== "fields") checkTxnCount(cause.what, cause.max + 1, limits);
     return refuse(`the write command has more than ${cause.max} fields; send each field once`);
   }
 }

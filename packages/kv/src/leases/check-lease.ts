@@ -49,13 +49,13 @@ export function checkSessionMark({ id, sequence, acknowledged }: SessionMark): v
 
 /**
  * Throws `RATE_LIMITED` if there are already `leasesMax` leases. The implicit leases of puts with a
- * TTL do not count, since each key has at most one.
+ * TTL do not count, since each key has at most one. `origin` says which member has set the limit.
  */
-export function checkLeaseLimit(leases: LeaseTable, leasesMax: number): void {
+export function checkLeaseLimit(leases: LeaseTable, leasesMax: number, origin = ""): void {
   if (leases.grantedCount < leasesMax) return;
   throw new EngineError(
     "RATE_LIMITED",
-    `there are ${leases.grantedCount} leases, leasesMax = ${leasesMax}; revoke some, ` +
+    `there are ${leases.grantedCount} leases, leasesMax = ${leasesMax}${origin}; revoke some, ` +
       "or wait for some to expire",
   );
 }

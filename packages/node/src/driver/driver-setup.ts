@@ -19,6 +19,7 @@ import type { DriverObserver } from "./observer.js";
 import type { ResolvedDriverOptions } from "./options.js";
 import type { LeaseFeed } from "./reads/lease-feed.js";
 import type { Recovered } from "./recovery/recovery.js";
+import type { CommandLimit } from "./writes/command-size.js";
 
 /** The dependencies and settings of a driver. */
 export interface DriverSetup<Result> {
@@ -54,6 +55,8 @@ export interface DriverSetup<Result> {
    * @defaultValue unlimited
    */
   readonly commandBytesMax?: number | undefined;
+  /** Returns a further limit that follows the members' settings. @internal */
+  readonly commandLimit?: (() => CommandLimit) | undefined;
   /**
    * Disables history compaction, log purging and snapshots. Use it for a node that is started
    * without the settings of the application that owns the store. Leases still expire.

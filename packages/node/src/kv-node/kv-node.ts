@@ -14,6 +14,7 @@ import { EngineError, invariant, type LeaderHint, type NodeIdentity } from "@d-e
 import {
   type KeyRange,
   type KvStateMachine,
+  type LoweredLimits,
   lowestByte,
   prefixRange,
   readDenialOf,
@@ -56,6 +57,13 @@ export interface AuthGuard {
   review(): void;
 }
 
+/** The part of `MemberLimits` that limits the store's writes and reports differences. */
+export interface SharedLimits {
+  readonly lower: LoweredLimits;
+  readonly differences: readonly string[];
+  onChange: (() => void) | undefined;
+}
+
 /** The key-value operations of one node, which combine its driver, store and watches. */
 export class KvNode implements LocalNode {
   readonly driver: Driver<WriteOutcome>;
@@ -70,6 +78,7 @@ export class KvNode implements LocalNode {
   readonly #watches: WatchHub;
   readonly #startedMs: number;
   readonly #guard: AuthGuard | undefined;
+  #sharedLimits: SharedLimits | undefined;
 
   /**
    * `driver` must have been started with `store` and `kvStamps(store)`. `features` checks the other
@@ -195,7 +204,20 @@ export class KvNode implements LocalNode {
       peers: raft.peers,
       authEnabled: store.auth.enabled,
       lacksClusterSecret: this.#guard?.lacksClusterSecret ?? false,
+      limitWarnings: this.limitWarnings,
     };
+  }
+
+  /** From now on, admits only writes that are within every member's limits. @internal */
+  shareLimits(limits: SharedLimits): void {
+    this.#sharedLimits = limits;
+    limits.onChange = () => this.store.lowerLimits(limits.lower);
+    limits.onChange();
+  }
+
+  /** One message for each limit that differs between members. @internal */
+  get limitWarnings(): readonly string[] {
+    return this.#sharedLimits?.differences ?? [];
   }
 
   health(): Health {

@@ -57,6 +57,8 @@ export interface LocalNodeStatus {
   readonly authEnabled?: boolean;
   /** Whether this node of a multi-node cluster has no cluster secret. @defaultValue false */
   readonly lacksClusterSecret?: boolean;
+  /** One message for each limit that differs between members. @defaultValue none */
+  readonly limitWarnings?: readonly string[];
 }
 
 export interface WriteRequestOptions extends DeadlineOptions {

@@ -8,6 +8,7 @@ import {
 import type { MemorySize } from "@d-engine/kv";
 import type { CallHeaders, ReceivedHeaders } from "@d-engine/rpc";
 import type { Place } from "../driver/membership/system-command.js";
+import { type AnnouncedLimits, limitHeaders, readLimits } from "./announced-limits.js";
 import { shortInstanceId } from "./instance-mask.js";
 import { placeHeaders, readPlace } from "./member-place.js";
 
@@ -24,6 +25,8 @@ export interface PeerIdentity extends Partial<Place> {
   readonly start?: DirectoryStart | undefined;
   /** The memory available to the node's store. Older versions do not send it. */
   readonly room?: MemorySize | undefined;
+  /** The settings that limit writes on the node. Older versions do not send them. */
+  readonly limits?: AnnouncedLimits | undefined;
   /**
    * The node's applied index. Sent only if its applied state records this instance ID for the node.
    */
@@ -59,6 +62,7 @@ export function identityHeaders(identity: PeerIdentity): CallHeaders {
     ...(identity.start?.lineage === undefined ? {} : { [lineageKey]: identity.start.lineage }),
     ...(identity.room === undefined ? {} : { [roomKey]: formatCapacity(identity.room) }),
     ...placeHeaders(identity),
+    ...limitHeaders(identity.limits),
   };
 }
 
@@ -93,7 +97,7 @@ export function readIdentity(headers: ReceivedHeaders): ReadIdentity {
   const start = counted && withLineage(counted, headers.get(lineageKey)[0]);
   const room = parseCapacity(headers.get(roomKey)[0]);
   const who = { clusterId, nodeId: nodeId(id), instanceId, featureLevel, start };
-  const known = { ...who, ...readPlace(headers) };
+  const known = { ...who, ...readPlace(headers), ...readLimits(headers) };
   const identity = room === undefined ? known : { ...known, room };
   const recordedAt = readIndex(headers, recordedAtKey);
   return { kind: "identity", identity: recordedAt ? { ...identity, recordedAt } : identity };

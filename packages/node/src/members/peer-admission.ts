@@ -3,6 +3,7 @@ import type { MemorySize } from "@d-engine/kv";
 import type { CallHeaders, ReceivedHeaders } from "@d-engine/rpc";
 import { type Place, placeOf } from "../driver/membership/system-command.js";
 import { StatusError } from "../streams/served-call.js";
+import type { AnnouncedLimits } from "./announced-limits.js";
 import {
   formerHeaders,
   formerReason,
@@ -104,6 +105,11 @@ export class PeerAdmission {
   /** Returns the memory capacity from the peer's last handshake, if any. */
   roomOf(peer: NodeId): MemorySize | undefined {
     return this.#peers.get(peer)?.room;
+  }
+
+  /** Returns the limits from the peer's last handshake, if any. */
+  limitsOf(peer: NodeId): AnnouncedLimits | undefined {
+    return this.#peers.get(peer)?.limits;
   }
 
   /** Returns the address and zone from the peer's last handshake, if any. */

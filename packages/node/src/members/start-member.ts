@@ -6,6 +6,7 @@ import type { AnnouncedPlaces } from "../driver/membership/member-addresses.js";
 import type { Place } from "../driver/membership/system-command.js";
 import { FEATURE_LEVEL } from "../kv-node/feature-gate.js";
 import { AddressRecorder } from "./address-recorder.js";
+import type { AnnouncedLimits } from "./announced-limits.js";
 import type { BootstrapSetup } from "./bootstrap-setup.js";
 import { ClusterBootstrap } from "./cluster-bootstrap.js";
 import { FailureDetector } from "./failure-detector.js";
@@ -15,6 +16,7 @@ import { InstanceRegistrar } from "./instance-registrar.js";
 import type { Greet } from "./introduction.js";
 import { MemberDirectories } from "./member-directories.js";
 import { MemberGuard } from "./member-guard.js";
+import { MemberLimits } from "./member-limits.js";
 import { isSameAddress } from "./member-place.js";
 import { type GivenAddress, MemberSearch } from "./member-search.js";
 import type { PeerAdmission, PeerAdmissionOptions } from "./peer-admission.js";
@@ -41,7 +43,13 @@ export type PeerWayParts = Pick<
 export interface MemberSetup<Result, Way extends PeerWay>
   extends Omit<
     DriverSetup<Result>,
-    "transport" | "takingPart" | "places" | "reservations" | "announcedPlaces" | "onLogged"
+    | "transport"
+    | "takingPart"
+    | "places"
+    | "reservations"
+    | "announcedPlaces"
+    | "onLogged"
+    | "commandLimit"
   > {
   readonly connect: (parts: PeerWayParts) => Way;
   /** Sends bootstrap handshakes to the other initial members. If omitted, none are sent. */
@@ -52,6 +60,8 @@ export interface MemberSetup<Result, Way extends PeerWay>
   readonly isAuthEnabled?: (() => boolean) | undefined;
   /** The memory available to this node's store, which is announced to peers. */
   readonly room?: MemorySize | undefined;
+  /** The settings that limit writes on this node, which are announced to peers. */
+  readonly limits?: AnnouncedLimits | undefined;
   /** This node's advertised address and zone. Absent if it accepts no connections. */
   readonly place?: Place | undefined;
   /** Addresses from the current settings, used to find members that moved. @defaultValue none */
@@ -70,6 +80,8 @@ export interface Member<Result, Way extends PeerWay> {
   readonly instances: InstanceRegistrar;
   /** Tracks the feature level that all members support. */
   readonly features: FeatureLevels;
+  /** Tracks the smallest limits among the members. @internal */
+  readonly limits: MemberLimits;
   /** Decides when this node may participate, and responds to bootstrap handshakes. */
   readonly founding: ClusterBootstrap | undefined;
   /** Finds members that have moved. */
@@ -90,21 +102,25 @@ export async function startMember<Result, Way extends PeerWay>(
   const stateMachine = new SystemStateMachine(setup.stateMachine, bootstrap);
   // Peers may connect before the registrar exists.
   let registrar: InstanceRegistrar | undefined;
+  let reviewLimits: (() => void) | undefined;
   const starts = new IncarnationTracker(storage.starts);
   const directories = new MemberDirectories(stateMachine);
   const guard = guardOf(setup, directories);
   const peers = setup.connect({
     identity: {
       ...{ clusterId, nodeId, instanceId, featureLevel: FEATURE_LEVEL, start: starts.own },
-      room: setup.room,
-      ...setup.place,
+      ...{ room: setup.room, limits: setup.limits, ...setup.place },
     },
     starts,
     guard,
     nowMs: () => setup.clock.nowMs(),
     directory: directories,
-    onContact: (peer) => registrar?.contact(peer),
+    onContact: (peer) => {
+      registrar?.contact(peer);
+      reviewLimits?.();
+    },
   });
+  const limits = limitsOf(setup, peers);
   directories.onAdded = (id) => peers.reconnect?.(id);
   const founding = bootstrapOf(setup, { applied: stateMachine, starts, guard });
   const search = searchOf(setup, { directory: stateMachine, starts, founding, peers });
@@ -120,6 +136,7 @@ export async function startMember<Result, Way extends PeerWay>(
     reservations: stateMachine,
     announcedPlaces,
     takingPart: founding,
+    commandLimit: () => limits.command,
     onLogged: (entries) => {
       directories.logged(entries);
       registrar?.logged(entries);
@@ -146,16 +163,10 @@ export async function startMember<Result, Way extends PeerWay>(
     propose,
     logger,
   });
-  const features = new FeatureLevels({
-    self: nodeId,
-    recorded: () => stateMachine.level,
-    configuration,
-    announced: (id) => peers.admission.featureLevelOf(id),
-    propose,
-    logger,
-  });
+  const features = featuresOf(setup, stateMachine, { driver, peers });
   replaceSilentVoters(driver, witnessed, founding, setup);
   registrar = instances;
+  reviewLimits = followLimits(limits, driver);
   if (founding !== undefined) followBootstrap(founding, { driver, instances, peers });
   void driver.closed.then(() => {
     instances.close();
@@ -163,7 +174,38 @@ export async function startMember<Result, Way extends PeerWay>(
   });
   recordAddresses(setup, stateMachine, { ...announcedPlaces, driver, instances, gate: features });
   const profileOf = profilesOf(announcedPlaces, stateMachine);
-  return { driver, peers, instances, features, founding, search, profileOf };
+  return { driver, peers, instances, features, limits, founding, search, profileOf };
+}
+
+function featuresOf<Result, Way extends PeerWay>(
+  { logger = silentLogger }: MemberSetup<Result, Way>,
+  records: SystemStateMachine<Result>,
+  { driver, peers }: Pick<Member<Result, Way>, "driver" | "peers">,
+): FeatureLevels {
+  return new FeatureLevels({
+    self: driver.identity.nodeId,
+    recorded: () => records.level,
+    configuration: () => driver.status().configuration,
+    announced: (id) => peers.admission.featureLevelOf(id),
+    propose: (command) => driver.proposeSystem(command),
+    logger,
+  });
+}
+
+function limitsOf<Result, Way extends PeerWay>(
+  { storage, limits: own = {}, logger = silentLogger }: MemberSetup<Result, Way>,
+  { admission }: Way,
+): MemberLimits {
+  const announced = (id: NodeId) => admission.limitsOf(id);
+  return new MemberLimits({ self: storage.identity.nodeId, own, announced, logger });
+}
+
+/** Reviews the limits now and at each membership change. Returns the function that does so. */
+function followLimits<Result>(limits: MemberLimits, driver: Driver<Result>): () => void {
+  const review = (): void => limits.review(driver.status().configuration.members);
+  driver.subscribeMembership(review);
+  review();
+  return review;
 }
 
 /** A member's latest handshake is at least as new as its record. */

@@ -90,6 +90,11 @@ export interface ServedCall extends ServedRequest {
    * transport can reuse its buffer. V8 runs a full GC for every few megabytes of new buffers.
    */
   lend?(): void;
+  /**
+   * Lifts `requestBytesMax` for the rest of the call. Only for calls of admitted members, which may
+   * have logged an entry under larger limits.
+   */
+  acceptAnySize?(): void;
   /** Pauses or resumes receiving, which applies backpressure to the caller. */
   setPaused(paused: boolean): void;
   /** Ends the call after pending messages, mapping `error` as `ServeUnary` does. Idempotent. */

@@ -46,6 +46,8 @@ export class MessageReader {
   readonly #listener: MessageListener;
   readonly #source: MessageSource;
   readonly #bytesMax: number;
+  /** The limit for messages that are not compressed. */
+  #plainBytesMax: number;
   readonly #queue = new ByteQueue();
   #encoding: string;
   /** Length of the next message; -1 until its prefix has arrived. */
@@ -69,6 +71,7 @@ export class MessageReader {
   constructor(listener: MessageListener, bytesMax: number, encoding: string, source = detached) {
     this.#listener = listener;
     this.#bytesMax = bytesMax;
+    this.#plainBytesMax = bytesMax;
     this.#encoding = encoding || "identity";
     this.#source = source;
   }
@@ -76,6 +79,11 @@ export class MessageReader {
   /** Bytes received but not yet delivered. */
   get bufferedBytes(): number {
     return this.#queue.length;
+  }
+
+  /** Whether the message being received exceeds the limit that `allow` has raised. */
+  get isOversized(): boolean {
+    return !this.#isDone && this.#size > this.#bytesMax;
   }
 
   /** Sets the encoding that the peer has announced. */
@@ -86,6 +94,11 @@ export class MessageReader {
   /** Reuses one buffer from now on, so a message is valid only until the listener returns. */
   lend(): void {
     this.#lent ??= Buffer.alloc(0);
+  }
+
+  /** Raises the size limit, except for compressed messages, which cost their sender too little. */
+  allow(bytesMax: number): void {
+    this.#plainBytesMax = bytesMax;
   }
 
   /** Marks the call as unary, which defers decompression until the body has ended. */
@@ -171,8 +184,9 @@ export class MessageReader {
     const flag = this.#queue.take(prefix)[0]!;
     this.#isCompressed = flag === 1;
     this.#size = prefix.readUInt32BE(1);
-    if (this.#size > this.#bytesMax) {
-      this.#fail("tooLarge", tooLarge(String(this.#size), this.#bytesMax));
+    const bytesMax = this.#isCompressed ? this.#bytesMax : this.#plainBytesMax;
+    if (this.#size > bytesMax) {
+      this.#fail("tooLarge", tooLarge(String(this.#size), bytesMax));
     } else if (flag > 1) {
       this.#fail("garbled", `invalid compressed flag ${flag}: must be 0 or 1`);
     } else if (this.#isCompressed && this.#encoding === "identity") {

@@ -7,12 +7,12 @@ export function reportOf(status: LocalNodeStatus): NodeReport {
   const { nodeId, role, term, leaderId, leaderReady, peers } = status;
   const { lastLogIndex, commitIndex, lastApplied, revision, keys, logBytes } = status;
   const { snapshotBytes, leases, watches, uptimeMs } = status;
-  const { authEnabled = false, lacksClusterSecret = false } = status;
+  const { authEnabled = false, lacksClusterSecret = false, limitWarnings = [] } = status;
   return {
     ...{ nodeId, role, term, leaderId, leaderReady },
     ...{ lastLogIndex, commitIndex, appliedIndex: lastApplied, revision, keys, logBytes },
     ...{ snapshotBytes, leases, watches, uptimeMs, version: VERSION },
-    ...{ authEnabled, lacksClusterSecret },
+    ...{ authEnabled, lacksClusterSecret, limitWarnings },
     peers: peers.map(({ id, matchIndex, silentMs }) => ({ id, matchIndex, silentMs })),
   };
 }

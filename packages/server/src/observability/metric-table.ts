@@ -29,6 +29,9 @@ export const METRICS: readonly MetricRow[] = [
     "1 if the cluster has users and several members, but this node has no `cluster_secret`",
     ({ auth }) => (auth.enabled && auth.lacksClusterSecret ? 1 : 0),
   ),
+  gauge("limits_differing", "limits that differ between members; the log names them", (r) => {
+    return r.differingLimits ?? 0;
+  }),
   gauge(
     "certificate_end_timestamp_seconds",
     "certificate expiry time, in Unix seconds; +Inf without TLS",

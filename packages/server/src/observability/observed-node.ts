@@ -35,6 +35,8 @@ export interface NodeReading {
   readonly historyAgeMs: number;
   readonly store: StoreReading;
   readonly room: RoomReading | undefined;
+  /** The number of limits that differ between members. */
+  readonly differingLimits?: number;
 }
 
 export interface PortsReading {
@@ -87,6 +89,7 @@ export function readNode(
     logLinesDropped: logger.linesDropped ?? 0,
     historyAgeMs: node.historyAgeMs,
     room: store.room,
+    differingLimits: node.limitWarnings.length,
     store: { revision, oldestRevision, lastApplied, keys, bytes, leases },
   };
 }

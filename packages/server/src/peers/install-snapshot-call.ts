@@ -25,6 +25,7 @@ export function installSnapshot(transport: PeerTransport): ServeStream {
     }
     open.set(from, count + 1);
     call.greet(admission.ownHeaders());
+    call.acceptAnySize?.();
     return new InstallCall(call, from, transport, () => {
       const rest = open.get(from)! - 1;
       if (rest > 0) open.set(from, rest);

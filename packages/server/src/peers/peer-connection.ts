@@ -53,6 +53,11 @@ export class PeerConnection {
   #stream: OpenCall | undefined;
   #readIndexStream: ReadIndexStream | undefined;
   #queuedBytes = 0;
+  /**
+   * The largest append since the queue was last empty. It does not count against the limit, because
+   * it may hold an entry that was logged under larger limits.
+   */
+  #largestBytes = 0;
   /** Time of the oldest write that has had no response. */
   #unansweredSinceMs: number | undefined;
   /** The received byte count at the last check. `#heardMs` is when it last changed. */
@@ -107,7 +112,8 @@ export class PeerConnection {
   append(bytes: Uint8Array): boolean {
     if (!this.#ready()) return false;
     const stream = this.#stream!;
-    if (this.#queuedBytes + bytes.length > this.#options.queueBytesMax) {
+    this.#largestBytes = Math.max(this.#queuedBytes === 0 ? 0 : this.#largestBytes, bytes.length);
+    if (this.#queuedBytes + bytes.length - this.#largestBytes > this.#options.queueBytesMax) {
       this.#fail(`send queue exceeds ${this.#options.queueBytesMax} bytes`);
       return false;
     }

@@ -126,6 +126,7 @@ function streamAppendEntries(transport: PeerTransport): ServeStream {
       addressedAppend(decodeAppendEntriesRequest(bytes, slab));
     call.hurry?.();
     call.lend?.();
+    call.acceptAnySize?.();
     transport.inbound.add(from, call);
     return {
       received: (bytes) => transport.deliver(from, read(bytes, decode, member, transport)),

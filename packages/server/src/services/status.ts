@@ -28,6 +28,7 @@ export function status(node: LocalNode): ServeUnary {
       version: VERSION,
       authEnabled: now.authEnabled ?? false,
       lacksClusterSecret: now.lacksClusterSecret ?? false,
+      limitWarnings: [...(now.limitWarnings ?? [])],
       peers: peers.map(({ id, matchIndex, silentMs }) => ({
         nodeId: id,
         matchIndex: BigInt(matchIndex),

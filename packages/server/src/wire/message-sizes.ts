@@ -1,15 +1,15 @@
 /**
- * Size limits for messages between nodes. Anything that one hop accepts must fit through every
- * later hop, because a log entry that cannot be replicated would block the cluster permanently.
- * Limits on commands and batches derive from `requestBytesMax`, which is the same on all members.
- * Senders enforce no limit: a logged entry must be sent even if it was written under other
- * settings.
+ * Size limits for messages between nodes. A log entry that cannot be replicated would block the
+ * cluster permanently, so members send and accept any entry, even one that was written under other
+ * settings (rule: member-limits). Commands and batches still stay within `requestBytesMax`, because
+ * older versions accept no more.
  */
+import { commandBytesWithin, REQUEST_OVERHEAD_BYTES } from "@d-engine/node";
 
-/** A generous allowance for command, entry, append and request framing. */
-export const REQUEST_OVERHEAD_BYTES = 64 * 1024;
-/** An allowance for command, entry and batch framing and the segment header. */
-const segmentOverheadBytes = 4096;
+export { REQUEST_OVERHEAD_BYTES };
+
+/** The upper limit of `requestBytesMax`, and thus of any message that a member can send. */
+export const REQUEST_BYTES_BOUND = 1024 * 1024 * 1024;
 
 /** Maximum size of a response from another node. Snapshot chunks are far smaller. */
 export const PEER_ANSWER_BYTES_MAX = 16 * 1024 * 1024;
@@ -45,11 +45,11 @@ export interface MessageSizes {
 }
 
 export function messageSizes(settings: SizeSettings): MessageSizes {
-  const { requestBytesMax, segmentBytes, appendBytesMax, snapshotChunkBytes } = settings;
+  const { requestBytesMax, appendBytesMax, snapshotChunkBytes } = settings;
   const room = requestBytesMax - REQUEST_OVERHEAD_BYTES;
   const partMax = Math.max(partBytesMin, room);
   return {
-    commandBytesMax: Math.min(room, segmentBytes - segmentOverheadBytes),
+    commandBytesMax: commandBytesWithin(settings),
     appendBytesMax: Math.min(appendBytesMax, partMax),
     snapshotChunkBytes: Math.min(snapshotChunkBytes, partMax),
     peerQueueBytesMax: Math.max(peerQueueBytesMin, settings.inflightBytesMax + requestBytesMax),

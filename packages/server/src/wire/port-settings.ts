@@ -2,7 +2,7 @@ import type { SettingConflict } from "@d-engine/core";
 import { choice, integer, type SettingRules } from "@d-engine/core";
 import type { KvLimits } from "@d-engine/kv";
 import { STREAM_DEFAULTS } from "@d-engine/node";
-import { REQUEST_OVERHEAD_BYTES } from "./message-sizes.js";
+import { REQUEST_BYTES_BOUND, REQUEST_OVERHEAD_BYTES } from "./message-sizes.js";
 
 /** Limits on the resources that a connection can use, whether or not it is authenticated. */
 export interface PortSettings {
@@ -68,9 +68,6 @@ export const PORT_DEFAULTS: Required<PortSettings> = Object.freeze({
 /** The longest delay that a timer supports. */
 const timerMsMax = 2 ** 31 - 2;
 
-/** The upper limit of `requestBytesMax`. */
-const requestBytesBound = 1024 * 1024 * 1024;
-
 export const PORT_RULES: SettingRules<Required<PortSettings>> = {
   connectionsMax: integer(1, 1_000_000),
   connectionsPerAddressMax: integer(1, 1_000_000),
@@ -78,7 +75,7 @@ export const PORT_RULES: SettingRules<Required<PortSettings>> = {
   adminConnectionsPerAddressMax: integer(1, 100_000),
   callsPerConnectionMax: integer(4, 1_000_000),
   watchesPerConnectionMax: integer(1, 1_000_000),
-  requestBytesMax: integer(64 * 1024, requestBytesBound),
+  requestBytesMax: integer(64 * 1024, REQUEST_BYTES_BOUND),
   answerBytesMax: integer(1024, 2 ** 30),
   unsentBytesMax: integer(64 * 1024, 2 ** 40),
   headerBytesMax: integer(4096, 1024 * 1024),
@@ -108,8 +105,8 @@ export function portConflicts(
         `requestBytesMax (${requestBytesMax}) must hold the largest command, which is ` +
         `${largest} bytes given keyBytesMax and valueBytesMax`,
       fix:
-        largest > requestBytesBound
-          ? `lower the key and value limits, since a request is at most ${requestBytesBound} bytes and a compare-and-swap carries two values`
+        largest > REQUEST_BYTES_BOUND
+          ? `lower the key and value limits, since a request is at most ${REQUEST_BYTES_BOUND} bytes and a compare-and-swap carries two values`
           : "raise the request limit on all members, or lower the key and value limits",
     });
   }

@@ -17,3 +17,20 @@ it("evicts the newest calls of the connection that uses the most memory", () => 
   modest.set(last, 0);
   expect(memory.bytes).toBe(70);
 });
+
+it("exempts one oversized message of a member, and evicts it for a newer one", () => {
+  const evicted: string[] = [];
+  const call = (name: string) => ({ evict: () => void evicted.push(name) });
+  const memory = new RequestMemory(100, () => undefined);
+  const [former, leader] = [call("former leader"), call("leader")];
+  const account = memory.account();
+  memory.account().set(call("client"), 90);
+  account.set(former, 5);
+  account.setOversized(former, 500);
+  expect({ evicted, bytes: memory.bytes }).toEqual({ evicted: [], bytes: 590 });
+  account.setOversized(leader, 300);
+  account.set(former, 0);
+  expect({ evicted, bytes: memory.bytes }).toEqual({ evicted: ["former leader"], bytes: 390 });
+  account.set(leader, 0);
+  expect(memory.bytes).toBe(90);
+});

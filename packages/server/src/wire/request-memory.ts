@@ -11,12 +11,16 @@ export interface HeldRequest {
  * connections. At the limit, it finds the connection that uses the most memory and evicts that
  * connection's newest calls, so that its older calls can finish and other connections are
  * unaffected.
+ *
+ * A leader's entry may exceed this node's limits, and must arrive all the same. One such message
+ * at a time is exempt. A newer one evicts it, as a former leader may have stopped in mid-message.
  */
 export class RequestMemory {
   readonly #bytesMax: number;
   readonly #onEvicted: () => void;
   readonly #accounts = new Set<RequestAccount>();
   #bytes = 0;
+  #oversized: { readonly call: HeldRequest; readonly bytes: number } | undefined;
 
   constructor(bytesMax: number, onEvicted: () => void) {
     this.#bytesMax = bytesMax;
@@ -24,12 +28,25 @@ export class RequestMemory {
   }
 
   get bytes(): number {
-    return this.#bytes;
+    return this.#bytes + (this.#oversized?.bytes ?? 0);
   }
 
   /** Creates the account for one connection. It does not need to be closed. */
   account(): RequestAccount {
-    return new RequestAccount((account, change) => this.#changed(account, change));
+    return new RequestAccount(
+      (account, change) => this.#changed(account, change),
+      (call, bytes) => this.#setOversized(call, bytes),
+    );
+  }
+
+  #setOversized(call: HeldRequest, bytes: number): void {
+    const before = this.#oversized;
+    if (bytes === 0 && before?.call !== call) return;
+    this.#oversized = bytes === 0 ? undefined : { call, bytes };
+    if (before === undefined || before.call === call) return;
+    this.#onEvicted();
+    const message = "another member is sending an entry that exceeds requestBytesMax";
+    before.call.evict(new EngineError("RATE_LIMITED", message, { retryAfterMs: 100 }));
   }
 
   #changed(account: RequestAccount, change: number): void {
@@ -53,10 +70,15 @@ export class RequestMemory {
 export class RequestAccount {
   readonly #held = new Map<HeldRequest, number>();
   readonly #onChange: (account: RequestAccount, change: number) => void;
+  readonly #onOversized: (call: HeldRequest, bytes: number) => void;
   #bytes = 0;
 
-  constructor(onChange: (account: RequestAccount, change: number) => void) {
+  constructor(
+    onChange: (account: RequestAccount, change: number) => void,
+    onOversized: (call: HeldRequest, bytes: number) => void,
+  ) {
     this.#onChange = onChange;
+    this.#onOversized = onOversized;
   }
 
   get bytes(): number {
@@ -65,6 +87,17 @@ export class RequestAccount {
 
   /** Sets the bytes that `call` holds; 0 releases it. May evict any call, including this one. */
   set(call: HeldRequest, bytes: number): void {
+    this.#onOversized(call, 0);
+    this.#count(call, bytes);
+  }
+
+  /** Like `set`, for a call that is receiving a member's message beyond `requestBytesMax`. */
+  setOversized(call: HeldRequest, bytes: number): void {
+    this.#count(call, 0);
+    this.#onOversized(call, bytes);
+  }
+
+  #count(call: HeldRequest, bytes: number): void {
     const change = bytes - (this.#held.get(call) ?? 0);
     if (change === 0) return;
     if (bytes === 0) this.#held.delete(call);

@@ -312,7 +312,7 @@ describe("PeerTransport", () => {
     await two.until(() => two.received.length === 1);
   });
 
-  it("drops a connection whose send queue would exceed its limit", () => {
+  it("drops a connection whose send queue would exceed its limit, not counting one large entry", () => {
     const lost: string[] = [];
     const connection = new PeerConnection({
       dial: () => new RecordedChannel(),
@@ -328,6 +328,7 @@ describe("PeerTransport", () => {
       silenceMs: 1000,
       callTimeoutMs: 1000,
     });
+    expect(connection.append(new Uint8Array(5_000))).toBe(true);
     expect(connection.append(new Uint8Array(600))).toBe(true);
     expect(connection.append(new Uint8Array(600))).toBe(false);
     expect(lost).toEqual(["send queue exceeds 1000 bytes"]);

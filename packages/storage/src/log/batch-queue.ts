@@ -177,8 +177,8 @@ export class BatchQueue {
     if (entryBytes(entry) <= bytesMax) return;
     throw new EngineError(
       "INVALID_REQUEST",
-      `entry ${entry.index} is ${entryBytes(entry)} bytes, but a log segment holds at most ` +
-        `${bytesMax}: raise segmentBytes or lower the command size limit`,
+      `entry ${entry.index} is ${entryBytes(entry)} bytes, but the largest log segment ` +
+        `holds ${bytesMax}`,
     );
   }
 

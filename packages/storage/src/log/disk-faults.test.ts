@@ -170,19 +170,18 @@ describe("a log on a failing disk", () => {
     expect(entries).toEqual(commandEntries(3, 5));
   });
 
-  it("rejects the whole write if an entry is larger than a segment", async () => {
+  it("gives an entry that exceeds segmentBytes a larger segment, and then returns to that size", async () => {
     const storage = new SimulatedStorage(5, tuning);
     const session = await storage.open();
-    const entries = [commandEntry(1, 1), commandEntry(2, 1, "x".repeat(8192))];
-    expect(() => session.log.write({ ...emptyWrite, entries })).toThrow(
-      expect.objectContaining({
-        code: "INVALID_REQUEST",
-        message: expect.stringMatching(/entry 2 .*segmentBytes/),
-      }),
-    );
-    await session.persist({ entries: commandEntries(1, 2) });
+    const large = commandEntry(2, 1, "x".repeat(30_000));
+    const entries = [commandEntry(1, 1), large, ...commandEntries(3, 5)];
+    await session.persist({ entries });
     await session.opened.close();
-    expect((await storage.open()).log.recovered.last.index).toBe(1);
+    const again = await storage.open();
+    expect(await again.readAll()).toEqual(entries);
+    const segments = storage.disk.paths().filter((path) => path.endsWith(".log"));
+    const sizes = segments.sort().map((path) => storage.disk.contentOf(path).length);
+    expect(sizes.filter((bytes) => bytes !== 8192)).toEqual([31_232]);
   });
 
   it("writes an oversized entry in its own batch", async () => {
@@ -195,8 +194,6 @@ describe("a log on a failing disk", () => {
     expect(await again.readAll()).toEqual(entries);
   });
 });
-
-const emptyWrite = { batch: 1 as never, hardState: undefined, commitIndex: 0 as LogIndex };
 
 describe("a log on a full disk", () => {
   /** Writes one-sector entries until one is not persisted. */

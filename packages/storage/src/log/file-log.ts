@@ -23,6 +23,7 @@ import { type RecoveryReports, recoverLog } from "./recover-log.js";
 import { rewriteNewest } from "./rewrite-newest.js";
 import type { Segment } from "./segment.js";
 import { SegmentPool } from "./segment-pool.js";
+import { SEGMENT_BYTES_MAX } from "./segment-sizes.js";
 import { TermRuns } from "./term-runs.js";
 
 /**
@@ -54,7 +55,7 @@ export class FileLog implements LogStore {
       terms: this.#encodedTerms,
       commitIndex,
       batchBytesMax: context.batchBytesMax,
-      batchBytesLimit: context.segmentBytes - SEGMENT_OVERHEAD_BYTES,
+      batchBytesLimit: SEGMENT_BYTES_MAX - SEGMENT_OVERHEAD_BYTES,
       roomAfter: (batchBytes) => {
         pool.noteBatch(batchBytes);
         return this.#room.after(batchBytes);

@@ -296,7 +296,8 @@ export class SegmentPool {
 
   get #newBytes(): number {
     const logBytes = this.#usedBytes() + this.#spares.bytes;
-    return segmentBytesFor(this.#context, logBytes, this.#batchBytes);
+    // A leader with larger limits may have logged an entry that exceeds `segmentBytes`.
+    return Math.max(segmentBytesFor(this.#context, logBytes, this.#batchBytes), this.#neededBytes);
   }
 
   get #isHeldEnough(): boolean {

@@ -13,6 +13,9 @@ type SizeRange = Pick<LogContext, "segmentBytesMin" | "segmentBytes">;
  */
 export const SEGMENT_BYTES_MIN = 1536 * 1024;
 
+/** The upper limit of `segmentBytes`, and thus of any entry that a member can have logged. */
+export const SEGMENT_BYTES_MAX = 1024 * 1024 * 1024;
+
 /** The first segment is never the reserve for a full disk, so it can be smaller than the others. */
 export function firstSegmentBytes({ segmentBytesMin, segmentBytes }: SizeRange): number {
   if (segmentBytesMin === segmentBytes) return segmentBytes;
@@ -21,7 +24,7 @@ export function firstSegmentBytes({ segmentBytesMin, segmentBytes }: SizeRange):
 
 /**
  * Returns the size for a new segment of a log that holds `logBytes` and is written in batches of
- * up to `batchBytes`.
+ * up to `batchBytes`. A batch that exceeds `segmentBytes` gets a larger segment (`SegmentPool`).
  */
 export function segmentBytesFor(range: SizeRange, logBytes: number, batchBytes: number): number {
   const least = batchesPerSegment * batchBytes + SEGMENT_OVERHEAD_BYTES;

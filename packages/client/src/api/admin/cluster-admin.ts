@@ -42,6 +42,11 @@ export interface NodeReport {
    * cannot fully protect such a cluster. Nodes older than 0.3.0 report `false`.
    */
   readonly lacksClusterSecret?: boolean;
+  /**
+   * One message for each limit that differs between members, such as `value_bytes_max`, with every
+   * member's value. The smallest value limits writes. Nodes older than 0.3.0 report none.
+   */
+  readonly limitWarnings?: readonly string[];
   /** The leader's view of its peers. Empty unless this node is the leader. */
   readonly peers: readonly PeerReport[];
 }

@@ -106,6 +106,7 @@ export function decodeStatus(body: Uint8Array): NodeReport {
     version: status.version,
     authEnabled: status.authEnabled,
     lacksClusterSecret: status.lacksClusterSecret,
+    limitWarnings: status.limitWarnings,
     peers: peers.map((peer) => ({
       id: checkedId(peer.nodeId),
       matchIndex: Number(peer.matchIndex),

@@ -9,7 +9,8 @@ import { NO_CLUSTER_SECRET_WARNING } from "@d-engine/client/internal";
 /** Returns problems that need an operator's attention even though the cluster is available. */
 export function clusterWarnings(reports: readonly NodeReport[]): readonly string[] {
   const isExposed = reports.some((report) => report.authEnabled && report.lacksClusterSecret);
-  return isExposed ? [NO_CLUSTER_SECRET_WARNING] : [];
+  const limits = new Set(reports.flatMap((report) => report.limitWarnings ?? []));
+  return [...(isExposed ? [NO_CLUSTER_SECRET_WARNING] : []), ...limits];
 }
 
 /** Returns the `warnings` field for JSON output, omitted if there are none. */

@@ -3,6 +3,7 @@ import { diskFull, rateLimited } from "../driver-errors.js";
 import type { Counters } from "../metrics/metrics.js";
 import type { DriverOptions } from "../options.js";
 import type { Gauge } from "../waiter.js";
+import type { CommandLimit } from "./command-size.js";
 
 /**
  * Selects the limits that apply to a proposal. `normal`: all of them. `renewal`: all except disk
@@ -19,6 +20,7 @@ export interface AdmissionControlSetup {
   /** Returns the error that calls are currently rejected with, if any. */
   readonly notServing: () => Error | undefined;
   readonly commandBytesMax: number;
+  readonly commandLimit?: (() => CommandLimit) | undefined;
   /** Whether writes are rejected because the disk is full. Reads are still served. */
   readonly diskFull: () => boolean;
   /** Returns the reason if writes are rejected because the log is too large. */
@@ -45,13 +47,15 @@ export class AdmissionControl {
     this.#checkWaiting(bytes);
   }
 
-  /** A command too large for a follower request or a log segment would stall the cluster. */
+  /** A member of an older version cannot accept a command that exceeds its own settings. */
   #checkSize(bytes: number): void {
-    const { commandBytesMax } = this.#setup;
-    if (bytes <= commandBytesMax) return;
+    const shared = this.#setup.commandLimit?.();
+    const bytesMax = Math.min(this.#setup.commandBytesMax, shared?.bytesMax ?? Infinity);
+    if (bytes <= bytesMax) return;
+    const where = shared?.setBy === undefined ? "" : ` on node ${shared.setBy}`;
     const message =
       `the write is ${bytes} bytes, but requestBytesMax and segmentBytes allow at most ` +
-      `${commandBytesMax}; use smaller writes, or raise both settings on all members`;
+      `${bytesMax}${where}; use smaller writes, or raise both settings on all members`;
     throw new EngineError("INVALID_REQUEST", message);
   }
 

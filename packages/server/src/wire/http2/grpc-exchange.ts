@@ -12,6 +12,7 @@ import {
   MessageReader,
   type StreamListener,
 } from "@d-engine/rpc/http2";
+import { REQUEST_BYTES_BOUND } from "../message-sizes.js";
 import type { HeldRequest, RequestAccount } from "../request-memory.js";
 
 /** Receives the events of one gRPC call. */
@@ -193,6 +194,11 @@ export class GrpcExchange implements StreamListener, MessageListener, HeldReques
     this.#reader.lend();
   }
 
+  /** From now on, accepts messages up to the largest `requestBytesMax` that a node can have. */
+  acceptAnySize(): void {
+    this.#reader.allow(REQUEST_BYTES_BOUND);
+  }
+
   /** Ends the call with status OK, after all queued messages. */
   end(trailers: CallHeaders = none): void {
     this.begin();
@@ -231,7 +237,8 @@ export class GrpcExchange implements StreamListener, MessageListener, HeldReques
     const bytes = this.#reader.bufferedBytes + kept;
     if (bytes === this.#countedBytes) return;
     this.#countedBytes = bytes;
-    this.#requests.set(this, bytes);
+    if (this.#reader.isOversized) this.#requests.setOversized(this, bytes);
+    else this.#requests.set(this, bytes);
   }
 }
 

@@ -313,6 +313,10 @@ class StreamCall extends CarriedCall implements ExchangeListener {
     this.exchange.lend();
   }
 
+  acceptAnySize(): void {
+    this.exchange.acceptAnySize();
+  }
+
   sendPieces(pieces: readonly Uint8Array[], taken?: () => void): void {
     if (!this.isOver) this.exchange.send(pieces, taken);
   }
