@@ -2,7 +2,7 @@ import { findLeftovers, findTimerLeak } from "./checkers/bounded-resources.js";
 import type { HistoryOperation } from "./checkers/history.js";
 import { checkHistory, type HistoryCounts } from "./checkers/linearizability.js";
 import { refusalsAreFinal } from "./checkers/refusals-are-final.js";
-import { lostMembersReturn } from "./checkers/self-healing.js";
+import { lostMembersReturn, replacedVotersReturn } from "./checkers/self-healing.js";
 import { unsettledMembers } from "./checkers/settled-membership.js";
 import { findStorm } from "./checkers/stability.js";
 import { Cluster } from "./cluster/cluster.js";
@@ -10,9 +10,11 @@ import type { SimulatedNode } from "./cluster/simulated-node.js";
 import { Coordination } from "./coordination/coordination.js";
 import { brokenOf, isAnsweredEnough, ruleOf } from "./run-helpers.js";
 import { FaultInjector } from "./swarm/inject-faults.js";
+import { SMALL_SEGMENT_BYTES } from "./swarm/mixed-limits.js";
 import type { Plan } from "./swarm/plan.js";
 import { drawClients } from "./workload/draw-clients.js";
 import { EmbeddedCaller } from "./workload/embedded-caller.js";
+import { planLargeWrites, smallestLimitHolds } from "./workload/large-writes.js";
 import type { SimulatedClient } from "./workload/simulated-client.js";
 
 /**
@@ -40,6 +42,7 @@ export class Run {
   begin(): void {
     for (const node of this.cluster.nodes) node.start();
     this.startClients();
+    planLargeWrites(this.cluster);
   }
 
   startClients(): void {
@@ -56,8 +59,10 @@ export class Run {
     if (isStranded(this.cluster)) return await this.#finishStranded();
     const { nodes, witness } = this.cluster;
     await this.#phase(() => this.#healAndElect());
+    await this.#phase(() => replacedVotersReturn(this.cluster, this.#transferMs));
     await this.#phase(() => lostMembersReturn(this.cluster, this.#transferMs));
     await this.#phase(() => this.#settle());
+    await this.#phase(() => smallestLimitHolds(this.cluster, this.#healthy));
     for (const node of nodes) node.countMetrics();
     return witness.violation === undefined ? this.#judge() : undefined;
   }
@@ -197,7 +202,7 @@ export class Run {
   /** Checks that an idle, healthy cluster sends little and leaks nothing. */
   async #idle(): Promise<void> {
     const { world, witness, network, nodes } = this.cluster;
-    const { raft, voters, disk } = this.#plan;
+    const { raft, voters, disk, limits } = this.#plan;
     const { electionTimeoutMs, heartbeatIntervalMs, logCacheBytes, inflightMessagesMax } = raft;
     const durationMs = idleElectionTimeouts * electionTimeoutMs;
     const term = this.#highestTerm;
@@ -225,7 +230,7 @@ export class Run {
         status: driver.status(),
         metrics: driver.metrics(),
         files: files.fileCount,
-        segmentBytes: disk.segmentBytesMin ?? disk.segmentBytes,
+        segmentBytes: disk.segmentBytesMin ?? (limits ? SMALL_SEGMENT_BYTES : disk.segmentBytes),
         logCacheBytes,
         inflightMessagesMax,
         snapshotsKept: disk.snapshotsKept ?? 2,
@@ -295,11 +300,14 @@ export class Run {
    * two per node, sequentially (seeds 502982, 442329987561027).
    */
   get #transferMs(): number {
-    const { snapshots, workload, network, disk } = this.#plan;
+    const { snapshots, workload, network, disk, limits } = this.#plan;
     if (snapshots === undefined) return 0;
     const { snapshotBytesPerSecond, snapshotChunkBytes, snapshotWindowChunks } = snapshots;
     const { records, events } = this.cluster.equalStores.twin;
-    const bytes = 2_000 + (records.size + events.length) * (workload.paddingBytes + 200);
+    // A large value is in the history, and may be the current record too.
+    const largeBytes = (limits?.largeWrites ?? []).reduce((sum, { bytes }) => sum + 2 * bytes, 0);
+    const bytes =
+      2_000 + largeBytes + (records.size + events.length) * (workload.paddingBytes + 200);
     const atRateMs = snapshotBytesPerSecond === 0 ? 0 : (1_000 * bytes) / snapshotBytesPerSecond;
     const windows = Math.ceil(bytes / (snapshotChunkBytes * snapshotWindowChunks));
     // The receiver writes chunks to disk one at a time (seed 600828).

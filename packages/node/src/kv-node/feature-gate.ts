@@ -11,6 +11,7 @@ import type { EngineError } from "@d-engine/core";
  * - 6: commands used only by the etcd API
  * - 7: wall-clock expiry and count compares
  * - 8: deep transactions and large deletes, and reserved node IDs
+ * - 9: the record of a replaced voter that is expected back
  */
 export const KV_COMMANDS_LEVEL = 2;
 export const AUTH_LEVEL = 3;
@@ -19,8 +20,9 @@ export const PLACES_LEVEL = 5;
 export const ETCD_LEVEL = 6;
 export const EXPIRY_LEVEL = 7;
 export const ETCD_PARITY_LEVEL = 8;
+export const EXPECTED_MEMBER_LEVEL = 9;
 
-export const FEATURE_LEVEL = 8;
+export const FEATURE_LEVEL = 9;
 
 /** Checks whether all members support a feature level. */
 export interface FeatureGate {

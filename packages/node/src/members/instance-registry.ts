@@ -1,5 +1,5 @@
 import type { LogIndex, MembershipConfiguration, NodeId } from "@d-engine/core";
-import type { Place } from "../driver/membership/system-command.js";
+import type { ExpectedMember, Place } from "../driver/membership/system-command.js";
 import { ETCD_PARITY_LEVEL } from "../kv-node/feature-gate.js";
 import { MemberReservations } from "./member-reservations.js";
 
@@ -21,6 +21,8 @@ export const REMOVALS_MAX = 256;
  */
 export class InstanceRegistry {
   readonly reservations = new MemberReservations();
+  /** The voter that is being replaced, until it has been added again (rule: voter-replacement). */
+  expected: ExpectedMember | undefined;
   #level = 1;
   readonly #instances = new Map<NodeId, string>();
   readonly #removals = new Map<NodeId, Removal>();
@@ -97,6 +99,10 @@ export class InstanceRegistry {
       for (const id of this.#members ?? []) if (!current.has(id)) this.reservations.retire(id);
     }
     this.reservations.configured(configuration);
+    const awaited = this.expected?.nodeId;
+    if (awaited !== undefined && current.has(awaited) && !this.isMember(awaited)) {
+      this.expected = undefined;
+    }
     this.#members = current;
     for (const [id, instanceId] of this.instances) {
       if (current.has(id)) continue;

@@ -3,7 +3,7 @@ import { KvStateMachine } from "@d-engine/kv";
 import { describe, expect, it } from "vitest";
 import { promotionOf } from "../driver/membership/reserved-ids.js";
 import { encodeSystemCommand, type SystemCommand } from "../driver/membership/system-command.js";
-import { ETCD_PARITY_LEVEL } from "../kv-node/feature-gate.js";
+import { ETCD_PARITY_LEVEL, EXPECTED_MEMBER_LEVEL } from "../kv-node/feature-gate.js";
 import { SystemStateMachine } from "./system-state-machine.js";
 
 type Machine = SystemStateMachine<unknown>;
@@ -77,5 +77,30 @@ describe("reserved node IDs", () => {
     const machine = start(level);
     configure(machine, [1, 2]);
     expect(restored(machine).highestFormerId).toBe(highest);
+  });
+});
+
+describe("the record of a replaced voter", () => {
+  const member = { nodeId: 3 as NodeId, address: "a:3" };
+
+  it("survives snapshots before and after the removal, and ends when the node is added again", () => {
+    const machine = start(EXPECTED_MEMBER_LEVEL);
+    apply(machine, { kind: "expectMember", member });
+    const before = restored(machine);
+    before.configured(configuration(0, [1, 2, 3], []));
+    configure(before, [1, 2]);
+    const after = restored(before);
+    after.configured(configuration(after.lastApplied, [1, 2], []));
+    configure(after, [1, 2, 4]);
+    expect(after.expectedMember).toEqual(member);
+    configure(after, [1, 2, 4], [3]);
+    expect(after.expectedMember).toBeUndefined();
+  });
+
+  it("can be withdrawn", () => {
+    const machine = start(EXPECTED_MEMBER_LEVEL);
+    apply(machine, { kind: "expectMember", member });
+    apply(machine, { kind: "expectMember", member: undefined });
+    expect(restored(machine).expectedMember).toBeUndefined();
   });
 });

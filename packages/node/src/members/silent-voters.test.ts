@@ -8,6 +8,7 @@ import {
   type RaftStatus,
 } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
+import { decodeSystemCommand, type ExpectedMember } from "../driver/membership/system-command.js";
 import { SilentVoters } from "./silent-voters.js";
 
 interface Arranged {
@@ -16,7 +17,11 @@ interface Arranged {
   /** Milliseconds of silence by node ID. Unlisted nodes are responsive. */
   readonly silent: Readonly<Record<number, number>>;
   readonly replaceAfterMs?: number;
-  readonly refuse?: string;
+  readonly refuse?: EngineError;
+  /** The node that an earlier leader has recorded as expected back. */
+  readonly expected?: number;
+  /** Whether a member runs a version that cannot read that record. */
+  readonly hasOldMember?: boolean;
   readonly leaderReady?: boolean;
   /** How long the leader has been observing its peers. */
   readonly witnessedMs?: number;
@@ -35,12 +40,18 @@ function leaderOf({ voters, ready = [], silent, replaceAfterMs = 5_000, ...more 
   };
   const logger: Logger = { info: say, warn: say, error: say };
   let nowMs = 0;
+  let recorded: ExpectedMember | undefined =
+    more.expected === undefined
+      ? undefined
+      : { nodeId: nodeId(more.expected), address: `n:${more.expected}` };
+  const records: (number | undefined)[] = [];
   const change = async (asked: MembershipChange): Promise<void> => {
-    if (more.refuse !== undefined) throw new EngineError("QUORUM_AT_RISK", more.refuse);
+    if (more.refuse !== undefined) throw more.refuse;
     changes.push(asked);
     if (asked.kind === "removeNode") members = members.filter(({ id }) => id !== asked.nodeId);
     if (asked.kind === "addNode") {
       members.push({ id: asked.nodeId, address: asked.address, status: "promotable" });
+      recorded = undefined;
     }
     if (asked.kind !== "promoteLearner") return;
     members = members.map((one) => (one.id === asked.nodeId ? { ...one, status: "active" } : one));
@@ -61,6 +72,15 @@ function leaderOf({ voters, ready = [], silent, replaceAfterMs = 5_000, ...more 
         .filter(({ id, status }) => status === "promotable" && !(silent[id]! > 0))
         .map(({ id }): NodeId => id),
     change,
+    recorded: () => recorded,
+    features: {
+      refusal: () => (more.hasOldMember ? new EngineError("VERSION_MISMATCH", "old") : undefined),
+    },
+    propose: async (bytes) => {
+      const command = decodeSystemCommand(bytes);
+      if (command.kind === "expectMember") recorded = command.member;
+      records.push(recorded?.nodeId);
+    },
     clock: { nowMs: () => nowMs } as ConstructorParameters<typeof SilentVoters>[0]["clock"],
     logger,
   });
@@ -69,7 +89,8 @@ function leaderOf({ voters, ready = [], silent, replaceAfterMs = 5_000, ...more 
     keeper.tick();
     await new Promise(setImmediate);
   };
-  return { changes, lines, look, voters: () => members.filter((m) => m.status === "active") };
+  const active = () => members.filter((member) => member.status === "active");
+  return { changes, records, lines, look, voters: active };
 }
 
 describe("SilentVoters", () => {
@@ -91,6 +112,7 @@ describe("SilentVoters", () => {
     expect(leader.changes).toEqual([
       { kind: "removeNode", nodeId: 4 },
       { kind: "promoteLearner", nodeId: 6, status: "active" },
+      { kind: "addNode", nodeId: 4, address: "n:4", status: "promotable" },
     ]);
     for (let look = 0; look < 5; look++) await leader.look();
     expect(leader.voters().map(({ id }) => id)).toEqual([1, 2, 5, 6, 7]);
@@ -120,9 +142,64 @@ describe("SilentVoters", () => {
   });
 
   it("logs once that a replacement would risk the quorum, and keeps retrying", async () => {
-    const refuse = "the change would leave voters 1, 2 without a majority";
+    const refuse = new EngineError("QUORUM_AT_RISK", "voters 1, 2 would have no majority");
     const leader = leaderOf({ voters: [1, 2, 3], ready: [4], silent: { 3: 9_000 }, refuse });
     for (let look = 0; look < 3; look++) await leader.look();
-    expect(leader.lines).toEqual([`cannot replace an unresponsive member yet: ${refuse}`]);
+    expect(leader.lines).toEqual([`cannot replace an unresponsive member yet: ${refuse.message}`]);
+    expect(leader.records).toEqual([3]);
+  });
+
+  it("finishes an earlier leader's replacement, even if its own replace_after_ms is 0", async () => {
+    const leader = leaderOf({
+      voters: [1, 2],
+      ready: [4],
+      silent: {},
+      expected: 3,
+      replaceAfterMs: 0,
+    });
+    for (let look = 0; look < 3; look++) await leader.look();
+    expect(leader.changes).toEqual([
+      { kind: "promoteLearner", nodeId: 4, status: "active" },
+      { kind: "addNode", nodeId: 3, address: "n:3", status: "promotable" },
+    ]);
+  });
+
+  it("waits only briefly for a successor before it adds the voter again", async () => {
+    const leader = leaderOf({ voters: [1, 2], silent: {}, expected: 3 });
+    for (let look = 0; look < 4; look++) await leader.look();
+    expect(leader.changes).toEqual([]);
+    await leader.look();
+    expect(leader.changes).toMatchObject([{ kind: "addNode", nodeId: 3 }]);
+  });
+
+  it("withdraws the record of a voter that responded before it was removed", async () => {
+    const leader = leaderOf({ voters: [1, 2, 3], ready: [4], silent: {}, expected: 3 });
+    for (let look = 0; look < 3; look++) await leader.look();
+    expect(leader).toMatchObject({ records: [undefined], changes: [] });
+  });
+
+  it("gives up on a voter whose address another member has taken", async () => {
+    const refuse = new EngineError("INVALID_REQUEST", "address n:3 belongs to node 4");
+    const leader = leaderOf({ voters: [1, 2, 4], silent: {}, expected: 3, refuse });
+    for (let look = 0; look < 3; look++) await leader.look();
+    expect(leader.records).toEqual([undefined]);
+    expect(leader.lines).toEqual([`cannot add the replaced node 3 again: ${refuse.message}`]);
+  });
+
+  it("replaces a voter without a record beside an older version, and says what to check", async () => {
+    const leader = leaderOf({
+      voters: [1, 2, 3],
+      ready: [4],
+      silent: { 3: 5_000 },
+      hasOldMember: true,
+    });
+    await leader.look();
+    expect(leader.changes.map(({ kind }) => kind)).toEqual([
+      "removeNode",
+      "promoteLearner",
+      "addNode",
+    ]);
+    expect(leader.records).toEqual([]);
+    expect(leader.lines).toEqual([expect.stringContaining('"d-engine member replace 3 n:3"')]);
   });
 });

@@ -7,6 +7,8 @@ import {
   type NodeId,
   type RaftStatus,
 } from "@d-engine/core";
+import { type ExpectedMember, encodeSystemCommand } from "../driver/membership/system-command.js";
+import { EXPECTED_MEMBER_LEVEL, type FeatureGate } from "../kv-node/feature-gate.js";
 import type { FailureDetector } from "./failure-detector.js";
 
 export interface SilentVotersSetup {
@@ -19,6 +21,11 @@ export interface SilentVotersSetup {
   readonly readyLearners: () => readonly NodeId[];
   /** Rejects with no effect if the change would leave no responsive majority. */
   readonly change: (change: MembershipChange) => Promise<unknown>;
+  /** Returns the voter that is being replaced, according to the applied state. */
+  readonly recorded: () => ExpectedMember | undefined;
+  readonly features: FeatureGate;
+  /** Proposes a system command, and resolves once it is applied. */
+  readonly propose: (command: Uint8Array) => Promise<unknown>;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -26,47 +33,65 @@ export interface SilentVotersSetup {
 const checkEveryMs = 500;
 /** With fewer voters, every voter is needed for a majority. */
 const votersMin = 3;
+/** How many checks to wait for a ready learner. A new leader has yet to learn their progress. */
+const successorChecksMax = 4;
 
 /**
  * Replaces long-silent voters with caught-up learners, one at a time. The silent member is re-added
- * as a learner, and is expected to return with a new data directory.
+ * as a learner, and is expected to return with a new data directory (rule: voter-replacement).
  *
  * The wire protocol cannot remove and promote in one change. The silent voter is removed first: it
  * contributes nothing to a majority, so fault tolerance between the two changes is the same as
  * before. Promoting first would temporarily require one more responsive voter.
+ *
+ * Before the removal, the leader logs that the voter is expected back. Any later leader finishes
+ * the replacement from that record, whatever its own settings.
  */
 export class SilentVoters {
   readonly #setup: SilentVotersSetup;
   #checkedMs = Number.NEGATIVE_INFINITY;
   #isBusy = false;
   #refusal = "";
-  /** The replaced voter, which has yet to be re-added as a learner. */
-  #expectedBack: Member | undefined;
+  #successorChecks = 0;
+  /** Stands in for the record while a member may not support it. Lost with the leadership. */
+  #unrecorded: ExpectedMember | undefined;
 
   constructor(setup: SilentVotersSetup) {
     this.#setup = setup;
   }
 
   tick(): void {
-    const { replaceAfterMs, clock } = this.#setup;
+    const { replaceAfterMs, recorded, clock } = this.#setup;
+    const expected = recorded() ?? this.#unrecorded;
+    if (replaceAfterMs === 0 && expected === undefined) return;
     const nowMs = clock.nowMs();
-    if (replaceAfterMs === 0 || this.#isBusy || nowMs - this.#checkedMs < checkEveryMs) return;
+    if (this.#isBusy || nowMs - this.#checkedMs < checkEveryMs) return;
     this.#checkedMs = nowMs;
     const status = this.#setup.status();
-    const voters = status.configuration.members.filter((member) => member.status === "active");
-    if (!status.leaderReady) this.#expectedBack = undefined;
-    // With an even number of voters, wait for automatic promotion to make the number odd.
-    if (!status.leaderReady || status.changeOutstanding || voters.length % 2 === 0) return;
-    const silent = this.#longestSilent(voters, status);
-    const [successor] = this.#setup.readyLearners();
-    if (this.#expectedBack !== undefined) void this.#work(() => this.#readdAsLearner());
-    else if (silent !== undefined && successor !== undefined && voters.length >= votersMin) {
-      void this.#work(() => this.#replace(silent, successor));
-    }
+    if (!status.leaderReady) {
+      this.#unrecorded = undefined;
+      this.#successorChecks = 0;
+    } else if (!status.changeOutstanding) void this.#work(() => this.#advance(status, expected));
   }
 
-  #longestSilent(voters: readonly Member[], { peers }: RaftStatus): Member | undefined {
+  async #advance(status: RaftStatus, expected: ExpectedMember | undefined): Promise<void> {
+    const { members } = status.configuration;
+    if (expected !== undefined && !members.some(({ id }) => id === expected.nodeId)) {
+      return await this.#finish(expected);
+    }
+    this.#unrecorded = undefined;
+    const silent = this.#longestSilent(status);
+    const [successor] = this.#setup.readyLearners();
+    if (silent !== undefined && successor !== undefined) await this.#replace(silent, successor);
+    // The replacement is off. If an operator removes the node later, it must stay removed.
+    else await this.#record(undefined);
+  }
+
+  #longestSilent({ configuration, peers }: RaftStatus): Member | undefined {
     const { self, replaceAfterMs, witnessed } = this.#setup;
+    const voters = configuration.members.filter(isVoter);
+    // With an even number of voters, wait for automatic promotion to make the number odd.
+    if (replaceAfterMs === 0 || voters.length < votersMin || voters.length % 2 === 0) return;
     const silenceOf = ({ id }: Member): number =>
       id === self ? 0 : (peers.find((peer) => peer.id === id)?.silentMs ?? 0);
     return voters
@@ -74,23 +99,52 @@ export class SilentVoters {
       .sort((a, b) => silenceOf(b) - silenceOf(a))[0];
   }
 
-  async #replace(silent: Member, successor: NodeId): Promise<void> {
-    const { change, status, logger, replaceAfterMs } = this.#setup;
-    const { id } = silent;
-    await change({ kind: "removeNode", nodeId: id });
-    this.#expectedBack = silent;
-    logger.warn(
-      `node ${id} was silent for ${replaceAfterMs} ms (replace_after_ms): node ${successor} votes in its place`,
-    );
-    // The leader may have promoted the learner automatically in the meantime.
-    if (status().changeOutstanding || !this.#setup.readyLearners().includes(successor)) return;
-    await change({ kind: "promoteLearner", nodeId: successor, status: "active" });
+  async #replace({ id: nodeId, address }: Member, successor: NodeId): Promise<void> {
+    const { change, features, logger, replaceAfterMs } = this.#setup;
+    const expected = { nodeId, address };
+    const refusal = features.refusal(EXPECTED_MEMBER_LEVEL);
+    if (refusal === undefined) await this.#record(expected);
+    await change({ kind: "removeNode", nodeId });
+    const replaced = `node ${nodeId} was silent for ${replaceAfterMs} ms (replace_after_ms): node ${successor} votes in its place`;
+    if (refusal === undefined) logger.warn(replaced);
+    else {
+      this.#unrecorded = expected;
+      logger.warn(
+        `${replaced}; a member may run an older version, so only this leader expects node ` +
+          `${nodeId} back: if it is not listed as a learner soon, run "d-engine member replace ${nodeId} ${address}"`,
+      );
+    }
+    await this.#finish(expected);
   }
 
-  async #readdAsLearner(): Promise<void> {
-    const { id: nodeId, address } = this.#expectedBack!;
-    this.#expectedBack = undefined;
-    await this.#setup.change({ kind: "addNode", nodeId, address, status: "promotable" });
+  /** Promotes a learner in place of the removed voter, and then re-adds that voter as a learner. */
+  async #finish({ nodeId, address }: ExpectedMember): Promise<void> {
+    const { change, status, readyLearners, logger } = this.#setup;
+    const { changeOutstanding, configuration } = status();
+    // The leader may be promoting the learner automatically.
+    if (changeOutstanding) return;
+    if (configuration.members.filter(isVoter).length % 2 === 0) {
+      const [successor] = readyLearners();
+      if (successor !== undefined) {
+        await change({ kind: "promoteLearner", nodeId: successor, status: "active" });
+      } else if (this.#successorChecks++ < successorChecksMax) return;
+    }
+    try {
+      await change({ kind: "addNode", nodeId, address, status: "promotable" });
+    } catch (error) {
+      if (!isEngineError(error, "INVALID_REQUEST")) throw error;
+      // For example, another member has taken the address. Retrying would block other replacements.
+      await this.#record(undefined);
+      logger.warn(`cannot add the replaced node ${nodeId} again: ${error.message}`);
+    }
+    this.#unrecorded = undefined;
+    this.#successorChecks = 0;
+  }
+
+  async #record(member: ExpectedMember | undefined): Promise<void> {
+    const { recorded, propose } = this.#setup;
+    if (recorded()?.nodeId === member?.nodeId) return;
+    await propose(encodeSystemCommand({ kind: "expectMember", member }));
   }
 
   /** Runs one step. A rejected change has no effect, so the next check simply retries. */
@@ -109,4 +163,8 @@ export class SilentVoters {
       this.#isBusy = false;
     }
   }
+}
+
+function isVoter({ status }: Member): boolean {
+  return status === "active";
 }

@@ -164,7 +164,7 @@ export async function startMember<Result, Way extends PeerWay>(
     logger,
   });
   const features = featuresOf(setup, stateMachine, { driver, peers });
-  replaceSilentVoters(driver, witnessed, founding, setup);
+  replaceSilentVoters(setup, stateMachine, witnessed, { driver, founding, features });
   registrar = instances;
   reviewLimits = followLimits(limits, driver);
   if (founding !== undefined) followBootstrap(founding, { driver, instances, peers });
@@ -268,10 +268,10 @@ function followBootstrap<Result, Way extends PeerWay>(
 }
 
 function replaceSilentVoters<Result, Way extends PeerWay>(
-  driver: Driver<Result>,
-  witnessed: FailureDetector,
-  founding: ClusterBootstrap | undefined,
   { replaceAfterMs = 0, clock, logger = silentLogger }: MemberSetup<Result, Way>,
+  records: SystemStateMachine<Result>,
+  witnessed: FailureDetector,
+  { driver, founding, features }: Pick<Member<Result, Way>, "driver" | "founding" | "features">,
 ): void {
   const voters = new SilentVoters({
     self: driver.identity.nodeId,
@@ -280,6 +280,9 @@ function replaceSilentVoters<Result, Way extends PeerWay>(
     status: () => driver.status(),
     readyLearners: () => driver.readyLearners,
     change: (change) => driver.changeMembership(change),
+    recorded: () => records.expectedMember,
+    features,
+    propose: (command) => driver.proposeSystem(command),
     clock,
     logger,
   });

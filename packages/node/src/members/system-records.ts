@@ -33,7 +33,8 @@ export type SystemRecord =
     }
   | ({ readonly kind: "place"; readonly nodeId: NodeId } & Place)
   | ({ readonly kind: "reservation"; readonly nodeId: NodeId } & Reservation)
-  | { readonly kind: "highestId"; readonly nodeId: NodeId };
+  | { readonly kind: "highestId"; readonly nodeId: NodeId }
+  | { readonly kind: "expected"; readonly nodeId: NodeId; readonly address: string };
 
 const namespace = SNAPSHOT_NAMESPACE.system;
 const kinds = {
@@ -43,6 +44,7 @@ const kinds = {
   place: 4,
   reservation: 5,
   highestId: 6,
+  expected: 7,
 } as const;
 const levelKeyBytes = 2;
 const levelTag = 0x08;
@@ -76,7 +78,15 @@ export function systemRecords(registry: InstanceRegistry): readonly SnapshotReco
     ...levelRecords(registry.level),
     ...places,
     ...reservationRecords(registry),
+    ...expectedRecords(registry),
   ];
+}
+
+function expectedRecords({ expected }: InstanceRegistry): readonly SnapshotRecord[] {
+  if (expected === undefined) return [];
+  const schema = systemSnapshot.ExpectedMemberRecordSchema;
+  const value = toBinary(schema, create(schema, { address: expected.address }));
+  return [{ key: keyOf(kinds.expected, expected.nodeId), value }];
 }
 
 function reservationRecords({ reservations }: InstanceRegistry): readonly SnapshotRecord[] {
@@ -116,6 +126,7 @@ export function readSystemRecord({ key, value }: SnapshotRecord): SystemRecord {
   const nodeId = id as NodeId;
   if (kind === kinds.place) return { kind: "place", nodeId, ...readPlace(value) };
   if (kind === kinds.reservation) return { kind: "reservation", nodeId, ...readReservation(value) };
+  if (kind === kinds.expected) return { kind: "expected", nodeId, address: readExpected(value) };
   if (kind === kinds.highestId) {
     if (value.length > 0) throw newerVersion("the snapshot has a highest node ID with a value");
     return { kind: "highestId", nodeId };
@@ -219,6 +230,20 @@ function readReservation(value: Uint8Array): Reservation {
       else refuseUnknownField(reader, message, tag, tag >>> 3 <= 2);
     }
     return { promotion: staysLearner ? "manual" : "prompt", index: index as LogIndex };
+  });
+}
+
+function readExpected(value: Uint8Array): string {
+  const message = "ExpectedMemberRecord";
+  return reading(message, () => {
+    const reader = new Reader(value);
+    let address = "";
+    while (reader.hasMore()) {
+      const tag = reader.tag(message);
+      if (tag === addressTag) address = textOf(reader, `${message}.address`);
+      else refuseUnknownField(reader, message, tag, tag >>> 3 <= 1);
+    }
+    return address;
   });
 }
 

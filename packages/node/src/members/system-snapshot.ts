@@ -122,6 +122,10 @@ export class SystemRestoration implements StateRestoration {
       this.#registry.reservations.retire(read.nodeId);
       return;
     }
+    if (read.kind === "expected") {
+      this.#registry.expected = { nodeId: read.nodeId, address: read.address };
+      return;
+    }
     const { nodeId, instanceId } = read;
     if (read.kind === "instance") {
       this.#registry.restoreInstance(nodeId, instanceId);

@@ -10,6 +10,7 @@ import {
 } from "@d-engine/core";
 import {
   decodeSystemCommand,
+  type ExpectedMember,
   isSystemCommand,
   type Place,
   placeOf,
@@ -105,6 +106,11 @@ export class SystemStateMachine<Result> implements StateMachine<Result> {
     return this.#registry.reservations.promotionOf(id);
   }
 
+  /** The voter that is being replaced, until it has been added again as a learner. */
+  get expectedMember(): ExpectedMember | undefined {
+    return this.#registry.expected;
+  }
+
   /** The feature level that all members have announced support for. */
   get level(): number {
     return this.#registry.level;
@@ -153,6 +159,9 @@ export class SystemStateMachine<Result> implements StateMachine<Result> {
           promotion: command.promotion,
           index,
         });
+        return;
+      case "expectMember":
+        this.#registry.expected = command.member;
         return;
       default:
         assertNever(command);

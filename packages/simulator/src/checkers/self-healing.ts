@@ -41,6 +41,19 @@ export async function lostMembersReturn(
   );
 }
 
+/** Self-healing: a voter that gave way to a learner is added again, whoever leads by then. */
+export async function replacedVotersReturn(
+  { plan, world, witness, replacedVoters }: Cluster<ClusterPlan>,
+  copyMs: number,
+): Promise<void> {
+  if (replacedVoters.missing.length === 0) return;
+  const withinMs = pausesMs + electionTimeouts * plan.raft.electionTimeoutMs + copyMs;
+  await world.run(world.nowMs + withinMs, () => replacedVoters.missing.length === 0);
+  const { missing } = replacedVoters;
+  if (missing.length === 0 || witness.violation !== undefined) return;
+  witness.report("L7", `node ${missing.join(", ")} was replaced, and never added again`);
+}
+
 /** A rolled-back node need not be replaced if no peer saw its later incarnations. */
 function hasRecovered(
   { driver, isDamaged, hasTwin }: SimulatedNode,

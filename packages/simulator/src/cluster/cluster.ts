@@ -24,6 +24,7 @@ import { NodeMirror } from "../checkers/node-mirror.js";
 import { OneDirectoryPerMember } from "../checkers/one-directory.js";
 import { quorumKept } from "../checkers/quorum-kept.js";
 import { quorumOverlap } from "../checkers/quorum-overlap.js";
+import { ReplacedVoters } from "../checkers/replaced-voters.js";
 import { Roster } from "../checkers/roster.js";
 import { stateMachineSafety } from "../checkers/state-machine-safety.js";
 import { syncBeforeSend } from "../checkers/sync-before-send.js";
@@ -31,6 +32,7 @@ import { Witness } from "../checkers/witness.js";
 import { NodeDisk } from "../disk/node-disk.js";
 import { Network } from "../network/network.js";
 import { Prng } from "../prng.js";
+import { segmentBytesAt } from "../swarm/mixed-limits.js";
 import type { ClusterPlan, Plan } from "../swarm/plan.js";
 import type { Process } from "../world/process.js";
 import type { StallProfile } from "../world/process-clock.js";
@@ -67,6 +69,7 @@ export class Cluster<P extends ClusterPlan = Plan> {
   readonly coverage = new Coverage();
   readonly appliedOnce = new AppliedOnce();
   readonly oneDirectory = new OneDirectoryPerMember();
+  readonly replacedVoters = new ReplacedVoters();
   readonly equalStates = new EqualStates();
   readonly equalStores = new EqualStores(() => this.world.nowMs);
   /** Node n is at index n - 1. The last ones may not be members yet. */
@@ -229,6 +232,7 @@ export class Cluster<P extends ClusterPlan = Plan> {
     const { plan, world } = this;
     const random = this.random.split(`node ${id}`);
     const { electionTimeoutMs } = plan.raft;
+    const segmentBytes = (incarnation: number): number => segmentBytesAt(plan, id, incarnation);
     return {
       id,
       members,
@@ -238,7 +242,7 @@ export class Cluster<P extends ClusterPlan = Plan> {
         const mirror = new NodeMirror(memberId);
         mirrors.set(id, mirror);
         const name = number === 1 ? "disk" : `disk ${number}`;
-        return { disk: new NodeDisk(plan.disk, random.split(name)), mirror };
+        return { disk: new NodeDisk(plan.disk, random.split(name), segmentBytes), mirror };
       },
       enrolled: id <= members.length || id >= twinsFrom,
       witness: this.witness,
@@ -251,6 +255,7 @@ export class Cluster<P extends ClusterPlan = Plan> {
         unset: plan.disk.segmentBytesMin === undefined ? [] : ["logTailBytes", "snapshotsKept"],
       },
       replaceAfterMs: plan.replaceAfterMs,
+      limitsAt: plan.limits && ((incarnation) => ({ segmentBytes: segmentBytes(incarnation) })),
       stalls: this.stalls,
       price: {
         stepMs: plan.stepMs ?? defaultPrice.stepMs,
@@ -263,6 +268,7 @@ export class Cluster<P extends ClusterPlan = Plan> {
       entered: (node) => this.#touched.add(node),
       onLog: (node, message) => {
         this.coverage.logged(message);
+        this.replacedVoters.logged(node.id, message, node.driver?.configuration);
         world.note("log", node.id, message.length, () => message);
       },
       onState: (node, machine) => this.compareState(node, machine),
@@ -293,6 +299,7 @@ export class Cluster<P extends ClusterPlan = Plan> {
       if (driver === undefined || machine === undefined) continue;
       const status = driver.status();
       this.roster.observe(status);
+      this.replacedVoters.observe(status.committedConfiguration);
       this.witness.stepped(node.mirror, status, node.statusBefore);
       this.coverage.stepped(status, node.statusBefore);
       this.onStepped?.(node, status);

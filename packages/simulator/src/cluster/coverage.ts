@@ -139,6 +139,7 @@ const coverageNames = [
   "lost member taken in again",
   "lost member replaced by hand",
   "silent voter gave way to a learner",
+  "large write stored",
   "majority of the directories lost",
   "address led to another cluster",
   "client of another cluster answered",

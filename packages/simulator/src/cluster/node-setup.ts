@@ -1,5 +1,5 @@
 import type { Member, RaftOptions, StateMachine } from "@d-engine/core";
-import type { DriverMetrics, DriverOptions, GivenAddress } from "@d-engine/node";
+import type { AnnouncedLimits, DriverMetrics, DriverOptions, GivenAddress } from "@d-engine/node";
 import type { NodeMirror } from "../checkers/node-mirror.js";
 import type { Witness } from "../checkers/witness.js";
 import type { NodeDisk } from "../disk/node-disk.js";
@@ -40,6 +40,8 @@ export interface SimulatedNodeSetup {
    * (manual only)
    */
   readonly replaceAfterMs?: number | undefined;
+  /** Returns the limits that one start of the node announces. @defaultValue none */
+  readonly limitsAt?: ((incarnation: number) => AnnouncedLimits) | undefined;
   readonly stalls: StallProfile;
   /** The simulated cost of work. @defaultValue 1 µs per step */
   readonly price?: WorkPrice;

@@ -93,6 +93,7 @@ export async function startSimulated(
     crc32,
     raftOptions: setup.raftOptions,
     options: setup.driverOptions,
+    limits: setup.limitsAt?.(process.incarnation),
     replaceAfterMs,
     logger,
   });

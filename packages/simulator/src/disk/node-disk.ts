@@ -28,11 +28,18 @@ export class NodeDisk {
   /** A multiplier for all durations, set by faults. */
   slowness = 1;
   readonly #profile: NodeDiskProfile;
+  readonly #segmentBytesAt: (incarnation: number) => number;
   readonly #random: Prng;
   readonly #disk: SimulatedDisk;
   #process: Process | undefined;
 
-  constructor(profile: NodeDiskProfile, random: Prng) {
+  /** `segmentBytesAt` returns the segment size for one start of the node. */
+  constructor(
+    profile: NodeDiskProfile,
+    random: Prng,
+    segmentBytesAt: (incarnation: number) => number = () => profile.segmentBytes,
+  ) {
+    this.#segmentBytesAt = segmentBytesAt;
     this.#profile = profile;
     this.#random = random;
     this.#disk = new SimulatedDisk({
@@ -56,7 +63,7 @@ export class NodeDisk {
       crc32,
       sha256: nodeSha256,
       randomBytes: (count) => Uint8Array.from({ length: count }, () => this.#random.uint32()),
-      segmentBytes: this.#profile.segmentBytes,
+      segmentBytes: this.#segmentBytesAt(process.incarnation),
       snapshotSyncBytes: 256,
       ...(segmentBytesMin === undefined ? {} : { segmentBytesMin }),
       ...(snapshotsKept === undefined ? {} : { snapshotsKept }),

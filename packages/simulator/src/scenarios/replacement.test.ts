@@ -1,7 +1,7 @@
 import type { NodeId } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
 import type { SimulatedNode } from "../cluster/simulated-node.js";
-import { Script } from "../testing/script.js";
+import { quietPlan, Script } from "../testing/script.js";
 
 const replaceAfterMs = 2_000;
 
@@ -92,6 +92,25 @@ describe("automatic membership changes", () => {
     );
     await script.end();
   });
+
+  it.each([true, false])(
+    "are finished by the next leader if the old one crashes after the removal (autoPromote: %s)",
+    async (autoPromote) => {
+      const raft = { ...quietPlan.raft, autoPromote };
+      const script = await Script.startCalm({ voters: 5, learners: 1, replaceAfterMs, raft });
+      const leader = await leaderOf(script);
+      const [silent] = script.others(leader, script.node(6)) as [SimulatedNode];
+      const { roster } = script.cluster;
+      silent.crash("process");
+      await script.until("the removal", () => !roster.has(silent.id));
+      leader.crash("process");
+      await script.until("the voter to be added again", () => roster.has(silent.id));
+      const members = script.members(await script.leader());
+      expect(members).toContain(`${silent.id} promotable`);
+      expect(members).toContain("6 active");
+      await script.end();
+    },
+  );
 
   it("keep an initial member as a voter until the cluster has bootstrapped", async () => {
     const plan = { voters: 3, learners: 1, replaceAfterMs };

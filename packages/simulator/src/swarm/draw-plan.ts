@@ -1,5 +1,6 @@
 import type { CoordinationProfile } from "../coordination/profile.js";
 import { Prng } from "../prng.js";
+import { drawMixedLimits } from "./mixed-limits.js";
 import type {
   BrokenNode,
   Ending,
@@ -73,6 +74,8 @@ export function drawPlan(seed: number, limits: PlanLimits = { faultyMs: 10_000 }
     faults,
     addressesMove: faults.some(({ kind }) => kind === "stranger"),
     ...(replaceAfterMs === undefined ? {} : { replaceAfterMs }),
+    ...(replaceAfterMs ? drawReplacerCrash(new Prng(seed).split("replacer"), roundTripMs) : {}),
+    ...drawMixedLimits(new Prng(seed).split("limits"), disk.segmentBytes, faultyMs),
     ending:
       replaceAfterMs === undefined
         ? drawEnding(random.split("ending"), voters, learners)
@@ -87,6 +90,11 @@ export function drawPlan(seed: number, limits: PlanLimits = { faultyMs: 10_000 }
 function drawReplacement(random: Prng, electionTimeoutMs: number): number | undefined {
   const times = random.pick([undefined, undefined, 0, random.uniform(2, 5)]);
   return times === undefined ? undefined : Math.round(times * electionTimeoutMs);
+}
+
+/** A replacement takes only a few round trips, so other crashes would almost never interrupt it. */
+function drawReplacerCrash(random: Prng, roundTripMs: number): Pick<Plan, "replacerCrashMs"> {
+  return random.chance(0.6) ? { replacerCrashMs: random.uniform(0, 2 * roundTripMs) } : {};
 }
 
 /** Uses frequent snapshots and small chunks, so that a run has many multi-step transfers. */

@@ -46,6 +46,11 @@ export class FaultInjector {
     this.#copies = new VolumeCopier(cluster);
     this.#operator = new Operator(cluster);
     cluster.onStepped = (node, status) => this.#ambushes.stepped(node, status);
+    cluster.replacedVoters.onRemoved = (target) => {
+      const { replacerCrashMs: atMs, raft } = cluster.plan;
+      const downMs = raft.electionTimeoutMs;
+      if (atMs !== undefined) this.plan([{ kind: "crash", atMs, target, how: "process", downMs }]);
+    };
   }
 
   /** Schedules the faults, relative to now. */

@@ -180,6 +180,13 @@ export type SnapshotProfile = Pick<
   | "snapshotBytesPerSecond"
 >;
 
+/** Members that start with different limits, and writes that only the larger limits allow. */
+export interface MixedLimits {
+  /** The probability that a node restarts or joins with small segments. */
+  readonly smallChance: number;
+  readonly largeWrites: readonly { readonly atMs: number; readonly bytes: number }[];
+}
+
 /** A cluster's nodes, network and disks. */
 export interface ClusterPlan {
   readonly seed: number;
@@ -209,6 +216,10 @@ export interface ClusterPlan {
    * @defaultValue lost members are never replaced
    */
   readonly replaceAfterMs?: number;
+  /** Crashes a leader this long after it has removed a silent voter. @defaultValue no crash */
+  readonly replacerCrashMs?: number;
+  /** @defaultValue all members have the same limits */
+  readonly limits?: MixedLimits;
   /** Whether addresses may lead to other clusters. If so, clients are given their cluster id. */
   readonly addressesMove?: boolean;
 }

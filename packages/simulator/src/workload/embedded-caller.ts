@@ -13,6 +13,8 @@ export interface EmbeddedCallerOptions {
   readonly leader?: number | undefined;
   /** @defaultValue the plan's timeout */
   readonly timeoutMs?: number;
+  /** @defaultValue the plan's padding */
+  readonly paddingBytes?: number;
 }
 
 /** Makes calls through a node's embedded client. */
@@ -24,11 +26,12 @@ export class EmbeddedCaller implements Caller {
   #leader: number;
 
   constructor(cluster: Cluster, random: Prng, options: EmbeddedCallerOptions = {}) {
-    const { paddingBytes, timeoutMs } = cluster.plan.workload;
+    const { workload } = cluster.plan;
+    const { paddingBytes = workload.paddingBytes, timeoutMs = workload.timeoutMs } = options;
     this.#cluster = cluster;
     this.#random = random;
     this.#forwards = options.forwards ?? false;
-    this.#bounds = { paddingBytes, timeoutMs: options.timeoutMs ?? timeoutMs };
+    this.#bounds = { paddingBytes, timeoutMs };
     this.#leader = options.leader ?? 0;
   }
 

@@ -2,7 +2,7 @@ import { assertNever, EngineError, type NodeId, nodeId, type Promotion } from "@
 import { create, fromBinary, system, toBinary } from "@d-engine/proto";
 
 /** An internal command that a node writes to the log. */
-export type SystemCommand = RegisterInstance | RaiseLevel | PlaceMember | ReserveId;
+export type SystemCommand = RegisterInstance | RaiseLevel | PlaceMember | ReserveId | ExpectMember;
 
 export interface RegisterInstance {
   readonly kind: "registerInstance";
@@ -30,6 +30,19 @@ export interface ReserveId {
   readonly kind: "reserveId";
   readonly nodeId: NodeId;
   readonly promotion: ReservedPromotion;
+}
+
+/** Records the voter that the leader is about to replace, or withdraws that record. */
+export interface ExpectMember {
+  readonly kind: "expectMember";
+  readonly member: ExpectedMember | undefined;
+}
+
+/** A voter that must be added again as a learner once it has been removed. */
+export interface ExpectedMember {
+  readonly nodeId: NodeId;
+  /** `host:port` */
+  readonly address: string;
 }
 
 export type ReservedPromotion = Exclude<Promotion, "balanced">;
@@ -106,6 +119,8 @@ function messageOf(command: SystemCommand) {
       const value = { nodeId: command.nodeId, staysLearner: command.promotion === "manual" };
       return { case: "reserveId", value } as const;
     }
+    case "expectMember":
+      return { case: "expectMember", value: { ...command.member } } as const;
     default:
       return assertNever(command);
   }
@@ -150,6 +165,10 @@ function knownCommand(bytes: Uint8Array): SystemCommand | undefined {
   if (command.case === "reserveId") {
     const promotion = command.value.staysLearner ? "manual" : "prompt";
     return { kind: "reserveId", nodeId: nodeId(command.value.nodeId), promotion };
+  }
+  if (command.case === "expectMember") {
+    const { nodeId: id, address } = command.value;
+    return { kind: "expectMember", member: id === 0 ? undefined : { nodeId: nodeId(id), address } };
   }
   return undefined;
 }

@@ -15,7 +15,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file d_engine/system/v1/snapshot.proto.
  */
 export const file_d_engine_system_v1_snapshot: GenFile = /*@__PURE__*/
-  fileDesc("CiFkX2VuZ2luZS9zeXN0ZW0vdjEvc25hcHNob3QucHJvdG8SEmRfZW5naW5lLnN5c3RlbS52MSLEAQoNQ29uZmlndXJhdGlvbhImCgZsb2dfaWQYASABKAsyFi5kX2VuZ2luZS5jb21tb24uTG9nSWQSOAoHbWVtYmVycxgCIAMoCzInLmRfZW5naW5lLnN5c3RlbS52MS5Db25maWd1cmF0aW9uTWVtYmVyEhcKD291dGdvaW5nX3ZvdGVycxgDIAMoDRI4CgdsZWF2aW5nGAQgAygLMicuZF9lbmdpbmUuc3lzdGVtLnYxLkNvbmZpZ3VyYXRpb25NZW1iZXIiZAoTQ29uZmlndXJhdGlvbk1lbWJlchIPCgdub2RlX2lkGAEgASgNEg8KB2FkZHJlc3MYAiABKAkSKwoGc3RhdHVzGAMgASgOMhsuZF9lbmdpbmUuY29tbW9uLk5vZGVTdGF0dXMiJQoOSW5zdGFuY2VSZWNvcmQSEwoLaW5zdGFuY2VfaWQYASABKAwiMwoNUmVtb3ZhbFJlY29yZBITCgtpbnN0YW5jZV9pZBgBIAEoDBINCgVpbmRleBgCIAEoBCIcCgtMZXZlbFJlY29yZBINCgVsZXZlbBgBIAEoDSI9CgtQbGFjZVJlY29yZBIPCgdhZGRyZXNzGAEgASgJEgwKBHpvbmUYAiABKAkSDwoHcHJvZmlsZRgDIAEoCSI5ChFSZXNlcnZhdGlvblJlY29yZBIVCg1zdGF5c19sZWFybmVyGAEgASgIEg0KBWluZGV4GAIgASgEYgZwcm90bzM", [file_common]);
+  fileDesc("CiFkX2VuZ2luZS9zeXN0ZW0vdjEvc25hcHNob3QucHJvdG8SEmRfZW5naW5lLnN5c3RlbS52MSLEAQoNQ29uZmlndXJhdGlvbhImCgZsb2dfaWQYASABKAsyFi5kX2VuZ2luZS5jb21tb24uTG9nSWQSOAoHbWVtYmVycxgCIAMoCzInLmRfZW5naW5lLnN5c3RlbS52MS5Db25maWd1cmF0aW9uTWVtYmVyEhcKD291dGdvaW5nX3ZvdGVycxgDIAMoDRI4CgdsZWF2aW5nGAQgAygLMicuZF9lbmdpbmUuc3lzdGVtLnYxLkNvbmZpZ3VyYXRpb25NZW1iZXIiZAoTQ29uZmlndXJhdGlvbk1lbWJlchIPCgdub2RlX2lkGAEgASgNEg8KB2FkZHJlc3MYAiABKAkSKwoGc3RhdHVzGAMgASgOMhsuZF9lbmdpbmUuY29tbW9uLk5vZGVTdGF0dXMiJQoOSW5zdGFuY2VSZWNvcmQSEwoLaW5zdGFuY2VfaWQYASABKAwiMwoNUmVtb3ZhbFJlY29yZBITCgtpbnN0YW5jZV9pZBgBIAEoDBINCgVpbmRleBgCIAEoBCIcCgtMZXZlbFJlY29yZBINCgVsZXZlbBgBIAEoDSI9CgtQbGFjZVJlY29yZBIPCgdhZGRyZXNzGAEgASgJEgwKBHpvbmUYAiABKAkSDwoHcHJvZmlsZRgDIAEoCSI5ChFSZXNlcnZhdGlvblJlY29yZBIVCg1zdGF5c19sZWFybmVyGAEgASgIEg0KBWluZGV4GAIgASgEIicKFEV4cGVjdGVkTWVtYmVyUmVjb3JkEg8KB2FkZHJlc3MYASABKAliBnByb3RvMw", [file_common]);
 
 /**
  * Key: byte 0x01. The membership as of the snapshot's last entry.
@@ -224,4 +224,26 @@ export type ReservationRecord = Message<"d_engine.system.v1.ReservationRecord"> 
  */
 export const ReservationRecordSchema: GenMessage<ReservationRecord> = /*@__PURE__*/
   messageDesc(file_d_engine_system_v1_snapshot, 6);
+
+/**
+ * The voter that is being replaced, if any; see ExpectMember. Key: bytes 0x02, 0x07, then the node id
+ * (4 bytes, big-endian).
+ *
+ * @generated from message d_engine.system.v1.ExpectedMemberRecord
+ */
+export type ExpectedMemberRecord = Message<"d_engine.system.v1.ExpectedMemberRecord"> & {
+  /**
+   * host:port
+   *
+   * @generated from field: string address = 1;
+   */
+  address: string;
+};
+
+/**
+ * Describes the message d_engine.system.v1.ExpectedMemberRecord.
+ * Use `create(ExpectedMemberRecordSchema)` to create a new message.
+ */
+export const ExpectedMemberRecordSchema: GenMessage<ExpectedMemberRecord> = /*@__PURE__*/
+  messageDesc(file_d_engine_system_v1_snapshot, 7);
 

@@ -17,7 +17,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file d_engine/system/v1/system.proto.
  */
 export const file_d_engine_system_v1_system: GenFile = /*@__PURE__*/
-  fileDesc("Ch9kX2VuZ2luZS9zeXN0ZW0vdjEvc3lzdGVtLnByb3RvEhJkX2VuZ2luZS5zeXN0ZW0udjEiiAIKDVN5c3RlbUNvbW1hbmQSQQoRcmVnaXN0ZXJfaW5zdGFuY2UYZCABKAsyJC5kX2VuZ2luZS5zeXN0ZW0udjEuUmVnaXN0ZXJJbnN0YW5jZUgAEjUKC3JhaXNlX2xldmVsGGwgASgLMh4uZF9lbmdpbmUuc3lzdGVtLnYxLlJhaXNlTGV2ZWxIABI3CgxwbGFjZV9tZW1iZXIYbSABKAsyHy5kX2VuZ2luZS5zeXN0ZW0udjEuUGxhY2VNZW1iZXJIABIzCgpyZXNlcnZlX2lkGG4gASgLMh0uZF9lbmdpbmUuc3lzdGVtLnYxLlJlc2VydmVJZEgAQgkKB2NvbW1hbmRKBAhlEGwiOAoQUmVnaXN0ZXJJbnN0YW5jZRIPCgdub2RlX2lkGAEgASgNEhMKC2luc3RhbmNlX2lkGAIgASgMIhsKClJhaXNlTGV2ZWwSDQoFbGV2ZWwYASABKA0iYwoLUGxhY2VNZW1iZXISDwoHbm9kZV9pZBgBIAEoDRITCgtpbnN0YW5jZV9pZBgCIAEoDBIPCgdhZGRyZXNzGAMgASgJEgwKBHpvbmUYBCABKAkSDwoHcHJvZmlsZRgFIAEoCSIzCglSZXNlcnZlSWQSDwoHbm9kZV9pZBgBIAEoDRIVCg1zdGF5c19sZWFybmVyGAIgASgIYgZwcm90bzM");
+  fileDesc("Ch9kX2VuZ2luZS9zeXN0ZW0vdjEvc3lzdGVtLnByb3RvEhJkX2VuZ2luZS5zeXN0ZW0udjEiwwIKDVN5c3RlbUNvbW1hbmQSQQoRcmVnaXN0ZXJfaW5zdGFuY2UYZCABKAsyJC5kX2VuZ2luZS5zeXN0ZW0udjEuUmVnaXN0ZXJJbnN0YW5jZUgAEjUKC3JhaXNlX2xldmVsGGwgASgLMh4uZF9lbmdpbmUuc3lzdGVtLnYxLlJhaXNlTGV2ZWxIABI3CgxwbGFjZV9tZW1iZXIYbSABKAsyHy5kX2VuZ2luZS5zeXN0ZW0udjEuUGxhY2VNZW1iZXJIABIzCgpyZXNlcnZlX2lkGG4gASgLMh0uZF9lbmdpbmUuc3lzdGVtLnYxLlJlc2VydmVJZEgAEjkKDWV4cGVjdF9tZW1iZXIYbyABKAsyIC5kX2VuZ2luZS5zeXN0ZW0udjEuRXhwZWN0TWVtYmVySABCCQoHY29tbWFuZEoECGUQbCI4ChBSZWdpc3Rlckluc3RhbmNlEg8KB25vZGVfaWQYASABKA0SEwoLaW5zdGFuY2VfaWQYAiABKAwiGwoKUmFpc2VMZXZlbBINCgVsZXZlbBgBIAEoDSJjCgtQbGFjZU1lbWJlchIPCgdub2RlX2lkGAEgASgNEhMKC2luc3RhbmNlX2lkGAIgASgMEg8KB2FkZHJlc3MYAyABKAkSDAoEem9uZRgEIAEoCRIPCgdwcm9maWxlGAUgASgJIjMKCVJlc2VydmVJZBIPCgdub2RlX2lkGAEgASgNEhUKDXN0YXlzX2xlYXJuZXIYAiABKAgiMAoMRXhwZWN0TWVtYmVyEg8KB25vZGVfaWQYASABKA0SDwoHYWRkcmVzcxgCIAEoCWIGcHJvdG8z");
 
 /**
  * @generated from message d_engine.system.v1.SystemCommand
@@ -50,6 +50,12 @@ export type SystemCommand = Message<"d_engine.system.v1.SystemCommand"> & {
      */
     value: ReserveId;
     case: "reserveId";
+  } | {
+    /**
+     * @generated from field: d_engine.system.v1.ExpectMember expect_member = 111;
+     */
+    value: ExpectMember;
+    case: "expectMember";
   } | { case: undefined; value?: undefined };
 };
 
@@ -180,4 +186,34 @@ export type ReserveId = Message<"d_engine.system.v1.ReserveId"> & {
  */
 export const ReserveIdSchema: GenMessage<ReserveId> = /*@__PURE__*/
   messageDesc(file_d_engine_system_v1_system, 4);
+
+/**
+ * Records the silent voter that the leader is about to replace. Once that node is removed, any leader
+ * adds it again as a learner, which ends the record. Replaces an earlier record. Requires feature
+ * level 9.
+ *
+ * @generated from message d_engine.system.v1.ExpectMember
+ */
+export type ExpectMember = Message<"d_engine.system.v1.ExpectMember"> & {
+  /**
+   * 0 withdraws the record.
+   *
+   * @generated from field: uint32 node_id = 1;
+   */
+  nodeId: number;
+
+  /**
+   * host:port
+   *
+   * @generated from field: string address = 2;
+   */
+  address: string;
+};
+
+/**
+ * Describes the message d_engine.system.v1.ExpectMember.
+ * Use `create(ExpectMemberSchema)` to create a new message.
+ */
+export const ExpectMemberSchema: GenMessage<ExpectMember> = /*@__PURE__*/
+  messageDesc(file_d_engine_system_v1_system, 5);
 
