@@ -18,4 +18,10 @@ function startTimer(delayMs: number, callback: () => void): Timer {
   return { cancel: () => realTime.clearTimeout(timer) };
 }
 
+/** Starts a timer that does not keep the process alive. */
+export function setQuietTimer(delayMs: number, callback: () => void): Timer {
+  const timer = realTime.setTimeout(callback, delayMs).unref();
+  return { cancel: () => realTime.clearTimeout(timer) };
+}
+
 export const systemRandom: Random = { next: () => Math.random() };

@@ -1,12 +1,19 @@
-import { type ConnectOptions, resolveConnectOptions } from "../connections/connect-options.js";
+import { isSocket } from "@d-engine/rpc";
+import { setQuietTimer } from "../api/system-clock.js";
+import {
+  type ConnectOptions,
+  type ResolvedConnectOptions,
+  resolveConnectOptions,
+} from "../connections/connect-options.js";
 import { clusterPorts } from "../connections/default-ports.js";
 import { NodeConnections } from "../connections/node-connections.js";
+import type { FollowerPorts } from "../routing/member-follower.js";
 import { errorOfFailure } from "../routing/retrying-caller.js";
 import { type ClientPorts, RemoteClient } from "./remote-client.js";
 
 /**
  * Connects to a cluster. Pass one or more nodes as `host:port` or `http://host:port`; the client
- * discovers the other members. Resolves once a leader has responded.
+ * discovers the other members, and follows them as they change, even while it is idle. Resolves once a leader has responded.
  *
  * Rejects with `INVALID_ADDRESS` or `INVALID_REQUEST` for invalid arguments, `CLUSTER_UNAVAILABLE`
  * if no leader is found within `readyTimeoutMs`, `UNAUTHENTICATED` for a wrong user, password or
@@ -26,12 +33,11 @@ export async function connect(
   if (resolved.credentials?.token === undefined && resolved.credentials?.unusable !== undefined) {
     throw errorOfFailure(resolved.credentials.unusable, "read");
   }
-  const ports = clusterPorts(resolved);
-  const transport = new NodeConnections(resolved, ports);
-  const client = await connectOver({ transport, ...ports }, endpoints, options);
+  const ports = networkPorts(resolved);
+  const client = await connectOver(ports, endpoints, options);
   // Report a wrong password now, not on the first call. Ignore nodes that are unreachable or do not
   // support auth.
-  const failure = await transport.authenticate(resolved.readyTimeoutMs);
+  const failure = await ports.transport.authenticate(resolved.readyTimeoutMs);
   if (failure?.kind !== "refused" || failure.code === "UNIMPLEMENTED") return client;
   await client.close();
   throw errorOfFailure(failure, "read");
@@ -46,10 +52,26 @@ export function connectLazily(
   endpoints: readonly string[],
   options: ConnectOptions = {},
 ): RemoteClient {
-  const resolved = resolveConnectOptions(endpoints, options);
-  const ports = clusterPorts(resolved);
-  const transport = new NodeConnections(resolved, ports);
-  return connectLazilyOver({ transport, ...ports }, endpoints, options);
+  const ports = networkPorts(resolveConnectOptions(endpoints, options));
+  return connectLazilyOver(ports, endpoints, options);
+}
+
+/** Returns the production dependencies of a client. */
+function networkPorts(
+  options: ResolvedConnectOptions,
+): ClientPorts & { transport: NodeConnections } {
+  let listener: (() => void) | undefined;
+  const ports = clusterPorts({ ...options, onMembersChanged: () => listener?.() });
+  const transport = new NodeConnections(options, ports);
+  // A client of a local socket calls no other address.
+  if (isSocket(options.endpoints[0] ?? "")) return { transport, ...ports };
+  const following: FollowerPorts = {
+    setTimer: setQuietTimer,
+    onMembersChanged: (given) => {
+      listener = given;
+    },
+  };
+  return { transport, ...ports, following };
 }
 
 /**

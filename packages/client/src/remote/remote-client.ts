@@ -36,6 +36,7 @@ import { checkConsistency } from "../protocol/wire-messages.js";
 import { discoverCluster, leaderOf } from "../routing/discovery.js";
 import type { Route } from "../routing/leader-cache.js";
 import { LeaderCache } from "../routing/leader-cache.js";
+import { type FollowerPorts, MemberFollower } from "../routing/member-follower.js";
 import { MemberRefresh } from "../routing/member-refresh.js";
 import { RetryingCaller } from "../routing/retrying-caller.js";
 import { RemoteMembership } from "./remote-membership.js";
@@ -48,6 +49,8 @@ export interface ClientPorts {
   readonly random: Random;
   /** Overrides the limit on the client's open watches. */
   readonly watchesMax?: number;
+  /** Lets the client follow membership changes while idle. @defaultValue only while in use */
+  readonly following?: FollowerPorts;
 }
 
 /**
@@ -63,6 +66,7 @@ export class RemoteClient extends EncodingClient implements EngineClient {
   readonly #ports: ClientPorts;
   readonly #cache: LeaderCache;
   readonly #memberRefresh: MemberRefresh;
+  readonly #follower: MemberFollower | undefined;
   readonly #caller: RetryingCaller;
   readonly #watches: ClientWatches;
   readonly #closing = new AbortController();
@@ -77,11 +81,22 @@ export class RemoteClient extends EncodingClient implements EngineClient {
     const { timeoutMs } = options;
     const memberRefresh = new MemberRefresh({
       isFullyConnected: () => this.#cache.isFullyConnected(this.#isConnected),
-      ask: () => this.#refreshQuietly(),
+      ask: () => void this.#refreshQuietly(),
     });
     this.#memberRefresh = memberRefresh;
-    const onCall = (nowMs: number): void => memberRefresh.inUse(nowMs);
-    const onTick = (): void => memberRefresh.inUse(ports.clock.nowMs());
+    this.#follower =
+      ports.following &&
+      new MemberFollower({
+        ports: ports.following,
+        random: ports.random,
+        connected: () => this.#cache.addresses.filter(this.#isConnected),
+        refresh: () => this.#refreshQuietly(backgroundTimeoutMs),
+      });
+    const onCall = (nowMs: number): void => {
+      this.#follower?.start();
+      memberRefresh.inUse(nowMs);
+    };
+    const onTick = (): void => onCall(ports.clock.nowMs());
     this.#caller = new RetryingCaller({ ...options, ...ports, cache: this.#cache, onCall });
     const revisionNow = (): Promise<number> => this.#revisionNow();
     const watching = { cache: this.#cache, timeoutMs, onTick, revisionNow };
@@ -126,6 +141,7 @@ export class RemoteClient extends EncodingClient implements EngineClient {
   /** Takes the endpoints from `source` instead of the list given at construction. @internal */
   endpointsFrom(source: () => readonly string[]): this {
     this.#cache.seedsFrom(source);
+    this.#follower?.close();
     return this;
   }
 
@@ -255,7 +271,7 @@ export class RemoteClient extends EncodingClient implements EngineClient {
       ...this.#ports,
       cache: this.#cache,
       timeoutMs,
-      onChange: () => this.#refreshQuietly(),
+      onChange: () => void this.#refreshQuietly(),
     });
     const { signal } = options;
     return new Changes(source, {
@@ -267,6 +283,7 @@ export class RemoteClient extends EncodingClient implements EngineClient {
 
   close(): Promise<void> {
     this.#closing.abort();
+    this.#follower?.close();
     this.#watches.close();
     this.endLeases();
     this.#closed ??= this.#caller.drain().then(() => this.#ports.transport.close());
@@ -286,17 +303,24 @@ export class RemoteClient extends EncodingClient implements EngineClient {
     if (this.#closed !== undefined) throw new EngineError("CLOSED", "the client is closed");
   }
 
-  /** Refreshes the member addresses. Errors are ignored, since a later change or call retries. */
-  #refreshQuietly(): void {
-    this.clusterView({ signal: this.#closing.signal }).catch(() => undefined);
+  /** Refreshes the member addresses, and resolves to whether it did. Callers retry later. */
+  #refreshQuietly(timeoutMs = this.#options.timeoutMs): Promise<boolean> {
+    return this.clusterView({ signal: this.#closing.signal, timeoutMs }).then(
+      () => true,
+      () => false,
+    );
   }
 
   #learn(view: ClusterView): void {
     const hasMoved = this.#cache.learn(view.members, leaderOf(view), this.#isConnected);
     if (hasMoved) this.#memberRefresh.learned(this.clock.nowMs());
     this.#ports.transport.retain(this.#cache.addresses);
+    this.#follower?.start();
   }
 }
+
+/** A refresh in the background delays the exit of the process by at most this long. */
+const backgroundTimeoutMs = 3_000;
 
 /** A prefix that no real key has. Scanning it is a cheap way to get the revision. */
 const noPrefix = new Uint8Array(16).fill(0xff);

@@ -1,6 +1,6 @@
 import type { Socket } from "node:net";
 import { realTime } from "@d-engine/core";
-import { FRAME, H2_CODE, PROBE_PING_ID, SETTING } from "../http2/frame-types.js";
+import { FRAME, H2_CODE, MEMBERS_PING_ID, PROBE_PING_ID, SETTING } from "../http2/frame-types.js";
 import type { HeaderFields } from "../http2/header-encoder.js";
 import { HeaderList } from "../http2/header-list.js";
 import { Http2Connection } from "../http2/http2-connection.js";
@@ -16,6 +16,8 @@ export interface ClientConnectionListener {
   /** A stream has closed, so another call can start. */
   hasRoom(): void;
   closed(): void;
+  /** The node has reported a membership change. */
+  readonly membersChanged?: (() => void) | undefined;
 }
 
 /** Maximum size of the response headers, the same as in the gRPC library. */
@@ -80,6 +82,10 @@ export class ClientConnection extends Http2Connection {
     this.#onProbeAck = () => done(realTime.nowMs() - sentMs);
     this.ping(PROBE_PING_ID);
     return true;
+  }
+
+  protected override onPing(id: number): void {
+    if (id === MEMBERS_PING_ID) this.#listener.membersChanged?.();
   }
 
   protected override onPingAck(id: number): void {

@@ -22,6 +22,8 @@ export interface Http2CallsOptions extends KeepaliveOptions {
   /** Initial and maximum connect timeout. The timeout doubles after each failed attempt. */
   readonly attemptMs: number;
   readonly attemptMaxMs: number;
+  /** Called when the node reports a membership change. */
+  readonly onMembersChanged?: (() => void) | undefined;
 }
 
 /**
@@ -166,6 +168,7 @@ export class Http2Calls implements CallChannel, CallOwner {
           leaving: () => this.#lose(connection),
           closed: () => this.#lose(connection),
           hasRoom: () => this.#startWaitingCalls(),
+          membersChanged: this.#options.onMembersChanged,
         },
         succeeded: (made, plain) => {
           connection = made;

@@ -15,6 +15,8 @@ export interface ChannelOptions {
   readonly reconnectMaxMs?: number;
   /** Resolves an address whose target can change, before each connection attempt. */
   readonly placeOf?: (address: string) => string;
+  /** Called when the node reports a membership change. @internal */
+  readonly onMembersChanged?: (() => void) | undefined;
   /** @deprecated Has no effect. */
   readonly grpcFraming?: "own" | "library" | undefined;
 }
@@ -61,6 +63,7 @@ export class Http2Channel implements NodeChannel {
       attemptMaxMs,
       keepaliveMs: 30_000,
       keepaliveTimeoutMs: 10_000,
+      onMembersChanged: options.onMembersChanged,
     });
   }
 

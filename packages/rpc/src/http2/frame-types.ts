@@ -50,3 +50,9 @@ export const WINDOW_BYTES_MAX = 2 ** 31 - 1;
 
 /** The payload of a PING that measures the round-trip time. Keepalives carry 0. */
 export const PROBE_PING_ID = 2;
+
+/**
+ * The payload of a PING ("memb") by which a node tells its clients that the members have changed. It
+ * needs no open stream, and other clients merely acknowledge it.
+ */
+export const MEMBERS_PING_ID = 0x6d65_6d62;

@@ -188,6 +188,10 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
     stream.reset(code);
   }
 
+  protected onPing(_id: number): void {
+    // Most pings need only their acknowledgment.
+  }
+
   protected onPingAck(_id: number): void {
     // Any received bytes count as a sign of life, so keepalives need nothing more.
   }
@@ -401,6 +405,7 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
     this.#framesAtPing = this.sending.frames;
     if (followsData) this.writer.frameAlong(FRAME.ping, FLAG.ack, 0, payload);
     else this.writer.frame(FRAME.ping, FLAG.ack, 0, payload);
+    this.onPing(payload.readUInt32BE(4));
   }
 
   #windowUpdate(id: number, payload: Buffer): void {

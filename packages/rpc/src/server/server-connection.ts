@@ -1,7 +1,7 @@
 import type { Socket } from "node:net";
 import { realTime, type Timer, TokenBucket } from "@d-engine/core";
 import { ConnectionFault } from "../http2/connection-fault.js";
-import { FRAME, H2_CODE, type H2Code, SETTING } from "../http2/frame-types.js";
+import { FRAME, H2_CODE, type H2Code, MEMBERS_PING_ID, SETTING } from "../http2/frame-types.js";
 import { Http2Connection } from "../http2/http2-connection.js";
 import { Http2Stream, type StreamListener } from "../http2/http2-stream.js";
 import { quietTimer } from "../http2/timers.js";
@@ -134,6 +134,11 @@ export class ServerConnection extends Http2Connection<RequestHeaders> {
     this.writer.numbers(FRAME.goaway, 0, 0, streamIdMax, H2_CODE.noError);
     this.ping(drainPingId);
     this.#grace = quietTimer(drainGraceMs, () => this.guard(() => this.drain()));
+  }
+
+  /** Tells the client that the cluster's members have changed. */
+  announceMembers(): void {
+    if (!this.isEnding) this.ping(MEMBERS_PING_ID);
   }
 
   protected override onPingAck(id: number): void {

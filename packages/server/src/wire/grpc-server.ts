@@ -228,12 +228,14 @@ export function serveNode(options: ServingOptions, ownAddress: OwnAddress): Serv
   const userNamed = (name: string) => new CertificateCaller(name, () => node.auth.state, tokens);
   const setup = { limits, ports, services, http: other?.http, callers, userNamed, onBug };
   const servers = portServers(setup, options.listeners ?? [undefined]);
+  const unsubscribe = announceMembers(node, servers);
   const onAll = async (act: (server: Http2Port) => Promise<void>): Promise<void> => {
     await Promise.all(servers.map(act));
   };
   let closed: Promise<void> | undefined;
   const close = (): Promise<void> => {
     if (closed === undefined) {
+      unsubscribe();
       member.close();
       closed = onAll((server) => server.close(options.drainTimeoutMs ?? 5_000)).then(() =>
         relay.close(),
@@ -249,6 +251,13 @@ export function serveNode(options: ServingOptions, ownAddress: OwnAddress): Serv
     return drained;
   };
   return { server: servers[0]!, servers, drainClients, close };
+}
+
+/** Tells connected clients of each membership change, until the returned function is called. */
+function announceMembers({ membership }: LocalNode, servers: readonly Http2Port[]): () => void {
+  return membership.subscribe(() => {
+    for (const server of servers) server.announceMembers();
+  });
 }
 
 const WILDCARDS: ReadonlySet<string> = new Set(["0.0.0.0", "::"]);

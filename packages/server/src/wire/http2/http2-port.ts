@@ -113,6 +113,13 @@ export class Http2Port {
     else this.#dispatch(socket);
   }
 
+  /** Tells every client that the cluster's members have changed. */
+  announceMembers(): void {
+    for (const connection of this.#connections.values()) {
+      if (!connection.isOfMember) connection.guard(() => connection.announceMembers());
+    }
+  }
+
   /** Returns how many response bytes the peer of a connection has not read yet. */
   unsentBytes(name: string): number {
     const connection = this.#connections.get(name);
