@@ -9,6 +9,7 @@ import { handoverMutations } from "./handover-mutations.js";
 import { identityMutations } from "./identity-mutations.js";
 import { jobMutations } from "./job-mutations.js";
 import { limitMutations } from "./limit-mutations.js";
+import { memberMutations } from "./member-mutations.js";
 import type { Mutation } from "./mutation.js";
 import { nodeMutations } from "./node-mutations.js";
 import { ownershipMutations } from "./ownership-mutations.js";
@@ -29,6 +30,7 @@ export const MUTATIONS: readonly Mutation[] = [
   ...etcdLimitMutations,
   ...authMutations,
   ...limitMutations,
+  ...memberMutations,
   ...callMutations,
   ...identityMutations,
   ...handoverMutations,
