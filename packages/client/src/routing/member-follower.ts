@@ -1,6 +1,6 @@
 import { backoffMs, type Random, type Timer } from "@d-engine/core";
 
-/** What a client needs to follow the members in the background. @internal */
+/** The timers and notifications with which a client follows the members. @internal */
 export interface FollowerPorts {
   /** Starts a timer that does not keep the process alive. */
   setTimer(delayMs: number, callback: () => void): Timer;

@@ -41,7 +41,7 @@ export async function lostMembersReturn(
   );
 }
 
-/** Self-healing: a voter that gave way to a learner is added again, whoever leads by then. */
+/** Self-healing: a voter that gave way to a learner is added again, even by a later leader. */
 export async function replacedVotersReturn(
   { plan, world, witness, replacedVoters }: Cluster<ClusterPlan>,
   copyMs: number,
