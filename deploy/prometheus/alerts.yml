@@ -121,6 +121,23 @@ groups:
           summary: The process at {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its file descriptors
           description: Raise the limit (`LimitNOFILE`), or lower `connections_max`.
 
+      - alert: DEngineBackupFailing
+        expr: d_engine_backup_failing == 1
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: Node {{ $labels.node }} cannot take backups
+          description: Its log and `d-engine status` say why.
+
+      - alert: DEngineBackupOverdue
+        expr: d_engine_backup_overdue == 1
+        labels:
+          severity: warning
+        annotations:
+          summary: A backup by node {{ $labels.node }} is more than one interval late
+          description: Backups fail, or take longer than their interval. See the node's log.
+
       - alert: DEngineCertificateExpires
         expr: d_engine_certificate_end_timestamp_seconds - time() < 14 * 86400
         labels:

@@ -105,6 +105,7 @@ export class EmbeddedEngine extends EngineHandle<WriteOutcome> implements Engine
       address: this.address,
       adminAddress: this.adminAddress,
       limits: limitsOf(given),
+      hasBackups: started.backups !== undefined,
     });
     this.#control = new ControlServer(
       { admin: () => this.admin, auth: () => this.auth, metrics: () => this.metrics(), status },
@@ -351,6 +352,8 @@ export class EmbeddedEngine extends EngineHandle<WriteOutcome> implements Engine
   override async close(): Promise<void> {
     const stopping = this.#recipes.stop(nodeClock, this.#closeTimeoutMs);
     if (stopping !== undefined) await stopping;
+    const { backups } = this.#started;
+    if (backups !== undefined) await backups.close(Math.min(backupMsMax, this.#closeTimeoutMs));
     await this.#admin?.close();
     if (this.#server !== undefined) await this.#drainClients(this.#server);
     // Close the socket before releasing the directory. Clients reconnect to the next host.
@@ -378,6 +381,9 @@ export class EmbeddedEngine extends EngineHandle<WriteOutcome> implements Engine
 
 /** Calls that take longer get the rest of their time while the engine closes. */
 const drainClientsMsMax = 2_000;
+
+/** A backup that takes longer is left to the next leader, host or start. */
+const backupMsMax = 3_000;
 
 const checkStartInMemory = declareCall("startInMemory", { settings: optional(isObject) });
 

@@ -17,6 +17,14 @@ export {
   storageError,
 } from "@d-engine/storage/internal";
 export { Callers } from "./auth/callers.js";
+export { parseLocation } from "./backups/backup-location.js";
+export { parseBackupName, type StoredBackup } from "./backups/backup-name.js";
+export { backupSource } from "./backups/backup-source.js";
+export { type BackupTarget, listBackups } from "./backups/backup-target.js";
+export { restorableBackups } from "./backups/choose-backup.js";
+export { startsEncrypted } from "./backups/encryption.js";
+export { openTarget } from "./backups/open-target.js";
+export { backupLogger } from "./backups/start-backups.js";
 export { thisHost } from "./bootstrap/own-member.js";
 export type { ControlPort, ControlRequest, EngineStatus } from "./control/control-calls.js";
 export { adminOver, authOver } from "./control/control-client.js";
@@ -59,6 +67,9 @@ export { NodeSecurity, type TlsUse } from "./security/node-security.js";
 export { PeerSecret } from "./security/peer-secret.js";
 export type { ListenerTls } from "./security/server-tls.js";
 export { sameHeapLimits } from "./settings/memory-limits.js";
+export { type BackupSource, verifySource } from "./snapshots/backup-file.js";
+export { withTemporaryFile, writeNewFile } from "./snapshots/new-file.js";
+export { restoreSource } from "./snapshots/restore-directory.js";
 export { startMemoryNode } from "./start-kv-node.js";
 export type { StartSurroundings } from "./start-node.js";
 export { usableListenAddress } from "./wire/listen-address.js";

@@ -20,6 +20,13 @@ import {
 } from "@d-engine/node";
 import { parseEndpoints } from "@d-engine/rpc";
 import { STORAGE_BOUNDS, STORAGE_DEFAULTS } from "@d-engine/storage";
+import {
+  BACKUP_DEFAULTS,
+  BACKUP_RULES,
+  type BackupSettings,
+  backupConflicts,
+  type ResolvedBackupSettings,
+} from "./backups/backup-settings.js";
 import { isClusterPattern } from "./bootstrap/cluster-pattern.js";
 import { type InitialCluster, parseInitialCluster } from "./bootstrap/initial-cluster.js";
 import { ownNodeId } from "./bootstrap/own-member.js";
@@ -63,6 +70,7 @@ export interface EngineSettings
     WatchBounds,
     SecuritySettings,
     PortSettings,
+    BackupSettings,
     PlaceSettings {
   /** The `host:port` for peers and clients. Recorded when the data directory is created. */
   readonly address: string;
@@ -124,6 +132,7 @@ export const ENGINE_DEFAULTS: EngineSettings = Object.freeze({
   ...SECURITY_DEFAULTS,
   ...PORT_DEFAULTS,
   ...PLACE_DEFAULTS,
+  ...BACKUP_DEFAULTS,
   address: "127.0.0.1:9081",
   nodeId: 1,
   initialCluster: undefined,
@@ -161,6 +170,8 @@ export interface ResolvedSettings extends PlaceSettings {
   readonly watch: WatchBounds;
   readonly security: SecuritySettings;
   readonly ports: PortSettings;
+  /** Set if scheduled backups are on. */
+  readonly backups?: ResolvedBackupSettings;
 }
 
 /**
@@ -180,6 +191,9 @@ export function resolveSettings(input: EngineSettingsInput = {}): ResolvedSettin
   const security = pick(given, SECURITY_DEFAULTS);
   checkFields(problems, security, SECURITY_RULES);
   problems.push(...problemsOf(securityConflicts(security)));
+  const backups = pick(given, BACKUP_DEFAULTS);
+  checkFields(problems, backups, BACKUP_RULES);
+  problems.push(...problemsOf(backupConflicts(backups)));
   const room = pick(given, QUOTA_DEFAULTS);
   checkFields(problems, room, QUOTA_RULES);
   const ports = pick(given, PORT_DEFAULTS);
@@ -222,6 +236,7 @@ export function resolveSettings(input: EngineSettingsInput = {}): ResolvedSettin
     watch: Object.freeze(watch),
     security: Object.freeze(security),
     ports: Object.freeze(ports),
+    ...(backups.backupTo === "" ? {} : { backups: Object.freeze(backups) }),
   };
   const first = { initialCluster, foundWithout: Object.freeze(foundWithout) };
   const cluster = { nodeId: id, ...first, join, clusterToken, ...place };

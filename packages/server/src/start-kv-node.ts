@@ -4,6 +4,8 @@ import { KvNode, kvStamps, type LeaseFeed, type Member, QuotaSync } from "@d-eng
 import { MemoryStorage, nodeClock, nodeFileStorage } from "@d-engine/storage";
 import { LOCK_NAME, LogCounters, naming, OwnedDirectory } from "@d-engine/storage/internal";
 import { Attempts } from "./auth/attempts.js";
+import type { BackupScheduler } from "./backups/backup-scheduler.js";
+import { checkBackupsApart, startBackups } from "./backups/start-backups.js";
 import { forgetPendingJoin, pendingInstanceId } from "./join/pending-join.js";
 import { returnWithNewDirectory } from "./join/return-to-cluster.js";
 import { StartupMarker } from "./local/startup-marker.js";
@@ -43,6 +45,8 @@ export interface StartedKvNode {
   readonly logCounters: Readonly<LogCounters>;
   /** @internal */
   readonly directory?: OwnedDirectory;
+  /** Set if scheduled backups are on. @internal */
+  readonly backups?: BackupScheduler;
 }
 
 /**
@@ -59,6 +63,7 @@ export async function startKvNode(
   if (typeof dataDir !== "string" || dataDir === "") {
     throw new EngineError("INVALID_REQUEST", "dataDir must be the path of a directory");
   }
+  if (settings.backups !== undefined) checkBackupsApart(settings.backups.backupTo, dataDir);
   hooks.signal?.throwIfAborted();
   const directory = new OwnedDirectory(dataDir, hooks.claim, hooks.logger);
   const { path, fileSystem } = directory;
@@ -173,7 +178,10 @@ async function assembleKvNode(
   });
   const attempts = new Attempts(nowMs);
   const running = { node, lease, attempts, peers, security, instances, founding, search };
-  return { ...running, profileOf: started.profileOf, ports, logger };
+  const isTemporary = hooks.claim?.onYield !== undefined;
+  const backups =
+    settings.backups && !isTemporary && startBackups({ ...running, logger }, settings.backups);
+  return { ...running, profileOf: started.profileOf, ports, logger, ...(backups && { backups }) };
 }
 
 function syncQuota({

@@ -68,6 +68,10 @@ export const ADVICE: Readonly<Record<string, string>> = {
   event_loop_blocked_seconds_total:
     "more than 0.1 per second: your own code, a suspended machine, or too little CPU",
   event_loop_longest_turn_seconds: "above 0.05: the log says what took so long",
+  backup_timestamp_seconds: "older than two intervals, or missing on the leader: no recent backup",
+  backup_failing: "1: the log and `d-engine status` say [why](backups.md#when-a-backup-fails)",
+  backup_overdue: "1: backups fail, or take longer than `interval_ms`",
+  backup_cleanups_failed_total: "rising: old backups pile up; the log says why",
   log_lines_dropped_total: "rising: the log collector is stuck",
   write_duration_seconds: "compare with `sync`, `commit` and `apply` to find the slow part",
   linearizable_read_duration_seconds:

@@ -1,9 +1,9 @@
 import { stat } from "node:fs/promises";
 import { EngineError } from "@d-engine/core";
 import { DataRepair, type RepairReport, verifyBackup } from "@d-engine/server";
+import { writeNewFile } from "@d-engine/server/internal";
 import type { CliIo } from "./cli-io.js";
 import { EXIT, type ExitCode } from "./exit-codes.js";
-import { writeNewFile } from "./new-file.js";
 import { recoveryOptions, reportLines } from "./repair-lines.js";
 
 export interface RepairCommandOptions {

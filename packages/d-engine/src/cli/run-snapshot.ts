@@ -8,21 +8,27 @@ import {
   type SnapshotSummary,
   verifyBackup,
 } from "@d-engine/server";
+import { restoreSource, verifySource, writeNewFile } from "@d-engine/server/internal";
 import type { CliIo } from "./cli-io.js";
 import { EXIT, type ExitCode } from "./exit-codes.js";
-import { writeNewFile } from "./new-file.js";
 import { type RemoteOptions, withAdmin } from "./remote-options.js";
+import {
+  findBackups,
+  type NamedBackups,
+  type StoredBackupOptions,
+  withLatest,
+} from "./stored-backups.js";
 
 export interface SaveCommandOptions extends RemoteOptions {
   readonly consistency: "linearizable" | "eventual";
 }
 
-export interface RestoreCommandOptions {
+export interface RestoreCommandOptions extends StoredBackupOptions {
   readonly dataDir: string;
   readonly nodeId?: number | "auto" | undefined;
   readonly initialCluster?: string;
   readonly clusterToken?: string;
-  readonly json: boolean;
+  readonly skipDamaged?: boolean;
 }
 
 /** Saves a backup of the cluster. See `writeNewFile` for the guarantees on failure. */
@@ -43,27 +49,35 @@ export async function saveBackup(
 }
 
 export async function restore(
-  file: string,
+  given: string,
   options: RestoreCommandOptions,
   io: CliIo,
 ): Promise<ExitCode> {
   const { initialCluster, clusterToken, json } = options;
-  const { identity, dataDir } = await restoreDirectory({
-    file,
+  const member = {
     dataDir: options.dataDir,
     nodeId: options.nodeId,
     clusterToken,
     initialCluster: initialCluster ?? {
       [ownNodeId({ nodeId: options.nodeId })]: ENGINE_DEFAULTS.address,
     },
-  });
+  };
+  const found = await findBackups(given, options, io);
+  const { identity, dataDir, backup } =
+    found.kind === "file"
+      ? { ...(await restoreDirectory({ ...member, file: found.file })), backup: undefined }
+      : await withLatest(found.sources, options.skipDamaged ?? false, io, async (source) => ({
+          ...(await restoreSource(source, member)),
+          backup: source.name,
+        }));
   const { clusterId, bootstrap, nodeId } = identity;
   const ids = bootstrap.members.map(({ id }) => id);
   if (json) {
-    io.out(`${JSON.stringify({ dataDir, nodeId, clusterId, members: ids })}\n`);
+    io.out(`${JSON.stringify({ dataDir, nodeId, clusterId, members: ids, backup })}\n`);
   } else {
     const own = bootstrap.members.find(({ id }) => id === nodeId)?.address;
     const others = ids.filter((id) => id !== nodeId);
+    if (backup !== undefined) io.out(`restored ${backup}\n`);
     io.out(`ok, ${dataDir} is node ${nodeId} of the new cluster ${clusterId}\n`);
     if (others.length > 0) {
       io.out(
@@ -79,15 +93,26 @@ export async function restore(
 }
 
 export async function inspectBackup(
-  file: string,
-  { json }: { readonly json: boolean },
+  given: string,
+  options: StoredBackupOptions,
   io: CliIo,
 ): Promise<ExitCode> {
-  const { bytes, checksum } = await verifyBackup(file);
-  const summary = await inspectSnapshot(backupPieces(file, bytes));
-  if (json) io.out(`${JSON.stringify(jsonSummary(file, checksum, summary))}\n`);
+  const found = await findBackups(given, options, io);
+  const { file, checksum, pieces } = await verified(found);
+  const summary = await inspectSnapshot(pieces);
+  if (options.json) io.out(`${JSON.stringify(jsonSummary(file, checksum, summary))}\n`);
   else io.out(`${humanSummary(file, checksum, summary).join("\n")}\n`);
   return EXIT.ok;
+}
+
+async function verified(found: NamedBackups) {
+  if (found.kind === "file") {
+    const { bytes, checksum } = await verifyBackup(found.file);
+    return { file: found.file, checksum, pieces: backupPieces(found.file, bytes) };
+  }
+  const source = found.sources[0]!;
+  const { checksum } = await verifySource(source);
+  return { file: source.name, checksum, pieces: source.read() };
 }
 
 function jsonSummary(file: string, checksum: string, summary: SnapshotSummary): object {

@@ -30,7 +30,8 @@ A setting can come from any of these sources. Later rows override earlier ones:
 | flag of \`d-engine start\` | \`--election-timeout-ms 1500\` |
 | option of \`EmbeddedEngine.start\`, or \`overrides\` of \`loadConfig\` | \`electionTimeoutMs: 1500\` |
 
-An embedded engine reads only the file and the environment that you pass in:
+Apart from the \`AWS_\` variables for [backups](backups.md), an embedded engine reads only the file and the environment
+that you pass in:
 
 \`\`\`ts example
 import { EmbeddedEngine, loadConfig } from "d-engine";

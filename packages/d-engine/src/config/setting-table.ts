@@ -152,6 +152,16 @@ export const SECTIONS = {
     historyRetentionMs:
       "how long overwritten and deleted values are retained; 0 means no time limit",
   },
+  backup: {
+    backupTo: "directory or s3://bucket/prefix for scheduled backups; set the same on all members",
+    backupIntervalMs: "time between backups; an unchanged store is not saved again",
+    backupsKept: "number of newest backups to keep; 0 never deletes one",
+    backupDaysKept: "number of days (UTC) whose last backup is kept as well",
+    backupKey:
+      "secret of at least 16 characters that encrypts backups; best set through the environment",
+    backupEndpoint:
+      "URL of an S3-compatible service; defaults to AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL or Amazon S3",
+  },
   etcd: {
     etcd: "whether the node also serves the etcd v3 API on its port; must be the same on all members",
     etcdTxnOpsMax:
@@ -223,6 +233,12 @@ export const OWN_KEYS: { readonly [K in ConfigName]?: string } = {
   etcd: "enabled",
   etcdTxnOpsMax: "txn_ops_max",
   etcdRequestBytesMax: "request_bytes_max",
+  backupTo: "to",
+  backupIntervalMs: "interval_ms",
+  backupsKept: "kept",
+  backupDaysKept: "days_kept",
+  backupKey: "key",
+  backupEndpoint: "endpoint",
   tlsCert: "cert",
   tlsKey: "key",
   tlsCa: "ca",
@@ -231,7 +247,11 @@ export const OWN_KEYS: { readonly [K in ConfigName]?: string } = {
 };
 
 /** Settings that `config print` masks. */
-export const SECRETS: ReadonlySet<ConfigName> = new Set(["clusterToken", "clusterSecret"]);
+export const SECRETS: ReadonlySet<ConfigName> = new Set([
+  "clusterToken",
+  "clusterSecret",
+  "backupKey",
+]);
 
 /** `electionTimeoutMs` → `election_timeout_ms` */
 export function snakeCase(name: string): string {

@@ -38,7 +38,7 @@ export class HostStatus {
     const status = new HostStatus(election, timeoutMs);
     await status.#keepAlive.during(
       new Promise<void>((resolve) => {
-        const forget = status.#subscribe(() => {
+        const forget = status.subscribe(() => {
           if (status.#status === undefined && !election.host.ended) return;
           forget();
           resolve();
@@ -59,7 +59,7 @@ export class HostStatus {
   readonly leader: ChangeSource<LeaderInfo | undefined> = leaderSource(
     () => (this.#isCurrent ? this.#status?.leader : undefined),
     () => this.#election.host.ended,
-    (listener) => this.#subscribe(listener),
+    (listener) => this.subscribe(listener),
   );
 
   /** Sends a control request to the host, and waits for the next host if there is none. */
@@ -158,7 +158,8 @@ export class HostStatus {
     this.#notify();
   }
 
-  #subscribe(listener: () => void): () => void {
+  /** Calls `listener` whenever the status or the host may have changed. */
+  subscribe(listener: () => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   }

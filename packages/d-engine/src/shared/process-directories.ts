@@ -1,7 +1,7 @@
 import { realpath } from "node:fs/promises";
 import { resolve } from "node:path";
-import { ENGINE_DEFAULTS } from "@d-engine/server";
-import { followStartup } from "@d-engine/server/internal";
+import { ENGINE_DEFAULTS, guardedHooks } from "@d-engine/server";
+import { backupLogger, followStartup } from "@d-engine/server/internal";
 import { HostElection } from "./host-election.js";
 import { HostStatus, isIsolated } from "./host-status.js";
 import type { SharedConfig } from "./shared-engine.js";
@@ -33,13 +33,32 @@ export async function useDirectory(config: SharedConfig): Promise<DirectoryUse> 
   const entry = isUsable ? known : newEntry(name, config);
   entry.users += 1;
   const opened = await entry.opening;
+  const stopWarning = config.backupTo ? warnWithoutBackups(opened.status, config) : undefined;
   const leave = async (): Promise<void> => {
+    stopWarning?.();
     entry.users -= 1;
     if (entry.users > 0) return;
     entry.isOver = true;
     await opened.election.close();
   };
   return { ...opened, leave };
+}
+
+/** Only the host's settings count, so a host without `backupTo` would silently end the backups. */
+function warnWithoutBackups(status: HostStatus, { logger }: SharedConfig): () => void {
+  const log = backupLogger(guardedHooks({ logger }).logger);
+  let hadBackups = true;
+  const check = (): void => {
+    const { hasBackups = false } = status.last;
+    if (hadBackups && !hasBackups) {
+      log.warn(
+        "no backups are taken, because the host was started without backupTo; give every process the same settings",
+      );
+    }
+    hadBackups = hasBackups;
+  };
+  check();
+  return status.subscribe(check);
 }
 
 function newEntry(name: string, config: SharedConfig): Entry {

@@ -71,6 +71,8 @@ export class KvNode implements LocalNode {
   readonly membership: LocalMembership;
   readonly auth: NodeAuth;
   readonly features: FeatureGate;
+  /** Set by a server that takes scheduled backups. @internal */
+  backupReport?: () => NonNullable<LocalNodeStatus["backups"]>;
   readonly #historySpan: HistorySpan;
   readonly #intake: KvIntake;
   readonly #wallClock: WallClockExpiry;
@@ -205,6 +207,7 @@ export class KvNode implements LocalNode {
       authEnabled: store.auth.enabled,
       lacksClusterSecret: this.#guard?.lacksClusterSecret ?? false,
       limitWarnings: this.limitWarnings,
+      ...(this.backupReport && { backups: this.backupReport() }),
     };
   }
 

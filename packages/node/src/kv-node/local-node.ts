@@ -1,4 +1,4 @@
-import type { KeyValue } from "@d-engine/client";
+import type { BackupReport, KeyValue } from "@d-engine/client";
 import type { KvQuery, KvQueryResult } from "@d-engine/codec";
 import type {
   CancelSignal,
@@ -59,6 +59,8 @@ export interface LocalNodeStatus {
   readonly lacksClusterSecret?: boolean;
   /** One message for each limit that differs between members. @defaultValue none */
   readonly limitWarnings?: readonly string[];
+  /** Set if the node takes scheduled backups while it leads. */
+  readonly backups?: BackupReport;
 }
 
 export interface WriteRequestOptions extends DeadlineOptions {

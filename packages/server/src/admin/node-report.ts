@@ -13,6 +13,7 @@ export function reportOf(status: LocalNodeStatus): NodeReport {
     ...{ lastLogIndex, commitIndex, appliedIndex: lastApplied, revision, keys, logBytes },
     ...{ snapshotBytes, leases, watches, uptimeMs, version: VERSION },
     ...{ authEnabled, lacksClusterSecret, limitWarnings },
+    ...(status.backups && { backups: status.backups }),
     peers: peers.map(({ id, matchIndex, silentMs }) => ({ id, matchIndex, silentMs })),
   };
 }

@@ -76,6 +76,8 @@ export interface EngineStatus {
   readonly adminAddress: string | undefined;
   /** The limits in force, by the names of their settings. */
   readonly limits: Readonly<Record<string, number>>;
+  /** Whether scheduled backups are on. Older hosts omit it. */
+  readonly hasBackups?: boolean;
 }
 
 /** Returns the options object at the end of `args`, if there is one. */

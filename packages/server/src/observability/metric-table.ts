@@ -1,6 +1,7 @@
 import type { RoleKind } from "@d-engine/core";
 import { busyFileRetries } from "@d-engine/platform";
 import { outgoingConnectionErrors } from "@d-engine/rpc/http2";
+import { BACKUP_METRICS } from "../backups/backup-metrics.js";
 import { VERSION } from "../version.js";
 import {
   byLabel,
@@ -371,6 +372,7 @@ export const METRICS: readonly MetricRow[] = [
   counter("event_loop_long_turns_total", "event-loop iterations longer than 50 ms", (r) => {
     return r.turns.longTurns;
   }),
+  ...BACKUP_METRICS,
   counter(
     "log_lines_dropped_total",
     "log lines dropped because the log output was not being read",

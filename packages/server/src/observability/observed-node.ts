@@ -1,8 +1,10 @@
+import type { BackupReport } from "@d-engine/client";
 import type { RaftStatus } from "@d-engine/core";
 import type { RoomReading } from "@d-engine/kv";
 import type { DriverMetrics, LatencyReadings, NodeState, WatchMetrics } from "@d-engine/node";
 import type { LogCounters } from "@d-engine/storage";
 import type { AuthMetrics } from "../auth/attempts.js";
+import type { BackupCounters } from "../backups/backup-series.js";
 import type { PeerTransportMetrics } from "../peers/peer-transport.js";
 import type { SecurityMetrics } from "../security/node-security.js";
 import type { StartedKvNode } from "../start-kv-node.js";
@@ -37,6 +39,8 @@ export interface NodeReading {
   readonly room: RoomReading | undefined;
   /** The number of limits that differ between members. */
   readonly differingLimits?: number;
+  /** Set if scheduled backups are on. */
+  readonly backups?: BackupReport & Readonly<BackupCounters>;
 }
 
 export interface PortsReading {
@@ -57,7 +61,17 @@ export interface StoreReading {
 
 /** Takes a reading of a running key-value node. */
 export function readNode(
-  { node, attempts, peers, security, ports, logger, diskSpace, logCounters }: StartedKvNode,
+  {
+    node,
+    attempts,
+    peers,
+    security,
+    ports,
+    logger,
+    diskSpace,
+    logCounters,
+    backups,
+  }: StartedKvNode,
   nowMs: number,
 ): NodeReading {
   const { driver, store } = node;
@@ -90,6 +104,7 @@ export function readNode(
     historyAgeMs: node.historyAgeMs,
     room: store.room,
     differingLimits: node.limitWarnings.length,
+    ...(backups && { backups: { ...backups.report(), ...backups.counters } }),
     store: { revision, oldestRevision, lastApplied, keys, bytes, leases },
   };
 }

@@ -29,6 +29,13 @@ export function status(node: LocalNode): ServeUnary {
       authEnabled: now.authEnabled ?? false,
       lacksClusterSecret: now.lacksClusterSecret ?? false,
       limitWarnings: [...(now.limitWarnings ?? [])],
+      ...(now.backups && {
+        backups: {
+          currentAtMs: BigInt(now.backups.currentAtMs ?? 0),
+          failure: now.backups.failure ?? "",
+          overdue: now.backups.isOverdue,
+        },
+      }),
       peers: peers.map(({ id, matchIndex, silentMs }) => ({
         nodeId: id,
         matchIndex: BigInt(matchIndex),

@@ -10,6 +10,7 @@ import {
 import { KV_LIMIT_BOUNDS, type KvBounds } from "@d-engine/kv";
 import type { DriverOptions, WatchBounds } from "@d-engine/node";
 import { type FileStorageTuning, STORAGE_BOUNDS } from "@d-engine/storage";
+import { BACKUP_RULES } from "../backups/backup-settings.js";
 import { SECURITY_RULES } from "../security/security-settings.js";
 import { PORT_RULES } from "../wire/port-settings.js";
 import { PLACE_RULES } from "./place-settings.js";
@@ -83,6 +84,7 @@ export const ENGINE_RULES = {
   ...SECURITY_RULES,
   ...PORT_RULES,
   ...PLACE_RULES,
+  ...BACKUP_RULES,
   nodeId: integer(1, 2 ** 32 - 1),
   clusterToken: { kind: "text" },
 } satisfies Readonly<Record<string, SettingRule>>;

@@ -14,6 +14,13 @@ export interface BackupFile {
   readonly checksum: string;
 }
 
+/** A backup that can be read from its start any number of times. */
+export interface BackupSource {
+  /** The backup's path or URL, for errors. */
+  readonly name: string;
+  read(): AsyncIterable<Uint8Array>;
+}
+
 const checkVerifyBackup = declareCall("verifyBackup", { path: isText });
 
 const digestBytes = 32;
@@ -52,32 +59,57 @@ const pieceBytes = 256 * 1024;
 
 /**
  * Strips a backup's trailing checksum and verifies it at the end of the stream. Input without a
- * checksum passes through unchanged.
+ * checksum passes through unchanged. Returns the checksum, if there is one.
  *
  * @throws EngineError `DATA_CORRUPTION`
  */
-export async function* withoutSeal(pieces: SnapshotPieces): AsyncGenerator<Uint8Array> {
+export async function* withoutSeal(
+  pieces: SnapshotPieces,
+  name = "the backup",
+): AsyncGenerator<Uint8Array, string | undefined> {
   const hash = createHash("sha256");
-  let held = Buffer.alloc(0);
+  let held: Uint8Array = Buffer.alloc(0);
   for await (const piece of pieces) {
-    const known = Buffer.concat([held, piece]);
+    // Only a short piece is copied: a copy of each would double the garbage of a large backup.
+    const isLong = piece.length >= seal.length;
+    const known = isLong ? piece : Buffer.concat([held, piece]);
     const passed = known.subarray(0, Math.max(0, known.length - seal.length));
-    held = known.subarray(passed.length);
-    hash.update(passed);
-    if (passed.length > 0) yield passed;
+    for (const part of isLong ? [held, passed] : [passed]) {
+      hash.update(part);
+      if (part.length > 0) yield part;
+    }
+    held = Buffer.from(known.subarray(passed.length));
   }
   if (Buffer.compare(held.subarray(0, sealHead.length), sealHead) !== 0) {
     yield held;
-    return;
+    return undefined;
   }
   const found = hash.digest();
   if (Buffer.compare(found, held.subarray(sealHead.length)) !== 0) {
     corrupt(
-      "the backup",
+      name,
       `has the checksum ${found.toString("hex")}, which does not match its stored checksum`,
     );
   }
+  return found.toString("hex");
 }
+
+/**
+ * Like `verifyBackup`, for a backup that can only be streamed.
+ *
+ * @throws EngineError `DATA_CORRUPTION`, and the errors of the source
+ */
+export async function verifySource(source: BackupSource): Promise<BackupFile> {
+  const pieces = withoutSeal(source.read(), source.name);
+  let bytes = 0;
+  for (;;) {
+    const { done, value } = await pieces.next();
+    if (done) return { bytes, checksum: value ?? corrupt(source.name, unsealed) };
+    bytes += value.length;
+  }
+}
+
+const unsealed = "does not end with a checksum: it is truncated or not a backup";
 
 async function readSeal(
   path: string,
@@ -91,7 +123,7 @@ async function readSeal(
     const end = Buffer.alloc(seal.length);
     await file.read(end, 0, seal.length, bytes);
     if (Buffer.compare(end.subarray(0, sealHead.length), sealHead) !== 0) {
-      corrupt(path, "does not end with a checksum: it is truncated or not a backup");
+      corrupt(path, unsealed);
     }
     return { bytes, digest: end.subarray(sealHead.length) };
   } finally {
@@ -99,7 +131,7 @@ async function readSeal(
   }
 }
 
-function corrupt(path: string, problem: string): never {
+export function corrupt(path: string, problem: string): never {
   throw new EngineError("DATA_CORRUPTION", `${path} ${problem}; use another backup`);
 }
 

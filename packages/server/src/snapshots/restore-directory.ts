@@ -18,7 +18,13 @@ import {
   parseInitialCluster,
 } from "../bootstrap/initial-cluster.js";
 import { ownNodeId } from "../bootstrap/own-member.js";
-import { backupPieces, verifyBackup } from "./backup-file.js";
+import {
+  type BackupSource,
+  backupPieces,
+  verifyBackup,
+  verifySource,
+  withoutSeal,
+} from "./backup-file.js";
 import { readSnapshot } from "./read-snapshot.js";
 import { restoreBackup } from "./restore-backup.js";
 
@@ -87,6 +93,28 @@ export async function restoreDirectory(
     makeRestored(made, identity, () => backupPieces(file, bytes)),
   );
   return { identity, checksum, dataDir };
+}
+
+/**
+ * Like `restoreDirectory`, for a backup that is encrypted or in a bucket. It is read once for its
+ * checksum and once for its content, so that no temporary copy is needed.
+ */
+export async function restoreSource(
+  source: BackupSource,
+  options: Omit<RestoreDirectoryOptions, "file">,
+): Promise<RestoredDirectory> {
+  const dataDir = resolve(options.dataDir);
+  // Bad members and an occupied directory are refused before anything is downloaded.
+  let restored = { identity: identityOf(options, ""), checksum: "", dataDir };
+  await fillDataDirectory(dataDir, async (made) => {
+    const { checksum } = await verifySource(source);
+    restored = { identity: identityOf(options, checksum), checksum, dataDir };
+    await makeRestored(made, restored.identity, async function* () {
+      if ((yield* withoutSeal(source.read(), source.name)) === checksum) return;
+      throw new EngineError("DATA_CORRUPTION", `${source.name} changed while it was restored`);
+    });
+  });
+  return restored;
 }
 
 /** Creates a member's data directory from a backup. Calls `pieces` twice. */

@@ -47,8 +47,23 @@ export interface NodeReport {
    * member's value. The smallest value limits writes. Nodes older than 0.3.0 report none.
    */
   readonly limitWarnings?: readonly string[];
+  /** The state of scheduled backups. Absent if the node has no `backupTo` setting. */
+  readonly backups?: BackupReport;
   /** The leader's view of its peers. Empty unless this node is the leader. */
   readonly peers: readonly PeerReport[];
+}
+
+/** The state of scheduled backups. Only the leader takes them, so other nodes have no news. */
+export interface BackupReport {
+  /**
+   * When the newest backup last matched the store, in Unix milliseconds: the time at which it was
+   * taken, or at which the store was last found unchanged. `undefined` if no backup is known.
+   */
+  readonly currentAtMs: number | undefined;
+  /** Why the last attempt failed, or `undefined` if it did not. */
+  readonly failure: string | undefined;
+  /** Whether a backup is more than one interval late. */
+  readonly isOverdue: boolean;
 }
 
 /** The leader's view of one peer. */

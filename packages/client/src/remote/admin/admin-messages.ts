@@ -107,6 +107,13 @@ export function decodeStatus(body: Uint8Array): NodeReport {
     authEnabled: status.authEnabled,
     lacksClusterSecret: status.lacksClusterSecret,
     limitWarnings: status.limitWarnings,
+    ...(status.backups && {
+      backups: {
+        currentAtMs: Number(status.backups.currentAtMs) || undefined,
+        failure: status.backups.failure || undefined,
+        isOverdue: status.backups.overdue,
+      },
+    }),
     peers: peers.map((peer) => ({
       id: checkedId(peer.nodeId),
       matchIndex: Number(peer.matchIndex),

@@ -5,6 +5,7 @@ import type { Finish } from "../finish.js";
 import { addMemberOptions, givenNodeId } from "../member-options.js";
 import { addRemoteOptions } from "../remote-options.js";
 import type { RestoreCommandOptions, SaveCommandOptions } from "../run-snapshot.js";
+import type { StoredBackupOptions } from "../stored-backups.js";
 
 const EXAMPLES = `
 Examples:
@@ -13,26 +14,49 @@ Examples:
   d-engine snapshot restore backup-1 --data-dir ./new
   d-engine snapshot restore backup-1 --data-dir ./new-2 --node-id 2 \\
     --initial-cluster 1=10.0.0.1:9081,2=10.0.0.2:9081,3=10.0.0.3:9081
+  d-engine snapshot list s3://my-bucket/my-app
+  d-engine snapshot restore s3://my-bucket/my-app --data-dir ./new
+
+A directory or prefix stands for its latest scheduled backup (see d-engine start --backup-to). The
+key of encrypted backups comes from D_ENGINE__BACKUP__KEY or --config.
 
 A restore creates a new cluster. Restore the same file for each of its members, with the same
 --initial-cluster and --cluster-token, and then start the nodes.`;
+
+const BACKUP_ARGUMENT = "a backup, or a directory or s3://bucket/prefix with scheduled backups";
 
 export function addSnapshotCommand(program: Command, io: CliIo, finish: Finish): void {
   const snapshot = program.command("snapshot").description("back up and restore a cluster");
   snapshot.addHelpText("after", EXAMPLES);
   addSave(snapshot, io, finish);
   addRestore(snapshot, io, finish);
-  snapshot
+  const list = snapshot
+    .command("list")
+    .description("list scheduled backups")
+    .argument("[location]", "directory or s3://bucket/prefix (default: the setting backup.to)");
+  addStoredOptions(list).action((location: string | undefined, options: StoredBackupOptions) =>
+    finish("reads", options, async () => {
+      const { listStored } = await import("../stored-backups.js");
+      return await listStored(location, options, io);
+    }),
+  );
+  const inspect = snapshot
     .command("inspect")
     .description("check a backup and show what it contains")
-    .argument("<file>")
-    .option("--json", "print JSON", false)
-    .action((file: string, options: { readonly json: boolean }) =>
-      finish("reads", options, async () => {
-        const { inspectBackup } = await import("../run-snapshot.js");
-        return await inspectBackup(file, options, io);
-      }),
-    );
+    .argument("<file>", BACKUP_ARGUMENT);
+  addStoredOptions(inspect).action((file: string, options: StoredBackupOptions) =>
+    finish("reads", options, async () => {
+      const { inspectBackup } = await import("../run-snapshot.js");
+      return await inspectBackup(file, options, io);
+    }),
+  );
+}
+
+function addStoredOptions(command: Command): Command {
+  return command
+    .option("--config <file>", "TOML file with a [backup] section (default: $CONFIG_PATH)")
+    .option("--cluster <id>", "consider only backups of the cluster whose id starts with this")
+    .option("--json", "print JSON", false);
 }
 
 function addSave(snapshot: Command, io: CliIo, finish: Finish): void {
@@ -60,12 +84,12 @@ function addRestore(snapshot: Command, io: CliIo, finish: Finish): void {
   const restore = snapshot
     .command("restore")
     .description("create the data directory for a member of a new cluster")
-    .argument("<file>")
+    .argument("<file>", BACKUP_ARGUMENT)
     .addOption(
       directoryOption("-d, --data-dir <path>", "new or empty directory").makeOptionMandatory(),
     );
-  addMemberOptions(restore)
-    .option("--json", "print JSON", false)
+  addStoredOptions(addMemberOptions(restore))
+    .option("--skip-damaged", "use an older backup if the latest is damaged", false)
     .action((file: string, options: RestoreCommandOptions, command: Command) =>
       finish("reads", options, async () => {
         const nodeId = givenNodeId(command, options);

@@ -7,6 +7,7 @@ import { EXIT, type ExitCode } from "../exit-codes.js";
 import type { Finish } from "../finish.js";
 import { readDurationMs } from "../numbers.js";
 import { addRemoteOptions, type RemoteOptions } from "../remote-options.js";
+import { backupLines, jsonBackups, leaderReport } from "../status/backup-status.js";
 import { clusterWarnings, jsonWarnings, nodeReports } from "../status/cluster-warnings.js";
 import { type WatchStatusOptions, watchStatus } from "../status/watch-status.js";
 import { readTls } from "../tls-options.js";
@@ -71,11 +72,22 @@ async function status(options: RemoteOptions, io: CliIo): Promise<ExitCode> {
   const probes = await probeEndpoints(options.endpoints, connection);
   const view = bestView(probes);
   const answered = probes.flatMap((probe) => (probe.kind === "answered" ? [probe.endpoint] : []));
-  const warnings = clusterWarnings(await nodeReports(answered, connection));
-  if (options.json)
-    io.out(`${JSON.stringify({ ...jsonStatus(view, probes), ...jsonWarnings(warnings) })}\n`);
-  else {
-    const lines = [...humanStatus(view, probes), ...warnings.map((line) => `warning    ${line}`)];
+  const reports = [...(await nodeReports(answered, connection))];
+  const leader = view?.members.find(({ id }) => id === view.leaderId);
+  // Only the leader knows the state of the backups.
+  if (leader && !leaderReport(reports) && reports.some(({ backups }) => backups)) {
+    reports.push(...(await nodeReports([leader.address], connection)));
+  }
+  const warnings = clusterWarnings(reports);
+  if (options.json) {
+    const more = { ...jsonBackups(reports), ...jsonWarnings(warnings) };
+    io.out(`${JSON.stringify({ ...jsonStatus(view, probes), ...more })}\n`);
+  } else {
+    const lines = [
+      ...humanStatus(view, probes),
+      ...backupLines(reports),
+      ...warnings.map((line) => `warning    ${line}`),
+    ];
     io.out(`${lines.join("\n")}\n`);
   }
   return view?.leaderId === undefined ? EXIT.failed : EXIT.ok;

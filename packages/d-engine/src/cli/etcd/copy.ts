@@ -21,8 +21,8 @@ import {
   parseInitialCluster,
   type RestoredDirectory,
 } from "@d-engine/server";
+import { withTemporaryFile } from "@d-engine/server/internal";
 import type { CliIo } from "../cli-io.js";
-import { withTemporaryFile } from "../new-file.js";
 import { shellWord } from "../shell-word.js";
 
 /** Options for the data directory that an import creates. */

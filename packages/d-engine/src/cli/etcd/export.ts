@@ -1,9 +1,9 @@
 import { stat } from "node:fs/promises";
 import { etcdSnapshotPieces } from "@d-engine/etcd";
 import { loadBackup } from "@d-engine/server";
+import { writeNewFile } from "@d-engine/server/internal";
 import type { CliIo } from "../cli-io.js";
 import { EXIT, type ExitCode } from "../exit-codes.js";
-import { writeNewFile } from "../new-file.js";
 import { type RemoteOptions, withAdmin } from "../remote-options.js";
 
 /** Takes a backup of the cluster and converts it to an etcd snapshot. */

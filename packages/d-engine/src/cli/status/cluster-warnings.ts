@@ -5,12 +5,13 @@ import {
   type NodeReport,
 } from "@d-engine/client";
 import { NO_CLUSTER_SECRET_WARNING } from "@d-engine/client/internal";
+import { backupWarnings } from "./backup-status.js";
 
 /** Returns problems that need an operator's attention even though the cluster is available. */
 export function clusterWarnings(reports: readonly NodeReport[]): readonly string[] {
   const isExposed = reports.some((report) => report.authEnabled && report.lacksClusterSecret);
   const limits = new Set(reports.flatMap((report) => report.limitWarnings ?? []));
-  return [...(isExposed ? [NO_CLUSTER_SECRET_WARNING] : []), ...limits];
+  return [...(isExposed ? [NO_CLUSTER_SECRET_WARNING] : []), ...limits, ...backupWarnings(reports)];
 }
 
 /** Returns the `warnings` field for JSON output, omitted if there are none. */

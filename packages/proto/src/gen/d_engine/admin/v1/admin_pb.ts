@@ -14,7 +14,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file d_engine/admin/v1/admin.proto.
  */
 export const file_d_engine_admin_v1_admin: GenFile = /*@__PURE__*/
-  fileDesc("Ch1kX2VuZ2luZS9hZG1pbi92MS9hZG1pbi5wcm90bxIRZF9lbmdpbmUuYWRtaW4udjEiDwoNU3RhdHVzUmVxdWVzdCLRAwoOU3RhdHVzUmVzcG9uc2USDwoHbm9kZV9pZBgBIAEoDRInCgRyb2xlGAIgASgOMhkuZF9lbmdpbmUuY29tbW9uLk5vZGVSb2xlEgwKBHRlcm0YAyABKAQSEQoJbGVhZGVyX2lkGAQgASgNEhQKDGxlYWRlcl9yZWFkeRgFIAEoCBIWCg5sYXN0X2xvZ19pbmRleBgGIAEoBBIUCgxjb21taXRfaW5kZXgYByABKAQSFQoNYXBwbGllZF9pbmRleBgIIAEoBBIQCghyZXZpc2lvbhgJIAEoBBIMCgRrZXlzGAogASgEEhEKCWxvZ19ieXRlcxgLIAEoBBIsCgVwZWVycxgMIAMoCzIdLmRfZW5naW5lLmFkbWluLnYxLlBlZXJTdGF0dXMSFgoOc25hcHNob3RfYnl0ZXMYDSABKAQSDgoGbGVhc2VzGA4gASgEEg8KB3dhdGNoZXMYDyABKAQSEQoJdXB0aW1lX21zGBAgASgEEg8KB3ZlcnNpb24YESABKAkSFAoMYXV0aF9lbmFibGVkGBIgASgIEhwKFGxhY2tzX2NsdXN0ZXJfc2VjcmV0GBMgASgIEhcKDmxpbWl0X3dhcm5pbmdzGIwBIAMoCSJFCgpQZWVyU3RhdHVzEg8KB25vZGVfaWQYASABKA0SEwoLbWF0Y2hfaW5kZXgYAiABKAQSEQoJc2lsZW50X21zGAMgASgEIi4KGVRyYW5zZmVyTGVhZGVyc2hpcFJlcXVlc3QSEQoJdGFyZ2V0X2lkGAEgASgNIhwKGlRyYW5zZmVyTGVhZGVyc2hpcFJlc3BvbnNlIicKE1NhdmVTbmFwc2hvdFJlcXVlc3QSEAoIZXZlbnR1YWwYASABKAgiSQoUU2F2ZVNuYXBzaG90UmVzcG9uc2USMQoIc25hcHNob3QYASABKAsyHy5kX2VuZ2luZS5hZG1pbi52MS5TbmFwc2hvdEluZm8iKwoXRG93bmxvYWRTbmFwc2hvdFJlcXVlc3QSEAoIZXZlbnR1YWwYASABKAgiXgoMU25hcHNob3RJbmZvEi0KDWxhc3RfaW5jbHVkZWQYASABKAsyFi5kX2VuZ2luZS5jb21tb24uTG9nSWQSEAoIY2hlY2tzdW0YAiABKAwSDQoFYnl0ZXMYAyABKAQiUAoNU25hcHNob3RQaWVjZRIxCghzbmFwc2hvdBgBIAEoCzIfLmRfZW5naW5lLmFkbWluLnYxLlNuYXBzaG90SW5mbxIMCgRkYXRhGAIgASgMMpUDCgxBZG1pblNlcnZpY2USTQoGU3RhdHVzEiAuZF9lbmdpbmUuYWRtaW4udjEuU3RhdHVzUmVxdWVzdBohLmRfZW5naW5lLmFkbWluLnYxLlN0YXR1c1Jlc3BvbnNlEnEKElRyYW5zZmVyTGVhZGVyc2hpcBIsLmRfZW5naW5lLmFkbWluLnYxLlRyYW5zZmVyTGVhZGVyc2hpcFJlcXVlc3QaLS5kX2VuZ2luZS5hZG1pbi52MS5UcmFuc2ZlckxlYWRlcnNoaXBSZXNwb25zZRJfCgxTYXZlU25hcHNob3QSJi5kX2VuZ2luZS5hZG1pbi52MS5TYXZlU25hcHNob3RSZXF1ZXN0GicuZF9lbmdpbmUuYWRtaW4udjEuU2F2ZVNuYXBzaG90UmVzcG9uc2USYgoQRG93bmxvYWRTbmFwc2hvdBIqLmRfZW5naW5lLmFkbWluLnYxLkRvd25sb2FkU25hcHNob3RSZXF1ZXN0GiAuZF9lbmdpbmUuYWRtaW4udjEuU25hcHNob3RQaWVjZTABYgZwcm90bzM", [file_common]);
+  fileDesc("Ch1kX2VuZ2luZS9hZG1pbi92MS9hZG1pbi5wcm90bxIRZF9lbmdpbmUuYWRtaW4udjEiDwoNU3RhdHVzUmVxdWVzdCKEBAoOU3RhdHVzUmVzcG9uc2USDwoHbm9kZV9pZBgBIAEoDRInCgRyb2xlGAIgASgOMhkuZF9lbmdpbmUuY29tbW9uLk5vZGVSb2xlEgwKBHRlcm0YAyABKAQSEQoJbGVhZGVyX2lkGAQgASgNEhQKDGxlYWRlcl9yZWFkeRgFIAEoCBIWCg5sYXN0X2xvZ19pbmRleBgGIAEoBBIUCgxjb21taXRfaW5kZXgYByABKAQSFQoNYXBwbGllZF9pbmRleBgIIAEoBBIQCghyZXZpc2lvbhgJIAEoBBIMCgRrZXlzGAogASgEEhEKCWxvZ19ieXRlcxgLIAEoBBIsCgVwZWVycxgMIAMoCzIdLmRfZW5naW5lLmFkbWluLnYxLlBlZXJTdGF0dXMSFgoOc25hcHNob3RfYnl0ZXMYDSABKAQSDgoGbGVhc2VzGA4gASgEEg8KB3dhdGNoZXMYDyABKAQSEQoJdXB0aW1lX21zGBAgASgEEg8KB3ZlcnNpb24YESABKAkSFAoMYXV0aF9lbmFibGVkGBIgASgIEhwKFGxhY2tzX2NsdXN0ZXJfc2VjcmV0GBMgASgIEhcKDmxpbWl0X3dhcm5pbmdzGIwBIAMoCRIxCgdiYWNrdXBzGJYBIAEoCzIfLmRfZW5naW5lLmFkbWluLnYxLkJhY2t1cFN0YXR1cyJHCgxCYWNrdXBTdGF0dXMSFQoNY3VycmVudF9hdF9tcxgBIAEoBBIPCgdmYWlsdXJlGAIgASgJEg8KB292ZXJkdWUYAyABKAgiRQoKUGVlclN0YXR1cxIPCgdub2RlX2lkGAEgASgNEhMKC21hdGNoX2luZGV4GAIgASgEEhEKCXNpbGVudF9tcxgDIAEoBCIuChlUcmFuc2ZlckxlYWRlcnNoaXBSZXF1ZXN0EhEKCXRhcmdldF9pZBgBIAEoDSIcChpUcmFuc2ZlckxlYWRlcnNoaXBSZXNwb25zZSInChNTYXZlU25hcHNob3RSZXF1ZXN0EhAKCGV2ZW50dWFsGAEgASgIIkkKFFNhdmVTbmFwc2hvdFJlc3BvbnNlEjEKCHNuYXBzaG90GAEgASgLMh8uZF9lbmdpbmUuYWRtaW4udjEuU25hcHNob3RJbmZvIisKF0Rvd25sb2FkU25hcHNob3RSZXF1ZXN0EhAKCGV2ZW50dWFsGAEgASgIIl4KDFNuYXBzaG90SW5mbxItCg1sYXN0X2luY2x1ZGVkGAEgASgLMhYuZF9lbmdpbmUuY29tbW9uLkxvZ0lkEhAKCGNoZWNrc3VtGAIgASgMEg0KBWJ5dGVzGAMgASgEIlAKDVNuYXBzaG90UGllY2USMQoIc25hcHNob3QYASABKAsyHy5kX2VuZ2luZS5hZG1pbi52MS5TbmFwc2hvdEluZm8SDAoEZGF0YRgCIAEoDDKVAwoMQWRtaW5TZXJ2aWNlEk0KBlN0YXR1cxIgLmRfZW5naW5lLmFkbWluLnYxLlN0YXR1c1JlcXVlc3QaIS5kX2VuZ2luZS5hZG1pbi52MS5TdGF0dXNSZXNwb25zZRJxChJUcmFuc2ZlckxlYWRlcnNoaXASLC5kX2VuZ2luZS5hZG1pbi52MS5UcmFuc2ZlckxlYWRlcnNoaXBSZXF1ZXN0Gi0uZF9lbmdpbmUuYWRtaW4udjEuVHJhbnNmZXJMZWFkZXJzaGlwUmVzcG9uc2USXwoMU2F2ZVNuYXBzaG90EiYuZF9lbmdpbmUuYWRtaW4udjEuU2F2ZVNuYXBzaG90UmVxdWVzdBonLmRfZW5naW5lLmFkbWluLnYxLlNhdmVTbmFwc2hvdFJlc3BvbnNlEmIKEERvd25sb2FkU25hcHNob3QSKi5kX2VuZ2luZS5hZG1pbi52MS5Eb3dubG9hZFNuYXBzaG90UmVxdWVzdBogLmRfZW5naW5lLmFkbWluLnYxLlNuYXBzaG90UGllY2UwAWIGcHJvdG8z", [file_common]);
 
 /**
  * @generated from message d_engine.admin.v1.StatusRequest
@@ -154,6 +154,13 @@ export type StatusResponse = Message<"d_engine.admin.v1.StatusResponse"> & {
    * @generated from field: repeated string limit_warnings = 140;
    */
   limitWarnings: string[];
+
+  /**
+   * Set if the node is configured to take scheduled backups while it leads.
+   *
+   * @generated from field: d_engine.admin.v1.BackupStatus backups = 150;
+   */
+  backups?: BackupStatus | undefined;
 };
 
 /**
@@ -162,6 +169,39 @@ export type StatusResponse = Message<"d_engine.admin.v1.StatusResponse"> & {
  */
 export const StatusResponseSchema: GenMessage<StatusResponse> = /*@__PURE__*/
   messageDesc(file_d_engine_admin_v1_admin, 1);
+
+/**
+ * @generated from message d_engine.admin.v1.BackupStatus
+ */
+export type BackupStatus = Message<"d_engine.admin.v1.BackupStatus"> & {
+  /**
+   * When the newest backup last matched the store, in Unix milliseconds; 0 if unknown.
+   *
+   * @generated from field: uint64 current_at_ms = 1;
+   */
+  currentAtMs: bigint;
+
+  /**
+   * Why the last attempt failed; empty if it did not.
+   *
+   * @generated from field: string failure = 2;
+   */
+  failure: string;
+
+  /**
+   * Whether a backup is more than one interval late.
+   *
+   * @generated from field: bool overdue = 3;
+   */
+  overdue: boolean;
+};
+
+/**
+ * Describes the message d_engine.admin.v1.BackupStatus.
+ * Use `create(BackupStatusSchema)` to create a new message.
+ */
+export const BackupStatusSchema: GenMessage<BackupStatus> = /*@__PURE__*/
+  messageDesc(file_d_engine_admin_v1_admin, 2);
 
 /**
  * @generated from message d_engine.admin.v1.PeerStatus
@@ -192,7 +232,7 @@ export type PeerStatus = Message<"d_engine.admin.v1.PeerStatus"> & {
  * Use `create(PeerStatusSchema)` to create a new message.
  */
 export const PeerStatusSchema: GenMessage<PeerStatus> = /*@__PURE__*/
-  messageDesc(file_d_engine_admin_v1_admin, 2);
+  messageDesc(file_d_engine_admin_v1_admin, 3);
 
 /**
  * @generated from message d_engine.admin.v1.TransferLeadershipRequest
@@ -209,7 +249,7 @@ export type TransferLeadershipRequest = Message<"d_engine.admin.v1.TransferLeade
  * Use `create(TransferLeadershipRequestSchema)` to create a new message.
  */
 export const TransferLeadershipRequestSchema: GenMessage<TransferLeadershipRequest> = /*@__PURE__*/
-  messageDesc(file_d_engine_admin_v1_admin, 3);
+  messageDesc(file_d_engine_admin_v1_admin, 4);
 
 /**
  * @generated from message d_engine.admin.v1.TransferLeadershipResponse
@@ -222,7 +262,7 @@ export type TransferLeadershipResponse = Message<"d_engine.admin.v1.TransferLead
  * Use `create(TransferLeadershipResponseSchema)` to create a new message.
  */
 export const TransferLeadershipResponseSchema: GenMessage<TransferLeadershipResponse> = /*@__PURE__*/
-  messageDesc(file_d_engine_admin_v1_admin, 4);
+  messageDesc(file_d_engine_admin_v1_admin, 5);
 
 /**
  * @generated from message d_engine.admin.v1.SaveSnapshotRequest
@@ -242,7 +282,7 @@ export type SaveSnapshotRequest = Message<"d_engine.admin.v1.SaveSnapshotRequest
  * Use `create(SaveSnapshotRequestSchema)` to create a new message.
  */
 export const SaveSnapshotRequestSchema: GenMessage<SaveSnapshotRequest> = /*@__PURE__*/
-  messageDesc(file_d_engine_admin_v1_admin, 5);
+  messageDesc(file_d_engine_admin_v1_admin, 6);
 
 /**
  * @generated from message d_engine.admin.v1.SaveSnapshotResponse
@@ -259,7 +299,7 @@ export type SaveSnapshotResponse = Message<"d_engine.admin.v1.SaveSnapshotRespon
  * Use `create(SaveSnapshotResponseSchema)` to create a new message.
  */
 export const SaveSnapshotResponseSchema: GenMessage<SaveSnapshotResponse> = /*@__PURE__*/
-  messageDesc(file_d_engine_admin_v1_admin, 6);
+  messageDesc(file_d_engine_admin_v1_admin, 7);
 
 /**
  * @generated from message d_engine.admin.v1.DownloadSnapshotRequest
@@ -278,7 +318,7 @@ export type DownloadSnapshotRequest = Message<"d_engine.admin.v1.DownloadSnapsho
  * Use `create(DownloadSnapshotRequestSchema)` to create a new message.
  */
 export const DownloadSnapshotRequestSchema: GenMessage<DownloadSnapshotRequest> = /*@__PURE__*/
-  messageDesc(file_d_engine_admin_v1_admin, 7);
+  messageDesc(file_d_engine_admin_v1_admin, 8);
 
 /**
  * @generated from message d_engine.admin.v1.SnapshotInfo
@@ -309,7 +349,7 @@ export type SnapshotInfo = Message<"d_engine.admin.v1.SnapshotInfo"> & {
  * Use `create(SnapshotInfoSchema)` to create a new message.
  */
 export const SnapshotInfoSchema: GenMessage<SnapshotInfo> = /*@__PURE__*/
-  messageDesc(file_d_engine_admin_v1_admin, 8);
+  messageDesc(file_d_engine_admin_v1_admin, 9);
 
 /**
  * @generated from message d_engine.admin.v1.SnapshotPiece
@@ -335,7 +375,7 @@ export type SnapshotPiece = Message<"d_engine.admin.v1.SnapshotPiece"> & {
  * Use `create(SnapshotPieceSchema)` to create a new message.
  */
 export const SnapshotPieceSchema: GenMessage<SnapshotPiece> = /*@__PURE__*/
-  messageDesc(file_d_engine_admin_v1_admin, 9);
+  messageDesc(file_d_engine_admin_v1_admin, 10);
 
 /**
  * @generated from service d_engine.admin.v1.AdminService

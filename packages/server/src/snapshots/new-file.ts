@@ -3,8 +3,7 @@ import { constants, type FileHandle, open, readdir, stat } from "node:fs/promise
 import { basename, dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { EngineError, type EngineErrorCode } from "@d-engine/core";
-import { localSystem } from "@d-engine/server";
-import { nodeFileSystem } from "@d-engine/server/internal";
+import { localSystem, nodeFileSystem } from "@d-engine/storage";
 
 const { files } = localSystem;
 
@@ -87,14 +86,22 @@ async function removeAbandoned(file: string): Promise<void> {
   const directory = dirname(file);
   const names = await readdir(directory).catch((): string[] => []);
   for (const name of names) {
-    const pid = /\.(\d+)\.part$/.exec(name)?.[1];
-    if (pid === undefined || name !== basename(partName(file, Number(pid)))) continue;
-    if (!isRunning(Number(pid))) await files.rm(join(directory, name), { force: true });
+    const unfinished = unfinishedFile(name);
+    if (unfinished?.file !== basename(file)) continue;
+    if (!isRunning(unfinished.pid)) await files.rm(join(directory, name), { force: true });
   }
 }
 
 function partName(file: string, pid: number): string {
   return `${file}.${pid}.part`;
+}
+
+/** If `name` is that of a partial copy, returns the file's final name and the writing process. */
+export function unfinishedFile(
+  name: string,
+): { readonly file: string; readonly pid: number } | undefined {
+  const [, file, pid] = /^(.*)\.([1-9]\d*)\.part$/s.exec(name) ?? [];
+  return file === undefined ? undefined : { file, pid: Number(pid) };
 }
 
 function isRunning(pid: number): boolean {

@@ -1,0 +1,36 @@
+import type { NodeReport } from "@d-engine/client";
+
+/** Returns the leader's report, or the latest one if a deposed leader has answered too. */
+export function leaderReport(reports: readonly NodeReport[]): NodeReport | undefined {
+  return reports.filter(({ role }) => role === "leader").sort((a, b) => b.term - a.term)[0];
+}
+
+/** Returns the `backup` line of `d-engine status`, if the leader takes backups. */
+export function backupLines(reports: readonly NodeReport[]): readonly string[] {
+  const backups = leaderReport(reports)?.backups;
+  if (backups === undefined) return [];
+  const { currentAtMs } = backups;
+  if (currentAtMs === undefined) return ["backup     none known yet"];
+  return [`backup     up to date as of ${new Date(currentAtMs).toISOString()}`];
+}
+
+/** Returns the `backups` field for JSON output, omitted if the leader takes none. */
+export function jsonBackups(reports: readonly NodeReport[]): object {
+  const backups = leaderReport(reports)?.backups;
+  if (backups === undefined) return {};
+  const { currentAtMs = null, failure = null, isOverdue } = backups;
+  return { backups: { currentAtMs, failure, isOverdue } };
+}
+
+export function backupWarnings(reports: readonly NodeReport[]): readonly string[] {
+  if (reports.every(({ backups }) => backups === undefined)) return [];
+  const { failure, isOverdue } = leaderReport(reports)?.backups ?? {};
+  const unset = reports.filter(({ backups, role }) => backups === undefined && role !== "learner");
+  return [
+    ...(isOverdue ? ["the backup is overdue"] : []),
+    ...(failure === undefined ? [] : [`the last backup failed: ${failure}`]),
+    ...unset.map(
+      ({ nodeId }) => `no backups are taken while node ${nodeId} leads; set backup.to there too`,
+    ),
+  ];
+}

@@ -1,0 +1,86 @@
+import { resolve } from "node:path";
+import { fileURLToPath } from "node:url";
+import { EngineError } from "@d-engine/core";
+
+/** Where backups are kept. */
+export type BackupLocation =
+  | { readonly kind: "directory"; readonly path: string }
+  /** `prefix` is empty or ends with a slash. */
+  | { readonly kind: "s3"; readonly bucket: string; readonly prefix: string };
+
+/** S3 allows 1,024 bytes in a key, and the name of a backup needs the rest. */
+const prefixBytesMax = 850;
+
+/**
+ * Parses a path, a `file:` URL or `s3://bucket/prefix`. As in the AWS CLI, the prefix is taken
+ * literally: `%`, `?` and `#` have no special meaning. `name` is the text's name in errors.
+ *
+ * @throws EngineError `INVALID_REQUEST`
+ */
+export function parseLocation(text: string, name: string): BackupLocation {
+  const [, scheme, rest = ""] = /^([a-z][a-z\d+.-]+):\/\/(.*)$/is.exec(text) ?? [];
+  if (text === "" || /[\p{Cc}\p{Cs}]/u.test(text)) {
+    refuse(`${name} is empty or contains a control character`, locationForms);
+  }
+  switch (scheme?.toLowerCase()) {
+    case "s3":
+      return parseBucket(rest, name);
+    case "file":
+      try {
+        return { kind: "directory", path: resolve(fileURLToPath(text)) };
+      } catch {
+        return refuse(`${name} is not a file: URL of this machine`, locationForms);
+      }
+    case undefined:
+      if (/^s3:/i.test(text)) refuse(`${name} lacks the two slashes after s3:`, locationForms);
+      return { kind: "directory", path: resolve(text) };
+    default:
+      return refuse(
+        `${name} has the unsupported scheme ${scheme}`,
+        `${locationForms}, and put the URL of the service in AWS_ENDPOINT_URL_S3`,
+      );
+  }
+}
+
+const locationForms = "use a directory or s3://bucket/prefix";
+
+function parseBucket(text: string, name: string): BackupLocation {
+  const [bucket = "", ...folders] = text.replace(/\/$/, "").split("/");
+  if (!/^[a-z\d][\w.-]{1,253}[a-z\d]$/i.test(bucket)) {
+    refuse(
+      `${name} does not start with a valid bucket name`,
+      "use s3://bucket/prefix, and put credentials in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY",
+    );
+  }
+  // Proxies and some servers would normalize these away.
+  if (folders.some((folder) => /^\.{0,2}$/.test(folder))) {
+    refuse(`${name} has "//", "." or ".." in its prefix`, "remove it");
+  }
+  const prefix = folders.map((folder) => `${folder}/`).join("");
+  if (Buffer.byteLength(prefix) > prefixBytesMax) {
+    refuse(`${name} has a prefix of more than ${prefixBytesMax} bytes`, "shorten it");
+  }
+  return { kind: "s3", bucket, prefix };
+}
+
+/**
+ * Returns the URL of `bucket` at the service `text`.
+ *
+ * @throws EngineError `INVALID_REQUEST`
+ */
+export function parseEndpoint(text: string, name: string, bucket: string): URL {
+  const hosted = text.replace("://{bucket}.", `://${bucket}.`);
+  const url = URL.canParse(hosted) ? new URL(hosted) : undefined;
+  if (url === undefined || !/^https?:$/.test(url.protocol) || /[?#@{}]/.test(hosted)) {
+    refuse(
+      `${name} must be an http or https URL without credentials or a query`,
+      "use the form https://s3.example.com or https://{bucket}.s3.example.com",
+    );
+  }
+  if (hosted === text) url.pathname = `${url.pathname.replace(/\/+$/, "")}/${bucket}`;
+  return url;
+}
+
+function refuse(problem: string, fix: string): never {
+  throw new EngineError("INVALID_REQUEST", `${problem}; ${fix}`);
+}

@@ -1,0 +1,68 @@
+import { describe, expect, it } from "vitest";
+import { resolveSettings } from "../options.js";
+import { parseLocation } from "./backup-location.js";
+import { readAccount } from "./s3/s3-account.js";
+
+describe("the backup settings", () => {
+  it.each([
+    { backupTo: "s3://key:hunter2@bucket/a", says: "backupTo does not start with a valid bucket" },
+    { backupTo: "s3://", says: "valid bucket name" },
+    { backupTo: "s3:/bucket", says: "two slashes" },
+    { backupTo: "s3://bucket/a/../b", says: '".." in its prefix' },
+    { backupTo: "s3://bucket//a", says: "in its prefix" },
+    { backupTo: "s3://bucket/a\nb", says: "control character" },
+    { backupTo: `s3://bucket/${"é".repeat(430)}`, says: "more than 850 bytes" },
+    { backupTo: "https://user:hunter2@example.com/b", says: "unsupported scheme https" },
+    { backupEndpoint: "https://user:hunter2@example.com", says: "without credentials" },
+    { backupEndpoint: "localhost:9000", says: "backupEndpoint must be an http or https URL" },
+    { backupKey: "hunter2", says: "backupKey is shorter than 16" },
+    { backupIntervalMs: 60, says: "backupIntervalMs must be" },
+  ])("are refused without quoting a secret: $says", ({ says, ...settings }) => {
+    expect(() => resolveSettings(settings)).toThrow(says);
+    expect(() => resolveSettings(settings)).not.toThrow("hunter2");
+  });
+
+  it.each([
+    ["s3://bucket", ""],
+    ["s3://bucket/", ""],
+    ["s3://bucket/a/b/", "a/b/"],
+    ["s3://bucket/50% of a?b#c", "50% of a?b#c/"],
+  ])("take the prefix of %s literally", (text, prefix) => {
+    expect(parseLocation(text, "to")).toEqual({ kind: "s3", bucket: "bucket", prefix });
+  });
+});
+
+describe("readAccount", () => {
+  const keys = { AWS_ACCESS_KEY_ID: "id", AWS_SECRET_ACCESS_KEY: "secret\n" };
+  const both = { AWS_ENDPOINT_URL: "http://all.test", AWS_ENDPOINT_URL_S3: "http://s3.test:9/x/" };
+
+  it.each([
+    { url: "https://abc.s3.us-east-1.amazonaws.com/" },
+    { bucket: "a.b.c", url: "https://s3.us-east-1.amazonaws.com/a.b.c" },
+    {
+      more: { AWS_DEFAULT_REGION: "cn-north-1" },
+      url: "https://abc.s3.cn-north-1.amazonaws.com.cn/",
+    },
+    {
+      more: { AWS_REGION: "a-1", AWS_DEFAULT_REGION: "b" },
+      url: "https://abc.s3.a-1.amazonaws.com/",
+    },
+    { more: { ...both, AWS_ENDPOINT_URL_S3: "" }, url: "http://all.test/abc" },
+    { more: both, url: "http://s3.test:9/x/abc" },
+    { more: both, endpoint: "https://{bucket}.own.test", url: "https://abc.own.test/" },
+  ])("finds the bucket at $url", ({ bucket = "abc", endpoint = "", more = {}, url }) => {
+    const { bucketUrl, credentials } = readAccount(bucket, endpoint, { ...keys, ...more });
+    expect([bucketUrl.href, credentials.secretAccessKey]).toEqual([url, "secret"]);
+  });
+
+  it.each([
+    { AWS_ACCESS_KEY_ID: "" },
+    { AWS_SESSION_TOKEN: "hunter2\r\nx: y" },
+    { AWS_REGION: "hunter2.example.com/" },
+    { AWS_ENDPOINT_URL: "http://a:hunter2@example.com" },
+  ])("names an unusable variable, but not its value: %j", (bad) => {
+    const read = () => readAccount("abc", "", { ...keys, ...bad });
+    expect(read).toThrow(Object.keys(bad)[0]);
+    expect(read).not.toThrow("hunter2");
+  });
+});

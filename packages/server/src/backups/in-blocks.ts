@@ -1,0 +1,31 @@
+export interface Block {
+  /** Valid only until the next block is requested, because all blocks share one buffer. */
+  readonly block: Buffer;
+  readonly isLast: boolean;
+}
+
+/**
+ * Regroups a stream into blocks of `bytes`, of which the first has `firstBytes`, which must not be
+ * more. The last block may be shorter, and is empty only if the stream is.
+ */
+export async function* inBlocks(
+  pieces: AsyncIterable<Uint8Array>,
+  bytes: number,
+  firstBytes = bytes,
+): AsyncGenerator<Block> {
+  const buffer = Buffer.allocUnsafe(bytes);
+  let [filled, wanted] = [0, firstBytes];
+  for await (const piece of pieces) {
+    for (let at = 0; at < piece.length; ) {
+      if (filled === wanted) {
+        yield { block: buffer.subarray(0, filled), isLast: false };
+        [filled, wanted] = [0, bytes];
+      }
+      const taken = piece.subarray(at, at + wanted - filled);
+      buffer.set(taken, filled);
+      filled += taken.length;
+      at += taken.length;
+    }
+  }
+  yield { block: buffer.subarray(0, filled), isLast: true };
+}

@@ -1,0 +1,64 @@
+import type { IncomingMessage } from "node:http";
+import { EngineError, type EngineErrorCode } from "@d-engine/core";
+import type { S3Credentials } from "./s3-account.js";
+import { textOf } from "./xml.js";
+
+/** Codes that are worth a retry whatever their HTTP status. `BadDigest` means damage in transit. */
+const transientCodes =
+  /^(InternalError|SlowDown|ServiceUnavailable|RequestTimeout|OperationAborted|BadDigest|IncompleteBody|XAmzContentSHA256Mismatch)$/;
+
+const ADVICE = new Map([
+  ["AccessDenied", "allow these credentials to list, read, write and delete under the prefix"],
+  ["InvalidAccessKeyId", "check AWS_ACCESS_KEY_ID and the endpoint"],
+  ["SignatureDoesNotMatch", "check AWS_SECRET_ACCESS_KEY"],
+  ["ExpiredToken", "renew AWS_SESSION_TOKEN"],
+  ["RequestTimeTooSkewed", "correct this machine's clock"],
+  ["NoSuchBucket", "create the bucket, or correct its name"],
+]);
+
+const shownCharsMax = 300;
+
+/** An error response from S3. */
+export class S3Error extends EngineError {
+  /** S3's own code, such as `NoSuchKey`. Empty if the response has none. */
+  readonly s3Code: string;
+  readonly isTransient: boolean;
+
+  /** `what` describes the request. `body` may quote credentials, which are removed. */
+  constructor(
+    what: string,
+    { statusCode: status = 0, headers }: Pick<IncomingMessage, "statusCode" | "headers">,
+    body: string,
+    credentials: S3Credentials,
+  ) {
+    const s3Code = textOf(body, "Code");
+    const region = textOf(body, "Region") || headers["x-amz-bucket-region"];
+    const isElsewhere = /Redirect$|^AuthorizationHeaderMalformed$/.test(s3Code) && region;
+    const advice = isElsewhere ? `set AWS_REGION to ${region}` : ADVICE.get(s3Code);
+    const message = redacted(textOf(body, "Message"), credentials).slice(0, shownCharsMax);
+    const said = `${status} ${s3Code}${message && ` (${message})`}${advice ? `; ${advice}` : ""}`;
+    const shown = redacted(said, credentials)
+      .trim()
+      .slice(0, 2 * shownCharsMax);
+    const isTransient =
+      transientCodes.test(s3Code) ||
+      [408, 429].includes(status) ||
+      (status >= 500 && status !== 501);
+    super(codeOf(status, isTransient), `${what} failed with ${shown}`, { outcome: "rejected" });
+    this.s3Code = s3Code;
+    this.isTransient = isTransient;
+  }
+}
+
+function codeOf(status: number, isTransient: boolean): EngineErrorCode {
+  if (status === 401 || status === 403) return "STORAGE_PERMISSION_DENIED";
+  return isTransient ? "STORAGE_IO_ERROR" : "INVALID_REQUEST";
+}
+
+function redacted(text: string, { sessionToken, secretAccessKey, accessKeyId }: S3Credentials) {
+  let rest = text;
+  for (const secret of [sessionToken, secretAccessKey, accessKeyId]) {
+    if (secret !== undefined) rest = rest.replaceAll(secret, "(not shown)");
+  }
+  return rest.replace(/\p{Cc}+/gu, " ");
+}

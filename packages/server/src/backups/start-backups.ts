@@ -1,0 +1,116 @@
+import { createHash } from "node:crypto";
+import { isAbsolute, relative, resolve, sep } from "node:path";
+import { sealedBackup } from "@d-engine/client/internal";
+import { EngineError, type Logger, silentLogger } from "@d-engine/core";
+import type { KvNode } from "@d-engine/node";
+import { nodeClock } from "@d-engine/storage";
+import type { StartedKvNode } from "../start-kv-node.js";
+import { parseLocation } from "./backup-location.js";
+import { BackupScheduler, type BackupSchedulerSetup } from "./backup-scheduler.js";
+import type { ResolvedBackupSettings } from "./backup-settings.js";
+import { openTarget } from "./open-target.js";
+
+const pieceBytes = 64 * 1024;
+
+/** @throws EngineError `INVALID_REQUEST` if the backups would be inside the data directory */
+export function checkBackupsApart(backupTo: string, dataDir: string): void {
+  const location = parseLocation(backupTo, "backupTo");
+  if (location.kind !== "directory") return;
+  const path = relative(resolve(dataDir), location.path);
+  if (isAbsolute(path) || path.split(sep)[0] === "..") return;
+  throw new EngineError(
+    "INVALID_REQUEST",
+    `backupTo (${location.path}) is inside the data directory; choose a directory that would survive its loss`,
+  );
+}
+
+/** Takes scheduled backups whenever the node leads, until it stops. */
+export function startBackups(
+  { node, instances, logger }: Pick<StartedKvNode, "node" | "instances" | "logger">,
+  settings: ResolvedBackupSettings,
+): BackupScheduler {
+  const location = parseLocation(settings.backupTo, "backupTo");
+  // The delay before a retry must not keep a program alive that has nothing else to do.
+  const { wallMs, setTimer } = nodeClock;
+  const access = { endpoint: settings.backupEndpoint, clock: { wallMs, setTimer } };
+  const scheduler = new BackupScheduler({
+    node: backedUpNode(node, instances),
+    settings,
+    openTarget: (signal, onRetry) =>
+      openTarget(location, { ...access, variables: process.env, signal, onRetry }),
+    clock: nodeClock,
+    logger: backupLogger(logger),
+  });
+  node.backupReport = () => {
+    const report = scheduler.report();
+    // Anyone may ask for the status, and the reason names the bucket or directory.
+    const isHidden = report.failure !== undefined && node.store.auth.enabled;
+    return isHidden ? { ...report, failure: "the node's log has the reason" } : report;
+  };
+  node.driver.ticks.subscribe(() => scheduler.tick());
+  void node.driver.closed.then(() => scheduler.abort());
+  return scheduler;
+}
+
+/** Returns `logger`. Without one, the first problem becomes a process warning, so that it is seen. */
+export function backupLogger(logger: Logger | undefined): Logger {
+  if (logger !== undefined && logger !== silentLogger) return logger;
+  let hasWarned = false;
+  const warn = (message: string): void => {
+    if (!hasWarned) process.emitWarning(`d-engine: ${message}`, { code: "D_ENGINE_BACKUP" });
+    hasWarned = true;
+  };
+  const info = (): void => {
+    hasWarned = false;
+  };
+  return { info, warn, error: warn };
+}
+
+function backedUpNode(
+  node: KvNode,
+  instances: StartedKvNode["instances"],
+): BackupSchedulerSetup["node"] {
+  const { driver, store } = node;
+  const { clusterId, instanceId } = driver.identity;
+  const author = authorOf(instanceId);
+  return {
+    clusterId,
+    author,
+    authors: () => {
+      const recorded = driver.configuration.members.flatMap(
+        ({ id }) => instances.instanceOf(id) ?? [],
+      );
+      return [author, ...recorded.map(authorOf)];
+    },
+    leads: () => driver.serving && driver.leads,
+    isBlank: () => store.revision + store.auth.revision === 0,
+    async catchUp(signal) {
+      const level = driver.options.allowClientOverride ? "linearizable" : undefined;
+      await node.read([], { ...(level && { consistency: level }), signal });
+      return { revision: store.revision, authRevision: store.auth.revision };
+    },
+    async withSnapshot(signal, use) {
+      await driver.saveSnapshot({ signal });
+      const file = await driver.openSnapshot();
+      try {
+        const { checksum, bytes } = file.label;
+        const pieces = untilAborted(file.pieces(pieceBytes), signal);
+        await use(sealedBackup(pieces, Buffer.from(checksum).toString("hex")), bytes);
+      } finally {
+        await file.close();
+      }
+    },
+  };
+}
+
+/** An instance id can serve as a member's credential, so names hold only a short hash of it. */
+function authorOf(instanceId: string): string {
+  return createHash("sha256").update(instanceId).digest("hex").slice(0, 8);
+}
+
+async function* untilAborted(pieces: AsyncIterable<Uint8Array>, signal: AbortSignal) {
+  for await (const piece of pieces) {
+    signal.throwIfAborted();
+    yield piece;
+  }
+}
