@@ -9,7 +9,7 @@ import { parseAst } from "rolldown/parseAst";
  * Rewrites a CommonJS module from the bundler so that each import is evaluated when it is first used:
  *
  *     const require_b = require("./b.cjs");    let _$0;
- *     const f = () => require_b.g();           const f = () => (_$0 ??= _$(7)).g();
+ *     const f = () => require_b.g();           const f = () => (_$0??=_$(7)).g();
  *
  * An import stays eager if its name occurs in any other way than before a dot, which includes a
  * local variable that shadows it.
@@ -40,11 +40,20 @@ export function withLazyImports(code, hasSideEffects, loaderOf) {
     else found.isEager = true;
     return true;
   });
-  for (const [index, [name, found]] of [...imports].entries()) {
+  // There are thousands of imports and uses, so one declaration and no spaces save 60 KB.
+  const lazy = [...imports.values()].filter(({ isEager }) => !isEager);
+  const variables = lazy.map((_, index) => `_$${index.toString(36)}`);
+  for (const [name, found] of imports) {
     const { statements, loader, uses, isEager } = found;
-    const declaration = isEager ? `let ${name} = ${loader};` : `let _$${index};`;
-    edits.push(...statements.map((statement, at) => edit(statement, at === 0 ? declaration : "")));
-    if (!isEager) edits.push(...uses.map((use) => edit(use, `(_$${index} ??= ${loader})`)));
+    const variable = variables[lazy.indexOf(found)];
+    const shared = found === lazy[0] ? `let ${variables.join(",")};` : "";
+    const declaration = isEager ? `let ${name} = ${loader};` : shared;
+    for (const [at, statement] of statements.entries()) {
+      const text = at === 0 ? declaration : "";
+      const dropsLine = text === "" && code[statement.end] === "\n";
+      edits.push({ start: statement.start, end: statement.end + (dropsLine ? 1 : 0), text });
+    }
+    if (!isEager) edits.push(...uses.map((use) => edit(use, `(${variable}??=${loader})`)));
   }
   return applied(code, edits);
 }
