@@ -42,7 +42,7 @@ export class HistoryRestoration {
     const held = event.kept ? record : this.#index.get(key);
     if (this.#latest.has(key)) this.#count(this.#latest.get(key), held, -1);
     this.#count(record, held, 1);
-    this.#latest.set(key, record);
+    this.#latest.set(key, record && retained(record));
   }
 
   /**
@@ -75,6 +75,16 @@ export class HistoryRestoration {
     if (previous.modRevision < this.#bounds.oldestEventRevision) return copy(previous);
     return corrupt(`is missing the event that precedes one at revision ${revision}`);
   }
+}
+
+/**
+ * Copies a record that is kept for long. If the index's own records survived collections, V8 would
+ * allocate all later ones in the old generation, and each snapshot would leave 200 bytes of garbage
+ * per key there.
+ */
+function retained(record: KvRecord): KvRecord {
+  const { memory, from, to, createRevision, modRevision, version, lease } = record;
+  return { memory, from, to, createRevision, modRevision, version, lease };
 }
 
 function follows(
