@@ -10,7 +10,7 @@ import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { posix } from "node:path";
 import { withLazyImports } from "./lazy-imports.mjs";
-import { minified } from "./shrink.mjs";
+import { minified, withJoinedExports } from "./shrink.mjs";
 
 /**
  * @typedef {object} Module
@@ -92,6 +92,7 @@ function link(modules, renamed) {
       return `_$(${imported.id})`;
     });
     if (module.path.startsWith("node_modules/")) module.code = minified(module.path, module.code);
+    else if (!module.isEntry) module.code = withJoinedExports(module.code);
   }
   return linked;
 }

@@ -13,6 +13,18 @@ export function minified(path, code) {
   return `${/^\/\/ .*\n/m.exec(code)?.[0] ?? ""}${short}`;
 }
 
+/**
+ * Joins a module's last lines, `exports.a = a;` and `exports.b = b;`, into one statement that names
+ * each export once.
+ * @param {string} code
+ */
+export function withJoinedExports(code) {
+  return code.replace(/(?:\nexports\.([\w$]+) = \1;){2,}(?=\n*$)/, (lines) => {
+    const names = [...lines.matchAll(/= (.*);/g)].map(([, name]) => name);
+    return `\nObject.assign(exports, { ${names.join(", ")} });`;
+  });
+}
+
 /** Indents declarations with tabs instead of the compiler's four spaces. @param {string} text */
 export function withTabs(text) {
   return text.replace(/^(?: {4})+/gm, (spaces) => "\t".repeat(spaces.length / 4));
