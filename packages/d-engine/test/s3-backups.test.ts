@@ -7,24 +7,26 @@ import { connect } from "@d-engine/client";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { elements, textOf } from "../../server/src/backups/s3/xml.js";
 import { command, restoredKeys } from "./backup-tools.js";
+import { hasMinio, MinioServer } from "./minio-server.js";
 import { NodeProcesses } from "./node-processes.js";
-import { hasSeaweed, SeaweedServer } from "./seaweed-server.js";
 
-if (!hasSeaweed) {
-  process.stderr.write("backups to a real S3 server skipped: no weed (conda-forge: seaweedfs)\n");
+if (!hasMinio) {
+  process.stderr.write(
+    "backups to a real S3 server skipped: no minio (conda-forge: minio-server)\n",
+  );
 }
 
 const prefix = "my app/50% ü+&=?#'(*)/";
 const location = `s3://bucket/${prefix}`;
 const backupKey = "a secret of enough length";
 
-describe.skipIf(!hasSeaweed)("scheduled backups to SeaweedFS", () => {
+describe.skipIf(!hasMinio)("scheduled backups to MinIO", () => {
   let folder: string;
-  let s3: SeaweedServer;
+  let s3: MinioServer;
   let variables: Record<string, string>;
   beforeAll(async () => {
     folder = mkdtempSync(join(tmpdir(), "s3-backups-"));
-    s3 = await SeaweedServer.in(folder);
+    s3 = await MinioServer.in(folder);
     await s3.start();
     variables = { ...s3.variables, D_ENGINE__BACKUP__KEY: backupKey };
     for (const [name, value] of Object.entries(variables)) vi.stubEnv(name, value);
@@ -100,7 +102,6 @@ describe.skipIf(!hasSeaweed)("scheduled backups to SeaweedFS", () => {
     await s3.start();
     await savedUpTo(revision);
     expect((await backups())[0]).toEqual(before[1]);
-    expect(await unfinished()).toEqual([foreign[0]]);
 
     const older = { ...keys };
     await savedUpTo(await put("last"));

@@ -87,13 +87,13 @@ export class BackupSeries {
     const atMs = Math.max(nowMs, (newest?.atMs ?? 0) + 1);
     const { clusterId, author } = node;
     const facts = { atMs, clusterId, author, ...state, isEncrypted: settings.backupKey !== "" };
-    await this.#cleanUp(signal, () =>
-      target.removeUnfinished((name) => this.#isOurs(parseBackupName(name))),
-    );
     if (newest !== undefined && (await this.#canStandFor(target, newest, facts, signal))) {
       counters.unchanged++;
       return await this.#finish(target, own, nowMs, signal);
     }
+    await this.#cleanUp(signal, () =>
+      target.removeUnfinished((name) => this.#isOurs(parseBackupName(name))),
+    );
     const backup = { ...facts, name: backupName(facts) };
     await node.withSnapshot(signal, (pieces, bytes) => {
       this.#unverified = backup.name;

@@ -28,8 +28,9 @@ export class S3Target implements BackupTarget {
 
   async list(): Promise<TargetEntry[]> {
     const entries: TargetEntry[] = [];
+    const query = { "list-type": "2", prefix: this.#prefix + BACKUP_NAME_START };
     const markers = { "continuation-token": "NextContinuationToken" };
-    for await (const page of this.#pages({ "list-type": "2" }, "ListBucketResult", markers)) {
+    for await (const page of this.#pages(query, "ListBucketResult", markers)) {
       for (const object of elements(page, "Contents")) {
         entries.push({ name: this.#nameOf(object), bytes: Number(textOf(object, "Size")) });
       }
@@ -69,6 +70,7 @@ export class S3Target implements BackupTarget {
   async removeUnfinished(isOurs: (name: string) => boolean): Promise<void> {
     const markers = { "key-marker": "NextKeyMarker", "upload-id-marker": "NextUploadIdMarker" };
     const aborts: S3Request[] = [];
+    // Without a prefix, because MinIO would take it for a whole key.
     for await (const page of this.#pages({ uploads: "" }, "ListMultipartUploadsResult", markers)) {
       for (const upload of elements(page, "Upload")) {
         const name = this.#nameOf(upload);
@@ -118,7 +120,7 @@ export class S3Target implements BackupTarget {
   ): AsyncGenerator<string> {
     let from: Record<string, string> = {};
     for (let page = 0; page < pagesMax; page++) {
-      const query = { ...kind, prefix: this.#prefix + BACKUP_NAME_START, ...from };
+      const query = { ...kind, ...from };
       const { xml } = await this.#client.call({ method: "GET", key: "", query, root });
       yield xml;
       if (textOf(xml, "IsTruncated") !== "true") return;
@@ -132,7 +134,7 @@ export class S3Target implements BackupTarget {
     );
   }
 
-  /** Returns `""` for a key outside the prefix, in case a server ignores it. */
+  /** Returns `""` for a key outside the prefix. */
   #nameOf(element: string): string {
     const key = textOf(element, "Key");
     return key.startsWith(this.#prefix) ? key.slice(this.#prefix.length) : "";
