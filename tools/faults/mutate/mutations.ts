@@ -1,4 +1,5 @@
 import { authMutations } from "./auth-mutations.js";
+import { backupMutations } from "./backup-mutations.js";
 import { callMutations } from "./call-mutations.js";
 import { configMutations } from "./config-mutations.js";
 import { coordinationMutations } from "./coordination-mutations.js";
@@ -36,4 +37,5 @@ export const MUTATIONS: readonly Mutation[] = [
   ...handoverMutations,
   ...ownershipMutations,
   ...portMutations,
+  ...backupMutations,
 ];

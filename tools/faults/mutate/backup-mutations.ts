@@ -1,0 +1,103 @@
+import type { Mutation } from "./mutation.js";
+
+const backups = "packages/server/src/backups";
+
+/** Bugs in scheduled backups. */
+export const backupMutations: readonly Mutation[] = [
+  {
+    name: "backup-not-read-back",
+    breaks: "a backup is verified before older ones are deleted",
+    file: `${backups}/backup-series.ts`,
+    find: "const bytes = await this.#verify(target, backup);",
+    replace: "const bytes = 0;",
+    tests: [`${backups}/backup-scheduler.test.ts`],
+  },
+  {
+    name: "backup-of-a-twin-cluster-deleted",
+    breaks: "retention deletes only backups by current members",
+    file: `${backups}/backup-series.ts`,
+    find: " && node.authors().includes(facts.author)",
+    replace: "",
+    tests: [`${backups}/backup-scheduler.test.ts`],
+  },
+  {
+    name: "backup-of-a-predecessor-trusted",
+    breaks: "an unchanged store relies only on a verified backup",
+    file: `${backups}/backup-series.ts`,
+    find: "if (backup.name !== this.#verified) await",
+    replace: "if (false) await",
+    tests: [`${backups}/backup-scheduler.test.ts`],
+  },
+  {
+    name: "backup-ignores-users",
+    breaks: "a change of users is backed up",
+    file: `${backups}/backup-series.ts`,
+    find: '["revision", "authRevision", "isEncrypted"]',
+    replace: '["revision", "isEncrypted"]',
+    tests: [`${backups}/backup-scheduler.test.ts`],
+  },
+  {
+    name: "backup-named-by-a-wrong-clock",
+    breaks: "the newest backup sorts last after the clock is set back",
+    file: `${backups}/backup-series.ts`,
+    find: "Math.max(nowMs, (newest?.atMs ?? 0) + 1)",
+    replace: "nowMs",
+    tests: [`${backups}/backup-scheduler.test.ts`],
+  },
+  {
+    name: "backup-by-a-follower",
+    breaks: "only the leader takes backups",
+    file: `${backups}/backup-scheduler.ts`,
+    find: "if (!node.leads()) {",
+    replace: "if (false) {",
+    tests: [`${backups}/backup-scheduler.test.ts`],
+  },
+  {
+    name: "backup-cut-between-chunks",
+    breaks: "a truncated encrypted backup is noticed",
+    file: `${backups}/encryption.ts`,
+    find: "nonce[11] = isLast ? 1 : 0;",
+    replace: "",
+    tests: [`${backups}/encryption.test.ts`],
+  },
+  {
+    name: "backup-of-a-wiped-cluster-restored",
+    breaks: "a restore does not guess between unrelated stores",
+    file: `${backups}/choose-backup.ts`,
+    find: "return later.revision >= earlier.revision;",
+    replace: "return true;",
+    tests: [`${backups}/choose-backup.test.ts`],
+  },
+  {
+    name: "backup-listing-ends-after-a-page",
+    breaks: "listings follow continuation tokens",
+    file: `${backups}/s3/s3-target.ts`,
+    find: 'if (textOf(xml, "IsTruncated") !== "true") return;',
+    replace: "return;",
+    tests: ["packages/server/test/backups/s3-target.test.ts"],
+  },
+  {
+    name: "backup-aborts-foreign-uploads",
+    breaks: "only our own unfinished uploads are aborted",
+    file: `${backups}/s3/s3-target.ts`,
+    find: "if (isOurs(name)) aborts",
+    replace: "aborts",
+    tests: ["packages/server/test/backups/s3-target.test.ts"],
+  },
+  {
+    name: "backup-error-in-200-missed",
+    breaks: "an error inside a 200 response is an error",
+    file: `${backups}/s3/s3-client.ts`,
+    find: "<Error[",
+    replace: "<Never[",
+    tests: ["packages/server/test/backups/s3-target.test.ts"],
+  },
+  {
+    name: "backup-error-quotes-credentials",
+    breaks: "errors never contain credentials",
+    file: `${backups}/s3/s3-error.ts`,
+    find: "if (secret !== undefined) rest =",
+    replace: "if (false) rest =",
+    tests: ["packages/server/test/backups/s3-target.test.ts"],
+  },
+];
