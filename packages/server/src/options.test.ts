@@ -1,4 +1,5 @@
 import { describe, expect, it } from "vitest";
+import { BACKUP_DEFAULTS } from "./backups/backup-settings.js";
 import { ENGINE_DEFAULTS, resolveSettings } from "./options.js";
 import { settingAdvice } from "./settings/setting-conflicts.js";
 
@@ -16,7 +17,8 @@ describe("resolveSettings", () => {
     const { address, nodeId, initialCluster, clusterToken, zone, ...others } = ENGINE_DEFAULTS;
     const { join, joinAs: _, joinTimeoutMs: __, foundWithout: ___, ...rest } = others;
     const { replaceAfterMs, ...defaults } = rest;
-    expect(flat).toEqual({ ...defaults, spareSegmentsMax: 1_024 });
+    expect({ ...flat, ...BACKUP_DEFAULTS }).toEqual({ ...defaults, spareSegmentsMax: 1_024 });
+    expect(settings.backups).toBeUndefined();
     expect(settings.join).toBe(join);
     expect(settings).toMatchObject({ address, nodeId, initialCluster, clusterToken });
     expect(settings).toMatchObject({ zone, replaceAfterMs });

@@ -81,7 +81,7 @@ describe("every duration on the command line", () => {
 
   it("reads a plain number as milliseconds in timeouts and settings, and refuses it elsewhere", () => {
     for (const { name, read } of durations) {
-      if (/-ms |--timeout /.test(name)) expect.soft(read("300"), name).toBe(read("300ms"));
+      if (/-ms |--timeout /.test(name)) expect.soft(read("1000"), name).toBe(read("1000ms"));
       else expect.soft(read("300"), name).toMatch("must be a duration with a unit");
     }
   });

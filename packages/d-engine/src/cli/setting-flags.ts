@@ -51,7 +51,7 @@ const PLACEHOLDERS: { readonly [K in ConfigName]?: string } = {
   foundWithout: "id,...",
   zone: "text",
   clusterSecret: "text",
-  backupTo: "directory|s3://bucket/prefix",
+  backupTo: "location",
   backupKey: "text",
   backupEndpoint: "url",
   tlsCert: "file",

@@ -1,3 +1,5 @@
+import { resolve } from "node:path";
+import { pathToFileURL } from "node:url";
 import { describe, expect, it } from "vitest";
 import { resolveSettings } from "../options.js";
 import { parseLocation } from "./backup-location.js";
@@ -29,6 +31,13 @@ describe("the backup settings", () => {
     ["s3://bucket/50% of a?b#c", "50% of a?b#c/"],
   ])("take the prefix of %s literally", (text, prefix) => {
     expect(parseLocation(text, "to")).toEqual({ kind: "s3", bucket: "bucket", prefix });
+  });
+
+  it("take a directory as a path or a file: URL", () => {
+    const path = resolve("my backups");
+    for (const text of ["my backups", pathToFileURL(path).href]) {
+      expect(parseLocation(text, "to")).toEqual({ kind: "directory", path });
+    }
   });
 });
 
