@@ -3,7 +3,15 @@
  * installs use. The result has no dependencies. It is CommonJS, so every Node.js version, test
  * runner and bundler can both `import` and `require` it and get the same classes.
  */
-import { cpSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
+import {
+  cpSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
 import { createRequire, isBuiltin } from "node:module";
 import { dirname, join, sep } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -39,7 +47,7 @@ export async function joinPackages() {
     mkdirSync(dirname(join(lib, entry)), { recursive: true });
     writeFileSync(join(lib, `${entry}.d.cts`), withTabs(text));
   }
-  copyConsole();
+  copyConsole(withTabs);
   const { noticesOf } = await import("./notices.mjs");
   writeFileSync(notices, noticesOf([...modules, join(root, "node_modules/uplot/dist")]));
 }
@@ -105,17 +113,20 @@ const withEtcd = {
       : undefined,
 };
 
-/** Copies the web console's files to where the manifest's `imports` expects them. */
-function copyConsole() {
+/**
+ * Copies the web console's files to where the manifest's `imports` expects them.
+ * @param {(script: string) => string} shrink
+ */
+function copyConsole(shrink) {
   const web = join(packages, "console", "web");
   const page = readdirSync(web).filter((name) => /\.(?:html|css|svg)$/.test(name));
   copy(web, page, "console");
   const scripts = join(packages, "console", "dist", "web");
-  copy(
-    scripts,
-    readdirSync(scripts).filter((name) => name.endsWith(".js")),
-    "console/scripts",
-  );
+  mkdirSync(join(lib, "console/scripts"));
+  for (const name of readdirSync(scripts).filter((name) => name.endsWith(".js"))) {
+    const script = readFileSync(join(scripts, name), "utf8");
+    writeFileSync(join(lib, "console/scripts", name), shrink(script));
+  }
   const charts = join(root, "node_modules", "uplot", "dist");
   copy(charts, ["uPlot.iife.min.js", "uPlot.min.css"], "console/charts");
 }

@@ -10,7 +10,7 @@ import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { posix } from "node:path";
 import { withLazyImports } from "./lazy-imports.mjs";
-import { minified, withJoinedExports } from "./shrink.mjs";
+import { minified, withJoinedExports, withShortObjects } from "./shrink.mjs";
 
 /**
  * @typedef {object} Module
@@ -64,7 +64,8 @@ function definitionsOf(group) {
   const lines = ['const { define, load: _$ } = require("./registry.cjs");'];
   for (const { id, path, code } of group) {
     if (/^define\(/m.test(code)) throw new Error(`a line of ${path} starts with "define("`);
-    lines.push(`define(${id}, function (exports, module) { // line ${lines.length + 1}`);
+    const parameters = /\bmodule\b/.test(code) ? "exports, module" : "exports";
+    lines.push(`define(${id}, function (${parameters}) { // line ${lines.length + 1}`);
     lines.push(...code.trimEnd().split("\n"), "});");
   }
   return `${lines.join("\n")}\n`;
@@ -92,7 +93,7 @@ function link(modules, renamed) {
       return `_$(${imported.id})`;
     });
     if (module.path.startsWith("node_modules/")) module.code = minified(module.path, module.code);
-    else if (!module.isEntry) module.code = withJoinedExports(module.code);
+    else if (!module.isEntry) module.code = withShortObjects(withJoinedExports(module.code));
   }
   return linked;
 }

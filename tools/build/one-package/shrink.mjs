@@ -25,7 +25,16 @@ export function withJoinedExports(code) {
   });
 }
 
-/** Indents declarations with tabs instead of the compiler's four spaces. @param {string} text */
+/**
+ * Puts an object of plain names on one line. The bundler gives each property its own.
+ * @param {string} code
+ */
+export function withShortObjects(code) {
+  const object = /\{\n((?:\t+[\w$.#: ]+,\n)+\t+[\w$.#: ]+)\n\t*\}/g;
+  return code.replace(object, (_, body) => `{ ${body.trim().replace(/\n\t+/g, " ")} }`);
+}
+
+/** Indents with tabs instead of the compiler's four spaces. @param {string} text */
 export function withTabs(text) {
   return text.replace(/^(?: {4})+/gm, (spaces) => "\t".repeat(spaces.length / 4));
 }

@@ -27,7 +27,7 @@ export interface StoredBackupOptions {
   readonly json: boolean;
 }
 
-/** What the argument of a command names. */
+/** The backups that a command line argument names. */
 export type NamedBackups =
   /** An unencrypted file, which needs no settings. */
   | { readonly kind: "file"; readonly file: string }

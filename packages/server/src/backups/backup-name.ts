@@ -7,7 +7,7 @@
  * Files and objects with any other name are never read or deleted.
  */
 
-/** What the name of a backup says about it. */
+/** The fields in the name of a backup. */
 export interface BackupFacts {
   /** When the backup began, in Unix milliseconds. */
   readonly atMs: number;

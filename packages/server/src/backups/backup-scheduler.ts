@@ -18,7 +18,7 @@ export interface BackupSchedulerSetup {
   readonly logger: Logger;
 }
 
-/** What a node knows about backups while it leads. A new leadership starts afresh. */
+/** The backup state of one period of leadership. */
 interface Tenure {
   readonly series: BackupSeries;
   readonly ended: AbortController;
@@ -99,7 +99,7 @@ export class BackupScheduler {
     await this.#awaitRunning(abortMsMax);
   }
 
-  /** Stops at once, and for good. */
+  /** Aborts the running backup and starts no more. */
   abort(): void {
     this.#isClosed = true;
     this.#endTenure();

@@ -6,7 +6,7 @@ import { readAccount, type S3Account, type Variables } from "./s3-account.js";
 import { S3Error } from "./s3-error.js";
 import { elements } from "./xml.js";
 
-/** What a client needs besides the bucket. */
+/** The endpoint, credentials and limits of a client. */
 export interface S3Access {
   /** The `backupEndpoint` setting. */
   readonly endpoint: string;

@@ -88,7 +88,7 @@ export class S3Target implements BackupTarget {
 
   /**
    * If the response to an earlier attempt was lost, the upload no longer exists but the object does.
-   * Reading the backup back tells that from an upload that somebody has aborted.
+   * If the upload was aborted instead, verification finds no object.
    */
   async #complete(key: string, uploadId: string, etags: readonly string[]): Promise<void> {
     const parts = etags.map(
