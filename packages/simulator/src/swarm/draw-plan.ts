@@ -58,7 +58,7 @@ export function drawPlan(seed: number, limits: PlanLimits = { faultyMs: 10_000 }
   const faults = drawFaults(random.split("faults"), faultyMs, { nodes, electionTimeoutMs });
   const roundTripMs = 2 * (network.latencyMs + network.jitterMs) + 2 * disk.syncMs;
   const msPerEntry = roundTripMs / (raft.appendEntriesMax * raft.inflightMessagesMax);
-  return {
+  const plan: Plan = {
     seed,
     voters,
     learners,
@@ -74,13 +74,13 @@ export function drawPlan(seed: number, limits: PlanLimits = { faultyMs: 10_000 }
     faults,
     addressesMove: faults.some(({ kind }) => kind === "stranger"),
     ...(replaceAfterMs === undefined ? {} : { replaceAfterMs }),
-    ...(replaceAfterMs ? drawReplacerCrash(new Prng(seed).split("replacer"), roundTripMs) : {}),
     ...drawMixedLimits(new Prng(seed).split("limits"), disk.segmentBytes, faultyMs),
     ending:
       replaceAfterMs === undefined
         ? drawEnding(random.split("ending"), voters, learners)
         : { kind: "healAll" },
   };
+  return withInterruptedReplacement(plan, roundTripMs);
 }
 
 /**
@@ -92,9 +92,23 @@ function drawReplacement(random: Prng, electionTimeoutMs: number): number | unde
   return times === undefined ? undefined : Math.round(times * electionTimeoutMs);
 }
 
-/** A replacement takes only a few round trips, so other crashes would almost never interrupt it. */
-function drawReplacerCrash(random: Prng, roundTripMs: number): Pick<Plan, "replacerCrashMs"> {
-  return random.chance(0.6) ? { replacerCrashMs: random.uniform(0, 2 * roundTripMs) } : {};
+/**
+ * Keeps a voter down until it is replaced, and crashes the leader that replaces it. A replacement
+ * takes only a few round trips, so other crashes would almost never interrupt it.
+ */
+function withInterruptedReplacement(plan: Plan, roundTripMs: number): Plan {
+  const { seed, voters, replaceAfterMs = 0, raft, faultyMs } = plan;
+  const random = new Prng(seed).split("replacer");
+  if (replaceAfterMs === 0 || voters < 3 || !random.chance(0.7)) return plan;
+  const silence: Fault = {
+    kind: "crash",
+    atMs: Math.round(Math.min(faultyMs, random.uniform(3, 5) * raft.electionTimeoutMs)),
+    target: random.between(1, voters),
+    how: "process",
+    downMs: 2 * replaceAfterMs + 3 * raft.electionTimeoutMs,
+  };
+  const faults = [...plan.faults, silence].sort((a, b) => a.atMs - b.atMs);
+  return { ...plan, faults, replacerCrashMs: random.uniform(0, roundTripMs) };
 }
 
 /** Uses frequent snapshots and small chunks, so that a run has many multi-step transfers. */
