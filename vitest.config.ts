@@ -47,6 +47,7 @@ const oneByOne = {
     "tools/faults/{chaos,chaos/failover,chaos/soak,crash-test}/{chaos,failover,soak,crash-test}.test.ts",
     "tools/checks/compatibility/stored-data/later-releases.test.ts",
     "tools/checks/compatibility/shared-directory/*.test.ts",
+    "tools/faults/model/model.test.ts",
     "bench/bench.test.ts",
     "packages/kv/src/room/store-memory.test.ts",
   ],
