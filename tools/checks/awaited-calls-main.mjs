@@ -116,6 +116,7 @@ const ofAdmin = {
   removeMember: (a) => a.removeMember(9, timeout),
   replaceMember: (a) => a.replaceMember(9, timeout),
   transferLeadership: (a) => a.transferLeadership(2, timeout),
+  verify: (a) => a.verify(timeout),
   close,
 };
 

@@ -12,6 +12,7 @@ export type {
   ChangeOptions,
   ClusterAdmin,
   ClusterMembers,
+  DivergenceReport,
   MembersChanged,
   NewMember,
   NodeReport,
@@ -19,6 +20,8 @@ export type {
   ReplaceOptions,
   SnapshotInfo,
   SnapshotOptions,
+  Verification,
+  VerifiedMember,
 } from "./api/admin/cluster-admin.js";
 export { type AsText, asText } from "./api/as-text.js";
 export type {

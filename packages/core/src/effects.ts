@@ -87,9 +87,15 @@ export type InputEvent =
    * This node may have lost a data directory with which it voted in terms up to `term`, so it must
    * not vote in those terms. It still accepts entries from the leader of `term`. If
    * `peerHasEntries`, it may also have helped to commit those, so until further notice it supports no
-   * candidate with an empty log, including itself.
+   * candidate with an empty log, including itself. The same goes for a log that is behind
+   * `logFloor`.
    */
-  | { readonly kind: "abstain"; readonly term: Term; readonly peerHasEntries?: boolean };
+  | {
+      readonly kind: "abstain";
+      readonly term: Term;
+      readonly peerHasEntries?: boolean;
+      readonly logFloor?: LogId | undefined;
+    };
 
 /**
  * The driver's work after a step. The order within each field must be preserved. `send` and `apply`

@@ -81,6 +81,7 @@ export type {
 } from "./ports/state-machine.js";
 export { APPLY_AGAIN, SNAPSHOT_NAMESPACE } from "./ports/state-machine.js";
 export type {
+  DirectoryMarks,
   DirectoryStart,
   KnownStart,
   NodeIdentity,
@@ -92,6 +93,7 @@ export type {
 } from "./ports/storage-engine.js";
 export type { Transport, TransportListener } from "./ports/transport.js";
 export type { ReplicationState } from "./progress/progress.js";
+export { allVoters, quorumVote, voterSetsOf } from "./quorum/voter-sets.js";
 export { RaftNode } from "./raft-node.js";
 export type { SettingRule, SettingRules } from "./settings/setting-rule.js";
 export {

@@ -220,6 +220,7 @@ function dispatch(node: RaftState, input: Input): void {
       return;
     case "abstain":
       node.peerHasEntries = input.peerHasEntries ?? false;
+      node.logFloor = input.logFloor ?? node.logFloor;
       if (isPlausible(node, input.term)) onAbstain(node, input.term);
       return;
     default:

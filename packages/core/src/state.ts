@@ -1,6 +1,15 @@
 import type { HardState, RefusalCode } from "./effects.js";
 import type { Entry } from "./entry.js";
-import type { BatchId, LogId, LogIndex, NodeId, RequestId, Term } from "./ids.js";
+import {
+  type BatchId,
+  compareLogIds,
+  LOG_ORIGIN,
+  type LogId,
+  type LogIndex,
+  type NodeId,
+  type RequestId,
+  type Term,
+} from "./ids.js";
 import { invariant } from "./invariant.js";
 import { Durability } from "./log/durability.js";
 import { RaftLog } from "./log/raft-log.js";
@@ -58,6 +67,11 @@ export interface RaftNodeSetup {
    * @defaultValue `balanced` for all
    */
   readonly promotionOf?: ((id: NodeId) => Promotion | undefined) | undefined;
+  /**
+   * Returns a command for a new leader to log right after its noop, whose position is `noop`.
+   * @defaultValue none
+   */
+  readonly firstCommandOf?: ((noop: LogId) => Uint8Array | undefined) | undefined;
   /** A safe integer chosen randomly at each startup and included in every read-index id. */
   readonly nonce: number;
 }
@@ -76,10 +90,13 @@ export class RaftState {
   readonly outbox = new Outbox();
   /** Whether a peer has reported log entries to this node while its own log was empty. */
   peerHasEntries = false;
+  /** An entry that this node may have acknowledged before its directory was rolled back. */
+  logFloor: LogId = LOG_ORIGIN;
   readonly #joinedAt: number;
   readonly zoneOf: (id: NodeId) => string | undefined;
   readonly movedTo: (id: NodeId) => string | undefined;
   readonly promotionOf: (id: NodeId) => Promotion | undefined;
+  readonly firstCommandOf: (noop: LogId) => Uint8Array | undefined;
   readonly forwardedReads: ForwardedReads;
 
   /** The time of the current input (rule: monotonic-time). */
@@ -132,6 +149,7 @@ export class RaftState {
     this.zoneOf = setup.zoneOf ?? (() => undefined);
     this.movedTo = setup.movedTo ?? (() => undefined);
     this.promotionOf = setup.promotionOf ?? (() => "balanced");
+    this.firstCommandOf = setup.firstCommandOf ?? (() => undefined);
     this.options = setup.options;
     this.random = setup.random;
     this.log = new RaftLog(setup);
@@ -204,14 +222,17 @@ export class RaftState {
     return this.log.lastIndex >= this.#joinedAt;
   }
 
-  /** Whether a log that ends at `lastIndex` may lack committed entries (rule: cluster-bootstrap). */
-  isTooEmpty(lastIndex: LogIndex): boolean {
-    return this.peerHasEntries && lastIndex === 0;
+  /**
+   * Whether a log that ends at `last` may lack committed entries that this node has forgotten
+   * (rule: cluster-bootstrap, rule: copied-directories).
+   */
+  isTooShort(last: LogId): boolean {
+    return (this.peerHasEntries && last.index === 0) || compareLogIds(last, this.logFloor) < 0;
   }
 
   /** Whether an election timeout starts a campaign. */
   get campaignsOnTimeout(): boolean {
-    return this.mayCampaign && !this.isTooEmpty(this.log.lastIndex);
+    return this.mayCampaign && !this.isTooShort(this.log.last);
   }
 
   get isVoter(): boolean {

@@ -1,5 +1,5 @@
 import type { RoleChange, RoleChangeCause } from "./effects.js";
-import { entryBytes, NOOP } from "./entry.js";
+import { type Entry, entryBytes, NOOP } from "./entry.js";
 import type { LogIndex, NodeId, Term } from "./ids.js";
 import { invariant } from "./invariant.js";
 import { Progress } from "./progress/progress.js";
@@ -167,11 +167,19 @@ export function becomeLeader(node: RaftState): void {
   };
   node.role = role;
   announce(node, { code: "elected", reason: `elected by a majority: ${listed(voters)}` });
-  const noop = { index: noopIndex, term: node.term, payload: NOOP };
-  node.append([noop]);
-  role.uncommittedBytes += entryBytes(noop);
+  const entries = firstEntries(node, noopIndex);
+  node.append(entries);
+  for (const entry of entries) role.uncommittedBytes += entryBytes(entry);
   role.rounds.begin(node.nowMs); // the requests that carry the noop are the first round
   replicateToAll(node, role);
+}
+
+function firstEntries(node: RaftState, index: LogIndex): readonly Entry[] {
+  const { term } = node;
+  const noop = { index, term, payload: NOOP };
+  const command = node.firstCommandOf({ term, index });
+  if (command === undefined) return [noop];
+  return [noop, { index: (index + 1) as LogIndex, term, payload: { kind: "command", command } }];
 }
 
 /** All other members of the current configuration: voters of both halves, and learners. */

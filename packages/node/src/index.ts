@@ -112,6 +112,7 @@ export {
   /** @deprecated Use `QuotaSync`. */
   QuotaSync as RoomKeeper,
 } from "./members/quota-sync.js";
+export { RejoinRequired, TRUST_ADVICE } from "./members/rejoin-required.js";
 export { snapshotMetadata } from "./members/snapshot-metadata.js";
 export type { Member, MemberSetup, PeerWay, PeerWayParts } from "./members/start-member.js";
 export { startMember } from "./members/start-member.js";

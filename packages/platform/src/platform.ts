@@ -13,6 +13,11 @@ export interface Platform {
   readonly pinsByDescriptor: boolean;
   /** A directory that all users can write to, and that a reboot or a cleanup job may empty. */
   readonly sharedTemp: string | undefined;
+  /**
+   * Returns a value that a file keeps through renames and reboots, but that its copies do not
+   * have. Returns `undefined` if the file system has no such value.
+   */
+  fileOrigin(stats: { readonly ino: number; readonly birthtimeMs: number }): string | undefined;
   /** Opens a directory for `fsync`. Resolves to `undefined` if its file system has no such sync. */
   openForSync(directory: string): Promise<number | undefined>;
   /** Runs one file operation, and retries it for a limited time while the file is busy. */

@@ -1,6 +1,12 @@
 /** Internal API for this repository's packages, tests and tools. Do not depend on it. */
 
-export { decodeRequest, identityHeaders, PROFILE_CHARS_MAX, readIdentity } from "@d-engine/node";
+export {
+  decodeRequest,
+  identityHeaders,
+  PROFILE_CHARS_MAX,
+  RejoinRequired,
+  readIdentity,
+} from "@d-engine/node";
 export { nodeFileSystem } from "@d-engine/storage";
 export type { DirectoryClaim, DirectoryRef, HolderExit } from "@d-engine/storage/internal";
 export {

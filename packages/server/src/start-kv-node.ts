@@ -166,6 +166,7 @@ async function assembleKvNode(
   const { driver, peers, security, instances, founding, search } = started;
   const { features, diagnostics, lease } = started;
   const node = new KvNode(driver, store, features, settings.watch, peers.admission.guard);
+  node.integrity = started.integrity;
   node.shareLimits(started.limits);
   syncQuota({ node, peers, logger });
   const nowMs = (): number => nodeClock.nowMs();

@@ -1,3 +1,4 @@
+import { allVoters, type NodeId, voterSetsOf } from "@d-engine/core";
 import { findLeftovers, findTimerLeak } from "./checkers/bounded-resources.js";
 import type { HistoryOperation } from "./checkers/history.js";
 import { checkHistory, type HistoryCounts } from "./checkers/linearizability.js";
@@ -384,6 +385,11 @@ function isStranded({ nodes, roster, isFounded }: Cluster): boolean {
   const hasStopped = ({ id, isFirst, isSpent }: SimulatedNode) =>
     isFirst && isSpent && roster.has(id);
   if (!isFounded && nodes.some(hasStopped)) return true;
+  // Empty voters elect no one while a learner has entries that they have lost (seed 60, directories).
+  const holders = nodes.filter(({ hasEntries }) => hasEntries).map(({ id }) => id);
+  const isVoter = (id: number): boolean =>
+    allVoters(voterSetsOf(roster.committed)).includes(id as NodeId);
+  if (holders.length > 0 && !holders.some(isVoter)) return true;
   const isLost = nodes.some(({ isDamaged }) => isDamaged);
   const canServe = ({ isDamaged, hasEntries }: SimulatedNode): boolean =>
     !isDamaged && (hasEntries || isFounded || !isLost);

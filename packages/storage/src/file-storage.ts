@@ -84,14 +84,20 @@ export class FileStorage implements StorageEngine {
   }
 
   async #countStart(
-    { bootstrap, joinedAt }: NodeIdentity,
+    { bootstrap, joinedAt, instanceId }: NodeIdentity,
     onNotice: (notice: string) => void,
     log: FileLog,
   ): Promise<StartFile | undefined> {
     try {
       const beganAlone = bootstrap.members.length === 1 && joinedAt === 0;
       const directory = this.#directory;
-      return await StartFile.open({ ...this.#context, directory, beganAlone, onNotice });
+      return await StartFile.open({
+        ...this.#context,
+        directory,
+        beganAlone,
+        instanceId,
+        onNotice,
+      });
     } catch (error) {
       await log.close();
       throw error;

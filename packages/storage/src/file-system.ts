@@ -70,6 +70,8 @@ export interface FileHandle {
 export interface FileStatus {
   readonly kind: "file" | "directory" | "other";
   readonly bytes: number;
+  /** A value that survives a rename but not a copy, if the file system has one. */
+  readonly origin?: string | undefined;
 }
 
 export type LockOutcome =

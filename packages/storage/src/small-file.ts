@@ -7,18 +7,20 @@ import type { FileSystem } from "./file-system.js";
 
 /**
  * Durably replaces `directory/name`: writes `name.tmp`, syncs it, renames it and syncs the
- * directory. A crash at any point leaves either the old or the new content.
+ * directory. A crash at any point leaves either the old or the new content. If `content` is a
+ * function, it is called with the path of the new, empty file.
  */
 export async function replaceSmallFile(
   fileSystem: FileSystem,
   directory: string,
   name: string,
-  bytes: Uint8Array,
+  content: Uint8Array | ((path: string) => Promise<Uint8Array>),
 ): Promise<void> {
   const path = `${directory}/${name}`;
   const temporary = `${path}.tmp`;
   const file = await fileSystem.open(temporary, { access: "create", durable: false });
   try {
+    const bytes = typeof content === "function" ? await content(temporary) : content;
     await file.write(bytes, 0, bytes.length, 0);
     await file.sync();
   } finally {

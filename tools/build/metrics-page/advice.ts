@@ -3,6 +3,9 @@ export const ADVICE: Readonly<Record<string, string>> = {
   build_info: "several versions outside an upgrade",
   auth_enabled: "differs between nodes",
   cluster_secret_missing: "1: set `cluster_secret` on all members",
+  diverged_members:
+    "above 0: see [the members' data differs](operations.md#the-members-data-differs)",
+  divergences_total: "any increase: a member had bad memory, or a volume was rolled back",
   limits_differing: "above 0 outside a rolling change of settings",
   certificate_end_timestamp_seconds: "less than two weeks left: renew it",
   certificates_refused_total: "rising: the log says what is wrong with the files",

@@ -87,9 +87,9 @@ export const CHECKS: readonly Check[] = [
   },
   {
     name: "file copy and replacement",
-    settings: { ENTRIES: 3, COPIES: 1, HOT: 1, REPLACEMENTS: 1 },
+    settings: { ENTRIES: 3, COPIES: 1, HOT: 1, CLONES: 1, REPLACEMENTS: 1 },
     properties: safety,
-    variants: [{ change: { NO_LOG_FLOOR: 1 } }, { change: { CLONES: 1 } }],
+    variants: [{ change: { NO_CONFIGURATION_CHECK: 1 } }, { change: { LASTING_CLONES: 1 } }],
   },
   {
     name: "rolling copies",

@@ -274,6 +274,10 @@ proctype machine(byte d) {
 #define mayGreet(a, b) (dir[a].runs && dir[b].runs && (dir[a].awaits & bit(member(b))))
 #define isWelcome(a, b) (!isReplaced(b, a, dir[b].log) && (!isOutdated(b, a) || areBothCopies(a, b)))
 #define isDeposed(a) (dir[a].term < max(dir[0].term, max(dir[1].term, dir[2].term)))
+#define isNewer(b, a, m) (entry[dir[b].log].instance[m] > entry[dir[a].log].instance[m])
+#define hasNewerConfiguration(b, a) \
+  (!NO_CONFIGURATION_CHECK && dir[a].isMarked && !dir[b].isMarked && \
+   (isNewer(b, a, 0) || isNewer(b, a, 1) || isNewer(b, a, 2)))
 #define isEmpty(a) (dir[a].log == 0 && !dir[a].isMarked)
 
 /* Node a takes b's answer to its greeting into account. */
@@ -367,7 +371,7 @@ proctype pair(byte a; byte b) {
        hear(a, b) }
   /* A copy greets b. Any objection leaves it waiting for a replacement. */
   :: d_step { mayGreet(a, b) && !isEmpty(a) && isWelcome(a, b) &&
-              (!dir[a].isMarked || isWelcome(b, a)) ->
+              (!dir[a].isMarked || isWelcome(b, a)) && !hasNewerConfiguration(b, a) ->
        printf("the copy %d hears from %d\n", a + 1, b + 1);
        known(b, a) = dir[a].start;
        known(a, b) = (dir[a].isMarked -> dir[b].start : known(a, b));

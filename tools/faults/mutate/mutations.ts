@@ -4,6 +4,7 @@ import { callMutations } from "./call-mutations.js";
 import { configMutations } from "./config-mutations.js";
 import { coordinationMutations } from "./coordination-mutations.js";
 import { coreMutations } from "./core-mutations.js";
+import { divergenceMutations } from "./divergence-mutations.js";
 import { etcdLimitMutations } from "./etcd-limit-mutations.js";
 import { growthMutations } from "./growth-mutations.js";
 import { handoverMutations } from "./handover-mutations.js";
@@ -32,6 +33,7 @@ export const MUTATIONS: readonly Mutation[] = [
   ...authMutations,
   ...limitMutations,
   ...memberMutations,
+  ...divergenceMutations,
   ...callMutations,
   ...identityMutations,
   ...handoverMutations,

@@ -49,13 +49,14 @@ export class Overview {
     const status = node.status();
     const { ready, reasons } = node.health();
     const room = quotaWarnings(node.store.limits.room);
+    const alarm = status.divergence === undefined ? [] : [status.divergence.message];
     return {
       nodeId: status.nodeId,
       leaderId: status.leaderId ?? null,
       term: status.term,
       version: Math.min(status.configuration.logId.index, status.commitIndex),
       ready,
-      reasons: [...reasons, ...room, ...(status.limitWarnings ?? [])],
+      reasons: [...new Set([...alarm, ...reasons, ...room, ...(status.limitWarnings ?? [])])],
       asksForUsers: node.auth.state.enabled,
       members: membersOf(status, (id) => this.#others.lastResultOf(id)),
     };

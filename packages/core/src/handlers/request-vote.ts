@@ -32,7 +32,7 @@ export function onRequestVote(node: RaftState, from: NodeId, request: RequestVot
     if (node.role.kind === "candidate") retrySoon(node, node.role);
     return;
   }
-  if (!node.hasAdmissionEntry || node.isTooEmpty(request.lastLog.index)) {
+  if (!node.hasAdmissionEntry || node.isTooShort(request.lastLog)) {
     refuse(node, from);
     return;
   }
@@ -59,7 +59,7 @@ export function onPreVote(node: RaftState, from: NodeId, request: PreVote): void
     request.term > node.term &&
     !hasRecentLeader(node, from) &&
     node.hasAdmissionEntry &&
-    !node.isTooEmpty(request.lastLog.index) &&
+    !node.isTooShort(request.lastLog) &&
     compareLogIds(request.lastLog, node.log.last) >= 0;
   node.post(from, {
     kind: "preVoteResponse",

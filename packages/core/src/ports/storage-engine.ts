@@ -88,4 +88,18 @@ export interface StartRecords {
    * it, the next handshake restores it.
    */
   remember(id: NodeId, start: KnownStart): void;
+  /** What the node has noted about its own directory. Without `mark`, a restart forgets it. */
+  readonly marks?: DirectoryMarks;
+  /** Updates `marks` at once, and resolves when the write has finished. Never rejects. */
+  mark?(changes: DirectoryMarks): Promise<void>;
+}
+
+/** Facts about a data directory that are kept outside its log. */
+export interface DirectoryMarks {
+  /** Whether the files were copied, and the node has not made sure yet that they are current. */
+  readonly isCopy?: boolean | undefined;
+  /** The reason why the directory must not be used again. */
+  readonly abandoned?: string | undefined;
+  /** The markers of the latest committed terms, which the log may have purged. */
+  readonly terms?: string | undefined;
 }

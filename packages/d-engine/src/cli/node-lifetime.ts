@@ -1,5 +1,6 @@
 import type { LeaderInfo } from "@d-engine/client";
 import { isEngineError } from "@d-engine/core";
+import { RejoinRequired } from "@d-engine/server/internal";
 import type { StandaloneEngine } from "../standalone-engine.js";
 import type { CliIo } from "./cli-io.js";
 import { onStopSignal } from "./stop-signals.js";
@@ -31,6 +32,22 @@ export async function untilStopSignal(
   } finally {
     unlisten();
     io.exitWithin(flushTimeoutMs);
+  }
+}
+
+/**
+ * Runs `serve` again whenever the node stops in order to replace its data. Each restart either gets a
+ * new data directory from the leader or fails, so this cannot spin.
+ */
+export async function rejoining(serve: () => Promise<void>, signal: AbortSignal): Promise<void> {
+  for (;;) {
+    try {
+      return await serve();
+    } catch (error) {
+      const causes = [error, (error as Error | undefined)?.cause];
+      if (!causes.some((cause) => cause instanceof RejoinRequired)) throw error;
+      signal.throwIfAborted();
+    }
   }
 }
 

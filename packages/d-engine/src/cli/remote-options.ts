@@ -29,7 +29,7 @@ export interface RemoteOptions extends CredentialCommandOptions, TlsCommandOptio
 }
 
 /** Adds the connection flags that all client commands share. */
-export function addRemoteOptions(command: Command): Command {
+export function addRemoteOptions(command: Command, timeoutMs?: number): Command {
   return addTlsOptions(addCredentialOptions(command))
     .addOption(
       new Option("-e, --endpoints <list>", "comma-separated HOST:PORT addresses of the nodes")
@@ -43,7 +43,7 @@ export function addRemoteOptions(command: Command): Command {
         "connect to the engine that uses this directory, instead of --endpoints",
       ),
     )
-    .addOption(timeoutOption())
+    .addOption(timeoutOption(timeoutMs))
     .addOption(
       new Option("--cluster-id <id>", "connect only to nodes of the cluster with this id").env(
         "D_ENGINE_CLUSTER_ID",
@@ -52,10 +52,10 @@ export function addRemoteOptions(command: Command): Command {
     .option("--json", "print JSON", false);
 }
 
-export function timeoutOption(): Option {
+export function timeoutOption(defaultMs = 5_000): Option {
   return new Option("-t, --timeout <time>", "timeout, such as 30s; a plain number is milliseconds")
     .argParser(readTimeoutMs)
-    .default(5_000, "5s");
+    .default(defaultMs, `${defaultMs / 1_000}s`);
 }
 
 /**

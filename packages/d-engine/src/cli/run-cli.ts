@@ -24,6 +24,7 @@ import { addStartCommand } from "./commands/start.js";
 import { addStatusCommand } from "./commands/status.js";
 import { addTxnCommand } from "./commands/txn.js";
 import { addUserCommand } from "./commands/user.js";
+import { addVerifyCommand } from "./commands/verify.js";
 import { addWatchCommand } from "./commands/watch.js";
 import { withDashHint } from "./dash-hint.js";
 import { EXIT, type ExitCode } from "./exit-codes.js";
@@ -114,6 +115,7 @@ export function buildProgram(io: CliIo, finish: Finish): Command {
   addStatusCommand(program, io, finish);
   addMemberCommand(program, io, finish);
   addLeaderCommand(program, io, finish);
+  addVerifyCommand(program, io, finish);
   addSnapshotCommand(program, io, finish);
   addRepairCommand(program, io, finish);
   addEtcdCommand(program, io, finish);

@@ -12,7 +12,7 @@ import { cliLogger } from "./cli-logger.js";
 import { etcdDirectoryError, isEtcdDirectory } from "./etcd/serve/data-directory.js";
 import { etcdVariables } from "./etcd/serve/etcd-variables.js";
 import { EXIT, type ExitCode } from "./exit-codes.js";
-import { untilClosed, untilStopSignal, waitForLeader } from "./node-lifetime.js";
+import { rejoining, untilClosed, untilStopSignal, waitForLeader } from "./node-lifetime.js";
 import { humanReport, jsonReport, type StartReport } from "./start-report.js";
 
 export interface RunNodeOptions {
@@ -40,7 +40,7 @@ export async function runNode(options: RunNodeOptions, io: CliIo): Promise<ExitC
   if (isEtcdDirectory(config.dataDir)) throw etcdDirectoryError(config.dataDir);
   await untilStopSignal(io, report.closing, (signal) => {
     report.starting(resolve(config.dataDir));
-    return serve(config, logger, report, signal);
+    return rejoining(() => serve(config, logger, report, signal), signal);
   });
   report.closed();
   return EXIT.ok;

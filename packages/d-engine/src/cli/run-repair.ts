@@ -10,6 +10,7 @@ export interface RepairCommandOptions {
   readonly dataDir: string;
   readonly apply: boolean;
   readonly reset: boolean;
+  readonly trustCopy: boolean;
   readonly acceptDataLoss: boolean;
   readonly salvage?: string;
   readonly json: boolean;
@@ -23,8 +24,13 @@ interface Done {
 }
 
 /** Only the directory's owner may repair it: the node could not read files created by root. */
-async function requireOwner({ dataDir, apply, reset }: RepairCommandOptions): Promise<void> {
-  if (!apply && !reset) return;
+async function requireOwner({
+  dataDir,
+  apply,
+  reset,
+  trustCopy,
+}: RepairCommandOptions): Promise<void> {
+  if (!apply && !reset && !trustCopy) return;
   const owner = await stat(dataDir).then(
     ({ uid }) => uid,
     () => undefined,
@@ -55,6 +61,7 @@ function wouldStart({ remedy, obstacles }: RepairReport): boolean {
 async function act(repair: DataRepair, options: RepairCommandOptions): Promise<Done> {
   const { salvage, apply, reset } = options;
   if (salvage !== undefined) await writeNewFile(salvage, repair.salvage(), verifyBackup);
+  if (options.trustCopy) await repair.trustCopy();
   // Repeating a completed repair is a successful no-op.
   const isDue = !wouldStart(repair.report);
   const repaired =
@@ -69,9 +76,11 @@ async function act(repair: DataRepair, options: RepairCommandOptions): Promise<D
 function outcome(
   report: RepairReport,
   { salvaged, keptIn }: Done,
-  { dataDir, reset }: RepairCommandOptions,
+  { dataDir, reset, trustCopy }: RepairCommandOptions,
 ): readonly string[] {
   const saved = salvaged === undefined ? [] : [`ok, ${salvaged} is a backup of what can be read`];
+  if (trustCopy)
+    return [...saved, "ok, the directory is trusted; do the same on the other members"];
   if (wouldStart(report)) return [...saved, "ok, nothing is damaged"];
   if (keptIn === undefined) return [...saved, ...recoveryOptions(report, dataDir)];
   const done = reset ? "everything was set aside" : "repaired";

@@ -44,6 +44,9 @@ export const SECTIONS = {
       "members; first start only",
     foundWithout: "ids of initial members that were lost before the cluster was bootstrapped",
     zone: "failure domain of this node, such as an availability zone; free text",
+    verifyIntervalMs:
+      "least time between two comparisons of the members' data, which run only after writes; the " +
+      "leader's value counts, and 0 turns them off",
     replaceAfterMs:
       "how long a member must be unreachable before an empty node with its id may replace it " +
       "or a standby learner may take over its vote; 0 allows only manual replacement",

@@ -10,11 +10,11 @@ import {
 } from "@d-engine/proto/etcd";
 import { refusal } from "../errors.js";
 import type { EtcdNode } from "../etcd-node.js";
-import { hasNoSpace } from "./space.js";
+import { alarmsOf } from "./alarms.js";
 
 /**
- * Reports a NOSPACE alarm while this node rejects writes for lack of space. The node recovers
- * automatically once there is space, so deactivating the alarm is a no-op.
+ * Reports NOSPACE while this node rejects writes for lack of space, and CORRUPT for members whose
+ * data differs. An alarm ends with its cause, so deactivating it is a no-op.
  */
 export function serveAlarm(etcd: EtcdNode): ServeUnary {
   return async (bytes, { caller }) => {
@@ -24,10 +24,10 @@ export function serveAlarm(etcd: EtcdNode): ServeUnary {
     if (action === Action.ACTIVATE) {
       throw new StatusError("UNIMPLEMENTED", "etcdserver: alarms are raised by the nodes alone");
     }
-    const { identity } = etcd.node;
-    const isFull = hasNoSpace(etcd.node);
-    const alarm = { memberID: BigInt(identity.nodeId), alarm: AlarmType.NOSPACE };
-    const answer = { header: etcd.headerMessage(), alarms: isFull ? [alarm] : [] };
+    const alarms = alarmsOf(etcd.node).map(({ member, type }) => {
+      return { memberID: BigInt(member), alarm: AlarmType[type] };
+    });
+    const answer = { header: etcd.headerMessage(), alarms };
     return { body: toBinary(AlarmResponseSchema, create(AlarmResponseSchema, answer)) };
   };
 }

@@ -4,7 +4,8 @@ import { StatusResponseSchema } from "@d-engine/proto/etcd";
 import { isListedAsLearner } from "../cluster/learners.js";
 import type { EtcdNode } from "../etcd-node.js";
 import { ETCD_VERSION, STORAGE_VERSION } from "../version.js";
-import { hasNoSpace, spaceOf } from "./space.js";
+import { alarmsOf } from "./alarms.js";
+import { spaceOf } from "./space.js";
 
 /** Reports this node's status. */
 export function serveStatus(etcd: EtcdNode): ServeUnary {
@@ -29,7 +30,7 @@ export function serveStatus(etcd: EtcdNode): ServeUnary {
       raftAppliedIndex: BigInt(store.lastApplied),
       errors: [
         ...(leaderId === undefined ? ["etcdserver: no leader"] : []),
-        ...(hasNoSpace(etcd.node) ? [`memberID:${identity.nodeId} alarm:NOSPACE `] : []),
+        ...alarmsOf(etcd.node).map(({ member, type }) => `memberID:${member} alarm:${type} `),
       ],
       isLearner: own === undefined || isListedAsLearner(etcd, own),
     });

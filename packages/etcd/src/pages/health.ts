@@ -1,6 +1,6 @@
 import type { KvNode } from "@d-engine/node";
 import { toEtcdError } from "../errors.js";
-import { hasNoSpace } from "../maintenance/space.js";
+import { alarmsOf } from "../maintenance/alarms.js";
 import { jsonPage, type Page, textPage } from "./page.js";
 
 /** Throws or rejects if the check fails. */
@@ -12,7 +12,7 @@ const reads = (consistency: "eventual" | "linearizable"): Check => {
 
 const checks: Readonly<Record<string, Check>> = {
   // A node that detects corruption stops serving.
-  data_corruption: (node) => node.driver.checkServing(),
+  data_corruption: (node) => node.driver.checkServingData(),
   serializable_read: reads("eventual"),
   linearizable_read: reads("linearizable"),
   non_learner: ({ driver, identity }) => {
@@ -33,9 +33,11 @@ export function healthPages(node: KvNode): Readonly<Record<string, Page>> {
 }
 
 async function health(node: KvNode, query: URLSearchParams) {
-  if (hasNoSpace(node) && !query.getAll("exclude").includes("NOSPACE")) {
-    return jsonPage({ health: "false", reason: "ALARM NOSPACE" }, 503);
-  }
+  // Another member's alarm must not make a supervisor restart this one.
+  const alarm = alarmsOf(node).find(({ member, type }) => {
+    return member === node.identity.nodeId && !query.getAll("exclude").includes(type);
+  });
+  if (alarm !== undefined) return jsonPage({ health: "false", reason: `ALARM ${alarm.type}` }, 503);
   const isLocal = query.get("serializable") === "true";
   if (!isLocal && node.driver.leader.current === undefined) {
     return jsonPage({ health: "false", reason: "RAFT NO LEADER" }, 503);

@@ -161,7 +161,7 @@ export class EmbeddedClient extends EncodingClient {
    */
   getLocal(key: Bytes): Uint8Array | undefined {
     this.#checkOpen();
-    this.#node.driver.checkServing();
+    this.#node.driver.checkServingData();
     return this.#copy(this.#node.unexpiredValue(this.#storedKey(key)));
   }
 

@@ -146,7 +146,7 @@ export class CoreLoop<Result> {
     });
     transport.start({
       receive: (from, message) => {
-        if (takingPart.refusal !== undefined) return;
+        if (takingPart.refusal !== undefined || takingPart.ignores?.(from, message)) return;
         counters.messagesReceived += 1;
         silence.received(message);
         this.room.received(from, message);

@@ -74,8 +74,7 @@ export class DriverParts<Result> {
       electionTimeoutMs,
       heartbeatIntervalMs,
       logger,
-      counters,
-      latencies,
+      ...{ counters, latencies },
     };
     const reachable = new ReachableMembers(node, transport, places);
     places.onChange = () => reachable.update(node.configuration);
@@ -97,6 +96,7 @@ export class DriverParts<Result> {
       diskFull: () => this.condition.refusesWrites,
       logFull: () => this.snapshots.logFull,
       notServing: () => this.refusal,
+      dataRefusal: () => this.dataRefusal,
       joined: () => this.lifecycle.reviewTick(),
     });
     this.snapshots = new Snapshots({
@@ -124,5 +124,10 @@ export class DriverParts<Result> {
   /** The error that calls are currently rejected with, if any. */
   get refusal(): Error | undefined {
     return this.lifecycle.refusal ?? this.takingPart.refusal;
+  }
+
+  /** The error for reads and writes. Unlike `refusal`, it leaves administration possible. */
+  get dataRefusal(): Error | undefined {
+    return this.refusal ?? this.takingPart.dispute;
   }
 }

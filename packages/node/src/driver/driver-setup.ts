@@ -2,6 +2,7 @@ import type { Logger } from "@d-engine/core";
 import {
   type Clock,
   type Entry,
+  type LogId,
   type NodeId,
   type OpenedStorage,
   RaftNode,
@@ -41,6 +42,8 @@ export interface DriverSetup<Result> {
   readonly takingPart?: BootstrapGate | undefined;
   /** Called with the unapplied entries found by recovery, and with every appended entry. */
   readonly onLogged?: ((entries: readonly Entry[]) => void) | undefined;
+  /** Returns a command for a new leader to log right after its noop. @defaultValue none */
+  readonly firstCommandOf?: ((noop: LogId) => Uint8Array | undefined) | undefined;
   readonly clock: Clock;
   /** Process CPU time in milliseconds, to distinguish a busy event loop from a starved process. */
   readonly cpuMs?: (() => number) | undefined;
@@ -95,6 +98,7 @@ export function nodeOf<Result>(setup: DriverSetup<Result>, recovered: Recovered)
     zoneOf: (id) => places?.placeOf(id)?.zone || undefined,
     movedTo: (id) => places?.placeOf(id)?.address,
     promotionOf: (id) => promotionOf(reservations, id),
+    firstCommandOf: setup.firstCommandOf,
     nonce: Math.floor(random.next() * Number.MAX_SAFE_INTEGER),
   });
 }

@@ -1,6 +1,7 @@
 import {
   abortable,
   type LeaderHint,
+  type LogIndex,
   type LogStore,
   type Member,
   type MembershipChange,
@@ -10,6 +11,7 @@ import {
   type RaftStatus,
   type SnapshotFile,
   type SnapshotLabel,
+  type Term,
 } from "@d-engine/core";
 import type { ClusterTime } from "./cluster-time.js";
 import type { NodeCondition } from "./condition/node-condition.js";
@@ -91,7 +93,8 @@ export class Driver<Result> {
       parts.takingPart.begin({
         term: () => node.term,
         configuration: () => driver.configuration,
-        abstain: (term, peerHasEntries) => loop.post({ kind: "abstain", term, peerHasEntries }),
+        abstain: (term, peerHasEntries, logFloor) =>
+          loop.post({ kind: "abstain", term, peerHasEntries, logFloor }),
         expel: (error) => loop.fail(error),
       });
       return driver;
@@ -137,9 +140,16 @@ export class Driver<Result> {
     if (refusal !== undefined) throw refusal;
   }
 
+  /** Like `checkServing`, but also throws while the members disagree about the data. */
+  checkServingData(): void {
+    const { dataRefusal } = this.#parts;
+    if (dataRefusal !== undefined) throw dataRefusal;
+  }
+
   /** A one-line reason why a running node cannot serve yet, or `undefined` if it can. */
   get waitsFor(): string | undefined {
-    return this.#parts.takingPart.refusal?.message;
+    const { refusal, dispute } = this.#parts.takingPart;
+    return (refusal ?? dispute)?.message;
   }
 
   /** Whether no call is in flight. */
@@ -282,6 +292,28 @@ export class Driver<Result> {
     const status = node.status();
     const configuration = places.shown(status.configuration);
     return configuration === status.configuration ? status : { ...status, configuration };
+  }
+
+  get term(): Term {
+    return this.#parts.node.term;
+  }
+
+  get commitIndex(): LogIndex {
+    return this.#parts.node.commitIndex;
+  }
+
+  get lastIndex(): LogIndex {
+    return this.#parts.node.lastIndex;
+  }
+
+  /** Whether a batch is being written to the log. */
+  get isWriting(): boolean {
+    return this.#parts.loop.writing;
+  }
+
+  /** The term at `index`, or `undefined` if the log does not reach that far or has purged it. */
+  termAt(index: LogIndex): Term | undefined {
+    return this.#parts.node.termAt(index);
   }
 
   /** On a leader, the learners that are ready for promotion, best first. */

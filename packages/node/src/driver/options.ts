@@ -67,6 +67,11 @@ export interface DriverOptions {
    * subject to the history size limit. With 0, only the size limit applies.
    */
   readonly historyRetentionMs: number;
+  /**
+   * The least time between two comparisons of the members' states. 0 turns them off. A large store
+   * is compared less often, so that hashing takes at most 1 % of the time.
+   */
+  readonly verifyIntervalMs: number;
   /** The consistency level of reads that do not specify one. */
   readonly defaultConsistency: Consistency;
   /** Whether a read may request a non-default consistency level. If false, such reads fail. */
@@ -106,6 +111,7 @@ export const DRIVER_DEFAULTS: DriverOptions = Object.freeze({
   snapshotBytesPerSecond: 0,
   clockJumpMs: 100,
   historyRetentionMs: 3_600_000,
+  verifyIntervalMs: 60_000,
   defaultConsistency: "linearizable",
   allowClientOverride: true,
 });

@@ -57,6 +57,8 @@ export interface RequestsSetup<Result> extends AdmissionControlSetup {
   readonly applying: () => boolean;
   readonly leaderHint: () => LeaderHint | undefined;
   readonly clocks: ClockWatch;
+  /** Like `notServing`, but for the reads and writes of clients. */
+  readonly dataRefusal: () => Error | undefined;
   /** Called when a call starts waiting for the event loop or a tick rather than the core. */
   readonly joined: () => void;
 }
@@ -108,7 +110,11 @@ export class Requests<Result> {
       onExpired: () => this.flush(),
     });
     this.#admission = new AdmissionControl(setup, this.#proposals.gauge);
-    this.#reads = new Reads({ ...setup, gathered: () => this.#scheduleReads() });
+    this.#reads = new Reads({
+      ...setup,
+      notServing: setup.dataRefusal,
+      gathered: () => this.#scheduleReads(),
+    });
   }
 
   /** Whether no call is pending. */
@@ -190,6 +196,8 @@ export class Requests<Result> {
   ): Promise<T> {
     let deadlineMs: number;
     try {
+      const refusal = this.#setup.dataRefusal();
+      if (refusal !== undefined) throw refusal;
       this.#admission.check(command.length, options?.admission ?? "normal");
       this.#setup.stateMachine.validate(command);
       deadlineMs = this.#setup.clock.nowMs() + this.#timeoutMs(options);

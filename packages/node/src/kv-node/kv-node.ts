@@ -35,6 +35,7 @@ import { AUTH_LEVEL, type FeatureGate, KV_COMMANDS_LEVEL, openGate } from "./fea
 import { HistorySpan } from "./history-span.js";
 import { KvIntake, type KvProposal } from "./kv-intake.js";
 import type {
+  DataIntegrity,
   LocalMembership,
   LocalNode,
   LocalNodeStatus,
@@ -73,6 +74,7 @@ export class KvNode implements LocalNode {
   readonly features: FeatureGate;
   /** Set by a server that takes scheduled backups. @internal */
   backupReport?: () => NonNullable<LocalNodeStatus["backups"]>;
+  integrity: DataIntegrity | undefined;
   readonly #historySpan: HistorySpan;
   readonly #intake: KvIntake;
   readonly #wallClock: WallClockExpiry;
@@ -208,6 +210,7 @@ export class KvNode implements LocalNode {
       lacksClusterSecret: this.#guard?.lacksClusterSecret ?? false,
       limitWarnings: this.limitWarnings,
       ...(this.backupReport && { backups: this.backupReport() }),
+      divergence: this.integrity?.monitor.alarm,
     };
   }
 
@@ -283,7 +286,7 @@ export class KvNode implements LocalNode {
   }
 
   watch(spec: WatchSpec, options?: WatchRequestOptions): LocalWatch {
-    this.driver.checkServing();
+    this.driver.checkServingData();
     const { caller, signal } = options ?? {};
     if (caller === undefined) return this.#watches.watch(spec, { signal });
     return this.#watches.watch(spec, { signal, check: () => this.#checkWatcher(spec, caller) });

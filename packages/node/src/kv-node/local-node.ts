@@ -1,4 +1,4 @@
-import type { BackupReport, KeyValue } from "@d-engine/client";
+import type { BackupReport, DivergenceReport, KeyValue, Verification } from "@d-engine/client";
 import type { KvQuery, KvQueryResult } from "@d-engine/codec";
 import type {
   CancelSignal,
@@ -61,6 +61,23 @@ export interface LocalNodeStatus {
   readonly limitWarnings?: readonly string[];
   /** Set if the node takes scheduled backups while it leads. */
   readonly backups?: BackupReport;
+  /** Set while the data of some member is known to differ from this node's. */
+  readonly divergence?: DivergenceReport | undefined;
+}
+
+/** The comparison of a node's data with that of the other members. */
+export interface DataIntegrity {
+  readonly monitor: {
+    readonly alarm: DivergenceReport | undefined;
+    /** How often a member was found to differ. */
+    readonly found: number;
+  };
+  readonly checks: {
+    /** The number of state checks that this node has finished. */
+    readonly finished: number;
+    /** Checks the state now. Waits at most `waitMs` for the members that are still hashing. */
+    verify(waitMs: number, signal?: CancelSignal): Promise<Verification>;
+  };
 }
 
 export interface WriteRequestOptions extends DeadlineOptions {
@@ -115,6 +132,8 @@ export interface LocalNode {
   readonly identity: NodeIdentity;
   readonly membership: LocalMembership;
   readonly auth: NodeAuth;
+  /** Absent on a node that was opened only for a command, and so has no peers. */
+  readonly integrity?: DataIntegrity | undefined;
   leaderHint(): LeaderHint | undefined;
   /** Validates, appends and applies an encoded `WriteCommand`, taking ownership of its bytes. */
   write(command: Uint8Array, options?: WriteRequestOptions): Promise<WriteOutcome>;

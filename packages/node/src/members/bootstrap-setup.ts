@@ -1,7 +1,7 @@
 import type { Clock, Logger, NodeId, NodeIdentity } from "@d-engine/core";
 import type { InstanceDirectory } from "./handshake.js";
 import type { IncarnationTracker } from "./incarnation-tracker.js";
-import type { Greet } from "./introduction.js";
+import type { Greet, Greeting, Introduction } from "./introduction.js";
 import type { MemberGuard } from "./member-guard.js";
 import type { GivenAddress } from "./member-search.js";
 import type { PeerProof } from "./peer-proof.js";
@@ -17,6 +17,8 @@ export interface BootstrapSetup {
   readonly applied: BootstrapState;
   /** The known incarnations (startups) of each member's data directory. */
   readonly starts: IncarnationTracker;
+  /** Whether an entry that is not applied yet adds this node. @defaultValue false */
+  readonly isBeingAdded?: ((id: NodeId) => boolean) | undefined;
   readonly greet: Greet;
   readonly secret?: PeerProof | undefined;
   readonly guard?: Pick<MemberGuard, "isActive"> | undefined;
@@ -24,8 +26,17 @@ export interface BootstrapSetup {
   readonly address?: string | undefined;
   /** Peer addresses from the current settings, which override those in the data directory. */
   readonly addresses?: readonly GivenAddress[] | undefined;
+  readonly data?: DataReports | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
+}
+
+/** The part of a handshake that is about the members' data. */
+export interface DataReports {
+  readonly introduction: Pick<Introduction, "log" | "stateHash">;
+  readonly position: Pick<Greeting, "lastLog" | "voterList">;
+  /** Takes the report of a verified peer. Returns a reason if its log conflicts with this node's. */
+  heard(peer: Introduction): string | undefined;
 }
 
 /** The cluster state that this node has applied. */

@@ -330,6 +330,15 @@ describe("ClusterBootstrap", () => {
     expect(members.expelled).toEqual([]);
   });
 
+  it("tells a node to join if the entry that adds it again is not applied yet", async () => {
+    const members = new Members();
+    const { applied } = members.start(3, { isEmpty: false, isBeingAdded: (id) => id === 1 });
+    applied.configuration = membersOf({ 2: "active", 3: "active" });
+    members.start(1, { life: 1 });
+    await members.clock.advance(500);
+    expect(members.expelled).toEqual([expect.stringMatching(/^1 CLUSTER_UNAVAILABLE: .*re-added/)]);
+  });
+
   it("waits until a member that has data has recorded this node's instance ID", async () => {
     const members = new Members();
     const third = members.start(3, { isEmpty: false });

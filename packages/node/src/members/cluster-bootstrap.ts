@@ -145,7 +145,8 @@ export class ClusterBootstrap implements BootstrapGate {
     const { lastApplied } = applied;
     const leaderAddress = this.leaderAddress();
     const known = { ...judged, knownAs, mustJoin, lastApplied, leaderAddress };
-    const greeting = { from: this.introduction, ...known, hasEntries: this.#hasEntries };
+    const log = { hasEntries: this.#hasEntries, ...this.#setup.data?.position };
+    const greeting = { from: this.introduction, ...known, ...log };
     return this.#isStranger(from) ? maskedGreeting(greeting) : greeting;
   }
 
@@ -195,7 +196,7 @@ export class ClusterBootstrap implements BootstrapGate {
   #wasAdded(id: NodeId): boolean {
     const { applied, identity } = this.#setup;
     const member = this.#node?.configuration().members.find((each) => each.id === id);
-    if (member === undefined) return false;
+    if (member === undefined) return this.#setup.isBeingAdded?.(id) === true;
     const first = identity.bootstrap.members.find((each) => each.id === id);
     return first?.status !== member.status || applied.formerInstanceOf(id) !== undefined;
   }
@@ -222,6 +223,8 @@ export class ClusterBootstrap implements BootstrapGate {
       start: starts.own,
       term,
       address,
+      ...(starts.isCopy && { isCopy: true }),
+      ...this.#setup.data?.introduction,
     };
   }
 
@@ -235,10 +238,15 @@ export class ClusterBootstrap implements BootstrapGate {
     const directory = { lastApplied: applied.lastApplied, instanceOf: known };
     const reason = refusePeer(identity, from, directory);
     if (reason === undefined) {
-      if (known(from.nodeId) === undefined && !applied.isMember(from.nodeId)) {
+      // After a restart, the entry that added the node again may not be applied yet.
+      const isMember = applied.isMember(from.nodeId) || this.#wasAdded(from.nodeId);
+      if (known(from.nodeId) === undefined && !isMember) {
         return { standing: "removed", reason: notAdded(from.nodeId) };
       }
-      const { starts } = this.#setup;
+      const { starts, data } = this.#setup;
+      // The starts of a member with another history prove nothing. A majority decides that conflict.
+      const conflict = this.#isStranger(from) ? undefined : data?.heard(from);
+      if (conflict !== undefined) return { standing: "known", reason: conflict };
       const start = starts.judge(from, true);
       if (start.kind === "outdated") return { standing: "outdated", reason: start.reason };
       // An unverified handshake must not redirect replication for a member that has yet to join.
@@ -247,7 +255,8 @@ export class ClusterBootstrap implements BootstrapGate {
         if (known(from.nodeId) !== undefined) starts.met(from);
         this.onMember?.(from);
       }
-      return { standing: known(from.nodeId) === undefined ? "unknown" : "known", reason: "" };
+      const standing = known(from.nodeId) === undefined ? "unknown" : "known";
+      return { standing, reason: start.kind === "contended" ? start.reason : "" };
     }
     const isPeer = from.clusterId === identity.clusterId && from.nodeId !== identity.nodeId;
     if (!isPeer) return { standing: "foreign", reason };
@@ -257,8 +266,8 @@ export class ClusterBootstrap implements BootstrapGate {
   /**
    * Queries each member once, at both its known and its configured address. Resolves to a reason if
    * a member reports that this node needs a new data directory, either because the current one is
-   * outdated or because it was removed and the node ID is free to rejoin. Otherwise, or if no
-   * member responds, resolves to `undefined`.
+   * outdated or because it was removed and the node ID is free to rejoin, or if this node has
+   * abandoned it. Otherwise resolves to `undefined`, even if no member responds.
    */
   async objection(members: readonly Member[]): Promise<string | undefined> {
     const { greet, secret, identity, addresses = [] } = this.#setup;
@@ -274,10 +283,12 @@ export class ClusterBootstrap implements BootstrapGate {
       const isOther = others.some(({ id }) => id === from.nodeId);
       const isMember = isOther && from.clusterId === identity.clusterId;
       if (!isMember || secret?.refuse(heard.headers, from) !== undefined) return undefined;
+      if (this.#instanceOf(from.nodeId) === from.instanceId) this.#setup.data?.heard(from);
       if (!this.#needsNewDirectory(greeting)) return undefined;
       return `node ${from.nodeId} at ${address} says: ${reason}`;
     });
-    return (await Promise.all(answers)).find((reason) => reason !== undefined);
+    const reasons = await Promise.all(answers);
+    return this.#setup.starts.abandoned ?? reasons.find((reason) => reason !== undefined);
   }
 
   #needsNewDirectory({ standing, mustJoin, knownAs }: Greeting): boolean {

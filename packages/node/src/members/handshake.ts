@@ -9,6 +9,7 @@ import type { MemorySize } from "@d-engine/kv";
 import type { CallHeaders, ReceivedHeaders } from "@d-engine/rpc";
 import type { Place } from "../driver/membership/system-command.js";
 import { type AnnouncedLimits, limitHeaders, readLimits } from "./announced-limits.js";
+import { formatSummary, type LogSummary, parseSummary } from "./divergence/log-summary.js";
 import { shortInstanceId } from "./instance-mask.js";
 import { placeHeaders, readPlace } from "./member-place.js";
 
@@ -31,6 +32,8 @@ export interface PeerIdentity extends Partial<Place> {
    * The node's applied index. Sent only if its applied state records this instance ID for the node.
    */
   readonly recordedAt?: LogIndex;
+  /** A summary of the node's log at the time of the handshake. Older versions do not send it. */
+  readonly log?: LogSummary;
 }
 
 /** The identity fields needed to distinguish two nodes. */
@@ -49,6 +52,7 @@ const roomKey = "x-d-engine-store-room";
 const outdatedKey = "x-d-engine-outdated";
 const removedByKey = "x-d-engine-removed-by";
 const recordedAtKey = "x-d-engine-recorded-at";
+const logKey = "x-d-engine-log";
 const formerKey = "x-d-engine-former-directory";
 
 /** Encodes an identity as headers, which are sent with every request and response. */
@@ -97,7 +101,8 @@ export function readIdentity(headers: ReceivedHeaders): ReadIdentity {
   const start = counted && withLineage(counted, headers.get(lineageKey)[0]);
   const room = parseCapacity(headers.get(roomKey)[0]);
   const who = { clusterId, nodeId: nodeId(id), instanceId, featureLevel, start };
-  const known = { ...who, ...readPlace(headers), ...readLimits(headers) };
+  const log = parseSummary(headers.get(logKey)[0]);
+  const known = { ...who, ...readPlace(headers), ...readLimits(headers), ...(log && { log }) };
   const identity = room === undefined ? known : { ...known, room };
   const recordedAt = readIndex(headers, recordedAtKey);
   return { kind: "identity", identity: recordedAt ? { ...identity, recordedAt } : identity };
@@ -129,6 +134,11 @@ export function recordedHeaders(
 ): CallHeaders {
   if (directory.instanceOf(id) !== instanceId) return own;
   return { ...own, [recordedAtKey]: String(directory.lastApplied) };
+}
+
+/** Adds a summary of this node's log, if there is one. */
+export function logHeaders(own: CallHeaders, log: LogSummary | undefined): CallHeaders {
+  return log === undefined ? own : { ...own, [logKey]: formatSummary(log) };
 }
 
 /**

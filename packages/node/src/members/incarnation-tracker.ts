@@ -9,7 +9,10 @@ export type StartVerdict =
   /** The directory was copied or restored to an earlier state. */
   | { readonly kind: "outdated"; readonly reason: string };
 
-type Shown = Pick<PeerIdentity, "nodeId" | "instanceId" | "start">;
+type Shown = Pick<PeerIdentity, "nodeId" | "instanceId" | "start"> & {
+  /** Whether the member knows that its directory is a copy, and is recovering from that. */
+  readonly isCopy?: boolean | undefined;
+};
 
 /**
  * Tracks the newest known incarnation of each member's data directory. Each startup creates a new
@@ -33,6 +36,26 @@ export class IncarnationTracker {
     return this.#records?.own;
   }
 
+  /** Whether this node's own directory is a copy that may still lack what the node has promised. */
+  get isCopy(): boolean {
+    return this.#records?.marks?.isCopy === true;
+  }
+
+  /** Records that this node's directory has everything that its original had promised. */
+  confirmCopy(): void {
+    void this.#records?.mark?.({ isCopy: undefined });
+  }
+
+  /** The reason why this node's own directory must be replaced, if it must. */
+  get abandoned(): string | undefined {
+    return this.#records?.marks?.abandoned;
+  }
+
+  /** Marks this node's own directory for replacement at the next startup. Never rejects. */
+  async abandon(reason: string): Promise<void> {
+    await this.#records?.mark?.({ abandoned: reason });
+  }
+
   /** Marks a member's directory, and its later incarnations, as missing acknowledged entries. */
   lost(id: NodeId): void {
     const known = this.#records?.of(id);
@@ -48,17 +71,19 @@ export class IncarnationTracker {
    * `isCaller` is true for an inbound connection. A node that responds at a member's address is
    * taken to be that member.
    */
-  judge({ nodeId: id, instanceId, start }: Shown, isCaller: boolean): StartVerdict {
+  judge({ nodeId: id, instanceId, start, isCopy }: Shown, isCaller: boolean): StartVerdict {
     const known = this.#records?.of(id);
     if (this.#records === undefined || start === undefined) return current;
     if (this.#lost.has(instanceId)) {
       const reason = `node ${id} is missing entries that it had acknowledged: ${explanation}`;
       return { kind: "outdated", reason };
     }
+    // Of copies that were made one after the other, the later ones know starts that the earlier lack.
+    const areCopies = isCopy === true && this.isCopy;
     const isOther = known?.instanceId === instanceId && known.nonce !== start.nonce;
     // If the incarnation history is too short to decide, trust the incarnation unless a copy of the
     // directory is known to exist, because a supervisor may restart that copy any number of times.
-    if (isOther && !(descendsFrom(start, known) ?? known.hasFork !== true)) {
+    if (isOther && !areCopies && !(descendsFrom(start, known) ?? known.hasFork !== true)) {
       // A lower count may just be a delayed message from an earlier process.
       if (start.count >= known.count) this.#records.remember(id, { ...known, hasFork: true });
       return { kind: "outdated", reason: `${describeFork(id, start, known)}: ${explanation}` };

@@ -21,7 +21,13 @@ export function maskedInstanceId(instanceId: string): string {
 export function maskedGreeting({ from, knownAs, ...rest }: Greeting): Greeting {
   return {
     ...rest,
-    from: { ...from, instanceId: maskedInstanceId(from.instanceId), start: undefined },
+    from: {
+      ...from,
+      instanceId: maskedInstanceId(from.instanceId),
+      start: undefined,
+      stateHash: undefined,
+    },
+    voterList: undefined,
     knownAs: knownAs === undefined ? undefined : maskedInstanceId(knownAs),
   };
 }

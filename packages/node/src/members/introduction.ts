@@ -1,5 +1,6 @@
 import {
   type DirectoryStart,
+  type LogId,
   type LogIndex,
   type NodeId,
   nodeId,
@@ -8,6 +9,8 @@ import {
 } from "@d-engine/core";
 import { create, fromBinary, peer, toBinary } from "@d-engine/proto";
 import type { CallHeaders, ReceivedHeaders } from "@d-engine/rpc";
+import { formatSummary, type LogSummary, parseSummary } from "./divergence/log-summary.js";
+import type { StateHash } from "./divergence/state-hasher.js";
 import { hostPortOf } from "./member-place.js";
 
 /** The identity that a node presents in the bootstrap handshake. */
@@ -25,6 +28,20 @@ export interface Introduction {
   readonly term: Term;
   /** The node's advertised `host:port`, if it accepts connections. */
   readonly address?: string | undefined;
+  /** Whether the node knows that its directory is a copy, and is recovering from that. */
+  readonly isCopy?: boolean | undefined;
+  /** Versions before 0.3.0 send no summary. */
+  readonly log?: LogSummary | undefined;
+  /** The result of the node's latest state check. */
+  readonly stateHash?: StateHash | undefined;
+}
+
+/** The voters of a configuration. */
+export interface VoterList {
+  /** The index of the entry that created the configuration. */
+  readonly index: LogIndex;
+  /** The `host:port` of each voter. */
+  readonly voters: ReadonlyMap<NodeId, string>;
 }
 
 /**
@@ -54,6 +71,10 @@ export interface Greeting {
   readonly hasEntries?: boolean;
   /** The `host:port` of the responder's leader, if any. */
   readonly leaderAddress?: string | undefined;
+  /** The responder's last entry. Versions before 0.3.0 do not say. */
+  readonly lastLog?: LogId | undefined;
+  /** The responder's latest configuration, committed or not. */
+  readonly voterList?: VoterList | undefined;
 }
 
 /** A raw handshake response, with the headers that authenticate its sender. */
@@ -75,9 +96,22 @@ export function encodeGreetRequest(from: Introduction): Uint8Array {
 }
 
 export function encodeGreeting(greeting: Greeting): Uint8Array {
-  const { from, standing, knownAs = "", leaderAddress = "", lastApplied, ...rest } = greeting;
+  const {
+    from,
+    standing,
+    knownAs = "",
+    leaderAddress = "",
+    lastApplied,
+    lastLog,
+    voterList,
+    ...rest
+  } = greeting;
   const message = create(peer.GreetResponseSchema, {
     ...rest,
+    lastLogTerm: BigInt(lastLog?.term ?? 0),
+    lastLogIndex: BigInt(lastLog?.index ?? 0),
+    configurationIndex: BigInt(voterList?.index ?? 0),
+    voters: Object.fromEntries(voterList?.voters ?? []),
     from: messageOf(from),
     standing: peer.Standing[numbers[standing]],
     knownAs,
@@ -104,10 +138,23 @@ export function decodeGreeting(bytes: Uint8Array): Greeting | undefined {
       leaderAddress: hostPortOf(message.leaderAddress),
       lastApplied: Number(message.lastApplied) as LogIndex,
       ...(message.hasEntries && { hasEntries: true }),
+      ...positionOf(message),
     };
   } catch {
     return undefined;
   }
+}
+
+function positionOf(message: peer.GreetResponse): Pick<Greeting, "lastLog" | "voterList"> {
+  const voters = new Map<NodeId, string>();
+  for (const [id, text] of Object.entries(message.voters)) {
+    const address = hostPortOf(text);
+    if (address !== undefined) voters.set(nodeId(Number(id)), address);
+  }
+  const term = Number(message.lastLogTerm) as Term;
+  const lastLog = { term, index: Number(message.lastLogIndex) as LogIndex };
+  const voterList = { index: Number(message.configurationIndex) as LogIndex, voters };
+  return { ...(term > 0 && { lastLog }), ...(voters.size > 0 && { voterList }) };
 }
 
 /** Returns `undefined` if the message lacks a valid identity. */
@@ -127,16 +174,43 @@ export function introductionOf(from: peer.Introduction | undefined): Introductio
     start,
     term: Number(from.term) as Term,
     address: hostPortOf(from.address),
+    ...(from.isCopy && { isCopy: true }),
+    log: parseSummary(from.logSummary),
+    stateHash: stateHashOf(from.stateHash),
   };
 }
 
-function messageOf({ start, term, address = "", ...who }: Introduction) {
+function stateHashOf(message: peer.StateHash | undefined): StateHash | undefined {
+  if (message === undefined || !/^[0-9a-f]{16}$/.test(message.hash)) return undefined;
+  return { index: Number(message.index) as LogIndex, format: message.format, hash: message.hash };
+}
+
+function messageOf({
+  start,
+  term,
+  address = "",
+  isCopy = false,
+  log,
+  stateHash,
+  ...who
+}: Introduction) {
   const counted = {
     startCount: BigInt(start?.count ?? 0),
     startNonce: start?.nonce ?? "",
     startLineage: start?.lineage ?? "",
   };
-  return create(peer.IntroductionSchema, { ...who, ...counted, term: BigInt(term), address });
+  const data = {
+    isCopy,
+    logSummary: log === undefined ? "" : formatSummary(log),
+    ...(stateHash && { stateHash: { ...stateHash, index: BigInt(stateHash.index) } }),
+  };
+  return create(peer.IntroductionSchema, {
+    ...who,
+    ...counted,
+    ...data,
+    term: BigInt(term),
+    address,
+  });
 }
 
 const numbers = {

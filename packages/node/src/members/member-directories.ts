@@ -41,8 +41,13 @@ export class MemberDirectories implements InstanceDirectory {
     return this.#recorded.formerInstanceOf(id);
   }
 
+  /** Whether an entry that is not applied yet adds this node. */
+  isBeingAdded(id: NodeId): boolean {
+    return (this.#added.get(id) ?? 0) > this.lastApplied;
+  }
+
   isFormer(id: NodeId, instanceId: string): boolean {
-    const isReadded = (this.#added.get(id) ?? 0) > this.lastApplied;
+    const isReadded = this.isBeingAdded(id);
     if (isReadded && this.instanceOf(id) === instanceId) return true;
     const isMember = isReadded || this.#recorded.isMember(id);
     return isMember && this.removalOf(id, instanceId) !== undefined;

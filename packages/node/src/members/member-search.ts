@@ -1,23 +1,8 @@
-import {
-  type Clock,
-  type Member,
-  type NodeId,
-  type NodeIdentity,
-  type Random,
-  sleep,
-} from "@d-engine/core";
-import { type InstanceDirectory, refusePeer } from "./handshake.js";
+import { type Clock, type Member, type NodeId, type Random, sleep } from "@d-engine/core";
 import type { IncarnationTracker } from "./incarnation-tracker.js";
-import {
-  decodeGreeting,
-  encodeGreetRequest,
-  type Greet,
-  type Greeting,
-  type Heard,
-  type Introduction,
-} from "./introduction.js";
+import type { Greeting } from "./introduction.js";
+import { greetMember, type MemberGreeterSetup } from "./member-greeter.js";
 import { isSameAddress } from "./member-place.js";
-import type { PeerProof } from "./peer-proof.js";
 
 /** An address from the current settings, with the expected member's ID if one is given. */
 export interface GivenAddress {
@@ -25,15 +10,9 @@ export interface GivenAddress {
   readonly id?: NodeId | undefined;
 }
 
-export interface MemberSearchSetup {
-  readonly identity: NodeIdentity;
+export interface MemberSearchSetup extends MemberGreeterSetup {
   readonly addresses: readonly GivenAddress[];
-  /** Returns this node's side of the handshake. */
-  readonly introduction: () => Introduction;
-  readonly directory: InstanceDirectory;
   readonly starts: IncarnationTracker;
-  readonly greet: Greet;
-  readonly secret?: PeerProof | undefined;
   /** Called when a member is found at `address`. */
   readonly onFound: (member: NodeId, address: string) => void;
   readonly electionTimeoutMs: number;
@@ -106,23 +85,14 @@ export class MemberSearch {
   /** Resolves to the handshake response if it came from a member. */
   async #handshake({ address, id }: GivenAddress): Promise<Greeting | undefined> {
     if (this.#isClosed) return undefined;
-    const { greet, secret, identity, introduction, onFound } = this.#setup;
-    const headers = secret?.sign({}, identity) ?? {};
-    const heard = await greet(address, encodeGreetRequest(introduction()), headers);
-    const greeting = typeof heard === "string" ? undefined : this.#verified(heard);
-    if (greeting === undefined) return undefined;
+    const { starts, onFound } = this.#setup;
+    const greeting = await greetMember(this.#setup, address);
+    if (greeting === undefined || starts.judge(greeting.from, false).kind !== "current") {
+      return undefined;
+    }
     const member = greeting.from;
     // An address without an ID may be a shared DNS name that resolves to any member.
     onFound(member.nodeId, member.nodeId === id ? address : (member.address ?? address));
     return greeting;
-  }
-
-  #verified({ body, headers }: Heard): Greeting | undefined {
-    const { secret, identity, directory, starts } = this.#setup;
-    const greeting = decodeGreeting(body);
-    const from = greeting?.from;
-    if (from === undefined || secret?.refuse(headers, from) !== undefined) return undefined;
-    if (refusePeer(identity, from, directory) !== undefined) return undefined;
-    return starts.judge(from, false).kind === "current" ? greeting : undefined;
   }
 }

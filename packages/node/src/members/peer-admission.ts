@@ -4,11 +4,13 @@ import type { CallHeaders, ReceivedHeaders } from "@d-engine/rpc";
 import { type Place, placeOf } from "../driver/membership/system-command.js";
 import { StatusError } from "../streams/served-call.js";
 import type { AnnouncedLimits } from "./announced-limits.js";
+import type { LogSummary } from "./divergence/log-summary.js";
 import {
   formerHeaders,
   formerReason,
   type InstanceDirectory,
   identityHeaders,
+  logHeaders,
   outdatedHeaders,
   type PeerIdentity,
   readIdentity,
@@ -36,6 +38,12 @@ export interface Refused {
   readonly outdated?: DirectoryStart;
 }
 
+export interface LogComparison {
+  readonly summary: LogSummary | undefined;
+  /** Returns the reason to refuse a peer whose log conflicts with this node's. */
+  heard(peer: PeerIdentity): string | undefined;
+}
+
 export interface PeerAdmissionOptions {
   /** This node's identity. */
   readonly identity: PeerIdentity;
@@ -49,6 +57,8 @@ export interface PeerAdmissionOptions {
   readonly onContact: (peer: PeerIdentity) => void;
   /** The known incarnations (startups) of each member's data directory. */
   readonly starts?: IncarnationTracker | undefined;
+  /** Compares the logs of the two sides. */
+  readonly logs?: LogComparison | undefined;
   /** Reconnects to a member. The process that responds at its address is taken to be the member. */
   readonly reconnect?: ((peer: NodeId) => void) | undefined;
   /** Called with the address that a member announces when it calls this node. */
@@ -92,8 +102,9 @@ export class PeerAdmission {
 
   /** Returns this node's identity headers for a call to `called`, or for a response. */
   ownHeaders(called?: NodeId): CallHeaders {
-    const { directory } = this.#options;
-    const own = recordedHeaders(this.#ownHeaders, this.identity, directory);
+    const { directory, logs } = this.#options;
+    const recorded = recordedHeaders(this.#ownHeaders, this.identity, directory);
+    const own = logHeaders(recorded, logs?.summary);
     return called === undefined ? own : formerHeaders(own, called, directory);
   }
 
@@ -186,7 +197,8 @@ export class PeerAdmission {
     const reason =
       secret?.refuse(headers, peer) ??
       refusePeer(this.identity, peer, directory) ??
-      (isCaller ? this.#refuseUnrecorded(peer) : undefined);
+      (isCaller ? this.#refuseUnrecorded(peer) : undefined) ??
+      this.#options.logs?.heard(peer);
     if (reason !== undefined) return this.#refuse(peer.nodeId, reason);
     return this.#verifyIncarnation(peer, isCaller);
   }

@@ -5,6 +5,7 @@ import type { DriverSetup } from "../driver/driver-setup.js";
 import type { AnnouncedPlaces } from "../driver/membership/member-addresses.js";
 import type { Place } from "../driver/membership/system-command.js";
 import { FEATURE_LEVEL } from "../kv-node/feature-gate.js";
+import type { DataIntegrity } from "../kv-node/local-node.js";
 import { AddressRecorder } from "./address-recorder.js";
 import type { AnnouncedLimits } from "./announced-limits.js";
 import type { BootstrapSetup } from "./bootstrap-setup.js";
@@ -13,9 +14,10 @@ import { FailureDetector } from "./failure-detector.js";
 import { FeatureLevels } from "./feature-levels.js";
 import { IncarnationTracker } from "./incarnation-tracker.js";
 import { InstanceRegistrar } from "./instance-registrar.js";
-import type { Greet } from "./introduction.js";
+import type { Greet, Introduction } from "./introduction.js";
 import { MemberDirectories } from "./member-directories.js";
 import { MemberGuard } from "./member-guard.js";
+import { MemberIntegrity, type MemberIntegritySetup } from "./member-integrity.js";
 import { MemberLimits } from "./member-limits.js";
 import { isSameAddress } from "./member-place.js";
 import { type GivenAddress, MemberSearch } from "./member-search.js";
@@ -37,7 +39,7 @@ export interface PeerWay extends Transport {
 /** The identity checks that `connect` needs to build a transport. */
 export type PeerWayParts = Pick<
   PeerAdmissionOptions,
-  "identity" | "directory" | "onContact" | "starts" | "guard" | "nowMs"
+  "identity" | "directory" | "onContact" | "starts" | "guard" | "nowMs" | "logs"
 >;
 
 export interface MemberSetup<Result, Way extends PeerWay>
@@ -50,6 +52,7 @@ export interface MemberSetup<Result, Way extends PeerWay>
     | "announcedPlaces"
     | "onLogged"
     | "commandLimit"
+    | "firstCommandOf"
   > {
   readonly connect: (parts: PeerWayParts) => Way;
   /** Sends bootstrap handshakes to the other initial members. If omitted, none are sent. */
@@ -86,6 +89,8 @@ export interface Member<Result, Way extends PeerWay> {
   readonly founding: ClusterBootstrap | undefined;
   /** Finds members that have moved. */
   readonly search: MemberSearch | undefined;
+  /** Compares this node's data with that of the other members. */
+  readonly integrity?: DataIntegrity | undefined;
   /** Returns a member's profile: empty if it has none, `undefined` if it has not been heard of. */
   readonly profileOf: (id: NodeId) => string | undefined;
 }
@@ -97,7 +102,7 @@ export interface Member<Result, Way extends PeerWay> {
 export async function startMember<Result, Way extends PeerWay>(
   setup: MemberSetup<Result, Way>,
 ): Promise<Member<Result, Way>> {
-  const { storage, logger = silentLogger } = setup;
+  const { storage } = setup;
   const { clusterId, nodeId, instanceId, bootstrap } = storage.identity;
   const stateMachine = new SystemStateMachine(setup.stateMachine, bootstrap);
   // Peers may connect before the registrar exists.
@@ -106,6 +111,14 @@ export async function startMember<Result, Way extends PeerWay>(
   const starts = new IncarnationTracker(storage.starts);
   const directories = new MemberDirectories(stateMachine);
   const guard = guardOf(setup, directories);
+  const integrity = integrityOf(setup, { stateMachine, starts }, () => founding!.introduction);
+  const founding: ClusterBootstrap | undefined = bootstrapOf(setup, {
+    applied: stateMachine,
+    starts,
+    guard,
+    data: integrity,
+    isBeingAdded: (id) => directories.isBeingAdded(id),
+  });
   const peers = setup.connect({
     identity: {
       ...{ clusterId, nodeId, instanceId, featureLevel: FEATURE_LEVEL, start: starts.own },
@@ -113,6 +126,7 @@ export async function startMember<Result, Way extends PeerWay>(
     },
     starts,
     guard,
+    logs: integrity,
     nowMs: () => setup.clock.nowMs(),
     directory: directories,
     onContact: (peer) => {
@@ -122,7 +136,6 @@ export async function startMember<Result, Way extends PeerWay>(
   });
   const limits = limitsOf(setup, peers);
   directories.onAdded = (id) => peers.reconnect?.(id);
-  const founding = bootstrapOf(setup, { applied: stateMachine, starts, guard });
   const search = searchOf(setup, { directory: stateMachine, starts, founding, peers });
   const announcedPlaces: AnnouncedPlaces = {
     announced: (id) => (id === nodeId ? setup.place : peers.admission.placeOf(id)),
@@ -135,8 +148,9 @@ export async function startMember<Result, Way extends PeerWay>(
     places: stateMachine,
     reservations: stateMachine,
     announcedPlaces,
-    takingPart: founding,
     commandLimit: () => limits.command,
+    takingPart: founding && integrity?.gate(founding),
+    firstCommandOf: (noop) => integrity?.firstCommandOf(noop),
     onLogged: (entries) => {
       directories.logged(entries);
       registrar?.logged(entries);
@@ -147,22 +161,11 @@ export async function startMember<Result, Way extends PeerWay>(
     },
     onLeaderSilence: () => search?.begin(),
   });
+  integrity?.start(driver);
   if (guard !== undefined) startGuard(guard, driver, setup.raftOptions.electionTimeoutMs);
-  const propose = (command: Uint8Array): Promise<unknown> => driver.proposeSystem(command);
-  const configuration = () => driver.status().configuration;
   const witnessed = new FailureDetector({ ...setup, self: nodeId, leader: driver.leader });
   driver.ticks.subscribe(() => witnessed.tick());
-  const instances = new InstanceRegistrar({
-    succession: successionOf(setup, witnessed),
-    relocate: (id, address) => peers.relocate?.(id, address),
-    reconnect: (id) => peers.reconnect?.(id),
-    self: peers.admission.identity,
-    directory: stateMachine,
-    leader: driver.leader,
-    isMember: (id) => configuration().members.some((member) => member.id === id),
-    propose,
-    logger,
-  });
+  const instances = registrarOf(setup, stateMachine, witnessed, { driver, peers });
   const features = featuresOf(setup, stateMachine, { driver, peers });
   replaceSilentVoters(setup, stateMachine, witnessed, { driver, founding, features });
   registrar = instances;
@@ -174,7 +177,26 @@ export async function startMember<Result, Way extends PeerWay>(
   });
   recordAddresses(setup, stateMachine, { ...announcedPlaces, driver, instances, gate: features });
   const profileOf = profilesOf(announcedPlaces, stateMachine);
-  return { driver, peers, instances, features, limits, founding, search, profileOf };
+  return { driver, peers, instances, features, limits, founding, search, integrity, profileOf };
+}
+
+function registrarOf<Result, Way extends PeerWay>(
+  setup: MemberSetup<Result, Way>,
+  records: SystemStateMachine<Result>,
+  witnessed: FailureDetector,
+  { driver, peers }: Pick<Member<Result, Way>, "driver" | "peers">,
+): InstanceRegistrar {
+  return new InstanceRegistrar({
+    succession: successionOf(setup, witnessed),
+    relocate: (id, address) => peers.relocate?.(id, address),
+    reconnect: (id) => peers.reconnect?.(id),
+    self: peers.admission.identity,
+    directory: records,
+    leader: driver.leader,
+    isMember: (id) => driver.status().configuration.members.some((member) => member.id === id),
+    propose: (command) => driver.proposeSystem(command),
+    logger: setup.logger ?? silentLogger,
+  });
 }
 
 function featuresOf<Result, Way extends PeerWay>(
@@ -206,6 +228,18 @@ function followLimits<Result>(limits: MemberLimits, driver: Driver<Result>): () 
   driver.subscribeMembership(review);
   review();
   return review;
+}
+
+/** A node that sends no handshakes has no peers to compare its data with. */
+function integrityOf<Result, Way extends PeerWay>(
+  setup: MemberSetup<Result, Way>,
+  known: Pick<MemberIntegritySetup<Result>, "stateMachine" | "starts">,
+  introduction: () => Introduction,
+): MemberIntegrity<Result> | undefined {
+  const { greet } = setup;
+  if (greet === undefined) return undefined;
+  const addresses = (setup.addresses ?? []).map(({ address }) => address);
+  return new MemberIntegrity({ ...setup, ...known, greet, addresses, introduction });
 }
 
 /** A member's latest handshake is at least as new as its record. */
@@ -333,7 +367,7 @@ function bootstrapOf<Result, Way extends PeerWay>(
     replaceAfterMs = 0,
     addresses,
   }: MemberSetup<Result, Way>,
-  known: Pick<BootstrapSetup, "applied" | "starts" | "guard">,
+  known: Pick<BootstrapSetup, "applied" | "starts" | "guard" | "data" | "isBeingAdded">,
 ): ClusterBootstrap | undefined {
   if (greet === undefined) return undefined;
   const { identity, log } = storage;

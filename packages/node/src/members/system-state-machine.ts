@@ -14,6 +14,7 @@ import {
   isSystemCommand,
   type Place,
   placeOf,
+  type RaiseLevel,
   type ReservedPromotion,
   type SystemCommand,
   unwrapOpaque,
@@ -37,6 +38,8 @@ export class SystemStateMachine<Result> implements StateMachine<Result> {
   #hasData = false;
   /** Called after a member's address is recorded or a snapshot is restored. */
   onPlaced: (() => void) | undefined;
+  /** Called after an entry that may carry a term marker or ask for a state check is applied. */
+  onNote: ((note: RaiseLevel, index: LogIndex) => void) | undefined;
 
   /** `bootstrap` is the configuration before the first log entry, if known. */
   constructor(inner: StateMachine<Result>, bootstrap?: MembershipConfiguration) {
@@ -134,8 +137,10 @@ export class SystemStateMachine<Result> implements StateMachine<Result> {
       this.#hasData = true;
       return this.inner.apply(index, unwrapOpaque(command));
     }
-    this.#execute(decodeSystemCommand(command), index);
+    const decoded = decodeSystemCommand(command);
+    this.#execute(decoded, index);
     this.inner.skip(index);
+    if (decoded.kind === "raiseLevel") this.onNote?.(decoded, index);
     return undefined as Result;
   }
 

@@ -10,6 +10,8 @@ export const unix: Platform = {
   hasProc: false,
   pinsByDescriptor: true,
   sharedTemp: "/tmp",
+  // Linux and BSD reuse inode numbers at once, and some file systems change them at each mount.
+  fileOrigin: ({ birthtimeMs }) => (birthtimeMs > 0 ? String(birthtimeMs) : undefined),
   openForSync: (directory) => promisify(open)(directory, constants.O_RDONLY),
   whenFree: (operation) => operation(),
   whenFreeSync: (operation) => operation(),
@@ -36,5 +38,9 @@ export const linux: Platform = {
 
 export const bsd: Platform = { ...unix, lock: lockOnBsd };
 
-/** On macOS, `O_DSYNC` does not flush the drive's cache. */
-export const macOs: Platform = { ...bsd, dataSyncFlag: undefined };
+/** On macOS, `O_DSYNC` does not flush the drive's cache, and copies may keep their birth time. */
+export const macOs: Platform = {
+  ...bsd,
+  dataSyncFlag: undefined,
+  fileOrigin: ({ ino }) => String(ino),
+};

@@ -10,6 +10,8 @@ export const windows: Platform = {
   dataSyncFlag: undefined,
   hasProc: false,
   pinsByDescriptor: false,
+  // A file inherits the creation time of the one that it replaces.
+  fileOrigin: ({ ino }) => String(ino),
   sharedTemp: undefined,
   openForSync,
   whenFree: (operation) => whenFree(operation),

@@ -10,6 +10,7 @@ import {
   type ReplaceOptions,
   type SnapshotInfo,
   type SnapshotOptions,
+  type Verification,
 } from "@d-engine/client";
 import {
   ADMIN_CALLS,
@@ -34,6 +35,7 @@ import { type AdminNode, saveFreshSnapshot, usableLeader } from "@d-engine/node"
 import { nodeClock } from "@d-engine/storage";
 import { ProgramToken } from "../auth/program-token.js";
 import type { NodeSecurity } from "../security/node-security.js";
+import { verifyMembers } from "../services/verify.js";
 import { reportOf } from "./node-report.js";
 
 const pieceBytes = 256 * 1024;
@@ -150,6 +152,15 @@ export class EmbeddedAdmin implements ClusterAdmin {
     await this.#atLeader(
       () => this.#admin.transferLeadership(target),
       (admin) => admin.transferLeadership(id, options),
+    );
+  }
+
+  async verify(options?: CallOptions): Promise<Verification> {
+    ADMIN_CALLS.verify(options);
+    const timed = { timeoutMs: this.#timeoutMs, ...options };
+    return await this.#atLeader(
+      () => verifyMembers(this.#node, { ...timed, caller: this.#caller }),
+      (admin) => admin.verify(timed),
     );
   }
 

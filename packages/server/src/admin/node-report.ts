@@ -14,6 +14,7 @@ export function reportOf(status: LocalNodeStatus): NodeReport {
     ...{ snapshotBytes, leases, watches, uptimeMs, version: VERSION },
     ...{ authEnabled, lacksClusterSecret, limitWarnings },
     ...(status.backups && { backups: status.backups }),
+    ...(status.divergence && { divergence: status.divergence }),
     peers: peers.map(({ id, matchIndex, silentMs }) => ({ id, matchIndex, silentMs })),
   };
 }

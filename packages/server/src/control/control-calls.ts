@@ -28,6 +28,7 @@ export const ADMIN_METHODS: Methods<ClusterAdmin> = {
   replaceMember: "write",
   promoteMember: "write",
   transferLeadership: "write",
+  verify: "read",
   saveSnapshot: "read",
 };
 

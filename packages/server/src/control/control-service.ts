@@ -24,7 +24,11 @@ export function controlService(port: ControlPort): ServedService {
 const slackMs = 1_000;
 /** The default timeout of calls whose duration depends on the size of the store. */
 const longCallMs = 600_000;
-const longCalls: ReadonlySet<string> = new Set(["admin.saveSnapshot", "readDownload"]);
+const longCalls: ReadonlySet<string> = new Set([
+  "admin.saveSnapshot",
+  "admin.verify",
+  "readDownload",
+]);
 
 /** Sends a control request to the host. `timeoutMs` applies unless the request sets its own. */
 export async function callHost(

@@ -1,5 +1,11 @@
-import { EngineError, type Member, type NodeIdentity, silentLogger } from "@d-engine/core";
-import { type GivenAddress, type JoinOptions, joinCluster } from "@d-engine/node";
+import {
+  EngineError,
+  isEngineError,
+  type Member,
+  type NodeIdentity,
+  silentLogger,
+} from "@d-engine/core";
+import { type GivenAddress, type JoinOptions, joinCluster, TRUST_ADVICE } from "@d-engine/node";
 import { nodeClock } from "@d-engine/storage";
 import type { ResolvedSettings } from "../options.js";
 import { ProcessRef } from "../process-ref.js";
@@ -52,6 +58,9 @@ export async function returnWithNewDirectory(
       clock: nodeClock,
       logger,
       signal,
+    }).catch((error: unknown) => {
+      if (!isEngineError(error, "CLUSTER_UNAVAILABLE")) throw error;
+      throw new EngineError(error.code, `${error.message}. ${TRUST_ADVICE}`, { cause: error });
     }),
   );
   const kept = await replaceDirectory(files, joined.identity, settings);

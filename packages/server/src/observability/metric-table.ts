@@ -30,6 +30,21 @@ export const METRICS: readonly MetricRow[] = [
     "1 if the cluster has users and several members, but this node has no `cluster_secret`",
     ({ auth }) => (auth.enabled && auth.lacksClusterSecret ? 1 : 0),
   ),
+  gauge(
+    "diverged_members",
+    "members whose log or state is known to differ from this node's",
+    ({ integrity }) => integrity?.monitor.alarm?.members.length ?? 0,
+  ),
+  counter(
+    "divergences_total",
+    "times that a member was found to differ from this node",
+    ({ integrity }) => integrity?.monitor.found ?? 0,
+  ),
+  counter(
+    "state_checks_total",
+    "times that this node has hashed its state to compare it with the other members",
+    ({ integrity }) => integrity?.checks.finished ?? 0,
+  ),
   gauge("limits_differing", "limits that differ between members; the log names them", (r) => {
     return r.differingLimits ?? 0;
   }),

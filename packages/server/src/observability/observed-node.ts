@@ -1,7 +1,13 @@
 import type { BackupReport } from "@d-engine/client";
 import type { RaftStatus } from "@d-engine/core";
 import type { RoomReading } from "@d-engine/kv";
-import type { DriverMetrics, LatencyReadings, NodeState, WatchMetrics } from "@d-engine/node";
+import type {
+  DriverMetrics,
+  LatencyReadings,
+  LocalNode,
+  NodeState,
+  WatchMetrics,
+} from "@d-engine/node";
 import type { LogCounters } from "@d-engine/storage";
 import type { AuthMetrics } from "../auth/attempts.js";
 import type { BackupCounters } from "../backups/backup-series.js";
@@ -41,6 +47,7 @@ export interface NodeReading {
   readonly differingLimits?: number;
   /** Set if scheduled backups are on. */
   readonly backups?: BackupReport & Readonly<BackupCounters>;
+  readonly integrity?: LocalNode["integrity"];
 }
 
 export interface PortsReading {
@@ -103,6 +110,7 @@ export function readNode(
     logLinesDropped: logger.linesDropped ?? 0,
     historyAgeMs: node.historyAgeMs,
     room: store.room,
+    integrity: node.integrity,
     differingLimits: node.limitWarnings.length,
     ...(backups && { backups: { ...backups.report(), ...backups.counters } }),
     store: { revision, oldestRevision, lastApplied, keys, bytes, leases },

@@ -94,6 +94,21 @@ export class DataRepair implements AsyncDisposable {
   }
 
   /**
+   * Declares that this directory is current although it is a copy, so that its node starts without
+   * the consent of the other members. Writes that are newer than the copy may be lost.
+   *
+   * @throws EngineError `INVALID_REQUEST` if the directory is damaged
+   */
+  async trustCopy(): Promise<void> {
+    this.#refuseObstacles();
+    const { identity } = this.#repair.findings;
+    if (this.report.remedy !== "none" || identity === undefined) {
+      throw this.#refusal("it is damaged; repair that first");
+    }
+    await this.#repair.trustCopy(identity.instanceId);
+  }
+
+  /**
    * Moves all files aside, so that a node can join or start a cluster in this directory.
    *
    * @throws EngineError `INVALID_REQUEST` if nothing is damaged, or if the node may be the only

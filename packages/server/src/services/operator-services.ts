@@ -15,6 +15,7 @@ import { type Authentication, logIn } from "../auth/log-in.js";
 import { downloadSnapshot } from "./download-snapshot.js";
 import { saveSnapshot } from "./save-snapshot.js";
 import { status } from "./status.js";
+import { verify } from "./verify.js";
 
 /** Admin RPCs that the Rust d-engine's API lacks, such as backups and leadership transfer. */
 export function adminService(node: LocalNode, admin: AdminNode | undefined): ServedService {
@@ -22,6 +23,7 @@ export function adminService(node: LocalNode, admin: AdminNode | undefined): Ser
   if (admin === undefined) {
     const unary = {
       Status: status(node),
+      Verify: unimplemented("Verify"),
       TransferLeadership: unimplemented("TransferLeadership"),
       SaveSnapshot: unimplemented("SaveSnapshot"),
     };
@@ -29,6 +31,7 @@ export function adminService(node: LocalNode, admin: AdminNode | undefined): Ser
   }
   const unary = {
     Status: status(node),
+    Verify: verify(node),
     TransferLeadership: transferLeadership(node, admin),
     SaveSnapshot: saveSnapshot(node, admin),
   };

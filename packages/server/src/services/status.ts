@@ -8,7 +8,7 @@ import { VERSION } from "../version.js";
 export function status(node: LocalNode): ServeUnary {
   return (bytes) => {
     decodeRequest(proto.StatusRequestSchema, bytes);
-    const { role, leaderId, peers, ...now } = node.status();
+    const { role, leaderId, peers, divergence, ...now } = node.status();
     const response = create(proto.StatusResponseSchema, {
       nodeId: now.nodeId,
       role: ROLES[role],
@@ -36,6 +36,7 @@ export function status(node: LocalNode): ServeUnary {
           overdue: now.backups.isOverdue,
         },
       }),
+      ...(divergence && { divergence: { ...divergence, members: [...divergence.members] } }),
       peers: peers.map(({ id, matchIndex, silentMs }) => ({
         nodeId: id,
         matchIndex: BigInt(matchIndex),

@@ -41,6 +41,7 @@ export const DRIVER_RULES: SettingRules<DriverOptions> = {
   snapshotBytesPerSecond: integer(0, 2 ** 40),
   clockJumpMs: number(10, 60_000),
   historyRetentionMs: integer(0, 2 ** 40),
+  verifyIntervalMs: integer(0, 2 ** 40),
   defaultConsistency: choice("linearizable", "lease", "eventual"),
   allowClientOverride: choice(true, false),
 };

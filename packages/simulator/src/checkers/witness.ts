@@ -47,19 +47,20 @@ export class Witness {
   /** Whether any node has ever committed an entry. */
   hasSeenCommit = false;
   /** The checkers, grouped by the hooks that they implement. */
-  readonly #checkers: Readonly<Record<Occasion, readonly Checker[]>>;
+  #checkers: Readonly<Record<Occasion, readonly Checker[]>>;
+  readonly #all: readonly Checker[];
+  #onlyRule: string | undefined;
 
   constructor(checkers: readonly Checker[]) {
-    const hearing = (occasion: Occasion) => checkers.filter((checker) => occasion in checker);
-    this.#checkers = {
-      writing: hearing("writing"),
-      sending: hearing("sending"),
-      applied: hearing("applied"),
-      restored: hearing("restored"),
-      snapshot: hearing("snapshot"),
-      stepped: hearing("stepped"),
-      recovered: hearing("recovered"),
-    };
+    this.#all = checkers;
+    this.#checkers = byOccasion(checkers);
+  }
+
+  /** Forgives any violation of another rule, and checks only this one from now on. */
+  keepOnly(rule: string): void {
+    if (this.violation?.rule !== rule) this.violation = undefined;
+    this.#onlyRule = rule;
+    this.#checkers = byOccasion(this.#all.filter((checker) => checker.rule === rule));
   }
 
   writing(mirror: NodeMirror, write: LogWrite): void {
@@ -107,10 +108,23 @@ export class Witness {
 
   /** Reports a violation found outside the checkers, such as an unexpected node exit. */
   report(rule: string, message: string): void {
-    this.violation ??= { rule, message };
+    if (rule === (this.#onlyRule ?? rule)) this.violation ??= { rule, message };
   }
 
   #note(checker: Checker, mirror: NodeMirror, verdict: Verdict): void {
     if (verdict !== undefined) this.report(checker.rule, `node ${mirror.nodeId}: ${verdict}`);
   }
+}
+
+function byOccasion(checkers: readonly Checker[]): Record<Occasion, readonly Checker[]> {
+  const hearing = (occasion: Occasion) => checkers.filter((checker) => occasion in checker);
+  return {
+    writing: hearing("writing"),
+    sending: hearing("sending"),
+    applied: hearing("applied"),
+    restored: hearing("restored"),
+    snapshot: hearing("snapshot"),
+    stepped: hearing("stepped"),
+    recovered: hearing("recovered"),
+  };
 }

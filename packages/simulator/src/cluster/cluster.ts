@@ -19,6 +19,7 @@ import { leaderCompleteness } from "../checkers/leader-completeness.js";
 import { logMatching } from "../checkers/log-matching.js";
 import { monotonicState } from "../checkers/monotonic-state.js";
 import { noLongTurn } from "../checkers/no-long-turn.js";
+import { NoSilentDivergence } from "../checkers/no-silent-divergence.js";
 import { nodeInvariants } from "../checkers/node-invariants.js";
 import { NodeMirror } from "../checkers/node-mirror.js";
 import { OneDirectoryPerMember } from "../checkers/one-directory.js";
@@ -29,7 +30,7 @@ import { Roster } from "../checkers/roster.js";
 import { stateMachineSafety } from "../checkers/state-machine-safety.js";
 import { syncBeforeSend } from "../checkers/sync-before-send.js";
 import { Witness } from "../checkers/witness.js";
-import { NodeDisk } from "../disk/node-disk.js";
+import { type CopyLevel, NodeDisk } from "../disk/node-disk.js";
 import { Network } from "../network/network.js";
 import { Prng } from "../prng.js";
 import { segmentBytesAt } from "../swarm/mixed-limits.js";
@@ -72,6 +73,12 @@ export class Cluster<P extends ClusterPlan = Plan> {
   readonly replacedVoters = new ReplacedVoters();
   readonly equalStates = new EqualStates();
   readonly equalStores = new EqualStores(() => this.world.nowMs);
+  readonly divergence = new NoSilentDivergence(({ leaderId = 0, term }) => {
+    const leader = this.nodes[leaderId - 1];
+    return leader?.driver?.leads && leader.driver.term === term ? leader.mirror : undefined;
+  });
+  /** Set once a copy was used in a way that no member can prevent from losing writes. */
+  mayLoseWrites = false;
   /** Node n is at index n - 1. The last ones may not be members yet. */
   readonly nodes: readonly SimulatedNode[];
   /** Clones that run alongside their original nodes. */
@@ -121,6 +128,7 @@ export class Cluster<P extends ClusterPlan = Plan> {
       rejectsForeignWrites(),
       this.appliedOnce,
       this.equalStores,
+      this.divergence,
     ]);
     const machines = members.length + (plan.spares ?? 0);
     this.nodes = Array.from({ length: machines }, (_, at) =>
@@ -145,10 +153,10 @@ export class Cluster<P extends ClusterPlan = Plan> {
    * Starts a clone of a node on a new machine. The clone can connect to its peers, but they cannot
    * connect to it.
    */
-  addTwin(node: SimulatedNode, volume: DiskContents): void {
+  addTwin(node: SimulatedNode, volume: DiskContents, level?: CopyLevel): void {
     const id = twinsFrom + this.twins.length;
     const twin = this.#makeNode(id, this.#members, this.#mirrors, node.id);
-    twin.setBack(volume);
+    twin.setBack(volume, level);
     this.twins.push(twin);
     node.hasTwin = true;
     this.world.note("twin", node.id, id);
@@ -251,6 +259,7 @@ export class Cluster<P extends ClusterPlan = Plan> {
         ...DRIVER_DEFAULTS,
         ...plan.snapshots,
         closeTimeoutMs: electionTimeoutMs,
+        verifyIntervalMs: plan.verifyIntervalMs ?? 0,
         // Runs with growing segments also use the defaults that keep a lone node's directory small.
         unset: plan.disk.segmentBytesMin === undefined ? [] : ["logTailBytes", "snapshotsKept"],
       },
@@ -269,6 +278,7 @@ export class Cluster<P extends ClusterPlan = Plan> {
       onLog: (node, message) => {
         this.coverage.logged(message);
         this.replacedVoters.logged(node.id, message, node.driver?.configuration);
+        if (message.startsWith("data divergence")) this.witness.report("false alarm", message);
         world.note("log", node.id, message.length, () => message);
       },
       onState: (node, machine) => this.compareState(node, machine),

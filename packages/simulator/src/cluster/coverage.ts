@@ -164,12 +164,17 @@ export type CoverageName =
   | "apply cut into slices"
   | "impossible message dropped"
   | "change refused otherwise"
+  | "copy accepted by all voters"
+  | "divergence detected"
+  | "loss after an undetectable rollback"
   | "log tail dropped"
   | "transfer hold dropped"
   | "started again to join";
 
 const logPatterns: readonly (readonly [CoverageName, string])[] = [
   ["new address recorded", "recorded that node"],
+  ["copy accepted by all voters", "which all other voters have accepted"],
+  ["divergence detected", "data divergence"],
   ["leader elected", "elected by a majority"],
   ["leader stepped down: no majority heard", "no majority heard"],
   ["disk failure stopped a node", "EIO"],

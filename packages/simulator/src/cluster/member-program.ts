@@ -72,6 +72,7 @@ export class MemberProgram {
     const { driver } = member;
     // The cast is safe, because the driver's results come from this store.
     this.kv = new KvNode(driver as never, store, member.features);
+    this.kv.integrity = member.integrity;
     this.founding = member.founding;
     const { services } = new MemberServices({
       node: this.kv,

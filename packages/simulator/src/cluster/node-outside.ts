@@ -7,6 +7,7 @@ import {
   type NodeId,
   type NodeIdentity,
 } from "@d-engine/core";
+import { RejoinRequired } from "@d-engine/node";
 
 /** The default address of a machine's node. */
 export function addressOf(id: number): string {
@@ -30,6 +31,7 @@ export function classifyExit(
   if (isEngineError(failure, "NODE_REMOVED")) return "NODE_REMOVED";
   if (isWiped && isEngineError(failure, "NODE_REPLACED")) return "NODE_REPLACED";
   if (isWiped && isEngineError(failure, "DATA_DIR_LOCKED")) return "outdated directory refused";
+  if (isWiped && failure instanceof RejoinRequired) return "outdated directory refused";
   if (isWiped && isEngineError(failure, "CLUSTER_UNAVAILABLE")) return "started again to join";
   if (isDamaged && isEngineError(failure, "DATA_CORRUPTION")) return "damaged log refused";
   return undefined;

@@ -14,7 +14,7 @@ import {
 import type { Driver, KvNode } from "@d-engine/node";
 import type { DiskContents } from "@d-engine/storage/testing";
 import type { NodeMirror } from "../checkers/node-mirror.js";
-import type { NodeDisk } from "../disk/node-disk.js";
+import type { CopyLevel, NodeDisk } from "../disk/node-disk.js";
 import { Process } from "../world/process.js";
 import { type ClockState, ProcessClock } from "../world/process-clock.js";
 import type { MemberProgram } from "./member-program.js";
@@ -250,12 +250,12 @@ export class SimulatedNode {
   }
 
   /** Kills the process, if any, and rolls the volume back to an older copy. */
-  setBack(copy: DiskContents): void {
+  setBack(copy: DiskContents, level?: CopyLevel): void {
     this.crash("process");
     const former = this.mirror;
     this.#directories += 1;
     this.#directory = this.#setup.createDirectory(this.#directories);
-    this.disk.restore(copy);
+    this.disk.restore(copy, level);
     this.mirror.former = former;
     this.mirror.isCopy = true;
     this.#isWiped = true;

@@ -23,6 +23,9 @@ export interface NodeDiskProfile {
   readonly snapshotsKept?: number;
 }
 
+/** Whether single files were copied, or the whole volume block by block. */
+export type CopyLevel = "files" | "volume";
+
 /** The production log store on one node's simulated disk, which outlives its processes. */
 export class NodeDisk {
   /** A multiplier for all durations, set by faults. */
@@ -118,8 +121,8 @@ export class NodeDisk {
   }
 
   /** Replaces the volume with a copy. No process may be running. */
-  restore(copy: DiskContents): void {
-    this.#disk.restore(copy);
+  restore(copy: DiskContents, level?: CopyLevel): void {
+    this.#disk.restore(copy, level);
   }
 
   get fileCount(): number {

@@ -30,7 +30,9 @@ export class AdmittedPeers {
   refuse(from: number, sender: Sender, message: Message): Refused | undefined {
     const answers = message.kind.endsWith("Response");
     const known = answers ? this.#answerers : this.#callers;
-    if (known.get(from) === sender.process) return undefined;
+    // In production, each vote is a call of its own, with a handshake in both directions.
+    const isVote = message.kind === "requestVote" || message.kind === "requestVoteResponse";
+    if (known.get(from) === sender.process && !isVote) return undefined;
     const headers = receivedOf(sender.headers());
     const admitted = answers
       ? this.#admission.admitAnswerer(headers, from as NodeId, this.#addressOf(from))

@@ -38,7 +38,7 @@ describe("replication under faults", () => {
     script.gate.drop(appends({ from: s5! }));
     const leadsOn = (node: SimulatedNode) => () => node.kv?.driver.status().role === "leader";
     await script.until("S5 to lead", leadsOn(s5!));
-    await script.until("S5's entry", () => s5!.mirror.durable.lastIndex === index);
+    await script.until("S5's entry", () => s5!.mirror.durable.lastIndex >= index);
     s5!.crash("process");
     await script.advance(50);
     // (c) S1 is re-elected and replicates the old entry to a majority, but no new ones.

@@ -6,10 +6,13 @@ import type { ClusterPlan, Fault } from "./plan.js";
 
 type CopyFault = Fault & { readonly kind: "setBack" | "twin" };
 
-/** The retry delay while peers are not yet able to detect a copy. */
+/** The retry delay of a copy that waits until peers are able to detect it. */
 const waitMs = 100;
 
-/** Copies a node's volume, and later rolls back to the copy or runs it as a clone. */
+/**
+ * Copies a node's data, and later rolls back to the copy or runs it as a clone. No situation is
+ * avoided. If the docs promise nothing for it, the cluster is marked with `mayLoseWrites`.
+ */
 export class VolumeCopier {
   readonly #cluster: Cluster<ClusterPlan>;
   #stopped = false;
@@ -25,48 +28,44 @@ export class VolumeCopier {
     for (const node of this.#cluster.nodes) if (node.hasTwin) node.giveUp();
   }
 
-  /** Copies the volume and restarts the node immediately, so that the copy goes stale. */
-  strike({ kind, afterMs }: CopyFault, node: SimulatedNode, canLose: CanLose): void {
+  /** Copies the data. A node that is stopped for that restarts at once, so the copy goes stale. */
+  strike(fault: CopyFault, node: SimulatedNode, canLose: CanLose): void {
     const { isFounded, roster } = this.#cluster;
     if (!isFounded || !node.hasEntries || node.isDamaged) return;
-    // If the node alone is a quorum, no peer could detect its clone.
-    if (kind === "twin" && roster.isQuorum((id) => id === node.id)) return;
-    const isAlone = this.#isOnlyVoter(node);
-    node.crash("process");
+    const isAlone = roster.committed.members.every(
+      ({ id, status }) => id === node.id || status !== "active",
+    );
+    if (fault.whileRunning !== true) node.crash("process");
     const copy = node.disk.copy();
     node.start();
-    const copied = { node, copy, mirror: node.mirror, isAlone, canLose: canLose };
-    this.#later(afterMs, () => this.#use(kind, copied));
+    const copied = { fault, node, copy, mirror: node.mirror, isAlone, canLose };
+    this.#later(fault.afterMs, () => this.#use(copied));
   }
 
-  /**
-   * A rollback or clone counts as a failure of the node. Its acknowledged writes are safe only if
-   * peers can detect the copy, so wait until all of them are up.
-   */
-  #use(kind: CopyFault["kind"], copied: Copied): void {
-    const { node, copy, mirror, canLose } = copied;
+  #use(copied: Copied): void {
+    const { fault, node, copy, mirror } = copied;
     // The directory may have been replaced in the meantime.
     if (node.mirror !== mirror || node.isDamaged) return;
-    const { nodes, roster, leader } = this.#cluster;
-    // The copy would elect itself, ignoring the voters that have joined since.
-    if (copied.isAlone && !this.#isOnlyVoter(node)) return;
-    const others = nodes.filter((other) => other !== node && roster.has(other.id));
-    const knowing = others.every((other) => other.isDamaged || other.kv !== undefined);
-    if (!knowing || leader?.takesWrites !== true || leader === node || !canLose(node)) {
-      this.#later(waitMs, () => this.#use(kind, copied));
-      return;
-    }
-    if (kind === "twin") {
-      this.#cluster.addTwin(node, copy);
-      return;
-    }
-    node.setBack(copy);
+    const { level = "volume", awaitsWitnesses = true } = fault;
+    const isSafe = this.#isPromisedSafe(copied);
+    if (!isSafe && awaitsWitnesses) return this.#later(waitMs, () => this.#use(copied));
+    this.#cluster.mayLoseWrites ||= !isSafe;
+    if (fault.kind === "twin") return this.#cluster.addTwin(node, copy, level);
+    node.setBack(copy, level);
     node.start();
   }
 
-  #isOnlyVoter({ id }: SimulatedNode): boolean {
-    const { members } = this.#cluster.roster.committed;
-    return members.every((member) => member.id === id || member.status !== "active");
+  /** The conditions under which docs/operations.md promises that a copy loses no write. */
+  #isPromisedSafe({ fault, node, isAlone, canLose }: Copied): boolean {
+    const { nodes, roster, leader } = this.#cluster;
+    // A copy of the only voter asks no one. It is a second cluster.
+    if (isAlone || !canLose(node)) return false;
+    if (fault.level === "files") return true;
+    // A copy of a whole volume looks like the original, so only a later start gives it away.
+    if (fault.whileRunning === true || leader?.takesWrites !== true || leader === node)
+      return false;
+    const others = nodes.filter((other) => other !== node && roster.has(other.id));
+    return others.every((other) => other.isDamaged || other.kv !== undefined);
   }
 
   #later(delayMs: number, work: () => void): void {
@@ -77,6 +76,7 @@ export class VolumeCopier {
 }
 
 interface Copied {
+  readonly fault: CopyFault;
   readonly node: SimulatedNode;
   readonly copy: DiskContents;
   readonly mirror: NodeMirror;
@@ -85,4 +85,5 @@ interface Copied {
   readonly canLose: CanLose;
 }
 
+/** Whether a majority of the voters stays intact without this node. */
 type CanLose = (node: SimulatedNode) => boolean;

@@ -68,6 +68,8 @@ export function drawPlan(seed: number, limits: PlanLimits = { faultyMs: 10_000 }
     disk,
     snapshots: drawSnapshots(random.split("snapshots"), disk.segmentBytes),
     stallChance,
+    // Without state checks, the comparison of logs must find every divergence on its own.
+    verifyIntervalMs: new Prng(seed).split("state checks").pick([0, 300, 1_000, 3_000]),
     workload: drawWorkload(random.split("workload"), electionTimeoutMs, msPerEntry),
     coordination: drawCoordination(random.split("coordination"), msPerEntry),
     faultyMs,
@@ -290,8 +292,13 @@ export function drawFault(random: Prng, kind: FaultKind, atMs: number, scope: Fa
       return { kind, atMs: soonMs, target, among, downMs };
     }
     case "setBack":
-    case "twin":
-      return { kind, atMs, target, afterMs: durationMs };
+    case "twin": {
+      // A generator of its own leaves the rest of the plan unchanged for pinned seeds.
+      const copy = new Prng(atMs).split(`${kind} for ${durationMs} ms`);
+      const level = copy.pick(["files", "volume"] as const);
+      const how = { whileRunning: copy.chance(0.4), awaitsWitnesses: copy.chance(0.7) };
+      return { kind, atMs, target, afterMs: durationMs, level, ...how };
+    }
     case "move": {
       const all = random.chance(0.5);
       return { kind, atMs, target, all, swaps: random.chance(0.4), downMs };

@@ -89,6 +89,12 @@ export type Fault = { readonly atMs: number } & (
       readonly kind: "setBack" | "twin";
       readonly target: Target;
       readonly afterMs: number;
+      /** A node can tell that its `files` were copied, but not its whole `volume` (the default). */
+      readonly level?: "files" | "volume";
+      /** Whether the copy is made without stopping the node. @defaultValue false */
+      readonly whileRunning?: boolean;
+      /** Whether the copy is held back until it cannot lose writes. @defaultValue true */
+      readonly awaitsWitnesses?: boolean;
     }
   /**
    * Deletes an initial member's data and restarts it with the same settings. With `any`, it does so
@@ -220,6 +226,8 @@ export interface ClusterPlan {
   readonly replacerCrashMs?: number;
   /** @defaultValue all members have the same limits */
   readonly limits?: MixedLimits;
+  /** The least time between two comparisons of the members' states. @defaultValue none */
+  readonly verifyIntervalMs?: number;
   /** Whether addresses may lead to other clusters. If so, clients are given their cluster id. */
   readonly addressesMove?: boolean;
 }

@@ -33,6 +33,26 @@ describe("the incarnation file", () => {
     expect((await started(storage)).starts.of(two)).toEqual(met);
   });
 
+  it.each([
+    ["files", true],
+    ["volume", undefined],
+  ] as const)(
+    "tells a copy of the %s from the original until the mark is cleared",
+    async (level, isCopy) => {
+      const storage = new SimulatedStorage(1);
+      const first = await started(storage);
+      first.starts.remember(two, met);
+      await first.opened.close();
+      storage.disk.restore(storage.disk.contents(), level);
+      await (await started(storage)).opened.close();
+      const third = await started(storage);
+      expect(third.starts.marks?.isCopy).toBe(isCopy);
+      await third.starts.mark?.({ isCopy: undefined, terms: "1.1.7" });
+      storage.disk.powerLoss();
+      expect((await started(storage)).starts.marks).toEqual({ terms: "1.1.7" });
+    },
+  );
+
   it("remembers that a member's directory was copied until it sees a later incarnation", async () => {
     const storage = new SimulatedStorage(1);
     const first = await started(storage);

@@ -1,4 +1,5 @@
 import {
+  type DirectoryMarks,
   type DirectoryStart,
   EngineError,
   type KnownStart,
@@ -18,6 +19,8 @@ import { refuseWrongKind } from "./file-kinds.js";
  * incarnation of every other member. It is checksummed JSON and is replaced atomically. Older
  * versions ignore it and so miss some startups, which is harmless because counts only need to
  * increase.
+ *
+ * The file also records its own origin (`FileStatus.origin`), so it can tell when it has been copied.
  */
 export const STARTS_NAME = ".starts.json";
 
@@ -36,12 +39,17 @@ export interface StartFileContext {
   readonly randomBytes: (count: number) => Uint8Array;
   /** Whether the directory was created as a cluster of one. */
   readonly beganAlone: boolean;
+  readonly instanceId: string;
   readonly onNotice: (notice: string) => void;
 }
 
 interface Content {
   readonly own: DirectoryStart;
   readonly members: Readonly<Record<string, KnownStart>>;
+  /** The directory that the file belongs to. Versions before 0.3.0 do not say. */
+  readonly instanceId?: string;
+  readonly marks?: DirectoryMarks;
+  readonly origin?: string | undefined;
 }
 
 /** The incarnation file of an open data directory. */
@@ -49,11 +57,14 @@ export class StartFile implements StartRecords {
   readonly own: DirectoryStart;
   readonly #context: StartFileContext;
   readonly #members: Map<NodeId, KnownStart>;
+  #marks: DirectoryMarks;
+  #keepsOrigin = true;
   #writing: Promise<void> = Promise.resolve();
 
-  private constructor(context: StartFileContext, { own, members }: Content) {
+  private constructor(context: StartFileContext, { own, members, marks = {} }: Content) {
     this.#context = context;
     this.own = own;
+    this.#marks = marks;
     this.#members = new Map(
       Object.entries(members).map(([id, start]) => [Number(id) as NodeId, start]),
     );
@@ -68,7 +79,7 @@ export class StartFile implements StartRecords {
     const found = await readNewest(context);
     const nonce = Array.from(context.randomBytes(8), (byte) => byte.toString(16).padStart(2, "0"));
     const own = startAfter(found?.own, nonce.join(""));
-    const file = new StartFile(context, { own, members: found?.members ?? {} });
+    const file = new StartFile(context, { members: {}, ...found, own });
     try {
       await file.#write();
       return file;
@@ -88,11 +99,16 @@ export class StartFile implements StartRecords {
     const isSame = known?.instanceId === instanceId && known.nonce === nonce;
     if (isSame && (known.hasFork || !hasFork)) return;
     this.#members.set(id, { instanceId, count, nonce, ...(hasFork ? { hasFork } : {}) });
-    this.#writing = this.#writing
-      .then(() => this.#write())
-      .catch((error: unknown) => {
-        this.#context.onNotice(`failed to record the starts of other members: ${String(error)}`);
-      });
+    void this.#writeNext("the starts of other members");
+  }
+
+  get marks(): DirectoryMarks {
+    return this.#marks;
+  }
+
+  mark(changes: DirectoryMarks): Promise<void> {
+    this.#marks = { ...this.#marks, ...changes };
+    return this.#writeNext("the state of the data directory");
   }
 
   /** Resolves when all pending writes have finished. */
@@ -100,21 +116,55 @@ export class StartFile implements StartRecords {
     return this.#writing;
   }
 
-  #write(): Promise<void> {
-    const { directory, fileSystem, crc32, beganAlone } = this.#context;
-    const name = beganAlone && this.#members.size === 0 ? LONE_STARTS_NAME : STARTS_NAME;
-    const content: Content = { own: this.own, members: Object.fromEntries(this.#members) };
-    const bytes = formatCheckedJson(content, crc32);
-    return naming("writing", `${directory}/${name}`, () =>
-      replaceSmallFile(fileSystem, directory, name, bytes),
-    );
+  /**
+   * Declares the directory current. Forgets that it is a copy or was abandoned, and the starts of
+   * the other members, whose directories may have been restored along with it.
+   */
+  static async trust(context: StartFileContext): Promise<void> {
+    const found = await read(context, STARTS_NAME);
+    if (found === undefined) return;
+    const { own, marks } = found;
+    const trusted = { own, members: {}, marks: { terms: marks?.terms } };
+    await new StartFile(context, trusted).#write();
+  }
+
+  #writeNext(what: string): Promise<void> {
+    this.#writing = this.#writing
+      .then(() => this.#write())
+      .catch((error: unknown) => {
+        this.#context.onNotice(`failed to record ${what}: ${String(error)}`);
+      });
+    return this.#writing;
+  }
+
+  async #write(): Promise<void> {
+    const { directory, fileSystem, crc32, beganAlone, instanceId } = this.#context;
+    const isAlone = beganAlone && this.#members.size === 0;
+    const name = isAlone ? LONE_STARTS_NAME : STARTS_NAME;
+    const path = `${directory}/${name}`;
+    const content = { own: this.own, members: Object.fromEntries(this.#members), instanceId };
+    const marks = JSON.stringify(this.#marks) === "{}" ? {} : { marks: this.#marks };
+    const originOf = async (file: string) => (await fileSystem.stat(file))?.origin;
+    let origin: string | undefined;
+    const isStable = await naming("writing", path, async () => {
+      await replaceSmallFile(fileSystem, directory, name, async (temporary) => {
+        if (!isAlone && this.#keepsOrigin) origin = await originOf(temporary);
+        return formatCheckedJson({ ...content, ...marks, origin }, crc32);
+      });
+      return origin === undefined || origin === (await originOf(path));
+    });
+    if (isStable) return;
+    // On this file system, every start would look like a copy.
+    this.#keepsOrigin = false;
+    await this.#write();
   }
 }
 
 async function readNewest(context: StartFileContext): Promise<Content | undefined> {
   const shared = await read(context, STARTS_NAME);
   if (!context.beganAlone || Object.keys(shared?.members ?? {}).length > 0) return shared;
-  return (await read(context, LONE_STARTS_NAME)) ?? shared;
+  const lone = await read(context, LONE_STARTS_NAME);
+  return lone === undefined || (shared?.own.count ?? 0) > lone.own.count ? shared : lone;
 }
 
 /**
@@ -122,7 +172,7 @@ async function readNewest(context: StartFileContext): Promise<Content | undefine
  * rolled back.
  */
 async function read(context: StartFileContext, name: string): Promise<Content | undefined> {
-  const { directory, fileSystem, crc32, onNotice } = context;
+  const { directory, fileSystem, crc32, instanceId, onNotice } = context;
   const path = `${directory}/${name}`;
   const status = await naming("reading", path, () => fileSystem.stat(path));
   if (status === undefined) return undefined;
@@ -131,7 +181,11 @@ async function read(context: StartFileContext, name: string): Promise<Content | 
   try {
     const fields = parseCheckedJson(path, bytes, crc32);
     checkStartsShape(path, fields);
-    return fields as Content;
+    const content = fields as Content;
+    // The file stays when the data is replaced, but what the old directory knew no longer counts.
+    if ((content.instanceId ?? instanceId) !== instanceId) return { own: content.own, members: {} };
+    const isCopy = content.origin !== undefined && content.origin !== status.origin;
+    return isCopy ? { ...content, marks: { ...content.marks, isCopy } } : content;
   } catch (error) {
     if (!(error instanceof FileDamage)) throw error;
     onNotice(`${error.message}; restarting the count`);

@@ -53,7 +53,7 @@ describe.each([
       expect(target[9]).toBe(1);
       expect(await file.read(target, 0, 100, 2690)).toBe(10);
       expect(await file.read(target, 0, 100, 2700)).toBe(0);
-      expect(await fileSystem.stat(`${root}/a`)).toEqual({ kind: "file", bytes: 2700 });
+      expect(await fileSystem.stat(`${root}/a`)).toMatchObject({ kind: "file", bytes: 2700 });
       await file.close();
       await file.close();
       await expect(file.read(target, 0, 1, 0)).rejects.toMatchObject({ code: "EBADF" });

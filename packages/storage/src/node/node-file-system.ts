@@ -21,7 +21,7 @@ export const nodeFileSystem: FileSystem = {
     try {
       const stats = await whenFree(() => fs.promises.stat(file));
       const kind = stats.isFile() ? "file" : stats.isDirectory() ? "directory" : "other";
-      return { kind, bytes: stats.size };
+      return { kind, bytes: stats.size, origin: thisPlatform().fileOrigin(stats) };
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === "ENOENT") return undefined;
       throw error;

@@ -20,6 +20,7 @@ import {
 } from "../directory/exchange.js";
 import { IDENTITY_NAME } from "../directory/identity-file.js";
 import { removeTree } from "../directory/remove-tree.js";
+import { StartFile } from "../directory/start-file.js";
 import type { DirectoryLock } from "../file-system.js";
 import { padToSector } from "../format/log-format.js";
 import type { LogContext } from "../log/log-context.js";
@@ -122,6 +123,14 @@ export class DirectoryRepair {
       await lock.release();
       throw error;
     }
+  }
+
+  /** See `StartFile.trust`. */
+  trustCopy(instanceId: string): Promise<void> {
+    const onNotice = (notice: string): never => {
+      throw new EngineError("DATA_CORRUPTION", notice);
+    };
+    return StartFile.trust({ ...this.#options, beganAlone: false, instanceId, onNotice });
   }
 
   /** Returns a read-only store with the snapshot that a state starts from, if any. */

@@ -98,8 +98,11 @@ export class SimulatedDisk {
     return new Map(this.paths().map((path) => [path, this.contentOf(path)]));
   }
 
-  /** Durably replaces all files with a copy. No process may be running. */
-  restore(contents: DiskContents): void {
+  /**
+   * Durably replaces all files with a copy. No process may be running. A copy of the whole `volume`
+   * keeps the origins of the files, and a copy of the `files` does not.
+   */
+  restore(contents: DiskContents, level: "volume" | "files" = "volume"): void {
     this.#directories.clear();
     for (const [path, content] of contents) {
       const parent = path.slice(0, path.lastIndexOf("/"));
@@ -108,6 +111,7 @@ export class SimulatedDisk {
       }
       const file = new SimulatedFile();
       file.replace(content);
+      file.isCopy = level === "files";
       const directory = this.#directories.get(parent)!;
       directory.set(path.slice(parent.length + 1), file);
       directory.sync();

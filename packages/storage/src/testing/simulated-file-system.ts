@@ -95,7 +95,8 @@ export class SimulatedFileSystem implements FileSystem {
       if (this.#disk.directories.has(path)) return { kind: "directory", bytes: 0 } as const;
       const slash = path.lastIndexOf("/");
       const file = this.#disk.directories.get(path.slice(0, slash))?.get(path.slice(slash + 1));
-      return file === undefined ? undefined : ({ kind: "file", bytes: file.size } as const);
+      if (file === undefined) return undefined;
+      return { kind: "file", bytes: file.size, origin: file.isCopy ? "copy" : "own" } as const;
     });
   }
 

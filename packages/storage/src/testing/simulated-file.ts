@@ -27,6 +27,8 @@ export interface InFlightWrite {
  * would survive a power loss.
  */
 export class SimulatedFile {
+  /** Whether the file was created by copying another one. */
+  isCopy = false;
   #bytes = new Uint8Array(0);
   #size = 0;
   #durableSize = 0;

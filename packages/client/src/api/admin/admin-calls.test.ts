@@ -15,6 +15,7 @@ const calls: Readonly<Record<string, () => Promise<unknown>>> = {
   replaceMember: () => admin.replaceMember(4, wrong),
   promoteMember: () => admin.promoteMember([4], wrong),
   transferLeadership: () => admin.transferLeadership(4, wrong),
+  verify: () => admin.verify(wrong),
   saveSnapshot: () => admin.saveSnapshot(wrong),
   downloadSnapshot: () => admin.downloadSnapshot(wrong)[Symbol.asyncIterator]().next(),
   describe: () => auth.describe(wrong),

@@ -26,6 +26,7 @@ export const ADMIN_CALLS = {
   }),
   promoteMember: declareOptions<ChangeOptions>("promoteMember", changeChecks),
   transferLeadership: declareOptions<CallOptions>("transferLeadership", CALL_CHECKS),
+  verify: declareOptions<CallOptions>("verify", CALL_CHECKS),
   saveSnapshot: declareOptions<SnapshotOptions>("saveSnapshot", snapshotChecks),
   downloadSnapshot: declareOptions<SnapshotOptions>("downloadSnapshot", snapshotChecks),
 } as const;

@@ -49,6 +49,8 @@ export interface NodeReport {
   readonly limitWarnings?: readonly string[];
   /** The state of scheduled backups. Absent if the node has no `backupTo` setting. */
   readonly backups?: BackupReport;
+  /** Set while the data of some member is known to differ from this node's. */
+  readonly divergence?: DivergenceReport | undefined;
   /** The leader's view of its peers. Empty unless this node is the leader. */
   readonly peers: readonly PeerReport[];
 }
@@ -64,6 +66,32 @@ export interface BackupReport {
   readonly failure: string | undefined;
   /** Whether a backup is more than one interval late. */
   readonly isOverdue: boolean;
+}
+
+/** A known difference between the data of a node and that of other members. */
+export interface DivergenceReport {
+  /** The members whose log or state differs from the node's. */
+  readonly members: readonly NodeId[];
+  /** Whether no majority shows which side is right. The node then refuses reads and writes. */
+  readonly isUndecided: boolean;
+  /** What is wrong and what to do, for an operator. */
+  readonly message: string;
+}
+
+/** The result of `verify`. */
+export interface Verification {
+  /** The log entry as of which the members hashed their state. */
+  readonly index: number;
+  readonly members: readonly VerifiedMember[];
+}
+
+/** One member's part in a verification. It has either `hash` or `missing`. */
+export interface VerifiedMember {
+  readonly id: NodeId;
+  /** The hash of the member's state, as 16 hexadecimal digits. */
+  readonly hash?: string;
+  /** Why there is no hash. A member is `unfinished` if it was still catching up or hashing. */
+  readonly missing?: "unreachable" | "otherVersion" | "unfinished";
 }
 
 /** The leader's view of one peer. */
@@ -195,6 +223,18 @@ export interface ClusterAdmin extends AsyncDisposable {
    *   if it did not take over in time
    */
   transferLeadership(id: number, options?: CallOptions): Promise<void>;
+  /**
+   * Makes every member hash its state as of the same log entry, and resolves with the hashes. Reads
+   * and writes continue meanwhile. A member that differs from the majority stops, as it does after a
+   * periodic check. Hashing takes about as long as a snapshot, so allow for that in `timeoutMs`.
+   *
+   * @throws EngineError `CLUSTER_UNAVAILABLE` if there is no leader; `UNIMPLEMENTED` if the leader is
+   *   older than 0.3.0
+   * @example
+   * const { members } = await admin.verify({ timeoutMs: 60_000 });
+   * const agree = members.every(({ hash }) => hash !== undefined && hash === members[0].hash);
+   */
+  verify(options?: CallOptions): Promise<Verification>;
   /** Saves a snapshot in a node's data directory, which allows the node to compact its log. */
   saveSnapshot(options?: SnapshotOptions): Promise<SnapshotInfo>;
   /**

@@ -19,10 +19,13 @@ import {
 } from "@d-engine/proto";
 import { parseHostPort } from "@d-engine/rpc";
 import type {
+  DivergenceReport,
   MembersChanged,
   NewMember,
   NodeReport,
   SnapshotInfo,
+  Verification,
+  VerifiedMember,
 } from "../../api/admin/cluster-admin.js";
 import { engineCodeOfSessionNumber, leaderHintOf } from "../../protocol/wire-errors.js";
 import { roleOfWire } from "../../protocol/wire-messages.js";
@@ -114,6 +117,7 @@ export function decodeStatus(body: Uint8Array): NodeReport {
         isOverdue: status.backups.overdue,
       },
     }),
+    ...(status.divergence && { divergence: divergenceOf(status.divergence) }),
     peers: peers.map((peer) => ({
       id: checkedId(peer.nodeId),
       matchIndex: Number(peer.matchIndex),
@@ -121,6 +125,26 @@ export function decodeStatus(body: Uint8Array): NodeReport {
     })),
   };
 }
+
+function divergenceOf({ members, isUndecided, message }: admin.Divergence): DivergenceReport {
+  return { members: members.map(checkedId), isUndecided, message };
+}
+
+export function decodeVerification(body: Uint8Array): Verification {
+  const { index, members } = decode(admin.VerifyResponseSchema, body);
+  return {
+    index: Number(index),
+    members: members.map(({ nodeId: id, hash, missing }) => ({
+      id: checkedId(id),
+      ...(hash === "" ? { missing: MISSING.get(missing) ?? "otherVersion" } : { hash }),
+    })),
+  };
+}
+
+const MISSING: ReadonlyMap<admin.MissingHash, VerifiedMember["missing"]> = new Map([
+  [admin.MissingHash.UNREACHABLE, "unreachable"],
+  [admin.MissingHash.UNFINISHED, "unfinished"],
+]);
 
 export function encodeTransfer(target: NodeId): Uint8Array {
   const request = create(admin.TransferLeadershipRequestSchema, { targetId: target });

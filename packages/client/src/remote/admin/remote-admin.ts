@@ -12,6 +12,7 @@ import type {
   ReplaceOptions,
   SnapshotInfo,
   SnapshotOptions,
+  Verification,
 } from "../../api/admin/cluster-admin.js";
 import type { CallOptions } from "../../api/client-types.js";
 import {
@@ -31,6 +32,7 @@ import {
   decodeChanged,
   decodeSaved,
   decodeStatus,
+  decodeVerification,
   encodeChange,
   encodeSnapshotRequest,
   encodeTransfer,
@@ -161,6 +163,20 @@ class RemoteAdmin implements ClusterAdmin {
         path: pathOf(admin.AdminService.method.transferLeadership),
         body: encodeTransfer(checkedId(id)),
         decode: () => undefined,
+      },
+      options,
+    );
+  }
+
+  async verify(options?: CallOptions): Promise<Verification> {
+    ADMIN_CALLS.verify(options);
+    return await this.#caller.run(
+      {
+        operation: "read",
+        route: "leader",
+        path: pathOf(admin.AdminService.method.verify),
+        body: new Uint8Array(0),
+        decode: decodeVerification,
       },
       options,
     );

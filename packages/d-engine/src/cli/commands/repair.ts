@@ -5,9 +5,9 @@ import type { Finish } from "../finish.js";
 import type { RepairCommandOptions } from "../run-repair.js";
 
 const EXAMPLES = `
-Without --apply or --reset, this only reads the data. It lists what is damaged and what a repair would
-lose, and prints the commands to run next. The exit code is 3 if there is damage, or if something
-else in the directory would prevent the node from starting.
+Without --apply, --reset or --trust-copy, this only reads the data. It lists what is damaged and what a
+repair would lose, and prints the commands to run next. The exit code is 3 if there is damage, or if
+something else in the directory would prevent the node from starting.
 
 Examples:
   d-engine repair --data-dir ./data
@@ -32,6 +32,11 @@ export function addRepairCommand(program: Command, io: CliIo, finish: Finish): v
       new Option("--reset", "move all data aside so that the node can rejoin its cluster").default(
         false,
       ),
+    )
+    .addOption(
+      new Option("--trust-copy", "let a restored member start without the consent of the others")
+        .default(false)
+        .conflicts(["apply", "reset"]),
     )
     .option("--accept-data-loss", "repair even if acknowledged writes would be lost", false)
     .option("--salvage <file>", "first save all readable data as a backup")

@@ -11,7 +11,13 @@ import { backupWarnings } from "./backup-status.js";
 export function clusterWarnings(reports: readonly NodeReport[]): readonly string[] {
   const isExposed = reports.some((report) => report.authEnabled && report.lacksClusterSecret);
   const limits = new Set(reports.flatMap((report) => report.limitWarnings ?? []));
-  return [...(isExposed ? [NO_CLUSTER_SECRET_WARNING] : []), ...limits, ...backupWarnings(reports)];
+  const alarms = new Set(reports.flatMap(({ divergence }) => divergence?.message ?? []));
+  return [
+    ...alarms,
+    ...(isExposed ? [NO_CLUSTER_SECRET_WARNING] : []),
+    ...limits,
+    ...backupWarnings(reports),
+  ];
 }
 
 /** Returns the `warnings` field for JSON output, omitted if there are none. */

@@ -1,12 +1,23 @@
-import type { EngineError, Entry, MembershipConfiguration, Term } from "@d-engine/core";
+import type {
+  EngineError,
+  Entry,
+  LogId,
+  MembershipConfiguration,
+  Message,
+  NodeId,
+  Term,
+} from "@d-engine/core";
 
 /** The operations that a `BootstrapGate` needs from its node. */
 export interface WaitingNode {
   term(): Term;
   /** Returns the node's applied configuration. */
   configuration(): MembershipConfiguration;
-  /** Prevents the node from voting up to this term and, if a peer has entries, for an empty log. */
-  abstain(term: Term, peerHasEntries: boolean): void;
+  /**
+   * Prevents the node from voting up to this term, for a log that is behind `logFloor` and, if a
+   * peer has entries, for an empty log.
+   */
+  abstain(term: Term, peerHasEntries: boolean, logFloor?: LogId): void;
   /** Stops a node that must never participate in the cluster. */
   expel(error: EngineError): void;
 }
@@ -18,6 +29,10 @@ export interface WaitingNode {
 export interface BootstrapGate {
   /** The error that calls are rejected with, or `undefined` once the node participates. */
   readonly refusal: EngineError | undefined;
+  /** Set while the node participates, but must not serve its data to clients. */
+  readonly dispute?: EngineError | undefined;
+  /** Whether this message from a peer is dropped. @defaultValue false */
+  ignores?(peer: NodeId, message: Message): boolean;
   /** Called when the node has started. */
   begin(node: WaitingNode): void;
   /** Called when the node has stopped. */

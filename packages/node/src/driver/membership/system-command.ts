@@ -1,4 +1,11 @@
-import { assertNever, EngineError, type NodeId, nodeId, type Promotion } from "@d-engine/core";
+import {
+  assertNever,
+  EngineError,
+  type NodeId,
+  nodeId,
+  type Promotion,
+  type Term,
+} from "@d-engine/core";
 import { create, fromBinary, system, toBinary } from "@d-engine/proto";
 
 /** An internal command that a node writes to the log. */
@@ -15,6 +22,10 @@ export interface RegisterInstance {
 export interface RaiseLevel {
   readonly kind: "raiseLevel";
   readonly level: number;
+  /** With level 1, which has no effect: identifies the leader of the entry's term. */
+  readonly marker?: { readonly term: Term; readonly nonce: number };
+  /** With level 1: asks every member to hash its state as of this entry. */
+  readonly checksState?: boolean;
 }
 
 /** Records a member's address. Has no effect unless `instanceId` is registered for `nodeId`. */
@@ -108,8 +119,11 @@ function messageOf(command: SystemCommand) {
       const value = { nodeId: command.nodeId, instanceId: fromHex(command.instanceId) };
       return { case: "registerInstance", value } as const;
     }
-    case "raiseLevel":
-      return { case: "raiseLevel", value: { level: command.level } } as const;
+    case "raiseLevel": {
+      const { level, marker, checksState = false } = command;
+      const marked = marker && { marker: { term: BigInt(marker.term), nonce: marker.nonce } };
+      return { case: "raiseLevel", value: { level, checksState, ...marked } } as const;
+    }
     case "placeMember": {
       const { nodeId, address, zone, profile = "" } = command;
       const value = { nodeId, address, zone, profile, instanceId: fromHex(command.instanceId) };
@@ -152,7 +166,11 @@ function knownCommand(bytes: Uint8Array): SystemCommand | undefined {
     const instanceId = toHex(value.instanceId);
     return { kind: "registerInstance", nodeId: nodeId(value.nodeId), instanceId };
   }
-  if (command.case === "raiseLevel") return { kind: "raiseLevel", level: command.value.level };
+  if (command.case === "raiseLevel") {
+    const { level, marker, checksState } = command.value;
+    const marked = marker && { marker: { term: Number(marker.term) as Term, nonce: marker.nonce } };
+    return { kind: "raiseLevel", level, ...marked, ...(checksState && { checksState }) };
+  }
   if (command.case === "placeMember" && command.value.instanceId.length === instanceBytes) {
     const { address, zone, profile, instanceId, nodeId: id } = command.value;
     return {

@@ -3,7 +3,7 @@ import { tuneRuntime } from "@d-engine/server";
 import { StandaloneEngine } from "../../../standalone-engine.js";
 import type { CliIo } from "../../cli-io.js";
 import { EXIT, type ExitCode } from "../../exit-codes.js";
-import { untilClosed, untilStopSignal, waitForLeader } from "../../node-lifetime.js";
+import { rejoining, untilClosed, untilStopSignal, waitForLeader } from "../../node-lifetime.js";
 import { compactByRevision } from "./compact-by-revision.js";
 import { retentionOf } from "./engine-settings.js";
 import type { MemberSettings } from "./member-settings.js";
@@ -28,19 +28,22 @@ export async function serveAsEtcd(
   const { flags, warnings } = request;
   const logger = serveLogger(flags, io);
   for (const line of warnings) logger.warn(line);
+  await untilStopSignal(
+    io,
+    (signal) => logger.info(`received ${signal}; shutting down`),
+    (signal) => rejoining(() => serveAndRelease({ flags, environment, logger, signal }), signal),
+  );
+  logger.info("closed cleanly");
+  return EXIT.ok;
+}
+
+async function serveAndRelease(setup: Omit<PlanSetup, "defer">): Promise<void> {
   const releases: (() => void)[] = [];
-  const defer = (release: () => void): void => void releases.push(release);
   try {
-    await untilStopSignal(
-      io,
-      (signal) => logger.info(`received ${signal}; shutting down`),
-      (signal) => serve({ flags, environment, logger, signal, defer }),
-    );
+    await serve({ ...setup, defer: (release) => void releases.push(release) });
   } finally {
     for (const release of releases) release();
   }
-  logger.info("closed cleanly");
-  return EXIT.ok;
 }
 
 async function serve(setup: PlanSetup): Promise<void> {

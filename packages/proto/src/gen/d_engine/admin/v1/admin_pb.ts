@@ -4,8 +4,8 @@
 // @generated from file d_engine/admin/v1/admin.proto (package d_engine.admin.v1, syntax proto3)
 /* eslint-disable */
 
-import type { GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
-import { fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
+import type { GenEnum, GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
+import { enumDesc, fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
 import type { LogId, NodeRole } from "../../../common_pb.js";
 import { file_common } from "../../../common_pb.js";
 import type { Message } from "@bufbuild/protobuf";
@@ -14,7 +14,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file d_engine/admin/v1/admin.proto.
  */
 export const file_d_engine_admin_v1_admin: GenFile = /*@__PURE__*/
-  fileDesc("Ch1kX2VuZ2luZS9hZG1pbi92MS9hZG1pbi5wcm90bxIRZF9lbmdpbmUuYWRtaW4udjEiDwoNU3RhdHVzUmVxdWVzdCKEBAoOU3RhdHVzUmVzcG9uc2USDwoHbm9kZV9pZBgBIAEoDRInCgRyb2xlGAIgASgOMhkuZF9lbmdpbmUuY29tbW9uLk5vZGVSb2xlEgwKBHRlcm0YAyABKAQSEQoJbGVhZGVyX2lkGAQgASgNEhQKDGxlYWRlcl9yZWFkeRgFIAEoCBIWCg5sYXN0X2xvZ19pbmRleBgGIAEoBBIUCgxjb21taXRfaW5kZXgYByABKAQSFQoNYXBwbGllZF9pbmRleBgIIAEoBBIQCghyZXZpc2lvbhgJIAEoBBIMCgRrZXlzGAogASgEEhEKCWxvZ19ieXRlcxgLIAEoBBIsCgVwZWVycxgMIAMoCzIdLmRfZW5naW5lLmFkbWluLnYxLlBlZXJTdGF0dXMSFgoOc25hcHNob3RfYnl0ZXMYDSABKAQSDgoGbGVhc2VzGA4gASgEEg8KB3dhdGNoZXMYDyABKAQSEQoJdXB0aW1lX21zGBAgASgEEg8KB3ZlcnNpb24YESABKAkSFAoMYXV0aF9lbmFibGVkGBIgASgIEhwKFGxhY2tzX2NsdXN0ZXJfc2VjcmV0GBMgASgIEhcKDmxpbWl0X3dhcm5pbmdzGIwBIAMoCRIxCgdiYWNrdXBzGJYBIAEoCzIfLmRfZW5naW5lLmFkbWluLnYxLkJhY2t1cFN0YXR1cyJHCgxCYWNrdXBTdGF0dXMSFQoNY3VycmVudF9hdF9tcxgBIAEoBBIPCgdmYWlsdXJlGAIgASgJEg8KB292ZXJkdWUYAyABKAgiRQoKUGVlclN0YXR1cxIPCgdub2RlX2lkGAEgASgNEhMKC21hdGNoX2luZGV4GAIgASgEEhEKCXNpbGVudF9tcxgDIAEoBCIuChlUcmFuc2ZlckxlYWRlcnNoaXBSZXF1ZXN0EhEKCXRhcmdldF9pZBgBIAEoDSIcChpUcmFuc2ZlckxlYWRlcnNoaXBSZXNwb25zZSInChNTYXZlU25hcHNob3RSZXF1ZXN0EhAKCGV2ZW50dWFsGAEgASgIIkkKFFNhdmVTbmFwc2hvdFJlc3BvbnNlEjEKCHNuYXBzaG90GAEgASgLMh8uZF9lbmdpbmUuYWRtaW4udjEuU25hcHNob3RJbmZvIisKF0Rvd25sb2FkU25hcHNob3RSZXF1ZXN0EhAKCGV2ZW50dWFsGAEgASgIIl4KDFNuYXBzaG90SW5mbxItCg1sYXN0X2luY2x1ZGVkGAEgASgLMhYuZF9lbmdpbmUuY29tbW9uLkxvZ0lkEhAKCGNoZWNrc3VtGAIgASgMEg0KBWJ5dGVzGAMgASgEIlAKDVNuYXBzaG90UGllY2USMQoIc25hcHNob3QYASABKAsyHy5kX2VuZ2luZS5hZG1pbi52MS5TbmFwc2hvdEluZm8SDAoEZGF0YRgCIAEoDDKVAwoMQWRtaW5TZXJ2aWNlEk0KBlN0YXR1cxIgLmRfZW5naW5lLmFkbWluLnYxLlN0YXR1c1JlcXVlc3QaIS5kX2VuZ2luZS5hZG1pbi52MS5TdGF0dXNSZXNwb25zZRJxChJUcmFuc2ZlckxlYWRlcnNoaXASLC5kX2VuZ2luZS5hZG1pbi52MS5UcmFuc2ZlckxlYWRlcnNoaXBSZXF1ZXN0Gi0uZF9lbmdpbmUuYWRtaW4udjEuVHJhbnNmZXJMZWFkZXJzaGlwUmVzcG9uc2USXwoMU2F2ZVNuYXBzaG90EiYuZF9lbmdpbmUuYWRtaW4udjEuU2F2ZVNuYXBzaG90UmVxdWVzdBonLmRfZW5naW5lLmFkbWluLnYxLlNhdmVTbmFwc2hvdFJlc3BvbnNlEmIKEERvd25sb2FkU25hcHNob3QSKi5kX2VuZ2luZS5hZG1pbi52MS5Eb3dubG9hZFNuYXBzaG90UmVxdWVzdBogLmRfZW5naW5lLmFkbWluLnYxLlNuYXBzaG90UGllY2UwAWIGcHJvdG8z", [file_common]);
+  fileDesc("Ch1kX2VuZ2luZS9hZG1pbi92MS9hZG1pbi5wcm90bxIRZF9lbmdpbmUuYWRtaW4udjEiDwoNU3RhdHVzUmVxdWVzdCK4BAoOU3RhdHVzUmVzcG9uc2USDwoHbm9kZV9pZBgBIAEoDRInCgRyb2xlGAIgASgOMhkuZF9lbmdpbmUuY29tbW9uLk5vZGVSb2xlEgwKBHRlcm0YAyABKAQSEQoJbGVhZGVyX2lkGAQgASgNEhQKDGxlYWRlcl9yZWFkeRgFIAEoCBIWCg5sYXN0X2xvZ19pbmRleBgGIAEoBBIUCgxjb21taXRfaW5kZXgYByABKAQSFQoNYXBwbGllZF9pbmRleBgIIAEoBBIQCghyZXZpc2lvbhgJIAEoBBIMCgRrZXlzGAogASgEEhEKCWxvZ19ieXRlcxgLIAEoBBIsCgVwZWVycxgMIAMoCzIdLmRfZW5naW5lLmFkbWluLnYxLlBlZXJTdGF0dXMSFgoOc25hcHNob3RfYnl0ZXMYDSABKAQSDgoGbGVhc2VzGA4gASgEEg8KB3dhdGNoZXMYDyABKAQSEQoJdXB0aW1lX21zGBAgASgEEg8KB3ZlcnNpb24YESABKAkSFAoMYXV0aF9lbmFibGVkGBIgASgIEhwKFGxhY2tzX2NsdXN0ZXJfc2VjcmV0GBMgASgIEjIKCmRpdmVyZ2VuY2UYggEgASgLMh0uZF9lbmdpbmUuYWRtaW4udjEuRGl2ZXJnZW5jZRIXCg5saW1pdF93YXJuaW5ncxiMASADKAkSMQoHYmFja3VwcxiWASABKAsyHy5kX2VuZ2luZS5hZG1pbi52MS5CYWNrdXBTdGF0dXMiRwoMQmFja3VwU3RhdHVzEhUKDWN1cnJlbnRfYXRfbXMYASABKAQSDwoHZmFpbHVyZRgCIAEoCRIPCgdvdmVyZHVlGAMgASgIIkQKCkRpdmVyZ2VuY2USDwoHbWVtYmVycxgBIAMoDRIUCgxpc191bmRlY2lkZWQYAiABKAgSDwoHbWVzc2FnZRgDIAEoCSIPCg1WZXJpZnlSZXF1ZXN0IlMKDlZlcmlmeVJlc3BvbnNlEg0KBWluZGV4GAEgASgEEjIKB21lbWJlcnMYAiADKAsyIS5kX2VuZ2luZS5hZG1pbi52MS5WZXJpZmllZE1lbWJlciJgCg5WZXJpZmllZE1lbWJlchIPCgdub2RlX2lkGAEgASgNEgwKBGhhc2gYAiABKAkSLwoHbWlzc2luZxgDIAEoDjIeLmRfZW5naW5lLmFkbWluLnYxLk1pc3NpbmdIYXNoIkUKClBlZXJTdGF0dXMSDwoHbm9kZV9pZBgBIAEoDRITCgttYXRjaF9pbmRleBgCIAEoBBIRCglzaWxlbnRfbXMYAyABKAQiLgoZVHJhbnNmZXJMZWFkZXJzaGlwUmVxdWVzdBIRCgl0YXJnZXRfaWQYASABKA0iHAoaVHJhbnNmZXJMZWFkZXJzaGlwUmVzcG9uc2UiJwoTU2F2ZVNuYXBzaG90UmVxdWVzdBIQCghldmVudHVhbBgBIAEoCCJJChRTYXZlU25hcHNob3RSZXNwb25zZRIxCghzbmFwc2hvdBgBIAEoCzIfLmRfZW5naW5lLmFkbWluLnYxLlNuYXBzaG90SW5mbyIrChdEb3dubG9hZFNuYXBzaG90UmVxdWVzdBIQCghldmVudHVhbBgBIAEoCCJeCgxTbmFwc2hvdEluZm8SLQoNbGFzdF9pbmNsdWRlZBgBIAEoCzIWLmRfZW5naW5lLmNvbW1vbi5Mb2dJZBIQCghjaGVja3N1bRgCIAEoDBINCgVieXRlcxgDIAEoBCJQCg1TbmFwc2hvdFBpZWNlEjEKCHNuYXBzaG90GAEgASgLMh8uZF9lbmdpbmUuYWRtaW4udjEuU25hcHNob3RJbmZvEgwKBGRhdGEYAiABKAwqhgEKC01pc3NpbmdIYXNoEhwKGE1JU1NJTkdfSEFTSF9VTlNQRUNJRklFRBAAEhwKGE1JU1NJTkdfSEFTSF9VTlJFQUNIQUJMRRABEh4KGk1JU1NJTkdfSEFTSF9PVEhFUl9WRVJTSU9OEAISGwoXTUlTU0lOR19IQVNIX1VORklOSVNIRUQQAzLkAwoMQWRtaW5TZXJ2aWNlEk0KBlN0YXR1cxIgLmRfZW5naW5lLmFkbWluLnYxLlN0YXR1c1JlcXVlc3QaIS5kX2VuZ2luZS5hZG1pbi52MS5TdGF0dXNSZXNwb25zZRJxChJUcmFuc2ZlckxlYWRlcnNoaXASLC5kX2VuZ2luZS5hZG1pbi52MS5UcmFuc2ZlckxlYWRlcnNoaXBSZXF1ZXN0Gi0uZF9lbmdpbmUuYWRtaW4udjEuVHJhbnNmZXJMZWFkZXJzaGlwUmVzcG9uc2USTQoGVmVyaWZ5EiAuZF9lbmdpbmUuYWRtaW4udjEuVmVyaWZ5UmVxdWVzdBohLmRfZW5naW5lLmFkbWluLnYxLlZlcmlmeVJlc3BvbnNlEl8KDFNhdmVTbmFwc2hvdBImLmRfZW5naW5lLmFkbWluLnYxLlNhdmVTbmFwc2hvdFJlcXVlc3QaJy5kX2VuZ2luZS5hZG1pbi52MS5TYXZlU25hcHNob3RSZXNwb25zZRJiChBEb3dubG9hZFNuYXBzaG90EiouZF9lbmdpbmUuYWRtaW4udjEuRG93bmxvYWRTbmFwc2hvdFJlcXVlc3QaIC5kX2VuZ2luZS5hZG1pbi52MS5TbmFwc2hvdFBpZWNlMAFiBnByb3RvMw", [file_common]);
 
 /**
  * @generated from message d_engine.admin.v1.StatusRequest
@@ -149,6 +149,13 @@ export type StatusResponse = Message<"d_engine.admin.v1.StatusResponse"> & {
   lacksClusterSecret: boolean;
 
   /**
+   * Present while the data of some member is known to differ from this node's.
+   *
+   * @generated from field: d_engine.admin.v1.Divergence divergence = 130;
+   */
+  divergence?: Divergence | undefined;
+
+  /**
    * One message for each limit that differs between members, as far as this node knows.
    *
    * @generated from field: repeated string limit_warnings = 140;
@@ -204,6 +211,105 @@ export const BackupStatusSchema: GenMessage<BackupStatus> = /*@__PURE__*/
   messageDesc(file_d_engine_admin_v1_admin, 2);
 
 /**
+ * @generated from message d_engine.admin.v1.Divergence
+ */
+export type Divergence = Message<"d_engine.admin.v1.Divergence"> & {
+  /**
+   * The members whose log or state differs from this node's.
+   *
+   * @generated from field: repeated uint32 members = 1;
+   */
+  members: number[];
+
+  /**
+   * Set if no majority shows which side is right. The node then refuses reads and writes.
+   *
+   * @generated from field: bool is_undecided = 2;
+   */
+  isUndecided: boolean;
+
+  /**
+   * What is wrong and what to do, for an operator.
+   *
+   * @generated from field: string message = 3;
+   */
+  message: string;
+};
+
+/**
+ * Describes the message d_engine.admin.v1.Divergence.
+ * Use `create(DivergenceSchema)` to create a new message.
+ */
+export const DivergenceSchema: GenMessage<Divergence> = /*@__PURE__*/
+  messageDesc(file_d_engine_admin_v1_admin, 3);
+
+/**
+ * @generated from message d_engine.admin.v1.VerifyRequest
+ */
+export type VerifyRequest = Message<"d_engine.admin.v1.VerifyRequest"> & {
+};
+
+/**
+ * Describes the message d_engine.admin.v1.VerifyRequest.
+ * Use `create(VerifyRequestSchema)` to create a new message.
+ */
+export const VerifyRequestSchema: GenMessage<VerifyRequest> = /*@__PURE__*/
+  messageDesc(file_d_engine_admin_v1_admin, 4);
+
+/**
+ * @generated from message d_engine.admin.v1.VerifyResponse
+ */
+export type VerifyResponse = Message<"d_engine.admin.v1.VerifyResponse"> & {
+  /**
+   * The log entry as of which the members hashed their state.
+   *
+   * @generated from field: uint64 index = 1;
+   */
+  index: bigint;
+
+  /**
+   * @generated from field: repeated d_engine.admin.v1.VerifiedMember members = 2;
+   */
+  members: VerifiedMember[];
+};
+
+/**
+ * Describes the message d_engine.admin.v1.VerifyResponse.
+ * Use `create(VerifyResponseSchema)` to create a new message.
+ */
+export const VerifyResponseSchema: GenMessage<VerifyResponse> = /*@__PURE__*/
+  messageDesc(file_d_engine_admin_v1_admin, 5);
+
+/**
+ * @generated from message d_engine.admin.v1.VerifiedMember
+ */
+export type VerifiedMember = Message<"d_engine.admin.v1.VerifiedMember"> & {
+  /**
+   * @generated from field: uint32 node_id = 1;
+   */
+  nodeId: number;
+
+  /**
+   * 16 hexadecimal digits, or empty if `missing` is set.
+   *
+   * @generated from field: string hash = 2;
+   */
+  hash: string;
+
+  /**
+   * @generated from field: d_engine.admin.v1.MissingHash missing = 3;
+   */
+  missing: MissingHash;
+};
+
+/**
+ * Describes the message d_engine.admin.v1.VerifiedMember.
+ * Use `create(VerifiedMemberSchema)` to create a new message.
+ */
+export const VerifiedMemberSchema: GenMessage<VerifiedMember> = /*@__PURE__*/
+  messageDesc(file_d_engine_admin_v1_admin, 6);
+
+/**
  * @generated from message d_engine.admin.v1.PeerStatus
  */
 export type PeerStatus = Message<"d_engine.admin.v1.PeerStatus"> & {
@@ -232,7 +338,7 @@ export type PeerStatus = Message<"d_engine.admin.v1.PeerStatus"> & {
  * Use `create(PeerStatusSchema)` to create a new message.
  */
 export const PeerStatusSchema: GenMessage<PeerStatus> = /*@__PURE__*/
-  messageDesc(file_d_engine_admin_v1_admin, 3);
+  messageDesc(file_d_engine_admin_v1_admin, 7);
 
 /**
  * @generated from message d_engine.admin.v1.TransferLeadershipRequest
@@ -249,7 +355,7 @@ export type TransferLeadershipRequest = Message<"d_engine.admin.v1.TransferLeade
  * Use `create(TransferLeadershipRequestSchema)` to create a new message.
  */
 export const TransferLeadershipRequestSchema: GenMessage<TransferLeadershipRequest> = /*@__PURE__*/
-  messageDesc(file_d_engine_admin_v1_admin, 4);
+  messageDesc(file_d_engine_admin_v1_admin, 8);
 
 /**
  * @generated from message d_engine.admin.v1.TransferLeadershipResponse
@@ -262,7 +368,7 @@ export type TransferLeadershipResponse = Message<"d_engine.admin.v1.TransferLead
  * Use `create(TransferLeadershipResponseSchema)` to create a new message.
  */
 export const TransferLeadershipResponseSchema: GenMessage<TransferLeadershipResponse> = /*@__PURE__*/
-  messageDesc(file_d_engine_admin_v1_admin, 5);
+  messageDesc(file_d_engine_admin_v1_admin, 9);
 
 /**
  * @generated from message d_engine.admin.v1.SaveSnapshotRequest
@@ -282,7 +388,7 @@ export type SaveSnapshotRequest = Message<"d_engine.admin.v1.SaveSnapshotRequest
  * Use `create(SaveSnapshotRequestSchema)` to create a new message.
  */
 export const SaveSnapshotRequestSchema: GenMessage<SaveSnapshotRequest> = /*@__PURE__*/
-  messageDesc(file_d_engine_admin_v1_admin, 6);
+  messageDesc(file_d_engine_admin_v1_admin, 10);
 
 /**
  * @generated from message d_engine.admin.v1.SaveSnapshotResponse
@@ -299,7 +405,7 @@ export type SaveSnapshotResponse = Message<"d_engine.admin.v1.SaveSnapshotRespon
  * Use `create(SaveSnapshotResponseSchema)` to create a new message.
  */
 export const SaveSnapshotResponseSchema: GenMessage<SaveSnapshotResponse> = /*@__PURE__*/
-  messageDesc(file_d_engine_admin_v1_admin, 7);
+  messageDesc(file_d_engine_admin_v1_admin, 11);
 
 /**
  * @generated from message d_engine.admin.v1.DownloadSnapshotRequest
@@ -318,7 +424,7 @@ export type DownloadSnapshotRequest = Message<"d_engine.admin.v1.DownloadSnapsho
  * Use `create(DownloadSnapshotRequestSchema)` to create a new message.
  */
 export const DownloadSnapshotRequestSchema: GenMessage<DownloadSnapshotRequest> = /*@__PURE__*/
-  messageDesc(file_d_engine_admin_v1_admin, 8);
+  messageDesc(file_d_engine_admin_v1_admin, 12);
 
 /**
  * @generated from message d_engine.admin.v1.SnapshotInfo
@@ -349,7 +455,7 @@ export type SnapshotInfo = Message<"d_engine.admin.v1.SnapshotInfo"> & {
  * Use `create(SnapshotInfoSchema)` to create a new message.
  */
 export const SnapshotInfoSchema: GenMessage<SnapshotInfo> = /*@__PURE__*/
-  messageDesc(file_d_engine_admin_v1_admin, 9);
+  messageDesc(file_d_engine_admin_v1_admin, 13);
 
 /**
  * @generated from message d_engine.admin.v1.SnapshotPiece
@@ -375,7 +481,42 @@ export type SnapshotPiece = Message<"d_engine.admin.v1.SnapshotPiece"> & {
  * Use `create(SnapshotPieceSchema)` to create a new message.
  */
 export const SnapshotPieceSchema: GenMessage<SnapshotPiece> = /*@__PURE__*/
-  messageDesc(file_d_engine_admin_v1_admin, 10);
+  messageDesc(file_d_engine_admin_v1_admin, 14);
+
+/**
+ * @generated from enum d_engine.admin.v1.MissingHash
+ */
+export enum MissingHash {
+  /**
+   * @generated from enum value: MISSING_HASH_UNSPECIFIED = 0;
+   */
+  UNSPECIFIED = 0,
+
+  /**
+   * @generated from enum value: MISSING_HASH_UNREACHABLE = 1;
+   */
+  UNREACHABLE = 1,
+
+  /**
+   * The member runs a version whose hashes cannot be compared with the leader's.
+   *
+   * @generated from enum value: MISSING_HASH_OTHER_VERSION = 2;
+   */
+  OTHER_VERSION = 2,
+
+  /**
+   * The member was still catching up or hashing when the call was about to time out.
+   *
+   * @generated from enum value: MISSING_HASH_UNFINISHED = 3;
+   */
+  UNFINISHED = 3,
+}
+
+/**
+ * Describes the enum d_engine.admin.v1.MissingHash.
+ */
+export const MissingHashSchema: GenEnum<MissingHash> = /*@__PURE__*/
+  enumDesc(file_d_engine_admin_v1_admin, 0);
 
 /**
  * @generated from service d_engine.admin.v1.AdminService
@@ -400,6 +541,16 @@ export const AdminService: GenService<{
     methodKind: "unary";
     input: typeof TransferLeadershipRequestSchema;
     output: typeof TransferLeadershipResponseSchema;
+  },
+  /**
+   * Makes every member hash its state as of the same log entry. Must be called on the leader.
+   *
+   * @generated from rpc d_engine.admin.v1.AdminService.Verify
+   */
+  verify: {
+    methodKind: "unary";
+    input: typeof VerifyRequestSchema;
+    output: typeof VerifyResponseSchema;
   },
   /**
    * Saves a snapshot in the node's data directory.

@@ -13,7 +13,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file d_engine/peer/v1/peer.proto.
  */
 export const file_d_engine_peer_v1_peer: GenFile = /*@__PURE__*/
-  fileDesc("ChtkX2VuZ2luZS9wZWVyL3YxL3BlZXIucHJvdG8SEGRfZW5naW5lLnBlZXIudjEiYwoOUHJlVm90ZVJlcXVlc3QSDAoEdGVybRgBIAEoBBIUCgxjYW5kaWRhdGVfaWQYAiABKA0SFgoObGFzdF9sb2dfaW5kZXgYAyABKAQSFQoNbGFzdF9sb2dfdGVybRgEIAEoBCJMCg9QcmVWb3RlUmVzcG9uc2USDAoEdGVybRgBIAEoBBIVCg1jYW1wYWlnbl90ZXJtGAIgASgEEhQKDHZvdGVfZ3JhbnRlZBgDIAEoCCI0ChFUaW1lb3V0Tm93UmVxdWVzdBIMCgR0ZXJtGAEgASgEEhEKCWxlYWRlcl9pZBgCIAEoDSIUChJUaW1lb3V0Tm93UmVzcG9uc2UiUgoQUmVhZEluZGV4UmVxdWVzdBIMCgR0ZXJtGAEgASgEEg8KB25vZGVfaWQYAiABKA0SDQoFbm9uY2UYAyABKAQSEAoIc2VxdWVuY2UYBCABKAQiYAoRUmVhZEluZGV4UmVzcG9uc2USDAoEdGVybRgBIAEoBBINCgVub25jZRgCIAEoBBIQCghzZXF1ZW5jZRgDIAEoBBISCgVpbmRleBgEIAEoBEgAiAEBQggKBl9pbmRleCI8CgxHcmVldFJlcXVlc3QSLAoEZnJvbRgBIAEoCzIeLmRfZW5naW5lLnBlZXIudjEuSW50cm9kdWN0aW9uIuMBCg1HcmVldFJlc3BvbnNlEiwKBGZyb20YASABKAsyHi5kX2VuZ2luZS5wZWVyLnYxLkludHJvZHVjdGlvbhIsCghzdGFuZGluZxgCIAEoDjIaLmRfZW5naW5lLnBlZXIudjEuU3RhbmRpbmcSDgoGcmVhc29uGAMgASgJEhAKCGtub3duX2FzGAQgASgJEhEKCW11c3Rfam9pbhgFIAEoCBIUCgxsYXN0X2FwcGxpZWQYBiABKAQSFgoObGVhZGVyX2FkZHJlc3MYByABKAkSEwoLaGFzX2VudHJpZXMYCCABKAgiugEKDEludHJvZHVjdGlvbhISCgpjbHVzdGVyX2lkGAEgASgJEg8KB25vZGVfaWQYAiABKA0SEwoLaW5zdGFuY2VfaWQYAyABKAkSEAoIaGFzX2RhdGEYBCABKAgSEwoLc3RhcnRfY291bnQYBSABKAQSEwoLc3RhcnRfbm9uY2UYBiABKAkSDAoEdGVybRgHIAEoBBIPCgdhZGRyZXNzGAggASgJEhUKDXN0YXJ0X2xpbmVhZ2UYCSABKAkqqAEKCFN0YW5kaW5nEhgKFFNUQU5ESU5HX1VOU1BFQ0lGSUVEEAASFAoQU1RBTkRJTkdfVU5LTk9XThABEhIKDlNUQU5ESU5HX0tOT1dOEAISFQoRU1RBTkRJTkdfUkVQTEFDRUQQAxIUChBTVEFORElOR19GT1JFSUdOEAQSFQoRU1RBTkRJTkdfT1VUREFURUQQBRIUChBTVEFORElOR19SRU1PVkVEEAYy7AIKC1BlZXJTZXJ2aWNlEk4KB1ByZVZvdGUSIC5kX2VuZ2luZS5wZWVyLnYxLlByZVZvdGVSZXF1ZXN0GiEuZF9lbmdpbmUucGVlci52MS5QcmVWb3RlUmVzcG9uc2USVwoKVGltZW91dE5vdxIjLmRfZW5naW5lLnBlZXIudjEuVGltZW91dE5vd1JlcXVlc3QaJC5kX2VuZ2luZS5wZWVyLnYxLlRpbWVvdXROb3dSZXNwb25zZRJUCglSZWFkSW5kZXgSIi5kX2VuZ2luZS5wZWVyLnYxLlJlYWRJbmRleFJlcXVlc3QaIy5kX2VuZ2luZS5wZWVyLnYxLlJlYWRJbmRleFJlc3BvbnNlEl4KD1N0cmVhbVJlYWRJbmRleBIiLmRfZW5naW5lLnBlZXIudjEuUmVhZEluZGV4UmVxdWVzdBojLmRfZW5naW5lLnBlZXIudjEuUmVhZEluZGV4UmVzcG9uc2UoATABMlsKD0dyZWV0aW5nU2VydmljZRJICgVHcmVldBIeLmRfZW5naW5lLnBlZXIudjEuR3JlZXRSZXF1ZXN0Gh8uZF9lbmdpbmUucGVlci52MS5HcmVldFJlc3BvbnNlYgZwcm90bzM");
+  fileDesc("ChtkX2VuZ2luZS9wZWVyL3YxL3BlZXIucHJvdG8SEGRfZW5naW5lLnBlZXIudjEiYwoOUHJlVm90ZVJlcXVlc3QSDAoEdGVybRgBIAEoBBIUCgxjYW5kaWRhdGVfaWQYAiABKA0SFgoObGFzdF9sb2dfaW5kZXgYAyABKAQSFQoNbGFzdF9sb2dfdGVybRgEIAEoBCJMCg9QcmVWb3RlUmVzcG9uc2USDAoEdGVybRgBIAEoBBIVCg1jYW1wYWlnbl90ZXJtGAIgASgEEhQKDHZvdGVfZ3JhbnRlZBgDIAEoCCI0ChFUaW1lb3V0Tm93UmVxdWVzdBIMCgR0ZXJtGAEgASgEEhEKCWxlYWRlcl9pZBgCIAEoDSIUChJUaW1lb3V0Tm93UmVzcG9uc2UiUgoQUmVhZEluZGV4UmVxdWVzdBIMCgR0ZXJtGAEgASgEEg8KB25vZGVfaWQYAiABKA0SDQoFbm9uY2UYAyABKAQSEAoIc2VxdWVuY2UYBCABKAQiYAoRUmVhZEluZGV4UmVzcG9uc2USDAoEdGVybRgBIAEoBBINCgVub25jZRgCIAEoBBIQCghzZXF1ZW5jZRgDIAEoBBISCgVpbmRleBgEIAEoBEgAiAEBQggKBl9pbmRleCI8CgxHcmVldFJlcXVlc3QSLAoEZnJvbRgBIAEoCzIeLmRfZW5naW5lLnBlZXIudjEuSW50cm9kdWN0aW9uIp8DCg1HcmVldFJlc3BvbnNlEiwKBGZyb20YASABKAsyHi5kX2VuZ2luZS5wZWVyLnYxLkludHJvZHVjdGlvbhIsCghzdGFuZGluZxgCIAEoDjIaLmRfZW5naW5lLnBlZXIudjEuU3RhbmRpbmcSDgoGcmVhc29uGAMgASgJEhAKCGtub3duX2FzGAQgASgJEhEKCW11c3Rfam9pbhgFIAEoCBIUCgxsYXN0X2FwcGxpZWQYBiABKAQSFgoObGVhZGVyX2FkZHJlc3MYByABKAkSEwoLaGFzX2VudHJpZXMYCCABKAgSFgoNbGFzdF9sb2dfdGVybRiCASABKAQSFwoObGFzdF9sb2dfaW5kZXgYgwEgASgEEhwKE2NvbmZpZ3VyYXRpb25faW5kZXgYhAEgASgEEjwKBnZvdGVycxiFASADKAsyKy5kX2VuZ2luZS5wZWVyLnYxLkdyZWV0UmVzcG9uc2UuVm90ZXJzRW50cnkaLQoLVm90ZXJzRW50cnkSCwoDa2V5GAEgASgNEg0KBXZhbHVlGAIgASgJOgI4ASKUAgoMSW50cm9kdWN0aW9uEhIKCmNsdXN0ZXJfaWQYASABKAkSDwoHbm9kZV9pZBgCIAEoDRITCgtpbnN0YW5jZV9pZBgDIAEoCRIQCghoYXNfZGF0YRgEIAEoCBITCgtzdGFydF9jb3VudBgFIAEoBBITCgtzdGFydF9ub25jZRgGIAEoCRIMCgR0ZXJtGAcgASgEEg8KB2FkZHJlc3MYCCABKAkSFQoNc3RhcnRfbGluZWFnZRgJIAEoCRIQCgdpc19jb3B5GIIBIAEoCBIUCgtsb2dfc3VtbWFyeRiDASABKAkSMAoKc3RhdGVfaGFzaBiEASABKAsyGy5kX2VuZ2luZS5wZWVyLnYxLlN0YXRlSGFzaCI4CglTdGF0ZUhhc2gSDQoFaW5kZXgYASABKAQSDgoGZm9ybWF0GAIgASgNEgwKBGhhc2gYAyABKAkqqAEKCFN0YW5kaW5nEhgKFFNUQU5ESU5HX1VOU1BFQ0lGSUVEEAASFAoQU1RBTkRJTkdfVU5LTk9XThABEhIKDlNUQU5ESU5HX0tOT1dOEAISFQoRU1RBTkRJTkdfUkVQTEFDRUQQAxIUChBTVEFORElOR19GT1JFSUdOEAQSFQoRU1RBTkRJTkdfT1VUREFURUQQBRIUChBTVEFORElOR19SRU1PVkVEEAYy7AIKC1BlZXJTZXJ2aWNlEk4KB1ByZVZvdGUSIC5kX2VuZ2luZS5wZWVyLnYxLlByZVZvdGVSZXF1ZXN0GiEuZF9lbmdpbmUucGVlci52MS5QcmVWb3RlUmVzcG9uc2USVwoKVGltZW91dE5vdxIjLmRfZW5naW5lLnBlZXIudjEuVGltZW91dE5vd1JlcXVlc3QaJC5kX2VuZ2luZS5wZWVyLnYxLlRpbWVvdXROb3dSZXNwb25zZRJUCglSZWFkSW5kZXgSIi5kX2VuZ2luZS5wZWVyLnYxLlJlYWRJbmRleFJlcXVlc3QaIy5kX2VuZ2luZS5wZWVyLnYxLlJlYWRJbmRleFJlc3BvbnNlEl4KD1N0cmVhbVJlYWRJbmRleBIiLmRfZW5naW5lLnBlZXIudjEuUmVhZEluZGV4UmVxdWVzdBojLmRfZW5naW5lLnBlZXIudjEuUmVhZEluZGV4UmVzcG9uc2UoATABMlsKD0dyZWV0aW5nU2VydmljZRJICgVHcmVldBIeLmRfZW5naW5lLnBlZXIudjEuR3JlZXRSZXF1ZXN0Gh8uZF9lbmdpbmUucGVlci52MS5HcmVldFJlc3BvbnNlYgZwcm90bzM");
 
 /**
  * @generated from message d_engine.peer.v1.PreVoteRequest
@@ -261,6 +261,30 @@ export type GreetResponse = Message<"d_engine.peer.v1.GreetResponse"> & {
    * @generated from field: bool has_entries = 8;
    */
   hasEntries: boolean;
+
+  /**
+   * The last entry in the responder's log. Versions before 0.3.0 do not say.
+   *
+   * @generated from field: uint64 last_log_term = 130;
+   */
+  lastLogTerm: bigint;
+
+  /**
+   * @generated from field: uint64 last_log_index = 131;
+   */
+  lastLogIndex: bigint;
+
+  /**
+   * The responder's latest configuration: the index of its entry, and the host:port of each voter.
+   *
+   * @generated from field: uint64 configuration_index = 132;
+   */
+  configurationIndex: bigint;
+
+  /**
+   * @generated from field: map<uint32, string> voters = 133;
+   */
+  voters: { [key: number]: string };
 };
 
 /**
@@ -337,6 +361,27 @@ export type Introduction = Message<"d_engine.peer.v1.Introduction"> & {
    * @generated from field: string start_lineage = 9;
    */
   startLineage: string;
+
+  /**
+   * Whether the node knows that its directory is a copy, which may be out of date.
+   *
+   * @generated from field: bool is_copy = 130;
+   */
+  isCopy: boolean;
+
+  /**
+   * The commit position and the latest term markers, as in the x-d-engine-log header.
+   *
+   * @generated from field: string log_summary = 131;
+   */
+  logSummary: string;
+
+  /**
+   * The latest state check that the node has finished since it started.
+   *
+   * @generated from field: d_engine.peer.v1.StateHash state_hash = 132;
+   */
+  stateHash?: StateHash | undefined;
 };
 
 /**
@@ -345,6 +390,39 @@ export type Introduction = Message<"d_engine.peer.v1.Introduction"> & {
  */
 export const IntroductionSchema: GenMessage<Introduction> = /*@__PURE__*/
   messageDesc(file_d_engine_peer_v1_peer, 8);
+
+/**
+ * @generated from message d_engine.peer.v1.StateHash
+ */
+export type StateHash = Message<"d_engine.peer.v1.StateHash"> & {
+  /**
+   * The entry that asked for the check.
+   *
+   * @generated from field: uint64 index = 1;
+   */
+  index: bigint;
+
+  /**
+   * Hashes can be compared only if their formats are equal.
+   *
+   * @generated from field: uint32 format = 2;
+   */
+  format: number;
+
+  /**
+   * 16 hexadecimal digits.
+   *
+   * @generated from field: string hash = 3;
+   */
+  hash: string;
+};
+
+/**
+ * Describes the message d_engine.peer.v1.StateHash.
+ * Use `create(StateHashSchema)` to create a new message.
+ */
+export const StateHashSchema: GenMessage<StateHash> = /*@__PURE__*/
+  messageDesc(file_d_engine_peer_v1_peer, 9);
 
 /**
  * @generated from enum d_engine.peer.v1.Standing

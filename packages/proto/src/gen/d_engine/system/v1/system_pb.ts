@@ -17,7 +17,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file d_engine/system/v1/system.proto.
  */
 export const file_d_engine_system_v1_system: GenFile = /*@__PURE__*/
-  fileDesc("Ch9kX2VuZ2luZS9zeXN0ZW0vdjEvc3lzdGVtLnByb3RvEhJkX2VuZ2luZS5zeXN0ZW0udjEiwwIKDVN5c3RlbUNvbW1hbmQSQQoRcmVnaXN0ZXJfaW5zdGFuY2UYZCABKAsyJC5kX2VuZ2luZS5zeXN0ZW0udjEuUmVnaXN0ZXJJbnN0YW5jZUgAEjUKC3JhaXNlX2xldmVsGGwgASgLMh4uZF9lbmdpbmUuc3lzdGVtLnYxLlJhaXNlTGV2ZWxIABI3CgxwbGFjZV9tZW1iZXIYbSABKAsyHy5kX2VuZ2luZS5zeXN0ZW0udjEuUGxhY2VNZW1iZXJIABIzCgpyZXNlcnZlX2lkGG4gASgLMh0uZF9lbmdpbmUuc3lzdGVtLnYxLlJlc2VydmVJZEgAEjkKDWV4cGVjdF9tZW1iZXIYbyABKAsyIC5kX2VuZ2luZS5zeXN0ZW0udjEuRXhwZWN0TWVtYmVySABCCQoHY29tbWFuZEoECGUQbCI4ChBSZWdpc3Rlckluc3RhbmNlEg8KB25vZGVfaWQYASABKA0SEwoLaW5zdGFuY2VfaWQYAiABKAwiGwoKUmFpc2VMZXZlbBINCgVsZXZlbBgBIAEoDSJjCgtQbGFjZU1lbWJlchIPCgdub2RlX2lkGAEgASgNEhMKC2luc3RhbmNlX2lkGAIgASgMEg8KB2FkZHJlc3MYAyABKAkSDAoEem9uZRgEIAEoCRIPCgdwcm9maWxlGAUgASgJIjMKCVJlc2VydmVJZBIPCgdub2RlX2lkGAEgASgNEhUKDXN0YXlzX2xlYXJuZXIYAiABKAgiMAoMRXhwZWN0TWVtYmVyEg8KB25vZGVfaWQYASABKA0SDwoHYWRkcmVzcxgCIAEoCWIGcHJvdG8z");
+  fileDesc("Ch9kX2VuZ2luZS9zeXN0ZW0vdjEvc3lzdGVtLnByb3RvEhJkX2VuZ2luZS5zeXN0ZW0udjEiwwIKDVN5c3RlbUNvbW1hbmQSQQoRcmVnaXN0ZXJfaW5zdGFuY2UYZCABKAsyJC5kX2VuZ2luZS5zeXN0ZW0udjEuUmVnaXN0ZXJJbnN0YW5jZUgAEjUKC3JhaXNlX2xldmVsGGwgASgLMh4uZF9lbmdpbmUuc3lzdGVtLnYxLlJhaXNlTGV2ZWxIABI3CgxwbGFjZV9tZW1iZXIYbSABKAsyHy5kX2VuZ2luZS5zeXN0ZW0udjEuUGxhY2VNZW1iZXJIABIzCgpyZXNlcnZlX2lkGG4gASgLMh0uZF9lbmdpbmUuc3lzdGVtLnYxLlJlc2VydmVJZEgAEjkKDWV4cGVjdF9tZW1iZXIYbyABKAsyIC5kX2VuZ2luZS5zeXN0ZW0udjEuRXhwZWN0TWVtYmVySABCCQoHY29tbWFuZEoECGUQbCI4ChBSZWdpc3Rlckluc3RhbmNlEg8KB25vZGVfaWQYASABKA0SEwoLaW5zdGFuY2VfaWQYAiABKAwiYwoKUmFpc2VMZXZlbBINCgVsZXZlbBgBIAEoDRIvCgZtYXJrZXIYggEgASgLMh4uZF9lbmdpbmUuc3lzdGVtLnYxLlRlcm1NYXJrZXISFQoMY2hlY2tzX3N0YXRlGIMBIAEoCCIpCgpUZXJtTWFya2VyEgwKBHRlcm0YASABKAQSDQoFbm9uY2UYAiABKAciYwoLUGxhY2VNZW1iZXISDwoHbm9kZV9pZBgBIAEoDRITCgtpbnN0YW5jZV9pZBgCIAEoDBIPCgdhZGRyZXNzGAMgASgJEgwKBHpvbmUYBCABKAkSDwoHcHJvZmlsZRgFIAEoCSIzCglSZXNlcnZlSWQSDwoHbm9kZV9pZBgBIAEoDRIVCg1zdGF5c19sZWFybmVyGAIgASgIIjAKDEV4cGVjdE1lbWJlchIPCgdub2RlX2lkGAEgASgNEg8KB2FkZHJlc3MYAiABKAliBnByb3RvMw");
 
 /**
  * @generated from message d_engine.system.v1.SystemCommand
@@ -96,6 +96,9 @@ export const RegisterInstanceSchema: GenMessage<RegisterInstance> = /*@__PURE__*
 /**
  * Records that every member supports this feature level. Later entries may use its features.
  *
+ * Level 1 changes nothing in any version. Such a command therefore carries the notes by which members
+ * compare their data: older members ignore them, so they need no feature level.
+ *
  * @generated from message d_engine.system.v1.RaiseLevel
  */
 export type RaiseLevel = Message<"d_engine.system.v1.RaiseLevel"> & {
@@ -103,6 +106,18 @@ export type RaiseLevel = Message<"d_engine.system.v1.RaiseLevel"> & {
    * @generated from field: uint32 level = 1;
    */
   level: number;
+
+  /**
+   * @generated from field: d_engine.system.v1.TermMarker marker = 130;
+   */
+  marker?: TermMarker | undefined;
+
+  /**
+   * Asks every member to hash its state as of this entry.
+   *
+   * @generated from field: bool checks_state = 131;
+   */
+  checksState: boolean;
 };
 
 /**
@@ -111,6 +126,32 @@ export type RaiseLevel = Message<"d_engine.system.v1.RaiseLevel"> & {
  */
 export const RaiseLevelSchema: GenMessage<RaiseLevel> = /*@__PURE__*/
   messageDesc(file_d_engine_system_v1_system, 2);
+
+/**
+ * A leader logs this right after its noop.
+ *
+ * @generated from message d_engine.system.v1.TermMarker
+ */
+export type TermMarker = Message<"d_engine.system.v1.TermMarker"> & {
+  /**
+   * @generated from field: uint64 term = 1;
+   */
+  term: bigint;
+
+  /**
+   * Chosen randomly, so two leaders of one term would log different markers.
+   *
+   * @generated from field: fixed32 nonce = 2;
+   */
+  nonce: number;
+};
+
+/**
+ * Describes the message d_engine.system.v1.TermMarker.
+ * Use `create(TermMarkerSchema)` to create a new message.
+ */
+export const TermMarkerSchema: GenMessage<TermMarker> = /*@__PURE__*/
+  messageDesc(file_d_engine_system_v1_system, 3);
 
 /**
  * Records a member's current address; the configuration keeps the address it was added with. Has no
@@ -158,7 +199,7 @@ export type PlaceMember = Message<"d_engine.system.v1.PlaceMember"> & {
  * Use `create(PlaceMemberSchema)` to create a new message.
  */
 export const PlaceMemberSchema: GenMessage<PlaceMember> = /*@__PURE__*/
-  messageDesc(file_d_engine_system_v1_system, 3);
+  messageDesc(file_d_engine_system_v1_system, 4);
 
 /**
  * Reserves a node id for the member that the next membership change adds. Has no effect unless the
@@ -185,7 +226,7 @@ export type ReserveId = Message<"d_engine.system.v1.ReserveId"> & {
  * Use `create(ReserveIdSchema)` to create a new message.
  */
 export const ReserveIdSchema: GenMessage<ReserveId> = /*@__PURE__*/
-  messageDesc(file_d_engine_system_v1_system, 4);
+  messageDesc(file_d_engine_system_v1_system, 5);
 
 /**
  * Records the silent voter that the leader is about to replace. Once that node is removed, any leader
@@ -215,5 +256,5 @@ export type ExpectMember = Message<"d_engine.system.v1.ExpectMember"> & {
  * Use `create(ExpectMemberSchema)` to create a new message.
  */
 export const ExpectMemberSchema: GenMessage<ExpectMember> = /*@__PURE__*/
-  messageDesc(file_d_engine_system_v1_system, 5);
+  messageDesc(file_d_engine_system_v1_system, 6);
 

@@ -1,0 +1,55 @@
+import type { Verification, VerifiedMember } from "@d-engine/client";
+import type { Command } from "commander";
+import type { CliIo } from "../cli-io.js";
+import { EXIT, type ExitCode } from "../exit-codes.js";
+import type { Finish } from "../finish.js";
+import { addRemoteOptions, type RemoteOptions, withAdmin } from "../remote-options.js";
+
+const EXAMPLES = `
+Every member hashes its data as of the same log entry, while reads and writes continue. The exit
+code is 3 if the hashes differ, and 1 if a member could not be compared. A member that differs from
+the majority stops, and copies the data from the others when it is started again.
+
+Examples:
+  d-engine verify
+  d-engine verify --endpoints 10.0.0.1:9081 --timeout 5m`;
+
+/** Hashing a large store takes longer than other calls. */
+const timeoutMs = 60_000;
+
+export function addVerifyCommand(program: Command, io: CliIo, finish: Finish): void {
+  const verify = program
+    .command("verify")
+    .description("check that all members have the same data")
+    .addHelpText("after", EXAMPLES);
+  addRemoteOptions(verify, timeoutMs).action((options: RemoteOptions) =>
+    finish("reads", options, async () => {
+      return report(await withAdmin(options, (admin) => admin.verify()), options, io);
+    }),
+  );
+}
+
+function report({ index, members }: Verification, { json }: RemoteOptions, io: CliIo): ExitCode {
+  const differs = new Set(members.flatMap(({ hash }) => hash ?? [])).size > 1;
+  const isPartial = members.some(({ hash }) => hash === undefined);
+  const result = differs ? "different" : isPartial ? "incomplete" : "equal";
+  const lines = [...members.map(memberLine), `${SUMMARIES[result]} at log entry ${index}`];
+  io.out(`${json ? JSON.stringify({ result, index, members }) : lines.join("\n")}\n`);
+  return differs ? EXIT.negative : isPartial ? EXIT.failed : EXIT.ok;
+}
+
+function memberLine({ id, hash, missing = "unfinished" }: VerifiedMember): string {
+  return `node ${id}  ${hash ?? REASONS[missing]}`;
+}
+
+const SUMMARIES = {
+  equal: "ok, all members have the same data",
+  incomplete: "not all members could be compared; the others have the same data",
+  different: "the members have different data",
+} as const;
+
+const REASONS = {
+  unreachable: "does not respond",
+  otherVersion: "runs a version that cannot be compared with the leader's",
+  unfinished: "has not finished; try a longer --timeout",
+} as const;

@@ -1,0 +1,92 @@
+import { type Clock, countWork, type LogIndex, type StateSnapshot } from "@d-engine/core";
+import { Pacer } from "../../driver/snapshots/pacer.js";
+import { FEATURE_LEVEL } from "../../kv-node/feature-gate.js";
+
+/** The hash of a member's state as of one log entry. */
+export interface StateHash {
+  readonly index: LogIndex;
+  /** Versions may encode the same state differently, so only equal formats can be compared. */
+  readonly format: number;
+  /** 16 hexadecimal digits. */
+  readonly hash: string;
+}
+
+export interface StateHasherSetup {
+  readonly clock: Clock;
+  readonly crc32: (data: Uint8Array) => number;
+  /** Called with each finished hash, and the time that it kept the event loop busy. */
+  readonly onHash: (hash: StateHash, busyMs: number) => void;
+  /** Called if reading the state throws. */
+  readonly onError: (error: unknown) => void;
+}
+
+/** A batch of this size takes well under a millisecond to hash. */
+const batchBytes = 64 * 1024;
+
+/** Hashes frozen states in time slices. A newer state replaces the one in progress. */
+export class StateHasher {
+  readonly #setup: StateHasherSetup;
+  #current: StateSnapshot | undefined;
+
+  constructor(setup: StateHasherSetup) {
+    this.#setup = setup;
+  }
+
+  get isBusy(): boolean {
+    return this.#current !== undefined;
+  }
+
+  /** Takes ownership of `state`. */
+  start(state: StateSnapshot): void {
+    this.stop();
+    this.#current = state;
+    this.#hash(state).catch(this.#setup.onError);
+  }
+
+  stop(): void {
+    this.#current?.release();
+    this.#current = undefined;
+  }
+
+  async #hash(state: StateSnapshot): Promise<void> {
+    const { clock, crc32, onHash } = this.#setup;
+    const pacer = new Pacer(clock);
+    const digest = new Digest();
+    let busyMs = 0;
+    for (let isDone = false; !isDone; ) {
+      await pacer.turn();
+      if (this.#current !== state) return;
+      const startMs = clock.nowMs();
+      do {
+        const records = state.next(batchBytes);
+        countWork("making a snapshot", records.length);
+        for (const { key, value } of records) digest.add(crc32(key), crc32(value));
+        isDone = records.length === 0;
+      } while (!isDone && !pacer.spent);
+      busyMs += clock.nowMs() - startMs;
+    }
+    this.stop();
+    onHash({ index: state.lastApplied, format: FEATURE_LEVEL, hash: digest.text }, busyMs);
+  }
+}
+
+/** Chains the checksums of records. Each step is a bijection, so one changed checksum shows. */
+class Digest {
+  #keys = 1;
+  #values = 1;
+
+  add(key: number, value: number): void {
+    this.#keys = mix(this.#keys ^ key);
+    this.#values = mix(this.#values ^ value);
+  }
+
+  get text(): string {
+    const hex = (word: number): string => (word >>> 0).toString(16).padStart(8, "0");
+    return hex(this.#keys) + hex(this.#values);
+  }
+}
+
+function mix(word: number): number {
+  const product = Math.imul(word, 0x9e3779b1);
+  return product ^ (product >>> 15);
+}
