@@ -8,8 +8,8 @@ import { terminalSafe } from "./printable.js";
 type LineWriter = Pick<LogSink, "write">;
 
 /**
- * Creates the logger for `d-engine start`. Without a level, it prints only warnings, as plain text.
- * With a level, it prints JSON lines for log collectors. Both go to stderr and never block.
+ * Creates the logger for `d-engine start`. Without a level, it prints only warnings and errors, as
+ * plain text. With a level, it prints JSON lines for log collectors. Both go to stderr and never block.
  */
 export function cliLogger(level: LogLevel | undefined, io: CliIo): Logger {
   const sink = new LogSink(io.log, {
@@ -26,12 +26,16 @@ export function cliLogger(level: LogLevel | undefined, io: CliIo): Logger {
   };
 }
 
+const fatalLine = /^(stopping the node: |failed to close )/;
+
 function notes(sink: LineWriter): Logger {
   return {
     info: () => undefined,
     warn: (message) => sink.write(`d-engine: note: ${message}\n`),
-    // The command reports a fatal error itself; do not print it twice.
-    error: () => undefined,
+    error: (message) => {
+      // The command reports a fatal error itself; do not print it twice.
+      if (!fatalLine.test(message)) sink.write(`d-engine: error: ${message}\n`);
+    },
   };
 }
 
