@@ -32,8 +32,12 @@ export function jsonOf(base64) {
   const file = fromBinary(FileDescriptorProtoSchema, Buffer.from(base64, "base64"));
   return JSON.stringify(file, (key, value) => {
     if (unusedKeys.test(key)) return undefined;
-    const isField = value?.$typeName === "google.protobuf.FieldDescriptorProto";
-    // The generator leaves out JSON names that follow from the field's name.
-    return isField ? { ...value, jsonName: value.jsonName || protoCamelCase(value.name) } : value;
+    if (key !== "field" || !Array.isArray(value)) return value;
+    // A field is stored as an array, since its keys would take a third of the space.
+    return value.map((field) => {
+      const { name, number, label, type, jsonName, ...rest } = field;
+      // The generator leaves out JSON names that follow from the field's name.
+      return [name, number, label, type, jsonName || protoCamelCase(name), rest];
+    });
   });
 }

@@ -26,12 +26,15 @@ export function withJoinedExports(code) {
 }
 
 /**
- * Puts an object of plain names on one line. The bundler gives each property its own.
+ * Puts an object or array of plain names, numbers and short strings on one line. The bundler gives
+ * each element its own.
  * @param {string} code
  */
 export function withShortObjects(code) {
-  const object = /\{\n((?:\t+[\w$.#: ]+,\n)+\t+[\w$.#: ]+)\n\t*\}/g;
-  return code.replace(object, (_, body) => `{ ${body.trim().replace(/\n\t+/g, " ")} }`);
+  const literal = /([{[])\n((?:\t+[\w$.#:" -]+,\n)+\t+[\w$.#:" -]+)\n\t*([}\]])/g;
+  return code.replace(literal, (_, open, body, close) => {
+    return `${open}${body.trim().replace(/\n\t+/g, " ")}${close}`;
+  });
 }
 
 /** Indents with tabs instead of the compiler's four spaces. @param {string} text */
