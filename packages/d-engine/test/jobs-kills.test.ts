@@ -101,7 +101,8 @@ describe.skipIf(isWindows)("workers in real processes", () => {
       const victim = find(isHost);
       await load.kill(victim);
       workers = [...workers.filter((worker) => worker !== victim), await processes.start()];
-      await load.jobs.counts();
+      // Calls can reach a new host before the observer has read who it is.
+      await expect.poll(() => find(true), patient).toBeDefined();
     }
 
     // A freeze may come just after a completion was sent, so repeat it until one is refused.
