@@ -94,7 +94,8 @@ async function openOrRejoin(
   const { members } = node.driver.configuration;
   // Also contact any new addresses from the settings. The known addresses are checked below.
   void search?.greetNew(members);
-  const objection = node.status().lastLogIndex > 0 && (await founding?.objection(members));
+  const isEmpty = node.status().lastLogIndex === 0;
+  const objection = isEmpty ? founding?.abandoned : await founding?.objection(members);
   if (!objection) return started;
   const addresses = givenAddresses(settings);
   const rejoinSetup = { ...joinTransport(security), settings, hooks, members, addresses };

@@ -88,7 +88,7 @@ export interface StartRecords {
    * it, the next handshake restores it.
    */
   remember(id: NodeId, start: KnownStart): void;
-  /** What the node has noted about its own directory. Without `mark`, a restart forgets it. */
+  /** The node's notes about its own directory. Storage without `mark` keeps none. */
   readonly marks?: DirectoryMarks;
   /** Updates `marks` at once, and resolves when the write has finished. Never rejects. */
   mark?(changes: DirectoryMarks): Promise<void>;

@@ -263,6 +263,11 @@ export class ClusterBootstrap implements BootstrapGate {
     return { standing: "replaced", reason: replaced(from, known(from.nodeId)) };
   }
 
+  /** The reason why this node has given up its data directory, if it has. */
+  get abandoned(): string | undefined {
+    return this.#setup.starts.abandoned;
+  }
+
   /**
    * Queries each member once, at both its known and its configured address. Resolves to a reason if
    * a member reports that this node needs a new data directory, either because the current one is
@@ -288,7 +293,7 @@ export class ClusterBootstrap implements BootstrapGate {
       return `node ${from.nodeId} at ${address} says: ${reason}`;
     });
     const reasons = await Promise.all(answers);
-    return this.#setup.starts.abandoned ?? reasons.find((reason) => reason !== undefined);
+    return this.abandoned ?? reasons.find((reason) => reason !== undefined);
   }
 
   #needsNewDirectory({ standing, mustJoin, knownAs }: Greeting): boolean {

@@ -13,6 +13,6 @@ export class RejoinRequired extends EngineError {
 
 /** The way out if the members that are needed to confirm or replace a directory are gone. */
 export const TRUST_ADVICE =
-  "If all data directories were restored together, or the other members are gone for good, stop " +
+  "If all data directories were restored together, or the other members are permanently lost, stop " +
   'every member and run "d-engine repair --trust-copy" on each directory; writes that are newer ' +
   "than the copies are then lost";

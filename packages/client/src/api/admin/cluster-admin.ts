@@ -74,7 +74,7 @@ export interface DivergenceReport {
   readonly members: readonly NodeId[];
   /** Whether no majority shows which side is right. The node then refuses reads and writes. */
   readonly isUndecided: boolean;
-  /** What is wrong and what to do, for an operator. */
+  /** Describes the problem and the remedy, for an operator. */
   readonly message: string;
 }
 
