@@ -13,6 +13,9 @@ it("idle and watching clients follow a cluster whose members have all been repla
   const watch = watcher.watch("key");
   await watch.ready();
   await lazy.get("key");
+  await using pinned = connectLazily([first]);
+  await pinned.get("key", { consistency: "eventual" });
+  const pinnedView = vi.spyOn(pinned, "clusterView");
   const views = clients.map((client) => vi.spyOn(client, "clusterView"));
 
   const next = await engineIn(temporaryDirectory(), { nodeId: 2, listen: second, join: [first] });
@@ -31,4 +34,6 @@ it("idle and watching clients follow a cluster whose members have all been repla
   expect(await lazy.getString("key")).toBe("moved");
   const { value } = await watch[Symbol.asyncIterator]().next();
   expect(value?.events).toHaveLength(1);
+  // Eventual reads would go back in time if this client moved to a node that is further behind.
+  expect(pinnedView).not.toHaveBeenCalled();
 });

@@ -92,11 +92,13 @@ export class RemoteClient extends EncodingClient implements EngineClient {
         connected: () => this.#cache.addresses.filter(this.#isConnected),
         refresh: () => this.#refreshQuietly(backgroundTimeoutMs),
       });
-    const onCall = (nowMs: number): void => {
-      this.#follower?.start();
+    const onCall = (nowMs: number, route: Route): void => {
+      // A lazy client that makes only eventual reads stays at its endpoints. Another node may be
+      // further behind.
+      if (route === "leader") this.#follower?.start();
       memberRefresh.inUse(nowMs);
     };
-    const onTick = (): void => onCall(ports.clock.nowMs());
+    const onTick = (): void => onCall(ports.clock.nowMs(), "leader");
     this.#caller = new RetryingCaller({ ...options, ...ports, cache: this.#cache, onCall });
     const revisionNow = (): Promise<number> => this.#revisionNow();
     const watching = { cache: this.#cache, timeoutMs, onTick, revisionNow };

@@ -44,8 +44,8 @@ export interface RetryingCallerOptions {
   readonly timeoutMs: number;
   /** Calls beyond this limit are rejected with `RATE_LIMITED`. */
   readonly callsInFlightMax: number;
-  /** Called with the current time on each call. */
-  readonly onCall?: ((nowMs: number) => void) | undefined;
+  /** Called with the current time and the route of each call. */
+  readonly onCall?: ((nowMs: number, route: Route) => void) | undefined;
 }
 
 /**
@@ -91,7 +91,7 @@ export class RetryingCaller {
       signal?.throwIfAborted();
       this.#checkCapacity();
       const nowMs = this.#options.clock.nowMs();
-      this.#options.onCall?.(nowMs);
+      this.#options.onCall?.(nowMs, operation.route);
       address = this.#options.cache.pick(operation.route);
       deadlineMs = nowMs + timeoutMs;
       answer = this.#attempt(operation, address, timeoutMs, signal);
