@@ -69,7 +69,7 @@ export interface DriverOptions {
   readonly historyRetentionMs: number;
   /**
    * The least time between two comparisons of the members' states. 0 turns them off. A large store
-   * is compared less often, so that hashing takes at most 1 % of the time.
+   * is compared less often, so that hashing takes about 1 % of the time.
    */
   readonly verifyIntervalMs: number;
   /** The consistency level of reads that do not specify one. */

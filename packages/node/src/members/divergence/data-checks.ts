@@ -38,7 +38,7 @@ export interface DataChecksSetup {
   readonly logger: Logger;
 }
 
-/** The pause after a check is at least this multiple of its CPU time, which caps its cost at 1 %. */
+/** The pause after a check is at least this multiple of its CPU time, which keeps its cost near 1 %. */
 const pauseFactor = 100;
 /** How often the members check and exchange reports while there is an alarm. */
 const alarmCheckMs = 5_000;
