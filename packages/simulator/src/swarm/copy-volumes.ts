@@ -8,6 +8,8 @@ type CopyFault = Fault & { readonly kind: "setBack" | "twin" };
 
 /** The retry delay of a copy that waits until peers are able to detect it. */
 const waitMs = 100;
+/** How many election timeouts the witnesses of a rollback stay down. */
+const hiddenTimeouts = 5;
 
 /**
  * Copies a node's data, and later rolls back to the copy or runs it as a clone. No situation is
@@ -39,7 +41,23 @@ export class VolumeCopier {
     const copy = node.disk.copy();
     node.start();
     const copied = { fault, node, copy, mirror: node.mirror, isAlone, canLose };
+    if (fault.hidesWitnesses === true) this.#hideWitnesses(node, fault.afterMs);
     this.#later(fault.afterMs, () => this.#use(copied));
+  }
+
+  /** Lets one voter miss the next `afterMs`, and then takes down all nodes that did not. */
+  #hideWitnesses(copied: SimulatedNode, afterMs: number): void {
+    const { nodes, plan } = this.#cluster;
+    const [behind, ...witnesses] = nodes.filter((node) => node !== copied);
+    const restart = (node: SimulatedNode | undefined, downMs: number): void => {
+      node?.crash("process");
+      this.#later(downMs, () => node?.start());
+    };
+    restart(behind, afterMs);
+    // Just before the copy is used.
+    this.#later(afterMs - 1, () => {
+      for (const node of witnesses) restart(node, hiddenTimeouts * plan.raft.electionTimeoutMs);
+    });
   }
 
   #use(copied: Copied): void {

@@ -1,6 +1,6 @@
 import { Prng } from "../prng.js";
 import { drawFault, drawPlan } from "./draw-plan.js";
-import type { Plan } from "./plan.js";
+import type { Fault, Plan } from "./plan.js";
 
 const frequentKinds = ["wipe", "setBack", "twin", "move", "replace", "crash", "partition"] as const;
 const moreOfEachMax = 4;
@@ -21,10 +21,29 @@ export function drawDirectoryPlan(seed: number): Plan {
       drawFault(random, kind, random.between(0, faultyMs), scope),
     );
   });
+  const rollback = voters === 3 && drawRollback(new Prng(seed).split("rollback"), raft);
   const thinkMs = Math.max(workload.thinkMs, thinkMsMin);
   return {
     ...plan,
     workload: { ...workload, clients: 2, routedClients: 1, thinkMs, paddingBytes: 0 },
-    faults: [...plan.faults, ...more].sort((a, b) => a.atMs - b.atMs),
+    faults: rollback ? [rollback] : [...plan.faults, ...more].sort((a, b) => a.atMs - b.atMs),
+  };
+}
+
+/**
+ * Sometimes draws a rollback that no running member can notice. It is the only fault of its plan,
+ * because it needs two elections and some writes to go well.
+ */
+function drawRollback(random: Prng, { electionTimeoutMs }: Plan["raft"]): Fault | undefined {
+  if (!random.chance(0.2)) return undefined;
+  return {
+    kind: "setBack",
+    atMs: random.between(2, 3) * electionTimeoutMs,
+    target: random.between(0, 3),
+    afterMs: random.between(2, 4) * electionTimeoutMs,
+    level: random.pick(["files", "volume"] as const),
+    whileRunning: random.chance(0.3),
+    awaitsWitnesses: false,
+    hidesWitnesses: true,
   };
 }

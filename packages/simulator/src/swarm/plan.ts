@@ -95,6 +95,11 @@ export type Fault = { readonly atMs: number } & (
       readonly whileRunning?: boolean;
       /** Whether the copy is held back until it cannot lose writes. @defaultValue true */
       readonly awaitsWitnesses?: boolean;
+      /**
+       * Whether one other voter is down from the copy on, and is then the only node that the copy
+       * meets for a while. @defaultValue false
+       */
+      readonly hidesWitnesses?: boolean;
     }
   /**
    * Deletes an initial member's data and restarts it with the same settings. With `any`, it does so
