@@ -43,8 +43,7 @@ export function jsonGateway(setup: GatewaySetup): ServeHttp {
   const serveCall = (call: HttpCall): void => {
     serve(setup, call)
       .catch((error: unknown) => {
-        const isCanceled = call.signal.aborted && error === call.signal.reason;
-        if (!isCanceled && !isAnswer(error)) setup.onBug(error, call.path);
+        if (!isAnswer(error)) setup.onBug(error, call.path);
         const told = jsonError(error);
         const status = httpStatusOf(told);
         if (status === 401)

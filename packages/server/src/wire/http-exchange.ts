@@ -88,7 +88,7 @@ export class HttpExchange implements HeldRequest {
     const { requestBytesMax, serve } = this.#setup;
     if (this.#body.heldBytes + part.length > requestBytesMax) {
       this.refuse(413, tooLarge(requestBytesMax));
-      return this.#gone.abort();
+      return this.#gone.abort(callerGone());
     }
     this.#body.push(part, isLast);
     if (!isLast || this.#state !== "receiving") return;
@@ -109,7 +109,7 @@ export class HttpExchange implements HeldRequest {
   /** Called when the response has been sent or the client has gone away. */
   closed(): void {
     this.#finish();
-    this.#gone.abort();
+    this.#gone.abort(callerGone());
   }
 
   #call(body: Uint8Array, input?: RequestBody): HttpCall {
