@@ -36,8 +36,8 @@ export async function untilStopSignal(
 }
 
 /**
- * Runs `serve` again whenever the node stops in order to replace its data. Each restart either gets a
- * new data directory from the leader or fails, so this cannot spin.
+ * Runs `serve` again whenever the node stops in order to replace its data. The next startup then gets a
+ * new data directory from the leader, or fails.
  */
 export async function rejoining(serve: () => Promise<void>, signal: AbortSignal): Promise<void> {
   for (;;) {

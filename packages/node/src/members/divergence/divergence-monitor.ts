@@ -33,7 +33,7 @@ export interface DivergenceMonitorSetup {
 
 /**
  * Compares this node's log and state with the reports of the other members, and decides by majority
- * which side of a difference may go on (rule: divergence).
+ * which members may keep serving (rule: divergence).
  */
 export class DivergenceMonitor {
   /** Set while some member differs from this node. */

@@ -3,7 +3,7 @@ import { coversTerm, type LogSummary } from "./log-summary.js";
 
 export interface LeaderCheckSetup {
   readonly ownLog: () => LogSummary;
-  /** Returns a member's latest summary. There is none if it runs an older version. */
+  /** Returns a member's latest summary. Older versions do not send one. */
   readonly logOf: (id: NodeId) => LogSummary | undefined;
   /** Asks a member for a new summary. Never rejects. */
   readonly refresh: (id: NodeId) => Promise<unknown>;
