@@ -1,5 +1,5 @@
 /**
- * Sets the version of all packages, or publishes them. See docs/releasing.md for the full process.
+ * Sets the version of all packages, or publishes them. See docs/internals/releasing.md for the full process.
  *
  *   node tools/build/release.mjs VERSION                updates manifests, lock, images, changelog
  *   node tools/build/release.mjs --next VERSION         starts work on the version after a release

@@ -23,11 +23,11 @@ import {
   findMapMismatches,
   findNetworkImports,
 } from "./tidy/layers.js";
+import { findDeadLinks } from "./tidy/links.js";
 import { findRepeatedSizes, findStrayConnections } from "./tidy/network.js";
 import { findImpurity } from "./tidy/purity.js";
 import { sourceFile, type Violation } from "./tidy/source.js";
 import {
-  findDeadLinks,
   findDefaultExports,
   findLeftovers,
   findLockGaps,
@@ -117,8 +117,8 @@ describe("the sources of this checkout", () => {
     expect(deprecated.size).toBe(156);
   });
 
-  it("cite only design rules that docs/design-rules.md defines and links to a test", () => {
-    const designRules = readText("docs/design-rules.md");
+  it("cite only design rules that docs/internals/design-rules.md defines and links to a test", () => {
+    const designRules = readText("docs/internals/design-rules.md");
     const rules = ruleNames(designRules);
     const paths = listPaths().filter(
       (path) => /\.(?:ts|mjs|md|proto|txt)$/.test(path) && !/\/released\/|\/tidy\//.test(path),
@@ -142,6 +142,6 @@ describe("the sources of this checkout", () => {
 
   it("have no dead links", () => {
     const pages = listPaths().filter((path) => path.endsWith(".md"));
-    expectNone(pages.flatMap((path) => findDeadLinks(path, readText(path), exists)));
+    expectNone(pages.flatMap((path) => findDeadLinks(path, readText(path), { exists, readText })));
   });
 });

@@ -1,6 +1,6 @@
 /**
  * Records a release's compatibility baseline from a clean build of its commit. See
- * docs/releasing.md.
+ * docs/internals/releasing.md.
  *
  *   node tools/checks/compatibility/record-main.mjs VERSION
  */

@@ -8,7 +8,7 @@
 
 /**
  * Every release, oldest first. All compatibility checks and the upgrade steps of CI iterate over this
- * list; docs/releasing.md explains how to add to it. Plain JavaScript, so that scripts can import it
+ * list; docs/internals/releasing.md explains how to add to it. Plain JavaScript, so that scripts can import it
  * without a build.
  *
  * @type {readonly ReleaseEntry[]}

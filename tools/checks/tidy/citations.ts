@@ -1,6 +1,6 @@
 import { lineAt, type Violation } from "./source.js";
 
-/** Returns the names of the rules in docs/design-rules.md. */
+/** Returns the names of the rules in docs/internals/design-rules.md. */
 export function ruleNames(designRules: string): Set<string> {
   return new Set([...designRules.matchAll(/^### ([a-z-]+)$/gm)].map(([, name = ""]) => name));
 }
@@ -22,7 +22,7 @@ export function findBadCitations(
   return [...unknown, ...text.matchAll(byNumber)].map((match) => ({
     path,
     line: lineAt(text, match.index),
-    message: `cites "${match[0]}", which docs/design-rules.md does not define`,
+    message: `cites "${match[0]}", which docs/internals/design-rules.md does not define`,
   }));
 }
 

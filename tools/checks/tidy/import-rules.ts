@@ -1,5 +1,5 @@
+import { posix } from "node:path";
 import type { ImportStatement, SourceFile, Violation } from "./source.js";
-import { resolveFrom } from "./text-rules.js";
 
 /** The package.json fields that the rules need. */
 export interface Manifest {
@@ -134,8 +134,7 @@ export function resolveImport(
   paths: ReadonlySet<string>,
 ): string | undefined {
   if (!specifier.startsWith(".")) return undefined;
-  const target = resolveFrom(from.split("/").slice(0, -1), specifier);
-  if (target === undefined) return undefined;
+  const target = posix.join(posix.dirname(from), specifier);
   const source = target.replace(/\.js$/, ".ts");
   return [target, source, source.replace("/dist/", "/src/")].find((path) => paths.has(path));
 }

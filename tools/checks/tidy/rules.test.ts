@@ -11,7 +11,6 @@ import { findRepeatedSizes, findStrayConnections } from "./network.js";
 import { findImpurity } from "./purity.js";
 import { sourceFile } from "./source.js";
 import {
-  findDeadLinks,
   findDefaultExports,
   findLeftovers,
   findLockGaps,
@@ -305,17 +304,6 @@ describe("findLockGaps", () => {
     const nested = "node_modules/tool/node_modules/@tool/mac";
     const text = lock({ "node_modules/tool": tool, "node_modules/@tool/linux": {}, [nested]: {} });
     expect(findLockGaps("package-lock.json", text)).toEqual([]);
-  });
-});
-
-describe("findDeadLinks", () => {
-  it("finds relative links that are dead or point outside the checkout", () => {
-    const text = "[a](b.md) [c](../x.md#part) [d](https://x.org) [e](#here) [f](../../y)";
-    const found = findDeadLinks("docs/a.md", text, (path) => path === "x.md");
-    expect(found.map(({ message }) => message)).toEqual([
-      "dead link to b.md",
-      "dead link to ../../y",
-    ]);
   });
 });
 

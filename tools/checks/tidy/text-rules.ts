@@ -62,33 +62,6 @@ export function findLockGaps(path: string, text: string): Violation[] {
   );
 }
 
-/** Finds dead relative links in a Markdown file. `exists` takes a path from the root. */
-export function findDeadLinks(
-  path: string,
-  text: string,
-  exists: (path: string) => boolean,
-): Violation[] {
-  const folder = path.split("/").slice(0, -1);
-  return [...text.matchAll(/\]\((?!https?:|#|mailto:)([^)#\s]+)(?:#[^)]*)?\)/g)].flatMap(
-    (match) => {
-      const target = resolveFrom(folder, match[1]!);
-      if (target !== undefined && exists(target)) return [];
-      return [{ path, line: lineAt(text, match.index), message: `dead link to ${match[1]}` }];
-    },
-  );
-}
-
-/** Joins a relative path to a folder; `undefined` when it leaves the root. */
-export function resolveFrom(folder: readonly string[], relative: string): string | undefined {
-  const parts = [...folder];
-  for (const part of relative.split("/")) {
-    if (part === "." || part === "") continue;
-    if (part !== "..") parts.push(part);
-    else if (parts.pop() === undefined) return undefined;
-  }
-  return parts.join("/");
-}
-
 const startsSomething = /^(?:node:(?:net|tls|https?|http2|child_process)|@grpc\/grpc-js)$/;
 
 /** Tests that use sockets or processes belong in their package's `test` folder. */

@@ -30,7 +30,7 @@ export interface Check {
 
 const safety: readonly Property[] = ["writesSurvive", "oneLeaderPerTerm", "onlyRecordedCount"];
 
-/** docs/model.md has a row for each of these. */
+/** docs/internals/model.md has a row for each of these. */
 export const CHECKS: readonly Check[] = [
   {
     name: "founding",

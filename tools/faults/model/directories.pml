@@ -1,5 +1,5 @@
 /*
- * Starts, copies and replacement of the data directories of three voters. docs/model.md lists the
+ * Starts, copies and replacement of the data directories of three voters. docs/internals/model.md lists the
  * properties, the assumptions and what is left out.
  *
  * Any step may be delayed forever, which covers every partition and every member that is down.

@@ -6,7 +6,7 @@ import { RELEASES, VERSIONS, versionsBefore } from "../releases.mjs";
 import { describeFixtures, fixturesOf } from "./describe-fixtures.js";
 import { SCENARIOS } from "./write-scenarios.js";
 
-it("has fixtures in the current storage format (see docs/releasing.md)", () => {
+it("has fixtures in the current storage format (see docs/internals/releasing.md)", () => {
   const today = { log: FORMAT_VERSION, directory: DIRECTORY_FORMAT, snapshot: SNAPSHOT_FORMAT };
   expect(RELEASES.map(({ formats }) => formats)).toContainEqual(today);
 });

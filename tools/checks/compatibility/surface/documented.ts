@@ -10,7 +10,7 @@ import type { Product } from "./product.js";
  */
 const command =
   /(?:^|[\s`(])((?:d-engine|npm (?:start|test|run (?:cluster|example:\w+)))(?: (?:"[^"]*"|'[^']*'|[^\s"'`|;&<>#()]+))*)/g;
-/** Pages for contributors, not users. */
+/** Pages for contributors, not users. Later releases keep most of them in a subfolder. */
 const forDevelopers =
   /^(?:docs\/(?:testing|mutations|releasing|benchmarks|soak)\.md|CHANGELOG\.md)$/;
 
