@@ -1,10 +1,10 @@
 import { listPaths, readText } from "../tidy/checkout.js";
 import { type Block, blocksOf } from "./blocks.js";
 
-/** Lists the pages whose blocks are run or checked, sorted. */
+/** Lists the pages whose blocks are run or checked, sorted. The API reference has only fragments. */
 export function listPages(): string[] {
   return listPaths().filter((path) =>
-    /^(?:README|docs\/.+|deploy\/.+|packages\/[\w-]+\/README)\.md$/.test(path),
+    /^(?:README|docs\/(?!api\/).+|deploy\/.+|packages\/[\w-]+\/README)\.md$/.test(path),
   );
 }
 

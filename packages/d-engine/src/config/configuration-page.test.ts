@@ -9,7 +9,7 @@ import { CONFIG_DEFAULTS, SETTINGS } from "./schema.js";
 import { readToml } from "./toml-file.js";
 
 describe("docs/configuration.md", () => {
-  it("matches the schema (regenerate with npm run config-page)", () => {
+  it("matches the schema (regenerate with npm run reference)", () => {
     const page = join(import.meta.dirname, "../../../../docs/configuration.md");
     expect(readFileSync(page, "utf8")).toBe(configurationPage());
   });

@@ -1,7 +1,7 @@
 import { execFileSync } from "node:child_process";
 
 /** The pages whose blocks are run or checked, as in `tools/checks/readme/pages.ts`. */
-const pages = /^(?:README|docs\/.+|deploy\/.+|packages\/[\w-]+\/README)\.md$/;
+const pages = /^(?:README|docs\/(?!api\/).+|deploy\/.+|packages\/[\w-]+\/README)\.md$/;
 /** Helpers that the tests of the examples import from elsewhere in the repository. */
 const helpers = /from "\.\.\/(packages\/[\w./-]+)\.js"/g;
 
