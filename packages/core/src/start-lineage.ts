@@ -2,7 +2,10 @@ import type { DirectoryStart } from "./ports/storage-engine.js";
 
 /** How many hexadecimal digits of each earlier incarnation's nonce are kept. */
 const digits = 6;
-/** How many earlier incarnations to keep. The list is sent in every handshake. */
+/**
+ * How many earlier incarnations to keep. The list is sent in every handshake. A count alone would
+ * not reveal a restored directory, because restarts bring the count ahead again.
+ */
 const startsMax = 64;
 const wellFormed = new RegExp(`^(?:[0-9a-f]{${digits}}){1,${startsMax}}$`);
 

@@ -15,7 +15,7 @@ export function isKilled({ test, simulator }: MutationResult): boolean {
   return test !== undefined || simulator?.kind === "killed";
 }
 
-/** Formats the results as a Markdown table. docs/internals/mutations.md summarizes such runs. */
+/** Formats the results as a Markdown table. */
 export function reportTable(results: readonly MutationResult[]): string {
   const rows = [["Bug", "Breaks", "Tests", "Simulator"]];
   for (const { name, breaks, test, simulator } of results) {

@@ -19,7 +19,10 @@ export type Route = "leader" | "any";
 export class LeaderCache {
   #seeds: () => readonly string[];
   #members: readonly KnownNode[] = [];
-  /** The previous address of each moved member, kept while it is still connected. */
+  /**
+   * The previous address of each moved member, kept while it is still connected, because this
+   * client may be unable to reach the new one.
+   */
   #former: readonly KnownNode[] = [];
   #leader: KnownNode | undefined;
   /** Index into `addresses`. Advances when the current node fails. */

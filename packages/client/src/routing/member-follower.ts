@@ -33,6 +33,9 @@ const retries = { firstMs: 2_000, maxMs: 120_000 };
  *
  * Timers and connections refer to this object only weakly, so it ends with a client that its program
  * has dropped without closing it.
+ *
+ * The report is an HTTP/2 PING with a fixed payload. A membership stream per client would count
+ * against the node's limits, and polling would be either slow or costly.
  */
 export class MemberFollower {
   readonly #setup: MemberFollowerSetup;

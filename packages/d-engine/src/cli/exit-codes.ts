@@ -13,6 +13,7 @@ export const EXIT = Object.freeze({
   lost: 5,
   /**
    * `start` only: a restart will fail the same way until the problem reported on stderr is fixed.
+   * Supervisors do not read logs, and would otherwise restart a removed node forever.
    */
   final: 6,
 });

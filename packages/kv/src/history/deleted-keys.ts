@@ -4,6 +4,9 @@ import { ascending, descending } from "../records/merged-records.js";
 /**
  * Lazily yields the keys of `range` that occur in any of the lists, in order and once each. Every
  * list must be sorted and free of duplicates.
+ *
+ * Each history chunk sorts its own deleted keys, so a page of the past costs one search per later
+ * chunk. A single tree of all deleted keys would slow down every lock release.
  */
 export function keysInOrder(
   lists: readonly (readonly string[])[],

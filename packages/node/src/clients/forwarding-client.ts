@@ -38,8 +38,8 @@ export interface ForwardingClientSetup {
 
 /**
  * Client for an engine in a multi-node cluster. It serves calls in memory where the local node can,
- * and forwards the rest to the current leader. Servers never forward, so a call takes at most one
- * hop and cannot loop.
+ * and forwards the rest to the current leader. d-engine's own gRPC services never forward, so a
+ * call takes at most one hop and cannot loop.
  */
 export class ForwardingClient extends EncodingClient {
   protected readonly clock: Clock;

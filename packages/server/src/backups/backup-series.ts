@@ -103,6 +103,10 @@ export class BackupSeries {
     await this.#confirm(target, backup, [...own, backup], signal);
   }
 
+  /**
+   * The cluster id alone does not prove ownership, because a cluster that is wiped and bootstrapped
+   * again has the same one.
+   */
   #isOurs(facts: BackupFacts | undefined): boolean {
     const { node } = this.#setup;
     return facts?.clusterId === node.clusterId && node.authors().includes(facts.author);

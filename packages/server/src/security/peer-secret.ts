@@ -7,6 +7,9 @@ const proofKey = "x-d-engine-proof";
 /**
  * Proves that a node knows the cluster secret without sending it. The proof is an HMAC-SHA256 of
  * the node's identity. An eavesdropper can replay it, so use TLS on untrusted networks.
+ *
+ * A certificate alone does not prove membership, because a company's authority usually signs
+ * clients too. The proof does not cover the cluster id, which a joining node cannot know yet.
  */
 export class PeerSecret implements PeerProof {
   readonly #secret: string;

@@ -23,6 +23,11 @@ export interface BackupSource {
 
 const checkVerifyBackup = declareCall("verifyBackup", { path: isText });
 
+/*
+ * A backup is a snapshot (one `d_engine.common.Snapshot` message) followed by one more record, the
+ * seal. Its key is the byte `SNAPSHOT_NAMESPACE.backupSeal`, and its value is the SHA-256 of all
+ * bytes before the record.
+ */
 const digestBytes = 32;
 const seal = encodeSnapshotRecords([
   { key: Uint8Array.of(SNAPSHOT_NAMESPACE.backupSeal), value: new Uint8Array(digestBytes) },

@@ -14,6 +14,9 @@ export interface HeldRequest {
  *
  * A leader's entry may exceed this node's limits, and must arrive all the same. One such message
  * at a time is exempt. A newer one evicts it, as a former leader may have stopped in mid-message.
+ *
+ * Flow control cannot enforce this limit: a connection whose window is full of partial messages
+ * would never complete one.
  */
 export class RequestMemory {
   readonly #bytesMax: number;

@@ -29,6 +29,8 @@ export interface MonitorSetup {
 /**
  * Holds the lock of a pinned directory and checks the directory once a second. If a file needed for
  * a restart is gone, it stops the store. If only lock files are gone, it restores them.
+ *
+ * It polls because `fs.watch` would fire at every write and miss the move of a parent directory.
  */
 export class DirectoryMonitor implements DirectoryLock {
   readonly #setup: MonitorSetup;

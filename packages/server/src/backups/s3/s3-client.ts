@@ -36,7 +36,11 @@ const defaultTimeouts = { silenceMs: 30_000, totalMs: 15 * 60_000 };
 const xmlBytesMax = 8 * 1024 * 1024;
 const lastRequestMs = 1_000;
 
-/** Sends signed requests to one bucket, and retries those that fail for a transient reason. */
+/**
+ * Sends signed requests to one bucket, and retries those that fail for a transient reason.
+ *
+ * Backups need only a few operations, and an SDK would be too large for the package.
+ */
 export class S3Client {
   readonly #bucket: string;
   readonly #access: S3Access;
