@@ -1,7 +1,8 @@
-import { readFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import type { Measurement } from "./judge/figures.js";
 import type { MachineFacts } from "./machine/describe.js";
 import type { MachineUse } from "./machine/machine-watch.js";
+import type { Table } from "./report/scenario-table.js";
 import type { ScenarioName } from "./scenarios/index.js";
 
 /** Increment when older result files become unreadable. */
@@ -19,6 +20,13 @@ export interface ScenarioResult {
   readonly disturbances: readonly string[];
 }
 
+/** The output of `bench jobs`, which has a table of its own. */
+export interface JobsResult extends Pick<ScenarioResult, "title" | "notes" | "disturbances"> {
+  readonly table: Table;
+  /** One sentence for each subject that has a lower rate than BullMQ on Valkey. */
+  readonly losses: readonly string[];
+}
+
 /** The output of `--json FILE`, from which tables, plots and verdicts are built. */
 export interface BenchResult {
   readonly format: number;
@@ -31,6 +39,7 @@ export interface BenchResult {
   readonly scenarios: Readonly<Partial<Record<ScenarioName, ScenarioResult>>>;
   /** The error message of each failed scenario. */
   readonly failures: Readonly<Partial<Record<ScenarioName, string>>>;
+  readonly jobs?: JobsResult;
 }
 
 /** Adds the format version. */
@@ -45,4 +54,8 @@ export function readBenchResult(path: string): BenchResult {
   throw new Error(
     `${path} has format ${result.format}, but this version reads ${FORMAT}; rerun the benchmark`,
   );
+}
+
+export function writeBenchResult(path: string, result: BenchResult): void {
+  writeFileSync(path, `${JSON.stringify(result, undefined, 1)}\n`);
 }

@@ -57,8 +57,8 @@ it("npm run bench -- jobs with --quick prints a figure for every subject, and cl
       stdout
         .split("\n")
         .find((line) => line.includes("Jobs/s"))
-        ?.split("|") ?? [];
-    const figures = cells.slice(2, 2 + subjects.length);
+        ?.split(/ {2,}/) ?? [];
+    const figures = cells.slice(1, 1 + subjects.length);
     expect(figures).toEqual(subjects.map(() => expect.stringMatching(/^ *[1-9]/)));
     expect(readdirSync(dir)).toEqual([]);
   } finally {

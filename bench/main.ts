@@ -29,14 +29,14 @@ Usage: npm run bench -- [SCENARIO]… [options]
        npm run bench -- jobs [ROW]… [options]
        npm run bench -- report FILE
 
-Default scenarios (35 minutes in total, longer on a busy machine):
+Default scenarios (50 minutes in total, longer on a busy machine):
 ${list(names.filter((name) => !ON_REQUEST.includes(name)))}
 
 Run only when named:
 ${list(ON_REQUEST)}
 
-  --compare etcd       also measure the etcd in PATH (Debian: etcd-server), through the npm client
-                       etcd3 and, with golang-go and golang-etcd-server-dev, through its own client
+  --compare etcd       also measure the etcd in PATH (npm run etcd-reference builds 3.6), through the
+                       npm client etcd3 and, with Go and golang-etcd-server-dev, through its own client
   --compare antietcd   also measure that npm package; can be combined with etcd
   --compare valkey     in one-machine, also measure the valkey-server in PATH, through ioredis
   --compare sqlite     in one-machine, also measure better-sqlite3. Install the packages of both
@@ -56,7 +56,7 @@ regress   reruns the last release's scenarios from bench/results and compares th
           0 not slower, 1 slower, 2 nothing to compare with, 3 undecided because the machine was busy.
 scale     measures the cost of calls in stores of these sizes. Exits with 1 if a cost that should be
           constant grows with the store, or any cost grows faster than the number of keys.
-report    writes a run's tables and plots into docs/benchmarks.md.
+report    generates docs/benchmarks.md from a run's results.
 ${JOBS_HELP}`;
 
 async function main(args: readonly string[]): Promise<number> {

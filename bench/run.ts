@@ -1,5 +1,9 @@
-import { writeFileSync } from "node:fs";
-import { type BenchResult, benchResult, type ScenarioResult } from "./bench-result.js";
+import {
+  type BenchResult,
+  benchResult,
+  type ScenarioResult,
+  writeBenchResult,
+} from "./bench-result.js";
 import { describeCommit, describeMachine } from "./machine/describe.js";
 import { disturbances, MachineWatch, processorCount } from "./machine/machine-watch.js";
 import { SCENARIOS, type ScenarioName } from "./scenarios/index.js";
@@ -44,9 +48,7 @@ export async function run(
       progress(`FAILED: ${reason}`);
     }
     // Save after each scenario, so that an interrupted run keeps its results.
-    if (settings.json !== undefined) {
-      writeFileSync(settings.json, `${JSON.stringify(result, undefined, 1)}\n`);
-    }
+    if (settings.json !== undefined) writeBenchResult(settings.json, result);
   }
   return result;
 }

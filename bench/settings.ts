@@ -26,7 +26,7 @@ const fullScale: Scale = {
   eventWatchers: 1_000,
   growthKeys: [1_000, 10_000, 100_000, 1_000_000],
   manyKeys: 1_000_000,
-  kills: 200,
+  kills: 100,
   leases: 10_000,
   expiries: 100_000,
   catchUpBytes: 2 ** 30,

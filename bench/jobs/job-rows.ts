@@ -27,6 +27,8 @@ export interface JobRow {
   readonly what: string;
   readonly figures: Partial<Record<Subject, string>>;
   readonly target: string;
+  /** The name of the load, for each subject that has a lower rate than BullMQ on Valkey. */
+  readonly slower?: Partial<Record<Subject, string>>;
 }
 
 export type Measure = (context: JobContext) => Promise<readonly JobRow[]>;

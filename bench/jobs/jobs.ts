@@ -1,8 +1,8 @@
 import { parseArgs } from "node:util";
-import { describeMachine } from "../machine/describe.js";
+import { type JobsResult, readBenchResult, writeBenchResult } from "../bench-result.js";
 import { disturbances, MachineWatch, processorCount } from "../machine/machine-watch.js";
 import { findValkey } from "../peers/valkey-server.js";
-import { markdownTable } from "../report/page.js";
+import { printTable } from "../report/print.js";
 import { positive } from "../settings.js";
 import { createWorkspace } from "../workspace.js";
 import { idle, memory } from "./at-rest.js";
@@ -41,9 +41,10 @@ const full = {
 const quick = { repetitions: "1", seconds: "0.05", backlog: "2000", shapes: "2x4" };
 
 export const JOBS_HELP = `jobs      measures job queues next to BullMQ on the valkey-server or redis-server in PATH, and prints
-          a Markdown table. Rows: ${Object.keys(DEFAULT_ROWS).join(", ")};
+          a table. Rows: ${Object.keys(DEFAULT_ROWS).join(", ")};
           valkey-recovery takes a minute and runs only when named. It takes --quick, --repetitions,
           --seconds (default ${full.seconds}), --profile and --dir, and:
+  --json FILE          add the table to the results of a run in FILE
   --subjects A,B       any of ${[...SUBJECT_NAMES.keys()].join(", ")} (default all)
   --shapes PxS,…       processes and slots of each, for throughput (default ${full.shapes})
   --backlog N          jobs in the large backlog (default ${full.backlog}); memory uses a tenth as many
@@ -51,7 +52,8 @@ export const JOBS_HELP = `jobs      measures job queues next to BullMQ on the va
 
 /** Measures the named rows and prints them. Returns exit code 1 if any of them failed. */
 export async function jobs(args: readonly string[]): Promise<number> {
-  const { rows, dir, ...settings } = parseJobs(args);
+  const { rows, dir, json, ...settings } = parseJobs(args);
+  const run = json === undefined ? undefined : readBenchResult(json);
   const valkey = findValkey();
   if (valkey === undefined && settings.subjects.includes("BullMQ on Valkey")) {
     throw new RangeError(
@@ -74,19 +76,38 @@ export async function jobs(args: readonly string[]): Promise<number> {
       progress(`FAILED: ${error instanceof Error ? error.stack : error}`);
     }
   }
-  const lines = measured.map(({ what, figures, target }) => [
+  const peer = valkey && `${valkey.program} ${valkey.version} ran with appendfsync always.`;
+  const result = resultOf(measured, peer, disturbances(machine.end(), processorCount()));
+  printTable(result.table);
+  for (const note of result.notes) console.log(note);
+  for (const reason of result.disturbances) console.log(`Disturbed: ${reason}.`);
+  if (json !== undefined && run !== undefined) writeBenchResult(json, { ...run, jobs: result });
+  return hasFailed ? 1 : 0;
+}
+
+function resultOf(
+  measured: readonly JobRow[],
+  peer: string | undefined,
+  disturbances: readonly string[],
+): JobsResult {
+  const rows = measured.map(({ what, figures, target }) => [
     what,
     ...SUBJECTS.map((subject) => figures[subject] ?? "–"),
     target,
   ]);
-  console.log(markdownTable({ header: ["Measurement", ...SUBJECTS, "Target"], rows: lines }));
-  const { node, processors, processor } = describeMachine();
-  const peer = valkey === undefined ? "" : `, ${valkey.program} ${valkey.version}`;
-  console.log(`\nNode.js ${node}${peer}, ${processors} processors (${processor}).`);
-  for (const reason of disturbances(machine.end(), processorCount())) {
-    console.log(`Disturbed: ${reason}.`);
-  }
-  return hasFailed ? 1 : 0;
+  const losses = SUBJECTS.flatMap((subject) => {
+    const lost = measured.flatMap(({ slower }) => slower?.[subject] ?? []);
+    const where = `Job queues: \`${subject}\` is slower than BullMQ on Valkey`;
+    return lost.length === 0 ? [] : [`${where} with ${lost.join(", ")} processes × slots.`];
+  });
+  const method = "Jobs have 256 bytes and an empty handler. Each store has a process of its own.";
+  return {
+    title: "Job queues",
+    table: { header: ["Measurement", ...SUBJECTS, "Target"], rows },
+    notes: [method, ...(peer === undefined ? [] : [peer])],
+    disturbances,
+    losses,
+  };
 }
 
 function parseJobs(args: readonly string[]) {
@@ -103,6 +124,7 @@ function parseJobs(args: readonly string[]) {
       shapes: text,
       backlog: text,
       profile: text,
+      json: text,
     },
   });
   const given = { ...(values.quick ? quick : full), ...values };
@@ -110,6 +132,7 @@ function parseJobs(args: readonly string[]) {
   return {
     rows: names.map((name) => [name, choose("row", ROWS, name)] as const),
     dir: given.dir,
+    json: given.json,
     subjects: given.subjects.split(",").map((name) => choose("subject", SUBJECT_NAMES, name)),
     repetitions: Math.ceil(positive("repetitions", given.repetitions)),
     durationMs: 1000 * positive("seconds", given.seconds),

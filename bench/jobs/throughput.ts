@@ -65,12 +65,14 @@ async function measureShape(
   }
   const reference = rates.get("BullMQ on Valkey")?.slice(1);
   const figures: JobRow["figures"] = {};
+  const slower: JobRow["slower"] = {};
   for (const [subject, [, ...measured]] of rates) {
     const isCompared = reference !== undefined && subject !== "BullMQ on Valkey";
-    const ratio = isCompared ? ` (${times(medianRatio(measured, reference))}×)` : "";
-    figures[subject] = summary(measured, rate) + ratio;
+    const ratio = isCompared ? medianRatio(measured, reference) : undefined;
+    figures[subject] = summary(measured, rate) + (ratio === undefined ? "" : ` (${times(ratio)}×)`);
+    if (ratio !== undefined && ratio < 1) slower[subject] = `${processes} × ${slots}`;
   }
-  return { what, figures, target: processes * slots === 1 ? "0.5×" : "0.8×; backend 0.5×" };
+  return { what, figures, slower, target: processes * slots === 1 ? "0.5×" : "0.8×; backend 0.5×" };
 }
 
 function jobsFor({ durationMs }: JobContext, perSecond: number): number {

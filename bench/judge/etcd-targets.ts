@@ -12,7 +12,7 @@ export const ETCD_TARGETS: readonly Target[] = clusters.flatMap(({ scenario, whe
   const target = (what: string, figure: Target["figure"], bound: Target["bound"]): Target => {
     const compared = figure === "perSecond" ? "to etcd" : "CPU time of the nodes to etcd's";
     const row = `etcd's client, ${where}: ${what}, ${compared}`;
-    return { id: `${scenario}, ${what}, ${figure}`, row, scenario, what, ...sides, figure, bound };
+    return { row, scenario, what, ...sides, figure, bound };
   };
   const calls = operations.flatMap((operation) => [
     target(`${operation}, 1 caller`, "perSecond", { atLeast: 1 }),

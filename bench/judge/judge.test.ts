@@ -36,7 +36,6 @@ function singleNode(ofLimit: readonly number[], speed = 1, disturbances: string[
 }
 
 const target: Target = {
-  id: "limit",
   row: "puts",
   scenario: "single-node",
   what,
@@ -52,7 +51,7 @@ describe("a performance target", () => {
     {
       name: "only one repetition meets it",
       ratios: [0.5, 0.5, 0.62, 0.5, 0.5],
-      verdict: "unclear",
+      verdict: "missed, within noise",
     },
     { name: "no repetition meets it", ratios: [0.5, 0.55, 0.52, 0.5, 0.59], verdict: "missed" },
   ])("is $verdict when $name", ({ ratios, verdict }) => {
@@ -62,14 +61,6 @@ describe("a performance target", () => {
   it("is not measured when its reference is missing", () => {
     const [judged] = judge(singleNode([1, 1, 1, 1, 1]), [{ ...target, to: "etcd, own client" }]);
     expect(judged?.verdict).toBe("not measured");
-  });
-
-  it("counts as reached when the alternative target named in allowedBy is reached", () => {
-    const tenfold = { ...target, id: "tenfold", bound: { atLeast: 10 }, allowedBy: "limit" };
-    const judged = judge(singleNode([0.7, 0.7, 0.7, 0.7, 0.7]), [tenfold, target]);
-    expect(judged[0]).toMatchObject({ verdict: "reached", by: "puts" });
-    const missed = judge(singleNode([0.3, 0.3, 0.3, 0.3, 0.3]), [tenfold, target]);
-    expect(missed[0]).toMatchObject({ verdict: "missed" });
   });
 
   it("is flagged as disturbed when other processes used the machine", () => {

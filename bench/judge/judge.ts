@@ -4,16 +4,14 @@ import { type Estimate, estimate, findMeasurement, ratios } from "./ratios.js";
 import { quantile } from "./statistics.js";
 import { TARGETS, type Target } from "./targets.js";
 
-/** `unclear` means that the median misses the target, but within the measurement noise. */
-export type Verdict = "reached" | "unclear" | "missed" | "not measured";
+/** The median decides. A miss is within noise if the confidence interval includes the target. */
+export type Verdict = "reached" | "missed, within noise" | "missed" | "not measured";
 
 export interface Judgement {
   readonly target: Target;
   readonly verdict: Verdict;
   /** Absent if the target was not measured. */
   readonly value?: Estimate;
-  /** The other target whose success makes this target count as reached. */
-  readonly by?: string;
   /** Whether other processes used the machine during the run. */
   readonly isDisturbed: boolean;
 }
@@ -23,20 +21,13 @@ export function judge(
   { scenarios }: Pick<BenchResult, "scenarios">,
   targets: readonly Target[] = TARGETS,
 ): readonly Judgement[] {
-  const alone = targets.map((target): Judgement => {
+  return targets.map((target): Judgement => {
     const scenario = scenarios[target.scenario];
     const isDisturbed = (scenario?.disturbances.length ?? 0) > 0;
     const values = scenario === undefined ? [] : valuesFor(target, scenario.measurements);
     if (values.length === 0) return { target, verdict: "not measured", isDisturbed };
     const value = over(values, target);
     return { target, verdict: verdictOf(value, target.bound), value, isDisturbed };
-  });
-  return alone.map((judgement) => {
-    const { allowedBy } = judgement.target;
-    if (allowedBy === undefined || judgement.value === undefined) return judgement;
-    const other = alone.find(({ target }) => target.id === allowedBy);
-    if (judgement.verdict === "reached" || other?.verdict !== "reached") return judgement;
-    return { ...judgement, verdict: "reached", by: other.target.row };
   });
 }
 
@@ -61,5 +52,5 @@ function verdictOf({ median, low, high }: Estimate, bound: Target["bound"]): Ver
   const isReached = (value: number) =>
     "atLeast" in bound ? value >= bound.atLeast : value < bound.below;
   if (isReached(median)) return "reached";
-  return isReached(low) || isReached(high) ? "unclear" : "missed";
+  return isReached(low) || isReached(high) ? "missed, within noise" : "missed";
 }

@@ -4,7 +4,6 @@ import type { FigureName } from "./figures.js";
 
 /** A performance target, usually a ratio to a reference in the same run. */
 export interface Target {
-  readonly id: string;
   /** The label in reports. */
   readonly row: string;
   readonly scenario: ScenarioName;
@@ -15,8 +14,6 @@ export interface Target {
   /** How to aggregate the repetitions. Default: the median. */
   readonly over?: "p99" | "highest";
   readonly bound: { readonly atLeast: number } | { readonly below: number };
-  /** The id of a raw-limit target that, if reached, also satisfies this one. */
-  readonly allowedBy?: string;
 }
 
 const perSecond = "perSecond";
@@ -25,7 +22,6 @@ const one = "put, 1 caller";
 
 const singleNode: readonly Target[] = [
   {
-    id: "one-node-1000",
     row: "puts on one node, 1000 callers, to the raw limit",
     scenario: "single-node",
     what: many,
@@ -35,7 +31,6 @@ const singleNode: readonly Target[] = [
     bound: { atLeast: 0.6 },
   },
   {
-    id: "one-node-1",
     row: "the same with 1 caller",
     scenario: "single-node",
     what: one,
@@ -45,7 +40,6 @@ const singleNode: readonly Target[] = [
     bound: { atLeast: 0.9 },
   },
   {
-    id: "one-node-etcd-1000",
     row: "puts on one node, 1000 callers, to etcd",
     scenario: "single-node",
     what: many,
@@ -53,10 +47,8 @@ const singleNode: readonly Target[] = [
     to: "etcd, own client",
     figure: perSecond,
     bound: { atLeast: 10 },
-    allowedBy: "one-node-1000",
   },
   {
-    id: "one-node-etcd-1",
     row: "the same with 1 caller",
     scenario: "single-node",
     what: one,
@@ -64,13 +56,11 @@ const singleNode: readonly Target[] = [
     to: "etcd, own client",
     figure: perSecond,
     bound: { atLeast: 2 },
-    allowedBy: "one-node-1",
   },
 ];
 
 const threeNodes: readonly Target[] = [
   {
-    id: "cluster-etcd",
     row: "puts on three nodes, embedded, to etcd",
     scenario: "cluster",
     what: many,
@@ -80,7 +70,6 @@ const threeNodes: readonly Target[] = [
     bound: { atLeast: 5 },
   },
   {
-    id: "client-etcd",
     row: "puts on three nodes, network client, to etcd",
     scenario: "client",
     what: many,
@@ -90,7 +79,6 @@ const threeNodes: readonly Target[] = [
     bound: { atLeast: 3 },
   },
   {
-    id: "client-etcd3",
     row: "the same, to the npm client etcd3",
     scenario: "client",
     what: many,
@@ -100,7 +88,6 @@ const threeNodes: readonly Target[] = [
     bound: { atLeast: 15 },
   },
   {
-    id: "reads-linearizable",
     row: "linearizable reads on three nodes, to etcd",
     scenario: "reads",
     what: "linearizable read, 1000 callers",
@@ -110,7 +97,6 @@ const threeNodes: readonly Target[] = [
     bound: { atLeast: 20 },
   },
   {
-    id: "reads-lease",
     row: "lease reads per second",
     scenario: "reads",
     what: "lease read, 1000 callers",
@@ -119,7 +105,6 @@ const threeNodes: readonly Target[] = [
     bound: { atLeast: 1e6 },
   },
   {
-    id: "reads-eventual",
     row: "eventual reads per second",
     scenario: "reads",
     what: "eventual read, 1000 callers",
@@ -135,7 +120,6 @@ const idle = { scenario: "idle", what: "a second without calls", figure: "cpuMs"
 
 const fewCallers: readonly Target[] = [
   {
-    id: "caller-put",
     row: "puts of one caller on three nodes, network client, to etcd",
     ...oneCaller,
     what: one,
@@ -143,7 +127,6 @@ const fewCallers: readonly Target[] = [
     bound: { atLeast: 1.5 },
   },
   {
-    id: "caller-read",
     row: "linearizable reads of one caller on three nodes, to etcd",
     ...oneCaller,
     what: oneRead,
@@ -151,7 +134,6 @@ const fewCallers: readonly Target[] = [
     bound: { atLeast: 1.5 },
   },
   {
-    id: "caller-read-embedded",
     row: "the same inside the leader's process",
     ...oneCaller,
     what: oneRead,
@@ -160,7 +142,6 @@ const fewCallers: readonly Target[] = [
     bound: { atLeast: 3.7 },
   },
   {
-    id: "events",
     row: "events to 1000 watchers of a key, to etcd",
     ...oneCaller,
     scenario: "events",
@@ -169,14 +150,12 @@ const fewCallers: readonly Target[] = [
     bound: { atLeast: 1.5 },
   },
   {
-    id: "idle-node",
     row: "CPU time of an idle node, ms in a second",
     ...idle,
     subject: "one node",
     bound: { below: 5 },
   },
   {
-    id: "idle-leader",
     row: "CPU time of an idle leader of three, ms in a second",
     ...idle,
     subject: "leader of three",
@@ -188,7 +167,6 @@ const killed = { scenario: "failover", what: "until a write is served again" } a
 
 const operations: readonly Target[] = [
   {
-    id: "failover-median",
     row: "failover after kill -9, median, in election timeouts",
     ...killed,
     subject: "three nodes",
@@ -196,7 +174,6 @@ const operations: readonly Target[] = [
     bound: { below: 1.8 },
   },
   {
-    id: "failover-p99",
     row: "the same, 99 of 100",
     ...killed,
     subject: "three nodes",
@@ -205,7 +182,6 @@ const operations: readonly Target[] = [
     bound: { below: 2.5 },
   },
   {
-    id: "restart",
     row: "start from a log of 1 GiB with 1M keys, ms",
     scenario: "restart",
     what: "start from a log, 1000000 keys",
@@ -214,7 +190,6 @@ const operations: readonly Target[] = [
     bound: { below: 5_000 },
   },
   {
-    id: "growth",
     row: "CPU time of a put with 1M keys, to 1k keys",
     scenario: "growth",
     what: "put, 100 callers",
@@ -224,7 +199,6 @@ const operations: readonly Target[] = [
     bound: { below: 1.5 },
   },
   {
-    id: "watchers",
     row: "CPU time of a put with 10k watchers of other keys, to none",
     scenario: "watch",
     what: "put, 100 callers",
@@ -234,7 +208,6 @@ const operations: readonly Target[] = [
     bound: { below: 1.1 },
   },
   {
-    id: "snapshot",
     row: "longest block of the event loop by a snapshot of 1M keys, ms",
     scenario: "snapshot",
     what: "put, 100 callers",
@@ -254,21 +227,18 @@ const nextHost = {
 
 const sharedDirectory: readonly Target[] = [
   {
-    id: "shared-write",
     row: "from kill -9 of a host to a guest's next write, 99 of 100, ms",
     ...nextHost,
     what: "until a write is served again",
     bound: { below: 300 },
   },
   {
-    id: "shared-leader",
     row: "the same, to the first work of the next leader",
     ...nextHost,
     what: "until the next leader works",
     bound: { below: 1_000 },
   },
   {
-    id: "shared-check",
     row: "a put with the check that its log file exists, to one without",
     scenario: "shared",
     what: "a put in the host",

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { benchResult, type ScenarioResult } from "../bench-result.js";
+import { type BenchResult, benchResult, type ScenarioResult } from "../bench-result.js";
 import type { Measurement } from "../judge/figures.js";
-import { figuresAsMarkdown, markdownTable, replaceFigures } from "./page.js";
+import { markdownTable, pageOf } from "./page.js";
 import { pageTable } from "./page-table.js";
 import { resultPlots } from "./result-plots.js";
 import { scenarioTable } from "./scenario-table.js";
@@ -47,7 +47,7 @@ describe("the benchmarks page", () => {
       ["b|c", "3"],
     ];
     expect(markdownTable({ header: ["what", "ms"], rows })).toBe(
-      "| what |   ms |\n| ---- | ---: |\n| a    | 12.5 |\n| b\\|c |    3 |",
+      "| what | ms |\n| --- | ---: |\n| a | 12.5 |\n| b\\|c | 3 |",
     );
   });
 
@@ -78,35 +78,40 @@ describe("the benchmarks page", () => {
     });
   });
 
-  it("prints a note shared by several scenarios only once", () => {
-    const scenario: ScenarioResult = {
-      title: "Puts",
-      references: [],
-      measurements,
-      notes: ["etcd 3.4"],
-      seconds: 1,
-      use: { loadBefore: 0, loadAfter: 0, calibrationSpread: 0 },
-      disturbances: [],
-    };
-    const result = benchResult({
+  const scenario: ScenarioResult = {
+    title: "Puts",
+    references: [],
+    measurements,
+    notes: ["etcd 3.6"],
+    seconds: 1,
+    use: { loadBefore: 0, loadAfter: 0, calibrationSpread: 0 },
+    disturbances: [],
+  };
+  const resultOf = (scenarios: BenchResult["scenarios"]) =>
+    benchResult({
       at: "2026-12-21T00:00:00Z",
       machine: { node: "v20", system: "linux", processor: "p", processors: 2, memoryGiB: 24 },
       isQuick: false,
-      scenarios: { cluster: scenario, client: { ...scenario, notes: ["etcd 3.4", "of a client"] } },
+      scenarios,
       failures: {},
     });
-    const told = figuresAsMarkdown(result, []).match(/etcd 3\.4|of a client|### \w+/g);
-    expect(told).toEqual(["etcd 3.4", "### Targets", "### Puts", "### Puts", "of a client"]);
+
+  it("prints a note shared by several scenarios only once", () => {
+    const client = { ...scenario, notes: ["etcd 3.6", "of a client"] };
+    const page = pageOf(resultOf({ cluster: scenario, client }));
+    const found = page.match(/etcd 3\.6|of a client|## Puts/g);
+    expect(found).toEqual(["etcd 3.6", "## Puts", "## Puts", "of a client"]);
   });
 
-  it("keeps the text outside the markers of its generated section, and requires those markers", () => {
-    const page = replaceFigures(
-      "Before\n<!-- Written by npm run bench -- report FILE from here on; do not edit. -->old" +
-        "<!-- Until here. -->After",
-      "new",
-    );
-    expect(page).toMatch(/^Before\n<!--.*-->\n\nnew\n\n<!-- Until here. -->After$/);
-    expect(() => replaceFigures("no marks", "new")).toThrow("missing the markers");
+  it("lists the loads in which another product is faster", () => {
+    const peers = Object.entries({ SQLite: 900, Valkey: 500 }).map(([subject, perSecond]) => {
+      return { what, subject, repetitions: [{ perSecond }, { perSecond }] };
+    });
+    const references = ["raw limit", "SQLite", "Valkey"];
+    const compared = { ...scenario, references, measurements: [...measurements, ...peers] };
+    expect(pageOf(resultOf({ "one-machine": compared })).match(/^- .*slower.*/gm)).toEqual([
+      "- Puts: `embedded` is slower than `SQLite` for put, 10 callers.",
+    ]);
   });
 
   it("plots throughput against the number of callers, with one line per system measured", () => {

@@ -8,6 +8,7 @@ import { millis, rate } from "./text.js";
 /** A plot for the docs. `name` is its file name without the extension. */
 export interface ResultPlot {
   readonly name: string;
+  readonly scenario: ScenarioName;
   readonly title: string;
   readonly svg: string;
 }
@@ -36,7 +37,9 @@ export function resultPlots({ scenarios }: Plotted): ResultPlot[] {
     const measurements = scenarios[scenario]?.measurements ?? [];
     const plots = [throughput(measurements, where), latencies(measurements, where)];
     const names = [`${scenario}-throughput`, `${scenario}-latency`];
-    return plots.flatMap((plot, at) => (plot === undefined ? [] : [{ name: names[at]!, ...plot }]));
+    return plots.flatMap((plot, at) =>
+      plot === undefined ? [] : [{ name: names[at]!, scenario, ...plot }],
+    );
   });
 }
 

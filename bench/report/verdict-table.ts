@@ -9,15 +9,11 @@ import { times } from "./text.js";
 export function targetTable(judgements: readonly Judgement[]): Table {
   return {
     header: ["what", "target", "measured", "result"],
-    rows: judgements.map(({ target, value, verdict, by, isDisturbed }) => [
+    rows: judgements.map(({ target, value, verdict, isDisturbed }) => [
       target.row,
       boundText(target),
       value === undefined ? "" : withInterval(value, textOf(target)),
-      [
-        verdict,
-        ...(by === undefined ? [] : ["the machine allows no more"]),
-        ...(isDisturbed && value !== undefined ? ["disturbed"] : []),
-      ].join("; "),
+      [verdict, ...(isDisturbed && value !== undefined ? ["disturbed"] : [])].join("; "),
     ]),
   };
 }

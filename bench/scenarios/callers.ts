@@ -17,25 +17,27 @@ const tuned = "Nodes serving remote callers used the same V8 tuning as d-engine 
 const counted =
   "Wake-ups, reads and writes are per operation, counted on the leader's event loop (for etcd, on all threads).";
 
-/** Measures low, medium and high concurrency. Most programs have few callers. */
+/** Measures low and medium concurrency, as most programs have. `cluster.ts` measures the highest. */
 export const callers: Scenario = {
-  title: "One, some and many callers, three nodes on loopback",
+  title: "One and some callers, three nodes on loopback",
   beside,
   run: async (context) => {
-    const [one, some, many] = numbersOf(context);
-    const loads = [...new Set([one, some, many])].flatMap((count) =>
+    const [one, some] = numbersOf(context);
+    const loads = [...new Set([one, some])].flatMap((count) =>
       (["put", "linearizable"] as const).map((operation) => ({ operation, callers: count })),
     );
     // Measure each subject only at the caller counts that are realistic for it.
     const taken: Partial<Record<SubjectName, readonly number[]>> = {
       embedded: [one],
-      client: [one, many],
+      "embedded, follower": [one],
+      client: [one, some],
       "Go's gRPC": [one, some],
-      "etcd, own client": [one, some, many],
+      "etcd, own client": [one, some],
     };
     const takes = (subject: SubjectName, load: Load) =>
       "callers" in load && taken[subject]?.includes(load.callers) === true;
-    return await compare(context, 3, ["embedded", "client", "Go's gRPC"], loads, {
+    const subjects = ["embedded", "embedded, follower", "client", "Go's gRPC"] as const;
+    return await compare(context, 3, subjects, loads, {
       takes,
       warmsLoneCalls: true,
     });

@@ -30,7 +30,6 @@ export const reads: Scenario = {
     const levels = ["linearizable", "lease", "eventual"] as const;
     const loads: Load[] = [
       ...levels.map((operation) => ({ operation, callers })),
-      { operation: "linearizable", callers: 1 },
       { operation: "eventual", callers: 1 },
       { operation: "local", callers: 1 },
     ];
@@ -39,10 +38,9 @@ export const reads: Scenario = {
 };
 
 function putLoads({ callers, scale }: ScenarioContext): readonly Load[] {
-  // On three nodes, the intermediate caller counts add no information.
-  const few = callers.filter((_, at) => at === 0 || at === callers.length - 1);
+  // Fewer callers need a longer warm-up, and are measured in the `callers` scenario.
   return [
-    ...few.map((count) => ({ operation: "put", callers: count }) as const),
+    { operation: "put", callers: Math.max(...callers) },
     ...scale.clusterRates.map((perSecond) => ({ operation: "put", perSecond }) as const),
   ];
 }

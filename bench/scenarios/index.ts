@@ -19,11 +19,15 @@ import { watch } from "./watch.js";
 
 /** All scenarios, in the order they run. */
 export const SCENARIOS = {
+  "one-machine": oneMachine,
+  shared,
   "single-node": singleNode,
+  callers,
   cluster,
   client,
   reads,
-  callers,
+  "etcd-client-alone": etcdClientAlone,
+  "etcd-client": etcdClient,
   events,
   watch,
   growth,
@@ -37,11 +41,7 @@ export const SCENARIOS = {
   history,
   "catch-up": catchUp,
   distance,
-  shared,
-  "one-machine": oneMachine,
   "events-in-step": eventsInStep,
-  "etcd-client": etcdClient,
-  "etcd-client-alone": etcdClientAlone,
 } as const satisfies Readonly<Record<string, Scenario>>;
 
 export type ScenarioName = keyof typeof SCENARIOS;
@@ -53,9 +53,5 @@ export const ON_REQUEST: readonly ScenarioName[] = [
   "history",
   "catch-up",
   "distance",
-  "shared",
-  "one-machine",
   "events-in-step",
-  "etcd-client",
-  "etcd-client-alone",
 ];

@@ -1,0 +1,33 @@
+import type { BenchResult, ScenarioResult } from "../bench-result.js";
+import { findMeasurement, ratios } from "./ratios.js";
+import { median } from "./statistics.js";
+
+const peer = /^(?:etcd|Valkey|SQLite)/;
+
+/** Lists the loads in which one of our subjects has a lower rate than another product. */
+export function losses(scenarios: BenchResult["scenarios"]): string[] {
+  return Object.values(scenarios).flatMap((scenario) => {
+    const { title, references, measurements } = scenario;
+    const subjects = new Set(measurements.map(({ subject }) => subject));
+    const ours = [...subjects].filter((name) => !references.includes(name) && !peer.test(name));
+    return references
+      .filter((name) => peer.test(name))
+      .flatMap((other) =>
+        ours.flatMap((subject) => {
+          const loads = lostLoads(scenario, subject, other);
+          const where = `${title}: \`${subject}\` is slower than \`${other}\``;
+          return loads.length === 0 ? [] : [`${where} for ${loads.join("; ")}.`];
+        }),
+      );
+  });
+}
+
+function lostLoads({ measurements }: ScenarioResult, subject: string, other: string): string[] {
+  return measurements.flatMap((measured) => {
+    const reference = findMeasurement(measurements, measured.what, other);
+    if (measured.subject !== subject || reference === undefined) return [];
+    const compared = ratios(measured, reference, "perSecond");
+    // Subjects that keep up with a fixed rate differ only in digits that the tables do not show.
+    return compared.length > 0 && median(compared) < 0.995 ? [measured.what] : [];
+  });
+}
