@@ -1,5 +1,6 @@
 /**
- * Sets the version of all packages, or publishes them. See docs/internals/releasing.md for the full process.
+ * Sets the version of all packages, or publishes the one that bundles them. See
+ * docs/internals/releasing.md for the full process.
  *
  *   node tools/build/release.mjs VERSION                updates manifests, lock, images, changelog
  *   node tools/build/release.mjs --next VERSION         starts work on the version after a release
@@ -79,12 +80,8 @@ function setVersion(version) {
 
 /** @param {boolean} dryRun */
 function publish(dryRun) {
-  const packages = manifests.map((path) => JSON.parse(read(path)));
-  const [{ version }] = packages;
+  const { version, repository } = JSON.parse(read("package.json"));
   const problems = [
-    ...packages
-      .filter((manifest) => manifest.repository === undefined)
-      .map(({ name }) => `${name} has no repository field, which provenance requires`),
     ...(read("CHANGELOG.md").includes(`\n## ${version} (`)
       ? []
       : [`no ${version} in CHANGELOG.md`]),
@@ -94,9 +91,9 @@ function publish(dryRun) {
   ];
   for (const problem of problems) process.stderr.write(`${problem}\n`);
   if (problems.length > 0 && !dryRun) throw new Error("nothing was published");
-  const selected = packages.flatMap(({ name }) => ["--workspace", name]);
-  const how = dryRun ? ["--dry-run"] : ["--provenance"];
-  run("npm", ["publish", "--access", "public", ...how, ...selected]);
+  // npm can attest provenance only for a package that names its public repository.
+  const provenance = repository === undefined ? [] : ["--provenance"];
+  run("npm", ["publish", ...(dryRun ? ["--dry-run"] : provenance)]);
 }
 
 const [what = "", option = ""] = process.argv.slice(2);

@@ -34,15 +34,15 @@ describe("README.md", () => {
     () => expect(tryOwnProject()).toMatch(/^true 1\n\d+\.\d+\.\d+\n$/),
     timeoutMs,
   );
-
-  it("links to every page in docs/", () => {
-    const readme = readText("README.md");
-    const all = listPaths("docs").filter((path) => path.endsWith(".md"));
-    expect(all.filter((path) => !readme.includes(`](${path})`))).toEqual([]);
-  });
 });
 
 describe("the docs", () => {
+  it("have an index that links to every page", () => {
+    const index = readText("docs/README.md");
+    const pages = listPaths("docs").flatMap((path) => /^docs\/(.*\.md)$/.exec(path)?.[1] ?? []);
+    expect(pages.filter((page) => !index.includes(`](${page})`))).toEqual(["README.md"]);
+  });
+
   it("have programs that type-check as written", () => expect(compilerErrors).toEqual([]));
 
   it("have valid TOML, JSON and YAML", () => {

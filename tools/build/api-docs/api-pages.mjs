@@ -18,6 +18,10 @@ const pages = {
   testing: { file: "testing.md", title: "Testing" },
 };
 
+const navigation = Object.values(pages)
+  .map(({ file, title }) => `[${title}](${file})`)
+  .join(" · ");
+
 const groups = [
   { title: "Functions", kind: ReflectionKind.Function },
   { title: "Classes", kind: ReflectionKind.Class },
@@ -41,7 +45,8 @@ export async function apiPages(notice) {
       const parts = modules
         .filter((module) => fileOf(module) === file)
         .flatMap((module) => moduleText(module, writer));
-      return [file, `${[notice, `# API reference: ${title}`, ...parts].join("\n\n")}\n`];
+      const top = [notice, `# API reference: ${title}`, navigation];
+      return [file, `${[...top, ...parts].join("\n\n")}\n`];
     }),
   );
 }

@@ -1,19 +1,22 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import {
+  existsSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
+  readFileSync,
   rmSync,
   statSync,
   symlinkSync,
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
-import { delimiter, join } from "node:path";
+import { basename, delimiter, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { blocksOf } from "../readme/blocks.js";
 import { readText } from "../tidy/checkout.js";
+import { findDeadLinks } from "../tidy/links.js";
 import { nodeBinary } from "./node-binary.mjs";
 import { runTool } from "./run-tool.js";
 import { userEnvironment } from "./user-environment.js";
@@ -21,8 +24,9 @@ import { userTools } from "./user-tools.js";
 
 const root = join(import.meta.dirname, "..", "..", "..");
 const timeoutMs = 600_000; // the machine may be busy
-/** `megabytesMax` is the package size that the README claims. */
-const [megabytesMax, roundsOfEach] = [5, 10];
+/** The sizes that the README claims for the code, and for the manual and examples. */
+const megabytesMax = { code: 5, rest: 1.5 };
+const roundsOfEach = 10;
 
 /** Increments a shared counter under a lock. Runs in any number of processes. */
 const counting = `
@@ -60,6 +64,13 @@ function makeProject(name: string, files: Readonly<Record<string, string>> = {})
   return path;
 }
 
+const installed = (path: string) => join(project, "node_modules", "d-engine", path);
+const readInstalled = (path: string) => readFileSync(installed(path), "utf8");
+function megabytesIn(path: string): number {
+  const files = readdirSync(path, { recursive: true, encoding: "utf8" });
+  return files.reduce((sum, file) => sum + statSync(join(path, file)).size, 0) / 2 ** 20;
+}
+
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), "one-package-"));
   const packing = ["pack", "--silent", "--pack-destination", folder];
@@ -75,9 +86,37 @@ describe("the archive built by npm pack", () => {
   it("installs as a single package that is no larger than the README says", () => {
     const modules = join(project, "node_modules");
     expect(readdirSync(modules).filter((name) => !name.startsWith("."))).toEqual(["d-engine"]);
-    const files = readdirSync(modules, { recursive: true, encoding: "utf8" });
-    const bytes = files.reduce((sum, path) => sum + statSync(join(modules, path)).size, 0);
-    expect(bytes / 1024 / 1024).toBeLessThan(megabytesMax);
+    const code = megabytesIn(installed("lib"));
+    expect(code).toBeLessThan(megabytesMax.code);
+    expect(megabytesIn(modules) - code).toBeLessThan(megabytesMax.rest);
+  });
+
+  it(
+    "passes publint and Are the Types Wrong, and overrides no dependencies",
+    async () => {
+      await run(project, "publint", "run", "--strict", archive);
+      const adapters = readdirSync(installed("lib/adapters"))
+        .filter((name) => name.endsWith(".cjs"))
+        .map((name) => `adapters/${basename(name, ".cjs")}`);
+      await run(project, "attw", archive, "--include-entrypoints", ...adapters);
+      expect(JSON.parse(readInstalled("package.json"))).not.toHaveProperty("overrides");
+    },
+    timeoutMs,
+  );
+
+  it("has the manual, whose pages for users need nothing outside the package", () => {
+    const forContributors = /^(?:ARCHITECTURE|CONTRIBUTING|docs\/internals\/.*)\.md$/;
+    const pages = readdirSync(installed(""), { recursive: true, encoding: "utf8" }).filter(
+      (path) => path.endsWith(".md") && !forContributors.test(path),
+    );
+    expect(pages).toEqual(expect.arrayContaining(["README.md", "docs/api/client.md"]));
+    const targets = {
+      exists: (path: string) => existsSync(installed(path)),
+      readText: readInstalled,
+    };
+    expect(pages.flatMap((page) => findDeadLinks(page, readInstalled(page), targets))).toEqual([]);
+    const manual = pages.filter((page) => page !== "CHANGELOG.md");
+    expect(manual.filter((page) => readInstalled(page).includes("@d-engine/"))).toEqual([]);
   });
 
   it.each([

@@ -3,13 +3,15 @@ import { join } from "node:path";
 import { runTool } from "./run-tool.js";
 import { userEnvironment } from "./user-environment.js";
 
-/** Package managers, test runners and bundlers that users have and this checkout lacks. */
+/** Package managers, test runners, bundlers and package linters that this checkout lacks. */
 const dependencies = {
+  "@arethetypeswrong/cli": "^0.18.5",
   "@yarnpkg/cli-dist": "^4.18.0",
   esbuild: "^0.28.0",
   jest: "^30.0.0",
   nodemon: "^3.1.0",
   pnpm: "^12.0.0",
+  publint: "^0.3.25",
   "typescript-5.4": "npm:typescript@~5.4.5",
 };
 

@@ -47,7 +47,7 @@ export class FileLink {
   /**
    * Like `check`, but does not detect a file system that is mounted over the path. On Linux it
    * avoids `stat`, because after a `stat`, newer kernels record a fresh timestamp in the inode at
-   * the next write.
+   * the next write. `access` would be as cheap, but misses another file at the same path.
    */
   checkQuickly(): LinkBreak | undefined {
     if (this.#target !== undefined && this.#read() === this.#target) return undefined;
