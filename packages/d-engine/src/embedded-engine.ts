@@ -64,8 +64,8 @@ export interface ClaimingConfig extends EngineConfig {
 }
 
 /**
- * A durable key-value engine inside this process, with all of its data in one directory. Use
- * `SharedEngine` if several processes should open the same directory.
+ * An engine whose data directory belongs to this process. Most programs should use `SharedEngine`,
+ * which any number of processes can start on the same directory.
  *
  * @example
  * await using engine = await EmbeddedEngine.start("./data");

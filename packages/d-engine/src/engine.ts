@@ -10,7 +10,7 @@ import type { DriverMetrics, NodeState } from "@d-engine/server";
 import type { WaitReadyOptions } from "./wait-ready.js";
 
 /**
- * What `SharedEngine`, `EmbeddedEngine` and `ThreadedEngine` have in common. Code that takes an
+ * The interface of `SharedEngine`, `EmbeddedEngine` and `ThreadedEngine`. Code that takes an
  * `Engine` behaves the same with each of them, in whichever process or thread the node runs.
  *
  * @example
@@ -31,7 +31,7 @@ export interface Engine extends AsyncDisposable {
   readonly auth: AuthAdmin;
   /**
    * Returns the node's counters since it started and its current queue lengths. Await the result:
-   * only an `EmbeddedEngine` has it at hand.
+   * only an `EmbeddedEngine` returns it synchronously.
    */
   metrics(): DriverMetrics | Promise<DriverMetrics>;
   /** The node and cluster IDs, which are fixed when the data directory is created. */
@@ -64,8 +64,9 @@ export interface Engine extends AsyncDisposable {
   /**
    * Stops the locks, leaders, schedules and registrations that use this engine, waits up to
    * `closeTimeoutMs` (5,000 by default) for their running work, and then closes the engine. The
-   * work's signal aborts at once, and its calls succeed until it returns. Safe to call more than
-   * once. Never rejects.
+   * work's signal aborts at once, and its calls succeed until it returns. Job workers stop
+   * claiming, and abort their jobs only near the end of that time. Safe to call more than once.
+   * Never rejects.
    */
   close(): Promise<void>;
   /** An alias of `close`. */

@@ -1,5 +1,5 @@
 /**
- * Runs d-engine inside your process. Start with {@link EmbeddedEngine}.
+ * Runs d-engine inside your process. Start with {@link SharedEngine}.
  * @module d-engine
  */
 

@@ -12,7 +12,8 @@ export interface StandaloneConfig extends Omit<EngineConfig, "nodeId"> {
 }
 
 /**
- * An engine that serves clients over gRPC, on `127.0.0.1:9081` by default.
+ * An engine that serves clients over gRPC, on `127.0.0.1:9081` by default. Use it to run a server
+ * from your own code instead of with `d-engine start`. Other programs reach it with `connect`.
  *
  * @example
  * await using server = await StandaloneEngine.start({ dataDir: "./data", listen: "127.0.0.1:9081" });

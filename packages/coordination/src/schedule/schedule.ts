@@ -94,10 +94,10 @@ const checkSchedule = declareCall("schedule", {
 });
 
 /**
- * Runs `work` on a cron schedule, once per scheduled time across the whole cluster. Call it in
- * every process that can do the work; each run goes to the first process that claims it. Runs never
- * overlap: a run that comes due waits for the current one. A new schedule starts at its next
- * scheduled time.
+ * Runs `work` on a cron schedule, by default at most once per scheduled time across the whole
+ * cluster. Call it in every process that can do the work; each run goes to the first process that
+ * claims it. A run that comes due waits for the current one, unless that has exceeded `timeoutMs`.
+ * A new schedule starts at its next scheduled time.
  *
  * With `missed: "skip"`, each run starts at most once. With `missed: "run"`, a run is restarted
  * until `work` resolves or rejects in some process. Each process uses its own clock, so a process

@@ -45,7 +45,7 @@ const ceilingMs = { first: 2, max: 500 };
  *
  * A transaction may read up to `txnOperationsMax` keys (10,000 by default; a range of any size
  * counts as two) and write as many. It is never retried if its commit may have taken effect. With
- * a `SharedEngine` or a session that happens only if the engine stays unreachable.
+ * a `SharedEngine` or a session, a commit is in doubt only if the engine stays unreachable.
  *
  * @example
  * await transact(client, async (tx) => {

@@ -49,7 +49,7 @@ export interface SharedConfig extends EngineConfig {
 /**
  * An engine that several processes on one machine use through the same directory. One process hosts
  * it, and the others reach it through a socket in the directory. When the host exits or crashes,
- * another process takes over.
+ * another process takes over. This is the engine to start with, even for a single process.
  *
  * @example
  * // The same line in every process:

@@ -38,7 +38,8 @@ export interface ThreadedConfig extends Omit<EngineConfig, "onProgress"> {
   /**
    * Whether your thread keeps a copy of all keys and values, so that `get` can skip the round trip
    * to the engine. This applies to `eventual` reads, and to `lease` reads while this node is the
-   * leader of a multi-node cluster.
+   * leader of a multi-node cluster. The copy has every write that your thread knows of, and its
+   * reads do not appear in the metrics. While it is more than 8 MiB behind, reads go to the engine.
    * @defaultValue true
    */
   readonly localReads?: boolean;
@@ -48,6 +49,9 @@ export interface ThreadedConfig extends Omit<EngineConfig, "onProgress"> {
  * An `EmbeddedEngine` in its own thread, for programs that can be busy for longer than an election
  * timeout. The node keeps working, and keeps its leadership, while your code computes. Each call
  * costs a message to that thread and back.
+ *
+ * If the thread fails, your process continues: `closed` resolves with the error, writes in flight
+ * reject with `OUTCOME_UNKNOWN`, and other calls with `CLOSED`.
  *
  * @example
  * await using engine = await ThreadedEngine.start("./data");
@@ -97,7 +101,8 @@ export class ThreadedEngine implements Engine {
   }
 
   /**
-   * Starts an engine in a new worker thread. The settings are copied to the thread.
+   * Starts an engine in a new worker thread. The settings are copied to the thread, so they must be
+   * plain values, except for `logger`, which is called in your thread.
    *
    * @throws EngineError the same errors as `EmbeddedEngine.start`, and `INVALID_REQUEST` if the
    *   settings cannot be cloned

@@ -20,7 +20,7 @@ export interface JobOptions {
    * @defaultValue a new, unique id
    */
   readonly id?: string;
-  /** Keeps refusing `id` for this many milliseconds after the job has completed or failed. */
+  /** Refuses `id` for this many milliseconds after the job finishes, even if it is removed. */
   readonly uniqueForMs?: number;
   /** Milliseconds from now until the job may start. Cannot be combined with `runAt`. */
   readonly delayMs?: number;
@@ -155,12 +155,13 @@ export interface QueueSettings {
    */
   readonly groupConcurrency?: number;
   /**
-   * The maximum number of unfinished jobs. Beyond it, `add` fails with `RATE_LIMITED`.
+   * The maximum number of unfinished jobs. Beyond it, `add` fails with `RATE_LIMITED`. Concurrent
+   * calls may overshoot it.
    * @defaultValue 100000
    */
   readonly jobsMax?: number;
   /**
-   * The finished jobs that workers keep.
+   * The finished jobs that workers keep. They remove the rest about a second later.
    * @defaultValue 1,000 completed jobs for an hour; 10,000 failed jobs for 7 days
    */
   readonly keep?: { readonly completed?: Retention; readonly failed?: Retention };
@@ -182,7 +183,7 @@ export interface Job<Data> extends JobAttempt<Data> {
   /** A fencing token, which is greater for every later attempt. */
   readonly token: number;
   /**
-   * Aborts before anyone else can get the job: when the worker loses its lease or stops draining,
+   * Aborts before another worker can get the job: when the worker loses its lease or stops draining,
    * or when the job times out or is canceled.
    */
   readonly signal: AbortSignal;

@@ -83,6 +83,7 @@ export class Queue<Data = unknown, Result = unknown> {
    * await mails.add({ to: "ann@example.com" }, { id: "welcome-ann", delayMs: 60_000 });
    * @throws EngineError `INVALID_REQUEST` if an option is invalid, or the data is not JSON, exceeds
    *   1 MiB or fails the check; `RATE_LIMITED` if the queue is full; `DISK_FULL` if the store is
+   *   full
    */
   async add(data: Data, options?: AddOptions): Promise<AddResult> {
     checkAdd(options);
@@ -92,9 +93,9 @@ export class Queue<Data = unknown, Result = unknown> {
   }
 
   /**
-   * Adds jobs in order. If one is invalid or the queue lacks room for them, none is added. Up to
+   * Adds jobs in order. If one is invalid or the queue cannot take them all, none is added. Up to
    * 1,000 jobs with 1 MiB of data are stored atomically. More are stored in parts, and a failure
-   * after the first part rejects with `OUTCOME_UNKNOWN`.
+   * after the first part rejects with `OUTCOME_UNKNOWN`, which says how many were stored.
    *
    * @example
    * await mails.addMany(users.map((user) => ({ data: { to: user.email }, id: user.id })));
@@ -112,7 +113,8 @@ export class Queue<Data = unknown, Result = unknown> {
 
   /**
    * Starts a worker, which calls `handler` for each job until it is closed. Closing the engine
-   * closes its workers first.
+   * closes its workers first, and gives running jobs until 1.5 seconds before the end of its
+   * `closeTimeoutMs`, or half of that time if that is longer.
    *
    * @example
    * await using worker = mails.work(async (job) => {
