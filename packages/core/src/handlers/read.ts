@@ -73,7 +73,8 @@ function admitRead(node: RaftState, leader: LeaderRole, origin: ReadOrigin): voi
 
 /**
  * Assigns reads to a round that starts after they arrive. Responses to a round in flight may
- * predate the reads, so reads that arrive during a round share the next one.
+ * predate the reads, so reads that arrive during a round share the next one. A lone read asks all
+ * peers, which is faster than asking only a majority (see `beginFollowingRound`).
  */
 function enqueue(node: RaftState, leader: LeaderRole, origins: readonly ReadOrigin[]): void {
   const { rounds, reads } = leader;

@@ -35,7 +35,7 @@ const ticksMax = 2;
  * for the preceding entries to commit (`isWorthBatching`). The callers of those entries often write
  * again immediately and would just miss the next proposal, so the proposal waits for them too. That
  * wait is limited to the duration of one commit, which is the delay those callers would otherwise
- * incur.
+ * incur. A longer wait gains little throughput, and would multiply the latency of a single write.
  *
  * If calls arrive at a fixed rate rather than after each response, every wait for returning callers
  * expires and the leader stops lingering.
