@@ -47,7 +47,7 @@ const adviceByErrno: ReadonlyMap<string, string> = new Map([
 export const overwriteDiskFullAdvice =
   "the node stops because a write to preallocated space found the disk full: btrfs, ZFS " +
   "and other file systems that copy on write need free blocks even to overwrite. Free " +
-  "some space and restart the node; see 'File systems' in docs/deployment.md for how to " +
+  "some space and restart the node; see 'File systems' in docs/operations.md for how to " +
   "avoid this";
 
 /**

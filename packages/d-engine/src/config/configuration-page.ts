@@ -54,6 +54,7 @@ Some settings depend on each other:
 - \`election_timeout_ms\` must be at least three times \`heartbeat_interval_ms\`.
 - \`lease_duration_ms\` must be below \`election_timeout_ms\` × (1 − \`clock_drift_max\`).
 - \`segment_bytes\` must hold a key, two values and 4 KiB.
+- \`request_bytes_max\` must hold a key, two values and 64 KiB.
 - \`log_bytes_max\` must be at least \`log_tail_bytes\` + \`snapshot_log_bytes\` + four segments.
 - \`join\` and \`initial_cluster\` are mutually exclusive.
 
@@ -65,14 +66,34 @@ turns that off, even if the value is the default.
 const NOTES: Readonly<Record<string, string>> = {
   "raft.backpressure": `A node that has reached one of these limits rejects further requests with \`RATE_LIMITED\`.
 `,
+  "raft.watch": `When a watch's reader falls behind by more than these limits, the node drops its unread events. d-engine's clients
+and the etcd API then resume the watch from the history, so it misses nothing, and fails only if that part of the history
+has been compacted. Other gRPC clients get \`WATCH_BUFFER_OVERFLOW\`, and must resume the watch themselves.
+`,
   limits: `These limits apply to every client and [transport](security.md#limits), even before authentication. Oversized requests
 and responses fail with \`INVALID_REQUEST\`. A node logs each limit that is reached, at most once every ten seconds. To a
 client, a refused connection looks like a node that is down, so \`connections_max\` must be high enough for all clients
 and members, including idle ones. Processes that share the data directory have a separate allowance of the same size.
 
-Some limits are fixed. A connection is closed if it sends 16 MiB more than the node can read, or 2 MiB more in one call.
-A client's reads wait while 8 MiB of its responses are unread. If the unread responses of all clients reach twice
-\`unsent_bytes_max\`, the node ends the calls of the clients that have gone longest without reading (at least one second).
+Some limits have no setting of their own:
+
+- **Unread requests.** A connection is closed if it sends 16 MiB more than the node can read, or 2 MiB more in one call.
+- **Unfinished requests** may take 128 MiB on all connections together, or twice \`pending_proposal_bytes_max\` or eight
+  times \`request_bytes_max\` if that is more. Beyond that, the connection that holds the most loses its newest calls. They
+  fail with \`RATE_LIMITED\` if they have not started, and are canceled otherwise.
+- **Unread responses.** A client's reads wait while 8 MiB of its responses are unread. If those of all clients reach twice
+  \`unsent_bytes_max\`, the node ends the calls of the clients that have gone longest without reading (at least one second).
+- **Fields** are counted before a request is decoded, and above 1 KiB the user is checked first. A request may have 1,024
+  fields outside lists, 24 levels of nesting and strings of 16 KiB. Lists hold 1,024 items, except the keys of a read
+  (10,000), transactions (\`txn_operations_max\`) and operation streams (twice their window). The largest transactions
+  block the event loop for about 0.1 s.
+- **Scans in a transaction** delay later writes. Range compares and range reads at past revisions may together visit 128
+  times the store's keys or history, or 12.8 million keys and events if that is more.
+- **A member's appends and snapshots** may exceed \`request_bytes_max\`, up to 1 GiB. A node receives one such message at a
+  time, in addition to the memory above.
+- **Compressed messages** are decompressed one at a time per call, and two at a time per process. \`request_bytes_max\`
+  applies before and after.
+- **HTTP/1.1** serves one request per connection at a time. The admin port waits 5 s for a request, also when idle.
 `,
 };
 
@@ -122,6 +143,8 @@ function allowed({ rule, usual, ...setting }: ConfigSetting): string {
     const others = rule.choices.filter((choice) => choice !== usual);
     return others.map((choice) => `\`${choice}\``).join(", ");
   }
+  // The rule itself allows 1 GiB, but no node can start with that.
+  if (setting.name === "valueBytesMax") return "0 to just under 512 MiB";
   const words = demandWithUnit({ ...setting, rule, usual })
     .replace(/^(?:An integer from|A number from|An?) |\.$/g, "")
     .replace(/^([\d.]+) to ([\d.]+)$/, "$1–$2")

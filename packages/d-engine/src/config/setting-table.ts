@@ -45,7 +45,7 @@ export const SECTIONS = {
     foundWithout: "ids of initial members that were lost before the cluster was bootstrapped",
     zone: "failure domain of this node, such as an availability zone; free text",
     verifyIntervalMs:
-      "least time between two comparisons of the members' data, which run only after writes; the " +
+      "minimum time between two comparisons of the members' data, which run only after writes; the " +
       "leader's value counts, and 0 turns them off",
     replaceAfterMs:
       "how long a member must be unreachable before an empty node with its id may replace it " +
@@ -60,7 +60,7 @@ export const SECTIONS = {
   "raft.replication": {
     heartbeatIntervalMs:
       "interval between the leader's heartbeats; grows to at most a quarter of " +
-      "`election_timeout_ms` while there are no writes",
+      "election_timeout_ms while there are no writes",
     appendEntriesMax: "maximum number of log entries per append message to a follower",
     appendBytesMax:
       "maximum bytes of entries per append message; a single larger entry is sent alone",
@@ -132,8 +132,8 @@ export const SECTIONS = {
   },
   "raft.watch": {
     watchesMax: "maximum number of open watches; further watches are rejected with RATE_LIMITED",
-    watchEventsMax: "maximum number of unread events per watch before the watch is canceled",
-    watchBytesMax: "maximum bytes of unread events per watch before the watch is canceled",
+    watchEventsMax: "maximum number of unread events per watch; one revision always fits",
+    watchBytesMax: "maximum bytes of unread events per watch; one revision always fits",
     watchSliceEvents:
       "number of historical events replayed to a watch before yielding to other work",
     watchProgressMs: "how often an idle watch reports the revision that it has reached",
@@ -141,8 +141,8 @@ export const SECTIONS = {
   store: {
     keyBytesMax: "maximum key size",
     valueBytesMax:
-      "maximum value size, up to 536805376; two values and a key must fit in " +
-      "request_bytes_max and segment_bytes",
+      "maximum value size; two values and a key must fit in request_bytes_max and " +
+      "segment_bytes, so it must stay a little below 512 MiB",
     keysMax: "maximum number of keys",
     storeBytesMax:
       "memory quota of the store, which limits the whole cluster; 0 derives it from the heap " +
@@ -163,7 +163,8 @@ export const SECTIONS = {
     backupKey:
       "secret of at least 16 characters that encrypts backups; best set through the environment",
     backupEndpoint:
-      "URL of an S3-compatible service; defaults to AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL or Amazon S3",
+      "URL of an S3-compatible service, with {bucket} if the bucket belongs in the host name " +
+      "rather than the path; defaults to AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL or Amazon S3",
   },
   etcd: {
     etcd: "whether the node also serves the etcd v3 API on its port; must be the same on all members",
@@ -177,7 +178,9 @@ export const SECTIONS = {
   tls: {
     tlsCert: "path to the node's certificate (PEM); if set, the port accepts only TLS",
     tlsKey: "path to the certificate's private key (PEM); both files are reloaded when they change",
-    tlsCa: "path to the CA certificate that signs member and client certificates",
+    tlsCa:
+      "path to the CA certificate that signs member and client certificates; defaults to the " +
+      "CAs that Node.js trusts",
     tlsClientAuth: "whether every connection must present a certificate signed by the CA",
     tlsMinVersion: "minimum TLS version",
     clusterSecret:
@@ -197,7 +200,8 @@ export const SECTIONS = {
       "maximum number of watches per connection; further watches are rejected with RATE_LIMITED",
     requestBytesMax:
       "maximum size of a request from a client, which also limits the size of a write",
-    answerBytesMax: "maximum bytes of keys and values in one response",
+    answerBytesMax:
+      "maximum bytes of keys and values in one response; 2 GiB for the etcd API if not set",
     unsentBytesMax:
       "maximum bytes of unread responses per connection; further calls fail with OUTCOME_UNKNOWN",
     headerBytesMax: "maximum bytes of headers per call, including tokens",
@@ -224,7 +228,9 @@ export const SECTIONS = {
       "browsing (readOnly), or also changes (full)",
     requestTimeoutMs: "timeout for calls that do not set their own",
     closeTimeoutMs: "how long a closing node waits for accepted calls to finish",
-    logLevel: "minimum level of the JSON log lines written to stderr (d-engine start only)",
+    logLevel:
+      "minimum level of the JSON log lines that d-engine start writes to stderr; if not set, " +
+      "it prints warnings and errors as plain text",
   },
 } as const satisfies Readonly<Record<string, { readonly [K in ConfigName]?: string }>>;
 

@@ -11,14 +11,16 @@ Examples:
   d-engine locks invoice/ --endpoints 10.0.0.1:9081 --json
 
 Prints one line per holder and waiter, in the order in which they get the lock. With --data-dir, it also
-lists the host and its guests.`;
+lists the host and its guests. It reads up to 10,000 keys for each kind of lock, and says if there
+are more.`;
 
 const SCHEDULES_HELP = `
 Examples:
   d-engine schedules --data-dir ./data
   d-engine schedules --json | jq '.schedules[] | select(.error)'
 
-Times are in UTC. With --data-dir, it also lists the host and its guests.`;
+Times are in UTC. With --data-dir, it also lists the host and its guests. It reads up to 2,000 keys, and
+says if there are more.`;
 
 export function addLocksCommand(program: Command, io: CliIo, finish: Finish): void {
   const description = "show which processes hold and wait for locks, semaphores and elections";

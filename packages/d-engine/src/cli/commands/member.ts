@@ -28,7 +28,7 @@ Examples:
   d-engine member remove 3 --if-version 17
 
 A change is rejected while another one is in progress, or if it would leave no reachable majority.
-A change to several nodes is atomic.`;
+A change to several nodes is atomic. If replace is interrupted, it prints the command to run again.`;
 
 export function addMemberCommand(program: Command, io: CliIo, finish: Finish): void {
   const member = program.command("member").description("list and change cluster members");

@@ -21,7 +21,7 @@ Examples:
   d-engine put session/7 bob --keep-lease
   date | d-engine put last-run -
 
---ttl counts only while the store is running; --expires-at goes by the clock. Without either of them,
+--ttl counts only while the store is running; --expires-at uses the wall clock. Without either of them,
 --lease or --keep-lease, the key never expires, even if it had a lease before.`;
 
 export function addPutCommand(program: Command, io: CliIo, finish: Finish): void {

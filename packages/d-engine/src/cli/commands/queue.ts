@@ -16,8 +16,11 @@ Examples:
   d-engine queue retry mails --all
   d-engine queue remove mails receipt-7
 
-Times are in UTC. The exit code is 3 if the queue or job does not exist, or if there is no failed
-job to retry. Only list includes the queues of the BullMQ backend.`;
+TIME is when a job was added, is due, started or finished, depending on its state, in UTC. list prints
+up to 1,000 queues, and is the only command that includes those of the BullMQ backend.
+
+The exit code is 3 if the queue or job does not exist, or if there is no failed job to retry. It is 4 if
+an error interrupts retry --all; run it again for the rest.`;
 
 export function addQueueCommand(program: Command, io: CliIo, finish: Finish): void {
   const queue = program.command("queue").description("show job queues, and retry or remove jobs");

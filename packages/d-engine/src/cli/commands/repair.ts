@@ -7,7 +7,10 @@ import type { RepairCommandOptions } from "../run-repair.js";
 const EXAMPLES = `
 Without --apply, --reset or --trust-copy, this only reads the data. It lists what is damaged and what a
 repair would lose, and prints the commands to run next. The exit code is 3 if there is damage, or if
-something else in the directory would prevent the node from starting.
+something else in the directory would prevent the node from starting: it was removed from its cluster,
+or this user cannot write a file. These are listed as "blocked". The exit code is 1 for an unreadable
+file, a broken symbolic link, or data of a newer version. With a custom state machine, its commands and
+snapshot records are neither checked nor salvaged.
 
 Examples:
   d-engine repair --data-dir ./data
@@ -34,7 +37,7 @@ export function addRepairCommand(program: Command, io: CliIo, finish: Finish): v
       ),
     )
     .addOption(
-      new Option("--trust-copy", "let a restored member start without the consent of the others")
+      new Option("--trust-copy", "start a copied directory without waiting for the other voters")
         .default(false)
         .conflicts(["apply", "reset"]),
     )

@@ -10,6 +10,7 @@ import type { StoredBackupOptions } from "../stored-backups.js";
 const EXAMPLES = `
 Examples:
   d-engine snapshot save backup-1
+  d-engine snapshot save backup-1 --data-dir ./data
   d-engine snapshot inspect backup-1
   d-engine snapshot restore backup-1 --data-dir ./new
   d-engine snapshot restore backup-1 --data-dir ./new-2 --node-id 2 \\
@@ -20,8 +21,8 @@ Examples:
 A directory or prefix stands for its latest scheduled backup (see d-engine start --backup-to). The
 key of encrypted backups comes from D_ENGINE__BACKUP__KEY or --config.
 
-A restore creates a new cluster. Restore the same file for each of its members, with the same
---initial-cluster and --cluster-token, and then start the nodes.`;
+A restore creates a new cluster, without the keys that have a lease or expire. Restore the same file for
+each of its members, with the same --initial-cluster and --cluster-token, and then start the nodes.`;
 
 const BACKUP_ARGUMENT = "a backup, or a directory or s3://bucket/prefix with scheduled backups";
 
@@ -62,7 +63,7 @@ function addStoredOptions(command: Command): Command {
 function addSave(snapshot: Command, io: CliIo, finish: Finish): void {
   const save = snapshot
     .command("save")
-    .description("save a backup of the running cluster to a file")
+    .description("save a backup of a cluster or data directory to a file")
     .argument("<file>", "backup file to create")
     .addOption(
       new Option(
@@ -83,7 +84,7 @@ function addSave(snapshot: Command, io: CliIo, finish: Finish): void {
 function addRestore(snapshot: Command, io: CliIo, finish: Finish): void {
   const restore = snapshot
     .command("restore")
-    .description("create the data directory for a member of a new cluster")
+    .description("create a new data directory from a backup")
     .argument("<file>", BACKUP_ARGUMENT)
     .addOption(
       directoryOption("-d, --data-dir <path>", "new or empty directory").makeOptionMandatory(),

@@ -8,7 +8,8 @@ import { addRemoteOptions, type RemoteOptions, withAdmin } from "../remote-optio
 const EXAMPLES = `
 Every member hashes its data as of the same log entry, while reads and writes continue. The exit
 code is 3 if the hashes differ, and 1 if a member could not be compared. A member that differs from
-the majority stops, and copies the data from the others when it is started again.
+the majority stops serving and copies the data from the others; an embedded engine does so at its
+next start.
 
 Examples:
   d-engine verify
