@@ -62,7 +62,10 @@ function ratioCell(
   const reference = findMeasurement(measurements, measurement.what, to);
   if (reference === undefined) return "";
   const compared = ratios(measurement, reference, mainFigure(measurement));
-  return compared.length === 0 ? "" : withInterval(estimate(compared));
+  // A reference can be too small to measure, like the CPU time of an idle timer.
+  return compared.length === 0 || !compared.every(Number.isFinite)
+    ? ""
+    : withInterval(estimate(compared));
 }
 
 /** Formats an estimate as `0.61 (0.58-0.64)`, omitting an empty interval. */

@@ -55,7 +55,7 @@ export const idle: Scenario = {
         repetitions: rests.map((rest) => rest.get(subject) ?? {}),
       }));
       const notes = compare.etcd ? [`etcd ${etcdVersion()} ran with default settings.`] : [];
-      return { references: [TIMER, ETCD], measurements, notes: [...notes, counted] };
+      return { references: [TIMER], measurements, notes: [...notes, counted] };
     } finally {
       for (const process of processes) process.kill();
       for (const nodes of others) await nodes[Symbol.asyncDispose]();

@@ -39,9 +39,12 @@ export class EtcdNodes implements AsyncDisposable {
     const endpoints = await freeAddresses(options.nodes);
     const nodes = startNodes(options.folder, endpoints, await freeAddresses(options.nodes));
     // etcd does not exit with its parent, so kill it explicitly, even after Ctrl-C.
-    process.once("exit", () => {
+    const kill = (): void => {
       for (const node of nodes) node.kill("SIGKILL");
-    });
+    };
+    process.once("exit", kill);
+    const exits = nodes.map((node) => new Promise((resolve) => node.once("exit", resolve)));
+    void Promise.all(exits).then(() => process.off("exit", kill));
     try {
       const endpoint = await leaderOf(endpoints);
       const { pid = 0 } = nodes[endpoints.indexOf(endpoint)] ?? {};

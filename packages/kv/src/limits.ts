@@ -21,8 +21,8 @@ export interface KvBounds {
    */
   readonly keyBytesMax: number;
   /**
-   * Maximum value size in bytes, 0 to 2^30. On a networked node the maximum is half that, because a
-   * request may carry two values. Also applies to the expected value of a compare-and-swap.
+   * Maximum value size in bytes, from 0 to just under 512 MiB: a compare-and-swap carries two values,
+   * which must fit in `requestBytesMax` and `segmentBytes`. Also applies to its expected value.
    * @defaultValue 1048576 (1 MiB)
    */
   readonly valueBytesMax: number;

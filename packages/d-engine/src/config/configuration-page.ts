@@ -28,16 +28,16 @@ A setting can come from any of these sources. Later rows override earlier ones:
 | file, \`--config\` or \`CONFIG_PATH\` | \`election_timeout_ms = 1500\` in \`[raft.election]\` |
 | environment | \`D_ENGINE__RAFT__ELECTION__ELECTION_TIMEOUT_MS=1500\` |
 | flag of \`d-engine start\` | \`--election-timeout-ms 1500\` |
-| option of \`EmbeddedEngine.start\`, or \`overrides\` of \`loadConfig\` | \`electionTimeoutMs: 1500\` |
+| option of \`SharedEngine.start\` and the other engines, or \`overrides\` of \`loadConfig\` | \`electionTimeoutMs: 1500\` |
 
 Apart from the \`AWS_\` variables for [backups](backups.md), an embedded engine reads only the file and the environment
 that you pass in:
 
 \`\`\`ts example
-import { EmbeddedEngine, loadConfig } from "d-engine";
+import { loadConfig, SharedEngine } from "d-engine";
 
 const config = loadConfig({ file: "node.toml", environment: process.env });
-await using engine = await EmbeddedEngine.start(config);
+await using engine = await SharedEngine.start(config);
 await engine.waitReady();
 \`\`\`
 
@@ -143,8 +143,6 @@ function allowed({ rule, usual, ...setting }: ConfigSetting): string {
     const others = rule.choices.filter((choice) => choice !== usual);
     return others.map((choice) => `\`${choice}\``).join(", ");
   }
-  // The rule itself allows 1 GiB, but no node can start with that.
-  if (setting.name === "valueBytesMax") return "0 to just under 512 MiB";
   const words = demandWithUnit({ ...setting, rule, usual })
     .replace(/^(?:An integer from|A number from|An?) |\.$/g, "")
     .replace(/^([\d.]+) to ([\d.]+)$/, "$1–$2")

@@ -33,7 +33,9 @@ export function defaultsJson(): object[] {
   }));
 }
 
-export function demandWithUnit({ rule }: ConfigSetting): string {
+export function demandWithUnit({ name, rule }: ConfigSetting): string {
+  // Released versions parse up to 1 GiB, but no node starts unless two values fit in a request.
+  if (name === "valueBytesMax") return "An integer from 0 to just under 512 MiB.";
   const demand = configDemandOf(rule);
   return `${demand[0]!.toUpperCase()}${demand.slice(1)}.`;
 }

@@ -141,8 +141,7 @@ export const SECTIONS = {
   store: {
     keyBytesMax: "maximum key size",
     valueBytesMax:
-      "maximum value size; two values and a key must fit in request_bytes_max and " +
-      "segment_bytes, so it must stay a little below 512 MiB",
+      "maximum value size; two values and a key must fit in request_bytes_max and segment_bytes",
     keysMax: "maximum number of keys",
     storeBytesMax:
       "memory quota of the store, which limits the whole cluster; 0 derives it from the heap " +
