@@ -2,7 +2,10 @@
 
 export { ADMIN_CALLS } from "./api/admin/admin-calls.js";
 export { type AuthPort, type AuthRequest, PortAuthAdmin } from "./api/admin/auth-admin.js";
-export { NO_CLUSTER_SECRET_WARNING } from "./api/admin/cluster-secret-warning.js";
+export {
+  NO_CLUSTER_SECRET_WARNING,
+  noClusterSecretWarning,
+} from "./api/admin/cluster-secret-warning.js";
 export { keyArgument } from "./api/argument-bytes.js";
 export {
   checkOf,

@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import { connectAdmin, connect as connectClient } from "@d-engine/client";
+import { silentLogger } from "@d-engine/core";
 import { Client, credentials, Metadata } from "@grpc/grpc-js";
 import { describe, expect, it } from "vitest";
 import { Authority, hasOpenssl, type Issued } from "../../server/test/certificates.js";
@@ -129,5 +130,65 @@ describe("the cluster secret", () => {
     expect(second.identity.clusterId).toBe(engine.identity.clusterId);
     expect(lines).toContainEqual(expect.stringContaining("refused a peer"));
     expect(lines.join("\n")).not.toMatch(/secret of (?:a|the) cluster/);
+  });
+});
+
+describe("a member that the others refuse", () => {
+  type Settings = (id: number) => Partial<EngineConfig>;
+
+  /** Restarts node 3 with `wrong` settings, and waits until it is unready for `reason`. */
+  async function restartWith(right: Settings, wrong: Partial<EngineConfig>, reason: RegExp) {
+    const base = temporaryDirectory();
+    const members: string[] = [];
+    for (const id of [1, 2, 3]) members.push(`${id}=127.0.0.1:${await freePort()}`);
+    const start = (nodeId: number, more: Partial<EngineConfig> = {}) => {
+      const config = { ...times, nodeId, initialCluster: members.join(), ...right(nodeId) };
+      return engineIn(join(base, `${nodeId}`), { ...config, ...more });
+    };
+    const engines = await Promise.all([1, 2, 3].map((id) => start(id)));
+    for (const engine of engines) await engine.client().put("k", "v");
+    await engines[2]!.close();
+    await engines[0]!.client().put("k", "w");
+    const warnings: string[] = [];
+    const logger = { ...silentLogger, warn: (line: string) => void warnings.push(line) };
+    const refused = await start(3, { ...wrong, logger });
+    const health = () => refused.localNode.health();
+    const reasons = expect.arrayContaining([expect.stringMatching(reason)]);
+    await expect.poll(health, patience).toMatchObject({ live: true, ready: false, reasons });
+    return { refused, warnings, others: engines.slice(0, 2), start };
+  }
+
+  const patience = { timeout: 10_000 };
+
+  it.each([
+    { name: "no secret", secret: "", own: "node 3 has no cluster_secret", theirs: "no proof" },
+    { name: "another secret", secret: "x".repeat(16), own: "different", theirs: "different" },
+  ])("follows no leader, and says why, with $name", async ({ secret, own, theirs }) => {
+    const reason = new RegExp(`^node [12] refuses this node: .*${theirs}`);
+    const { refused, warnings, others, start } = await restartWith(
+      () => ({ clusterSecret }),
+      { clusterSecret: secret },
+      reason,
+    );
+    const refusal = expect.stringMatching(`^refused a peer: .*${own}`);
+    await expect.poll(() => warnings, patience).toContainEqual(refusal);
+    expect(warnings).toContainEqual(expect.stringMatching(reason));
+    expect(refused.localNode.status().leaderId).toBeUndefined();
+    // It becomes ready without a restart once the others have the same setting.
+    await Promise.all(others.map((engine) => engine.close()));
+    await Promise.all([1, 2].map((id) => start(id, { clusterSecret: secret })));
+    await expect.poll(() => refused.localNode.health().ready, patience).toBe(true);
+  });
+
+  it.skipIf(!hasOpenssl)("is not ready if it hears the leader but cannot call it", async () => {
+    const base = temporaryDirectory();
+    const authority = new Authority(base);
+    const { refused } = await restartWith(
+      (id) => settingsOf(authority, authority.issue(`node-${id}`, "IP:127.0.0.1")),
+      { tlsCa: new Authority(base, "other-ca").caFile },
+      /^the TLS handshake with node [12] failed/,
+    );
+    await expect.poll(() => refused.localNode.status().leaderId, patience).toBeDefined();
+    expect(refused.localNode.health().ready).toBe(false);
   });
 });

@@ -168,6 +168,7 @@ async function assembleKvNode(
   const { features, diagnostics, lease } = started;
   const node = new KvNode(driver, store, features, settings.watch, peers.admission.guard);
   node.integrity = started.integrity;
+  node.refusals = () => peers.refusals;
   node.shareLimits(started.limits);
   syncQuota({ node, peers, logger });
   const nowMs = (): number => nodeClock.nowMs();

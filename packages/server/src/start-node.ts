@@ -31,7 +31,7 @@ import { Diagnostics } from "./observability/diagnostics.js";
 import type { JoinSettings, ResolvedSettings } from "./options.js";
 import { PeerTransport } from "./peers/peer-transport.js";
 import { ProcessRef } from "./process-ref.js";
-import { loggingHandshakes } from "./security/handshake-log.js";
+import { handshakeProblem, loggingHandshakes } from "./security/handshake-log.js";
 import { NodeSecurity, type TlsUse } from "./security/node-security.js";
 import { dialer, dialNowhere } from "./wire/dial.js";
 import { messageSizes } from "./wire/message-sizes.js";
@@ -290,7 +290,7 @@ function outboundOptions(security: NodeSecurity) {
   const { secret, handshakeWarnings } = security;
   const dial = dialer(security);
   if (security.tlsFor() === undefined) return { dial, secret };
-  return { dial: loggingHandshakes(dial, handshakeWarnings), secret };
+  return { dial: loggingHandshakes(dial, handshakeWarnings), secret, handshakeProblem };
 }
 
 /** Returns the connect function and cluster secret for a node that is not a member yet. */

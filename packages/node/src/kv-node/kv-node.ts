@@ -74,6 +74,8 @@ export class KvNode implements LocalNode {
   readonly features: FeatureGate;
   /** Set by a server that takes scheduled backups. @internal */
   backupReport?: () => NonNullable<LocalNodeStatus["backups"]>;
+  /** Set by a server: the members that refuse its connections, and why. @internal */
+  refusals?: () => ReadonlyMap<number, string>;
   integrity: DataIntegrity | undefined;
   readonly #historySpan: HistorySpan;
   readonly #intake: KvIntake;
@@ -228,7 +230,7 @@ export class KvNode implements LocalNode {
 
   health(): Health {
     const { state, waitsFor, condition } = this.driver;
-    return judgeHealth({ state, waitsFor, ...condition.facts() });
+    return judgeHealth({ state, waitsFor, refusals: this.refusals?.(), ...condition.facts() });
   }
 
   get isOnlyMember(): boolean {

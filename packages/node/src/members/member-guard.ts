@@ -1,4 +1,4 @@
-import { NO_CLUSTER_SECRET_WARNING } from "@d-engine/client/internal";
+import { noClusterSecretWarning } from "@d-engine/client/internal";
 import type { Logger, NodeId } from "@d-engine/core";
 import type { InstanceDirectory, Named } from "./handshake.js";
 
@@ -84,7 +84,8 @@ export class MemberGuard {
   review(): void {
     const isEnabled = this.#setup.isAuthEnabled();
     const isExposed = isEnabled && this.lacksClusterSecret;
-    if (isExposed && !this.#hasWarned) this.#setup.logger.warn(NO_CLUSTER_SECRET_WARNING);
+    if (isExposed && !this.#hasWarned)
+      this.#setup.logger.warn(noClusterSecretWarning("this node has"));
     this.#hasWarned = isExposed;
     if (!isEnabled) return;
     for (const stream of this.#streams) {

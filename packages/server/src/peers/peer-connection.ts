@@ -19,8 +19,11 @@ export interface PeerConnectionOptions {
   readonly refuse: (headers: ReceivedHeaders) => string | undefined;
   readonly onAppendResponse: (bytes: Uint8Array) => void;
   readonly onReadIndexResponse: (bytes: Uint8Array) => void;
-  /** Called once per lost connection. `wasGreeted` says whether the handshake had completed. */
-  readonly onLost: (reason: string, wasGreeted: boolean) => void;
+  /**
+   * Called once per lost connection. `wasGreeted` says whether the handshake had completed. `end` is
+   * absent if this side closed the connection.
+   */
+  readonly onLost: (reason: string, wasGreeted: boolean, end?: CallEnd) => void;
   /** Called when the peer rejects this node. */
   readonly onRefused: (trailers: ReceivedHeaders) => void;
   readonly nowMs: () => number;
@@ -272,14 +275,14 @@ export class PeerConnection {
   #ended(stream: OpenCall, end: CallEnd): void {
     if (this.#stream !== stream) return;
     this.#checkRejection(end);
-    this.#fail(reasonOf(end));
+    this.#fail(reasonOf(end), end);
   }
 
-  #fail(reason: string): void {
+  #fail(reason: string, end?: CallEnd): void {
     const wasGreeted = this.#isEstablished;
     this.#release();
     this.#retryAtMs = this.#options.nowMs() + this.#backoff.nextMs();
-    if (!this.#closed) this.#options.onLost(reason, wasGreeted);
+    if (!this.#closed) this.#options.onLost(reason, wasGreeted, end);
   }
 
   #release(): void {

@@ -13,7 +13,7 @@ import {
   type TimeoutNow,
 } from "@d-engine/core";
 import type { PeerAdmission, PeerTraffic } from "@d-engine/node";
-import type { ReceivedHeaders } from "@d-engine/rpc";
+import type { CallEnd, ReceivedHeaders } from "@d-engine/rpc";
 import type { Dial } from "../wire/dial.js";
 import type { AppendEncoder } from "./append-encoder.js";
 import { HeartbeatChannel } from "./heartbeat-channel.js";
@@ -49,7 +49,7 @@ export interface PeerLinkListener {
   /** The peer responded and proved to be the expected member. */
   present(peer: NodeId): void;
   /** Called once per lost connection. `wasGreeted` says whether the handshake had completed. */
-  lost(peer: NodeId, reason: string, wasGreeted: boolean): void;
+  lost(peer: NodeId, reason: string, wasGreeted: boolean, end?: CallEnd): void;
   /** The peer rejected this node. */
   refused(peer: NodeId, trailers: ReceivedHeaders): void;
   /** An InstallSnapshot message may have been lost. */
@@ -109,7 +109,7 @@ export class PeerLink {
       dial: () => dial(address, { kind: "consensus", silenceMs }),
       onAppendResponse: (bytes) => this.#answered(bytes, this.#decodeAppendResponse),
       onReadIndexResponse: (bytes) => this.#answered(bytes, decodeReadIndexResponse),
-      onLost: (reason, wasGreeted) => listener.lost(peer, reason, wasGreeted),
+      onLost: (reason, wasGreeted, end) => listener.lost(peer, reason, wasGreeted, end),
       onRefused: (trailers) => listener.refused(peer, trailers),
       nowMs: options.nowMs,
       random: options.random,

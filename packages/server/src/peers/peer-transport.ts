@@ -10,8 +10,9 @@ import {
 } from "@d-engine/core";
 import type { PeerIdentity, PeerTraffic } from "@d-engine/node";
 import { isSameAddress, PeerAdmission, type PeerAdmissionOptions, PeerLinks } from "@d-engine/node";
-import type { ReceivedHeaders } from "@d-engine/rpc";
+import { CALL_STATUS, type CallEnd, type ReceivedHeaders } from "@d-engine/rpc";
 import { nodeClock } from "@d-engine/storage";
+import { withoutSecret } from "../security/peer-secret.js";
 import type { Dial } from "../wire/dial.js";
 import { INSTALL_BYTES_MAX } from "../wire/message-sizes.js";
 import { AppendEncoder } from "./append-encoder.js";
@@ -24,6 +25,8 @@ import { snapshotTag } from "./snapshot-codec.js";
 
 export interface PeerTransportOptions extends Omit<PeerAdmissionOptions, "metrics"> {
   readonly dial: Dial;
+  /** Explains a call that ended because its TLS handshake failed. @defaultValue no TLS */
+  readonly handshakeProblem?: ((end: CallEnd) => string | undefined) | undefined;
   readonly nowMs: () => number;
   readonly random: () => number;
   /** The node's election timeout, used as the timeout for unary calls and silent connections. */
@@ -77,6 +80,8 @@ export class PeerTransport implements Transport {
   readonly #options: PeerTransportOptions;
   readonly #links: PeerLinks<PeerLink>;
   readonly #unreachable = new Set<NodeId>();
+  /** The peers that refused this node's latest connection, each with a message. */
+  readonly #refusals = new Map<NodeId, string>();
   #listener: TransportListener | undefined;
   /** The address at which a member last reached this node. */
   #calledAt = "";
@@ -87,6 +92,7 @@ export class PeerTransport implements Transport {
     this.#options = options;
     const admission = new PeerAdmission({
       ...options,
+      secret: options.secret ?? withoutSecret(options.identity.nodeId),
       metrics: this.metrics,
       reconnect: (peer) => this.reconnect(peer),
       relocate: (peer, address) => this.relocate(peer, address),
@@ -120,6 +126,12 @@ export class PeerTransport implements Transport {
 
   get identity(): PeerIdentity {
     return this.admission.identity;
+  }
+
+  /** The members that refused this node's latest connection, each with a message. @internal */
+  get refusals(): ReadonlyMap<NodeId, string> {
+    const { members } = this.#links;
+    return new Map([...this.#refusals].filter(([peer]) => members.includes(peer)));
   }
 
   start(listener: TransportListener): void {
@@ -241,9 +253,10 @@ export class PeerTransport implements Transport {
         logger.warn(`node ${peer} sent a malformed response`, { error: String(error) });
       },
       present: (peer) => {
+        this.#refusals.delete(peer);
         if (this.#unreachable.delete(peer)) logger.info(`node ${peer} is reachable again`);
       },
-      lost: (peer, reason, wasGreeted) => this.#lost(peer, reason, wasGreeted),
+      lost: (peer, reason, wasGreeted, end) => this.#lost(peer, reason, wasGreeted, end),
       refused: (peer, trailers) => this.#refusedBy(peer, trailers),
       installFailed: (peer, reason) => {
         this.metrics.snapshotCallsFailed++;
@@ -262,14 +275,28 @@ export class PeerTransport implements Transport {
     if (by !== undefined && !this.#closed) this.#listener?.removed?.(by);
   }
 
-  #lost(peer: NodeId, reason: string, wasGreeted: boolean): void {
+  #lost(peer: NodeId, reason: string, wasGreeted: boolean, end?: CallEnd): void {
     this.metrics.connectionsLost++;
     this.traffic.of(peer).failures++;
     if (!wasGreeted) this.#links.failed(peer);
-    // Log once per outage, not for every reconnect attempt.
-    if (!this.#unreachable.has(peer))
-      this.#options.logger.info(`node ${peer} is unreachable: ${reason}`);
+    const { logger } = this.#options;
+    const refusal = end && this.#refusalIn(end, peer, wasGreeted);
+    const isDenied = end?.code === CALL_STATUS.PERMISSION_DENIED;
+    // Log once per outage, not for every reconnect attempt. The dialer logs failed TLS handshakes.
+    if (refusal && isDenied && !this.#refusals.has(peer)) logger.warn(refusal);
+    else if (!this.#unreachable.has(peer)) logger.info(`node ${peer} is unreachable: ${reason}`);
+    if (refusal) this.#refusals.set(peer, refusal);
+    else this.#refusals.delete(peer);
     this.#unreachable.add(peer);
     this.#listener?.unreachable(peer);
+  }
+
+  /** Describes a connection that failed although the peer is running. Otherwise `undefined`. */
+  #refusalIn(end: CallEnd, peer: NodeId, wasGreeted: boolean): string | undefined {
+    if (end.code === CALL_STATUS.PERMISSION_DENIED) {
+      return `node ${peer} refuses this node: ${end.details}`;
+    }
+    const problem = wasGreeted ? undefined : this.#options.handshakeProblem?.(end);
+    return problem && `the TLS handshake with node ${peer} failed: ${problem}`;
   }
 }

@@ -15,10 +15,10 @@ const closedByPeer = /closed|ECONNRESET|EPIPE|disconnected|hang up|Failed to con
 export function loggingHandshakes(dial: Dial, warnings: PeerWarnings): Dial {
   return (address, purpose) => {
     const channel = dial(address, purpose);
-    const report = ({ code, details }: CallEnd): void => {
-      const reason = code === CALL_STATUS.UNAVAILABLE ? connectFailure(details) : "";
-      if (reason === "" || unreachable.test(reason)) return;
-      warnings.warn(address, `TLS handshake with ${address} failed: ${explained(reason)}`);
+    const report = (end: CallEnd): void => {
+      const problem = handshakeProblem(end);
+      if (problem === undefined) return;
+      warnings.warn(address, `TLS handshake with ${address} failed: ${problem}`);
     };
     return {
       get bytesReceived() {
@@ -48,7 +48,10 @@ export function loggingHandshakes(dial: Dial, warnings: PeerWarnings): Dial {
   };
 }
 
-function explained(reason: string): string {
+/** Explains a call over TLS that ended because its handshake failed. Otherwise `undefined`. */
+export function handshakeProblem({ code, details }: CallEnd): string | undefined {
+  const reason = code === CALL_STATUS.UNAVAILABLE ? connectFailure(details) : "";
+  if (reason === "" || unreachable.test(reason)) return undefined;
   return closedByPeer.test(reason)
     ? "the node closed the connection; it may have rejected this node's certificate, or not use TLS (see its log)"
     : `${reason}; check tls_cert and tls_ca on both nodes`;

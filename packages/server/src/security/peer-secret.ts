@@ -1,4 +1,5 @@
 import { createHmac, timingSafeEqual } from "node:crypto";
+import type { NodeId } from "@d-engine/core";
 import type { PeerProof, Proven } from "@d-engine/node";
 import type { CallHeaders, ReceivedHeaders } from "@d-engine/rpc";
 
@@ -38,4 +39,18 @@ export class PeerSecret implements PeerProof {
       .update(`d-engine peer\n${nodeId}\n${instanceId}`)
       .digest();
   }
+}
+
+/**
+ * The check of a node that has no secret: it refuses peers that have one. They refuse its responses
+ * anyway, but it would hear one append on each of their attempts, and appear to follow a leader.
+ */
+export function withoutSecret(self: NodeId): PeerProof {
+  return {
+    sign: (headers) => headers,
+    refuse: (headers, who) =>
+      headers.get(proofKey)[0] === undefined
+        ? undefined
+        : `node ${self} has no cluster_secret, but node ${who.nodeId} has one; set the same value on all members`,
+  };
 }

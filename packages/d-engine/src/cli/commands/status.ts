@@ -74,9 +74,12 @@ async function status(options: RemoteOptions, io: CliIo): Promise<ExitCode> {
   const answered = probes.flatMap((probe) => (probe.kind === "answered" ? [probe.endpoint] : []));
   const reports = [...(await nodeReports(answered, connection))];
   const leader = view?.members.find(({ id }) => id === view.leaderId);
-  // Only the leader knows the state of the backups.
-  if (leader && !leaderReport(reports) && reports.some(({ backups }) => backups)) {
-    reports.push(...(await nodeReports([leader.address], connection)));
+  // Only the leader knows the state of the backups, and which members are silent. It may be
+  // unreachable from here, as through a tunnel, so wait long only for the backups.
+  if (leader && !leaderReport(reports) && reports.length > 0) {
+    const hasBackups = reports.some(({ backups }) => backups);
+    const timeoutMs = hasBackups ? options.timeout : Math.min(options.timeout, 1_000);
+    reports.push(...(await nodeReports([leader.address], { ...connection, timeoutMs })));
   }
   const warnings = clusterWarnings(reports);
   if (options.json) {

@@ -4,17 +4,17 @@ import {
   isEngineError,
   type NodeReport,
 } from "@d-engine/client";
-import { NO_CLUSTER_SECRET_WARNING } from "@d-engine/client/internal";
-import { backupWarnings } from "./backup-status.js";
+import { backupWarnings, leaderReport } from "./backup-status.js";
+import { secretWarnings, silenceWarnings } from "./member-warnings.js";
 
 /** Returns problems that need an operator's attention even though the cluster is available. */
 export function clusterWarnings(reports: readonly NodeReport[]): readonly string[] {
-  const isExposed = reports.some((report) => report.authEnabled && report.lacksClusterSecret);
   const limits = new Set(reports.flatMap((report) => report.limitWarnings ?? []));
   const alarms = new Set(reports.flatMap(({ divergence }) => divergence?.message ?? []));
   return [
     ...alarms,
-    ...(isExposed ? [NO_CLUSTER_SECRET_WARNING] : []),
+    ...secretWarnings(reports),
+    ...silenceWarnings(leaderReport(reports)),
     ...limits,
     ...backupWarnings(reports),
   ];

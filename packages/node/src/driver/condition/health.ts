@@ -6,6 +6,8 @@ export interface HealthFacts {
   readonly state: NodeState;
   /** Why the node cannot participate in its cluster yet, or `undefined` if it can. */
   readonly waitsFor?: string | undefined;
+  /** The members that refuse this node's connections, each with a message. */
+  readonly refusals?: ReadonlyMap<number, string> | undefined;
   readonly role: RoleKind;
   /** Whether the node is a learner that will be needed as a voter once it has caught up. */
   readonly awaitsVote: boolean;
@@ -76,14 +78,18 @@ function whyNotLive({ state, diskWaitMs, hasRoom }: HealthFacts): string[] {
 function whyNotReady(facts: HealthFacts): string[] {
   const { role, awaitsVote, leaderId, leaderReady, leaderSilentMs } = facts;
   const { diskWaitMs, hasRoom, loopOwedMs } = facts;
-  if (facts.waitsFor !== undefined) return [facts.waitsFor];
+  const refusals = facts.refusals ?? new Map<number, string>();
+  if (facts.waitsFor !== undefined) return [facts.waitsFor, ...refusals.values()];
   const reasons: string[] = [];
   if (role === "leader") {
     if (!leaderReady) reasons.push("the node is leader but cannot serve yet");
   } else if (leaderId === undefined) {
-    reasons.push("the node has no leader");
+    reasons.push("the node has no leader", ...refusals.values());
   } else if (leaderSilentMs >= LEADER_SILENT_MS) {
-    reasons.push(`no contact with a leader for ${secondsOf(leaderSilentMs)}`);
+    reasons.push(`no contact with a leader for ${secondsOf(leaderSilentMs)}`, ...refusals.values());
+  } else if (refusals.has(leaderId)) {
+    // The node hears the leader, but can neither forward requests to it nor be elected.
+    reasons.push(...refusals.values());
   } else if (awaitsVote) {
     // A rolling restart must not move on to the next node yet, or it could break quorum.
     reasons.push("the node is catching up and is not a voter yet");
