@@ -164,7 +164,7 @@ describe("a dead worker", () => {
         await bed.cluster.advance(5_000);
       }
       expect(await bed.jobs.counts()).toMatchObject({ completed: 19, failed: 1 });
-      const error = { message: expect.stringMatching(/its process died/) };
+      const error = { message: expect.stringMatching(/^worker \w+ lost the job: it died/) };
       expect(await bed.jobs.get("job-2")).toMatchObject({ state: "failed", attempts: 5, error });
     }),
   );

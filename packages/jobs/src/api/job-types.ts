@@ -76,6 +76,10 @@ export interface AddResult {
 export interface JobError {
   readonly name: string;
   readonly message: string;
+  /**
+   * The stack trace, followed by a line `Code: …` if the error has a `code`, and a line
+   * `Caused by: …` for each of its first five causes.
+   */
   readonly stack?: string;
 }
 
@@ -103,7 +107,7 @@ export interface JobInfo<Data = unknown, Result = unknown> {
   readonly finishedAt: number | undefined;
   /** Set while the job is active. */
   readonly worker: JobWorker | undefined;
-  /** The error of the last attempt that failed. */
+  /** The error of the last attempt that failed. It stays when a later attempt succeeds. */
   readonly error: JobError | undefined;
   /** The handler's return value, once the job is completed. */
   readonly result: Result | undefined;

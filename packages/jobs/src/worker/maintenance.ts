@@ -1,5 +1,6 @@
 import type { KeyRecord, TxnStep } from "@d-engine/client";
 import { txnParts } from "@d-engine/client/internal";
+import { processOf } from "@d-engine/coordination/internal";
 import { EngineError, isEngineError, type Timer } from "@d-engine/core";
 import { describeError } from "../api/job-errors.js";
 import { HEAD_START_MS, type Ranked } from "../core/ready-window.js";
@@ -129,8 +130,7 @@ export class Maintenance {
       const ended = orphans.map(async ({ id, worker }) => {
         const job = await change.load(id);
         if (job?.claim?.entry.worker !== worker) return [];
-        const why = "its process died, froze or lost contact with the store";
-        const error = new EngineError("LOCK_LOST", `worker ${worker} lost the job: ${why}`);
+        const error = crashError(worker);
         const { name, message } = describeError(error);
         change.end(job as ClaimedJob, { kind: "crashed", error: { name, message } });
         change.wakeIfLimited();
@@ -246,4 +246,14 @@ export class Maintenance {
       this.#batch = Math.ceil(this.#batch / 4);
     else this.#setup.onError(error);
   }
+}
+
+/** The error of an attempt whose worker has disappeared. */
+export function crashError(worker: string): EngineError {
+  const owner = processOf(worker);
+  const who = owner
+    ? `process ${owner.pid} on ${owner.machine} (${owner.name})`
+    : `worker ${worker}`;
+  const why = "it died, froze or lost contact with the store";
+  return new EngineError("LOCK_LOST", `${who} lost the job: ${why}`);
 }
