@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
-import { Queue, queue } from "@d-engine/jobs";
+import { PermanentFailure, Queue, queue } from "@d-engine/jobs";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
 import { runCli } from "../../src/cli/run-cli.js";
 import { EmbeddedEngine, EngineError } from "../../src/index.js";
@@ -62,6 +62,19 @@ describe("queue list and show", () => {
     });
   });
 
+  it("prints the code and the causes of a job's error", async () => {
+    const jobs = queue(engine.client(), "caused");
+    const cause = new Error("refused");
+    const error = Object.assign(new PermanentFailure("no mail", { cause }), { code: "E550" });
+    await using _ = jobs.work(() => Promise.reject(error), { onError: () => undefined });
+    const { id } = await jobs.add(null);
+    await expect(jobs.result(id)).rejects.toThrow("no mail");
+    expect((await run("show", "caused")).out).toContain("no mail; Error: refused\n");
+    expect((await run("show", "caused", id)).out).toMatch(
+      /^last error .*no mail\n( +at .*\n)+ +Code: E550\n +Caused by: Error: refused\ndata/m,
+    );
+  });
+
   it("says when it lists only some jobs", async () => {
     await queue(engine.client(), "many").addMany([1, 2, 3].map((data) => ({ data })));
     const { out, err } = await run("show", "many", "--limit", "2", "--json");
@@ -79,11 +92,11 @@ describe("queue list and show", () => {
         expect(out + err).not.toMatch(/(?!\n)[\p{Cc}\p{Cf}]|^\\u001b/mu);
       }
     }
-    expect((await run("show", TRICKY, TRICKY)).out).toContain(`error     TypeError: ${shown}\n`);
+    expect((await run("show", TRICKY, TRICKY)).out).toContain(`last error  TypeError: ${shown}\n`);
   });
 });
 
-describe("queue retry and remove", () => {
+describe("queue retry, remove, pause and resume", () => {
   const waiting = async (jobs: Queue) => (await jobs.list("waiting")).jobs.map(({ id }) => id);
 
   it("retries one job, then all others in the order in which they failed", async () => {
@@ -98,6 +111,22 @@ describe("queue retry and remove", () => {
     expect(await waiting(jobs)).toEqual(["d", "c", "a", "b"]);
     expect(await run("remove", "retried", "a")).toMatchObject({ code: 0, out: "removed 1 job\n" });
     expect(await waiting(jobs)).toEqual(["d", "c", "b"]);
+  });
+
+  it("succeeds if --all finds no failed job", async () => {
+    const out = 'queue "none" has no failed jobs\n';
+    expect(await run("retry", "none", "--all")).toMatchObject({ code: 0, out, err: "" });
+    expect(await json("retry", "none", "--all")).toEqual({ retried: 0 });
+  });
+
+  it("pauses and resumes a queue, even if its jobs are removed in between", async () => {
+    const jobs = queue(engine.client(), "held");
+    const { id } = await jobs.add(null);
+    expect(await run("pause", "held")).toMatchObject({ code: 0, out: 'paused queue "held"\n' });
+    await jobs.remove(id);
+    expect(await json("show", "held")).toMatchObject({ paused: true });
+    expect(await json("resume", "held")).toEqual({ paused: false });
+    expect(await json("show", "held")).toMatchObject({ paused: false });
   });
 
   it("does not report a partial retry as having had no effect", async () => {
@@ -115,7 +144,7 @@ describe("queue retry and remove", () => {
     ["show mails none", 3, 'has no job "none"'],
     ["remove mails none", 3, 'has no job "none"'],
     ["retry mails done", 3, 'has no failed job "done"'],
-    ["retry none --all", 3, "has no failed jobs"],
+    ["pause none", 3, 'queue "none" not found'],
     ["retry mails", 2, "either a job id or --all"],
     ["retry mails failed --all", 2, "either a job id or --all"],
     ["show mails done --state failed", 2, "cannot be used with a job id"],

@@ -2,7 +2,7 @@ import { type Command, Option } from "commander";
 import type { CliIo } from "../cli-io.js";
 import type { Finish } from "../finish.js";
 import { readCount } from "../numbers.js";
-import { removeJob, retryAll, retryJob } from "../queues/change-jobs.js";
+import { removeJob, retryAll, retryJob, setPaused } from "../queues/change-jobs.js";
 import { JOB_STATES } from "../queues/job-output.js";
 import { listQueues, type ShowQueueOptions, showJob, showQueue } from "../queues/show-queues.js";
 import { addRemoteOptions, type RemoteOptions } from "../remote-options.js";
@@ -10,20 +10,22 @@ import { addRemoteOptions, type RemoteOptions } from "../remote-options.js";
 const EXAMPLES = `
 Examples:
   d-engine queue list --data-dir ./data
-  d-engine queue show mails --state failed
-  d-engine queue show mails receipt-7 --json
-  d-engine queue retry mails receipt-7
-  d-engine queue retry mails --all
-  d-engine queue remove mails receipt-7
+  d-engine queue show mails --state failed --data-dir ./data
+  d-engine queue show mails receipt-7 --json --data-dir ./data
+  d-engine queue retry mails --all --data-dir ./data
+  d-engine queue pause mails --data-dir ./data
+  d-engine queue remove mails receipt-7 --endpoints 10.0.0.1:9081
 
 TIME is when a job was added, is due, started or finished, depending on its state, in UTC. list prints
 up to 1,000 queues, and is the only command that includes those of the BullMQ backend.
 
-The exit code is 3 if the queue or job does not exist, or if there is no failed job to retry. It is 4 if
-an error interrupts retry --all; run it again for the rest.`;
+The exit code is 3 if the queue or job does not exist, or if the job to retry has not failed. retry --all
+exits with 0 even if it finds no job, and with 4 if an error interrupts it; run it again for the rest.`;
 
 export function addQueueCommand(program: Command, io: CliIo, finish: Finish): void {
-  const queue = program.command("queue").description("show job queues, and retry or remove jobs");
+  const queue = program
+    .command("queue")
+    .description("show and pause job queues, and retry or remove jobs");
   queue.addHelpText("after", EXAMPLES);
   addRemoteOptions(
     queue.command("list").description("print each queue with its jobs by state, and its workers"),
@@ -39,6 +41,16 @@ export function addQueueCommand(program: Command, io: CliIo, finish: Finish): vo
   ).action((name: string, id: string, options: RemoteOptions) =>
     finish("writes", options, () => removeJob(name, id, options, io)),
   );
+  for (const [verb, description] of [
+    ["pause", "stop all workers from starting jobs; running jobs finish, and jobs can be added"],
+    ["resume", "let the workers of a paused queue start jobs again"],
+  ] as const) {
+    const command = queue.command(verb).description(description);
+    addRemoteOptions(command.argument("<name>", "name of the queue")).action(
+      (name: string, options: RemoteOptions) =>
+        finish("writes", options, () => setPaused(name, verb === "pause", options, io)),
+    );
+  }
 }
 
 function addShow(queue: Command, io: CliIo, finish: Finish): void {

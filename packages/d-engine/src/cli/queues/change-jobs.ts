@@ -1,9 +1,10 @@
 import { EngineError, isEngineError } from "@d-engine/core";
 import { type Queue, queue } from "@d-engine/jobs";
+import { readQueue } from "@d-engine/jobs/internal";
 import type { CliIo } from "../cli-io.js";
 import { EXIT, type ExitCode } from "../exit-codes.js";
 import { type RemoteOptions, withClient } from "../remote-options.js";
-import { jobsIn, notFound } from "./job-output.js";
+import { jobsIn, notFound, queueNotFound } from "./job-output.js";
 
 export async function retryJob(
   name: string,
@@ -19,7 +20,25 @@ export async function retryJob(
 export async function retryAll(name: string, options: RemoteOptions, io: CliIo): Promise<ExitCode> {
   const retried = await withClient(options, (client) => retryFailed(queue(client, name)));
   printCount("retried", retried, options, io);
-  return retried > 0 ? EXIT.ok : notFound(name, "failed jobs", io);
+  if (retried === 0 && !options.json) io.out(`queue ${JSON.stringify(name)} has no failed jobs\n`);
+  return EXIT.ok;
+}
+
+export function setPaused(
+  name: string,
+  paused: boolean,
+  options: RemoteOptions,
+  io: CliIo,
+): Promise<ExitCode> {
+  return withClient(options, async (client) => {
+    const jobs = queue(client, name);
+    // Pausing a misspelled name would create that queue, and leave the intended one running.
+    if ((await readQueue(client, name)) === undefined) return queueNotFound(name, io);
+    await (paused ? jobs.pause() : jobs.resume());
+    const text = `${paused ? "paused" : "resumed"} queue ${JSON.stringify(name)}`;
+    io.out(`${options.json ? JSON.stringify({ paused }) : text}\n`);
+    return EXIT.ok;
+  });
 }
 
 export async function removeJob(

@@ -40,6 +40,11 @@ export function notFound(name: string, what: string, io: CliIo): ExitCode {
   return EXIT.negative;
 }
 
+export function queueNotFound(name: string, io: CliIo): ExitCode {
+  io.err(`d-engine: queue ${JSON.stringify(name)} not found`);
+  return EXIT.negative;
+}
+
 export function jsonJob(job: JobInfo): object {
   const time = (ms: number | undefined): string | null => timeCell(ms ?? null) || null;
   return {
@@ -65,7 +70,7 @@ export function jobTable(jobs: readonly JobInfo[]): string[] {
     timeCell(job[timeFields[job.state]] ?? null),
     ...processCells(job.worker?.process ?? null),
     shortened(JSON.stringify(job.data)),
-    shortened(errorText(job)),
+    shortened([errorText(job), ...causesOf(job).slice(-1)].join("; ")),
   ]);
   return table(titles, rows);
 }
@@ -93,20 +98,24 @@ export function jobLines(job: JobInfo): string[] {
     started: timeCell(job.startedAt ?? null),
     finished: timeCell(job.finishedAt ?? null),
     worker,
-    error: errorText(job),
+    "last error": errorText(job),
   };
-  const frames = job.error?.stack?.split("\n").filter((line) => /^\s+at /.test(line)) ?? [];
+  const trace = job.error?.stack?.match(/^(?:[ \t]+at|Code:|Caused by:) .*/gm) ?? [];
   const fields = [
     ...Object.entries(texts).map(([title, text]) => [title, visibleLine(text ?? "")] as const),
-    ...frames.map((frame) => ["", `  ${visibleLine(frame.trim())}`] as const),
+    ...trace.map((line) => ["", `  ${visibleLine(line.trim())}`] as const),
     ["data", JSON.stringify(job.data)] as const,
     ["result", job.result === undefined ? "" : JSON.stringify(job.result)] as const,
   ];
-  return fields.filter(([, text]) => text !== "").map(([title, text]) => title.padEnd(10) + text);
+  return fields.filter(([, text]) => text !== "").map(([title, text]) => title.padEnd(12) + text);
 }
 
 function errorText({ error }: JobInfo): string {
   return error === undefined ? "" : `${error.name}: ${error.message}`;
+}
+
+function causesOf({ error }: JobInfo): string[] {
+  return error?.stack?.match(/(?<=^Caused by: )(?!…$).*/gm) ?? [];
 }
 
 function shortened(text: string): string {

@@ -10,7 +10,15 @@ import type { CliIo } from "../cli-io.js";
 import { EXIT, type ExitCode } from "../exit-codes.js";
 import { table, timeCell } from "../listings/table.js";
 import { type RemoteOptions, withClient } from "../remote-options.js";
-import { JOB_STATES, jobLines, jobsIn, jobTable, jsonJob, notFound } from "./job-output.js";
+import {
+  JOB_STATES,
+  jobLines,
+  jobsIn,
+  jobTable,
+  jsonJob,
+  notFound,
+  queueNotFound,
+} from "./job-output.js";
 
 export interface ShowQueueOptions extends RemoteOptions {
   readonly state?: JobState;
@@ -41,10 +49,7 @@ export function showQueue(name: string, options: ShowQueueOptions, io: CliIo): P
   return withClient(options, async (client) => {
     const source = queue(client, name);
     const summary = await readQueue(client, name);
-    if (summary === undefined) {
-      io.err(`d-engine: queue ${JSON.stringify(name)} not found`);
-      return EXIT.negative;
-    }
+    if (summary === undefined) return queueNotFound(name, io);
     const jobs: JobInfo[] = [];
     for (const one of states) for await (const job of jobsIn(source, one, limit)) jobs.push(job);
     const more = states.some((one) => summary.counts[one] > limit);
