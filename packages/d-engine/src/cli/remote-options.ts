@@ -7,6 +7,7 @@ import {
   connectAuth,
   type RemoteClient,
 } from "@d-engine/client";
+import { EngineError, isEngineError } from "@d-engine/core";
 import { parseEndpoints } from "@d-engine/rpc";
 import { type Command, InvalidArgumentError, Option } from "commander";
 import {
@@ -26,7 +27,13 @@ export interface RemoteOptions extends CredentialCommandOptions, TlsCommandOptio
   readonly json: boolean;
   readonly clusterId?: string;
   readonly dataDir?: string;
+  /** True if neither a flag nor a variable says where to connect. */
+  readonly usesDefaultEndpoint?: boolean;
 }
+
+/** Advice for a command that found no node at the default endpoint. */
+export const ENDPOINT_HINT =
+  "use --data-dir PATH for an engine inside your application, or --endpoints for a node at another address";
 
 /** Adds the connection flags that all client commands share. */
 export function addRemoteOptions(command: Command, timeoutMs?: number): Command {
@@ -49,7 +56,14 @@ export function addRemoteOptions(command: Command, timeoutMs?: number): Command 
         "D_ENGINE_CLUSTER_ID",
       ),
     )
-    .option("--json", "print JSON", false);
+    .option("--json", "print JSON", false)
+    .hook("preAction", () => {
+      const isDefault = command.getOptionValueSource("endpoints") === "default";
+      command.setOptionValue(
+        "usesDefaultEndpoint",
+        isDefault && command.getOptionValue("dataDir") === undefined,
+      );
+    });
 }
 
 export function timeoutOption(defaultMs = 5_000): Option {
@@ -105,8 +119,20 @@ async function withConnection<Connection extends AsyncDisposable, Result>(
     return await use(connection, lost);
   };
   const { dataDir } = options;
-  if (dataDir === undefined) return await run(options.endpoints);
-  return await withDirectory(dataDir, (endpoint, lost) => run([endpoint], lost));
+  if (dataDir !== undefined)
+    return await withDirectory(dataDir, (endpoint, lost) => run([endpoint], lost));
+  try {
+    return await run(options.endpoints);
+  } catch (error) {
+    throw options.usesDefaultEndpoint ? withEndpointHint(error) : error;
+  }
+}
+
+function withEndpointHint(error: unknown): unknown {
+  if (!isEngineError(error) || error.outcome !== "rejected") return error;
+  const { code, message, outcome } = error;
+  if (code !== "CLUSTER_UNAVAILABLE" && code !== "CONNECTION_TIMEOUT") return error;
+  return new EngineError(code, `${message}; ${ENDPOINT_HINT}`, { cause: error, outcome });
 }
 
 /** Builds the timeout, credential and TLS options for a connection. */

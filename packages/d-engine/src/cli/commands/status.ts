@@ -6,7 +6,7 @@ import type { CliIo } from "../cli-io.js";
 import { EXIT, type ExitCode } from "../exit-codes.js";
 import type { Finish } from "../finish.js";
 import { readDurationMs } from "../numbers.js";
-import { addRemoteOptions, type RemoteOptions } from "../remote-options.js";
+import { addRemoteOptions, ENDPOINT_HINT, type RemoteOptions } from "../remote-options.js";
 import { backupLines, jsonBackups, leaderReport } from "../status/backup-status.js";
 import { clusterWarnings, jsonWarnings, nodeReports } from "../status/cluster-warnings.js";
 import { type WatchStatusOptions, watchStatus } from "../status/watch-status.js";
@@ -92,6 +92,7 @@ async function status(options: RemoteOptions, io: CliIo): Promise<ExitCode> {
       ...warnings.map((line) => `warning    ${line}`),
     ];
     io.out(`${lines.join("\n")}\n`);
+    if (answered.length === 0 && options.usesDefaultEndpoint) io.err(`d-engine: ${ENDPOINT_HINT}`);
   }
   return view?.leaderId === undefined ? EXIT.failed : EXIT.ok;
 }
