@@ -1,7 +1,7 @@
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { expect, it } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { EmbeddedEngine } from "../src/embedded-engine.js";
 import { SharedEngine } from "../src/shared/shared-engine.js";
 import { StandaloneEngine } from "../src/standalone-engine.js";
@@ -36,6 +36,13 @@ it.each([
 ])("%s.start accepts settings as a second argument", async (_, engine) => {
   const start = engine.start.bind(engine) as (...given: unknown[]) => Promise<unknown>;
   await expect(start("never-made", { electionTimeoutMs: -1 })).rejects.toThrow("electionTimeoutMs");
+});
+
+it.each([false, true])("SharedEngine takes localReads with inThread: %s", async (inThread) => {
+  const start = vi.spyOn(ThreadedEngine, "start");
+  onTestFinished(() => start.mockRestore());
+  await using _ = await SharedEngine.start(temporaryDirectory(), { inThread, localReads: false });
+  expect(start.mock.calls).toMatchObject(inThread ? [[{ localReads: false }]] : []);
 });
 
 it("points out a misspelled dataDir option", async () => {

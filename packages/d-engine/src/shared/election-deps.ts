@@ -19,9 +19,16 @@ export interface ElectionDeps {
 export const nodeElectionDeps: ElectionDeps = {
   clock: nodeClock,
   startEngine: (given, signal) => {
-    const { mayHost: _, inThread, exactlyOnce: _once, onProgress, ...config } = given;
+    const {
+      mayHost: _,
+      inThread,
+      exactlyOnce: _once,
+      onProgress,
+      localReads = true,
+      ...config
+    } = given;
     return inThread
-      ? ThreadedEngine.start({ ...config, signal })
+      ? ThreadedEngine.start({ ...config, localReads, signal })
       : EmbeddedEngine.start({ ...config, onProgress, signal });
   },
   openDirectory: openGuestDirectory,

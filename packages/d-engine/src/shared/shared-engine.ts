@@ -28,7 +28,9 @@ import { type DirectoryUse, useDirectory } from "./process-directories.js";
 /** The settings of an `EmbeddedEngine`, plus options for sharing the directory. */
 export interface SharedConfig extends EngineConfig {
   /**
-   * Whether this process may host the engine. Turn it off in short-lived processes.
+   * Whether this process may host the engine. Turning it off in a short-lived process spares the
+   * others a takeover when it exits, but `start` then fails while no other process has the
+   * directory open. Leave it on in scripts that must work while the application is down.
    * @defaultValue true
    */
   readonly mayHost?: boolean;
@@ -38,6 +40,12 @@ export interface SharedConfig extends EngineConfig {
    * @defaultValue false
    */
   readonly inThread?: boolean;
+  /**
+   * With `inThread`, whether the host's own thread keeps a copy of all keys and values for faster
+   * reads; see `ThreadedConfig`. It has no effect on guests, or without `inThread`.
+   * @defaultValue true
+   */
+  readonly localReads?: boolean;
   /**
    * Whether processes other than the host write through an exactly-once session, so that no write
    * has an unknown outcome when the host dies.
