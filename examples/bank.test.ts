@@ -1,5 +1,6 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
+import { Agent, get } from "node:http";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { expect, it, onTestFinished } from "vitest";
@@ -66,6 +67,19 @@ it("examples/bank keeps its books while workers are killed, and shuts down clean
   await expect.poll(() => new Set(said(/^receipt (\S+):/))).toEqual(new Set(ids));
   await expect.poll(() => said(/^audit of .*: (\d+)/).length).toBeGreaterThan(1);
 
+  // Clients that keep their connections busy must not hold up the shutdown.
+  const agent = new Agent({ keepAlive: true });
+  onTestFinished(() => agent.destroy());
+  let responses = 0;
+  const keepAsking = (): void => {
+    const request = get(`http://${address}/accounts`, { agent }, (response) => {
+      responses += 1;
+      response.resume().on("end", keepAsking);
+    });
+    request.on("error", () => undefined); // the bank has stopped
+  };
+  for (let clients = 0; clients < 16; clients++) keepAsking();
+  await expect.poll(() => responses).toBeGreaterThan(50);
   bank.kill("SIGTERM");
   expect({ exit: await closed, errors }).toEqual({ exit: [0, null], errors: [] });
   const audits = said(/^audit of (\S+):/);

@@ -47,7 +47,12 @@ const server = createServer(async (request, response) => {
 server.listen(Number(port), "127.0.0.1", () => console.log(`worker ${process.pid} is ready`));
 
 // Stop taking requests, then the schedule and the leader, then leave the cluster.
-const stop = () => server.close(() => engine.close().then(() => cluster.worker?.disconnect()));
+const stop = () => {
+  // close() alone would wait forever for busy keep-alive clients.
+  server.prependListener("request", (_, response) => response.setHeader("Connection", "close"));
+  setTimeout(() => server.closeAllConnections(), 5_000).unref();
+  server.close(() => engine.close().then(() => cluster.worker?.disconnect()));
+};
 process.once("SIGTERM", stop).once("SIGINT", stop);
 
 schedule(client, "audit", "* * * * * *", async ({ at }) => {
