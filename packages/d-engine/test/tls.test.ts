@@ -55,7 +55,8 @@ describe.skipIf(!hasOpenssl)("a cluster with TLS", () => {
     const wrong = new Authority(base, "other-ca");
     // With TLS 1.3, the node checks the client's certificate after the client has connected.
     for (const { name, given, expected } of [
-      { name: "plaintext", given: false, expected: "found no ready leader" },
+      { name: "plaintext", given: false, expected: "if the node uses TLS, set tls (--ca" },
+      { name: "a path as ca", given: { ca: authority.caFile }, expected: "not its path" },
       { name: "no certificate", given: { ca: authority.ca }, expected: "found no ready leader" },
       { name: "another CA", given: { ...tls, ca: wrong.ca }, expected: "(--ca)" },
       {

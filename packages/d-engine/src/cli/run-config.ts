@@ -1,3 +1,6 @@
+import { isEngineError, silentLogger } from "@d-engine/core";
+import { ENGINE_DEFAULTS } from "@d-engine/server";
+import { NodeSecurity } from "@d-engine/server/internal";
 import { configurationPage } from "../config/configuration-page.js";
 import { defaultsJson, defaultsToml } from "../config/describe-settings.js";
 import { configFile, resolveCommandConfig } from "../config/load-config.js";
@@ -5,6 +8,7 @@ import { effectiveSettings, printedJson, printedToml } from "../config/print-con
 import type { SourcedValues } from "../config/resolve-config.js";
 import type { CliIo } from "./cli-io.js";
 import { EXIT, type ExitCode } from "./exit-codes.js";
+import { jsonWarnings } from "./status/cluster-warnings.js";
 
 export interface ConfigOptions {
   readonly config?: string;
@@ -14,13 +18,35 @@ export interface ConfigOptions {
 }
 
 /** Validates the settings and prints a confirmation. Throws `ConfigError` if they are invalid. */
-export function checkConfig(options: ConfigOptions, io: CliIo): ExitCode {
+export async function checkConfig(options: ConfigOptions, io: CliIo): Promise<ExitCode> {
   const values = resolveValues(options, io);
   const file = configFile({ file: options.config, environment: io.environment });
-  if (options.json)
-    io.out(`${JSON.stringify({ ok: true, file: file ?? null, settings: values.size })}\n`);
-  else io.out(`ok: ${values.size} settings given${file === undefined ? "" : `, with ${file}`}\n`);
+  const warnings = await tlsWarnings(values);
+  if (options.json) {
+    const result = { ok: true, file: file ?? null, settings: values.size };
+    io.out(`${JSON.stringify({ ...result, ...jsonWarnings(warnings) })}\n`);
+  } else {
+    io.out(`ok: ${values.size} settings given${file === undefined ? "" : `, with ${file}`}\n`);
+    for (const warning of warnings) io.err(`warning: ${warning}\n`);
+  }
   return EXIT.ok;
+}
+
+/**
+ * Loads the TLS files as a starting node does. A problem is only a warning, because settings may be
+ * checked on a machine, or by a user, without access to the files.
+ */
+async function tlsWarnings(values: SourcedValues): Promise<readonly string[]> {
+  const given = Object.fromEntries([...values].map(([name, { value }]) => [name, value]));
+  const warnings: string[] = [];
+  const logger = { ...silentLogger, warn: (line: string) => void warnings.push(line) };
+  try {
+    (await NodeSecurity.open({ ...ENGINE_DEFAULTS, ...given }, logger)).close();
+  } catch (error) {
+    if (!isEngineError(error)) throw error;
+    warnings.push(`a node would not start here: ${error.message}`);
+  }
+  return warnings;
 }
 
 /** Prints the effective configuration. */

@@ -15,7 +15,7 @@ election_timeout_ms = 1500
 \`\`\`
 
 \`\`\`sh example
-d-engine config check --config node.toml    # lists all errors
+d-engine config check --config node.toml    # lists invalid settings, and warns of unusable TLS files
 d-engine config print --config node.toml    # shows every value and its source, but no secrets
 d-engine config defaults > node.toml        # writes all settings, commented out
 d-engine start --config node.toml

@@ -229,7 +229,8 @@ export const SECTIONS = {
     closeTimeoutMs: "how long a closing node waits for accepted calls to finish",
     logLevel:
       "minimum level of the JSON log lines that d-engine start writes to stderr; if not set, " +
-      "it prints warnings and errors as plain text",
+      "it prints warnings and errors as plain text. Progress lines, such as ready, go to stdout, " +
+      "as plain text unless you pass --json",
   },
 } as const satisfies Readonly<Record<string, { readonly [K in ConfigName]?: string }>>;
 

@@ -69,7 +69,11 @@ describe("d-engine member", () => {
   it("adds and removes a learner through the CLI and the embedded admin API", async () => {
     const added = await run("member", "add", "4", "127.0.0.1:1", "--read-only");
     expect(added).toMatchObject({ code: 0, err: "" });
-    expect(added.out).toMatch(/^ok, version \d+: node 4 at 127.0.0.1:1 is a learner; start it/);
+    expect(added.out).toMatch(/^ok, version \d+: node 4 at 127.0.0.1:1 is a learner; .*TLS/);
+    const [, flags = ""] = /start it with: d-engine start (.*)/.exec(added.out) ?? [];
+    const checked = capture("", {});
+    await runCli(["config", "check", ...flags.split(" ")], checked.io);
+    expect(checked.result()).toMatchObject({ out: expect.stringMatching(/^ok/), err: "" });
     const { version, members } = await connected((admin) => admin.members());
     expect(members.at(-1)).toMatchObject({ id: 4, status: "readOnly" });
     const stale = await run("member", "remove", "4", "--if-version", "0");

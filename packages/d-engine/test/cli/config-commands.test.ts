@@ -60,6 +60,21 @@ describe("d-engine config check", () => {
     });
   });
 
+  it("warns of a missing certificate, but exits with 0", async () => {
+    const args = ["config", "check", "--tls-cert", file, "--tls-key", file];
+    const warning = `a node would not start here: tls_cert (${file}) cannot be read (ENOENT)`;
+    expect(await run(args)).toMatchObject({
+      code: 0,
+      out: "ok: 2 settings given\n",
+      err: expect.stringContaining(`warning: ${warning}`),
+    });
+    const { out } = await run([...args, "--json"]);
+    expect(JSON.parse(out)).toMatchObject({
+      ok: true,
+      warnings: [expect.stringContaining(warning)],
+    });
+  });
+
   it("exits with 2 if only the flags are invalid", async () => {
     expect(await run(["config", "check", "--node-id", "x"])).toMatchObject({ code: 2 });
     expect(await run(["config", "check", "--election-timeout-ms", "100"])).toMatchObject({

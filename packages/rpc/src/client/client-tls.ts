@@ -9,7 +9,7 @@ import { EngineError, kindOfGiven, nameOfThrown } from "@d-engine/core";
 /** TLS settings for a client. Certificates and keys are in PEM format. */
 export interface ClientTls {
   /**
-   * The CA certificates to trust.
+   * The CA certificates to trust: the contents of a PEM file, not its path.
    * @defaultValue the CAs that Node.js trusts
    */
   readonly ca?: string | Uint8Array | undefined;
@@ -50,6 +50,8 @@ export interface TlsContext {
   readonly context: SecureContext;
   readonly serverName: string | undefined;
   readonly verification?: DialPolicy["verification"] | undefined;
+  /** Node.js silently accepts such a `ca`, for example a path, and then trusts no certificate. */
+  readonly caIsNotPem?: boolean | undefined;
 }
 
 /** Supplies the current TLS settings. */
@@ -151,7 +153,8 @@ function contextOfClient(given: ClientTls): TlsContext {
     ...(cert === undefined || key === undefined ? {} : { cert: pem(cert), key: pem(key) }),
     minVersion: `TLSv${minVersion}`,
   });
-  return { context, serverName, verification: policy?.verification };
+  const caIsNotPem = !!ca && !pem(ca).includes("-----BEGIN ");
+  return { context, serverName, verification: policy?.verification, caIsNotPem };
 }
 
 function contextOf(

@@ -129,10 +129,10 @@ export class Http2Channel implements NodeChannel {
     const details = failure === undefined ? "" : `Last error: ${failure.reason}`;
     const hasFailed = failure !== undefined && !failure.isLate;
     const wasTaken = isTaken || failure?.wasTaken === true;
-    const why = `: ${whyNoConnection({ hasFailed, wasTaken, details })}`;
     const { tls } = this.#options;
+    const why = `: ${whyNoConnection({ hasFailed, wasTaken, details, hasTls: tls !== undefined })}`;
     if (tls === undefined) return why;
-    const reason = hasFailed ? tlsFailure(details) : undefined;
+    const reason = hasFailed ? tlsFailure(details, this.#tls?.caIsNotPem) : undefined;
     const line = reason === undefined ? why : ` over TLS: ${reason}`;
     return tls.problem === undefined
       ? line

@@ -6,10 +6,13 @@ export interface MissingConnection {
   readonly wasTaken: boolean;
   /** The gRPC status message of the call that could not connect. */
   readonly details: string;
+  /** True if the client uses TLS. */
+  readonly hasTls?: boolean;
 }
 
 /** Returns a short diagnosis and hint to append to an error message. */
-export function whyNoConnection({ hasFailed, wasTaken, details }: MissingConnection): string {
+export function whyNoConnection(missing: MissingConnection): string {
+  const { hasFailed, wasTaken, details, hasTls } = missing;
   if (!hasFailed) {
     return wasTaken
       ? "the connection was accepted, but the handshake timed out; the node is busy"
@@ -19,10 +22,10 @@ export function whyNoConnection({ hasFailed, wasTaken, details }: MissingConnect
   if (/ECONNREFUSED/.test(reason)) return "connection refused; nothing is listening there";
   const neverGotThere = /^(?:connect|getaddrinfo) /.test(reason);
   if (wasTaken && !neverGotThere) {
+    const tls = hasTls ? "" : "if the node uses TLS, set tls (--ca or --tls); otherwise ";
     return (
-      "the connection was accepted and closed immediately; the node has reached its " +
-      "connection limit (connectionsMax, connectionsPerAddressMax), or the listener expects " +
-      "TLS or is not d-engine"
+      `the connection was accepted and closed immediately; ${tls}the node is at its ` +
+      "connection limit (connectionsMax, connectionsPerAddressMax), or is not d-engine"
     );
   }
   return reason === "" ? "is a node running there?" : `${reason}; is a node running there?`;

@@ -16,7 +16,7 @@ export function addConfigCommand(program: Command, io: CliIo, finish: Finish): v
     .description("check, print and list settings")
     .addHelpText("after", EXAMPLES);
   addSettingFlags(config.command("check"))
-    .description("validate the settings and list all errors")
+    .description("list all invalid settings; unusable TLS files only cause a warning")
     .option("--json", "print JSON", false)
     .action((options: ConfigOptions) =>
       finish("reads", options, async () => (await load()).checkConfig(options, io)),

@@ -39,7 +39,10 @@ export function addMemberCommand(program: Command, io: CliIo, finish: Finish): v
   addChangeOptions(
     member
       .command("add")
-      .description("add a node as a learner; it becomes a voter once it has caught up")
+      .description(
+        "add a node as a learner; once caught up, it becomes a voter if the number of voters " +
+          "stays odd, so a fourth node waits for a fifth or for member promote",
+      )
       .argument("<id>", "id of the new node", readId)
       .argument("<host:port>", "address that peers and clients use to reach the node")
       .option("--read-only", "add a permanent learner that serves reads and never votes", false),
@@ -91,9 +94,10 @@ async function add(
   const { version } = await withAdmin(options, (admin) =>
     admin.addMember({ id, address, status }, versionOption(options)),
   );
-  const start = `d-engine start --data-dir ./data-${id} --node-id ${id} --advertise ${address}`;
+  const start = `d-engine start --data-dir ./data-${id} --node-id ${id} --listen ${address}`;
   const join = options.dataDir === undefined ? options.endpoints.join(",") : "MEMBER:PORT";
-  const next = `start it with: ${start} --join ${join}`;
+  const security = "give it the cluster's TLS settings and cluster_secret, if any";
+  const next = `${security}, and start it with: ${start} --join ${join}`;
   report(options, io, version, `node ${id} at ${address} is a learner; ${next}`);
   return EXIT.ok;
 }
