@@ -37,3 +37,13 @@ it.each([
     message: `found no ready leader within 500 ms: ${told}`,
   });
 });
+
+it("reports a reason once for all endpoints that failed alike", async () => {
+  const clock = new VirtualClock();
+  const call = async (address: string) => (address === "b:2" ? gone : leaderless);
+  const transport = { call } as unknown as ClientTransport;
+  const options = { transport, clock, random: { next: () => 0.5 }, timeoutMs: 1 };
+  await expect(discoverCluster(["a:1", "b:2", "c:3"], options)).rejects.toThrow(
+    "ms: a:1, c:3: reachable, but knows no ready leader; connection refused",
+  );
+});

@@ -55,12 +55,22 @@ export async function discoverCluster(
       error instanceof AggregateError ? error.errors.map(reasonOf) : [reasonOf(error)];
     throw new EngineError(
       "CLUSTER_UNAVAILABLE",
-      `found no ready leader within ${options.timeoutMs} ms: ${reasons.join("; ")}`,
+      `found no ready leader within ${options.timeoutMs} ms: ${joinReasons(reasons)}`,
       { cause: error },
     );
   } finally {
     losers.abort();
   }
+}
+
+/** Joins reasons of the form `ENDPOINT: WHY`. Endpoints that failed alike share one. */
+function joinReasons(reasons: readonly string[]): string {
+  const endpoints = new Map<string, string[]>();
+  for (const reason of reasons) {
+    const [, endpoint = reason, why = ""] = /^(\S+)(: .*)$/s.exec(reason) ?? [];
+    endpoints.set(why, [...(endpoints.get(why) ?? []), endpoint]);
+  }
+  return [...endpoints].map(([why, alike]) => alike.join(", ") + why).join("; ");
 }
 
 /**
