@@ -1,9 +1,10 @@
 import type { NodeReport } from "@d-engine/client";
+import { nodeId } from "@d-engine/core";
 import { expect, it } from "vitest";
 import { clusterWarnings } from "./cluster-warnings.js";
 
-const node = (nodeId: number, more: Partial<NodeReport> = {}) =>
-  ({ nodeId, role: "follower", version: "0.3.0", peers: [], ...more }) as NodeReport;
+const node = (id: number, more: Partial<NodeReport> = {}) =>
+  ({ nodeId: id, role: "follower", version: "0.3.0", peers: [], ...more }) as NodeReport;
 const lacks = { lacksClusterSecret: true };
 
 it.each([
@@ -29,8 +30,8 @@ it.each([
         role: "leader",
         leaderReady: true,
         peers: [
-          { id: 2, matchIndex: 9, silentMs: 2_999 },
-          { id: 3, matchIndex: 1, silentMs: 12_500 },
+          { id: nodeId(2), matchIndex: 9, silentMs: 2_999 },
+          { id: nodeId(3), matchIndex: 1, silentMs: 12_500 },
         ],
       }),
     ],
