@@ -1,6 +1,7 @@
 import {
   cpSync,
   existsSync,
+  mkdirSync,
   mkdtempSync,
   readdirSync,
   readFileSync,
@@ -64,8 +65,8 @@ describe("scheduled backups into a directory", () => {
     expect(again).toMatchObject({ code: 1, err: expect.stringContaining("is not empty") });
 
     cpSync(join(backupTo, name), at("renamed"));
-    expect((await command(environment, "snapshot", "inspect", at("renamed"))).out).toContain(
-      "1 keys",
+    expect((await command(environment, "snapshot", "inspect", at("renamed"))).out).toMatch(
+      / bytes when decrypted, [\s\S]* 1 keys/,
     );
   });
 
@@ -90,6 +91,27 @@ describe("scheduled backups into a directory", () => {
     ).backups;
     const keys = await restoredKeys({}, backupTo, at("new"), "--cluster", first.clusterId);
     expect(Object.keys(keys)).toEqual(["a"]);
+  });
+
+  it("are listed with a mark where another store with the same cluster id begins", async () => {
+    mkdirSync(backupTo);
+    for (const [hour, revision] of [8, 9, 1, 2].entries()) {
+      const name = `d-engine-20270105T0${hour}0000.000Z-ab-0000000${hour}-r${revision}.0.snapshot`;
+      writeFileSync(join(backupTo, name), "");
+    }
+    const { out } = await command({}, "snapshot", "list", backupTo);
+    expect(out).toMatch(/r8.*\n.*r9.*\n-- .*another store.*\n.*r1.*\n.*r2.*\n$/);
+  });
+
+  it.each([
+    { settings: {}, warnings: 1 },
+    { settings: { backupKey }, warnings: 0 },
+  ])("warn if the key is only in the environment: $warnings", async ({ settings, warnings }) => {
+    vi.stubEnv("D_ENGINE__BACKUP__KEY", backupKey);
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const { logger, lines } = keptLines();
+    await using _engine = await EmbeddedEngine.start(at("data"), { backupTo, logger, ...settings });
+    expect(lines.filter((line) => line.includes("are not encrypted"))).toHaveLength(warnings);
   });
 
   it("must be outside the data directory", async () => {

@@ -34,9 +34,10 @@ import { reportError } from "./report-error.js";
 const EXIT_CODES = `
 Exit codes:
   0  success
-  1  the command failed and had no effect; stderr says why
+  1  the command failed and had no effect, for example on a damaged backup; stderr says why
   2  invalid arguments
-  3  the key, lease or job does not exist, a comparison did not match, or data is damaged
+  3  the key, lease or job does not exist, a comparison did not match, or repair or verify found
+     damage
   4  a write was sent, but no response arrived; it may have taken effect
   5  a lock was lost while its command ran (otherwise, lock and elect return the command's exit code)
   6  start and etcd serve only: restarting the node will not help until you fix its settings or data,
@@ -47,6 +48,9 @@ Examples:
   d-engine put greeting hello
   d-engine get greeting
   d-engine <command> --help`;
+
+/** Names that users try for the `snapshot` command. */
+const SNAPSHOT_WORDS = new Set(["backup", "backups", "restore", "save"]);
 
 /** Runs the CLI with `process.argv.slice(2)` and resolves to the exit code. Never rejects. */
 export async function runCli(args: readonly string[], streams: CliIo): Promise<ExitCode> {
@@ -75,6 +79,9 @@ export async function runCli(args: readonly string[], streams: CliIo): Promise<E
   } catch (error) {
     if (!(error instanceof CommanderError))
       return reportError(error, io, { json: false, effect: "reads" });
+    if (SNAPSHOT_WORDS.has(args[args[0] === "help" ? 1 : 0] ?? "")) {
+      io.err('d-engine: to back up or restore, see "d-engine snapshot --help"');
+    }
     // Commander also throws for --help and --version, with exit code 0.
     return error.exitCode === 0 ? EXIT.ok : EXIT.usage;
   }

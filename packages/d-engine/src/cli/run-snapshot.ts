@@ -8,7 +8,12 @@ import {
   type SnapshotSummary,
   verifyBackup,
 } from "@d-engine/server";
-import { restoreSource, verifySource, writeNewFile } from "@d-engine/server/internal";
+import {
+  BACKUP_SEAL_BYTES,
+  restoreSource,
+  verifySource,
+  writeNewFile,
+} from "@d-engine/server/internal";
 import type { CliIo } from "./cli-io.js";
 import { EXIT, type ExitCode } from "./exit-codes.js";
 import { type RemoteOptions, withAdmin } from "./remote-options.js";
@@ -42,9 +47,13 @@ export async function saveBackup(
     writeNewFile(file, admin.downloadSnapshot({ consistency }), verifyBackup),
   );
   const facts = { file, bytes, checksum };
-  io.out(
-    options.json ? `${JSON.stringify(facts)}\n` : `ok, ${file}: ${shown(bytes)}, checksum ok\n`,
-  );
+  const size = shown(bytes + BACKUP_SEAL_BYTES);
+  io.out(options.json ? `${JSON.stringify(facts)}\n` : `ok, ${file}: ${size}, checksum ok\n`);
+  if (io.environment.D_ENGINE__BACKUP__KEY) {
+    io.err(
+      `d-engine: ${file} is not encrypted: D_ENGINE__BACKUP__KEY applies only to scheduled backups`,
+    );
+  }
   return EXIT.ok;
 }
 
@@ -63,7 +72,7 @@ export async function restore(
     },
   };
   const found = await findBackups(given, options, io);
-  const { identity, dataDir, backup } =
+  const { identity, dataDir, backup, droppedKeys } =
     found.kind === "file"
       ? { ...(await restoreDirectory({ ...member, file: found.file })), backup: undefined }
       : await withLatest(found.sources, options.skipDamaged ?? false, io, async (source) => ({
@@ -73,13 +82,18 @@ export async function restore(
   const { clusterId, bootstrap, nodeId } = identity;
   const ids = bootstrap.members.map(({ id }) => id);
   if (json) {
-    io.out(`${JSON.stringify({ dataDir, nodeId, clusterId, members: ids, backup })}\n`);
+    io.out(
+      `${JSON.stringify({ dataDir, nodeId, clusterId, members: ids, backup, droppedKeys })}\n`,
+    );
   } else {
     const own = bootstrap.members.find(({ id }) => id === nodeId)?.address;
     const others = ids.filter((id) => id !== nodeId);
     if (backup !== undefined) io.out(`restored ${backup}\n`);
     io.out(`ok, ${dataDir} is node ${nodeId} of the new cluster ${clusterId}\n`);
-    if (others.length > 0) {
+    if (droppedKeys) io.out(`keys dropped because they have a lease or expire: ${droppedKeys}\n`);
+    if (others.length === 0) {
+      io.out("your application can open it now; or, to run it as a server,\n");
+    } else {
       io.out(
         `now restore the same file for node ${others.join(", ")}, before you start any of them\n`,
       );
@@ -98,21 +112,31 @@ export async function inspectBackup(
   io: CliIo,
 ): Promise<ExitCode> {
   const found = await findBackups(given, options, io);
-  const { file, checksum, pieces } = await verified(found);
+  const { file, checksum, pieces, isEncrypted } = await verified(found);
   const summary = await inspectSnapshot(pieces);
   if (options.json) io.out(`${JSON.stringify(jsonSummary(file, checksum, summary))}\n`);
-  else io.out(`${humanSummary(file, checksum, summary).join("\n")}\n`);
+  else io.out(`${humanSummary(file, checksum, summary, isEncrypted).join("\n")}\n`);
   return EXIT.ok;
 }
 
 async function verified(found: NamedBackups) {
   if (found.kind === "file") {
     const { bytes, checksum } = await verifyBackup(found.file);
-    return { file: found.file, checksum, pieces: backupPieces(found.file, bytes) };
+    return {
+      file: found.file,
+      checksum,
+      pieces: backupPieces(found.file, bytes),
+      isEncrypted: false,
+    };
   }
   const source = found.sources[0]!;
   const { checksum } = await verifySource(source);
-  return { file: source.name, checksum, pieces: source.read() };
+  return {
+    file: source.name,
+    checksum,
+    pieces: source.read(),
+    isEncrypted: source.isEncrypted ?? false,
+  };
 }
 
 function jsonSummary(file: string, checksum: string, summary: SnapshotSummary): object {
@@ -130,12 +154,18 @@ function jsonSummary(file: string, checksum: string, summary: SnapshotSummary): 
   };
 }
 
-function humanSummary(file: string, checksum: string, summary: SnapshotSummary): readonly string[] {
+function humanSummary(
+  file: string,
+  checksum: string,
+  summary: SnapshotSummary,
+  isEncrypted: boolean,
+): readonly string[] {
   const { meta, bytes, records, configuration, store } = summary;
   const { index, term } = meta.lastIncluded;
   const taken = meta.createdAtMs === 0 ? "" : ` on ${new Date(meta.createdAtMs).toISOString()}`;
+  const size = `${shown(bytes + BACKUP_SEAL_BYTES)}${isEncrypted ? " when decrypted" : ""}`;
   const lines = [
-    `file       ${file}, ${shown(bytes)}, ${records} records`,
+    `file       ${file}, ${size}, ${records} records`,
     `checksum   ok, ${checksum}`,
     `taken      by node ${meta.authorId}${taken}, up to entry ${index} of term ${term}`,
   ];

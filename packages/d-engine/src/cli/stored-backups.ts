@@ -13,6 +13,7 @@ import {
   restorableBackups,
   type StoredBackup,
   startsEncrypted,
+  storeChanges,
 } from "@d-engine/server/internal";
 import { resolveCommandConfig } from "../config/load-config.js";
 import { mergedValues } from "../config/resolve-config.js";
@@ -105,7 +106,12 @@ export async function listStored(
     const row = (time: string, cluster: string, revision: string, bytes: string, name: string) =>
       `${time.padEnd(24)}  ${cluster.padEnd(8)}  ${revision.padStart(11)}  ${bytes.padStart(13)}  ${name}\n`;
     io.out(row("TAKEN", "CLUSTER", "REVISION", "BYTES", "NAME"));
-    for (const { atMs, clusterId, revision, bytes, name } of backups) {
+    const changes = storeChanges(backups);
+    for (const backup of backups) {
+      const { atMs, clusterId, revision, bytes, name } = backup;
+      if (changes.has(backup)) {
+        io.out("-- the revision goes back: another store with the same cluster id begins here\n");
+      }
       const time = new Date(atMs).toISOString();
       io.out(row(time, clusterId.slice(0, 8), `${revision}`, bytes.toLocaleString("en-US"), name));
     }

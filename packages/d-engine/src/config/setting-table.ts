@@ -160,7 +160,7 @@ export const SECTIONS = {
     backupsKept: "number of newest backups to keep; 0 never deletes one",
     backupDaysKept: "number of days (UTC) whose last backup is kept as well",
     backupKey:
-      "secret of at least 16 characters that encrypts backups; best set through the environment",
+      "secret of at least 16 characters that encrypts scheduled backups; best set through the environment",
     backupEndpoint:
       "URL of an S3-compatible service, with {bucket} if the bucket belongs in the host name " +
       "rather than the path; defaults to AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL or Amazon S3",

@@ -20,6 +20,12 @@ export const RESTORED_REVISION_GAP = 1_000_000_000;
 export class KvBackupTransform {
   readonly #reader = new KvSnapshotReader();
   #keys = 0;
+  #droppedKeys = 0;
+
+  /** The number of keys dropped so far because they have a lease or expire. */
+  get droppedKeys(): number {
+    return this.#droppedKeys;
+  }
 
   /**
    * Returns the replacement for the backup's next record, or `undefined` to drop it.
@@ -39,7 +45,11 @@ export class KvBackupTransform {
       return { key: Uint8Array.of(KV_NAMESPACE.end), value: encodeStoreEnd(this.#keys) };
     }
     if (part.kind === "auth") return record;
-    if (part.kind !== "record" || part.record.lease !== 0) return undefined;
+    if (part.kind !== "record") return undefined;
+    if (part.record.lease !== 0) {
+      this.#droppedKeys++;
+      return undefined;
+    }
     this.#keys++;
     return record;
   }

@@ -4,12 +4,12 @@ import { VERSION } from "../version.js";
 
 /** Converts a node's status to the report that the admin API returns. */
 export function reportOf(status: LocalNodeStatus): NodeReport {
-  const { nodeId, role, term, leaderId, leaderReady, peers } = status;
+  const { nodeId, clusterId, role, term, leaderId, leaderReady, peers } = status;
   const { lastLogIndex, commitIndex, lastApplied, revision, keys, logBytes } = status;
   const { snapshotBytes, leases, watches, uptimeMs } = status;
   const { authEnabled = false, lacksClusterSecret = false, limitWarnings = [] } = status;
   return {
-    ...{ nodeId, role, term, leaderId, leaderReady },
+    ...{ nodeId, clusterId, role, term, leaderId, leaderReady },
     ...{ lastLogIndex, commitIndex, appliedIndex: lastApplied, revision, keys, logBytes },
     ...{ snapshotBytes, leases, watches, uptimeMs, version: VERSION },
     ...{ authEnabled, lacksClusterSecret, limitWarnings },

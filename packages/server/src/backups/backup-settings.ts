@@ -19,7 +19,10 @@ export interface BackupSettings {
   readonly backupsKept?: number;
   /** Also keeps the last backup of this many days (UTC) that have one. @defaultValue 7 */
   readonly backupDaysKept?: number;
-  /** Encrypts backups with this secret of at least 16 characters. A restore needs it too. */
+  /**
+   * Encrypts scheduled backups with this secret of at least 16 characters. A restore needs it too.
+   * An embedded engine does not read `D_ENGINE__BACKUP__KEY` by itself.
+   */
   readonly backupKey?: string;
   /**
    * The URL of an S3-compatible service. The bucket is sent in the path, unless the host name starts

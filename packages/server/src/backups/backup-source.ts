@@ -10,5 +10,5 @@ export function backupSource(
 ): BackupSource {
   const shown = target.describe(name);
   const read = () => (isEncrypted ? decrypted(target.read(name), key, shown) : target.read(name));
-  return { name: shown, read };
+  return { name: shown, isEncrypted, read };
 }

@@ -25,6 +25,11 @@ describe("the latest backup", () => {
     expect(() => latestOf(backups)).toThrow("there has backups of more than one store");
   });
 
+  it("suggests --cluster only if that tells the stores apart", () => {
+    expect(() => latestOf("a:1 b:1000000001 a:2")).toThrow("choose with --cluster");
+    expect(() => latestOf("a:900 b:7 a:2")).toThrow(/same cluster id; see .* append the name/);
+  });
+
   it("can be chosen by cluster", () => {
     expect(latestOf("ab:1 ab:2 cd:7", "a")).toBe("ab:2");
     expect(() => latestOf("ab:1", "x")).toThrow("there has no backup of cluster x");

@@ -26,15 +26,34 @@ export function restorableBackups(
   if (backups.every((backup, at) => at === 0 || continues(backups[at - 1]!, backup))) {
     return backups.reverse();
   }
+  const choice =
+    storeChanges(backups).size === 0
+      ? "; choose with --cluster, or"
+      : ' with the same cluster id; see "d-engine snapshot list", and';
   const newestByAuthor = new Map(
     backups.map((one) => [`${one.clusterId} ${one.author}`, one.name]),
   );
   const names = [...newestByAuthor.values()].sort().slice(-shownMax);
   throw new EngineError(
     "INVALID_REQUEST",
-    `${target.describe("")} has backups of more than one store; choose with --cluster, or ` +
+    `${target.describe("")} has backups of more than one store${choice} ` +
       `append the name of a backup to the location. The newest of each node: ${names.join(", ")}`,
   );
+}
+
+/**
+ * Returns the backups with a lower revision than the previous one of their cluster id. They are of
+ * another store, such as a cluster that was started again on empty directories. `listed` is sorted
+ * oldest first.
+ */
+export function storeChanges(listed: readonly StoredBackup[]): ReadonlySet<StoredBackup> {
+  const previous = new Map<string, StoredBackup>();
+  const changes = new Set<StoredBackup>();
+  for (const backup of listed) {
+    if (!continues(previous.get(backup.clusterId) ?? backup, backup)) changes.add(backup);
+    previous.set(backup.clusterId, backup);
+  }
+  return changes;
 }
 
 /** Whether `later` can come from the same store as `earlier`, or from a restored copy of it. */

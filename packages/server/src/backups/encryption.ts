@@ -11,7 +11,7 @@
  */
 import { createCipheriv, createDecipheriv, createHash, randomBytes, scrypt } from "node:crypto";
 import { EngineError } from "@d-engine/core";
-import { corrupt } from "../snapshots/backup-file.js";
+import { corrupt } from "../snapshots/corrupt.js";
 import { inBlocks } from "./in-blocks.js";
 
 const magic = "dengenc1";
@@ -72,6 +72,35 @@ export async function* decrypted(
   }
 }
 
+/** Like `decrypted`, but passes a stream that is not encrypted through unchanged. */
+export async function* decryptedIfNeeded(
+  pieces: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
+  secret: string,
+  name: string,
+): AsyncGenerator<Uint8Array> {
+  const rest = chained(pieces);
+  try {
+    const first: Uint8Array[] = [];
+    for (let bytes = 0; bytes < magic.length; ) {
+      const { done, value } = await rest.next();
+      if (done) break;
+      bytes += value.length;
+      // The source may reuse a piece's buffer for the next piece.
+      first.push(bytes < magic.length ? Buffer.from(value) : value);
+    }
+    const all = chained(first, rest);
+    yield* startsEncrypted(Buffer.concat(first, magic.length)) ? decrypted(all, secret, name) : all;
+  } finally {
+    await rest.return();
+  }
+}
+
+async function* chained(
+  ...streams: (AsyncIterable<Uint8Array> | Iterable<Uint8Array>)[]
+): AsyncGenerator<Uint8Array, void> {
+  for (const stream of streams) yield* stream;
+}
+
 async function keyOf(header: Buffer, secret: string, name: string): Promise<Buffer> {
   const isIntact = headerHash(header.subarray(0, checkEnd)).equals(header.subarray(checkEnd));
   if (!isIntact || !startsEncrypted(header)) corrupt(name, "has a damaged encryption header");
@@ -82,7 +111,8 @@ async function keyOf(header: Buffer, secret: string, name: string): Promise<Buff
   throw new EngineError(
     "INVALID_REQUEST",
     `${name} is encrypted${secret === "" ? "" : " with a different key"}; ` +
-      "set D_ENGINE__BACKUP__KEY to the key that was in use when it was taken",
+      "set D_ENGINE__BACKUP__KEY for a command, or pass backupKey in code, with the key that was " +
+      "in use when it was taken",
   );
 }
 

@@ -30,6 +30,13 @@ export function startBackups(
   settings: ResolvedBackupSettings,
 ): BackupScheduler {
   const location = parseLocation(settings.backupTo, "backupTo");
+  if (settings.backupKey === "" && process.env.D_ENGINE__BACKUP__KEY) {
+    // With its own `backupLogger`, this warning cannot suppress the one for a failed backup.
+    backupLogger(logger).warn(
+      "backups are not encrypted: D_ENGINE__BACKUP__KEY is set, but an embedded engine does not " +
+        "read it; pass its value as backupKey",
+    );
+  }
   // The delay before a retry must not keep a program alive that has nothing else to do.
   const { wallMs, setTimer } = nodeClock;
   const access = { endpoint: settings.backupEndpoint, clock: { wallMs, setTimer } };

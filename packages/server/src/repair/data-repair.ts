@@ -148,9 +148,9 @@ export class DataRepair implements AsyncDisposable {
       throw this.#refusal("it contains no readable state");
     const identity = bootstrapIdentity({ nodeId: own.id, address: own.address });
     const { segmentBytes } = this.#repair;
-    return this.#repair.replace((dataDir) =>
-      makeRestored(dataDir, identity, () => snapshotPieces(state), { segmentBytes }),
-    );
+    return this.#repair.replace(async (dataDir) => {
+      await makeRestored(dataDir, identity, () => snapshotPieces(state), { segmentBytes });
+    });
   }
 
   get #isRemoved(): boolean {

@@ -11,6 +11,7 @@ export function status(node: LocalNode): ServeUnary {
     const { role, leaderId, peers, divergence, ...now } = node.status();
     const response = create(proto.StatusResponseSchema, {
       nodeId: now.nodeId,
+      clusterId: now.clusterId,
       role: ROLES[role],
       term: BigInt(now.term),
       leaderId: leaderId ?? 0,

@@ -1,9 +1,11 @@
 import { createHash } from "node:crypto";
 import { createReadStream } from "node:fs";
-import { open } from "node:fs/promises";
-import { declareCall, isText } from "@d-engine/client/internal";
+import { type FileHandle, open } from "node:fs/promises";
+import { declareCall, isOptions, isText } from "@d-engine/client/internal";
 import { encodeSnapshotRecords } from "@d-engine/codec";
 import { EngineError, SNAPSHOT_NAMESPACE } from "@d-engine/core";
+import { decrypted, startsEncrypted } from "../backups/encryption.js";
+import { corrupt } from "./corrupt.js";
 import type { SnapshotPieces } from "./read-snapshot.js";
 
 /** A backup file that has passed checksum verification. */
@@ -18,10 +20,24 @@ export interface BackupFile {
 export interface BackupSource {
   /** The backup's path or URL, for errors. */
   readonly name: string;
+  /** Whether `read` decrypts the stored bytes. */
+  readonly isEncrypted?: boolean;
   read(): AsyncIterable<Uint8Array>;
 }
 
-const checkVerifyBackup = declareCall("verifyBackup", { path: isText });
+/** Options for reading a backup. */
+export interface ReadBackupOptions {
+  /**
+   * The `backupKey` that a scheduled backup was encrypted with. It is never read from the
+   * environment, and is ignored if the backup is not encrypted.
+   */
+  readonly backupKey?: string | undefined;
+}
+
+const checkVerifyBackup = declareCall("verifyBackup", {
+  path: isText,
+  options: isOptions<ReadBackupOptions>({ backupKey: isText }),
+});
 
 /*
  * A backup is a snapshot (one `d_engine.common.Snapshot` message) followed by one more record, the
@@ -34,14 +50,25 @@ const seal = encodeSnapshotRecords([
 ]);
 const sealHead = seal.subarray(0, seal.length - digestBytes);
 
+/** The size of the checksum record that ends a backup. */
+export const BACKUP_SEAL_BYTES = seal.length;
+
 /**
- * Reads a whole backup file and verifies it against its trailing checksum.
+ * Reads a whole backup file and verifies it against its trailing checksum. An encrypted backup
+ * needs `backupKey`.
  *
  * @throws EngineError `DATA_CORRUPTION` if the file was modified or truncated or is not a backup,
- *   `INVALID_REQUEST` if it cannot be read. Both errors include the path.
+ *   `INVALID_REQUEST` if it cannot be read, or its key is missing or wrong. Both errors include the
+ *   path.
  */
-export async function verifyBackup(path: string): Promise<BackupFile> {
-  checkVerifyBackup({ path });
+export function verifyBackup(path: string, options?: ReadBackupOptions): Promise<BackupFile>;
+export function verifyBackup(path: string): Promise<BackupFile>;
+export async function verifyBackup(path: string, given?: ReadBackupOptions): Promise<BackupFile> {
+  // `paths.map(verifyBackup)` passes an index, and needs the second signature to compile.
+  const options = typeof given === "number" ? undefined : given;
+  checkVerifyBackup({ path, options });
+  const source = await encryptedSource(path, options?.backupKey);
+  if (source !== undefined) return await verifySource(source);
   const { bytes, digest } = await readSeal(path);
   const hash = createHash("sha256");
   for await (const piece of backupPieces(path, bytes)) hash.update(piece);
@@ -116,28 +143,39 @@ export async function verifySource(source: BackupSource): Promise<BackupFile> {
 
 const unsealed = "does not end with a checksum: it is truncated or not a backup";
 
-async function readSeal(
-  path: string,
-): Promise<{ readonly bytes: number; readonly digest: Uint8Array }> {
-  const file = await open(path).catch((cause: Error) => unreadable(path, cause));
-  try {
-    const stats = await file.stat();
-    if (!stats.isFile()) unreadable(path, new Error("it is not a file"));
-    const bytes = stats.size - seal.length;
-    if (bytes < 1) corrupt(path, `has only ${stats.size} bytes, too few for a backup`);
+/** Returns a source that decrypts the file, or `undefined` if it is not encrypted. */
+export async function encryptedSource(path: string, key = ""): Promise<BackupSource | undefined> {
+  const { buffer } = await withFile(path, (file) => file.read(Buffer.alloc(8), 0, 8, 0));
+  if (!startsEncrypted(buffer)) return undefined;
+  const read = () => decrypted(createReadStream(path, { highWaterMark: pieceBytes }), key, path);
+  return { name: path, isEncrypted: true, read };
+}
+
+function readSeal(path: string): Promise<{ readonly bytes: number; readonly digest: Uint8Array }> {
+  return withFile(path, async (file, size) => {
+    const bytes = size - seal.length;
+    if (bytes < 1) corrupt(path, `has only ${size} bytes, too few for a backup`);
     const end = Buffer.alloc(seal.length);
     await file.read(end, 0, seal.length, bytes);
     if (Buffer.compare(end.subarray(0, sealHead.length), sealHead) !== 0) {
       corrupt(path, unsealed);
     }
     return { bytes, digest: end.subarray(sealHead.length) };
+  });
+}
+
+async function withFile<Result>(
+  path: string,
+  use: (file: FileHandle, size: number) => Promise<Result>,
+): Promise<Result> {
+  const file = await open(path).catch((cause: Error) => unreadable(path, cause));
+  try {
+    const stats = await file.stat();
+    if (!stats.isFile()) unreadable(path, new Error("it is not a file"));
+    return await use(file, stats.size);
   } finally {
     await file.close();
   }
-}
-
-export function corrupt(path: string, problem: string): never {
-  throw new EngineError("DATA_CORRUPTION", `${path} ${problem}; use another backup`);
 }
 
 function unreadable(path: string, cause: Error): never {

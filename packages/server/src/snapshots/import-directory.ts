@@ -21,7 +21,8 @@ import {
   type RestoredDirectory,
 } from "./restore-directory.js";
 
-export interface ImportDirectoryOptions extends Omit<RestoreDirectoryOptions, "file"> {
+export interface ImportDirectoryOptions
+  extends Omit<RestoreDirectoryOptions, "file" | "backupKey"> {
   readonly state: ForeignState;
   /** A checksum of the import's source. Must be the same for every member. */
   readonly checksum: string;

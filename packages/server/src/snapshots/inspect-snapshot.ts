@@ -1,4 +1,4 @@
-import { declareOptions, isOneOf } from "@d-engine/client/internal";
+import { declareOptions, isOneOf, isText } from "@d-engine/client/internal";
 import { decodeConfigurationRecord, SNAPSHOT_FORMAT, type SnapshotMeta } from "@d-engine/codec";
 import {
   assertNever,
@@ -10,7 +10,8 @@ import {
 } from "@d-engine/core";
 import { KvSnapshotReader } from "@d-engine/kv";
 import { readSystemRecord } from "@d-engine/node";
-import { withoutSeal } from "./backup-file.js";
+import { decryptedIfNeeded } from "../backups/encryption.js";
+import { type ReadBackupOptions, withoutSeal } from "./backup-file.js";
 import { orCorrupt, readSnapshot, type SnapshotPieces } from "./read-snapshot.js";
 
 /** The result of `inspectSnapshot`. */
@@ -56,7 +57,7 @@ export interface StoreSummary {
   readonly roles: number;
 }
 
-export interface InspectSnapshotOptions {
+export interface InspectSnapshotOptions extends ReadBackupOptions {
   /**
    * The kind of state machine that wrote the snapshot. `custom` records are counted but not
    * decoded.
@@ -67,14 +68,15 @@ export interface InspectSnapshotOptions {
 
 const checkInspectSnapshot = declareOptions<InspectSnapshotOptions>("inspectSnapshot", {
   stateMachine: isOneOf("keyValue", "custom"),
+  backupKey: isText,
 });
 
 /**
  * Summarizes a snapshot or backup, validating as much as is possible without restoring it. Holds
  * only one piece in memory at a time.
  *
- * Rejects with `DATA_CORRUPTION` if the input is not a valid snapshot, or `VERSION_MISMATCH` if it
- * needs a newer version.
+ * Rejects with `DATA_CORRUPTION` if the input is not a valid snapshot, `VERSION_MISMATCH` if it
+ * needs a newer version, or `INVALID_REQUEST` if it is encrypted and `backupKey` is missing or wrong.
  *
  * @example
  * const { store } = await inspectSnapshot(createReadStream("backup.snapshot"));
@@ -87,7 +89,8 @@ export async function inspectSnapshot(
   checkInspectSnapshot(options);
   const findings = new Findings(options.stateMachine ?? "keyValue");
   let head: { readonly meta: SnapshotMeta; readonly bytes: number } | undefined;
-  for await (const part of readSnapshot(withoutSeal(pieces))) {
+  const plain = decryptedIfNeeded(pieces, options.backupKey ?? "", "the backup");
+  for await (const part of readSnapshot(withoutSeal(plain))) {
     head = part;
     for (const record of part.records) findings.take(record);
   }

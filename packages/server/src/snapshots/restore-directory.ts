@@ -11,6 +11,7 @@ import {
   type OpenedStorage,
   type Term,
 } from "@d-engine/core";
+import { KvBackupTransform } from "@d-engine/kv";
 import { type FileStorageTuning, fillDataDirectory, nodeFileStorage } from "@d-engine/storage";
 import {
   bootstrapIdentity,
@@ -21,6 +22,8 @@ import { ownNodeId } from "../bootstrap/own-member.js";
 import {
   type BackupSource,
   backupPieces,
+  encryptedSource,
+  type ReadBackupOptions,
   verifyBackup,
   verifySource,
   withoutSeal,
@@ -29,7 +32,7 @@ import { readSnapshot } from "./read-snapshot.js";
 import { restoreBackup } from "./restore-backup.js";
 
 /** Options for `restoreDirectory`. */
-export interface RestoreDirectoryOptions {
+export interface RestoreDirectoryOptions extends ReadBackupOptions {
   /** The path of the backup file. */
   readonly file: string;
   /** The directory to create. It may already exist, even as a mount point, if it holds no data. */
@@ -43,8 +46,9 @@ export interface RestoreDirectoryOptions {
   /**
    * All members of the new cluster, in any form that the `initialCluster` setting accepts. Must be
    * the same for every member.
+   * @defaultValue a single node
    */
-  readonly initialCluster: InitialCluster | string;
+  readonly initialCluster?: InitialCluster | string | undefined;
   /** Distinguishes clusters restored from the same backup. Must be the same for every member. */
   readonly clusterToken?: string | undefined;
 }
@@ -58,6 +62,7 @@ const checkRestoreDirectory = declareCall("restoreDirectory", {
     nodeId: isAnything,
     initialCluster: isAnything,
     clusterToken: isText,
+    backupKey: isText,
   }),
 });
 
@@ -68,6 +73,8 @@ export interface RestoredDirectory {
   readonly checksum: string;
   /** The absolute path of the data directory. */
   readonly dataDir: string;
+  /** The number of keys that were not restored because they have a lease or expire. */
+  readonly droppedKeys?: number;
 }
 
 /**
@@ -76,23 +83,26 @@ export interface RestoredDirectory {
  * backup, `initialCluster` and token, so that they derive the same cluster id.
  *
  * @throws EngineError `DATA_CORRUPTION` if the backup is damaged, `INVALID_REQUEST` if the
- *   directory is not empty or the members are invalid, `VERSION_MISMATCH`, `DISK_FULL`,
- *   `STORAGE_IO_ERROR`
+ *   directory is not empty, the members are invalid or the key is missing or wrong,
+ *   `DATA_DIR_LOCKED`, `VERSION_MISMATCH`, `DISK_FULL`, `STORAGE_IO_ERROR`
  * @example
- * await restoreDirectory({ file: "backup", dataDir: "./data", initialCluster: { 1: "host:9081" } });
+ * await restoreDirectory({ file: "backup", dataDir: "./data" });
  */
 export async function restoreDirectory(
   options: RestoreDirectoryOptions,
 ): Promise<RestoredDirectory> {
   checkRestoreDirectory({ file: options?.file, dataDir: options?.dataDir, options });
   const { file } = options;
+  const source = await encryptedSource(file, options.backupKey);
+  if (source !== undefined) return await restoreSource(source, options);
   const dataDir = resolve(options.dataDir);
   const { bytes, checksum } = await verifyBackup(file);
   const identity = identityOf(options, checksum);
-  await fillDataDirectory(dataDir, (made) =>
-    makeRestored(made, identity, () => backupPieces(file, bytes)),
-  );
-  return { identity, checksum, dataDir };
+  let droppedKeys = 0;
+  await fillDataDirectory(dataDir, async (made) => {
+    droppedKeys = await makeRestored(made, identity, () => backupPieces(file, bytes));
+  });
+  return { identity, checksum, dataDir, droppedKeys };
 }
 
 /**
@@ -105,28 +115,35 @@ export async function restoreSource(
 ): Promise<RestoredDirectory> {
   const dataDir = resolve(options.dataDir);
   // Bad members and an occupied directory are refused before anything is downloaded.
-  let restored = { identity: identityOf(options, ""), checksum: "", dataDir };
+  let restored = { identity: identityOf(options, ""), checksum: "", dataDir, droppedKeys: 0 };
   await fillDataDirectory(dataDir, async (made) => {
     const { checksum } = await verifySource(source);
-    restored = { identity: identityOf(options, checksum), checksum, dataDir };
-    await makeRestored(made, restored.identity, async function* () {
+    const identity = identityOf(options, checksum);
+    const droppedKeys = await makeRestored(made, identity, async function* () {
       if ((yield* withoutSeal(source.read(), source.name)) === checksum) return;
       throw new EngineError("DATA_CORRUPTION", `${source.name} changed while it was restored`);
     });
+    restored = { identity, checksum, dataDir, droppedKeys };
   });
   return restored;
 }
 
-/** Creates a member's data directory from a backup. Calls `pieces` twice. */
+/**
+ * Creates a member's data directory from a backup, and resolves to the number of dropped keys.
+ * Calls `pieces` twice.
+ */
 export async function makeRestored(
   dataDir: string,
   identity: NodeIdentity,
   pieces: () => AsyncIterable<Uint8Array>,
   tuning: FileStorageTuning = {},
-): Promise<void> {
+): Promise<number> {
   const lastIncluded = await lastIncludedOf(pieces());
   const { members } = identity.bootstrap;
-  await makeFilled(dataDir, identity, lastIncluded, restoreBackup(pieces(), { members }), tuning);
+  const stateMachine = new KvBackupTransform();
+  const snapshot = restoreBackup(pieces(), { members, stateMachine });
+  await makeFilled(dataDir, identity, lastIncluded, snapshot, tuning);
+  return stateMachine.droppedKeys;
 }
 
 /** Creates a member's data directory from a snapshot already converted for the new cluster. */

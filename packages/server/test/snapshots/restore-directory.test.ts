@@ -2,12 +2,15 @@ import { createHash } from "node:crypto";
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { Readable } from "node:stream";
+import { buffer } from "node:stream/consumers";
 import { sealedBackup } from "@d-engine/client/internal";
 import { encodePut, encodeSnapshotMeta, encodeSnapshotRecords, Slab } from "@d-engine/codec";
 import { isEngineError, type LogIndex, nodeId, type Term } from "@d-engine/core";
 import { KvStateMachine, RESTORED_REVISION_GAP } from "@d-engine/kv";
 import { nodeFileStorage } from "@d-engine/storage";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
+import { encrypted } from "../../src/backups/encryption.js";
 import { thisHost } from "../../src/bootstrap/own-member.js";
 import { verifyBackup } from "../../src/snapshots/backup-file.js";
 import { inspectSnapshot } from "../../src/snapshots/inspect-snapshot.js";
@@ -46,6 +49,35 @@ describe("verifyBackup", () => {
   it("rejects a missing path or a directory, with the reason", async () => {
     await expect(verifyBackup(join(folder, "no"))).rejects.toThrow(/cannot read .*no: ENOENT/);
     await expect(verifyBackup(folder)).rejects.toThrow(/it is not a file/);
+  });
+});
+
+describe("an encrypted backup", () => {
+  const backupKey = "a secret of enough length";
+  const singleBytes = (path: string) => [...readFileSync(path)].map((byte) => Uint8Array.of(byte));
+
+  it("is verified, inspected and restored with its key, and is not called corrupt without", async () => {
+    const [secret, dataDir] = [join(folder, "secret"), join(folder, "data")];
+    writeFileSync(secret, await buffer(encrypted(Readable.from([readFileSync(file)]), backupKey)));
+    const refusal = {
+      code: "INVALID_REQUEST",
+      message: expect.stringMatching(/is encrypted; .*backupKey/),
+    };
+    await expect(verifyBackup(secret)).rejects.toMatchObject(refusal);
+    await expect(inspectSnapshot(singleBytes(secret))).rejects.toMatchObject(refusal);
+    await expect(restoreDirectory({ file: secret, dataDir })).rejects.toMatchObject(refusal);
+
+    // As a callback of `map`, it gets an index in place of the options.
+    const [plain] = await Promise.all([file].map(verifyBackup));
+    expect(await verifyBackup(secret, { backupKey })).toEqual(plain);
+    expect(await verifyBackup(file, { backupKey })).toEqual(plain);
+    expect(await inspectSnapshot(singleBytes(secret), { backupKey })).toEqual(
+      await inspectSnapshot([snapshot()]),
+    );
+    expect(await restoreDirectory({ file: secret, dataDir, backupKey })).toMatchObject({
+      checksum: plain!.checksum,
+      droppedKeys: 0,
+    });
   });
 });
 

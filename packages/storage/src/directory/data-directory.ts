@@ -13,11 +13,13 @@ export const LOCK_NAME = "lock";
 
 /**
  * Creates and exclusively locks the directory. Rejects with `INVALID_REQUEST` if it holds unrelated
- * files, `DATA_DIR_LOCKED` if in use, or `STORAGE_PERMISSION_DENIED` if not writable.
+ * files, `DATA_DIR_LOCKED` if in use, or `STORAGE_PERMISSION_DENIED` if not writable. `advice`
+ * replaces the usual advice in the message of `DATA_DIR_LOCKED`.
  */
 export async function claimDirectory(
   fileSystem: FileSystem,
   directory: string,
+  advice?: string,
 ): Promise<DirectoryLock> {
   await naming("creating", directory, () => fileSystem.mkdir(directory));
   const lockDirectory = `${directory}/${LOCK_NAME}`;
@@ -32,10 +34,14 @@ export async function claimDirectory(
     }
   });
   if (outcome.kind === "locked") return outcome.lock;
-  throw lockedError(directory, outcome);
+  throw lockedError(directory, outcome, advice);
 }
 
-export function lockedError(directory: string, outcome: Held): EngineError {
+export function lockedError(directory: string, outcome: Held, advice?: string): EngineError {
+  if (advice !== undefined) {
+    const holder = outcome.isSelf === true ? "this process" : (outcome.holder ?? "another process");
+    return new EngineError("DATA_DIR_LOCKED", `${directory} is in use by ${holder}: ${advice}`);
+  }
   if (outcome.isSelf === true) {
     return new EngineError(
       "DATA_DIR_LOCKED",

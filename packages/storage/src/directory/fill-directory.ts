@@ -20,7 +20,8 @@ export async function fillDirectory(
   const { directory, fileSystem } = context;
   const prepared = { ...context, directory: `${directory}/${PREPARED_NAME}` };
   const before = await naming("reading", directory, () => fileSystem.stat(directory));
-  const lock = await claimDirectory(fileSystem, directory);
+  const advice = "stop everything that uses it and move it away, or choose a new directory";
+  const lock = await claimDirectory(fileSystem, directory, advice);
   let isFilled = false;
   try {
     await finishExchange(context);

@@ -13,6 +13,8 @@ export interface ClusterMembers {
 /** A node's self-reported status. */
 export interface NodeReport {
   readonly nodeId: NodeId;
+  /** The id of the node's cluster. Nodes older than 0.3.0 do not report it. */
+  readonly clusterId?: string;
   readonly role: RoleKind;
   readonly term: number;
   /** The id of the current leader as known to this node, which may be its own id. */
@@ -240,8 +242,22 @@ export interface ClusterAdmin extends AsyncDisposable {
   /**
    * Streams a backup in chunks. Write them to a single file for `d-engine snapshot restore`. The
    * checksum comes last, so the backup is complete only if the iteration ends without an error.
+   * The backup is not encrypted and contains every key and password hash, so make the file private.
    *
    * @throws EngineError `DATA_CORRUPTION` if the downloaded bytes differ from the file on the node
+   * @example
+   * import { rename, rm, writeFile } from "node:fs/promises";
+   * import { verifyBackup } from "d-engine";
+   *
+   * // A failed download must not replace the last good backup.
+   * const part = `backup.${crypto.randomUUID()}.part`;
+   * try {
+   *   await writeFile(part, admin.downloadSnapshot(), { mode: 0o600, flag: "wx", flush: true });
+   *   await verifyBackup(part);
+   *   await rename(part, "backup");
+   * } finally {
+   *   await rm(part, { force: true });
+   * }
    */
   downloadSnapshot(options?: SnapshotOptions): AsyncIterable<Uint8Array>;
   /** Releases connections. Idempotent. */

@@ -92,6 +92,7 @@ export function decodeStatus(body: Uint8Array): NodeReport {
   }
   return {
     nodeId: nodeId(status.nodeId),
+    ...(status.clusterId !== "" && { clusterId: status.clusterId }),
     role: known,
     term: Number(status.term),
     leaderId: leaderId === 0 ? undefined : nodeId(leaderId),

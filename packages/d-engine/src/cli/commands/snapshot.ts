@@ -19,7 +19,7 @@ Examples:
   d-engine snapshot restore s3://my-bucket/my-app --data-dir ./new
 
 A directory or prefix stands for its latest scheduled backup (see d-engine start --backup-to). The
-key of encrypted backups comes from D_ENGINE__BACKUP__KEY or --config.
+key of encrypted backups comes from D_ENGINE__BACKUP__KEY or --config. "save" does not encrypt.
 
 A restore creates a new cluster, without the keys that have a lease or expire. Restore the same file for
 each of its members, with the same --initial-cluster and --cluster-token, and then start the nodes.`;

@@ -1,9 +1,11 @@
-import type { Verification, VerifiedMember } from "@d-engine/client";
+import { type ClusterAdmin, isEngineError, type VerifiedMember } from "@d-engine/client";
 import type { Command } from "commander";
 import type { CliIo } from "../cli-io.js";
 import { EXIT, type ExitCode } from "../exit-codes.js";
 import type { Finish } from "../finish.js";
 import { addRemoteOptions, type RemoteOptions, withAdmin } from "../remote-options.js";
+import { nodeReports } from "../status/cluster-warnings.js";
+import { readTls } from "../tls-options.js";
 
 const EXAMPLES = `
 Every member hashes its data as of the same log entry, while reads and writes continue. The exit
@@ -17,6 +19,13 @@ Examples:
 
 /** Hashing a large store takes longer than other calls. */
 const timeoutMs = 60_000;
+/** How long to wait for the status of a member that the leader cannot reach. */
+const askMs = 1_000;
+
+interface CheckedMember extends VerifiedMember {
+  /** Set if the node at the member's address belongs to another cluster. */
+  readonly otherClusterId?: string;
+}
 
 export function addVerifyCommand(program: Command, io: CliIo, finish: Finish): void {
   const verify = program
@@ -25,12 +34,46 @@ export function addVerifyCommand(program: Command, io: CliIo, finish: Finish): v
     .addHelpText("after", EXAMPLES);
   addRemoteOptions(verify, timeoutMs).action((options: RemoteOptions) =>
     finish("reads", options, async () => {
-      return report(await withAdmin(options, (admin) => admin.verify()), options, io);
+      return await withAdmin(options, async (admin) => {
+        const { index, members } = await admin.verify();
+        return report(index, await withOtherClusters(members, admin, options), options, io);
+      });
     }),
   );
 }
 
-function report({ index, members }: Verification, { json }: RemoteOptions, io: CliIo): ExitCode {
+/** The leader reports a node of another cluster as unreachable, so ask such members directly. */
+async function withOtherClusters(
+  members: readonly VerifiedMember[],
+  admin: ClusterAdmin,
+  options: RemoteOptions,
+): Promise<readonly CheckedMember[]> {
+  if (!members.some(({ missing }) => missing === "unreachable")) return members;
+  const connection = { timeoutMs: askMs, ...(await readTls(options)) };
+  try {
+    const limit = { timeoutMs: askMs };
+    const [own, listed] = await Promise.all([admin.status(limit), admin.members(limit)]);
+    const checked = members.map(async (member) => {
+      const address = listed.members.find(({ id }) => id === member.id)?.address;
+      if (member.missing !== "unreachable" || !address) return member;
+      const otherClusterId = (await nodeReports([address], connection))[0]?.clusterId;
+      const isOther = otherClusterId && own.clusterId && otherClusterId !== own.clusterId;
+      return isOther ? { ...member, otherClusterId } : member;
+    });
+    return await Promise.all(checked);
+  } catch (error) {
+    // The comparison has succeeded, and must be shown even without this detail.
+    if (isEngineError(error)) return members;
+    throw error;
+  }
+}
+
+function report(
+  index: number,
+  members: readonly CheckedMember[],
+  { json }: RemoteOptions,
+  io: CliIo,
+): ExitCode {
   const differs = new Set(members.flatMap(({ hash }) => hash ?? [])).size > 1;
   const isPartial = members.some(({ hash }) => hash === undefined);
   const result = differs ? "different" : isPartial ? "incomplete" : "equal";
@@ -39,7 +82,8 @@ function report({ index, members }: Verification, { json }: RemoteOptions, io: C
   return differs ? EXIT.negative : isPartial ? EXIT.failed : EXIT.ok;
 }
 
-function memberLine({ id, hash, missing = "unfinished" }: VerifiedMember): string {
+function memberLine({ id, hash, missing = "unfinished", otherClusterId }: CheckedMember): string {
+  if (otherClusterId) return `node ${id}  belongs to another cluster, ${otherClusterId}`;
   return `node ${id}  ${hash ?? REASONS[missing]}`;
 }
 

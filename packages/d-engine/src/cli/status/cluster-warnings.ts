@@ -12,11 +12,26 @@ export function clusterWarnings(reports: readonly NodeReport[]): readonly string
   const limits = new Set(reports.flatMap((report) => report.limitWarnings ?? []));
   const alarms = new Set(reports.flatMap(({ divergence }) => divergence?.message ?? []));
   return [
+    ...differentClusters(reports),
     ...alarms,
     ...secretWarnings(reports),
     ...silenceWarnings(leaderReport(reports)),
     ...limits,
     ...backupWarnings(reports),
+  ];
+}
+
+/** The member list cannot show this: a node of another cluster keeps its entry there. */
+function differentClusters(reports: readonly NodeReport[]): readonly string[] {
+  const clusters = new Map<string, Set<number>>();
+  for (const { clusterId, nodeId } of reports) {
+    if (clusterId) clusters.set(clusterId, (clusters.get(clusterId) ?? new Set()).add(nodeId));
+  }
+  if (clusters.size < 2) return [];
+  const groups = [...clusters].map(([id, nodes]) => `node ${[...nodes].join(", ")} to ${id}`);
+  return [
+    `the nodes belong to different clusters: ${groups.join("; ")}. Check the addresses. If a node ` +
+      "was left out of a restore, stop it, move its directory away and restore the same backup for it",
   ];
 }
 

@@ -1,0 +1,6 @@
+import { EngineError } from "@d-engine/core";
+
+/** Throws `DATA_CORRUPTION` for the backup at `path`. */
+export function corrupt(path: string, problem: string): never {
+  throw new EngineError("DATA_CORRUPTION", `${path} ${problem}; use another backup`);
+}
