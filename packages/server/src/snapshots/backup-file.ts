@@ -62,6 +62,7 @@ export const BACKUP_SEAL_BYTES = seal.length;
  *   path.
  */
 export function verifyBackup(path: string, options?: ReadBackupOptions): Promise<BackupFile>;
+/** Verifies a backup that is not encrypted. */
 export function verifyBackup(path: string): Promise<BackupFile>;
 export async function verifyBackup(path: string, given?: ReadBackupOptions): Promise<BackupFile> {
   // `paths.map(verifyBackup)` passes an index, and needs the second signature to compile.
