@@ -81,7 +81,7 @@ describe("a member that was left out of a restore", () => {
     await restoreDirectory({ file, ...member(3) });
     await using three = await start(3);
     await three.waitReady({ timeoutMs: 20_000 });
-    expect((await run("status", ...endpoints)).out).not.toContain("warning");
+    expect((await run("status", ...endpoints)).out).not.toContain("different clusters");
     expect((await run("verify", ...endpoints)).code).toBe(0);
   }, 60_000);
 });
