@@ -89,8 +89,8 @@ Some limits have no setting of their own:
   block the event loop for about 0.1 s.
 - **Scans in a transaction** delay later writes. Range compares and range reads at past revisions may together visit 128
   times the store's keys or history, or 12.8 million keys and events if that is more.
-- **A member's appends and snapshots** may exceed \`request_bytes_max\`, up to 1 GiB. A node receives one such message at a
-  time, in addition to the memory above.
+- **A member's appends and snapshots** may exceed \`request_bytes_max\`, up to 1 GiB, once it has passed the handshake.
+  A node receives one such message at a time, in addition to the memory above.
 - **Compressed messages** are decompressed one at a time per call, and two at a time per process. \`request_bytes_max\`
   applies before and after.
 - **HTTP/1.1** serves one request per connection at a time. The admin port waits 5 s for a request, also when idle.

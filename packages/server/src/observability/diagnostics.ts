@@ -20,6 +20,7 @@ export type DiagnosticsSource = Pick<NodeIdentity, "nodeId" | "clusterId">;
  * });
  */
 export interface DiagnosticsEvents {
+  /** The role, term or leader changed, or the node started another pre-vote. */
   "d-engine:role-change": RoleChange;
   /** The leader changed. `leader` is `undefined` while no leader is ready to serve. */
   "d-engine:leader-change": { readonly leader: LeaderInfo | undefined };

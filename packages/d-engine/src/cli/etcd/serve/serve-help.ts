@@ -17,12 +17,17 @@ export function helpText(): string {
   return `Usage: d-engine etcd serve [flags]
 
 Runs a node with the configuration of etcd 3.6: its flags, its ETCD_* variables, or its YAML file.
+As in etcd, --config-file replaces all other flags and variables, a setting must not come from both
+a flag and a variable, and --initial-cluster* matters only while the data directory is empty.
 
 These flags mean what they mean to etcd:
 ${flags.join("\n")}
 
 etcd's tuning flags are accepted and ignored. A flag that asks for something that d-engine does not
 do, such as discovery, stops the start. Variables named D_ENGINE__* set what etcd has no flag for.
+
+Client URLs accept no calls from members. Metrics URLs serve /metrics, /health, /livez and /readyz.
+To add a member, run etcdctl member add, and start it with --initial-cluster-state existing.
 
 Example:
   d-engine etcd serve --name infra1 --data-dir /var/lib/d-engine \\
