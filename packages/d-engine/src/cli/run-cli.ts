@@ -49,8 +49,15 @@ Examples:
   d-engine get greeting
   d-engine <command> --help`;
 
-/** Names that users try for the `snapshot` command. */
-const SNAPSHOT_WORDS = new Set(["backup", "backups", "restore", "save"]);
+/** Names that users try for a command that is called something else. */
+const GUESSES = [
+  {
+    words: ["backup", "backups", "restore", "save"],
+    task: "back up or restore",
+    command: "snapshot",
+  },
+  { words: ["job", "jobs", "queues"], task: "manage jobs", command: "queue" },
+];
 
 /** Runs the CLI with `process.argv.slice(2)` and resolves to the exit code. Never rejects. */
 export async function runCli(args: readonly string[], streams: CliIo): Promise<ExitCode> {
@@ -79,9 +86,10 @@ export async function runCli(args: readonly string[], streams: CliIo): Promise<E
   } catch (error) {
     if (!(error instanceof CommanderError))
       return reportError(error, io, { json: false, effect: "reads" });
-    if (SNAPSHOT_WORDS.has(args[args[0] === "help" ? 1 : 0] ?? "")) {
-      io.err('d-engine: to back up or restore, see "d-engine snapshot --help"');
-    }
+    const guess = GUESSES.find(({ words }) =>
+      words.includes(args[args[0] === "help" ? 1 : 0] ?? ""),
+    );
+    if (guess) io.err(`d-engine: to ${guess.task}, see "d-engine ${guess.command} --help"`);
     // Commander also throws for --help and --version, with exit code 0.
     return error.exitCode === 0 ? EXIT.ok : EXIT.usage;
   }

@@ -240,6 +240,12 @@ describe("the CLI", () => {
     }
   });
 
+  it.each(["jobs", "jobs --help", "help jobs"])("points from `%s` to queue", async (line) => {
+    const { io, result } = capture();
+    await runCli(line.split(" "), io);
+    expect(result().err).toContain('see "d-engine queue --help"');
+  });
+
   it("prints the version", async () => {
     const { io, result } = capture();
     expect(await runCli(["--version"], io)).toBe(0);
