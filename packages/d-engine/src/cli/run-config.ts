@@ -27,7 +27,7 @@ export async function checkConfig(options: ConfigOptions, io: CliIo): Promise<Ex
     io.out(`${JSON.stringify({ ...result, ...jsonWarnings(warnings) })}\n`);
   } else {
     io.out(`ok: ${values.size} settings given${file === undefined ? "" : `, with ${file}`}\n`);
-    for (const warning of warnings) io.err(`warning: ${warning}\n`);
+    for (const warning of warnings) io.err(`warning: ${warning}`);
   }
   return EXIT.ok;
 }

@@ -55,7 +55,7 @@ function report(
   io.out(
     options.json ? `${JSON.stringify({ enabled, ...jsonWarnings(warnings) })}\n` : `${human}\n`,
   );
-  if (!options.json) for (const warning of warnings) io.err(`warning: ${warning}\n`);
+  if (!options.json) for (const warning of warnings) io.err(`warning: ${warning}`);
   return EXIT.ok;
 }
 
