@@ -144,4 +144,13 @@ describe("the sources of this checkout", () => {
     const pages = listPaths().filter((path) => path.endsWith(".md"));
     expectNone(pages.flatMap((path) => findDeadLinks(path, readText(path), { exists, readText })));
   });
+
+  it("keep the hand-written manual short", () => {
+    const generated = /^docs\/(?:api\/.*|benchmarks|commands|configuration|metrics)\.md$/;
+    const pages = listPaths().filter(
+      (path) => path.endsWith(".md") && path !== "CHANGELOG.md" && !generated.test(path),
+    );
+    expect(Buffer.byteLength(pages.map(readText).join(""))).toBeLessThan(240_000);
+    expect(Buffer.byteLength(readText("ARCHITECTURE.md"))).toBeLessThan(15_000);
+  });
 });
