@@ -4,7 +4,7 @@ import { createServer, type Server } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
-import { freePort } from "../faults/crash-test/node-process.js";
+import { freePort } from "../../packages/server/test/free-port.js";
 
 const root = join(import.meta.dirname, "..", "..");
 

@@ -1,23 +1,42 @@
-import { createServer } from "node:net";
+import { createServer, type Server } from "node:net";
 
 const first = 20_000;
-const count = 12_000;
-let next = Math.floor(Math.random() * count);
+const blockSize = 400;
+const blockCount = 30;
 
-/** Finds a free loopback port below the OS's ephemeral port range. */
+let block: Promise<number> | undefined;
+let offset = 0;
+
+/**
+ * Finds a free loopback port below the OS's ephemeral port range. Each process has its own block of
+ * ports, so that a parallel test cannot take one while its node is starting or stopped.
+ */
 export async function freePort(): Promise<number> {
-  for (let tries = 0; tries < 200; tries += 1) {
-    next = (next + 1) % count;
-    const port = first + next;
-    if (await isFree(port)) return port;
+  block ??= claimBlock();
+  const start = await block;
+  for (let tries = 1; tries < blockSize; tries += 1) {
+    offset = (offset % (blockSize - 1)) + 1;
+    const port = start + offset;
+    const probe = await listen(port);
+    if (probe) return new Promise((resolve) => probe.close(() => resolve(port)));
   }
-  throw new Error(`no free port in ${first}-${first + count - 1}`);
+  throw new Error(`no free port in ${start + 1}-${start + blockSize - 1}`);
 }
 
-function isFree(port: number): Promise<boolean> {
+/** Claims a block by listening on its first port until the process exits, and returns that port. */
+async function claimBlock(): Promise<number> {
+  const from = Math.floor(Math.random() * blockCount);
+  for (let tries = 0; tries < blockCount; tries += 1) {
+    const start = first + ((from + tries) % blockCount) * blockSize;
+    if ((await listen(start))?.unref()) return start;
+  }
+  throw new Error(`all ${blockCount} blocks of ports from ${first} are in use`);
+}
+
+function listen(port: number): Promise<Server | undefined> {
   return new Promise((resolve) => {
-    const probe = createServer();
-    probe.once("error", () => resolve(false));
-    probe.listen(port, "127.0.0.1", () => probe.close(() => resolve(true)));
+    const server = createServer();
+    server.once("error", () => resolve(undefined));
+    server.listen(port, "127.0.0.1", () => resolve(server));
   });
 }
