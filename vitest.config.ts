@@ -1,4 +1,5 @@
 import { defineConfig } from "vitest/config";
+import { failedTests } from "./tools/checks/failed-tests.js";
 
 // Tests import workspace packages from source, so a stale build is never tested.
 const conditions = ["d-engine-source", "node", "import", "default"];
@@ -66,6 +67,7 @@ const shared = {
 
 export default defineConfig({
   test: {
+    reporters: ["default", failedTests],
     projects: [
       {
         ...fromSource,
