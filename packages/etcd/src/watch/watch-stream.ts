@@ -35,6 +35,9 @@ export function serveWatch(etcd: EtcdNode, setup: WatchSetup): ServeStream {
 /** The watch ID in responses that belong to no watch. */
 const noId = -1;
 
+/** Some clients never cancel a compacted watch, so older IDs are released beyond this many. */
+const compactedIdsMax = 1_024;
+
 class EtcdWatches implements ServedStream, WatchHost {
   readonly events: RecentEvents;
   readonly pace: WatchPace;
@@ -46,6 +49,8 @@ class EtcdWatches implements ServedStream, WatchHost {
   readonly #pump: WatchPump;
   readonly #watches = new Map<WatchId, EtcdWatch>();
   readonly #specs = new Map<WatchId, EtcdWatchSpec>();
+  /** As in etcd, a watch that compaction ended keeps its ID until the client cancels it. */
+  readonly #compactedIds = new Set<WatchId>();
   readonly #round = new ProgressRound<EtcdWatch>({
     watches: () => (this.#isClosed ? [] : this.#watches.values()),
     revision: () => this.#etcd.node.store.revision,
@@ -148,10 +153,11 @@ class EtcdWatches implements ServedStream, WatchHost {
       case "createRequest":
         return this.#create(request.value);
       case "cancelRequest": {
-        const watch = this.#watches.get(watchIdOf(request.value.watchId));
-        if (watch === undefined) return;
-        this.#forget(watch);
-        return this.#sendControl(watch.id, { canceled: true });
+        const id = watchIdOf(request.value.watchId);
+        const watch = this.#watches.get(id);
+        if (watch !== undefined) this.#forget(watch);
+        else if (!this.#compactedIds.delete(id)) return;
+        return this.#sendControl(id, { canceled: true });
       }
       case "progressRequest":
         return this.#round.begin();
@@ -175,10 +181,14 @@ class EtcdWatches implements ServedStream, WatchHost {
    * Returns the requested ID, or the next free one for 0. Returns `undefined` if the ID is taken.
    */
   #idFor(asked: WatchId): WatchId | undefined {
-    if (asked !== 0) return this.#watches.has(asked) ? undefined : asked;
-    while (this.#watches.has(this.#nextId)) this.#nextId += 1;
+    if (asked !== 0) return this.#isTaken(asked) ? undefined : asked;
+    while (this.#isTaken(this.#nextId)) this.#nextId += 1;
     this.#nextId += 1;
     return this.#nextId - 1;
+  }
+
+  #isTaken(id: WatchId): boolean {
+    return this.#watches.has(id) || this.#compactedIds.has(id);
   }
 
   /** Opens a watch, and confirms it to the client if `isNew`. */
@@ -210,6 +220,11 @@ class EtcdWatches implements ServedStream, WatchHost {
     if (!concernsWatch(error)) return this.#call.end(toEtcdError(error));
     if (!isEngineError(error, "COMPACTED")) {
       return this.#sendControl(id, { canceled: true, cancelReason: reasonOf(error) });
+    }
+    this.#compactedIds.add(id);
+    if (this.#compactedIds.size > compactedIdsMax) {
+      const [oldest = id] = this.#compactedIds;
+      this.#compactedIds.delete(oldest);
     }
     const compactRevision = BigInt(this.#etcd.node.store.oldestRevision);
     this.#sendControl(id, { canceled: true, compactRevision }, 0);

@@ -137,6 +137,43 @@ describe("the etcd Watch service", () => {
     ]);
   });
 
+  describe("after compaction has ended a watch", () => {
+    const cancel = (watchId: bigint) => {
+      stream.send({ requestUnion: { case: "cancelRequest", value: { watchId } } });
+    };
+
+    beforeEach(async () => {
+      await put(a);
+      await bed.ask(KV.method.compact, { revision: 3n });
+      create({ key: a, startRevision: 2n, watchId: 1n });
+      await news();
+    });
+
+    it("keeps its ID until the client cancels it, and confirms that once", async () => {
+      for (const watchId of [1n, 0n, 0n]) create({ key: a, watchId });
+      expect(await news()).toMatchObject([
+        { watchId: "-1", cancelReason: expect.stringContaining("duplicate watch ID") },
+        { watchId: "0" },
+        { watchId: "2" },
+      ]);
+      cancel(1n);
+      cancel(1n);
+      create({ key: a, watchId: 1n });
+      expect(await news()).toMatchObject([
+        { watchId: "1", canceled: true, compactRevision: "0" },
+        { watchId: "1", created: true, canceled: false },
+      ]);
+    });
+
+    it("keeps only the latest 1,024 such IDs", async () => {
+      for (let id = 2n; id <= 1_025n; id++) create({ key: a, startRevision: 2n, watchId: id });
+      await news();
+      cancel(1n);
+      cancel(2n);
+      expect(await news()).toMatchObject([{ watchId: "2", canceled: true }]);
+    });
+  });
+
   it.each([
     ["required revision has been compacted", { key: a, startRevision: -1n }],
     ["watcher range is empty", { key: b, rangeEnd: a }],
