@@ -137,8 +137,9 @@ export class Bed implements EtcdLike {
       this.http({
         ...{ ...this.httpCall, method, path, body, end },
         answer: (status, _contentType, text) => resolve({ status, text: `${text}` }),
-        write: (_contentType, part) => {
+        write: (_contentType, part, taken) => {
           lines += part;
+          taken?.();
           if (isFirstLineEnough) end();
         },
       });

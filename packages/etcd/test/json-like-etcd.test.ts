@@ -1,8 +1,10 @@
+import { runToCompletion } from "@d-engine/kv";
 import { ANONYMOUS } from "@d-engine/node";
-import { create } from "@d-engine/proto";
+import { create, fromBinary } from "@d-engine/proto";
 import { KV, toJson } from "@d-engine/proto/etcd";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { readJsonRequest } from "../src/json/json-requests.js";
 import { ROUTES } from "../src/json/routes.js";
 import { Bed, type HttpResult } from "./bed.js";
 import { isEitherError } from "./comparable.js";
@@ -16,6 +18,14 @@ import { steps } from "./requests.js";
  * and a delete that overlap. These requests are not sent to etcd, so that the stores stay equal.
  */
 const stricter = /invalid value for enum field \w+: \\"|duplicate key given/;
+
+/** Another documented case: etcd accepts one compaction at revision 0, which a fault can produce. */
+function compactsAtZero(route: string, body: string, own: HttpResult): boolean {
+  if (route !== "/kv/compaction" || !own.text.includes("has been compacted")) return false;
+  const { input } = KV.method.compact;
+  const request = runToCompletion(readJsonRequest(input, Buffer.from(body)));
+  return fromBinary(input, request).revision === 0n;
+}
 
 async function fetchFrom(etcd: EtcdProcess, method: string, path: string, text: string) {
   const body = text === "" ? null : text;
@@ -45,10 +55,12 @@ describe.runIf(hasReference)("the JSON gateway (needs npm run etcd-reference)", 
       // In other services, a fault could ask for a lease with a random ID, or wait for a lock.
       const faults = method.parent === KV ? [0, 20, 200][draw(3)]! : 0;
       const body = new JsonSpelling(draw, faults).body(method.input, json);
-      const own = await ours.request("POST", `/v3${route}`, Buffer.from(body));
-      if (stricter.test(own.text)) continue;
-      const theirs = await fetchFrom(etcd, "POST", `/v3${route}`, body);
       const where = `SEED=${seed}, step ${at}, ${route} ${body.slice(0, 4_000)}`;
+      const own = await ours.request("POST", `/v3${route}`, Buffer.from(body)).catch((cause) => {
+        throw new Error(where, { cause });
+      });
+      if (stricter.test(own.text) || compactsAtZero(route, body, own)) continue;
+      const theirs = await fetchFrom(etcd, "POST", `/v3${route}`, body);
       expect(shown(own, body), where).toEqual(shown(theirs, body));
     }
   });
