@@ -1,10 +1,11 @@
 import { runToCompletion } from "@d-engine/kv";
 import { ANONYMOUS } from "@d-engine/node";
-import { create, fromBinary } from "@d-engine/proto";
-import { KV, toJson } from "@d-engine/proto/etcd";
+import { create, type DescMessage, fromBinary } from "@d-engine/proto";
+import { KV, type TxnRequest, toJson } from "@d-engine/proto/etcd";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { readJsonRequest } from "../src/json/json-requests.js";
+import { InvalidJson } from "../src/json/json-tokens.js";
 import { ROUTES } from "../src/json/routes.js";
 import { Bed, type HttpResult } from "./bed.js";
 import { isEitherError } from "./comparable.js";
@@ -19,12 +20,27 @@ import { steps } from "./requests.js";
  */
 const stricter = /invalid value for enum field \w+: \\"|duplicate key given/;
 
-/** Another documented case: etcd accepts one compaction at revision 0, which a fault can produce. */
-function compactsAtZero(route: string, body: string, own: HttpResult): boolean {
-  if (route !== "/kv/compaction" || !own.text.includes("has been compacted")) return false;
-  const { input } = KV.method.compact;
-  const request = runToCompletion(readJsonRequest(input, Buffer.from(body)));
-  return fromBinary(input, request).revision === 0n;
+/**
+ * Two more documented differences, which a spelling fault can produce: a compaction at revision 0,
+ * and a negative revision in a transaction's range. These requests are sent to neither server.
+ */
+function hasOddRevision(route: string, body: string): boolean {
+  const decode = <Schema extends DescMessage>(schema: Schema) =>
+    fromBinary(schema, runToCompletion(readJsonRequest(schema, Buffer.from(body))));
+  try {
+    if (route === "/kv/compaction") return decode(KV.method.compact.input).revision === 0n;
+    return route === "/kv/txn" && readsNegativeRevision(decode(KV.method.txn.input));
+  } catch (error) {
+    if (error instanceof InvalidJson) return false;
+    throw error;
+  }
+}
+
+function readsNegativeRevision({ success, failure }: TxnRequest): boolean {
+  return [...success, ...failure].some(({ request }) => {
+    if (request.case === "requestTxn") return readsNegativeRevision(request.value);
+    return request.case === "requestRange" && request.value.revision < 0n;
+  });
 }
 
 async function fetchFrom(etcd: EtcdProcess, method: string, path: string, text: string) {
@@ -55,11 +71,12 @@ describe.runIf(hasReference)("the JSON gateway (needs npm run etcd-reference)", 
       // In other services, a fault could ask for a lease with a random ID, or wait for a lock.
       const faults = method.parent === KV ? [0, 20, 200][draw(3)]! : 0;
       const body = new JsonSpelling(draw, faults).body(method.input, json);
+      if (hasOddRevision(route, body)) continue;
       const where = `SEED=${seed}, step ${at}, ${route} ${body.slice(0, 4_000)}`;
       const own = await ours.request("POST", `/v3${route}`, Buffer.from(body)).catch((cause) => {
         throw new Error(where, { cause });
       });
-      if (stricter.test(own.text) || compactsAtZero(route, body, own)) continue;
+      if (stricter.test(own.text)) continue;
       const theirs = await fetchFrom(etcd, "POST", `/v3${route}`, body);
       expect(shown(own, body), where).toEqual(shown(theirs, body));
     }
