@@ -1,7 +1,7 @@
-/**
- * Returns how often a test should repeat: a fifth of `all` under `npm test`, and `all` under `npm
- * run test:thorough`, which runs every test that imports this module.
- */
+/** True under `npm run test:thorough`, which runs every test that imports this module. */
+export const isThorough = process.env.THOROUGH !== undefined;
+
+/** Returns how often a test should repeat: `all` in a thorough run, and otherwise a fifth of it. */
 export function repeats(all: number): number {
-  return process.env.THOROUGH === undefined ? Math.ceil(all / 5) : all;
+  return isThorough ? all : Math.ceil(all / 5);
 }

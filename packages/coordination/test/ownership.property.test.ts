@@ -1,7 +1,7 @@
 import { EngineError } from "@d-engine/core";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { repeats } from "../../../tools/checks/thorough.js";
+import { isThorough, repeats } from "../../../tools/checks/thorough.js";
 import { elect, type Held, semaphore, tryLock, withLock } from "../src/index.js";
 import { type BedClient, type Fate, type Followed, follow, StoreBed } from "./bed/index.js";
 
@@ -79,6 +79,16 @@ const askedAfterAStop: Plan = {
   ],
   chance: 0,
   lossRate: 0,
+};
+
+/** A holder is frozen past its lease, and writes again after another process has taken the lock. */
+const overtakenWhileFrozen: Plan = {
+  ...askedAfterAStop,
+  asks: [
+    { client: 0, atMs: 0, holdMs: 2_500, mode: "wait", giveUpMs: undefined },
+    { client: 1, atMs: 1_000, holdMs: 800, mode: "wait", giveUpMs: undefined },
+  ],
+  faults: [{ kind: "stop", client: 0, atMs: 2_000, forMs: 5_000 }],
 };
 
 /** Totals across all runs, to check that the test exercises the interesting cases. */
@@ -282,10 +292,17 @@ describe("locks, elections and semaphores under faults", () => {
         expect(run.violations).toEqual([]);
       }),
       // Shrinking would exceed the test timeout, and the failing plan would be lost.
-      { numRuns: repeats(300), endOnFailure: true, examples: [[askedAfterAStop]] },
+      {
+        numRuns: repeats(300),
+        endOnFailure: true,
+        examples: [[askedAfterAStop], [overtakenWhileFrozen]],
+      },
     );
     expect(totals.held).toBeGreaterThan(repeats(400));
-    expect(totals.lost).toBeGreaterThan(repeats(20));
-    expect(totals.overtaken).toBeGreaterThan(repeats(20));
+    // 300 random plans lose about 70 locks, but 60 may lose none. A short run therefore relies on
+    // the fixed example.
+    const floor = isThorough ? 20 : 0;
+    expect(totals.lost).toBeGreaterThan(floor);
+    expect(totals.overtaken).toBeGreaterThan(floor);
   });
 });
