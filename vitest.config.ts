@@ -54,8 +54,9 @@ const oneByOne = {
   ],
 };
 
+const setupFiles = ["tools/checks/equal-bytes.ts", "tools/checks/seed-properties.ts"];
 const shared = {
-  setupFiles: "tools/checks/equal-bytes.ts",
+  setupFiles,
   pool: "forks",
   testTimeout: 60_000,
   // Poll long enough for a busy machine.

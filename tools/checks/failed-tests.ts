@@ -1,12 +1,13 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import type { Reporter } from "vitest/node";
+import { seed } from "./seed.js";
 
 const file = join(import.meta.dirname, "..", "..", ".tmp", "failed-tests.txt");
 
 /**
  * A vitest reporter that lists the latest run's failures in a file. `.ci/run` repeats them in its
- * summary, because CI services often show only the end of a log.
+ * summary, because CI services often show only the end of a log. It also prints the run's seed.
  */
 export const failedTests: Reporter = {
   onTestRunEnd(modules, unhandledErrors) {
@@ -22,6 +23,7 @@ export const failedTests: Reporter = {
     }
     mkdirSync(dirname(file), { recursive: true });
     writeFileSync(file, lines.join(""));
+    if (lines.length > 0) console.error(`To repeat this run's random tests, set SEED=${seed}`);
   },
 };
 

@@ -11,7 +11,6 @@ import { stepOf } from "./requests.js";
 it.runIf(hasReference)(
   "grants users the same access as etcd does (needs npm run etcd-reference)",
   async () => {
-    const seed = Number(process.env.SEED ?? Math.floor(Math.random() * 2 ** 31));
     const numRuns = Number(process.env.STEPS ?? 300);
     await using etcd = await EtcdProcess.startReference();
     const ours = await Bed.start();
@@ -23,14 +22,14 @@ it.runIf(hasReference)(
       stepOf(authEnable, {}),
       stepOf(authenticate, { name: "root", password: "one" }),
     ].map((step) => ({ user: undefined, at: () => step }));
-    for (const [at, one] of [...first, ...fc.sample(userSteps, { numRuns, seed })].entries()) {
+    for (const [at, one] of [...first, ...fc.sample(userSteps, { numRuns })].entries()) {
       const { name, request, ask } = one.at(BigInt(Math.max(1, ours.running.store.revision)));
       const token = tokens.get(one.user ?? "");
       // etcd accepts an empty transaction from any caller.
       if (token === undefined && name === "Txn") continue;
       const theirs = await ask(etcd.as(token?.theirs));
       const own = await ask(ours.as(token?.own));
-      const where = `SEED=${seed}, step ${at}, ${one.user}: ${name} ${JSON.stringify(plain(request))}`;
+      const where = `step ${at}, ${one.user}: ${name} ${JSON.stringify(plain(request))}`;
       expect(shown(name, own, request), where).toEqual(shown(name, theirs, request));
       const [given, givenHere] = [tokenIn(theirs), tokenIn(own)];
       if (given === undefined || givenHere === undefined) continue;

@@ -55,15 +55,14 @@ async function fetchFrom(etcd: EtcdProcess, method: string, path: string, text: 
 
 describe.runIf(hasReference)("the JSON gateway (needs npm run etcd-reference)", () => {
   it("responds to random requests, valid and invalid, like etcd's", async () => {
-    const seed = Number(process.env.SEED ?? Math.floor(Math.random() * 2 ** 31));
     const numRuns = Number(process.env.STEPS ?? 1_000);
     await using etcd = await EtcdProcess.startReference();
     const ours = await Bed.start();
-    const draws = fc.sample(fc.noBias(fc.nat()), { numRuns: 10_007, seed });
+    const draws = fc.sample(fc.noBias(fc.nat()), { numRuns: 10_007 });
     let drawn = 0;
     const draw: Draw = (count) => draws[drawn++ % draws.length]! % count;
     const mixed = fc.oneof({ weight: 6, arbitrary: steps }, { weight: 1, arbitrary: oddSteps });
-    for (const [at, stepAt] of fc.sample(mixed, { numRuns, seed }).entries()) {
+    for (const [at, stepAt] of fc.sample(mixed, { numRuns }).entries()) {
       const { method, request } = stepAt(BigInt(Math.max(1, ours.running.store.revision)));
       const [route] = Object.entries(ROUTES).find(([, { name }]) => name === method.name)!;
       const message = create(method.input, request as never);
@@ -72,7 +71,7 @@ describe.runIf(hasReference)("the JSON gateway (needs npm run etcd-reference)", 
       const faults = method.parent === KV ? [0, 20, 200][draw(3)]! : 0;
       const body = new JsonSpelling(draw, faults).body(method.input, json);
       if (hasOddRevision(route, body)) continue;
-      const where = `SEED=${seed}, step ${at}, ${route} ${body.slice(0, 4_000)}`;
+      const where = `step ${at}, ${route} ${body.slice(0, 4_000)}`;
       const own = await ours.request("POST", `/v3${route}`, Buffer.from(body)).catch((cause) => {
         throw new Error(where, { cause });
       });

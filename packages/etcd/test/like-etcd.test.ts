@@ -10,16 +10,15 @@ import { steps } from "./requests.js";
 it.runIf(hasReference)(
   "responds to random requests exactly like etcd (needs npm run etcd-reference)",
   async () => {
-    const seed = Number(process.env.SEED ?? Math.floor(Math.random() * 2 ** 31));
     const numRuns = Number(process.env.STEPS ?? 2_000);
     await using etcd = await EtcdProcess.startReference();
     const ours = await Bed.start();
     const mixed = fc.oneof({ weight: 4, arbitrary: steps }, { weight: 1, arbitrary: oddSteps });
-    for (const [at, stepAt] of fc.sample(mixed, { numRuns, seed }).entries()) {
+    for (const [at, stepAt] of fc.sample(mixed, { numRuns }).entries()) {
       const { name, request, ask } = stepAt(BigInt(Math.max(1, ours.running.store.revision)));
       const theirs = comparable(await ask(etcd), request);
       const own = comparable(await ask(ours), request);
-      const where = `SEED=${seed}, step ${at}, ${name} ${JSON.stringify(plain(request)).slice(0, 4_000)}`;
+      const where = `step ${at}, ${name} ${JSON.stringify(plain(request)).slice(0, 4_000)}`;
       expect(own, where).toEqual(theirs);
     }
   },

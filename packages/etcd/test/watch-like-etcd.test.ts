@@ -69,12 +69,11 @@ async function caughtUp(etcd: EtcdLike): Promise<void> {
 it.runIf(hasReference)(
   "sends each watch the same events as etcd does, in the same order (needs npm run etcd-reference)",
   async () => {
-    const seed = Number(process.env.SEED ?? Math.floor(Math.random() * 2 ** 31));
     await using etcd = await EtcdProcess.startReference();
     const ours = await Bed.start();
     const both = [etcd, ours];
-    const steps = fc.sample(changes, { numRuns: 300, seed });
-    const wanted = fc.sample(watches, { numRuns: 35, seed });
+    const steps = fc.sample(changes, { numRuns: 300 });
+    const wanted = fc.sample(watches, { numRuns: 35 });
     const change = async (count: number): Promise<void> => {
       for (const stepAt of steps.splice(0, count)) {
         const step = stepAt(BigInt(ours.running.store.revision));
@@ -92,7 +91,7 @@ it.runIf(hasReference)(
     const compare = async (): Promise<void> => {
       const stories = async () => {
         await ours.running.clock.advance(100);
-        expect(own.story, `SEED=${seed}`).toEqual(theirs.story);
+        expect(own.story).toEqual(theirs.story);
       };
       await vi.waitFor(stories, { timeout: 15_000 });
     };

@@ -72,7 +72,11 @@ export function readPackageIndexes(): Map<string, string> {
 
 /** Returns the files that are loaded by name: exports, commands, scripts and configuration. */
 export function readEntryPoints(): Set<string> {
-  const found = new Set(["vitest.config.ts", "tools/checks/equal-bytes.ts"]);
+  const found = new Set([
+    "vitest.config.ts",
+    "tools/checks/equal-bytes.ts",
+    "tools/checks/seed-properties.ts",
+  ]);
   for (const folder of packageFolders()) {
     const manifest = readPackageJson(`packages/${folder}/package.json`);
     const targets = { ...manifest.exports, ...manifest.imports };

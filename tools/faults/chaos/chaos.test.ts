@@ -1,9 +1,9 @@
-import { randomInt } from "node:crypto";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseHistory } from "@d-engine/simulator";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { seed } from "../../checks/seed.js";
 import { FAULT_NAMES } from "./faults/fault-deck.js";
 import { type ChaosOptions, type ChaosReport, runChaos } from "./run-chaos.js";
 
@@ -29,7 +29,7 @@ const run = (name: string, more: Partial<ChaosOptions>): Promise<ChaosReport> =>
     nodesMax: 5,
     coordination: false,
     etcd: false,
-    seed: Number(process.env.CHAOS_SEED ?? randomInt(2 ** 31)),
+    seed,
     network: "proxy",
     electionTimeoutMs: 400,
     sabotage: false,

@@ -1,8 +1,8 @@
-import { randomInt } from "node:crypto";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { seed } from "../../checks/seed.js";
 import { runCrashTest } from "./run.js";
 
 const root = join(import.meta.dirname, "..", "..", "..");
@@ -20,7 +20,7 @@ const run = (name: string, rounds: number, sabotage: boolean) =>
     root,
     folder: join(folder, name),
     rounds,
-    seed: Number(process.env.CRASH_TEST_SEED ?? randomInt(2 ** 31)),
+    seed,
     callers: 24,
     sabotage,
     progress: () => undefined,

@@ -1,8 +1,8 @@
-import { randomInt } from "node:crypto";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { seed } from "../../../checks/seed.js";
 import { type FailoverReport, runFailover } from "./run-failover.js";
 
 const root = join(import.meta.dirname, "..", "..", "..", "..");
@@ -25,7 +25,7 @@ const run = (how: "kill" | "stop", times: number): Promise<FailoverReport> =>
     electionTimeoutMs,
     clients: 2,
     writersPerClient: 2,
-    seed: randomInt(2 ** 31),
+    seed,
     progress: () => undefined,
   });
 

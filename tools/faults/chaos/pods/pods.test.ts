@@ -1,8 +1,8 @@
-import { randomInt } from "node:crypto";
 import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it } from "vitest";
+import { seed } from "../../../checks/seed.js";
 import { whyNoPods } from "./enter.js";
 import { runPods } from "./run-pods.js";
 
@@ -22,7 +22,7 @@ it("survives pod replacement under load, whether rolling, with empty volumes, or
     acts: ["failover", "rolling", "empty", "together"],
     root: join(import.meta.dirname, "..", "..", "..", ".."),
     folder: mkdtempSync(join(tmpdir(), "d-engine-pods-")),
-    seed: randomInt(2 ** 31),
+    seed,
     progress: (line) => lines.push(line),
     signal,
   }).finally(() => console.log(lines.join("\n")));
