@@ -24,6 +24,11 @@ it.each([
     says: [],
   },
   {
+    name: "does not compare the secrets of different clusters",
+    reports: [node(1, { clusterId: "a" }), node(3, { ...lacks, clusterId: "b" })],
+    says: [/^the nodes belong to different clusters/],
+  },
+  {
     name: "names a member that the leader does not hear from",
     reports: [
       node(1, {

@@ -8,6 +8,14 @@ const unreporting = /^0\.[12]\./;
 
 /** Names the nodes that have no cluster secret although they need one. */
 export function secretWarnings(reports: readonly NodeReport[]): readonly string[] {
+  const clusterIds = new Set(reports.flatMap(({ clusterId }) => clusterId || []));
+  if (clusterIds.size < 2) return secretWarningsWithinCluster(reports);
+  return [...clusterIds].flatMap((id) =>
+    secretWarningsWithinCluster(reports.filter(({ clusterId }) => clusterId === id)),
+  );
+}
+
+function secretWarningsWithinCluster(reports: readonly NodeReport[]): readonly string[] {
   const lacking = reports.filter((report) => report.lacksClusterSecret);
   if (lacking.length === 0) return [];
   const having = reports.filter((one) => !one.lacksClusterSecret && !unreporting.test(one.version));
