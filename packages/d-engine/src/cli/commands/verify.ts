@@ -36,17 +36,18 @@ export function addVerifyCommand(program: Command, io: CliIo, finish: Finish): v
     finish("reads", options, async () => {
       return await withAdmin(options, async (admin) => {
         const { index, members } = await admin.verify();
-        return report(index, await withOtherClusters(members, admin, options), options, io);
+        return report(index, await withOtherClusters(members, admin, options, io), options, io);
       });
     }),
   );
 }
 
 /** The leader reports a node of another cluster as unreachable, so ask such members directly. */
-async function withOtherClusters(
+export async function withOtherClusters(
   members: readonly VerifiedMember[],
   admin: ClusterAdmin,
   options: RemoteOptions,
+  io: CliIo,
 ): Promise<readonly CheckedMember[]> {
   if (!members.some(({ missing }) => missing === "unreachable")) return members;
   const connection = { timeoutMs: askMs, ...(await readTls(options)) };
@@ -62,9 +63,12 @@ async function withOtherClusters(
     });
     return await Promise.all(checked);
   } catch (error) {
+    if (!isEngineError(error)) throw error;
     // The comparison has succeeded, and must be shown even without this detail.
-    if (isEngineError(error)) return members;
-    throw error;
+    io.err(
+      `warning: cannot tell whether a silent node belongs to another cluster: ${error.message}`,
+    );
+    return members;
   }
 }
 

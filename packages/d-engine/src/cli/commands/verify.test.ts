@@ -1,0 +1,17 @@
+import type { ClusterAdmin, VerifiedMember } from "@d-engine/client";
+import { EngineError } from "@d-engine/core";
+import { expect, it } from "vitest";
+import type { CliIo } from "../cli-io.js";
+import type { RemoteOptions } from "../remote-options.js";
+import { withOtherClusters } from "./verify.js";
+
+it("verify keeps its result and warns if it cannot look up cluster ids", async () => {
+  const members = [{ id: 3, missing: "unreachable" }] as unknown as VerifiedMember[];
+  const fail = () => Promise.reject(new EngineError("CLUSTER_UNAVAILABLE", "no node responds"));
+  const admin = { status: fail, members: fail } as unknown as ClusterAdmin;
+  const lines: string[] = [];
+  const io = { err: (line: string) => void lines.push(line) } as CliIo;
+
+  expect(await withOtherClusters(members, admin, {} as RemoteOptions, io)).toEqual(members);
+  expect(lines).toEqual([expect.stringMatching(/^warning: .* another cluster: no node responds/)]);
+});
