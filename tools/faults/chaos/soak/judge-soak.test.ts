@@ -8,6 +8,7 @@ const mebibyte = 1024 * 1024;
 /** Hourly growth to simulate, in node 2's resources or in the cost of all calls. */
 interface Growth {
   readonly liveMiB?: number;
+  readonly codeMiB?: number;
   readonly outsideMiB?: number;
   readonly descriptors?: number;
   readonly diskMiB?: number;
@@ -37,6 +38,7 @@ function record(growth: Growth, hours = 1, seed = 1): SoakLine[] {
         heapTotalBytes: heap * mebibyte,
         anonymousBytes: (heap + outside) * mebibyte,
         liveBytes: atS % 60 === 0 ? (42 + noise(1) + grown(growth.liveMiB)) * mebibyte : undefined,
+        codeBytes: atS % 60 === 0 ? (12 + noise(1) + grown(growth.codeMiB)) * mebibyte : undefined,
         descriptors: Math.round(45 + noise(3) + grown(growth.descriptors)),
         // A log that grows and is purged every two minutes.
         diskBytes: (10 + 5 * ((atS % 120) / 120) + grown(growth.diskMiB)) * mebibyte,
@@ -54,11 +56,12 @@ describe("judgeSoak", () => {
   it.each([1, 2, 3, 4, 5, 6, 7, 8])("does not mistake noise for growth (seed %i)", (seed) => {
     const { problems, measures } = judgeSoak(record({}, 1, seed));
     expect(problems).toEqual([]);
-    expect(measures).toHaveLength(2 * 4 + 2);
+    expect(measures).toHaveLength(2 * 5 + 2);
   });
 
   it.each<{ growth: Growth; problem: RegExp }>([
     { growth: { liveMiB: 6 }, problem: /^live memory of node 2 grows by [567]\.. MiB an hour/ },
+    { growth: { codeMiB: 20 }, problem: /^compiled code of node 2 / },
     { growth: { outsideMiB: 20 }, problem: /^memory outside the heap of node 2 / },
     { growth: { descriptors: 12 }, problem: /^descriptors of node 2 / },
     { growth: { diskMiB: 20 }, problem: /^disk of node 2 / },
@@ -78,7 +81,7 @@ describe("judgeSoak", () => {
     );
     const { problems, measures } = judgeSoak(lines);
     expect(problems).toEqual([]);
-    expect(measures).toHaveLength(4 + 2);
+    expect(measures).toHaveLength(5 + 2);
   });
 
   it("reports problems found during the run, and fails a run that was interrupted", () => {

@@ -5,6 +5,7 @@
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { monitorEventLoopDelay } from "node:perf_hooks";
+import { getHeapCodeStatistics } from "node:v8";
 import { isMainThread } from "node:worker_threads";
 import type { NodeReading } from "./soak-lines.js";
 
@@ -36,7 +37,7 @@ function report(): void {
     // resolution.
     loopDelayP99Ms: delays.percentile(99) / nsPerMs,
     loopDelayMaxMs: delays.max / nsPerMs,
-    liveBytes: count % collectEvery === 0 ? liveBytes() : undefined,
+    ...(count % collectEvery === 0 ? afterCollection() : {}),
   };
   count += 1;
   delays.reset();
@@ -44,12 +45,14 @@ function report(): void {
 }
 
 /** Returns memory in use after a full GC. Collects twice, as the second pass frees the buffers. */
-function liveBytes(): number | undefined {
-  if (globalThis.gc === undefined) return undefined;
+function afterCollection(): Pick<NodeReading, "liveBytes" | "codeBytes"> {
+  if (globalThis.gc === undefined) return {};
   globalThis.gc();
   globalThis.gc();
   const { heapUsed, external } = process.memoryUsage();
-  return heapUsed + external;
+  const code = getHeapCodeStatistics();
+  const codeBytes = code.code_and_metadata_size + code.bytecode_and_metadata_size;
+  return { liveBytes: heapUsed + external - codeBytes, codeBytes };
 }
 
 /** Returns anonymous resident memory, or `undefined` if the system does not report it. */

@@ -41,7 +41,7 @@ export function graphOf(lines: readonly SoakLine[]): string {
     marks: lines.filter((line) => line.kind === "fault").map(markOf),
     panels: [
       perNode(
-        "live memory after a full GC, MiB",
+        "live memory without compiled code, MiB",
         mebibytes((line) => line.liveBytes),
       ),
       perNode(

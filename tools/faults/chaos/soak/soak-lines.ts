@@ -42,8 +42,10 @@ export interface NodeReading {
   readonly cpuMs: number;
   readonly loopDelayP99Ms: number;
   readonly loopDelayMaxMs: number;
-  /** Heap plus external memory after a full GC. Only some samples have it. */
-  readonly liveBytes: number | undefined;
+  /** Heap plus external memory after a full GC, without `codeBytes`. Only some samples have it. */
+  readonly liveBytes?: number;
+  /** V8's machine code and bytecode, with their metadata. Sampled together with `liveBytes`. */
+  readonly codeBytes?: number;
 }
 
 export interface NodeLine extends NodeReading {

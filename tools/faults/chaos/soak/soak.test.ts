@@ -34,6 +34,7 @@ it("passes a soak test of a few seconds, and records and plots all measurements"
     const readings = lines.filter((line) => line.kind === "node");
     expect(new Set(readings.map(({ node }) => node))).toEqual(new Set([1, 2, 3]));
     expect(readings.some(({ liveBytes }) => (liveBytes ?? 0) > 10 * 2 ** 20)).toBe(true);
+    expect(readings.some(({ codeBytes }) => (codeBytes ?? 0) > 2 ** 20)).toBe(true);
     expect(lines.some(({ kind }) => kind === "fault")).toBe(true);
     expect(readFileSync(record, "utf8").trimEnd().split("\n")).toHaveLength(lines.length);
     expect(graphOf(lines)).toMatch(/^<svg .*node 3.*minutes.*<\/svg>\n$/s);
