@@ -20,7 +20,8 @@ const run = (name: string, rounds: number, sabotage: boolean) =>
     root,
     folder: join(folder, name),
     rounds,
-    seed,
+    // Keep the two directories from getting the same kills.
+    seed: name === "other" ? seed + 1 : seed,
     callers: 24,
     sabotage,
     progress: () => undefined,

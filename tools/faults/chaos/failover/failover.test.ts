@@ -25,7 +25,8 @@ const run = (how: "kill" | "stop", times: number): Promise<FailoverReport> =>
     electionTimeoutMs,
     clients: 2,
     writersPerClient: 2,
-    seed,
+    // The seed also picks the ports, so concurrent runs need different ones.
+    seed: how === "kill" ? seed : seed + 1,
     progress: () => undefined,
   });
 
