@@ -164,14 +164,17 @@ export interface ScheduleEntry {
   /** The cron expression and time zone; `null` until a process of this version joins. */
   readonly cron: string | null;
   readonly timezone: string | null;
-  /** State of the last run. `stopped` means that its process went away mid-run. */
-  readonly state: "running" | "done" | "failed" | "timed out" | "stopped" | "never";
+  /**
+   * State of the last run. `stopped` means that its process went away mid-run, and `unreadable` that
+   * the schedule's record cannot be interpreted.
+   */
+  readonly state: "running" | "done" | "failed" | "timed out" | "stopped" | "never" | "unreadable";
   /** The scheduled time of the last run. */
   readonly latest: number | null;
   /** A later scheduled time that no process could run. */
   readonly leftOut: number | null;
   readonly next: number | null;
-  /** Why the last finished run failed or timed out. */
+  /** Why the last finished run failed or timed out, or why the record is unreadable. */
   readonly error: string | null;
   /** The process that is running the job. */
   readonly process: ProcessEntry | null;

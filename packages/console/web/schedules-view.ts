@@ -41,7 +41,7 @@ function scheduleRow(entry: ScheduleEntry): HTMLElement {
 
 function lastRunCell({ state, process, error }: ScheduleEntry): HTMLElement {
   const isWell = state === "running" || state === "done" || state === "never";
-  const isOwnError = state === "failed" || state === "timed out";
+  const isOwnError = state === "failed" || state === "timed out" || state === "unreadable";
   return element(
     "td",
     { class: "last-run" },

@@ -42,14 +42,26 @@ it.each<{ how: string; state: Partial<ScheduleState>; told: object; isRunning?: 
   expect(readSchedules(pairs, at(4) + 1)).toEqual([{ ...expected, ...told }]);
 });
 
-it("reads the shorter records of version 0.1 and skips invalid ones", () => {
+it("reads the shorter records of version 0.1, and skips keys that no schedule can have", () => {
   const pairs = [
     pair("old/record", `${at(3)} done`),
     pair("%/record", `${at(3)} done`),
-    pair("other/record", "something else"),
-    pair("crooked/record", encodeRecord({ ...ran, plan: "Nowhere * *" })),
+    pair("other/key", "something else"),
   ];
   expect(readSchedules(pairs, at(4))).toMatchObject([
     { name: "old", state: "done", latestMs: at(3), cron: undefined, nextMs: undefined },
+  ]);
+});
+
+it.each([
+  { how: "is malformed", record: "something else", says: 'schedule "clean up" is malformed' },
+  {
+    how: "has a time zone that is unknown here",
+    record: encodeRecord({ ...ran, plan: "Mars/Olympus 0 * * * *" }),
+    says: "Mars/Olympus",
+  },
+])("reports a schedule whose record $how as unreadable", ({ record, says }) => {
+  expect(readSchedules([pair("clean%20up/record", record)], at(4))).toEqual([
+    { name: "clean up", state: "unreadable", error: expect.stringContaining(says) },
   ]);
 });

@@ -17,9 +17,12 @@ export interface ScheduleStanding {
    */
   readonly cron: string | undefined;
   readonly timezone: string | undefined;
-  /** `stopped` means the process exited mid-run. `never` means nothing has run yet. */
-  readonly state: "running" | "done" | "failed" | "timed out" | "stopped" | "never";
-  /** Why the last finished run failed or timed out. */
+  /**
+   * `stopped` means the process exited mid-run. `never` means nothing has run yet. `unreadable`
+   * means the record is malformed, or has a cron expression or time zone that is unknown here.
+   */
+  readonly state: "running" | "done" | "failed" | "timed out" | "stopped" | "never" | "unreadable";
+  /** Why the last finished run failed or timed out, or why the record is unreadable. */
   readonly error?: string;
   /** The process that is running the job, if it names itself. */
   readonly process?: ProcessInfo;
@@ -36,27 +39,46 @@ interface Pair {
   readonly modRevision: number;
 }
 
-/** Parses the keys under `schedulesRoot`, ignoring any that a schedule did not write. */
+/** Parses the keys under `schedulesRoot`, ignoring any that no schedule can have. */
 export function readSchedules(pairs: readonly Pair[], nowMs: number): ScheduleStanding[] {
   const running = new Map(
     pairs.filter(({ key }) => key.endsWith("/run")).map((one) => [one.key, one.value]),
   );
   return pairs.flatMap((pair) => {
     const [, escaped] = /^([^/]+)\/record$/.exec(pair.key.slice(schedulesRoot.length)) ?? [];
-    if (escaped === undefined) return [];
+    const name = escaped && nameOf(escaped);
+    if (!name) return [];
     try {
-      const record = decodeRecord(escaped, pair);
+      const record = decodeRecord(`schedule ${JSON.stringify(name)}`, pair);
       const runner = running.get(`${schedulesRoot}${escaped}/run`);
-      const status = statusOf(decodeURIComponent(escaped), record, runner !== undefined, nowMs);
+      const status = statusOf(name, record, runner !== undefined, nowMs);
       const process = runner && processOf(new TextDecoder().decode(runner));
       const { error } = record;
       return [{ ...status, ...(process && { process }), ...(error !== undefined && { error }) }];
     } catch (error) {
-      // Any client can write keys that look like ours.
-      if (error instanceof URIError || isEngineError(error)) return [];
-      throw error;
+      if (!isEngineError(error)) throw error;
+      return [{ name, ...unreadable, error: error.message }];
     }
   });
+}
+
+const unreadable = {
+  state: "unreadable",
+  cron: undefined,
+  timezone: undefined,
+  latestMs: undefined,
+  leftOutMs: undefined,
+  nextMs: undefined,
+} as const;
+
+function nameOf(escaped: string): string | undefined {
+  try {
+    return decodeURIComponent(escaped);
+  } catch (error) {
+    // Any client can write keys that look like ours.
+    if (error instanceof URIError) return undefined;
+    throw error;
+  }
 }
 
 function statusOf(
