@@ -12,7 +12,7 @@ import { processLabel } from "./process-label.js";
 export function locksView(page: Page): View {
   return pollingView(page, async (root) => {
     const { queues, more } = await call<LocksAnswer>("locks");
-    if (queues.length === 0) {
+    if (queues.length === 0 && !more) {
       const text = "This page lists locks, semaphores and elections.";
       update(root, emptyState("Nothing is held", element("p", {}, text)));
       return;

@@ -11,7 +11,7 @@ import { processLabel } from "./process-label.js";
 export function schedulesView(page: Page): View {
   return pollingView(page, async (root) => {
     const { schedules, more } = await call<SchedulesAnswer>("schedules");
-    if (schedules.length === 0) {
+    if (schedules.length === 0 && !more) {
       const text = "This page lists schedules.";
       update(root, emptyState("Nothing is scheduled", element("p", {}, text)));
       return;

@@ -63,6 +63,20 @@ describe.skipIf(!hasChromium)("the console in a browser", () => {
     await picture("cluster");
   });
 
+  it("does not claim that nothing is held or scheduled if it could not read everything", async () => {
+    const { page } = browser;
+    await using client = leader.client();
+    for (let at = 0; at < 5; at++)
+      await client.put(`_coordination/once/${at}/result`, "x".repeat(1 << 20));
+    await client.put("_coordination/schedule/damaged/record", "?");
+    await page.getByRole("link", { name: "Locks" }).click();
+    await page.getByText("The list is truncated.").waitFor();
+    expect(await page.getByText("Nothing is held").count()).toBe(0);
+    await page.getByRole("link", { name: "Schedules" }).click();
+    await page.locator(".last-run", { hasText: /^unreadablethe record of schedule/ }).waitFor();
+    await client.deleteRange({ prefix: "_coordination/" });
+  });
+
   it("shows live key changes and never executes markup in values", async () => {
     const { page } = browser;
     await using client = leader.client();

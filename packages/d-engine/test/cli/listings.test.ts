@@ -100,6 +100,7 @@ describe("locks and schedules with --endpoints", () => {
       client: engine.client(),
       putAll,
       list: (name: string) => run(name, "--json", "-e", listen),
+      print: (name: string) => run(name, "-e", listen),
     };
   }
 
@@ -115,6 +116,18 @@ describe("locks and schedules with --endpoints", () => {
       locks: [expect.objectContaining({ name: "small" })],
       more: true,
     });
+    expect(err).toContain("the list is truncated");
+  });
+
+  it.each([
+    { name: "locks", prefix: "_coordination/once/" },
+    { name: "schedules", prefix: "_coordination/schedule/" },
+  ])("does not claim that there are no $name if the list is truncated", async (listing) => {
+    const { putAll, print } = await node();
+    await putAll(Array.from({ length: 10_000 }, (_, at) => `${listing.prefix}${at}/result`));
+    await putAll([`${listing.prefix}last/result`]);
+    const { out, err } = await print(listing.name);
+    expect(out).toBe(`no ${listing.name} among the keys that were read\n`);
     expect(err).toContain("the list is truncated");
   });
 

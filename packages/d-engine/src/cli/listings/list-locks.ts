@@ -14,7 +14,8 @@ export function listLocks(prefix: string, options: RemoteOptions, io: CliIo): Pr
   return printListing(options, io, async (store) => {
     const { queues, more } = await readLocks(store, { prefix, ...everything });
     const rows = queues.flatMap((queue) => queue.places.map((place) => rowOf(queue, place)));
-    const lines = rows.length === 0 ? ["nothing is held"] : table(TITLES, rows);
+    const none = more ? "no locks among the keys that were read" : "nothing is held";
+    const lines = rows.length === 0 ? [none] : table(TITLES, rows);
     return { json: { locks: queues.map(jsonQueue) }, lines, more };
   });
 }

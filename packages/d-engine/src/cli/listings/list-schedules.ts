@@ -24,7 +24,8 @@ export function listSchedules(
   return printListing(options, io, async (store) => {
     const { schedules, more } = await readScheduleList(store, prefix);
     const rows = schedules.map(rowOf);
-    const lines = rows.length === 0 ? ["nothing is scheduled"] : table(TITLES, rows);
+    const none = more ? "no schedules among the keys that were read" : "nothing is scheduled";
+    const lines = rows.length === 0 ? [none] : table(TITLES, rows);
     return { json: { schedules: schedules.map(jsonSchedule) }, lines, more };
   });
 }
