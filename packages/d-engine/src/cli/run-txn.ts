@@ -1,5 +1,13 @@
-import type { RemoteClient, Txn, TxnBranch, TxnResult, TxnStepResult } from "@d-engine/client";
-import { assertNever } from "@d-engine/core";
+import type {
+  KeyRange,
+  KeyRecord,
+  RemoteClient,
+  Txn,
+  TxnBranch,
+  TxnResult,
+  TxnStepResult,
+} from "@d-engine/client";
+import { assertNever, isEngineError } from "@d-engine/core";
 import type { CliIo } from "./cli-io.js";
 import { EXIT, type ExitCode } from "./exit-codes.js";
 import { readInputText } from "./read-input.js";
@@ -20,6 +28,10 @@ export async function runTxn(
   const result = await withClient(options, (client) => built(client, parts).commit());
   if (options.json) io.out(`${JSON.stringify(jsonResult(result))}\n`);
   else printResult(result, io);
+  if (hasUnreadStep(result)) {
+    const what = "a get step's keys exceed the 1 MiB that a transaction returns";
+    io.err(`d-engine: the transaction was applied, but ${what}; read them with d-engine get`);
+  }
   return result.succeeded ? EXIT.ok : EXIT.negative;
 }
 
@@ -32,6 +44,23 @@ function built(client: RemoteClient, parts: readonly ScriptPart[]): Txn {
     });
   }
   return txn;
+}
+
+/** Returns `undefined` if the step's keys exist, but none of them could be returned. */
+function entriesOf(step: KeyRange): readonly KeyRecord[] | undefined {
+  try {
+    return step.more && step.entries.length === 0 ? undefined : step.entries;
+  } catch (error) {
+    // The exit code of this error would cast doubt on a transaction that was applied.
+    if (isEngineError(error)) return undefined;
+    throw error;
+  }
+}
+
+function hasUnreadStep({ results }: TxnBranch): boolean {
+  return results.some((step) =>
+    step.kind === "txn" ? hasUnreadStep(step) : step.kind === "range" && !entriesOf(step),
+  );
 }
 
 function printResult(result: TxnResult, io: CliIo): void {
@@ -49,10 +78,12 @@ function printBranch({ results }: TxnBranch, indent: string, io: CliIo): void {
       case "delete":
         io.out(`${indent}del: ${result.deleted} deleted\n`);
         break;
-      case "range":
-        io.out(`${indent}get: ${result.entries.length} of ${result.count}\n`);
-        for (const record of result.entries) io.out(`${indent}  ${recordLine(record, false)}`);
+      case "range": {
+        const entries = entriesOf(result) ?? [];
+        io.out(`${indent}get: ${entries.length} of ${result.count}\n`);
+        for (const record of entries) io.out(`${indent}  ${recordLine(record, false)}`);
         break;
+      }
       case "txn":
         io.out(`${indent}txn: comparisons ${result.succeeded ? "held" : "did not hold"}\n`);
         printBranch(result, `${indent}  `, io);
@@ -69,7 +100,11 @@ function jsonResult({ succeeded, revision, results }: TxnResult): object {
 
 function jsonStep(result: TxnStepResult): object {
   const { kind } = result;
-  if (kind === "range") return { kind, ...jsonRange(result, false) };
+  if (kind === "range") {
+    if (entriesOf(result)) return { kind, ...jsonRange(result, false) };
+    // An empty list would be taken for missing keys.
+    return { kind, revision: result.revision, count: result.count, more: true, entries: null };
+  }
   if (kind !== "txn") return result;
   return { kind, succeeded: result.succeeded, results: result.results.map(jsonStep) };
 }

@@ -283,6 +283,24 @@ describe("txn", () => {
     });
   });
 
+  it("reports a get whose keys could not be returned, and prints the other steps", async () => {
+    await run("put", "cut-large", "x".repeat(1 << 20));
+    // The first step uses up the limit, and no revision holds the state between the two puts.
+    const script = "\nget cut-large\nput cut/a 1\nget cut/ --prefix\nput cut/b 2\n";
+    const { code, out, err } = await txn(script);
+    expect(code).toBe(0);
+    expect(out.split("\n").slice(3)).toEqual(["put: ok", "get: 0 of 1", "put: ok", ""]);
+    expect(err).toMatch(/^d-engine: the transaction was applied, but .* 1 MiB/);
+    const { results } = JSON.parse((await txn(script, "--json")).out);
+    expect(results[2]).toEqual({
+      kind: "range",
+      revision: expect.any(Number),
+      count: 2,
+      more: true,
+      entries: null,
+    });
+  });
+
   it("reads a JSON script from a file and prints a JSON result", async () => {
     const file = join(folder, "script.json");
     writeFileSync(
@@ -335,9 +353,9 @@ describe("txn", () => {
   });
 });
 
-async function txn(script: string) {
+async function txn(script: string, ...args: readonly string[]) {
   const { io, result } = capture(script);
-  const code = await runCli(["txn", "--endpoints", server.address], io);
+  const code = await runCli(["txn", ...args, "--endpoints", server.address], io);
   const { out, err } = result();
   return { code, out, err };
 }

@@ -23,7 +23,10 @@ what to do otherwise. Lines that start with # are comments.
 
 Put words with spaces in quotes. Double quotes allow \\n, \\t, \\\\, \\" and \\xNN. A script can also be
 JSON as in the API, {"if": […], "then": […], "else": […]}, with bytes as {"base64": "…"}. The steps run
-atomically, at one revision. The exit code is 3 if the comparisons did not match.`;
+atomically, at one revision. The exit code is 3 if the comparisons did not match.
+
+A get step prints one page, and says how many of its keys that is. If the step is too large to return
+any of them, a warning says so, and with --json its "entries" is null.`;
 
 export function addTxnCommand(program: Command, io: CliIo, finish: Finish): void {
   const command = program
