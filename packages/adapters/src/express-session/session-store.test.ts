@@ -208,6 +208,20 @@ describe("sessionStore and MemoryStore", () => {
     expect([await call(store, "get", "k"), await call(store, "length")]).toEqual([null, 0]);
   });
 
+  it.each(["{", "null", "7", '{"cookie":{}}', '{"endsMs":"soon","session":{}}'])(
+    "fails on the stored value %s, which is not a session, until it is destroyed",
+    async (value) => {
+      const prefix = engine.newPrefix();
+      await client.put(`${prefix}k`, value);
+      const store = sessionStore(client, { prefix });
+      const says = `the value of session "k" under ${prefix} is not a session`;
+      await expect(call(store, "get", "k")).rejects.toThrow(says);
+      await expect(call(store, "length")).rejects.toThrow(says);
+      await call(store, "destroy", "k");
+      expect(await call(store, "get", "k")).toBeNull();
+    },
+  );
+
   it.each([0, -1, Number.NaN, "1000"])("rejects a ttlMs of %o at startup", (ttlMs) => {
     expect(() => sessionStore(client, { ttlMs: ttlMs as number })).toThrow(
       "ttlMs must be a positive number",

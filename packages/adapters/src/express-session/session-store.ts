@@ -70,7 +70,10 @@ class EngineSessionStore extends session.Store {
   }
 
   override get(id: string, done: Callback<Data | null>): void {
-    callbackWith(done, async () => readLive(await this.#entries.get(id))?.session ?? null);
+    callbackWith(
+      done,
+      async () => this.#readLive(id, await this.#entries.get(id))?.session ?? null,
+    );
   }
 
   override set(id: string, data: Data, done?: Callback): void {
@@ -115,7 +118,7 @@ class EngineSessionStore extends session.Store {
    */
   async #touch(id: string, { cookie }: Data): Promise<void> {
     const text = await this.#entries.get(id);
-    const stored = readLive(text);
+    const stored = this.#readLive(id, text);
     if (text === undefined || stored === undefined) return;
     const touched = storedSession({ ...stored.session, cookie }, this.#ttlMs);
     if (!isWorthWriting(stored, touched, this.#touchAfterMs)) return;
@@ -124,9 +127,13 @@ class EngineSessionStore extends session.Store {
 
   async *#live(): AsyncGenerator<readonly [id: string, stored: StoredSession], undefined> {
     for await (const [id, text] of this.#entries.list()) {
-      const stored = readLive(text);
+      const stored = this.#readLive(id, text);
       if (stored !== undefined) yield [id, stored];
     }
+  }
+
+  #readLive(id: string, text: string | undefined): StoredSession | undefined {
+    return readLive(text, { id, prefix: this.#entries.prefix });
   }
 }
 

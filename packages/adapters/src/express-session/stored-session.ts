@@ -1,3 +1,4 @@
+import { EngineError } from "@d-engine/core";
 import type { SessionData } from "express-session";
 
 /** The JSON value stored for each session. */
@@ -19,12 +20,31 @@ export function storedSession(session: SessionData, ttlMs: number): StoredSessio
 /**
  * Parses a stored session, unless it has ended. Its key can outlive it if it was written with a
  * TTL, which stands still while the engine is stopped.
+ *
+ * @throws EngineError `INVALID_REQUEST` if `text` is not a stored session
  */
-export function readLive(text: string | undefined): StoredSession | undefined {
+export function readLive(
+  text: string | undefined,
+  { id, prefix }: { readonly id: string; readonly prefix: string },
+): StoredSession | undefined {
   if (text === undefined) return undefined;
-  const stored = JSON.parse(text) as StoredSession;
-  const endsMs = stored.endsMs ?? Number.POSITIVE_INFINITY;
-  return endsMs <= Date.now() ? undefined : { endsMs, session: stored.session };
+  const stored = parse(text);
+  if (stored !== undefined) return stored.endsMs <= Date.now() ? undefined : stored;
+  const what = `the value of session ${JSON.stringify(id)} under ${prefix} is not a session`;
+  throw new EngineError("INVALID_REQUEST", `${what}; destroy it, or give the store its own prefix`);
+}
+
+function parse(text: string): StoredSession | undefined {
+  let stored: Partial<StoredSession> | null;
+  try {
+    stored = JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+  const endsMs = stored?.endsMs ?? Number.POSITIVE_INFINITY;
+  const session = stored?.session;
+  const isValid = typeof endsMs === "number" && typeof session === "object" && session !== null;
+  return isValid ? { endsMs, session } : undefined;
 }
 
 /** Whether a touch must be written. Only a small extension of the same cookie can be skipped. */
