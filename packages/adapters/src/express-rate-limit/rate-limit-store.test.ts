@@ -52,6 +52,17 @@ describe("rateLimitStore", () => {
     expect(await engine.keys("some/")).toEqual([]);
   });
 
+  it.each(["", "soon"])("warns when it replaces a window whose end is %o", async (end) => {
+    const prefix = engine.newPrefix();
+    const store = storeOf(prefix);
+    await store.increment("a");
+    await client.put(`${prefix}end/a`, end);
+    const warnings = collectWarnings();
+    expect(await store.increment("a")).toMatchObject({ totalHits: 1 });
+    expect(await store.increment("a")).toMatchObject({ totalHits: 2 });
+    expect(warnings).toEqual([expect.stringContaining(`${prefix}end/a does not hold a time`)]);
+  });
+
   it("resets the count one window after the first hit, regardless of later hits", async () => {
     const advanceDate = fakeDate();
     const bed = new StoreBed();

@@ -4,6 +4,7 @@ import { isClient } from "@d-engine/coordination/internal";
 import { EngineError } from "@d-engine/core";
 import { textOf } from "../entries.js";
 import { ttlOf } from "../expiry.js";
+import { warn } from "../warn.js";
 import { limiterPrefix } from "./limiter-prefix.js";
 import { WindowKeySpace, type WindowKeys } from "./window-keys.js";
 
@@ -231,7 +232,16 @@ function recordOf(result: TxnStepResult | undefined): KeyRecord | undefined {
 }
 
 function windowOf(hits: KeyRecord | undefined, end: KeyRecord | undefined): Window | undefined {
-  return hits && end && { hits, end, endsMs: Number(textOf(end.value)) };
+  return hits && end && { hits, end, endsMs: endsMsOf(end) };
+}
+
+/** Treats an unreadable window as ended, because failing would lock its client out for good. */
+function endsMsOf({ key, value }: KeyRecord): number {
+  const endsMs = value.length === 0 ? Number.NaN : Number(textOf(value));
+  if (!Number.isNaN(endsMs)) return endsMs;
+  const what = `the rate limit key ${textOf(key)} does not hold a time, so its count starts over`;
+  warn(`${what}; keep other writers away from the store's prefix`);
+  return 0;
 }
 
 function hitsOf({ hits, end, endsMs }: Window): RateLimitHits {
