@@ -113,6 +113,29 @@ describe("the etcd KV service", () => {
     expect(again).toEqual(seen.slice(6, 11));
   });
 
+  it.each([
+    { name: "read-only", keys: 4, valueBytes: 600_000, isWriting: false },
+    { name: "writing", keys: 4, valueBytes: 600_000, isWriting: true },
+    { name: "large writing", keys: 2_500, valueBytes: 1_000, isWriting: true },
+  ])("returns ranges beyond 1 MiB in full from a $name transaction", async (sizes) => {
+    const { keys, valueBytes, isWriting } = sizes;
+    const value = new Uint8Array(valueBytes);
+    for (let at = 0; at < keys; at++) await bed.ask(put, { key: bytes(`k${at}`), value });
+    const all = { key: bytes("k"), rangeEnd: toLast };
+    const reads = [all, { ...all, revision: BigInt(keys) }, { key: bytes("k0") }].map((value) => {
+      return { request: { case: "requestRange" as const, value } };
+    });
+    const write = { request: { case: "requestPut" as const, value: { key: a } } };
+    const result = await bed.ask(txn, { success: isWriting ? [...reads, write] : reads });
+    if (!("answer" in result)) throw new Error(result.text);
+    const returned = result.answer.responses.flatMap(({ response }) => {
+      if (response.case !== "responseRange") return [];
+      const { kvs, more } = response.value;
+      return { whole: kvs.filter((pair) => pair.value.length === valueBytes).length, more };
+    });
+    expect(returned).toEqual([keys, keys - 1, 1].map((whole) => ({ whole, more: false })));
+  });
+
   it("applies the limit before sorting if a request has a sort target but no sort order", async () => {
     for (const key of ["a", "b", "c"]) await bed.ask(put, { key: bytes(key) });
     await bed.ask(put, { key: a });
