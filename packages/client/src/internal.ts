@@ -39,7 +39,7 @@ export { LeaseTime } from "./api/kv/lease-time.js";
 export type { RangeShape } from "./api/kv/range.js";
 export { RELEASE_TIMEOUT_MS } from "./api/kv/release.js";
 export { expiresAtOf, isTime } from "./api/kv/ttl.js";
-export { type TxnParts, txnParts } from "./api/kv/txn-steps.js";
+export { hasEntries, type TxnParts, txnParts } from "./api/kv/txn-steps.js";
 export { RecipeScope } from "./api/recipe-scope.js";
 export { endsWhileAnswered } from "./api/sessions/ends-while-answered.js";
 export { openSession } from "./api/sessions/open-session.js";

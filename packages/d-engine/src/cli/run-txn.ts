@@ -7,7 +7,8 @@ import type {
   TxnResult,
   TxnStepResult,
 } from "@d-engine/client";
-import { assertNever, isEngineError } from "@d-engine/core";
+import { hasEntries } from "@d-engine/client/internal";
+import { assertNever } from "@d-engine/core";
 import type { CliIo } from "./cli-io.js";
 import { EXIT, type ExitCode } from "./exit-codes.js";
 import { readInputText } from "./read-input.js";
@@ -48,13 +49,8 @@ function built(client: RemoteClient, parts: readonly ScriptPart[]): Txn {
 
 /** Returns `undefined` if the step's keys exist, but none of them could be returned. */
 function entriesOf(step: KeyRange): readonly KeyRecord[] | undefined {
-  try {
-    return step.more && step.entries.length === 0 ? undefined : step.entries;
-  } catch (error) {
-    // The exit code of this error would cast doubt on a transaction that was applied.
-    if (isEngineError(error)) return undefined;
-    throw error;
-  }
+  // The error that `entries` throws would cast doubt on a transaction that was applied.
+  return hasEntries(step) ? step.entries : undefined;
 }
 
 function hasUnreadStep({ results }: TxnBranch): boolean {

@@ -2,6 +2,7 @@ import type {
   Compare,
   CompareResult,
   PutCommand,
+  RangeResult,
   TxnCommand,
   TxnOperation,
   TxnOperationResult,
@@ -13,6 +14,7 @@ import { isAnything, isBoolean, isNumber } from "../arguments/checks.js";
 import { declareOptions } from "../arguments/declare-call.js";
 import type { Bytes } from "../client-types.js";
 import { briefSpanOf, type KeySelection } from "../key-selection.js";
+import type { Rereads } from "./cut-off-ranges.js";
 import { type KeyRange, keyRangeOf, type RangeShape, SHAPE_CHECKS, shapedRange } from "./range.js";
 import { checkKeepLease, checkTtl, expiresAtOf, isTime } from "./ttl.js";
 
@@ -95,7 +97,12 @@ export function txnParts(
   return { if: conditions, then: success, else: failure };
 }
 
-/** The result of one step. */
+/**
+ * The result of one step. A `range` step returns what `client.range` would: one page, with `more` set
+ * if keys were left out. The store returns 1 MiB for all steps together, and `commit` fetches up to
+ * 64 MiB more. If it cannot fetch any entry of a step whose keys exist, reading `entries` throws
+ * `INVALID_RESPONSE`; the transaction was applied all the same.
+ */
 export type TxnStepResult =
   | { readonly kind: "put" }
   | { readonly kind: "delete"; readonly deleted: number }
@@ -121,25 +128,44 @@ export function txnCommand(parts: TxnParts, dateShiftMs = 0): TxnCommand {
 }
 
 /** Converts the results of a branch's steps, copying their bytes. */
-export function stepResultsOf({ results }: TxnResult): TxnStepResult[] {
-  return results.map(stepResultOf);
+export function stepResultsOf({ results }: TxnResult, rereads?: Rereads): TxnStepResult[] {
+  return results.map((result) => stepResultOf(result, rereads));
 }
 
-function stepResultOf(result: TxnOperationResult): TxnStepResult {
+function stepResultOf(result: TxnOperationResult, rereads: Rereads | undefined): TxnStepResult {
   switch (result.kind) {
     case "put":
       return { kind: "put" };
     case "deleted":
       return { kind: "delete", deleted: result.deleted };
-    case "range": {
-      const { entries, count, more, revision } = keyRangeOf(result);
-      return { kind: "range", entries, count, more, revision };
-    }
+    case "range":
+      return rangeResultOf(result, rereads?.get(result) ?? result);
     case "txn":
-      return { kind: "txn", succeeded: result.succeeded, results: stepResultsOf(result) };
+      return { kind: "txn", succeeded: result.succeeded, results: stepResultsOf(result, rereads) };
     default:
       return assertNever(result);
   }
+}
+
+function rangeResultOf(returned: RangeResult, whole: RangeResult | EngineError): TxnStepResult {
+  const isUnreadable = whole instanceof EngineError;
+  const { entries, count, more, revision } = keyRangeOf(isUnreadable ? returned : whole);
+  if (!isUnreadable || entries.length > 0) return { kind: "range", entries, count, more, revision };
+  return {
+    kind: "range",
+    // An empty list would be taken for missing keys.
+    get entries(): never {
+      throw whole;
+    },
+    count,
+    more,
+    revision,
+  };
+}
+
+/** Whether the `entries` of a step's result can be read, for callers that can do without. @internal */
+export function hasEntries(range: KeyRange): boolean {
+  return !range.more || Object.getOwnPropertyDescriptor(range, "entries")?.get === undefined;
 }
 
 const noValue = new Uint8Array(0);

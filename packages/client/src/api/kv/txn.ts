@@ -1,6 +1,7 @@
 import { EngineError } from "@d-engine/core";
 import { declareOptions } from "../arguments/declare-call.js";
 import { CALL_CHECKS, type CallOptions } from "../client-types.js";
+import { hasCutOffRange, rereadCutOffRanges } from "./cut-off-ranges.js";
 import type { KvPort } from "./kv-port.js";
 import {
   stepResultsOf,
@@ -62,12 +63,15 @@ export class Txn {
     checkCommit(options);
     const command = txnCommand(this.#parts, this.#port.dateShiftMs);
     const { revision, detail } = await this.#port.execute(command, options);
-    if (detail?.kind === "txn") {
-      return { succeeded: detail.succeeded, results: stepResultsOf(detail), revision };
+    if (detail?.kind !== "txn") {
+      throw new EngineError("INVALID_RESPONSE", "transaction response has no result", {
+        outcome: "unknown",
+      });
     }
-    throw new EngineError("INVALID_RESPONSE", "transaction response has no result", {
-      outcome: "unknown",
-    });
+    const rereads = hasCutOffRange(command, detail)
+      ? await rereadCutOffRanges(this.#port, command, { result: detail, revision }, options)
+      : undefined;
+    return { succeeded: detail.succeeded, results: stepResultsOf(detail, rereads), revision };
   }
 
   /**
