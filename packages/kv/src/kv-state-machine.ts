@@ -120,6 +120,11 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
     return this.limits.room?.look(this.#store);
   }
 
+  /** Names the key prefixes that hold the most data, if the store has a quota. @internal */
+  get largestPrefixes(): string {
+    return this.limits.room?.largestPrefixes(this.#store) ?? "";
+  }
+
   /** The latest applied timestamp, which is a lower bound on cluster time. */
   get lastStampMs(): number {
     return this.#store.leases.nowMs;

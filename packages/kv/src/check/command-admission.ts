@@ -17,6 +17,8 @@ import { type CommandDemands, demandsOf, NO_DEMANDS } from "./demands.js";
 
 /** The number of keys beyond `keysMax` that the reserve allows. */
 const reserveKeys = 2_000;
+/** The same for the job reserve. Workers add keys for rate limits and for BullMQ's events. */
+const jobReserveKeys = 200_000;
 /** Larger commands are decoded again, so that a refused one does not stay in memory. */
 const rememberedBytesMax = 64 * 1024;
 
@@ -73,7 +75,7 @@ export class CommandAdmission {
       checkPlainPut(put.keyTo - put.keyFrom, put.valueTo - put.valueFrom, this.#limits);
       if (this.#hasAllKeys(store)) this.#checkKeys(store, put.key(bytes));
       const valueBytes = put.valueTo - put.valueFrom;
-      if (!hasRoom && putGrows(store, put.key(bytes), valueBytes, false)) room?.refuse();
+      if (!hasRoom && putGrows(store, put.key(bytes), valueBytes, false)) room?.refuse(store);
       return;
     }
     const known = bytes === this.#checked ? this.#decoded : undefined;
@@ -86,10 +88,11 @@ export class CommandAdmission {
     }
     if (hasRoom && !this.#hasAllKeys(store)) return;
     const reserve = reserveFor(command, store);
-    if (this.#hasAllKeys(store, reserve * reserveKeys)) {
+    if (this.#hasAllKeys(store, reserve === "jobs" ? jobReserveKeys : reserve * reserveKeys)) {
       for (const key of keysCreated(command)) this.#checkKeys(store, key);
     }
-    if (!hasRoom && mayGrow(command, store) && !room?.hasReserve(store, reserve)) room?.refuse();
+    if (!hasRoom && mayGrow(command, store) && !room?.hasReserve(store, reserve))
+      room?.refuse(store);
   }
 
   #hasAllKeys({ records }: KvStore, extraKeys = 0): boolean {

@@ -35,10 +35,13 @@ const move = (from: string, to: string, size: number, ...others: string[]) =>
   });
 
 /** A transaction that puts values of the given sizes under a queue's prefix. */
-const queueTxn = (queue: string, sizes: Record<string, number>) =>
+const queueTxn = (queue: string, sizes: Record<string, number>, { usesReserve = false } = {}) =>
   encodeKvWrite(slab, {
     kind: "txn",
-    compares: [],
+    compares: (usesReserve ? [bytes(`_coordination/${queue}/use-reserve`)] : []).map((key) => {
+      const test = { target: "createRevision", result: "equal", number: 0 } as const;
+      return { key, rangeEnd: undefined, ...test, value: bytes("") };
+    }),
     success: Object.entries(sizes).map(([key, size]) =>
       putOf(`_coordination/${queue}/${key}`, "v".repeat(size)),
     ),
@@ -86,6 +89,10 @@ describe("a store that has exhausted its memory quota", () => {
     { name: "a new job", command: queueTxn("jobs/a", { "data/1": 2, "job/1": 9 }) },
     { name: "a new BullMQ job", command: queueTxn("bullmq/a", { "data/1": 2, "job/1": 9 }) },
     { name: "a job's large result", command: queueTxn("jobs/a", { "job/1": 17 * KIB }) },
+    {
+      name: "a new job that asks for the job reserve",
+      command: queueTxn("jobs/a", { "data/1": 2 }, { usesReserve: true }),
+    },
     { name: "a move from a missing key", command: move("missing", "new", 0) },
   ])("rejects $name with DISK_FULL and says how to free space", ({ command }) => {
     expect(refusalOf(machine, command)).toMatch(/delete keys, or give .* store_bytes_max/);
@@ -137,6 +144,31 @@ describe("a store that has exhausted its memory quota", () => {
     for (const key of ["lock/a/queue/1", "jobs/a/live/worker/1"]) {
       expect(refusalOf(machine, leased(`_coordination/${key}`, 10))).toBeUndefined();
     }
+  });
+
+  it("has a bounded job reserve, which leaves room for the leases and keys of workers", () => {
+    const { machine } = machineOf(200, 200 * KIB);
+    const record = (at: number) =>
+      queueTxn("bullmq/a", { [`job/${at}`]: 256 * KIB }, { usesReserve: true });
+    let keys = 0;
+    for (; keys < 1_000 && !refusalOf(machine, record(keys)); keys++) {
+      applyNext(machine, record(keys));
+    }
+    expect(keys).toBe(32 * 4);
+    for (const command of [grant(true), leased("_coordination/jobs/a/live/worker/1", 10)])
+      expect(refusalOf(machine, command)).toBeUndefined();
+    expect(refusalOf(machine, queueTxn("jobs/a", { "job/1": 9 }))).toBeDefined();
+  });
+
+  it("names the prefixes that hold the most data", () => {
+    const { machine } = machineOf(200, 200 * KIB);
+    const keys = { _a: 1, "user:1": 300, "_coordination/bullmq/q/meta": 1, "tiny/1": 0 };
+    const queue = { "_coordination/bullmq/q/data/1": 400, "_coordination/bullmq/q/ready/1": 100 };
+    for (const [key, kib] of Object.entries({ ...keys, ...queue }))
+      applyNext(machine, put(key, "v".repeat(kib * KIB)));
+    expect(refusalOf(machine, put("new", ""))).toMatch(
+      /about "_coordination\/bullmq\/q\/" \(502 KiB\), "user:" \(301 KiB\), "k" \(242 KiB\); .*removeOnComplete/,
+    );
   });
 
   it("still applies a command that a member with a larger quota admitted", () => {

@@ -1,5 +1,7 @@
 import { EngineError } from "@d-engine/core";
 import type { KvStore } from "../kv-store.js";
+import { describeLargestPrefixes } from "./largest-prefixes.js";
+import type { ReserveShare } from "./reserve.js";
 import { liveBytesOf, type MemorySize, memoryOf } from "./store-memory.js";
 
 /**
@@ -36,8 +38,10 @@ export class MemoryQuota {
   #level: RoomLevel = "ample";
   #refused = 0;
   #seen = neverSeen;
-  /** The live bytes at the first use of the reserve since the store became full. */
-  #reserveFrom: number | undefined;
+  /** The live bytes from which the reserves are counted. Set at their first use in a full store. */
+  #reserveFrom: { general: number; readonly jobs: number } | undefined;
+  /** The description of the largest prefixes, and the store's size when it was made. */
+  #largest: { readonly text: string; readonly bytes: number } | undefined;
 
   constructor(own: MemorySize) {
     this.own = own;
@@ -95,20 +99,38 @@ export class MemoryQuota {
     this.#updateLevel();
   }
 
-  /** Whether a full store has used less than `fraction` of its reserve. */
-  hasReserve(store: KvStore, fraction: number): boolean {
-    if (fraction === 0) return false;
+  /** Whether a full store has room for a command that may use `share` of its reserve. */
+  hasReserve(store: KvStore, share: ReserveShare): boolean {
+    if (share === 0) return false;
     const liveBytes = liveBytesOf(store);
     // Writes that were in flight when the store filled up may have overshot the quota.
-    this.#reserveFrom ??= liveBytes;
-    const reserveBytes = Math.max(reserveBytesMin, this.#max.totalBytes * reserveShare);
-    return liveBytes - this.#reserveFrom < reserveBytes * fraction;
+    this.#reserveFrom ??= { general: liveBytes, jobs: liveBytes };
+    const from = this.#reserveFrom;
+    const { totalBytes } = this.#max;
+    const reserveBytes = Math.max(reserveBytesMin, totalBytes * reserveShare);
+    if (share !== "jobs") return liveBytes - from.general < reserveBytes * share;
+    if (liveBytes - from.jobs >= Math.max(jobReserveBytesMin, totalBytes * jobReserveShare))
+      return false;
+    // Jobs must leave half of the general reserve to the leases and sessions that workers need.
+    from.general = Math.max(from.general, liveBytes - reserveBytes / 2);
+    return true;
   }
 
   /** Throws `DISK_FULL`. Clients do not retry, since only deletes or an operator can fix it. */
-  refuse(): never {
+  refuse(store: KvStore): never {
     this.#refused++;
-    throw new EngineError("DISK_FULL", `${this.toString()}; deletes and reads still work`);
+    // With authentication, the caller may not be allowed to know about the keys of others.
+    const largest = store.auth.enabled ? "" : this.largestPrefixes(store);
+    const parts = [this.toString(), "deletes and reads still work", largest];
+    throw new EngineError("DISK_FULL", parts.filter(Boolean).join("; "));
+  }
+
+  /** Names the prefixes that hold the most data. Searches again once the size has changed by 5 %. */
+  largestPrefixes(store: KvStore): string {
+    const { bytes } = store;
+    if (this.#largest === undefined || Math.abs(bytes - this.#largest.bytes) > bytes / 20)
+      this.#largest = { text: describeLargestPrefixes(store.records), bytes };
+    return this.#largest.text;
   }
 
   /** Describes the memory use and how to free space. */
@@ -137,7 +159,7 @@ export class MemoryQuota {
     const staysScarce = this.#level !== "ample" && share > scarceUntil;
     if (share >= 1 || staysFull) this.#level = "full";
     else this.#level = share >= scarceFrom || staysScarce ? "scarce" : "ample";
-    if (this.#level !== "full") this.#reserveFrom = undefined;
+    if (this.#level !== "full") this.#reserveFrom = this.#largest = undefined;
   }
 }
 
@@ -146,6 +168,9 @@ const neverSeen = { revision: Number.NEGATIVE_INFINITY, bytes: 0, leases: 0 };
 const historyShare = 1 / 4;
 const reserveShare = 0.01;
 const reserveBytesMin = 1024 * 1024;
+/** A job takes over 1,000 bytes and grows by less than half of that, so workers stay below this. */
+const jobReserveShare = 0.5;
+const jobReserveBytesMin = 32 * 1024 * 1024;
 
 const fullUntil = 0.95;
 const scarceFrom = 0.8;

@@ -11,14 +11,18 @@ import { spanRange } from "../prefix-range.js";
 import { hasLease, mayGrow } from "./growth.js";
 import { KEY_OVERHEAD_BYTES } from "./store-memory.js";
 
-/** A fraction of the reserve. */
+/** A fraction of the general reserve. */
 type Share = 0 | 0.5 | 1;
+/** What a command may use of a full store: a share of the general reserve, or the job reserve. */
+export type ReserveShare = Share | "jobs";
 type Branches = Pick<TxnCommand, "success" | "failure">;
 
 /** The key prefixes of the coordination recipes and of the redlock adapter. */
 const lockPrefixes = ["_coordination/", "redlock/"];
 /** Matches the keys of job queues. The group matches for a job's payload. */
 const queueKey = /^_coordination\/(?:jobs|bullmq)\/[^/]*\/(data\/)?/;
+/** A transaction that compares this key asks for the job reserve. The key itself is never written. */
+const jobReserveKey = /^_coordination\/(?:jobs|bullmq)\/[^/]*\/use-reserve$/;
 /** Maximum size of the key and value of a put that may use the reserve. */
 const smallPutBytes = 4_096;
 /** The same for a queue's keys. The record of a failed job holds an error text. */
@@ -30,13 +34,29 @@ const freedKeysMax = { range: 1_000, command: 20_000 };
  * Returns the fraction of a full store's reserve that a command may fill. Leases, sessions and
  * locks get all of it. Other leased keys, the progress of jobs and balanced transactions get half,
  * so that they cannot crowd out the locks and sessions that deleting depends on.
+ *
+ * A worker that is refused drops results and long errors, and asks for the job reserve. That covers
+ * all keys of queues except payloads (rule: full-store-reserve).
  */
-export function reserveFor(command: WriteCommand, store: KvStore): Share {
+export function reserveFor(command: WriteCommand, store: KvStore): ReserveShare {
   if (command.kind === "leaseGrant") return 1;
   if (command.kind !== "put" && command.kind !== "txn") return 0;
   const txn: Branches = command.kind === "txn" ? command : { success: [command], failure: [] };
+  const isBalanced = (isCounted: (put: PutCommand) => boolean): boolean =>
+    netGrowth(txn, store, { keys: freedKeysMax.command, isCounted }) <= 0;
+  if (command.kind === "txn" && asksForJobReserve(command) && isBalanced(isPayloadOrForeign))
+    return "jobs";
   if (isOnlyLocks(txn, store)) return 1;
-  return netGrowth(txn, store, { keys: freedKeysMax.command }) <= 0 ? 0.5 : 0;
+  return isBalanced((put) => shareOf(put) === 0) ? 0.5 : 0;
+}
+
+function asksForJobReserve({ compares }: TxnCommand): boolean {
+  return compares.some(({ key }) => jobReserveKey.test(keyToString(key)));
+}
+
+function isPayloadOrForeign({ key }: PutCommand): boolean {
+  const [queue, payload] = queueKey.exec(keyToString(key)) ?? [];
+  return queue === undefined || payload !== undefined;
 }
 
 /** Returns the fraction of the reserve that a put may fill even if nothing is freed for it. */
@@ -63,22 +83,21 @@ function isOnlyLocks({ success, failure }: Branches, store: KvStore): boolean {
   });
 }
 
-/** The number of deleted keys that may still be visited. */
 interface Budget {
+  /** The number of deleted keys that may still be visited. */
   keys: number;
+  /** Whether deletes must make up for a put. */
+  readonly isCounted: (put: PutCommand) => boolean;
 }
 
-/**
- * Estimates the bytes that the costlier branch adds, minus those that it frees. Puts that have a
- * share of their own do not count.
- */
+/** Estimates the bytes that the costlier branch adds, minus those that it frees. */
 function netGrowth(txn: Branches, store: KvStore, budget: Budget): number {
   const growthOf = (branch: readonly TxnOperation[]): number => {
     const freed = new Set<string>();
     let bytes = 0;
     for (const part of branch) {
       if (part.kind === "txn") bytes += netGrowth(part, store, budget);
-      else if (part.kind === "put" && shareOf(part) === 0) bytes += putGrowth(part, store);
+      else if (part.kind === "put" && budget.isCounted(part)) bytes += putGrowth(part, store);
       else if (part.kind === "deleteRange") bytes -= bytesFreed(part, store, freed, budget);
     }
     return bytes;

@@ -37,7 +37,9 @@ export class QuotaSync {
     const others = configuration().members.filter(({ id }) => id !== self);
     room.shareWith(others.flatMap(({ id }) => announced(id) ?? []));
     const level = store.room?.level ?? "ample";
-    if (level !== this.#loggedLevel) this.#log(level, String(room));
+    if (level === this.#loggedLevel) return;
+    const largest = level === "ample" ? "" : store.largestPrefixes;
+    this.#log(level, largest ? `${room}; ${largest}` : String(room));
     this.#loggedLevel = level;
   }
 
