@@ -38,9 +38,16 @@ export { isLease, leaseIdOf } from "./api/kv/lease.js";
 export { LeaseTime } from "./api/kv/lease-time.js";
 export type { RangeShape } from "./api/kv/range.js";
 export { RELEASE_TIMEOUT_MS } from "./api/kv/release.js";
+export {
+  BLOCKED_MS_MAX,
+  STANDBY_CREDIT,
+  type Standby,
+  type StandbyRenewal,
+} from "./api/kv/standby.js";
 export { expiresAtOf, isTime } from "./api/kv/ttl.js";
 export { hasEntries, type TxnParts, txnParts } from "./api/kv/txn-steps.js";
 export { RecipeScope } from "./api/recipe-scope.js";
+export { isFull } from "./api/retry.js";
 export { endsWhileAnswered } from "./api/sessions/ends-while-answered.js";
 export { openSession } from "./api/sessions/open-session.js";
 export { systemClock } from "./api/system-clock.js";

@@ -19,7 +19,9 @@ export function portsOf(client: CoordinationClient): RecipePorts {
  */
 export function internalsOf(
   client: CoordinationClient,
-): Partial<Pick<AbstractKvClient, "recipeScope" | "leaseOwner" | "storeKey" | "onClose">> {
+): Partial<
+  Pick<AbstractKvClient, "recipeScope" | "leaseOwner" | "storeKey" | "onClose" | "standby">
+> {
   return client as Partial<AbstractKvClient>;
 }
 

@@ -32,6 +32,7 @@ import {
   ControlServer,
   type DirectoryClaim,
   EngineFailure,
+  InProcessStandby,
   startMemoryNode,
 } from "@d-engine/server/internal";
 import { CustomEngine, type CustomEngineParts } from "./custom-engine.js";
@@ -82,6 +83,7 @@ export class EmbeddedEngine extends EngineHandle<WriteOutcome> implements Engine
   readonly #failure = new EngineFailure();
   readonly #closeTimeoutMs: number;
   readonly #recipes = new RecipeScope(() => this.#newClient());
+  readonly #standby: InProcessStandby;
   readonly #control: ControlServer;
   #admin: ClusterAdmin | undefined;
   #auth: AuthAdmin | undefined;
@@ -94,6 +96,7 @@ export class EmbeddedEngine extends EngineHandle<WriteOutcome> implements Engine
   ) {
     super(started.node.driver);
     this.#started = started;
+    this.#standby = new InProcessStandby(started.node);
     this.#server = ports.server;
     this.#adminServer = ports.adminServer;
     this.#timeoutMs = driver.requestTimeoutMs;
@@ -106,6 +109,7 @@ export class EmbeddedEngine extends EngineHandle<WriteOutcome> implements Engine
       adminAddress: this.adminAddress,
       limits: limitsOf(given),
       hasBackups: started.backups !== undefined,
+      readsRenewalFiles: started.directory !== undefined,
     });
     this.#control = new ControlServer(
       { admin: () => this.admin, auth: () => this.auth, metrics: () => this.metrics(), status },
@@ -256,7 +260,9 @@ export class EmbeddedEngine extends EngineHandle<WriteOutcome> implements Engine
 
   #newClient(): ForwardingClient {
     const { node, security } = this.#started;
-    return this.#failure.bind(nodeClient(node, security, this.#timeoutMs));
+    const client = nodeClient(node, security, this.#timeoutMs);
+    client.standby = this.#standby;
+    return this.#failure.bind(client);
   }
 
   /**

@@ -44,6 +44,8 @@ export { openGuestDirectory } from "./local/guest-directory.js";
 export { HostConnection } from "./local/host-connection.js";
 export { HostSocket } from "./local/host-socket.js";
 export { listSharers, type Sharer } from "./local/sharers.js";
+export { DirectoryStandby } from "./local/standby/directory-standby.js";
+export { InProcessStandby } from "./local/standby/in-process-standby.js";
 export { followStartup } from "./local/startup-marker.js";
 export { HISTOGRAMS, METRICS } from "./observability/metric-table.js";
 export { METRIC_PREFIX } from "./observability/node-registry.js";

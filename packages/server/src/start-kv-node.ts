@@ -8,6 +8,8 @@ import type { BackupScheduler } from "./backups/backup-scheduler.js";
 import { checkBackupsApart, startBackups } from "./backups/start-backups.js";
 import { forgetPendingJoin, pendingInstanceId } from "./join/pending-join.js";
 import { returnWithNewDirectory } from "./join/return-to-cluster.js";
+import { renewalPath } from "./local/standby/renewal-file.js";
+import { RenewalReader } from "./local/standby/renewal-reader.js";
 import { StartupMarker } from "./local/startup-marker.js";
 import { DiskSpace } from "./observability/disk-space.js";
 import type { ResolvedSettings } from "./options.js";
@@ -125,11 +127,22 @@ async function openKvNode(
     hooks.onProgress?.(progress);
   };
   const files = { storage, joinInstanceId, directory, fileSystem };
-  const started = await assembleKvNode(files, settings, { ...hooks, onProgress });
+  const onNode = (node: KvNode): void => honorRenewalFiles(node, owned);
+  const started = await assembleKvNode(files, settings, { ...hooks, onProgress }, onNode);
   marker?.remove();
   if (started.node.identity.joinedAt > 0) await forgetPendingJoin(directory, fileSystem);
   const diskSpace = new DiskSpace(owned.realPath, nodeClock.nowMs);
   return { ...started, diskSpace, logCounters: storage.logCounters, directory: owned };
+}
+
+function honorRenewalFiles(node: KvNode, directory: OwnedDirectory): void {
+  const reader = new RenewalReader({
+    pathOf: (id) => directory.resolve(renewalPath(`${directory.path}/${LOCK_NAME}`, id)),
+    clock: nodeClock,
+    exists: (id) => node.store.grantedLease(id) !== undefined,
+  });
+  node.standbyChecks.push((lease) => reader.isRenewed(lease));
+  void node.driver.closed.then(() => reader.close());
 }
 
 /** Starts a key-value node that keeps its log and snapshots in memory, and has no directory. */
@@ -147,6 +160,8 @@ async function assembleKvNode(
   files: Pick<StartNodeSetup<unknown>, "storage" | "joinInstanceId" | "directory" | "fileSystem">,
   settings: ResolvedSettings,
   hooks: StartSurroundings,
+  /** Called before the node can expire a lease. */
+  onNode?: (node: KvNode) => void,
 ): Promise<Omit<StartedKvNode, "diskSpace" | "logCounters">> {
   const logger = hooks.logger ?? silentLogger;
   for (const line of settingAdvice(settings.limits, settings.ports)) logger.warn(line);
@@ -167,6 +182,7 @@ async function assembleKvNode(
   const { driver, peers, security, instances, founding, search } = started;
   const { features, diagnostics, lease } = started;
   const node = new KvNode(driver, store, features, settings.watch, peers.admission.guard);
+  onNode?.(node);
   node.integrity = started.integrity;
   node.refusals = () => peers.refusals;
   node.shareLimits(started.limits);

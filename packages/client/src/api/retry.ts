@@ -1,4 +1,4 @@
-import { backoffMs, type EngineError, type EngineErrorCode } from "@d-engine/core";
+import { backoffMs, type EngineError, type EngineErrorCode, isEngineError } from "@d-engine/core";
 
 /** Reads can always be retried; writes only if the last attempt definitely had no effect. */
 export type OperationKind = "read" | "write";
@@ -76,6 +76,12 @@ export function retriesAfter(code: EngineErrorCode): boolean {
  */
 export function isStoreFull({ code, message }: EngineError): boolean {
   return code === "RATE_LIMITED" && message.includes("(keysMax = ");
+}
+
+/** Whether a write was refused because the store has no memory, disk space or keys left. @internal */
+export function isFull(error: unknown): error is EngineError {
+  if (!isEngineError(error) || error.outcome !== "rejected") return false;
+  return error.code === "DISK_FULL" || isStoreFull(error);
 }
 
 /**

@@ -12,6 +12,7 @@ import {
 } from "@d-engine/server";
 import {
   awaitHolderExit,
+  type DirectoryStandby,
   EngineFailure,
   errnoOf,
   type GuestDirectory,
@@ -70,6 +71,8 @@ export class HostElection implements SharedSurroundings {
   /** Resolves on close, to the error that caused it, if any. */
   readonly closed: Promise<Error | undefined>;
   readonly exactlyOnce: boolean;
+  /** Set once the host's status is known, before the first client is made. */
+  standby: DirectoryStandby | undefined;
   readonly #config: HostElectionConfig;
   readonly #deps: ElectionDeps;
   readonly #joined: JoinedDirectory;
@@ -177,7 +180,7 @@ export class HostElection implements SharedSurroundings {
    * get it too if `isTimeStopped`.
    */
   paused(fromMs: number, toMs: number, isTimeStopped: boolean): void {
-    this.#connection?.paused(toMs - fromMs);
+    this.standby?.paused(toMs - fromMs);
     if (!isTimeStopped) return;
     const nowMs = this.#deps.clock.nowMs();
     for (const lease of this.#leases) lease.extendByPause(nowMs - fromMs, nowMs - toMs);
@@ -189,6 +192,7 @@ export class HostElection implements SharedSurroundings {
 
   doubt(): void {
     this.#silent?.doubt();
+    this.standby?.doubt();
   }
 
   /** Checks now whether the directory or its store is gone, and stops if so. */

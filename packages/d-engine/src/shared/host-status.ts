@@ -169,9 +169,14 @@ export class HostStatus {
   }
 }
 
+/** Whether the node has no peers. */
+export function isAlone({ membership }: Pick<EngineStatus, "membership">): boolean {
+  return membership.members.length + membership.learners.length === 1;
+}
+
 /** Whether the node has no peers and cannot get any. */
-export function isIsolated({ membership, address }: EngineStatus): boolean {
-  return address === undefined && membership.members.length + membership.learners.length === 1;
+export function isIsolated(status: EngineStatus): boolean {
+  return status.address === undefined && isAlone(status);
 }
 
 function pollMsOf(status: EngineStatus): number | undefined {

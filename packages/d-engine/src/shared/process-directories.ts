@@ -1,9 +1,9 @@
 import { realpath } from "node:fs/promises";
 import { resolve } from "node:path";
 import { ENGINE_DEFAULTS, guardedHooks } from "@d-engine/server";
-import { backupLogger, followStartup } from "@d-engine/server/internal";
+import { backupLogger, DirectoryStandby, followStartup } from "@d-engine/server/internal";
 import { HostElection } from "./host-election.js";
-import { HostStatus, isIsolated } from "./host-status.js";
+import { HostStatus, isAlone, isIsolated } from "./host-status.js";
 import type { SharedConfig } from "./shared-engine.js";
 
 /** This process's part in a shared directory. */
@@ -80,6 +80,11 @@ async function open(config: SharedConfig): Promise<OpenDirectory> {
   const election = await HostElection.open(config);
   const { requestTimeoutMs = ENGINE_DEFAULTS.requestTimeoutMs } = config;
   const status = await HostStatus.open(election, requestTimeoutMs);
+  election.standby = new DirectoryStandby({
+    lockDirectory: election.directory!.lockDirectory,
+    isHonored: () => status.last.readsRenewalFiles === true && isAlone(status.last),
+    isLoneHost: () => election.engine !== undefined && isIsolated(status.last),
+  });
   followTakeovers(election, status);
   return { election, status };
 }

@@ -1,3 +1,4 @@
+import { resolve } from "node:path";
 import { MessageChannel } from "node:worker_threads";
 import type { AuthAdmin, ClusterAdmin, LeaderInfo, MembershipSnapshot } from "@d-engine/client";
 import {
@@ -23,11 +24,14 @@ import {
   atExit,
   authOver,
   type ControlPort,
+  DirectoryStandby,
   EngineFailure,
+  LOCK_NAME,
   removeHolderSync,
 } from "@d-engine/server/internal";
 import type { EngineConfig } from "../embedded-engine.js";
 import type { Engine } from "../engine.js";
+import { isAlone } from "../shared/host-status.js";
 import { type StartArgument, startConfigOf } from "../start-config.js";
 import { type WaitReadyOptions, waitReady } from "../wait-ready.js";
 import { EngineThread } from "./engine-thread.js";
@@ -74,6 +78,7 @@ export class ThreadedEngine implements Engine {
   /** Manages users and roles. See `EmbeddedEngine.auth`. */
   readonly auth: AuthAdmin = authOver(this.control);
   readonly #recipes = new RecipeScope(() => this.#newClient());
+  readonly #standby: DirectoryStandby;
   readonly #closeTimeoutMs: number;
   #state: NodeState = "running";
   #failure: Error | undefined;
@@ -82,9 +87,16 @@ export class ThreadedEngine implements Engine {
     thread: EngineThread,
     started: StartedWorker,
     link: ThreadLink,
-    closeTimeoutMs: number,
+    { dataDir, closeTimeoutMs = ENGINE_DEFAULTS.closeTimeoutMs }: ThreadedConfig,
   ) {
     this.#closeTimeoutMs = closeTimeoutMs;
+    const membership = link.statusSource((status) => status.membership);
+    this.#standby = new DirectoryStandby({
+      lockDirectory: resolve(dataDir, LOCK_NAME),
+      isHonored: () => isAlone({ membership: membership.current }),
+      // The engine's thread serves other processes even while this one is blocked.
+      isLoneHost: () => false,
+    });
     this.#started = started;
     this.#link = link;
     const { lockSocket } = started;
@@ -124,13 +136,7 @@ export class ThreadedEngine implements Engine {
     const started = await thread.started;
     signal?.removeEventListener("abort", onAbort);
     if (started !== undefined) {
-      const { closeTimeoutMs = ENGINE_DEFAULTS.closeTimeoutMs } = settings;
-      return new ThreadedEngine(
-        thread,
-        started,
-        new ThreadLink(port1, started.welcome),
-        closeTimeoutMs,
-      );
+      return new ThreadedEngine(thread, started, new ThreadLink(port1, started.welcome), given);
     }
     port1.close();
     const failure = await thread.ended;
@@ -151,7 +157,9 @@ export class ThreadedEngine implements Engine {
   }
 
   #newClient(): ThreadClient {
-    return this.#leaseEnd.bind(new ThreadClient(this.#link));
+    const client = new ThreadClient(this.#link);
+    client.standby = this.#standby;
+    return this.#leaseEnd.bind(client);
   }
 
   /** `running` until `close` is called, the disk fails, or an error ends the thread. */

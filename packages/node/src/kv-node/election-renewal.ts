@@ -6,6 +6,8 @@ export interface ElectionRenewalSetup {
   readonly store: Pick<KvStateMachine, "grantedLease" | "grantedLeasesAfter">;
   /** Proposes a keep-alive, and resolves once it is applied. */
   readonly renew: (id: number) => Promise<unknown>;
+  /** Whether the holder of a due lease has renewed it outside the log (rule: standby-renewals). */
+  readonly isRenewedOnStandby?: (lease: Lease) => boolean;
 }
 
 /** Leases to check per step, which also limits the renewals in flight. */
@@ -47,22 +49,31 @@ export class ElectionRenewal {
     }
   }
 
-  /** Proposes an expiry, but renews the leases in it that `step` has not reached yet. */
+  /**
+   * Proposes an expiry, but renews the leases in it that `step` has not reached yet, and those that
+   * were renewed on standby.
+   */
   async expire(
     command: ExpireCommand,
     propose: (command: ExpireCommand) => Promise<void>,
   ): Promise<void> {
-    if (this.#checkedId === undefined) return await propose(command);
-    const { store } = this.#setup;
-    const owed = new Set(command.leases.filter(({ id }) => this.#isOwed(store.grantedLease(id))));
+    const { store, isRenewedOnStandby } = this.#setup;
+    const isKept = ({ id }: Pick<Lease, "id">): boolean => {
+      const lease = store.grantedLease(id);
+      if (lease === undefined) return false;
+      const isOwed = this.#checkedId !== undefined && this.#isOwed(lease);
+      return isOwed || isRenewedOnStandby?.(lease) === true;
+    };
+    const owed = new Set(command.leases.filter(isKept));
+    if (owed.size === 0) return await propose(command);
     const leases = command.leases.filter((lease) => !owed.has(lease));
     const expiring = leases.length > 0 ? propose({ ...command, leases }) : undefined;
     await Promise.all([expiring, this.#renew([...owed])]);
   }
 
   /** Only the etcd API and the import from etcd give a lease its own key limit. */
-  #isOwed(lease: Lease | undefined): boolean {
-    return lease?.keysMax !== undefined && lease.deadlineMs - lease.ttlMs < this.#electedMs;
+  #isOwed(lease: Lease): boolean {
+    return lease.keysMax !== undefined && lease.deadlineMs - lease.ttlMs < this.#electedMs;
   }
 
   async #renew(leases: readonly Pick<Lease, "id">[]): Promise<void> {

@@ -77,6 +77,9 @@ export class KvNode implements LocalNode {
   /** Set by a server: the members that refuse its connections, and why. @internal */
   refusals?: () => ReadonlyMap<number, string>;
   integrity: DataIntegrity | undefined;
+  /** A due lease is renewed instead of expired if one of these returns true for it. @internal */
+  readonly standbyChecks: ((lease: { readonly id: number; readonly ttlMs: number }) => boolean)[] =
+    [];
   readonly #historySpan: HistorySpan;
   readonly #intake: KvIntake;
   readonly #wallClock: WallClockExpiry;
@@ -158,6 +161,7 @@ export class KvNode implements LocalNode {
         store,
         renew: (id) =>
           this.write(encodeKvWrite(this.#maintenanceSlab, { kind: "leaseKeepAlive", id })),
+        isRenewedOnStandby: (lease) => this.standbyChecks.some((check) => check(lease)),
       },
     });
     const wallClock = new WallClockExpiry({

@@ -79,6 +79,8 @@ export interface EngineStatus {
   readonly limits: Readonly<Record<string, number>>;
   /** Whether scheduled backups are on. Older hosts omit it. */
   readonly hasBackups?: boolean;
+  /** Whether the host reads renewal files (rule: standby-renewals). Older hosts omit it. */
+  readonly readsRenewalFiles?: boolean;
 }
 
 /** Returns the options object at the end of `args`, if there is one. */

@@ -1,4 +1,4 @@
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { isEngineError, type Logger, type Timer } from "@d-engine/core";
 import { type LocalSystem, localSystem } from "@d-engine/storage";
 import { probeSocket, processExists } from "@d-engine/storage/internal";
@@ -10,6 +10,7 @@ import {
   ownHeader,
   readLeaseList,
 } from "./lease-list.js";
+import { renewalPath } from "./standby/renewal-file.js";
 
 export interface DeadGuestsSetup {
   readonly lockDirectory: string;
@@ -111,6 +112,11 @@ export class DeadGuests {
       // using the original directory.
       const isOurs = list.origin === own.origin || this.#seenAlive.has(name);
       if (isDead && (isOurs || this.#setup.isAlone?.())) await this.#revoke(list.leases);
+      for (const lease of list.leases) {
+        const renewals = renewalPath(lockDirectory, lease);
+        if (isDead && names.includes(basename(renewals)))
+          await this.#system.files.rm(renewals, { force: true });
+      }
       await this.#system.files.rm(guest + leasesEnding, { force: true });
       await this.#system.files.rm(guest + guestEnding, { force: true });
     }

@@ -22,7 +22,6 @@ export class HostConnection {
   readonly #writes: CallQueue;
   readonly #reads: CallQueue;
   readonly #session: HostSession;
-  #pausedMs = 0;
   #closed: Promise<void> | undefined;
 
   /** Takes ownership of `client`. `timeoutMs` is its default timeout. */
@@ -40,9 +39,9 @@ export class HostConnection {
     });
   }
 
-  /** Reports time that a new host has spent loading the store. Default timeouts do not count it. */
-  paused(durationMs: number): void {
-    this.#pausedMs += durationMs;
+  /** The time for which hosts were starting or busy. Default timeouts do not count it. */
+  get #pausedMs(): number {
+    return this.client.standby?.pausedMs ?? 0;
   }
 
   read<T, Options extends CallOptions>(
@@ -85,7 +84,7 @@ export class HostConnection {
     await this.client.close();
   }
 
-  /** Repeats a call that had no effect and timed out while a new host was loading the store. */
+  /** Repeats a call that had no effect and timed out while the host was starting or busy. */
   #acrossTakeover<T>(call: () => Promise<T>, options: CallOptions | undefined): Promise<T> {
     const pausedMs = this.#pausedMs;
     return call().catch((error: unknown) => {

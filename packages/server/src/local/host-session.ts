@@ -30,7 +30,7 @@ interface Lifetime {
 export interface HostSessionSetup {
   readonly client: AbstractKvClient;
   readonly clock: Clock;
-  /** The total time that new hosts have spent loading the store. */
+  /** The total time for which hosts were starting or busy. */
   readonly pausedMs: () => number;
   /** Repeats `open` if it timed out during such a pause. */
   readonly acrossTakeover: (open: () => Promise<ClientSession>) => Promise<ClientSession>;

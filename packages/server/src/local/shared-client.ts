@@ -24,6 +24,7 @@ import {
   type KvWriteOutcome,
   openSession,
   restacked,
+  type Standby,
 } from "@d-engine/client/internal";
 import {
   encodeKvWrite,
@@ -48,6 +49,8 @@ export interface SharedSurroundings {
   readonly failure?: EngineError | undefined;
   readonly exactlyOnce: boolean;
   readonly link?: Pick<GuestLink, "controlCaller">;
+  /** @internal */
+  readonly standby?: Standby | undefined;
   /** Ties a lease to this process until `lost` aborts. */
   hold(lease: number, lost: AbortSignal): void;
   /** Called with each new lease. */
@@ -88,6 +91,7 @@ export class SharedClient extends EncodingClient {
     this.#doubt = doubter(place);
     const connection = guest instanceof HostConnection ? guest : new HostConnection(guest);
     this.#connection = connection;
+    this.standby = connection.client.standby = place.standby;
     connection.onSession ??= sessionHolder(place);
     this.#release = async () => {
       if (connection !== guest) await connection.close();

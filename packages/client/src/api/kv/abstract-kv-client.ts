@@ -41,6 +41,7 @@ import {
   rangeQuery,
   toRangeResult,
 } from "./range.js";
+import type { Standby } from "./standby.js";
 import { Txn } from "./txn.js";
 
 const checkDeleteRange = declareOptions<CallOptions>("deleteRange", CALL_CHECKS);
@@ -102,6 +103,8 @@ export abstract class AbstractKvClient implements EngineClient, KvPort, WritePor
     client.#engine = engine instanceof AbstractKvClient ? engine.#engine : engine;
   }
 
+  /** Set by an engine that can keep leases alive through a blocked event loop. @internal */
+  standby: Standby | undefined;
   protected abstract readonly clock: Clock;
   protected readonly sessions = new Set<{ abandon(): void }>();
   readonly #leases = new Set<Lease>();
@@ -260,6 +263,7 @@ export abstract class AbstractKvClient implements EngineClient, KvPort, WritePor
       sentMs,
       keepAlive,
       hasUniqueId: id === 0,
+      standby: keepAlive && id === 0 ? this.standby?.watch(detail) : undefined,
       onEnd: (ended) => {
         this.#leases.delete(ended);
         forgetEngine?.();

@@ -6,6 +6,7 @@ import { restacked, traced } from "../traced.js";
 import type { KvPort } from "./kv-port.js";
 import { LeaseTime } from "./lease-time.js";
 import { RELEASE_TIMEOUT_MS } from "./release.js";
+import type { StandbyRenewal } from "./standby.js";
 
 /** The status of a lease. */
 export interface LeaseStatus {
@@ -76,6 +77,8 @@ export interface LeaseSetup {
   readonly keepAlive: boolean;
   /** Whether the store chose the id, which is then never reused. */
   readonly hasUniqueId?: boolean;
+  /** @internal */
+  readonly standby?: StandbyRenewal | undefined;
   /** Called once the client has nothing more to send for the lease. */
   readonly onEnd: (lease: Lease) => void;
 }
@@ -117,6 +120,7 @@ export class Lease implements AsyncDisposable {
     this.#deadlineMs = this.#deadlineOf(setup.sentMs);
     this.#countedUntilMs = setup.sentMs;
     this.#forgetWake = this.#time.onWake(() => this.#onWake());
+    setup.standby?.renewed(this.#deadlineMs - this.#time.nowMs());
     this.#scheduleExpiry();
     if (setup.keepAlive) this.#renewAfter(this.ttlMs * renewFraction);
   }
@@ -131,7 +135,16 @@ export class Lease implements AsyncDisposable {
 
   /** Whether the lease is guaranteed to be held right now. */
   get isHeld(): boolean {
-    return !this.#lost.signal.aborted && this.#time.nowMs() < this.#deadlineMs;
+    return !this.#lost.signal.aborted && this.#lastsLongerThan(0);
+  }
+
+  /**
+   * Keeps the lease while this process blocks its event loop, if the engine can do that
+   * (rule: standby-renewals).
+   * @internal
+   */
+  outlastBlocks(): void {
+    this.#setup.standby?.outlastBlocks();
   }
 
   /** Throws `LEASE_NOT_FOUND` if the lease may have expired, even before `lost` fires. */
@@ -190,11 +203,26 @@ export class Lease implements AsyncDisposable {
     this.#scheduleExpiry();
   }
 
+  /** Counts standby renewals only if it must, because asking for them reads another clock. */
+  #lastsLongerThan(ms: number): boolean {
+    const nowMs = this.#time.nowMs();
+    if (nowMs + ms < this.#deadlineMs) return true;
+    const leftMs = this.#setup.standby?.leftMs ?? 0;
+    if (leftMs <= ms) return false;
+    this.#deadlineMs = nowMs + leftMs;
+    this.#scheduleExpiry();
+    return true;
+  }
+
   #scheduleExpiry(): void {
     this.#endTimer?.cancel();
-    const warnedMs = this.#deadlineMs - this.ttlMs * warningFraction;
-    const delayMs = Math.max(0, warnedMs - this.#time.nowMs());
-    this.#endTimer = this.#setup.clock.setTimer(delayMs, () => this.#expire());
+    const warningMs = this.ttlMs * warningFraction;
+    const delayMs = Math.max(0, this.#deadlineMs - warningMs - this.#time.nowMs());
+    this.#endTimer = this.#setup.clock.setTimer(delayMs, () => {
+      // Twice the warning, because a timer can fire a little early.
+      if (!this.#lastsLongerThan(2 * warningMs)) this.#expire();
+      else this.#scheduleExpiry();
+    });
   }
 
   /** Handles a resume from system suspend, during which the lease's timers did not advance. */
@@ -236,11 +264,13 @@ export class Lease implements AsyncDisposable {
     // A lease that expired while this response was delayed stays lost.
     this.#deadlineMs = this.#deadlineOf(sentMs);
     this.#countedUntilMs = sentMs;
+    const leftMs = this.#deadlineMs - this.#time.nowMs();
     if (!this.isHeld) {
       this.#expire();
       return;
     }
     this.#isRenewalInDoubt = false;
+    this.#setup.standby?.renewed(leftMs);
     this.#scheduleExpiry();
     const nextMs = sentMs + this.ttlMs * renewFraction - this.#time.nowMs();
     this.#renewAfter(Math.max(0, nextMs));
@@ -285,6 +315,7 @@ export class Lease implements AsyncDisposable {
     this.#endTimer?.cancel();
     this.#renewTimer?.cancel();
     this.#forgetWake();
+    this.#setup.standby?.end();
     if (this.#revokeTimer === undefined) this.#setup.onEnd(this);
     this.#lost.abort(reason);
   }

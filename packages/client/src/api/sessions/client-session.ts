@@ -25,7 +25,7 @@ import type { KvWriteOutcome } from "../kv/kv-port.js";
 import { RELEASE_TIMEOUT_MS } from "../kv/release.js";
 import type { Watch, WatchOptions } from "../watch-types.js";
 import { endsWhileAnswered } from "./ends-while-answered.js";
-import { attemptMs, type RepeatOptions, repeat } from "./repeat.js";
+import { attemptMs, pausesFromNow, type RepeatOptions, repeat } from "./repeat.js";
 import { SessionKeeper, sessionExpired } from "./session-keeper.js";
 import type { SessionOptions } from "./session-options.js";
 import { SessionWindow } from "./session-window.js";
@@ -85,7 +85,9 @@ export class ClientSession extends EncodingClient implements EngineClient {
     this.#window = new SessionWindow(clock);
     // Every write that is being retried listens.
     setMaxListeners(Number.POSITIVE_INFINITY, this.#writesAborted.signal);
-    this.#keeper = new SessionKeeper({ port: client, clock, id, ttlMs });
+    this.standby = client.standby;
+    const standby = this.standby?.watch({ id, ttlMs });
+    this.#keeper = new SessionKeeper({ port: client, clock, id, ttlMs, standby });
     this.expired.addEventListener("abort", () => setup.onEnd(this), { once: true });
   }
 
@@ -111,6 +113,11 @@ export class ClientSession extends EncodingClient implements EngineClient {
     await this.execute({ kind: "txn", compares: [], success: [], failure: [] }, options);
   }
 
+  /** See `Lease.outlastBlocks`. @internal */
+  outlastBlocks(): void {
+    this.#keeper.outlastBlocks();
+  }
+
   /** @internal */
   async write<T>(
     command: Uint8Array,
@@ -118,16 +125,20 @@ export class ClientSession extends EncodingClient implements EngineClient {
     options: CallOptions & Pick<RepeatOptions, "extraMs"> = {},
   ): Promise<T> {
     this.#checkOpen();
-    const { signal, extraMs } = options;
+    const { signal } = options;
     signal?.throwIfAborted();
     const { clock } = this;
     const timeoutMs = checkTimeout(options.timeoutMs ?? this.ttlMs);
-    const deadlineMs = clock.nowMs() + timeoutMs;
+    const startMs = clock.nowMs();
+    const deadlineMs = startMs + timeoutMs;
+    const isDefault = options.timeoutMs === undefined;
+    const extraMs = options.extraMs ?? (isDefault ? pausesFromNow(this.standby) : undefined);
     let sequence = this.#window.take();
     try {
       const leftMs = sequence === undefined ? undefined : timeoutMs;
       sequence ??= await this.#window.wait({ timeoutMs, signal });
       const firstMs = attemptMs(0, leftMs ?? deadlineMs + (extraMs?.() ?? 0) - clock.nowMs());
+      const firstDueMs = (leftMs === undefined ? clock.nowMs() : startMs) + firstMs;
       let outcome: KvWriteOutcome;
       try {
         outcome = await this.#attempt(command, sequence, firstMs, signal);
@@ -137,6 +148,7 @@ export class ClientSession extends EncodingClient implements EngineClient {
           clock,
           deadlineMs,
           extraMs,
+          firstDueMs: extraMs && firstDueMs,
           signal,
           over,
         });

@@ -2,7 +2,7 @@ import { type Clock, checkTimeout, EngineError } from "@d-engine/core";
 import type { AbstractKvClient } from "../kv/abstract-kv-client.js";
 import { checkTtl } from "../kv/ttl.js";
 import { ClientSession } from "./client-session.js";
-import { repeat } from "./repeat.js";
+import { pausesFromNow, repeat } from "./repeat.js";
 import { checkOpenSession, SESSION_DEFAULTS, type SessionOptions } from "./session-options.js";
 
 /** Maximum number of open sessions per client. */
@@ -35,10 +35,11 @@ export async function openSession(
     const message = `this client already has ${sessionsMax} open sessions; close some first`;
     throw new EngineError("RATE_LIMITED", message);
   }
+  const extraMs = options.timeoutMs === undefined ? pausesFromNow(client.standby) : undefined;
   const grant = { kind: "leaseGrant", id: 0, ttlMs: asked, session: true } as const;
   const { detail } = await repeat(
     (timeoutMs) => client.execute(grant, { timeoutMs, ...(signal && { signal }) }),
-    { clock, deadlineMs, signal },
+    { clock, deadlineMs, extraMs, signal },
   );
   if (detail?.kind !== "lease") {
     const message = "lease grant response has no lease";

@@ -5,6 +5,7 @@ import {
   isEngineError,
   sleep,
 } from "@d-engine/core";
+import type { Standby } from "../kv/standby.js";
 import { isStoreFull, RETRY_PAUSE_FIRST_MS, RETRY_PAUSE_MAX_MS, retriesAfter } from "../retry.js";
 
 export interface RepeatOptions {
@@ -15,6 +16,18 @@ export interface RepeatOptions {
   readonly over?: AbortSignal;
   /** Returns how far the deadline has been pushed back so far. */
   readonly extraMs?: (() => number) | undefined;
+  /**
+   * When the first attempt times out. If this is set, the deadline is also pushed back whenever a timer
+   * fires late, because the response may have been waiting while this process was blocked.
+   */
+  readonly firstDueMs?: number | undefined;
+}
+
+/** Returns a function that measures for how long the host has been paused since this call. */
+export function pausesFromNow(standby: Standby | undefined): (() => number) | undefined {
+  if (standby === undefined) return undefined;
+  const beforeMs = standby.pausedMs;
+  return () => standby.pausedMs - beforeMs;
 }
 
 /**
@@ -46,14 +59,21 @@ const retryableWhenInDoubt: ReadonlySet<EngineErrorCode> = new Set([
  */
 export async function repeat<T>(
   attempt: (timeoutMs: number, count: number) => Promise<T>,
-  { clock, deadlineMs, extraMs, signal, over }: RepeatOptions,
+  { clock, deadlineMs, extraMs, firstDueMs, signal, over }: RepeatOptions,
 ): Promise<T> {
-  const leftMs = (): number => deadlineMs + (extraMs?.() ?? 0) - clock.nowMs();
+  let blockedMs = 0;
+  const noteLateness = (dueMs: number): void => {
+    if (firstDueMs !== undefined) blockedMs += Math.max(0, clock.nowMs() - dueMs);
+  };
+  const leftMs = (): number => deadlineMs + blockedMs + (extraMs?.() ?? 0) - clock.nowMs();
   let inDoubt = false;
   for (let count = 0; ; count += 1) {
+    const timeoutMs = attemptMs(count, leftMs());
+    const dueMs = (count === 0 ? firstDueMs : undefined) ?? clock.nowMs() + timeoutMs;
     try {
-      return await attempt(attemptMs(count, leftMs()), count);
+      return await attempt(timeoutMs, count);
     } catch (error) {
+      noteLateness(dueMs);
       signal?.throwIfAborted();
       if (!isEngineError(error) || finalCodes.has(error.code)) throw error;
       inDoubt ||= error.outcome === "unknown";
@@ -67,7 +87,9 @@ export async function repeat<T>(
       if (!isRetryable || over?.aborted || pauseMs >= leftMs()) {
         throw inDoubt ? unknownAfter(error, count + 1) : error;
       }
+      const resumeMs = clock.nowMs() + pauseMs;
       await sleep(clock, pauseMs, { signal });
+      noteLateness(resumeMs);
     }
   }
 }

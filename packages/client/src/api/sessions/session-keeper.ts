@@ -1,12 +1,14 @@
 import { type Clock, EngineError, isEngineError, type Timer } from "@d-engine/core";
 import type { KvPort } from "../kv/kv-port.js";
 import { LeaseTime } from "../kv/lease-time.js";
+import type { StandbyRenewal } from "../kv/standby.js";
 
 export interface SessionKeeperSetup {
   readonly port: KvPort;
   readonly clock: Clock;
   readonly id: number;
   readonly ttlMs: number;
+  readonly standby?: StandbyRenewal | undefined;
 }
 
 /** A session is renewed after this fraction of its TTL. */
@@ -35,6 +37,7 @@ export class SessionKeeper {
       () => this.#renewAfter(0),
       setup.ttlMs * wakeFraction,
     );
+    setup.standby?.renewed(setup.ttlMs);
     this.#renewAfter(setup.ttlMs * renewFraction);
   }
 
@@ -53,6 +56,12 @@ export class SessionKeeper {
     this.#stopped = true;
     this.#timer?.cancel();
     this.#forgetWake();
+    this.#setup.standby?.end();
+  }
+
+  /** See `Lease.outlastBlocks`. A session alone is not worth a thread. */
+  outlastBlocks(): void {
+    this.#setup.standby?.outlastBlocks({ isSecondary: true });
   }
 
   #renewAfter(delayMs: number): void {
@@ -61,11 +70,13 @@ export class SessionKeeper {
   }
 
   async #renew(): Promise<void> {
-    const { port, id, ttlMs } = this.#setup;
+    const { port, clock, id, ttlMs, standby } = this.#setup;
+    const sentMs = clock.nowMs();
     const bounds = { timeoutMs: Math.max(1, ttlMs * renewFraction) };
     let nextMs = ttlMs * renewFraction;
     try {
       await port.execute({ kind: "leaseKeepAlive", id }, bounds);
+      standby?.renewed(sentMs + ttlMs - clock.nowMs());
     } catch (error) {
       nextMs = ttlMs * retryFraction;
       if (isEngineError(error, "LEASE_NOT_FOUND")) this.end(sessionExpired(id, error));

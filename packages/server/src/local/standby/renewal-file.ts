@@ -1,0 +1,54 @@
+import type * as Fs from "node:fs";
+
+/*
+ * A process whose renewal cannot reach the log writes the time to `lock/LEASE.renewal` instead. The host
+ * looks at that file before it expires the lease (rule: standby-renewals). A host whose event loop is
+ * blocked writes the time to `lock/busy`. Readers only compare these texts with earlier ones.
+ */
+export const BUSY_NAME = "busy";
+
+export function renewalPath(lockDirectory: string, lease: number): string {
+  return `${lockDirectory}/${lease}.renewal`;
+}
+
+/** What the main thread and the standby thread share about one lease. Times are `hrtime` in ms. */
+export interface RenewalFile {
+  readonly path: string;
+  /** How long each write keeps the lease. */
+  readonly creditMs: number;
+  /** Until when the lease lasts: by its last acknowledged renewal, and by the last write. */
+  readonly untilMs: BigInt64Array;
+}
+
+// The source text of these functions also runs in the standby thread. They must use nothing but their
+// parameters and globals, and define no named function, which a bundler would wrap in a helper.
+
+/** Overwrites the file in place, so that a reader never finds it empty. Returns whether it could. */
+export function writeTime(fs: typeof Fs, path: string, nowMs: number): boolean {
+  try {
+    const file = fs.openSync(path, fs.constants.O_WRONLY | fs.constants.O_CREAT, 0o600);
+    try {
+      const text = `${nowMs}\n`.padStart(20, "0");
+      return fs.writeSync(file, text, 0) === text.length;
+    } finally {
+      fs.closeSync(file);
+    }
+  } catch {
+    // The lease then runs out, which its holder reports.
+    return false;
+  }
+}
+
+/** Renews a lease through its file if it has less than one credit left. */
+export function renewInFile(
+  { path, creditMs, untilMs }: RenewalFile,
+  write: (path: string, nowMs: number) => boolean,
+  now: () => number,
+): void {
+  const startMs = now();
+  const heldUntilMs = Math.max(Number(Atomics.load(untilMs, 0)), Number(Atomics.load(untilMs, 1)));
+  if (startMs >= heldUntilMs || heldUntilMs - startMs >= creditMs) return;
+  // A write that ends after the lease's deadline may have come too late for the host to see it.
+  if (write(path, startMs) && now() < heldUntilMs)
+    Atomics.store(untilMs, 1, BigInt(startMs + creditMs));
+}
