@@ -4,6 +4,7 @@ import {
   declareCall,
   isBoolean,
   isBytes,
+  isFull,
   isKeys,
   isLease,
   isNumber,
@@ -15,7 +16,7 @@ import {
   toText,
   txnParts,
 } from "@d-engine/client/internal";
-import { EngineError } from "@d-engine/core";
+import { EngineError, isEngineError } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
 import {
   after,
@@ -66,6 +67,11 @@ type PutStep = Omit<Extract<TxnStep, { readonly kind: "put" }>, "value"> & {
 export interface CommitPart {
   /** Called once the function has returned. Returns conditions, and steps for when all hold. */
   parts(): Promise<Required<TxnParts>>;
+  /** Called if a full store has refused `steps`. May return deletes that make up for them. */
+  makeRoom?(
+    steps: readonly TxnStep[],
+    refusal: EngineError,
+  ): Promise<Required<TxnParts> | undefined>;
 }
 
 /** One run of a transaction's function: its reads, and the writes that it has buffered. */
@@ -217,8 +223,31 @@ export class Attempt implements Transaction {
     ];
     if (steps.length === 0) return true;
     const conditions = [...this.#reads.conditions, ...attached.flatMap((part) => part.if)];
-    const txn = this.#client.txn().of(txnParts(conditions, steps));
-    return (await txn.commit(this.#bounds())).succeeded;
+    try {
+      return await this.#send(txnParts(conditions, steps));
+    } catch (error) {
+      if (!isFull(error)) throw error;
+      return await this.#sendWithRoom(txnParts(conditions, steps), error);
+    }
+  }
+
+  async #send(parts: TxnParts): Promise<boolean> {
+    return (await this.#client.txn().of(parts).commit(this.#bounds())).succeeded;
+  }
+
+  async #sendWithRoom(parts: Required<TxnParts>, refusal: EngineError): Promise<boolean> {
+    for (const part of this.#attached.values()) {
+      const room = await part.makeRoom?.(parts.then, refusal);
+      if (room === undefined) continue;
+      const both = txnParts([...parts.if, ...room.if], [...parts.then, ...room.then]);
+      return await this.#send(both).catch((error: unknown) => {
+        // The caller did not ask for the deletes, so their own refusal would mislead it.
+        const isAboutRoom =
+          isEngineError(error, "INVALID_REQUEST") || isEngineError(error, "PERMISSION_DENIED");
+        throw isAboutRoom && error.outcome === "rejected" ? refusal : error;
+      });
+    }
+    throw refusal;
   }
 
   /** The store sees only the last put of a key, so `keepLease` must carry over an earlier one. */

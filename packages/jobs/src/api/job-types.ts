@@ -16,7 +16,7 @@ export interface QueueOptions<Data> {
 /** The options of one job. */
 export interface JobOptions {
   /**
-   * The job's id, up to 400 bytes. While a job with this id exists in any state, `add` does nothing.
+   * The job's id, up to 400 bytes. While a job with this id is unfinished or kept, `add` does nothing.
    * @defaultValue a new, unique id
    */
   readonly id?: string;
@@ -111,6 +111,8 @@ export interface JobInfo<Data = unknown, Result = unknown> {
   readonly error: JobError | undefined;
   /** The handler's return value, once the job is completed. */
   readonly result: Result | undefined;
+  /** True if the job completed while the store was full, so that `result` could not be stored. */
+  readonly isResultDropped?: true;
 }
 
 /** Options for `list`. */
@@ -210,12 +212,14 @@ export interface WorkOptions<Data> {
   readonly concurrency?: number;
   /**
    * The TTL of the worker's lease in milliseconds, from 1,000 to one day. The jobs of a frozen or
-   * unreachable worker run again after this long.
+   * unreachable worker run again after this long. If you set it, so do those of a worker whose event
+   * loop is blocked. By default such a worker keeps its jobs, unless it uses `connect` or a cluster.
    * @defaultValue 10000
    */
   readonly ttlMs?: number;
   /**
    * Called for every attempt that fails, including those of dead workers that this one recovers.
+   * A closing engine waits for it.
    * @defaultValue prints a process warning
    */
   readonly onError?: (error: unknown, job: JobAttempt<Data>) => unknown;

@@ -83,7 +83,7 @@ export class Queue<Data = unknown, Result = unknown> {
    * await mails.add({ to: "ann@example.com" }, { id: "welcome-ann", delayMs: 60_000 });
    * @throws EngineError `INVALID_REQUEST` if an option is invalid, or the data is not JSON, exceeds
    *   1 MiB or fails the check; `RATE_LIMITED` if the queue is full; `DISK_FULL` if the store is
-   *   full
+   *   full, and removing finished jobs cannot make room
    */
   async add(data: Data, options?: AddOptions): Promise<AddResult> {
     checkAdd(options);
@@ -139,7 +139,8 @@ export class Queue<Data = unknown, Result = unknown> {
    * without a time limit.
    *
    * @throws JobFailedError if the job has failed
-   * @throws EngineError `KEY_NOT_FOUND` if the job does not exist or is canceled; `WAIT_TIMEOUT`
+   * @throws EngineError `KEY_NOT_FOUND` if the job does not exist or is canceled; `DISK_FULL` if it
+   *   has completed, but the store had no room for its result; `WAIT_TIMEOUT`
    */
   async result(id: string, options?: CallOptions): Promise<Result> {
     checkId("result", id, options);
@@ -162,8 +163,9 @@ export class Queue<Data = unknown, Result = unknown> {
   }
 
   /**
-   * Removes an unfinished job. If it is running, its signal aborts, and it is removed when the
-   * handler ends, without its `onComplete` writes. Resolves to false if there is no such job.
+   * Removes an unfinished job. If it is running, its signal aborts, and it is removed without its
+   * `onComplete` writes when the handler ends, or after five seconds. Resolves to false if there is no
+   * such job.
    */
   cancel(id: string): Promise<boolean> {
     return this.#changeJob("cancel", id, async (change, job) => {
@@ -216,7 +218,8 @@ export class Queue<Data = unknown, Result = unknown> {
   }
 
   #add(jobs: readonly PreparedJob[], tx: Transaction | undefined): Promise<AddResult[]> {
-    return tx ? this.#store.changeIn(tx).add(jobs) : traced(this.#adder.add(jobs));
+    if (tx) return this.#store.changeIn(tx).add(jobs, { isShared: true });
+    return traced(this.#adder.add(jobs));
   }
 
   async #changeJob(
@@ -229,7 +232,7 @@ export class Queue<Data = unknown, Result = unknown> {
       const job = await change.load(id);
       return job !== undefined && (await apply(change, job));
     };
-    return await runningOn(this.#store.client, () => this.#store.change(work));
+    return await runningOn(this.#store.client, () => this.#store.move(work));
   }
 
   async #configure(settings: ConfigChange): Promise<void> {
@@ -240,6 +243,6 @@ export class Queue<Data = unknown, Result = unknown> {
       // Programs configure their queues at every start, and each write interrupts the workers.
       if (after !== JSON.stringify(before)) tx.put(key, after);
     };
-    await runningOn(this.#store.client, () => this.#store.change(work));
+    await runningOn(this.#store.client, () => this.#store.move(work));
   }
 }

@@ -1,7 +1,6 @@
-import type { EngineClient, KeyRecord, Lease } from "@d-engine/client";
+import type { EngineClient, KeyRecord } from "@d-engine/client";
 import { AbstractKvClient } from "@d-engine/client/internal";
 import {
-  internalsOf,
   isPassing,
   PrefixFollower,
   processLabel,
@@ -9,6 +8,7 @@ import {
   retryBackoff,
 } from "@d-engine/coordination/internal";
 import { abortable, type Clock, EngineError, isEngineError, sleep } from "@d-engine/core";
+import { LeaseShare, type LeaseTerms } from "./lease-share.js";
 
 /** The part of a queue's keys that workers watch, and the workers' own keys within it. */
 export const LIVE = "live/";
@@ -20,14 +20,14 @@ export interface Membership {
   readonly id: string;
   /** The key that exists for as long as the registration does. Claims must depend on it. */
   readonly key: string;
-  readonly lease: Lease;
+  readonly lease: LeaseShare;
 }
 
 export interface PresenceSetup {
   readonly client: EngineClient;
   /** The queue's key prefix. */
   readonly prefix: string;
-  readonly ttlMs: number;
+  readonly terms: LeaseTerms;
   /** Called after each registration, once `rank` is known. */
   readonly onJoined: () => void;
   /** Called when a registration ends, before any other worker can take its jobs. */
@@ -124,13 +124,12 @@ export class Presence {
 
   /** Resolves when the registration has ended. */
   async #register(): Promise<void> {
-    const { client, prefix, ttlMs, onLost } = this.#setup;
+    const { client, prefix, terms, onLost } = this.#setup;
     const { signal } = this.#closing;
-    const owner = internalsOf(client).leaseOwner ?? client;
-    const lease = await owner.grantLease(ttlMs, { signal });
+    const lease = await LeaseShare.take(client, terms, signal);
     // Only real clocks have a date shift. A simulation must not depend on where it runs.
     const label = this.#clock.dateShiftMs === undefined ? "" : processLabel();
-    const id = lease.id.toString(36) + label;
+    const id = lease.id + label;
     const membership = { id, key: prefix + WORKERS + id, lease };
     const lost = new Promise<void>((resolve) => {
       const end = (): void => {
@@ -144,10 +143,10 @@ export class Presence {
     });
     this.#registered = membership;
     try {
-      await client.put(membership.key, "", { lease, signal });
+      await abortable(lease.put(membership.key, ""), signal);
       await abortable(lost, signal);
     } finally {
-      await lease[Symbol.asyncDispose]();
+      await lease.leave();
     }
   }
 

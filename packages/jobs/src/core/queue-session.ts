@@ -1,7 +1,7 @@
 import type { ClientSession, EngineClient } from "@d-engine/client";
 import { AbstractKvClient } from "@d-engine/client/internal";
 import { internalsOf } from "@d-engine/coordination/internal";
-import { type Clock, isEngineError, type Timer } from "@d-engine/core";
+import { type Clock, EngineError, isEngineError, type Timer } from "@d-engine/core";
 
 /** The session is closed once it has been unused for this long, so an idle queue costs nothing. */
 const idleMs = 10_000;
@@ -48,10 +48,12 @@ export class QueueSession {
     this.#opening ??= this.#client
       .openSession()
       .then((session) => {
+        // A write that is in flight when a handler blocks must still get its result.
+        session.outlastBlocks();
         this.#session = session;
         this.#closeWhenIdle();
         return session;
-      })
+      }, notSent)
       .finally(() => {
         this.#opening = undefined;
       });
@@ -67,6 +69,16 @@ export class QueueSession {
       this.#session = undefined;
     });
   }
+}
+
+/** The outcome of the session's grant may be unknown, but the write has certainly had no effect. */
+function notSent(cause: unknown): never {
+  if (!isEngineError(cause) || cause.outcome === "rejected") throw cause;
+  const message = "the store did not respond in time; the write was not sent";
+  throw new EngineError(cause.code === "CLOSED" ? "CLOSED" : "CLUSTER_UNAVAILABLE", message, {
+    cause,
+    outcome: "rejected",
+  });
 }
 
 const sessions = new WeakMap<EngineClient, QueueSession>();

@@ -35,6 +35,8 @@ export interface JobRecord {
   readonly error?: JobError | undefined;
   /** The handler's result, as JSON. */
   readonly result?: string | undefined;
+  /** Set if the store had no room for the result. */
+  readonly isResultDropped?: true | undefined;
 }
 
 /** The value of an index key. */
@@ -99,6 +101,12 @@ export function parse<Value>(bytes: Uint8Array): Value {
     const message = "a key of a queue is not JSON; do not write under _coordination/jobs/";
     throw new EngineError("INVALID_RESPONSE", message, { cause, outcome: "rejected" });
   }
+}
+
+/** The error for a job that has lost one of its keys, which are only ever deleted together. */
+export function missingPart(id: string, part: "data" | "record"): EngineError {
+  const message = `the ${part} of job ${JSON.stringify(id)} is missing; do not delete keys under _coordination/jobs/`;
+  return new EngineError("INVALID_RESPONSE", message, { outcome: "rejected" });
 }
 
 export function parseRecord(bytes: Uint8Array): JobRecord {

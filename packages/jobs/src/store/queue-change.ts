@@ -1,9 +1,13 @@
+import type { TxnStep } from "@d-engine/client";
 import { type TxnParts, txnParts } from "@d-engine/client/internal";
 import { type CommitPart, spread } from "@d-engine/coordination/internal";
-import { assertNever, backoffMs, EngineError } from "@d-engine/core";
-import type { AddResult, JobError } from "../api/job-types.js";
+import { assertNever, backoffMs, EngineError, invariant } from "@d-engine/core";
+import type { AddResult } from "../api/job-types.js";
+import { usingReserve } from "../core/reserve.js";
 import { newOrder, sortable } from "../core/sortable.js";
+import { checkRecord } from "./check-record.js";
 import { type Basis, Draft, type QueueReader } from "./draft.js";
+import { evictionFor } from "./eviction.js";
 import { GroupChange } from "./group-change.js";
 import {
   type ActiveEntry,
@@ -16,6 +20,7 @@ import {
   type StoredJob,
   type WaitingEntry,
 } from "./job-record.js";
+import { leanOutcome, type Outcome } from "./outcome.js";
 import { parseConfig } from "./queue-config.js";
 
 /** A validated job that is not stored yet. */
@@ -25,13 +30,6 @@ export interface PreparedJob {
   readonly record: JobRecord;
 }
 
-/** How an attempt has ended. A `released` job is handed back without counting the attempt. */
-export type Outcome =
-  | { readonly kind: "completed"; readonly result: string | undefined }
-  | { readonly kind: "failed"; readonly error: JobError; readonly isPermanent: boolean }
-  | { readonly kind: "crashed"; readonly error: JobError }
-  | { readonly kind: "released" };
-
 const defaultBackoff = { firstMs: 1_000, maxMs: 3_600_000 };
 
 /**
@@ -40,18 +38,29 @@ const defaultBackoff = { firstMs: 1_000, maxMs: 3_600_000 };
  */
 export class QueueChange implements CommitPart {
   readonly draft = new Draft();
+  /** Whether finished jobs are removed if the store has no room for the transaction. */
+  mayEvict = false;
   readonly #store: QueueReader;
   readonly #groups = new Map<string, GroupChange>();
-  readonly #added = new Set<string>();
+  /** The new jobs. They get their places in the index when the transaction commits. */
+  readonly #added = new Map<string, JobRecord>();
   readonly #adding = new Set<Promise<unknown>>();
   #reading: Promise<Basis> | undefined;
   #basis: Basis | undefined;
   #backlog: Promise<number> | undefined;
+  #isLean = false;
+  #isBasisOld = false;
 
   /** With a `basis`, ending the attempts of jobs that have no group needs no read. */
   constructor(store: QueueReader, basis?: Basis) {
     this.#store = store;
     this.#basis = basis;
+  }
+
+  /** Lets the change use a full store's job reserve, and so drops results and long errors. */
+  useReserve(): void {
+    this.#isLean = true;
+    this.draft.require(usingReserve(this.#store.keys.prefix));
   }
 
   /** Reads a job, and makes the commit depend on it being unchanged. */
@@ -92,8 +101,13 @@ export class QueueChange implements CommitPart {
     );
   }
 
-  /** Adds the jobs whose ids are free. If it throws, it has added none. */
-  async add(jobs: readonly PreparedJob[]): Promise<AddResult[]> {
+  /**
+   * Adds the jobs whose ids are free. If it throws, it has added none. `isShared` says that the
+   * transaction also runs the user's code, which may take any time and read anything.
+   */
+  async add(jobs: readonly PreparedJob[], { isShared = false } = {}): Promise<AddResult[]> {
+    this.mayEvict = true;
+    this.#isBasisOld ||= isShared;
     const adding = this.#add(jobs);
     this.#adding.add(adding);
     return await adding.finally(() => this.#adding.delete(adding));
@@ -101,28 +115,45 @@ export class QueueChange implements CommitPart {
 
   async #add(jobs: readonly PreparedJob[]): Promise<AddResult[]> {
     const { keys, clock } = this.#store;
-    const guardsOf = (id: string) => [keys.job(id), keys.unique(id)];
     const ids = [...new Set(jobs.flatMap(({ id }) => id ?? []))];
+    const guards = ids.flatMap((id) => [keys.job(id), keys.unique(id)]);
     const [stored] = await Promise.all([
-      ids.length === 0 ? [] : this.#store.values(ids.flatMap(guardsOf)),
+      ids.length === 0 ? [] : this.#store.values(guards),
       this.checkRoom(0),
     ]);
-    const isFree = (id: string, at: number) =>
-      !this.#added.has(id) && (stored[2 * at] ?? stored[2 * at + 1]) === undefined;
-    const free = new Set(ids.filter(isFree));
+    // For each free id, the finished job that still has it, if any.
+    const free = new Map<string, JobRecord | undefined>();
+    for (const [at, id] of ids.entries()) {
+      if (this.#added.has(id) || stored[2 * at + 1] !== undefined) continue;
+      const holder = stored[2 * at] && parseRecord(stored[2 * at]!);
+      if (holder === undefined || this.#isAwaitingTrim(holder)) free.set(id, holder);
+    }
     await this.checkRoom(free.size + jobs.filter(({ id }) => id === undefined).length);
     return jobs.map(({ id: given, json, record }) => {
       if (given !== undefined) {
-        if (!free.delete(given) || this.#added.has(given)) return { id: given, added: false };
-        this.draft.require(...guardsOf(given).map((key) => ({ key, exists: false })));
+        if (!free.has(given) || this.#added.has(given)) return { id: given, added: false };
+        this.#takeId(given, free.get(given));
       }
       const id = given ?? newOrder(clock, this.#known.revision);
-      this.#added.add(id);
+      this.#added.set(id, record);
       this.draft.put(keys.data(id), json);
-      if (record.runAt === undefined) this.#enqueue(id, record);
-      else this.#delay(id, record, record.runAt);
       return { id, added: true };
     });
+  }
+
+  /** Whether a finished job is not to be kept. It stays for a moment, so that `result` can read it. */
+  #isAwaitingTrim({ state, finishedAt }: JobRecord): boolean {
+    if (state !== "completed" && state !== "failed") return false;
+    const { count, forMs } = this.#known.config.keep[state];
+    return count === 0 || finishedAt! + forMs <= this.#store.now();
+  }
+
+  #takeId(id: string, holder: JobRecord | undefined): void {
+    const { keys } = this.#store;
+    this.draft.require({ key: keys.unique(id), exists: false });
+    if (holder === undefined) return this.draft.require({ key: keys.job(id), exists: false });
+    this.draft.require({ key: keys.prefix + holder.key, exists: true });
+    this.draft.delete(keys.prefix + holder.key);
   }
 
   /** Makes a delayed job wait for a worker. */
@@ -138,21 +169,21 @@ export class QueueChange implements CommitPart {
   }
 
   /** Ends the attempt of an active job. A job that was canceled meanwhile is removed. */
-  end({ id, record: before, claim }: ClaimedJob, outcome: Outcome): void {
+  end(job: ClaimedJob, whole: Outcome): void {
+    const { id, claim } = job;
     const { keys } = this.#store;
-    this.draft.delete(keys.active(id));
-    const record = changed(before, {
-      hasSlot: before.group === undefined ? undefined : true,
-      startedAt: claim.entry.startedAt,
-      attempts: before.attempts + (outcome.kind === "released" ? 0 : 1),
-    });
+    const outcome = this.#isLean ? leanOutcome(whole) : whole;
+    const record = this.#unclaim(job, outcome.kind === "released" ? 0 : 1);
     const isLast = record.attempts >= record.attemptsMax;
     const front = keys.prefix + claim.entry.from;
     if (claim.entry.isCanceled) return this.#erase(id, record);
     switch (outcome.kind) {
-      case "completed":
-        return this.#finish(id, changed(record, { result: outcome.result }), "completed");
+      case "completed": {
+        const { result, isDropped: isResultDropped } = outcome;
+        return this.#finish(id, changed(record, { result, isResultDropped }), "completed");
+      }
       case "released":
+        if (outcome.permit !== undefined) this.draft.delete(outcome.permit);
         return this.#enqueue(id, record, front);
       case "crashed": {
         const crashed = changed(record, {
@@ -171,15 +202,38 @@ export class QueueChange implements CommitPart {
     }
   }
 
+  /** Completes an active job without keeping it. */
+  completeAndRemove(job: ClaimedJob): void {
+    const record = this.#unclaim(job, 1);
+    this.#reserveId(job.id, record);
+    this.#erase(job.id, record);
+  }
+
+  #unclaim({ id, record, claim }: ClaimedJob, attempts: 0 | 1): JobRecord {
+    invariant(record.state === "waiting", `job ${id} is both active and ${record.state}`);
+    this.draft.delete(this.#store.keys.active(id));
+    return changed(record, {
+      hasSlot: record.group === undefined ? undefined : true,
+      startedAt: claim.entry.startedAt,
+      attempts: record.attempts + attempts,
+    });
+  }
+
   /** Tells the waiting workers that an active job has ended, if a limit holds them back. */
   wakeIfLimited(): void {
     if (this.#known.config.concurrency !== null) this.draft.wake(this.#store.keys.wake);
   }
 
-  /** Removes a job. An active job is only marked, and keeps its slot until its attempt ends. */
+  /** Removes a job. If a worker runs it, it is only marked, and keeps its slot until its attempt ends. */
   async remove({ id, record, claim }: StoredJob): Promise<void> {
     const { keys } = this.#store;
     if (claim !== undefined) {
+      // A worker that has left never returns, and there may be no other to recover its jobs.
+      const [worker] = await this.#store.values([keys.workers + claim.entry.worker]);
+      if (worker === undefined) {
+        this.#erase(id, this.#unclaim({ id, record, claim }, 0));
+        return this.wakeIfLimited();
+      }
       this.draft.put(keys.active(id), JSON.stringify({ ...claim.entry, isCanceled: true }));
       this.draft.put(keys.cancel, "");
       return;
@@ -207,11 +261,31 @@ export class QueueChange implements CommitPart {
   async parts(): Promise<Required<TxnParts>> {
     // An add that the caller did not await still belongs to the transaction.
     if (this.#adding.size > 0) await Promise.all(this.#adding);
+    if (this.#added.size > 0) await this.#placeAdded();
     if (this.#groups.size > 0) {
       const basis = await this.basis();
       await Promise.all([...this.#groups.values()].map((one) => one.writeTo(this.draft, basis)));
     }
     return txnParts(this.draft.conditions, this.draft.steps);
+  }
+
+  async makeRoom(
+    steps: readonly TxnStep[],
+    refusal: EngineError,
+  ): Promise<Required<TxnParts> | undefined> {
+    return this.mayEvict ? await evictionFor(this.#store, steps, refusal) : undefined;
+  }
+
+  async #placeAdded(): Promise<void> {
+    if (this.#isBasisOld) {
+      // The jobs must go behind those of every transaction whose writes this one may have read.
+      this.#basis = this.#reading = undefined;
+      await this.basis();
+    }
+    for (const [id, record] of this.#added) {
+      if (record.runAt === undefined) this.#enqueue(id, record);
+      else this.#delay(id, record, record.runAt);
+    }
   }
 
   /**
@@ -266,7 +340,11 @@ export class QueueChange implements CommitPart {
     this.#leaveGroup(id, record);
     const finished = changed(record, { state, finishedAt, hasSlot: undefined, trace: undefined });
     this.#index(id, finished, keys.finished(state) + sortable(finishedAt));
-    if (record.uniqueForMs) this.draft.put(keys.unique(id), "", record.uniqueForMs);
+    this.#reserveId(id, record);
+  }
+
+  #reserveId(id: string, { uniqueForMs }: JobRecord): void {
+    if (uniqueForMs) this.draft.put(this.#store.keys.unique(id), "", uniqueForMs);
   }
 
   #erase(id: string, record: JobRecord): void {
@@ -289,7 +367,9 @@ export class QueueChange implements CommitPart {
 
   #write(id: string, record: JobRecord, key: string): void {
     const { keys } = this.#store;
-    this.draft.put(keys.job(id), JSON.stringify(changed(record, { key: keys.relative(key) })));
+    const placed = changed(record, { key: keys.relative(key) });
+    checkRecord(id, placed);
+    this.draft.put(keys.job(id), JSON.stringify(placed));
   }
 }
 

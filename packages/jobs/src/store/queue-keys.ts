@@ -12,6 +12,7 @@
  *   slot/GROUP/ID              a job that counts toward `groupConcurrency`
  *   next/GROUP                 the one job of a group that has a slot but has not started
  *   unique/ID                  an id that is still refused, with a TTL
+ *   use-reserve                never written; see `usingReserve`
  *   live/config                the settings
  *   live/worker/WORKER         a worker, bound to its lease
  *   live/permit/ORDER          an attempt that counts toward the rate limit, with a TTL

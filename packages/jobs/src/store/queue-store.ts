@@ -1,5 +1,5 @@
 import type { EngineClient, KeyRange, KeySelection, RangeOptions } from "@d-engine/client";
-import { AbstractKvClient } from "@d-engine/client/internal";
+import { AbstractKvClient, isFull } from "@d-engine/client/internal";
 import { type Transaction, transact } from "@d-engine/coordination";
 import { type Attempt, dateMsOf } from "@d-engine/coordination/internal";
 import type { Clock } from "@d-engine/core";
@@ -51,5 +51,21 @@ export class QueueStore {
     return this.session.use((session) =>
       transact(session, (tx) => work(this.changeIn(tx), tx), signal && { signal }),
     );
+  }
+
+  /** Like `change`, for a change that adds no job. A full store accepts it too. */
+  async move<T>(
+    work: (change: QueueChange, tx: Transaction) => Promise<T>,
+    signal?: AbortSignal,
+  ): Promise<T> {
+    try {
+      return await this.change(work, signal);
+    } catch (error) {
+      if (!isFull(error)) throw error;
+      return await this.change((change, tx) => {
+        change.useReserve();
+        return work(change, tx);
+      }, signal);
+    }
   }
 }

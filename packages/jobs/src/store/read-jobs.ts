@@ -7,6 +7,7 @@ import {
   type ActiveEntry,
   type Entry,
   type JobRecord,
+  missingPart,
   parse,
   parseRecord,
   textOf,
@@ -28,7 +29,8 @@ export async function readJobs(
   const values = await store.values(wanted, options);
   return ids.map((id, at) => {
     const [record, data, active] = values.slice(3 * at, 3 * at + 3);
-    if (record === undefined || data === undefined) return undefined;
+    if (record === undefined) return undefined;
+    if (data === undefined) throw missingPart(id, "data");
     return infoOf(id, parseRecord(record), parse(data), active && parse<ActiveEntry>(active));
   });
 }
@@ -50,6 +52,7 @@ function infoOf(id: string, record: JobRecord, data: unknown, active?: ActiveEnt
     worker: active && { id: active.worker, ...(process && { process }) },
     error: record.error,
     result: resultOf(record),
+    ...(record.isResultDropped && { isResultDropped: true }),
   };
 }
 
@@ -112,6 +115,10 @@ export async function awaitResult(
   const bounds = new WaitBounds(store.clock, options, what, scopeOf(store.client));
   try {
     const record = await finishedRecord(store, id, bounds.signal);
+    if (record?.isResultDropped) {
+      const message = `job ${JSON.stringify(id)} has completed, but the store was too full for its result`;
+      throw new EngineError("DISK_FULL", message);
+    }
     if (record?.state === "completed") return resultOf(record);
     if (record !== undefined) throw new JobFailedError(id, record.error);
     const why = "it was never added, was canceled, or has been removed";

@@ -1,21 +1,26 @@
 import type { KeyRange, TxnBranch, TxnCondition, TxnStep, TxnStepResult } from "@d-engine/client";
-import { txnParts } from "@d-engine/client/internal";
+import { hasEntries, isFull, txnParts } from "@d-engine/client/internal";
 import type { RecordChange } from "@d-engine/coordination/internal";
+import { invariant } from "@d-engine/core";
 import type { Membership } from "../core/presence.js";
 import { HEAD_START_MS, type Ranked, ReadyWindow } from "../core/ready-window.js";
 import { newOrder } from "../core/sortable.js";
+import { checkRecord } from "../store/check-record.js";
 import {
   type ActiveEntry,
   type Announcement,
+  missingPart,
   parse,
   parseRecord,
   textOf,
   type WaitingEntry,
 } from "../store/job-record.js";
+import { leanOutcome } from "../store/outcome.js";
 import { QueueChange } from "../store/queue-change.js";
 import { parseConfig, type QueueConfig } from "../store/queue-config.js";
 import type { QueueStore } from "../store/queue-store.js";
 import type { Claim, RunningJob } from "./running-job.js";
+import { StartWindow } from "./start-window.js";
 
 export interface ReadyJob {
   readonly key: string;
@@ -28,6 +33,13 @@ export interface ReadyJob {
 export interface Exchanged {
   readonly isCommitted: boolean;
   readonly claims: readonly Claim[];
+}
+
+/** An attempt to claim one job. */
+interface Bid {
+  readonly job: ReadyJob;
+  readonly entry: ActiveEntry;
+  readonly permit: (NonNullable<Claim["permit"]> & { readonly ttlMs: number }) | undefined;
 }
 
 type RangeStep = Extract<TxnStep, { readonly kind: "range" }>;
@@ -47,6 +59,7 @@ export class Claimer {
   readonly #ranked: Ranked;
   readonly #slots: number;
   readonly #window = new ReadyWindow<ReadyJob>();
+  readonly #startWindow = new StartWindow();
   #configRevision = 0;
   /** The newest revision that this worker has seen, and the newest that made jobs claimable. */
   #revision = 0;
@@ -148,8 +161,29 @@ export class Claimer {
     ended: readonly RunningJob[],
     picked: readonly ReadyJob[],
   ): Promise<Exchanged> {
+    try {
+      return await this.#exchange(this.#newChange(), membership, ended, picked);
+    } catch (error) {
+      if (!isFull(error)) throw error;
+      const change = this.#newChange();
+      change.useReserve();
+      const exchanged = await this.#exchange(change, membership, ended, picked);
+      if (exchanged.isCommitted) for (const job of ended) job.outcome = leanOutcome(job.outcome!);
+      return exchanged;
+    }
+  }
+
+  #newChange(): QueueChange {
+    return new QueueChange(this.#store, { config: this.config, revision: this.#revision });
+  }
+
+  async #exchange(
+    change: QueueChange,
+    membership: Membership,
+    ended: readonly RunningJob[],
+    picked: readonly ReadyJob[],
+  ): Promise<Exchanged> {
     const store = this.#store;
-    const change = new QueueChange(store, { config: this.config, revision: this.#revision });
     change.draft.require({ key: membership.key, exists: true });
     for (const { claim, outcome } of ended) {
       const { job } = claim;
@@ -157,11 +191,10 @@ export class Claimer {
       change.end(job, outcome!);
     }
     if (ended.length > picked.length) change.wakeIfLimited();
-    const startedAt = store.now();
-    const entries = picked.map(({ key, entry: { id, bytes } }): ActiveEntry => {
-      return { id, bytes, worker: membership.id, from: store.keys.relative(key), startedAt };
-    });
-    const claiming = picked.length === 0 ? [] : [this.#claimStep(picked, entries, ended.length)];
+    const { rate } = this.config;
+    const sentMs = store.clock.nowMs();
+    const bids = this.#bidsFor(picked, membership, sentMs);
+    const claiming = bids.length === 0 ? [] : [this.#claimStep(bids, ended.length)];
     const isLow = this.#window.ownCount(this.#ranked) < this.#slots;
     const reads = isLow || this.isLimited ? this.#readSteps() : [];
     const { conditions, steps } = change.draft;
@@ -170,25 +203,32 @@ export class Claimer {
       session.txn().of(parts).commit({ signal: membership.lease.lost }),
     );
     this.#revision = Math.max(this.#revision, revision);
+    if (rate !== null) this.#startWindow.onClaimed(store.clock.nowMs() - sentMs, rate.perMs);
     const won = succeeded && claiming.length > 0 ? branchOf(results[steps.length]).results : [];
-    const claims = won.flatMap((result, at): Claim[] => {
-      const [record, data] = branchOf(result).results.slice(-2) as KeyRange[];
-      if (record === undefined) return [];
-      const entry = entries[at]!;
-      const stored = parseRecord(record.entries[0]?.value ?? new Uint8Array());
-      return [
-        {
-          job: { id: entry.id, record: stored, claim: { entry, token: revision } },
-          data: data?.entries[0]?.value ?? new Uint8Array(),
-          membership,
-          isSuspect: picked[at]!.entry.isSuspect === true,
-        },
-      ];
-    });
-    if (succeeded && reads.length > 0)
-      this.#fill(results.slice(-reads.length) as KeyRange[], revision);
-    else if (claims.length < picked.length) this.forget();
+    const claims = won.flatMap((result, at) =>
+      claimOf(branchOf(result), bids[at]!, { membership, token: revision }),
+    );
+    if (succeeded && reads.length > 0) {
+      const ranges = results.slice(-reads.length) as KeyRange[];
+      if (ranges.every(hasEntries)) this.#fill(ranges, revision);
+      else this.forget();
+    } else if (claims.length < picked.length) this.forget();
     return { isCommitted: succeeded, claims };
+  }
+
+  #bidsFor(picked: readonly ReadyJob[], { id: worker }: Membership, sentMs: number): Bid[] {
+    const { keys, clock } = this.#store;
+    const { rate } = this.config;
+    const startedAt = this.#store.now();
+    const windowMs = rate === null ? 0 : this.#startWindow.msFor(rate.perMs);
+    return picked.map((job) => {
+      const { id, bytes } = job.entry;
+      const entry = { id, bytes, worker, from: keys.relative(job.key), startedAt };
+      if (rate === null) return { job, entry, permit: undefined };
+      const key = keys.permits + newOrder(clock, this.#revision);
+      const ttlMs = rate.perMs + windowMs;
+      return { job, entry, permit: { key, ttlMs, startByMs: sentMs + windowMs } };
+    });
   }
 
   /** How many jobs the limits allow, going by the last read. */
@@ -201,14 +241,10 @@ export class Claimer {
     );
   }
 
-  #claimStep(
-    picked: readonly ReadyJob[],
-    entries: readonly ActiveEntry[],
-    ending: number,
-  ): TxnStep {
-    const { keys, clock } = this.#store;
+  #claimStep(bids: readonly Bid[], ending: number): TxnStep {
+    const { keys } = this.#store;
     const { concurrency, rate } = this.config;
-    const last = picked.at(-1)!;
+    const last = bids.at(-1)!.job;
     // No job may have been put ahead of the candidates since they were read. With several workers
     // the order is approximate anyway, and only a better priority counts.
     const end = this.#ranked.workers === 1 ? last.key : keys.readyAt(last.priority);
@@ -218,20 +254,20 @@ export class Claimer {
     ];
     // Conditions see the store as it was before the transaction, with the ending jobs still active.
     const fitsIn = (prefix: string, max: number): TxnCondition => {
-      return { key: { prefix }, count: { less: Math.max(0, max - picked.length + 1) } };
+      return { key: { prefix }, count: { less: Math.max(0, max - bids.length + 1) } };
     };
     if (concurrency !== null) conditions.push(fitsIn(keys.actives, concurrency + ending));
     if (rate !== null) conditions.push(fitsIn(keys.permits, rate.max));
-    const claims = picked.map(({ key, modRevision, entry: { id, group } }, at): TxnStep => {
+    const claims = bids.map(({ job, entry, permit }): TxnStep => {
+      const { key, modRevision } = job;
+      const { id, group } = job.entry;
       const steps: TxnStep[] = [
         { kind: "delete", keys: key },
-        { kind: "put", key: keys.active(id), value: JSON.stringify(entries[at]) },
+        { kind: "put", key: keys.active(id), value: JSON.stringify(entry) },
       ];
       if (group !== undefined) steps.push({ kind: "delete", keys: keys.next(group) });
-      if (rate !== null) {
-        const permit = keys.permits + newOrder(clock, this.#revision);
-        steps.push({ kind: "put", key: permit, value: "", ttlMs: rate.perMs });
-      }
+      if (permit !== undefined)
+        steps.push({ kind: "put", key: permit.key, value: "", ttlMs: permit.ttlMs });
       steps.push({ kind: "range", keys: keys.job(id) }, { kind: "range", keys: keys.data(id) });
       return { kind: "txn", ...txnParts([{ key, modRevision }], steps) };
     });
@@ -262,6 +298,23 @@ export class Claimer {
     this.#permits = permits?.count ?? 0;
     this.#revision = Math.max(this.#revision, revision);
   }
+}
+
+/** Returns the claim that a bid has won, if it has. */
+function claimOf(
+  { succeeded, results }: TxnBranch,
+  { job, entry, permit }: Bid,
+  { membership, token }: { readonly membership: Membership; readonly token: number },
+): Claim[] {
+  if (!succeeded) return [];
+  const { id } = entry;
+  const [stored, data] = (results.slice(-2) as KeyRange[]).map(({ entries }) => entries[0]?.value);
+  if (stored === undefined) throw missingPart(id, "record");
+  const record = parseRecord(stored);
+  checkRecord(id, record);
+  invariant(record.state === "waiting", `job ${id} was ready although it is ${record.state}`);
+  const isSuspect = job.entry.isSuspect === true;
+  return [{ job: { id, record, claim: { entry, token } }, data, membership, isSuspect, permit }];
 }
 
 function branchOf(result: TxnStepResult | undefined): TxnBranch {

@@ -12,6 +12,7 @@ import {
   parse,
   textOf,
 } from "../store/job-record.js";
+import type { QueueChange } from "../store/queue-change.js";
 import type { QueueConfig } from "../store/queue-config.js";
 import { spanOf } from "../store/queue-keys.js";
 import type { QueueStore } from "../store/queue-store.js";
@@ -29,6 +30,8 @@ export interface MaintenanceSetup {
 const batchMax = 500;
 /** The most data that one transaction trims, since the history keeps it until the next write. */
 const trimBytesMax = 256 * 1024;
+/** The most data that one recovery reads for `onError`. */
+const recoverBytesMax = 2 * 1024 * 1024;
 /** Finished jobs are trimmed after this many have accumulated, or after this long. */
 const trimEvery = { jobs: 200, ms: 1_000 };
 /** Timers do not follow the wall clock, so a long wait compares the two this often. */
@@ -48,6 +51,7 @@ export class Maintenance {
   readonly #stopped = new AbortController();
   #batch = batchMax;
   #finished = 0;
+  #recovering: Promise<void> | undefined;
 
   constructor(setup: MaintenanceSetup) {
     this.#setup = setup;
@@ -89,8 +93,13 @@ export class Maintenance {
     this.#chores.trim.request(trimEvery.ms);
   }
 
-  /** Trims what this worker has finished since the last trim. Programs may be short-lived. */
-  async trimNow(): Promise<void> {
+  /**
+   * Lets a recovery report its jobs, and trims what this worker has finished since the last trim.
+   * Programs may be short-lived.
+   */
+  async finish(): Promise<void> {
+    this.#chores.recover.stop();
+    await Promise.allSettled([this.#recovering]);
     if (this.#finished === 0) return;
     await this.#trim("completed");
     await this.#trim("failed");
@@ -119,30 +128,42 @@ export class Maintenance {
       const found = await store.values(workers.map((id) => keys.workers + id));
       const dead = new Set(workers.filter((_, at) => found[at] === undefined));
       const orphans = actives.filter(({ worker }) => dead.has(worker));
-      if (orphans.length > 0) await this.#recoverJobs(orphans);
+      while (orphans.length > 0 && !this.#stopped.signal.aborted) {
+        const part = orphans.splice(0, countWithin(orphans, recoverBytesMax));
+        this.#recovering = this.#recoverJobs(part);
+        await this.#recovering;
+      }
       start = page.more ? `${textOf(page.entries.at(-1)!.key)}\u0000` : undefined;
     }
   }
 
   async #recoverJobs(orphans: readonly ActiveEntry[]): Promise<void> {
     const store = this.#store;
-    const crashed = await store.change(async (change) => {
-      const ended = orphans.map(async ({ id, worker }) => {
+    // Read the data first, because a job that fails for good may be removed at once.
+    const payloads = await store.values(orphans.map(({ id }) => store.keys.data(id)));
+    const crashed = await store.move(async (change) => {
+      const ended = orphans.map(async ({ id, worker }, at) => {
         const job = await change.load(id);
-        if (job?.claim?.entry.worker !== worker) return [];
+        if (job === undefined) return this.#dropIfRecordless(change, id);
+        if (job.claim?.entry.worker !== worker) return [];
         const error = crashError(worker);
         const { name, message } = describeError(error);
         change.end(job as ClaimedJob, { kind: "crashed", error: { name, message } });
         change.wakeIfLimited();
-        return job.claim.entry.isCanceled ? [] : [{ job: job as ClaimedJob, error }];
+        const data = payloads[at];
+        return job.claim.entry.isCanceled ? [] : [{ job: job as ClaimedJob, error, data }];
       });
       return (await Promise.all(ended)).flat();
     }, this.#stopped.signal);
     this.onFinished(crashed.length);
-    for (const { job, error } of crashed) {
-      const [data] = await store.values([store.keys.data(job.id)]);
-      this.#setup.onCrashed(error, job, data);
-    }
+    for (const { job, error, data } of crashed) this.#setup.onCrashed(error, job, data);
+  }
+
+  /** A job whose record someone has deleted would otherwise stay active forever. */
+  #dropIfRecordless({ draft }: QueueChange, id: string): [] {
+    draft.require({ key: this.#store.keys.job(id), exists: false });
+    draft.delete(this.#store.keys.active(id));
+    return [];
   }
 
   async #promote(): Promise<void> {
@@ -153,7 +174,7 @@ export class Maintenance {
     if (first === undefined) return;
     const runAt = numberAt(textOf(first.key), delayed.length);
     if (runAt > store.now()) return this.#requestAt("delayed", runAt, chore);
-    await store.change(async (change) => {
+    await store.move(async (change) => {
       const due = { start: delayed, end: delayed + sortable(store.now() + 1) };
       const { entries } = await store.read(due, { limit: this.#batch });
       const jobs = await Promise.all(
@@ -174,7 +195,7 @@ export class Maintenance {
     this.#groups.clear();
     const admissions = groups.map(async (group) => {
       try {
-        await this.#store.change(
+        await this.#store.move(
           async (change) => change.group(group).advance(),
           this.#stopped.signal,
         );
@@ -203,11 +224,8 @@ export class Maintenance {
     const limit = expiresAt > now ? Math.min(this.#batch, front.count - count) : this.#batch;
     const page = await store.read({ prefix }, { limit });
     const old = page.entries.filter((one, at) => at < page.count - count || expiryOf(one) <= now);
-    let bytes = 0;
-    const part = old.filter(({ value }, at) => {
-      bytes += parse<Entry>(value).bytes;
-      return at === 0 || bytes <= trimBytesMax;
-    });
+    const entries = old.map(({ value }) => parse<Entry>(value));
+    const part = old.slice(0, countWithin(entries, trimBytesMax));
     if (part.length > 0) await this.#erase(prefix, part, page.revision);
     if (part.length < old.length || old.length === this.#batch) this.#chores.trim.request();
     else this.trimSoon();
@@ -246,6 +264,16 @@ export class Maintenance {
       this.#batch = Math.ceil(this.#batch / 4);
     else this.#setup.onError(error);
   }
+}
+
+/** Returns how many of the first jobs fit in `bytesMax`, which is at least one if there are any. */
+function countWithin(entries: readonly Entry[], bytesMax: number): number {
+  let bytes = 0;
+  for (const [at, entry] of entries.entries()) {
+    bytes += entry.bytes;
+    if (bytes > bytesMax) return Math.max(1, at);
+  }
+  return entries.length;
 }
 
 /** The error of an attempt whose worker has disappeared. */

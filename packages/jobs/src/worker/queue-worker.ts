@@ -9,7 +9,7 @@ import {
   settlesWithin,
   spread,
 } from "@d-engine/coordination/internal";
-import { EngineError, isEngineError, type Timer } from "@d-engine/core";
+import { EngineError, invariant, isEngineError, type Timer } from "@d-engine/core";
 import { checkClose } from "../api/argument-checks.js";
 import type { JobHandler, Worker, WorkerStats, WorkOptions } from "../api/job-types.js";
 import { tracer } from "../api/trace-context.js";
@@ -34,6 +34,8 @@ const batchMax = 256;
 /** A larger result is stored in a transaction of its own. */
 const batchedResultMax = 2_048;
 const closeTimeoutMs = 30_000;
+/** This many jobs give up their slots while their writes wait for free space. */
+const waitingForRoomMax = 100;
 
 /** Fills a worker's slots with jobs, runs them, and records how they ended. */
 export class QueueWorker<Data> implements Worker {
@@ -51,6 +53,8 @@ export class QueueWorker<Data> implements Worker {
   readonly #stats = { claimed: 0, lostClaims: 0, completed: 0, failed: 0 };
   /** The jobs that take up a slot: from their claim until their outcome is recorded. */
   readonly #jobs = new Set<RunningJob<Data>>();
+  /** Those of them that wait for free space, which other jobs may create. */
+  readonly #waitingForRoom = new Set<RunningJob<Data>>();
   /** The jobs whose outcome the next exchange records. */
   #ended: RunningJob<Data>[] = [];
   readonly #cleanups: (() => void)[] = [];
@@ -70,14 +74,14 @@ export class QueueWorker<Data> implements Worker {
     this.#store = store;
     this.#setup = setup;
     this.#slots = setup.concurrency ?? 1;
-    this.#reports = new WorkerReports(store.name, setup.onError);
+    this.#reports = new WorkerReports(store, setup.onError);
     const onError = (error: unknown): void => this.#onTrouble(error);
     this.#claiming = new Chore(clock, () => this.#turn(), onError);
     this.#cancellations = new Chore(clock, () => this.#abortCanceled(), onError);
     this.#presence = new Presence({
       client,
       prefix: keys.prefix,
-      ttlMs,
+      terms: { ttlMs, outlastsBlocks: (setup.ttlMs ?? undefined) === undefined },
       onJoined: () => this.#catchUp(),
       onDeparture: () => this.#catchUp(),
       onLost: (membership) => this.#onLost(membership),
@@ -184,7 +188,9 @@ export class QueueWorker<Data> implements Worker {
   }
 
   #freeSlots(ending: number): number {
-    return this.#state === "running" ? this.#slots - this.#jobs.size + ending : 0;
+    if (this.#state !== "running") return 0;
+    const waiting = Math.min(waitingForRoomMax, this.#waitingForRoom.size);
+    return Math.max(0, this.#slots - this.#jobs.size + waiting + ending);
   }
 
   #nextExchange(): [ended: RunningJob<Data>[], picked: ReadyJob[]] {
@@ -259,14 +265,16 @@ export class QueueWorker<Data> implements Worker {
 
   #start(claim: Claim): void {
     const { handler, check } = this.#setup;
-    const { group, trace, hasSlot } = claim.job.record;
+    const { group, trace, attempts } = claim.job.record;
     // Its lease has ended meanwhile, so the job will be recovered.
     if (this.#presence.membership !== claim.membership) return;
     const job: RunningJob<Data> = new RunningJob(claim, () => this.#onEnded(job));
     this.#jobs.add(job);
     this.#claimer.runsSuspect ||= claim.isSuspect;
-    if (this.#state === "releasing") return job.release(closedReason);
-    if (group !== undefined && !hasSlot && this.#claimer.config.groupConcurrency > 1) {
+    if (this.#state === "releasing") return job.skip();
+    if (claim.permit !== undefined && this.#store.clock.nowMs() > claim.permit.startByMs)
+      return job.skip();
+    if (group !== undefined && attempts === 0 && this.#claimer.config.groupConcurrency > 1) {
       this.#maintenance.onStarted(group);
     }
     // The watch may have reported a cancellation before the claim's response arrived.
@@ -289,7 +297,11 @@ export class QueueWorker<Data> implements Worker {
   async #endAlone(job: RunningJob<Data>): Promise<void> {
     let ending: Ending = "lost";
     try {
-      ending = await endAttempt(this.#store, job);
+      ending = await endAttempt(this.#store, job, (error) => {
+        this.#reports.trouble("the end of a job is waiting for free space", error);
+        this.#waitingForRoom.add(job);
+        this.#turnSoon();
+      });
     } catch (error) {
       this.#presence.abandon(job.claim.membership, "the store refused to end a job");
       this.#onTrouble(error);
@@ -301,15 +313,19 @@ export class QueueWorker<Data> implements Worker {
   }
 
   #onRecorded(job: RunningJob<Data>, ending: Ending): void {
-    this.#jobs.delete(job);
+    const wasRunning = this.#jobs.delete(job);
+    invariant(wasRunning, `the attempt at job ${job.claim.job.id} has ended twice`);
+    this.#waitingForRoom.delete(job);
     if (job.claim.isSuspect) {
       this.#claimer.runsSuspect = false;
       this.#claimer.forget();
     }
-    const kind = job.outcome?.kind;
+    const { outcome } = job;
     if (ending === "recorded") this.#maintenance.onFinished(1);
-    if (ending === "recorded" && kind === "completed") this.#stats.completed += 1;
-    else if (ending !== "canceled" && kind !== "released") {
+    if (ending === "recorded" && outcome?.kind === "completed") {
+      this.#stats.completed += 1;
+      if (outcome.isDropped) this.#reports.droppedResult(job.claim.job.id);
+    } else if (ending !== "canceled" && outcome?.kind !== "released") {
       const error = ending === "recorded" ? job.error : unrecorded(ending, job.claim.job.id);
       this.#stats.failed += 1;
       void this.#reports.failure(error, job.attempt);
@@ -321,7 +337,7 @@ export class QueueWorker<Data> implements Worker {
     this.#claimer.forget();
     for (const job of this.#jobs) {
       if (job.claim.membership === membership)
-        job.abort(() => unrecorded("lost", job.claim.job.id));
+        job.stop(() => unrecorded("lost", job.claim.job.id), this.#store.clock);
     }
     for (const job of this.#ended.splice(0)) this.#onRecorded(job, "lost");
   }
@@ -335,9 +351,8 @@ export class QueueWorker<Data> implements Worker {
     for (const [at, job] of jobs.entries()) {
       const active = actives[at];
       if (active === undefined || !parse<ActiveEntry>(active).isCanceled) continue;
-      job.abort(
-        () => new EngineError("LOCK_LOST", `job ${JSON.stringify(job.claim.job.id)} was canceled`),
-      );
+      const message = `job ${JSON.stringify(job.claim.job.id)} was canceled`;
+      job.stop(() => new EngineError("LOCK_LOST", message), this.#store.clock);
     }
   }
 
@@ -385,8 +400,8 @@ export class QueueWorker<Data> implements Worker {
 
   async #shutDown(error: unknown): Promise<unknown> {
     if (error === undefined && this.#jobs.size === 0 && this.#presence.membership !== undefined) {
-      const trimmed = this.#maintenance.trimNow().catch((cause: unknown) => this.#onTrouble(cause));
-      await settlesWithin(this.#store.clock, trimmed, RELEASE_TIMEOUT_MS / 3);
+      const finished = this.#maintenance.finish().catch((cause: unknown) => this.#onTrouble(cause));
+      await settlesWithin(this.#store.clock, finished, RELEASE_TIMEOUT_MS / 3);
     }
     this.#maintenance.stop();
     await this.#presence.close();

@@ -5,16 +5,22 @@ import { checkOnComplete } from "../api/argument-checks.js";
 import { describeError, isPermanent, PermanentFailure } from "../api/job-errors.js";
 import type { Job, JobAttempt, JobHandler } from "../api/job-types.js";
 import type { Membership } from "../core/presence.js";
-import { type ClaimedJob, parse } from "../store/job-record.js";
-import type { Outcome } from "../store/queue-change.js";
+import { type ClaimedJob, missingPart, parse } from "../store/job-record.js";
+import type { Outcome } from "../store/outcome.js";
 
 /** A job that this worker has just claimed. */
 export interface Claim {
   readonly job: ClaimedJob;
-  readonly data: Uint8Array;
+  /** `undefined` if someone has deleted the key. */
+  readonly data: Uint8Array | undefined;
   readonly membership: Membership;
   readonly isSuspect: boolean;
+  /** Under a rate limit: the key of the job's permit, and the time by which it must start. */
+  readonly permit: { readonly key: string; readonly startByMs: number } | undefined;
 }
+
+/** A handler that has been told to stop keeps its slot for this long. */
+const stopGraceMs = 5_000;
 
 /** One attempt, from its claim until its outcome is known. The first outcome counts. */
 export class RunningJob<Data = unknown> {
@@ -27,6 +33,7 @@ export class RunningJob<Data = unknown> {
   readonly #onEnd: () => void;
   #data: Data | undefined;
   #timer: Timer | undefined;
+  #graceTimer: Timer | undefined;
 
   constructor(claim: Claim, onEnd: () => void) {
     this.claim = claim;
@@ -55,16 +62,26 @@ export class RunningJob<Data = unknown> {
     }
   }
 
-  /** Aborts the signal, and leaves it to the handler to end. */
-  abort(reason: () => unknown): void {
+  /** Aborts the signal. If the handler does not end soon, the attempt ends without it. */
+  stop(reason: () => unknown, clock: Clock): void {
     this.#signal.abort(reason);
+    if (this.outcome !== undefined) return;
+    this.#graceTimer ??= clock.setTimer(stopGraceMs, () => {
+      const error = reason();
+      this.#end(failureOf(error), error);
+    });
   }
 
   /** Aborts the signal and hands the job back without waiting for the handler. */
   release(reason: () => unknown): void {
     if (this.outcome !== undefined) return;
-    this.abort(reason);
+    this.#signal.abort(reason);
     this.#end({ kind: "released" });
+  }
+
+  /** Hands back a job whose handler was never called, and its permit. */
+  skip(): void {
+    this.#end({ kind: "released", permit: this.claim.permit?.key });
   }
 
   /** Turns a completion that cannot be committed into a failure. */
@@ -75,7 +92,9 @@ export class RunningJob<Data = unknown> {
 
   #decode(check: Check<Data> | undefined): void {
     try {
-      this.#data = parse<Data>(this.claim.data);
+      const { job, data } = this.claim;
+      if (data === undefined) throw missingPart(job.id, "data");
+      this.#data = parse<Data>(data);
       this.#data = checked(check, this.#data);
     } catch (cause) {
       const message = `the job's data is invalid: ${describeError(cause).message}`;
@@ -107,7 +126,7 @@ export class RunningJob<Data = unknown> {
 
   #timeOut(timeoutMs: number): void {
     const error = new EngineError("WAIT_TIMEOUT", `the job did not finish in ${timeoutMs} ms`);
-    this.abort(() => error);
+    this.#signal.abort(() => error);
     this.#end(failureOf(error), error);
   }
 
@@ -116,6 +135,7 @@ export class RunningJob<Data = unknown> {
     this.outcome = outcome;
     this.error = error;
     this.#timer?.cancel();
+    this.#graceTimer?.cancel();
     this.#onEnd();
   }
 }

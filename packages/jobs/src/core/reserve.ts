@@ -1,0 +1,13 @@
+import type { TxnCondition } from "@d-engine/client";
+
+/**
+ * Returns the condition with which a transaction on the queue at `prefix` asks a full store for its job
+ * reserve. It always holds. The transaction must add only a few hundred bytes for each job that it
+ * moves, or free as much as it adds (rule: full-store-reserve).
+ */
+export function usingReserve(prefix: string): TxnCondition {
+  return { key: `${prefix}use-reserve`, exists: false };
+}
+
+/** The characters of a result or an error message that are stored even in a full store. */
+export const LEAN_CHARS_MAX = 100;

@@ -1,0 +1,36 @@
+import { InvariantViolation } from "@d-engine/core";
+import type { JobRecord } from "./job-record.js";
+
+const indexes = {
+  waiting: /^open\/(?:ready|standby)\//,
+  delayed: /^open\/delayed\//,
+  completed: /^completed\//,
+  failed: /^failed\//,
+} as const;
+
+/** Asserts what every job's record must satisfy. Called before it is written, and when it is claimed. */
+export function checkRecord(id: string, record: JobRecord): void {
+  const broken = brokenRule(record);
+  if (broken === undefined) return;
+  const { state, key, attempts, attemptsMax } = record;
+  const job = `${state} job ${JSON.stringify(id)} at ${key}, after ${attempts} of ${attemptsMax} attempts`;
+  throw new InvariantViolation(`${job}: ${broken}`);
+}
+
+function brokenRule(record: JobRecord): string | undefined {
+  const { state, key, attempts, attemptsMax, crashes = 0, hasSlot, group } = record;
+  const isFinished = state === "completed" || state === "failed";
+  if (!indexes[state].test(key)) return "it is in the index of another state";
+  if (attempts > attemptsMax || crashes > attempts) return "it has run too often";
+  if (!isFinished && attempts === attemptsMax) return "it is unfinished, but has no attempt left";
+  if (isFinished && attempts === 0) return "it has finished without running";
+  if (isFinished !== (record.finishedAt !== undefined)) return "finishedAt contradicts its state";
+  if ((state === "delayed") !== (record.runAt !== undefined)) return "runAt contradicts its state";
+  if (state === "failed" && record.error === undefined) return "it has no error";
+  if (state !== "completed" && (record.result !== undefined || record.isResultDropped))
+    return "it has a result";
+  if (hasSlot && (isFinished || group === undefined)) return "it holds a slot of a group";
+  const isHeldBack = state === "waiting" && group !== undefined && !hasSlot;
+  if (isHeldBack !== key.startsWith("open/standby/")) return "it is out of line in its group";
+  return undefined;
+}

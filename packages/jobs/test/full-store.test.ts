@@ -1,0 +1,132 @@
+import { transact } from "@d-engine/coordination";
+import { describe, expect, it } from "vitest";
+import { type Job, queue } from "../src/index.js";
+import { fillStore, testEngine, untilFull } from "./engine-bed.js";
+import { numbers } from "./queue-bed.js";
+
+const small = { storeBytesMax: 4_000_000 };
+const backoff = { firstMs: 0, maxMs: 0 };
+const onError = () => undefined;
+
+it("gives each handler its data, although a claim reads more than a transaction returns", async () => {
+  const { client } = await testEngine();
+  const jobs = queue<string>(client, "q");
+  const payloads = [500_000, 1_000_000, 10, 900_000].map((size, at) => String(at).repeat(size));
+  await jobs.addMany(payloads.map((data) => ({ data, attempts: 1 })));
+  const seen: string[] = [];
+  jobs.work(({ data }) => void seen.push(data), { concurrency: 4 });
+  await expect.poll(() => jobs.counts()).toMatchObject({ completed: 4 });
+  expect(seen.map((data, at) => data === payloads[at])).toEqual([true, true, true, true]);
+});
+
+it("reports a job whose data was deleted, and does not run it", async () => {
+  const { client } = await testEngine();
+  const jobs = queue(client, "q");
+  await jobs.add(1, { id: "a" });
+  await client.delete("_coordination/jobs/q/data/a");
+  await expect(jobs.get("a")).rejects.toThrow(/data of job "a" is missing/);
+  jobs.work(() => "ran", { onError });
+  await expect(jobs.result("a")).rejects.toThrow(/data of job "a" is missing/);
+});
+
+describe("a full store", () => {
+  it("completes a job once, and says so if its result does not fit", async () => {
+    const { client, warnings } = await testEngine(small);
+    const jobs = queue<number>(client, "q");
+    const sizes = [10, 1_000, 50_000];
+    const added = await jobs.addMany(sizes.map((data) => ({ data })));
+    await fillStore(client);
+    const worker = jobs.work(({ data }) => "r".repeat(data));
+    expect(await jobs.result(added[0]!.id)).toBe("r".repeat(10));
+    for (const { id } of added.slice(1)) {
+      await expect(jobs.result(id)).rejects.toMatchObject({ code: "DISK_FULL" });
+      expect(await jobs.get(id)).toMatchObject({ state: "completed", isResultDropped: true });
+    }
+    await worker.close();
+    expect(worker.stats).toMatchObject({ claimed: 3, completed: 3, failed: 0 });
+    expect(warnings).toEqual([expect.stringMatching(/completed without its result/)]);
+  });
+
+  it("lets every job fail and retry, for a worker that starts afterwards too", async () => {
+    const { client } = await testEngine(small);
+    const jobs = queue(client, "q");
+    const batch = numbers(100).map((at) => {
+      return { data: "d".repeat(3_000), backoff, ...(at === 0 && { group: "g" }) };
+    });
+    const count = 100 * (await untilFull(() => jobs.addMany(batch)));
+    await jobs.configure({ keep: { completed: { count } }, rate: { max: 100_000, perMs: 60_000 } });
+    const handler = ({ attempt }: Job<unknown>) => {
+      if (attempt === 1) throw new Error("down ".repeat(200));
+    };
+    const first = jobs.work(handler, { concurrency: 200, onError });
+    await expect.poll(() => first.stats.failed).toBeGreaterThan(count / 2);
+    await first.close();
+    jobs.work(handler, { concurrency: 200, onError });
+    await expect.poll(() => jobs.counts(), { timeout: 30_000 }).toMatchObject({ completed: count });
+    const [newest] = (await jobs.list("completed", { limit: 1 })).jobs;
+    expect(newest).toMatchObject({ attempts: 2, error: { message: `${"down ".repeat(20)}…` } });
+  });
+
+  it("recovers the jobs of a dead worker, and can be paused and resumed", async () => {
+    const { engine, client } = await testEngine(small);
+    const jobs = queue(client, "q");
+    const { id } = await jobs.add(1);
+    const dying = engine.client();
+    queue(dying, "q").work(() => new Promise(() => undefined), { onError });
+    await expect.poll(() => jobs.counts()).toMatchObject({ active: 1 });
+    await fillStore(client);
+    await dying.close();
+    await jobs.pause();
+    await jobs.resume();
+    jobs.work(({ attempt }) => attempt, { onError });
+    expect(await jobs.result(id)).toBe(2);
+  });
+
+  it("removes finished jobs for new ones: its own first, and completed before failed", async () => {
+    const { client } = await testEngine(small);
+    const [own, other] = [queue<string>(client, "own"), queue<string>(client, "other")];
+    const data = "d".repeat(50_000);
+    for (const jobs of [own, other]) {
+      await jobs.addMany(["ok", "bad"].map((id) => ({ id, data, attempts: 1 })));
+      const worker = jobs.work(({ id }) => id === "ok" || Promise.reject(new Error()), { onError });
+      await expect.poll(() => jobs.counts()).toMatchObject({ completed: 1, failed: 1 });
+      await worker.close();
+    }
+    await fillStore(client);
+    const left = async () => {
+      const counts = await Promise.all([own.counts(), other.counts()]);
+      return counts.map(({ completed, failed }) => `${completed}${failed}`).join(" ");
+    };
+    await expect(own.add(data.repeat(5))).rejects.toMatchObject({ code: "DISK_FULL" });
+    expect(await left()).toBe("11 11");
+    for (const expected of ["01 11", "01 01", "00 01"]) {
+      await own.add(data.slice(2_000));
+      expect(await left()).toBe(expected);
+    }
+    await transact(client, (tx) => own.add(data.slice(2_000), { tx }));
+    expect([await left(), (await own.counts()).waiting]).toEqual(["00 00", 4]);
+    await expect(own.add(1 as never)).rejects.toThrow(/largest key prefixes are about "filler\/"/);
+  });
+
+  it("commits onComplete writes in place of the job, or waits for room while others run", async () => {
+    const { client, warnings } = await testEngine(small);
+    const jobs = queue<string>(client, "q");
+    await jobs.add("", { id: "too large" });
+    await jobs.add("d".repeat(20_000), { id: "fits" });
+    await fillStore(client);
+    const runs: string[] = [];
+    jobs.work((job) => {
+      runs.push(job.id);
+      job.onComplete((tx) => tx.put(job.id, "w".repeat(10_000)));
+    });
+    await expect.poll(() => client.get("fits")).toBeDefined();
+    expect([await jobs.get("fits"), await client.get("too large")]).toEqual([undefined, undefined]);
+    expect(warnings).toContainEqual(expect.stringMatching(/waiting for free space/));
+    await client.deleteRange({ prefix: "filler/" });
+    await jobs.result("too large");
+    expect([runs, (await client.get("too large"))?.length]).toEqual([
+      ["too large", "fits"],
+      10_000,
+    ]);
+  });
+});
