@@ -1,3 +1,4 @@
+import { LEAN_CHARS_MAX } from "@d-engine/jobs/internal";
 import type {
   IQueueBackend,
   JobJson,
@@ -15,7 +16,7 @@ import { emit, publish, wake } from "./events.js";
 import { add, addFlow, optsText, requestOf } from "./jobs/add.js";
 import { release } from "./jobs/deduplication.js";
 import { addLog, trimLogs } from "./jobs/logs.js";
-import { remove, removeUnprocessedChildren } from "./jobs/remove.js";
+import { remove } from "./jobs/remove.js";
 import { advanceScheduler, removeScheduler, upsertScheduler } from "./jobs/schedulers.js";
 import { StoredJob } from "./jobs/stored-job.js";
 import {
@@ -25,8 +26,10 @@ import {
   promote,
   reprocess,
 } from "./jobs/transitions.js";
+import { numberOf } from "./numbers.js";
 import { sortKey } from "./queue-keys.js";
 import { changeMeta, type RateWindow, rateWindowOf } from "./queue-meta.js";
+import { removeFamily } from "./remove-family.js";
 import { readEntries } from "./store/reads.js";
 
 type Added = { job: JobJson; jobId: string; parentKeyOpts?: ParentKeyOpts };
@@ -113,14 +116,17 @@ export class BackendCommands extends BackendQueries {
 
   async updateProgress(jobId: string, value: JobProgress): Promise<void> {
     const progress = JSON.stringify(value) ?? "null";
-    await this.withJob(jobId, (job) => {
+    const update = (job: StoredJob): void => {
       job.required("updateProgress").update({ progress });
       job.emit("progress", { data: progress });
-    });
+    };
+    // A processor that reports a percentage must not fail because the store is full.
+    if (progress.length <= LEAN_CHARS_MAX) await this.moveJob(jobId, update);
+    else await this.withJob(jobId, update);
   }
 
   addLog(jobId: string, line: string, keep?: number): Promise<number> {
-    return this.withJob(jobId, (job) => addLog(job, String(line ?? ""), keep));
+    return this.withJob(jobId, (job) => addLog(job, String(line ?? ""), numberOf(keep)));
   }
 
   async clearLogs(jobId: string, keep?: number): Promise<void> {
@@ -129,16 +135,17 @@ export class BackendCommands extends BackendQueries {
 
   changeDelay(jobId: string, delay: number): Promise<void> {
     const now = Date.now();
-    return this.withJob(jobId, (job) => changeDelay(job, now, delay));
+    return this.moveJob(jobId, (job) => changeDelay(job, now, delay));
   }
 
-  async changePriority(jobId: string, priority = 0, lifo = false): Promise<void> {
+  async changePriority(jobId: string, given = 0, lifo = false): Promise<void> {
+    const priority = numberOf(given);
     sortKey(priority, "priority");
-    await this.withJob(jobId, (job) => changePriority(job, priority, lifo));
+    await this.moveJob(jobId, (job) => changePriority(job, priority, lifo));
   }
 
   promote(jobId: string): Promise<void> {
-    return this.withJob(jobId, promote);
+    return this.moveJob(jobId, promote);
   }
 
   retryFinishedJob(
@@ -147,19 +154,20 @@ export class BackendCommands extends BackendQueries {
     opts?: RetryOptions,
   ): Promise<void> {
     const how = { ...opts, lifo: Boolean(job.opts.lifo) };
-    return this.withJob(job.id, (stored) => reprocess(stored, state, how));
+    return this.moveJob(job.id, (stored) => reprocess(stored, state, how));
   }
 
-  remove(jobId: string, withChildren: boolean): Promise<number> {
-    return this.withJob(jobId, (job) => Number(remove(job, withChildren)));
+  async remove(jobId: string, withChildren: boolean): Promise<number> {
+    if (withChildren) return Number(await removeFamily(this.store, this.queue, jobId, "all"));
+    return Number(await this.moveJob(jobId, (job) => remove(job, false)));
   }
 
-  removeUnprocessedChildren(jobId: string): Promise<void> {
-    return this.withJob(jobId, removeUnprocessedChildren);
+  async removeUnprocessedChildren(jobId: string): Promise<void> {
+    await removeFamily(this.store, this.queue, jobId, "unprocessed");
   }
 
   removeChildDependency(jobId: string, parentKey: string): Promise<boolean> {
-    return this.withJob(jobId, (job) => leaveParent(job, parentKey));
+    return this.moveJob(jobId, (job) => leaveParent(job, parentKey));
   }
 
   removeDeduplicationKey(id: string, jobId: string): Promise<number> {
@@ -194,7 +202,7 @@ export class BackendCommands extends BackendQueries {
   }
 
   pause(isPaused: boolean): Promise<void> {
-    return this.store.run((draft) => {
+    return this.store.move(this.queue, (draft) => {
       changeMeta(draft, this.queue, { paused: isPaused ? "1" : undefined });
       emit(draft, this.queue, { event: isPaused ? "paused" : "resumed" });
     });
@@ -224,19 +232,21 @@ export class BackendCommands extends BackendQueries {
 
   setQueueMeta(values: Record<string, string | number>): Promise<number> {
     const fields = Object.entries(values).map(([name, value]) => [name, String(value)]);
-    return this.store.run((draft) => changeMeta(draft, this.queue, Object.fromEntries(fields)));
+    const meta = Object.fromEntries(fields);
+    return this.store.move(this.queue, (draft) => changeMeta(draft, this.queue, meta));
   }
 
   removeQueueMetaFields(names: string[]): Promise<number> {
     const fields = Object.fromEntries(names.map((name) => [name, undefined]));
-    return this.store.run((draft) => changeMeta(draft, this.queue, fields));
+    return this.store.move(this.queue, (draft) => changeMeta(draft, this.queue, fields));
   }
 
-  async setRateLimit(expireTimeMs: number): Promise<void> {
+  async setRateLimit(given: number): Promise<void> {
+    const expireTimeMs = numberOf(given);
     sortKey(expireTimeMs, "expireTimeMs");
     const until = this.store.clock.wallMs() + expireTimeMs;
     const window: RateWindow = { count: Number.MAX_SAFE_INTEGER, until };
-    await this.store.run((draft) => draft.put(this.queue.limiter, window));
+    await this.store.move(this.queue, (draft) => draft.put(this.queue.limiter, window));
   }
 
   removeRateLimitKey(): Promise<number> {
@@ -259,5 +269,11 @@ export class BackendCommands extends BackendQueries {
 
   protected withJob<T>(id: string | undefined, operation: (job: StoredJob) => T): Promise<T> {
     return this.store.run((draft) => operation(new StoredJob(draft, this.queue, id ?? "")));
+  }
+
+  /** Like `withJob`, for an operation that a full store accepts too. See `Batcher.move`. */
+  protected moveJob<T>(id: string | undefined, operation: (job: StoredJob) => T): Promise<T> {
+    const { store, queue } = this;
+    return store.move(queue, (draft) => operation(new StoredJob(draft, queue, id ?? "")));
   }
 }

@@ -2,13 +2,14 @@ import { EventEmitter } from "node:events";
 import type { DependenciesOpts, IQueueBackend, JobJson, JobState, JobType } from "bullmq";
 import { keysOfState, keysUpTo } from "./bulk.js";
 import { clientList } from "./clients.js";
-import { unsupported } from "./errors.js";
+import { dataMissing, unsupported } from "./errors.js";
 import { CHILD_LISTS, type ChildList } from "./jobs/children.js";
 import { holderOf } from "./jobs/deduplication.js";
 import { type JobRecord, stateOf, toJobJson } from "./jobs/job-record.js";
 import { logKey } from "./jobs/logs.js";
 import { metricsOf } from "./jobs/metrics.js";
 import type { SchedulerRecord } from "./jobs/schedulers.js";
+import { numberOf } from "./numbers.js";
 import { QueueKeys, sortKey, splitLast } from "./queue-keys.js";
 import { isMaxed, type Meta, metaOf, rateDelayOf, rateWindowOf } from "./queue-meta.js";
 import type { Batcher } from "./store/batcher.js";
@@ -113,7 +114,7 @@ export class BackendQueries extends EventEmitter {
   async getCountsPerPriority(priorities: number[]): Promise<number[]> {
     const { ready } = this.queue.index;
     const ranges = priorities.map((priority) => ({
-      prefix: ready + sortKey(priority, "priority"),
+      prefix: ready + sortKey(numberOf(priority), "priority"),
     }));
     return await readCounts(this.store, ranges);
   }
@@ -146,7 +147,7 @@ export class BackendQueries extends EventEmitter {
     const result: Record<string, unknown> = {};
     for (const list of CHILD_LISTS.filter((one) => !isPaged || opts[one])) {
       const { cursor = 0, count = childrenPerPage } = opts[list] ?? {};
-      const end = cursor + count;
+      const end = numberOf(cursor) + numberOf(count);
       // Reading one child more than the page holds shows whether there is another page.
       const read = await this.#children(extra, list, cursor, isPaged ? end : -1);
       const page = isPaged ? read.slice(0, count) : read;
@@ -263,7 +264,9 @@ export class BackendQueries extends EventEmitter {
   async #readJob(queue: QueueKeys, id: string): Promise<JobJson | undefined> {
     const [text, data] = await readTexts(this.store, [queue.of("job", id), queue.of("data", id)]);
     const record = parsed<JobRecord>(text);
-    return record && toJobJson(id, record, data);
+    if (record === undefined) return undefined;
+    if (data === undefined) throw dataMissing(id);
+    return toJobJson(id, record, data);
   }
 
   /** Returns the prefix of a job's children, which has no keys if it never had any. */

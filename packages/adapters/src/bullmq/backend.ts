@@ -1,6 +1,6 @@
-import type { Lease } from "@d-engine/client";
-import { internalsOf, isPassing } from "@d-engine/coordination/internal";
-import { isEngineError } from "@d-engine/core";
+import { isPassing } from "@d-engine/coordination/internal";
+import { EngineError, isEngineError } from "@d-engine/core";
+import { LeaseShare } from "@d-engine/jobs/internal";
 import type {
   IQueueBackend,
   KeepJobs,
@@ -11,7 +11,7 @@ import type {
 } from "bullmq";
 import { BackendCommands, type JobHandle } from "./backend-commands.js";
 import { listClient } from "./clients.js";
-import { connectionClosed } from "./errors.js";
+import { connectionClosed, dataMissing } from "./errors.js";
 import { EventReader, type StreamEntry } from "./event-reader.js";
 import { emitIfDrained } from "./events.js";
 import { type Failure, failureOf, shortened } from "./jobs/failure.js";
@@ -19,11 +19,14 @@ import { toJobJson } from "./jobs/job-record.js";
 import { countFinished } from "./jobs/metrics.js";
 import { StoredJob } from "./jobs/stored-job.js";
 import * as transitions from "./jobs/transitions.js";
+import { numberOf } from "./numbers.js";
 import { splitLast } from "./queue-keys.js";
 import type { Batcher } from "./store/batcher.js";
+import { readTexts } from "./store/reads.js";
 import { type Claim, promoteDue } from "./worker/claim.js";
 import { Consumer } from "./worker/consumer.js";
-import { type Keep, Retention } from "./worker/retention.js";
+import { TTL_MS_DEFAULT } from "./worker/lock-terms.js";
+import { type Keep, keepOf, Retention } from "./worker/retention.js";
 
 const { NO_TOKEN } = transitions;
 
@@ -33,7 +36,7 @@ export interface BackendSetup {
   /** The options of the BullMQ object that owns the backend. */
   readonly options: Partial<WorkerOptions>;
   readonly isWorker: boolean;
-  readonly ttlMs: number;
+  readonly ttlMs: number | undefined;
 }
 
 type KeepOption = boolean | number | KeepJobs | undefined;
@@ -49,7 +52,7 @@ export class Backend extends BackendCommands implements IQueueBackend {
   readonly #retention: Retention;
   #events: EventReader | undefined;
   /** Resolves to the lease under which an event listener is listed. */
-  #listing: Promise<Lease> | undefined;
+  #listing: Promise<LeaseShare> | undefined;
 
   constructor(setup: BackendSetup) {
     super(setup.store, setup.qualifiedName);
@@ -58,7 +61,8 @@ export class Backend extends BackendCommands implements IQueueBackend {
     const { queue } = this;
     const onError = (error: unknown) => void this.emit("error", error);
     const workerName = isWorker ? this.clientName(options.name && `:w:${options.name}`) : undefined;
-    this.#consumer = new Consumer({ store, queue, options, workerName, ttlMs, onError });
+    const onDrained = () => this.#retention.flush();
+    this.#consumer = new Consumer({ store, queue, options, workerName, ttlMs, onError, onDrained });
     this.#retention = new Retention(store, queue, onError);
   }
 
@@ -119,7 +123,7 @@ export class Backend extends BackendCommands implements IQueueBackend {
   }
 
   async moveToActive(token: string): Promise<unknown[]> {
-    return nextJobOf(await this.#consumer.next(token)) ?? [null, 0, 0, 0];
+    return (await this.#nextJobOf(await this.#consumer.next(token))) ?? [null, 0, 0, 0];
   }
 
   async moveToCompleted(
@@ -165,15 +169,21 @@ export class Backend extends BackendCommands implements IQueueBackend {
       transitions.postpone(job, how);
       return claimNext();
     });
-    return next?.kind === "job" || next?.kind === "later" ? nextJobOf(next) : [];
+    return next?.kind === "job" || next?.kind === "later" ? await this.#nextJobOf(next) : [];
   }
 
-  retryJob(jobId: string, lifo: boolean, token = NO_TOKEN, opts?: RetryJobOpts): Promise<void> {
+  async retryJob(
+    jobId: string,
+    lifo: boolean,
+    token = NO_TOKEN,
+    opts?: RetryJobOpts,
+  ): Promise<void> {
     const how = { token, lifo, failure: failureOf(opts?.fieldsToUpdate) };
     const now = Date.now();
-    return this.withJob(jobId, (job) => {
+    await this.#thenClaim(jobId, token, false, (job) => {
       promoteDue(job.draft, job.queue, now);
       transitions.retry(job, how);
+      return undefined;
     });
   }
 
@@ -184,19 +194,27 @@ export class Backend extends BackendCommands implements IQueueBackend {
   ): Promise<boolean> {
     const childKey = opts?.child && `${opts.child.queue}:${opts.child.id}`;
     const how = { token, childKey, now: Date.now() };
-    return this.withJob(id, (job) => transitions.waitForChildren(job, how));
+    const wait = () => this.moveJob(id, (job) => transitions.waitForChildren(job, how));
+    return this.#consumer.ending(id, wait, (isWaiting) => isWaiting);
   }
 
   moveJobFromActiveToWait(jobId: string, token = NO_TOKEN): Promise<number> {
-    return this.withJob(jobId, (job) => transitions.giveBack(job, token));
+    const giveBack = () => this.moveJob(jobId, (job) => transitions.giveBack(job, token));
+    return this.#consumer.ending(jobId, giveBack);
   }
 
   moveStalledJobsToWait(): Promise<string[]> {
     return this.#consumer.checkStalled();
   }
 
-  extendLock(jobId: string, token: string, durationMs: number): Promise<number> {
-    return this.withJob(jobId, (job) => Number(transitions.extendLock(job, token, durationMs)));
+  async extendLock(jobId: string, token: string, given: number): Promise<number> {
+    const durationMs = numberOf(given);
+    const held = this.#consumer.held(jobId);
+    if (held?.token === token) held.leftMs = durationMs;
+    const extend = () =>
+      this.moveJob(jobId, (job) => transitions.extendLock(job, token, durationMs));
+    const isLost = (isExtended: boolean) => !isExtended && held?.token === token;
+    return Number(await this.#consumer.ending(jobId, extend, isLost));
   }
 
   async extendLocks(jobIds: string[], tokens: string[], durationMs: number): Promise<string[]> {
@@ -210,16 +228,17 @@ export class Backend extends BackendCommands implements IQueueBackend {
     return this.#events;
   }
 
-  async #list(name: string): Promise<Lease> {
+  async #list(name: string): Promise<LeaseShare> {
     const { store, queue } = this;
     await this.#reader.start();
-    const owner = internalsOf(store.client).leaseOwner ?? store.client;
-    const lease = await owner.grantLease(this.#setup.ttlMs);
+    const { ttlMs } = this.#setup;
+    const terms = { ttlMs: ttlMs ?? TTL_MS_DEFAULT, outlastsBlocks: ttlMs === undefined };
+    const lease = await LeaseShare.take(store.client, terms);
     try {
       await listClient(store, queue, name, lease);
       return lease;
     } catch (error) {
-      await lease[Symbol.asyncDispose]();
+      await lease.leave();
       throw error;
     }
   }
@@ -229,12 +248,13 @@ export class Backend extends BackendCommands implements IQueueBackend {
     if (force) this.#retention.cancel();
     else {
       await this.#retention.flush();
-      await this.store.settled();
+      // Without a client, every call has already reported why.
+      await Promise.allSettled([this.store.settled()]);
     }
     await this.#consumer.close();
     // `setName` has reported any failure.
     const [listing] = await Promise.allSettled([this.#listing]);
-    if (listing.status === "fulfilled") await listing.value?.[Symbol.asyncDispose]();
+    if (listing.status === "fulfilled") await listing.value?.leave();
     this.emit("close");
   }
 
@@ -248,18 +268,29 @@ export class Backend extends BackendCommands implements IQueueBackend {
     const { state, token } = ending;
     const now = Date.now();
     const how = { ...ending, now, attempts: opts.attempts ?? 0, isKept: keep.count !== 0 };
-    const pointsMax = this.#setup.options.metrics?.maxDataPoints;
+    const pointsMax = numberOf(this.#setup.options.metrics?.maxDataPoints);
     const { rank } = this.#consumer;
+    const dataChars = this.#consumer.held(id)?.chars ?? 0;
+    let stored: transitions.Finish = how;
     const next = await this.#thenClaim(id, token, fetchNext, (job, claimNext) => {
-      transitions.finish(job, how);
+      stored = transitions.fittedFinish(job, how);
+      transitions.finish(job, stored);
       if (pointsMax) countFinished(job.draft, queue.metrics(state), { now, pointsMax, rank });
       const claim = claimNext();
       if (!isAnswer(claim)) emitIfDrained(job.draft, queue);
       return claim;
     });
-    if (how.isKept) await this.#retention.apply(state, keep, now);
+    if (state === "completed" && stored.outcome !== how.outcome) {
+      const message = `job ${id} has completed, but ${stored.failure.failedReason}`;
+      this.emit(
+        "error",
+        new EngineError("DISK_FULL", `${message}; set removeOnComplete, or delete keys`),
+      );
+    }
+    const chars = dataChars + stored.outcome.length + (stored.failure.stacktrace?.length ?? 0);
+    if (how.isKept) await this.#retention.apply(state, keep, now, chars);
     return {
-      result: isAnswer(next) || next?.kind === "later" ? nextJobOf(next) : [],
+      result: isAnswer(next) || next?.kind === "later" ? await this.#nextJobOf(next) : [],
       finishedOn: now,
     };
   }
@@ -270,12 +301,18 @@ export class Backend extends BackendCommands implements IQueueBackend {
     fetchNext: boolean,
     operation: (job: StoredJob, claimNext: () => Claim | undefined) => Claim | undefined,
   ): Promise<Claim | undefined> {
-    try {
-      return await this.#consumer.run(token, fetchNext && !this.closing, (draft, claimNext) => {
+    const run = () =>
+      this.#consumer.run(token, fetchNext && !this.closing, (draft, claimNext) => {
         return operation(new StoredJob(draft, this.queue, id ?? ""), claimNext);
       });
+    try {
+      return await this.#consumer.ending(id, run);
     } catch (error) {
-      const isOutage = isPassing(error) && !isEngineError(error, "DISK_FULL");
+      // A full store gets here only if it has no room even for a lean ending.
+      const isOutage =
+        isPassing(error) ||
+        isEngineError(error, "WAIT_TIMEOUT") ||
+        isEngineError(error, "SESSION_EXPIRED");
       if (!isOutage || !this.#consumer.isWorking) throw error;
       // BullMQ would fail the job with any other error, even if its processor has succeeded. With
       // this one it tries again, which is safe: if the call did take effect, the lock is gone.
@@ -283,27 +320,34 @@ export class Backend extends BackendCommands implements IQueueBackend {
       throw connectionClosed(error);
     }
   }
+
+  /**
+   * Returns BullMQ's tuple: the job, its id, the delay of the rate limit, and the next due time. Without
+   * a tuple, a worker asks again instead of reporting that it is drained.
+   */
+  async #nextJobOf(claim: Claim): Promise<unknown[] | undefined> {
+    if (claim.kind === "later") return undefined;
+    if (claim.kind !== "job") {
+      const dueAt = claim.kind === "idle" && !claim.isBlocked ? claim.dueAt : undefined;
+      return [null, 0, claim.kind === "limited" ? claim.forMs : 0, dueAt ?? 0];
+    }
+    const { id, record, data } = claim;
+    try {
+      const text = data.isRead ? data.text : (await readTexts(this.store, [data.key]))[0];
+      if (text !== undefined) return [toJobJson(id, record, text), id, 0, 0];
+    } catch (error) {
+      // The job must not run without its data. It is recovered when its lock expires.
+      this.emit("error", error);
+      return undefined;
+    }
+    // With a deferred failure, BullMQ fails the job without calling the processor.
+    const failed = { ...record, deferredFailure: dataMissing(id).message };
+    return [toJobJson(id, failed, "null"), id, 0, 0];
+  }
 }
 
 /** Whether the claim has something to report: a job, or a reason to wait for one. */
 function isAnswer(claim: Claim | undefined): claim is Claim & { kind: "job" | "limited" | "idle" } {
   if (claim === undefined || claim.kind === "later") return false;
   return claim.kind !== "idle" || claim.isBlocked || claim.dueAt !== undefined;
-}
-
-/**
- * Returns BullMQ's tuple: the job, its id, the delay of the rate limit, and the next due time. Without
- * a tuple, a worker asks again instead of reporting that it is drained.
- */
-function nextJobOf(claim: Claim): unknown[] | undefined {
-  if (claim.kind === "later") return undefined;
-  if (claim.kind === "job")
-    return [toJobJson(claim.id, claim.record, claim.data.text), claim.id, 0, 0];
-  const dueAt = claim.kind === "idle" && !claim.isBlocked ? claim.dueAt : undefined;
-  return [null, 0, claim.kind === "limited" ? claim.forMs : 0, dueAt ?? 0];
-}
-
-function keepOf(option: KeepOption): Keep {
-  if (typeof option === "number") return { count: option };
-  return option === true ? { count: 0 } : option || {};
 }

@@ -10,6 +10,7 @@ import { INDEXES, type Index, type QueueKeys, sortKey } from "./queue-keys.js";
 import type { Meta } from "./queue-meta.js";
 import type { Batcher } from "./store/batcher.js";
 import { type Entry, endOf } from "./store/cache.js";
+import type { Draft } from "./store/draft.js";
 import { readCounts, readEntries, readJson } from "./store/reads.js";
 
 // Operations on any number of jobs. Each job changes atomically, but they do not change together.
@@ -45,19 +46,27 @@ export async function changeEach(
   entries: readonly Entry[],
   change: (job: StoredJob) => unknown,
 ): Promise<string[]> {
-  const ids: string[] = [];
-  for (let from = 0; from < entries.length; from += jobsPerStep) {
-    const step = entries.slice(from, from + jobsPerStep);
-    const changes = step.map(({ key, text }) =>
-      store.run((draft) => {
-        const job = new StoredJob(draft, queue, text);
-        return job.isAt(key) && change(job) !== false;
-      }),
-    );
-    const changed = await Promise.all(changes);
-    ids.push(...step.filter((_, at) => changed[at]).map(({ text }) => text));
+  const changed = await inSteps(store, queue, entries, (draft, { key, text }) => {
+    const job = new StoredJob(draft, queue, text);
+    return job.isAt(key) && change(job) !== false;
+  });
+  return entries.filter((_, at) => changed[at]).map(({ text }) => text);
+}
+
+/** Runs an operation for each item, a few hundred at a time. None of them may add a job. */
+export async function inSteps<Item, Result>(
+  store: Batcher,
+  queue: QueueKeys,
+  items: readonly Item[],
+  operation: (draft: Draft, item: Item) => Result,
+): Promise<Result[]> {
+  const results: Result[] = [];
+  for (let from = 0; from < items.length; from += jobsPerStep) {
+    const step = items.slice(from, from + jobsPerStep);
+    const calls = step.map((item) => store.move(queue, (draft) => operation(draft, item)));
+    results.push(...(await Promise.all(calls)));
   }
-  return ids;
+  return results;
 }
 
 export async function drain(store: Batcher, queue: QueueKeys, withDelayed: boolean): Promise<void> {
@@ -83,7 +92,7 @@ export async function clean(
     const isSpared = touchedOn > timestamp || job.lockToken !== undefined || isUpcoming(job);
     return (isFinished || !isSpared) && purge(job);
   });
-  await store.run((draft) => emit(draft, queue, { event: "cleaned", count: ids.length }));
+  await store.move(queue, (draft) => emit(draft, queue, { event: "cleaned", count: ids.length }));
   return ids;
 }
 

@@ -4,14 +4,15 @@ import { isClient } from "@d-engine/coordination/internal";
 import type { BackendFactory, IQueueBackend, WorkerOptions } from "bullmq";
 import { Backend } from "./backend.js";
 import { DEFAULT_PREFIX } from "./queue-keys.js";
-import { batcherOf } from "./store/batcher.js";
+import { Batcher, batcherOf } from "./store/batcher.js";
 
 /** Options for `bullmqBackend`. */
 export interface BullmqBackendOptions {
   /**
    * The time to live of a worker's lease, in milliseconds. If a worker is cut off or blocks its event
-   * loop for this long, its jobs count as stalled and run again.
-   * @defaultValue 10000
+   * loop for this long, its jobs count as stalled and run again, whatever its `lockDuration` is.
+   * @defaultValue 10000 on one machine, where a blocked worker keeps its lease; with `connect` or in a
+   *   cluster, twice the worker's `lockDuration`
    */
   readonly ttlMs?: number;
 }
@@ -19,26 +20,33 @@ export interface BullmqBackendOptions {
 const isTtl = checkOf("a positive integer", (value) => {
   return Number.isSafeInteger(value) && Number(value) >= 1;
 });
-const checkBackend = declareCall("bullmqBackend", {
-  client: isClient,
+const checkClient = declareCall("bullmqBackend", { client: isClient });
+const checkOptions = declareCall("bullmqBackend", {
   options: isOptions<BullmqBackendOptions>({ ttlMs: isTtl }),
 });
 
 /**
  * Returns a backend factory for BullMQ 6 that keeps queues in the engine instead of Redis. BullMQ's
- * `connection` option is ignored. Close workers and queues before the engine.
+ * `connection` option is ignored. With a promise of a client, queues can be created at once, and their
+ * calls wait for it. Closing the engine first lets running jobs finish, as `Queue.work` describes.
  *
  * @example
  * setDefaultBackendFactory(bullmqBackend(engine.client()));
  * new Worker("mails", send, { connection: {} });
  */
 export function bullmqBackend(
-  client: EngineClient,
+  client: EngineClient | PromiseLike<EngineClient>,
   options: BullmqBackendOptions = {},
 ): BackendFactory<IQueueBackend> {
-  checkBackend({ client, options });
-  const store = batcherOf(client);
-  const ttlMs = options?.ttlMs ?? 10_000;
+  checkOptions({ options });
+  const checked = (given: EngineClient): EngineClient => {
+    checkClient({ client: given });
+    return given;
+  };
+  const store = isPromise(client)
+    ? new Batcher(Promise.resolve(client).then(checked))
+    : batcherOf(checked(client));
+  const ttlMs = options?.ttlMs ?? undefined;
   return (
     name,
     given: Partial<WorkerOptions>,
@@ -47,4 +55,8 @@ export function bullmqBackend(
     const qualifiedName = `${given.prefix ?? DEFAULT_PREFIX}:${name}`;
     return new Backend({ store, qualifiedName, options: given, isWorker, ttlMs });
   };
+}
+
+function isPromise(value: unknown): value is PromiseLike<EngineClient> {
+  return typeof Reflect.get(Object(value), "then") === "function";
 }

@@ -1,6 +1,6 @@
-import type { Lease } from "@d-engine/client";
 import { processLabel, processOf } from "@d-engine/coordination/internal";
 import { isEngineError } from "@d-engine/core";
+import type { LeaseShare } from "@d-engine/jobs/internal";
 import type { QueueKeys } from "./queue-keys.js";
 import type { Batcher } from "./store/batcher.js";
 import { readEntries } from "./store/reads.js";
@@ -15,14 +15,14 @@ interface Listed {
 
 /** Lists a worker or an event listener for as long as `lease` lasts. */
 export async function listClient(
-  { client, clock }: Batcher,
+  { clock }: Batcher,
   queue: QueueKeys,
   name: string,
-  lease: Lease,
+  lease: LeaseShare,
 ): Promise<void> {
   const listed: Listed = { name, label: processLabel(), since: clock.wallMs() };
   try {
-    await client.put(queue.clients + lease.id, JSON.stringify(listed), { lease });
+    await lease.put(queue.clients + lease.id, JSON.stringify(listed));
   } catch (error) {
     // There is nothing to list if the lease has already ended.
     if (!isEngineError(error, "LEASE_NOT_FOUND")) throw error;

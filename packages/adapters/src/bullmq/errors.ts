@@ -33,6 +33,22 @@ export const refusals = {
   },
 };
 
+/** Whether the error says that the caller no longer runs the job. */
+export function isLockGone(error: unknown): boolean {
+  return [-1, -2, -3, -6].includes(Reflect.get(Object(error), "code"));
+}
+
+/** A retry would repeat the job's effects and return the same value. */
+export function resultRefused(id: string, cause: EngineError): Error {
+  const message = `the return value of job ${id} cannot be stored: ${cause.message}`;
+  return Object.assign(new Error(message, { cause }), { name: "UnrecoverableError" });
+}
+
+export function dataMissing(id: string): EngineError {
+  const message = `the data of job ${id} is missing; do not delete keys under _coordination/bullmq/`;
+  return new EngineError("INVALID_RESPONSE", message, { outcome: "rejected" });
+}
+
 /** BullMQ does not report an error with this message, and repeats the call unless it is closing. */
 export function connectionClosed(cause?: unknown): Error {
   return new Error("Connection is closed.", { cause });

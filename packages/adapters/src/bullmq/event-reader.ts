@@ -1,5 +1,6 @@
+import { once } from "node:events";
 import type { KeyRecord, Watch } from "@d-engine/client";
-import { isPassing } from "@d-engine/coordination/internal";
+import { isPassing, scopeOf } from "@d-engine/coordination/internal";
 import { EngineError, isEngineError, sleep } from "@d-engine/core";
 import { connectionClosed } from "./errors.js";
 import type { EventFields } from "./events.js";
@@ -36,8 +37,12 @@ export class EventReader {
 
   /** Fixes the revision that the id `$` stands for. */
   start(): Promise<number> {
-    const options = { countOnly: true, consistency: "linearizable" } as const;
-    this.#start ??= this.#store.client.range(this.#queue.meta, options).then(
+    const read = async () => {
+      const options = { countOnly: true, consistency: "linearizable" } as const;
+      if (this.#store.ready !== undefined) await this.#store.ready;
+      return await this.#store.client.range(this.#queue.meta, options);
+    };
+    this.#start ??= read().then(
       ({ revision }) => revision,
       (error: unknown) => {
         this.#start = undefined;
@@ -64,6 +69,8 @@ export class EventReader {
       return entries;
     } catch (error) {
       const hadWatch = await this.#unwatch();
+      // The application may close its engine first. The listener then waits to be closed too.
+      if (!signal.aborted && this.#isEngineClosed(error)) await once(signal, "abort");
       if (signal.aborted) throw connectionClosed();
       if (!hadWatch || !(isPassing(error) || isEngineError(error, "COMPACTED"))) throw error;
       await sleep(this.#store.clock, rewatchDelayMs);
@@ -73,6 +80,11 @@ export class EventReader {
 
   close(): void {
     this.#closing.abort();
+  }
+
+  #isEngineClosed(error: unknown): boolean {
+    if (!isEngineError(error, "CLOSED") || this.#store.ready !== undefined) return false;
+    return scopeOf(this.#store.client)?.stopReason !== undefined;
   }
 
   async #positionOf(id: string): Promise<Position> {

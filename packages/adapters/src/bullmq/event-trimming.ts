@@ -2,10 +2,13 @@ import { isPassing } from "@d-engine/coordination/internal";
 import { isEngineError } from "@d-engine/core";
 import { warn } from "../warn.js";
 import type { QueueKeys } from "./queue-keys.js";
+import { textOf } from "./store/cache.js";
 import { readCounts, readEntries, readJson, type Store } from "./store/reads.js";
 
 const defaultMaxLength = 10_000;
 const eventsBetweenTrimsMin = 100;
+/** What a full store keeps of a queue's events, and how often a client enforces that. */
+const whenFull = { keys: 1_000, bytes: 256 * 1024, everyMs: 1_000 };
 
 /** Deletes old events, keeping at least `maxLength`. Resolves to the number that it deleted. */
 export async function trimEvents(
@@ -42,6 +45,35 @@ export function noteEvents(
   if (state.untilTrim <= 0) void trimInBackground(store, queue, state, maxLength);
 }
 
+/**
+ * Deletes all but the newest events, because the store is full. Events hold copies of results, so they
+ * could keep it full after all jobs are gone. Listeners that keep up get them from a watch anyway.
+ */
+export function shedEvents(store: Store, queue: QueueKeys): void {
+  const state = store.cache.memo(`${queue.events}shed`, () => ({ notBeforeMs: 0 }));
+  const nowMs = store.clock.nowMs();
+  if (nowMs < state.notBeforeMs) return;
+  state.notBeforeMs = nowMs + whenFull.everyMs;
+  const shed = async (): Promise<void> => {
+    const newestFirst = { order: "descending", limit: whenFull.keys } as const;
+    const { entries, more } = await store.client.range({ prefix: queue.events }, newestFirst);
+    let bytes = 0;
+    const over = entries.find(({ value }) => {
+      bytes += value.length;
+      return bytes > whenFull.bytes;
+    });
+    const last = over ?? (more ? entries.at(-1) : undefined);
+    if (last !== undefined)
+      await store.client.deleteRange({ start: queue.events, end: `${textOf(last.key)}\0` });
+  };
+  shed().catch((error: unknown) => onTrimFailed(queue, error));
+}
+
+function onTrimFailed(queue: QueueKeys, error: unknown): void {
+  const isLeftToNextTrim = isPassing(error) || isEngineError(error, "CLOSED");
+  if (!isLeftToNextTrim) warn(`cannot trim the events of ${queue.qualifiedName}`, error);
+}
+
 /** A chunk's key ends with the number of its events. */
 function eventCountOf(key: string): number {
   return Number(key.slice(key.lastIndexOf(".") + 1));
@@ -62,8 +94,7 @@ async function trimInBackground(
     const [keys = 0] = state.isFirst ? await readCounts(store, [{ prefix: queue.events }]) : [];
     if (!state.isFirst || keys > maxLength) await trimEvents(store, queue, maxLength);
   } catch (error) {
-    const isLeftToNextTrim = isPassing(error) || isEngineError(error, "CLOSED");
-    if (!isLeftToNextTrim) warn(`cannot trim the events of ${queue.qualifiedName}`, error);
+    onTrimFailed(queue, error);
   } finally {
     state.isFirst = false;
     state.untilTrim = Math.max(eventsBetweenTrimsMin, maxLength / 4);

@@ -1,6 +1,6 @@
 import type { TxnCondition } from "@d-engine/client";
 import { txnParts } from "@d-engine/client/internal";
-import { noteEvents } from "./event-trimming.js";
+import { noteEvents, shedEvents } from "./event-trimming.js";
 import type { QueueKeys } from "./queue-keys.js";
 import type { Draft } from "./store/draft.js";
 
@@ -22,6 +22,7 @@ const chunkChars = 64 * 1024;
 export function emit(draft: Draft, queue: QueueKeys, fields: Record<string, unknown>): void {
   const flat: string[] = [];
   for (const name in fields) if (fields[name] !== undefined) flat.push(name, String(fields[name]));
+  for (const text of flat) draft.chars += text.length;
   outboxOf(draft, queue).events.push(flat);
   draft.changes += 1;
 }
@@ -74,6 +75,7 @@ function write(draft: Draft, queue: QueueKeys, { events, mayBeDrained, maxLength
   for (const chunk of chunks) draft.putText(newKey(chunk.length), `[${chunk.join(",")}]`);
   const written = { count: events.length, maxLength };
   draft.afterCommit.push(() => noteEvents(draft.attempt.store, queue, written));
+  draft.whenFull.push(() => shedEvents(draft.attempt.store, queue));
   if (!mayBeDrained) return;
   // The store decides, so that jobs which finish at the same time neither conflict nor each leave
   // the event to the other. Conditions see the state before the commit.

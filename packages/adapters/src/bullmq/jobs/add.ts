@@ -1,5 +1,6 @@
 import type { IQueueBackend, JobJson, JobsOptions, ParentKeyOpts } from "bullmq";
 import { refusals } from "../errors.js";
+import { numberOf } from "../numbers.js";
 import { type QueueKeys, sortKey } from "../queue-keys.js";
 import type { Draft } from "../store/draft.js";
 import { addChild, releaseIfDone } from "./children.js";
@@ -25,9 +26,10 @@ export function optsText(opts: JobsOptions): string {
 }
 
 /** Returns the fields of a new job. Throws `INVALID_REQUEST` if it could not be queued. */
-export function fieldsOf(name: string, opts: JobsOptions, timestamp: number): NewJob {
-  const delay = opts.delay ?? 0;
-  const priority = opts.priority ?? 0;
+export function fieldsOf(name: string, opts: JobsOptions, addedAt: number): NewJob {
+  const timestamp = numberOf(addedAt);
+  const delay = numberOf(opts.delay ?? 0);
+  const priority = numberOf(opts.priority ?? 0);
   for (const [what, value] of Object.entries({ delay, priority, timestamp })) sortKey(value, what);
   const deduplicationId = opts.deduplication?.id;
   return { name, opts: optsText(opts), timestamp, delay, priority, deduplicationId };

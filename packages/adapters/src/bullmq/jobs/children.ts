@@ -6,8 +6,15 @@ import { StoredJob } from "./stored-job.js";
 export const CHILD_LISTS = ["processed", "unprocessed", "ignored", "failed"] as const;
 export type ChildList = (typeof CHILD_LISTS)[number];
 
-/** More children than this cannot be removed in one transaction anyway. */
-const listedMax = 10_000;
+/** A larger family cannot be removed in one transaction. */
+export const FAMILY_MAX = 2_000;
+
+export function familyTooLarge({ id }: StoredJob): EngineError {
+  return new EngineError(
+    "INVALID_REQUEST",
+    `the family of job ${id} does not fit in one transaction`,
+  );
+}
 
 function listOf(parent: StoredJob, list: ChildList): string | undefined {
   const { extra } = parent.record;
@@ -44,11 +51,8 @@ export function childrenOf(parent: StoredJob, list: ChildList): StoredJob[] {
   const { draft } = parent;
   const set = listOf(parent, list);
   if (set === undefined) return [];
-  const head = draft.head(set, listedMax);
-  if (head.more) {
-    const what = `job ${parent.id} has more than ${listedMax} children; remove some of them first`;
-    throw new EngineError("INVALID_REQUEST", what);
-  }
+  const head = draft.head(set, FAMILY_MAX);
+  if (head.more) throw familyTooLarge(parent);
   draft.refresh(head.read);
   draft.requireNoNewKeys(head);
   const keys = draft.current(head).map(({ key }) => decodeURIComponent(key.slice(set.length)));

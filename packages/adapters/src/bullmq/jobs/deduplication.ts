@@ -1,4 +1,5 @@
 import type { DeduplicationOptions } from "bullmq";
+import { numberOf } from "../numbers.js";
 import type { QueueKeys } from "../queue-keys.js";
 import type { Draft } from "../store/draft.js";
 import type { NewJob } from "./job-record.js";
@@ -40,7 +41,8 @@ export function deduplicate(
   options: Options,
 ): string | undefined {
   const { draft, queue } = job;
-  const { id, ttl = 0, extend, replace, keepLastIfActive, reschedule } = options;
+  const { id, extend, replace, keepLastIfActive, reschedule } = options;
+  const ttl = numberOf(options.ttl ?? 0);
   const until = ttl > 0 && !keepLastIfActive ? draft.attempt.clock.wallMs() + ttl : undefined;
   const holder = holderOf(draft, queue, id);
   const other = holder && new StoredJob(draft, queue, holder.jobId);

@@ -1,3 +1,5 @@
+import { LEAN_CHARS_MAX } from "@d-engine/jobs/internal";
+import type { Draft } from "../store/draft.js";
 import type { JobRecord } from "./job-record.js";
 
 /** What BullMQ records about a failed attempt. */
@@ -8,8 +10,18 @@ const textCharsMax = 16 * 1024;
 const stacktraceCharsMax = 128 * 1024;
 
 /** Cuts an error's message or stack to the length that is stored. */
-export function shortened(text: string): string {
-  return text.length > textCharsMax ? `${text.slice(0, textCharsMax - 1)}…` : text;
+export function shortened(text: string, charsMax = textCharsMax): string {
+  return text.length > charsMax ? `${text.slice(0, charsMax - 1)}…` : text;
+}
+
+/** Returns what is stored of a failure: only the start of its reason if the store has refused more. */
+export function fitted({ attempt }: Draft, failure: Failure): Failure {
+  const { failedReason } = failure;
+  if (attempt.refusal === undefined || !("stacktrace" in failure)) return failure;
+  return {
+    failedReason: failedReason && shortened(failedReason, LEAN_CHARS_MAX),
+    stacktrace: undefined,
+  };
 }
 
 /** Returns the fields to store. If the stack traces are too long together, drops the oldest. */

@@ -7,6 +7,8 @@ export interface Lock {
   readonly token: string;
   /** When the lock expires unless it is extended, in Unix time. */
   readonly until: number;
+  /** The last part of that time, which counts only while the worker's lease lasts. */
+  readonly graceMs?: number | undefined;
   /** The worker whose lease also ends the lock, unless a `Queue` made the claim. */
   readonly worker?: string | undefined;
 }
@@ -59,13 +61,13 @@ export function parentKeyOf({ parent }: NewJob): string | undefined {
 }
 
 /** Returns a job as BullMQ expects it. Shares no object with the record. */
-export function toJobJson(id: string, record: JobRecord, data: string | undefined): JobJson {
+export function toJobJson(id: string, record: JobRecord, data: string): JobJson {
   const { opts, parent, progress } = record;
   // BullMQ's type requires fields that its own backends leave undefined.
   return {
     id,
     name: record.name,
-    data: data || "{}",
+    data,
     opts: JSON.parse(opts),
     progress: progress === undefined ? 0 : JSON.parse(progress),
     delay: record.delay,

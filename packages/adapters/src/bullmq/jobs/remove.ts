@@ -1,5 +1,12 @@
 import { refusals } from "../errors.js";
-import { CHILD_LISTS, childrenOf, hasChildren, removeChild } from "./children.js";
+import {
+  CHILD_LISTS,
+  childrenOf,
+  FAMILY_MAX,
+  familyTooLarge,
+  hasChildren,
+  removeChild,
+} from "./children.js";
 import { releaseOnRemoval } from "./deduplication.js";
 import { stateOf } from "./job-record.js";
 import type { StoredJob } from "./stored-job.js";
@@ -23,11 +30,15 @@ export function isUpcoming({ draft, queue, id, record: { repeatJobKey } }: Store
 /**
  * Stops the parent from waiting for `child`, and returns whether it was waiting. A parent that has
  * no other child to wait for becomes ready. A `purge` is silent, and takes such a parent with it if
- * both are in the same queue.
+ * both are in the same queue. With `hold`, the parent keeps waiting.
  */
-export function detach(child: StoredJob, mode: "announce" | "purge" = "announce"): boolean {
+export function detach(
+  child: StoredJob,
+  mode: "announce" | "purge" | "hold" = "announce",
+): boolean {
   const { parent } = child;
   if (parent === undefined || !removeChild(parent, "unprocessed", child)) return false;
+  if (mode === "hold") return true;
   if (parent.record.index !== "waiting-children" || hasChildren(parent, "unprocessed")) return true;
   if (mode === "purge" && parent.queue.root === child.queue.root) purge(parent);
   else {
@@ -72,7 +83,7 @@ interface Removal {
 function isLocked(job: StoredJob, withChildren: boolean, seen: Set<string>): boolean {
   if (job.lockToken !== undefined) return true;
   if (!withChildren || seen.has(job.key)) return false;
-  seen.add(job.key);
+  if (seen.add(job.key).size > FAMILY_MAX) throw familyTooLarge(job);
   return childrenOf(job, "unprocessed").some((child) => isLocked(child, true, seen));
 }
 
@@ -84,11 +95,26 @@ function removeChildren(job: StoredJob, removal: Removal): void {
 
 function removeTree(job: StoredJob, removal: Removal): void {
   if (!job.exists || removal.seen.has(job.key)) return;
-  removal.seen.add(job.key);
-  const isSpared = job.lockToken !== undefined || job.record.index === "failed";
-  if (removal.scope === "unprocessed" && isSpared) return;
+  if (removal.seen.add(job.key).size > FAMILY_MAX) throw familyTooLarge(job);
+  if (removal.scope === "unprocessed" && isSpared(job)) return;
   detach(job);
   removeChildren(job, removal);
+  eraseAndAnnounce(job);
+}
+
+/** Whether the removal of unprocessed children leaves this one. */
+export function isSpared(job: StoredJob): boolean {
+  return job.lockToken !== undefined || job.record.index === "failed";
+}
+
+/** Removes one job of a family whose descendants are gone. See `detach` for the mode. */
+export function removeOne(job: StoredJob, mode: "announce" | "hold"): void {
+  if (!job.exists) return;
+  detach(job, mode);
+  eraseAndAnnounce(job);
+}
+
+function eraseAndAnnounce(job: StoredJob): void {
   const state = stateOf(job.record);
   releaseOnRemoval(job);
   job.erase();

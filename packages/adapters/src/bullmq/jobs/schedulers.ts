@@ -1,5 +1,6 @@
 import type { JobsOptions, RepeatableOptions } from "bullmq";
 import { refusals } from "../errors.js";
+import { numberOf } from "../numbers.js";
 import type { QueueKeys } from "../queue-keys.js";
 import { metaOf } from "../queue-meta.js";
 import type { Draft } from "../store/draft.js";
@@ -57,7 +58,8 @@ export function upsertScheduler(
   template: { readonly repeat: RepeatableOptions; readonly data: string; readonly opts: string },
 ): [string, number] {
   const { schedulerId, now } = iteration;
-  const { every = 0, startDate, ...repeat } = template.repeat;
+  const { startDate, ...repeat } = template.repeat;
+  const every = numberOf(repeat.every ?? 0);
   const key = queue.of("scheduler", schedulerId);
   const jobAt = (millis: number) => new StoredJob(draft, queue, iterationId(schedulerId, millis));
   const old = draft.get<SchedulerRecord>(key);
@@ -65,7 +67,7 @@ export function upsertScheduler(
   const isReplaced = oldJob !== undefined && isReplaceable(oldJob);
   if (isReplaced) purge(oldJob);
   let next = iteration.millis;
-  const given = repeat.offset ?? iteration.opts.repeat?.offset ?? 0;
+  const given = numberOf(repeat.offset ?? iteration.opts.repeat?.offset ?? 0);
   let offset = isReplaced ? repeat.offset : given;
   if (every) {
     const previous = Number(old?.fields.every) === every ? old?.next : undefined;

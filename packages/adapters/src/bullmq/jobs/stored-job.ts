@@ -1,9 +1,12 @@
+import { WORKERS } from "@d-engine/jobs/internal";
 import { refusals } from "../errors.js";
 import { emit, wake } from "../events.js";
+import { numberOf } from "../numbers.js";
 import { escaped, type Index, QueueKeys, sortKey, splitLast } from "../queue-keys.js";
 import { metaOf } from "../queue-meta.js";
 import { endOf } from "../store/cache.js";
 import type { Draft } from "../store/draft.js";
+import { checkAtCommit } from "./check-job.js";
 import type { JobRecord } from "./job-record.js";
 
 const digits = "0123456789abcdefghijklmnopqrstuvwxyz";
@@ -50,7 +53,15 @@ export class StoredJob {
   /** The token of the job's lock, unless that has expired. */
   get lockToken(): string | undefined {
     const { lock } = this.record;
-    return lock && lock.until > this.draft.attempt.clock.wallMs() ? lock.token : undefined;
+    const leftMs = (lock?.until ?? 0) - this.draft.attempt.clock.wallMs();
+    if (lock === undefined || leftMs <= 0) return undefined;
+    return leftMs > (lock.graceMs ?? 0) || !this.isOrphan ? lock.token : undefined;
+  }
+
+  /** Whether the job is locked by a worker whose lease has ended. */
+  get isOrphan(): boolean {
+    const worker = this.record.lock?.worker;
+    return worker !== undefined && !this.draft.has(this.queue.root + WORKERS + worker);
   }
 
   /** Whether `key` is the job's key in its index. */
@@ -67,6 +78,7 @@ export class StoredJob {
 
   update(fields: Partial<JobRecord>): void {
     this.draft.put(this.key, { ...this.record, ...fields });
+    checkAtCommit(this);
   }
 
   emit(event: string, fields?: Record<string, unknown>): void {
@@ -102,7 +114,8 @@ export class StoredJob {
   }
 
   /** Delays the job until `delay` ms after `timestamp`, and announces that. */
-  delay(timestamp: number, delay: number): void {
+  delay(timestamp: number, given: number): void {
+    const delay = numberOf(given);
     sortKey(delay, "delay");
     const dueAt = timestamp + Math.max(0, delay);
     this.moveTo("delayed", sortKey(dueAt, "timestamp") + this.draft.newOrder(), { delay });

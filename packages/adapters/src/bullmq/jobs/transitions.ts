@@ -1,10 +1,12 @@
+import { isFull } from "@d-engine/client/internal";
+import { LEAN_CHARS_MAX } from "@d-engine/jobs/internal";
 import type { RetryOptions } from "bullmq";
-import { refusals } from "../errors.js";
+import { refusals, resultRefused } from "../errors.js";
 import { rateWindowOf } from "../queue-meta.js";
 import { create } from "./add.js";
 import { hasChild, hasChildren, reportCompletion, reportFailure, reportRetry } from "./children.js";
 import { releaseOnFinish } from "./deduplication.js";
-import type { Failure } from "./failure.js";
+import { type Failure, fitted, shortened } from "./failure.js";
 import { nextId } from "./job-ids.js";
 import { detach, expire } from "./remove.js";
 import { StoredJob } from "./stored-job.js";
@@ -36,6 +38,20 @@ function checkActive(job: StoredJob, token: string, command: string): void {
 
 function oneMoreAttempt({ record }: StoredJob): { attemptsMade: number } {
   return { attemptsMade: (record.attemptsMade ?? 0) + 1 };
+}
+
+/** Returns as much of an ending as the store can take, if it has refused the whole. */
+export function fittedFinish({ draft, id }: StoredJob, how: Finish): Finish {
+  const { refusal } = draft.attempt;
+  if (refusal === undefined) return how;
+  if (how.state === "failed") {
+    const outcome = shortened(how.outcome, LEAN_CHARS_MAX);
+    return { ...how, outcome, failure: fitted(draft, how.failure) };
+  }
+  if (how.outcome.length <= LEAN_CHARS_MAX) return how;
+  if (!isFull(refusal)) throw resultRefused(id, refusal);
+  const failedReason = "the return value was not stored, because the store was full";
+  return { ...how, outcome: "null", failure: { failedReason } };
 }
 
 export function finish(job: StoredJob, how: Finish): void {
@@ -74,7 +90,7 @@ export function postpone(
   how: { token: string; now: number; delay: number; isAttempt: boolean; failure: Failure },
 ): void {
   checkActive(job, how.token, "moveToDelayed");
-  job.update({ ...how.failure, ...(how.isAttempt && oneMoreAttempt(job)) });
+  job.update({ ...fitted(job.draft, how.failure), ...(how.isAttempt && oneMoreAttempt(job)) });
   job.delay(how.now, how.delay);
 }
 
@@ -84,7 +100,7 @@ export function retry(
   how: { token: string; lifo: boolean; failure: Failure },
 ): void {
   checkActive(job, how.token, "retryJob");
-  job.update({ ...how.failure, ...oneMoreAttempt(job) });
+  job.update({ ...fitted(job.draft, how.failure), ...oneMoreAttempt(job) });
   job.makeReady({ isFirst: how.lifo && !job.record.priority });
   job.emit("waiting", { prev: "active" });
 }
@@ -176,6 +192,14 @@ export function leaveParent(job: StoredJob, parentKey: string | undefined): bool
 export function extendLock(job: StoredJob, token: string, durationMs: number): boolean {
   const { lock } = job.record;
   if (lock === undefined || job.lockToken !== token) return false;
-  job.update({ lock: { ...lock, until: job.draft.attempt.clock.wallMs() + durationMs } });
+  const until = job.draft.attempt.clock.wallMs() + durationMs + (lock.graceMs ?? 0);
+  job.update({ lock: { ...lock, until } });
   return true;
+}
+
+/** Lets the lock of a job that its worker has dropped expire when it would on Redis. */
+export function endGrace(job: StoredJob, token: string): void {
+  const { lock } = job.record;
+  if (lock?.token !== token || lock.graceMs === undefined) return;
+  job.update({ lock: { ...lock, until: lock.until - lock.graceMs, graceMs: undefined } });
 }

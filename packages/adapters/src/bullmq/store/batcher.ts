@@ -1,7 +1,9 @@
 import type { EngineClient } from "@d-engine/client";
-import { AbstractKvClient } from "@d-engine/client/internal";
-import { isPassing, spread } from "@d-engine/coordination/internal";
-import { type Clock, EngineError, isEngineError, sleep } from "@d-engine/core";
+import { AbstractKvClient, isFull, systemClock } from "@d-engine/client/internal";
+import { internalsOf, isPassing, runningOn, spread } from "@d-engine/coordination/internal";
+import { type Clock, EngineError, invariant, isEngineError, sleep } from "@d-engine/core";
+import { usingReserve } from "@d-engine/jobs/internal";
+import type { QueueKeys } from "../queue-keys.js";
 import { Cache, type Read, rangeOf } from "./cache.js";
 import { commit } from "./commit.js";
 import { type Attempt, Draft } from "./draft.js";
@@ -13,6 +15,10 @@ interface Pending {
   readonly operation: Operation<unknown>;
   readonly resolve: (result: unknown) => void;
   readonly reject: (error: unknown) => void;
+  /** Set if the operation may use the job reserve of a full store. */
+  readonly reserveOf: QueueKeys | undefined;
+  /** Why the store has refused the operation, if it now runs with the reserve. */
+  refusal?: EngineError;
   /** Settles the call with the outcome of the last run. */
   settle?: () => void;
 }
@@ -24,6 +30,8 @@ const parallelReadsMax = 256;
 /** Removing a flow takes a few rounds of reads for each of its levels. */
 const loadsMax = 2_000;
 const retryForMs = 30_000;
+/** A blocked event loop may use up that time, and time out the reads of one attempt. */
+const attemptsMin = 3;
 const retryDelayMsMax = 250;
 /** Jobs are queued by revision, so one that was seen longer ago than this is read again. */
 const revisionAgeMsMax = 50;
@@ -33,39 +41,78 @@ const revisionAgeMsMax = 50;
  * arrive while a commit is in flight share the next transaction.
  */
 export class Batcher {
-  readonly client: EngineClient;
-  readonly clock: Clock;
+  clock: Clock = systemClock;
   readonly cache = new Cache();
+  /** Resolves once there is a client, or rejects if there will be none. Unset from then on. */
+  ready: Promise<void> | undefined;
   readonly #pending: Pending[] = [];
+  #client: EngineClient | undefined;
   #last: Promise<unknown> | undefined;
   #isRunning = false;
   #round = 0;
 
-  constructor(client: EngineClient) {
-    this.client = client;
-    this.clock = AbstractKvClient.clockOf(client);
+  constructor(client: EngineClient | Promise<EngineClient>) {
+    const connect = (given: EngineClient): void => {
+      this.#client = given;
+      this.clock = AbstractKvClient.clockOf(given);
+      this.ready = undefined;
+    };
+    if (client instanceof Promise) this.ready = client.then(connect);
+    else connect(client);
+    // Every call reports the failure.
+    this.ready?.catch(() => undefined);
+  }
+
+  /** Await `ready` first. */
+  get client(): EngineClient {
+    invariant(this.#client !== undefined, "the BullMQ backend was used before it had a client");
+    return this.#client;
   }
 
   /** Resolves to the result of `operation` once the store has confirmed it. */
   run<T>(operation: Operation<T>): Promise<T> {
+    return this.#submit(operation, undefined);
+  }
+
+  /**
+   * Like `run`, for an operation that moves or removes jobs of `queue`. If the store refuses it, it runs
+   * again with `attempt.refusal` set and must then write little, for which a full store has a reserve.
+   */
+  move<T>(queue: QueueKeys, operation: Operation<T>): Promise<T> {
+    return this.#submit(operation, queue);
+  }
+
+  #submit<T>(operation: Operation<T>, reserveOf: QueueKeys | undefined): Promise<T> {
     if (this.#pending.length >= pendingMax) {
       const message = `${pendingMax} BullMQ operations are already waiting; await some first`;
       return Promise.reject(new EngineError("RATE_LIMITED", message));
     }
     const result = new Promise((resolve, reject) => {
-      this.#pending.push({ operation, resolve, reject });
+      this.#pending.push({ operation, resolve, reject, reserveOf });
     });
     this.#last = result;
     if (!this.#isRunning) {
       this.#isRunning = true;
-      queueMicrotask(() => void this.#drain());
+      queueMicrotask(() => void this.#start());
     }
     return result as Promise<T>;
   }
 
   /** Resolves when the operations submitted so far have ended. Their callers get any errors. */
   async settled(): Promise<void> {
+    if (this.ready !== undefined) await this.ready;
     if (this.#pending.length > 0) await Promise.allSettled([this.#last]);
+  }
+
+  async #start(): Promise<void> {
+    try {
+      if (this.ready !== undefined) await this.ready;
+    } catch (error) {
+      for (const { reject } of this.#pending.splice(0)) reject(error);
+      this.#isRunning = false;
+      return;
+    }
+    await runningOn(this.client, () => this.#drain());
   }
 
   async #drain(): Promise<void> {
@@ -82,6 +129,12 @@ export class Batcher {
           suspects = batch.length;
           continue;
         }
+        const first = batch[0]!;
+        if (first.reserveOf !== undefined && first.refusal === undefined && isAboutSize(error)) {
+          first.refusal = error;
+          suspects += 1;
+          continue;
+        }
         for (const { reject } of batch) reject(error);
       }
       this.#pending.splice(0, batch.length);
@@ -96,21 +149,27 @@ export class Batcher {
   /** May shorten `batch`. The operations that it drops stay pending. */
   async #commitWithRetries(batch: Pending[]): Promise<void> {
     const { cache, clock } = this;
-    const deadlineMs = clock.nowMs() + retryForMs;
+    const { standby } = internalsOf(this.client);
+    // Time in which the host is starting or busy does not count.
+    const servedMs = () => clock.nowMs() - (standby?.pausedMs ?? 0);
+    const deadlineMs = servedMs() + retryForMs;
+    const { refusal, reserveOf } = batch[0]!;
+    const reserve = refusal && reserveOf && usingReserve(reserveOf.root);
     let stale: Read[] = [];
     for (let conflicts = 0; ; conflicts++) {
       let failure: unknown;
       try {
-        const attempt = { store: this, cache, clock, conflicts, round: ++this.#round };
+        const attempt = { store: this, cache, clock, conflicts, refusal, round: ++this.#round };
         await this.#load(stale);
         const draft = await this.#prepare(batch, attempt);
-        if (isSnapshotRead(draft) || (await commit(this.client, draft))) return;
+        if (isSnapshotRead(draft) || (await commit(this.client, draft, reserve))) return;
         stale = readsOf(draft);
       } catch (error) {
         if (!isPassing(error) || isRefusal(error) || mayHaveCommitted(error)) throw error;
         failure = error;
       }
-      if (clock.nowMs() >= deadlineMs) throw failure ?? tooManyConflicts(conflicts + 1);
+      if (servedMs() >= deadlineMs && conflicts + 1 >= attemptsMin)
+        throw failure ?? tooManyConflicts(conflicts + 1);
       // The first conflict usually means only that the cache was out of date.
       if (conflicts === 0) continue;
       await sleep(clock, Math.min(retryDelayMsMax, 2 ** conflicts) * spread(clock.nowMs()));
@@ -185,7 +244,11 @@ function isSnapshotRead({ changes, used, attempt }: Draft): boolean {
 /** Whether the store refused the request for its contents. */
 function isRefusal(error: unknown): boolean {
   if (!isEngineError(error) || error.outcome !== "rejected") return false;
-  return error.code === "DISK_FULL" || !isPassing(error);
+  return isFull(error) || !isPassing(error);
+}
+
+function isAboutSize(error: unknown): error is EngineError {
+  return isFull(error) || (isEngineError(error, "INVALID_REQUEST") && error.outcome === "rejected");
 }
 
 function mayHaveCommitted(error: unknown): boolean {

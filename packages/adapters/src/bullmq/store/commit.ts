@@ -1,11 +1,15 @@
-import type { EngineClient, KeyRange, TxnResult, TxnStep } from "@d-engine/client";
-import { txnParts } from "@d-engine/client/internal";
+import type { EngineClient, KeyRange, TxnCondition, TxnResult, TxnStep } from "@d-engine/client";
+import { hasEntries, isFull, txnParts } from "@d-engine/client/internal";
 import { sessionOf } from "@d-engine/jobs/internal";
 import { nameOf, rangeOf, textOf } from "./cache.js";
 import type { Draft, Write } from "./draft.js";
 
 /** Commits a draft exactly once and updates the cache. Resolves to `false` after a conflict. */
-export async function commit(client: EngineClient, draft: Draft): Promise<boolean> {
+export async function commit(
+  client: EngineClient,
+  draft: Draft,
+  reserve: TxnCondition | undefined,
+): Promise<boolean> {
   for (const hook of draft.beforeCommit) hook();
   const steps: TxnStep[] = draft.fetches.map(({ key }) => ({ kind: "range", keys: key }));
   for (const [key, write] of draft.writes) steps.push(stepOf(key, write));
@@ -14,8 +18,14 @@ export async function commit(client: EngineClient, draft: Draft): Promise<boolea
     const { keys, shape } = rangeOf(read);
     steps.push({ kind: "range", keys, ...shape });
   }
-  const parts = txnParts(draft.conditions, steps);
-  const result = await sessionOf(client).use((session) => session.txn().of(parts).commit());
+  const parts = txnParts(reserve ? [...draft.conditions, reserve] : draft.conditions, steps);
+  let result: TxnResult;
+  try {
+    result = await sessionOf(client).use((session) => session.txn().of(parts).commit());
+  } catch (error) {
+    if (isFull(error)) for (const hook of draft.whenFull) hook();
+    throw error;
+  }
   if (!result.succeeded) return false;
   draft.revision = result.revision;
   learn(draft, result);
@@ -36,7 +46,9 @@ function learn(draft: Draft, { results, revision }: TxnResult): void {
   const rangeAt = (at: number) => results[at] as KeyRange;
   cache.noteContact(revision, readMs);
   draft.fetches.forEach((fetched, at) => {
+    if (!hasEntries(rangeAt(at))) return;
     const [entry] = rangeAt(at).entries;
+    fetched.isRead = true;
     fetched.text = entry && textOf(entry.value);
   });
   for (const [key, write] of draft.writes) {
@@ -62,7 +74,9 @@ function learn(draft: Draft, { results, revision }: TxnResult): void {
   learnSets(draft);
   let at = results.length - draft.prefetches.size;
   for (const read of draft.prefetches.values()) {
-    cache.learn(read, { ...rangeAt(at++), revision }, readMs, 0);
+    const range = rangeAt(at++);
+    if (hasEntries(range)) cache.learn(read, { ...range, revision }, readMs, 0);
+    else cache.forget(nameOf(read));
   }
 }
 

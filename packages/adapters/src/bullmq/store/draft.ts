@@ -1,5 +1,5 @@
 import type { TxnCondition, TxnStep } from "@d-engine/client";
-import type { Clock } from "@d-engine/core";
+import type { Clock, EngineError } from "@d-engine/core";
 import { newOrder } from "@d-engine/jobs/internal";
 import { type Cache, type Entry, endOf, type Fact, nameOf, type Read } from "./cache.js";
 import type { Store } from "./reads.js";
@@ -15,9 +15,11 @@ export interface SetChanges {
   readonly added: Map<string, string>;
 }
 
-/** A value that is available once the draft has been committed. */
+/** A value that the commit of a draft reads. */
 export interface Fetched {
   readonly key: string;
+  /** False if the commit's response had no room for the value. */
+  isRead: boolean;
   text: string | undefined;
 }
 
@@ -30,6 +32,8 @@ export interface Attempt {
   readonly round: number;
   /** How often the batch has conflicted so far. */
   readonly conflicts: number;
+  /** Why the store has refused the operation before. See `Batcher.move`. */
+  readonly refusal: EngineError | undefined;
 }
 
 const nothing = { entries: [], count: 0, more: false, modRevision: 0, revision: 0, readMs: 0 };
@@ -52,6 +56,8 @@ export class Draft {
   readonly fetches: Fetched[] = [];
   readonly beforeCommit: (() => void)[] = [];
   readonly afterCommit: (() => void)[] = [];
+  /** Called if the store is too full for the commit. */
+  readonly whenFull: (() => void)[] = [];
   /** The revision of the commit, once that has succeeded. */
   revision = 0;
   /** The number of changes so far, and the length of the text that they write. */
@@ -135,8 +141,8 @@ export class Draft {
 
   /** Reads a key as part of the commit, which needs neither the cache nor a condition. */
   readAtCommit(key: string): Fetched {
-    const fetched = { key, text: this.writes.get(key)?.text };
-    if (!this.writes.has(key)) this.fetches.push(fetched);
+    const fetched = { key, isRead: this.writes.has(key), text: this.writes.get(key)?.text };
+    if (!fetched.isRead) this.fetches.push(fetched);
     return fetched;
   }
 

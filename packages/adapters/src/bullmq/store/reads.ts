@@ -1,12 +1,15 @@
 import type { EngineClient, KeyRange, KeySelection, RangeOptions, TxnStep } from "@d-engine/client";
+import type { Clock } from "@d-engine/core";
+import { numberOf } from "../numbers.js";
 import { type Cache, type Entry, entriesOf, textOf } from "./cache.js";
 
 // Reads that bypass the cache. Each first waits for the writes that its client has submitted.
 
 export interface Store {
   readonly client: EngineClient;
+  readonly clock: Clock;
   readonly cache: Cache;
-  /** Resolves when the operations submitted so far have ended. */
+  /** Resolves when there is a client, and the operations submitted so far have ended. */
   settled(): Promise<void>;
 }
 
@@ -49,8 +52,9 @@ export async function readEntries(
 export async function readSlice(
   store: Store,
   keys: KeySelection,
-  { start, end, asc }: { start: number; end: number; asc: boolean },
+  { asc, ...indexes }: { start: number; end: number; asc: boolean },
 ): Promise<Entry[]> {
+  const [start, end] = [numberOf(indexes.start), numberOf(indexes.end)];
   const isFromFront = start >= 0 && end >= 0;
   const order = asc ? "ascending" : "descending";
   const entries = await readEntries(store, keys, { order, ...(isFromFront && { limit: end + 1 }) });
@@ -59,7 +63,7 @@ export async function readSlice(
 
 /** Slices as Redis does: `end` is included, and negative indexes count from the back. */
 export function slice<T>(items: readonly T[], start: number, end: number): T[] {
-  return items.slice(start, end === -1 ? undefined : Number(end) + 1);
+  return items.slice(start, Number(end) === -1 ? undefined : Number(end) + 1);
 }
 
 /** Counts the keys of several ranges at one revision. */

@@ -1,3 +1,4 @@
+import { invariant } from "@d-engine/core";
 import { type Membership, numberAt } from "@d-engine/jobs/internal";
 import type { WorkerOptions } from "bullmq";
 import type { JobRecord } from "../jobs/job-record.js";
@@ -7,6 +8,7 @@ import { type QueueKeys, sortKey } from "../queue-keys.js";
 import { isMaxed, metaOf, rateDelayOf, rateWindowOf } from "../queue-meta.js";
 import type { Draft, Fetched } from "../store/draft.js";
 import type { Demand, JobPicker } from "./job-picker.js";
+import type { LockTerms } from "./lock-terms.js";
 
 /** The outcome of asking for the next job. */
 export type Claim =
@@ -32,16 +34,16 @@ export interface Claimant {
   readonly picker: JobPicker;
   readonly demand: Demand;
   readonly options: Partial<WorkerOptions>;
+  readonly terms: LockTerms;
   readonly membership: Membership | undefined;
   readonly token: string;
   readonly now: number;
 }
 
 const promotedMax = 256;
-const defaultLockMs = 30_000;
 
 export function claim(draft: Draft, claimant: Claimant): Claim {
-  const { queue, picker, options, membership, token, now } = claimant;
+  const { queue, picker, options, terms, membership, token, now } = claimant;
   const meta = metaOf(draft, queue);
   promoteDue(draft, queue, now);
   const max = Number(meta.max ?? options.limiter?.max);
@@ -62,9 +64,12 @@ export function claim(draft: Draft, claimant: Claimant): Claim {
     const { count, until } = rateWindowOf(draft, queue) ?? { count: 0, until: wallMs + duration };
     draft.put(queue.limiter, { count: count + 1, until });
   }
-  const until = wallMs + (options.lockDuration ?? defaultLockMs);
+  const isReady = job.record.index === "ready" || draft.missing.size > 0;
+  invariant(isReady, `job ${job.jobKey} is claimed, but is not ready`);
+  const graceMs = (membership && terms.graceMs) || undefined;
+  const until = wallMs + terms.lockMs + (graceMs ?? 0);
   job.moveTo("active", draft.newOrder(), {
-    lock: token === NO_TOKEN ? undefined : { token, until, worker: membership?.id },
+    lock: token === NO_TOKEN ? undefined : { token, until, graceMs, worker: membership?.id },
     processedOn: now,
     attemptsStarted: (job.record.attemptsStarted ?? 0) + 1,
     ...(options.name && { processedBy: options.name }),

@@ -1,14 +1,19 @@
-import { isPassing } from "@d-engine/coordination/internal";
-import { EngineError, type Timer } from "@d-engine/core";
+import { RELEASE_TIMEOUT_MS } from "@d-engine/client/internal";
+import { isPassing, scopeOf, settlesWithin } from "@d-engine/coordination/internal";
+import { EngineError, isEngineError, type Timer } from "@d-engine/core";
 import { HEAD_START_MS, Presence } from "@d-engine/jobs/internal";
 import type { WorkerOptions } from "bullmq";
 import { listClient } from "../clients.js";
-import { connectionClosed } from "../errors.js";
+import { connectionClosed, isLockGone } from "../errors.js";
+import { StoredJob } from "../jobs/stored-job.js";
+import { endGrace, giveBack } from "../jobs/transitions.js";
 import type { QueueKeys } from "../queue-keys.js";
 import type { Batcher } from "../store/batcher.js";
 import type { Draft } from "../store/draft.js";
 import { type Claim, claim } from "./claim.js";
+import { type HeldJob, HeldJobs } from "./held-jobs.js";
 import { JobPicker } from "./job-picker.js";
+import { type LockTerms, lockTermsOf } from "./lock-terms.js";
 import { recoverStalled } from "./stalled.js";
 
 export interface ConsumerSetup {
@@ -17,14 +22,18 @@ export interface ConsumerSetup {
   readonly options: Partial<WorkerOptions>;
   /** The name under which a worker is listed. Other backends claim without registering. */
   readonly workerName: string | undefined;
-  readonly ttlMs: number;
+  /** The backend's option, if the application has set it. */
+  readonly ttlMs: number | undefined;
   readonly onError: (error: unknown) => void;
+  /** Called when a closing engine has seen the worker's last job end. It waits for the result. */
+  readonly onDrained: () => Promise<void>;
 }
 
 /** Claims a job as part of an operation, unless that is not wanted. */
 export type ClaimNext = () => Claim | undefined;
 
 const later: Claim = { kind: "later" };
+const stopped: Claim = { kind: "idle", isBlocked: true, dueAt: undefined };
 const joinTimeoutMs = 30_000;
 /** BullMQ asks again at once after an error, so a failed claim takes at least this long. */
 const failureDelayMs = 1_000;
@@ -39,7 +48,12 @@ export class Consumer {
   readonly #setup: ConsumerSetup;
   readonly #picker: JobPicker;
   readonly #sleepers = new Set<() => void>();
+  readonly #held: HeldJobs;
+  #terms: LockTerms | undefined;
   #presence: Presence | undefined;
+  #forgetEngine: (() => void) | undefined;
+  /** Whether the engine is closing or closed. BullMQ's worker then idles until it is closed too. */
+  #isStopping = false;
   #listed: Promise<void> | undefined;
   #failure: unknown;
   #isClosed = false;
@@ -60,6 +74,9 @@ export class Consumer {
   constructor(setup: ConsumerSetup) {
     this.#setup = setup;
     this.#picker = new JobPicker(setup.queue);
+    this.#held = new HeldJobs(setup.store, ({ id, token }) => {
+      this.#change(id, (job) => endGrace(job, token)).catch(this.#report);
+    });
   }
 
   get rank(): number {
@@ -74,10 +91,11 @@ export class Consumer {
   /** Registers a worker, and resolves when it may claim jobs. */
   async join(): Promise<void> {
     const { store, workerName } = this.#setup;
-    if (workerName === undefined || this.#isClosed) return;
+    if (store.ready !== undefined) await store.ready;
+    if (workerName === undefined || this.#isClosed || this.#isStopping) return;
     const presence = this.#presence ?? this.#register(workerName);
     const deadlineMs = store.clock.nowMs() + joinTimeoutMs;
-    while (presence.membership === undefined && !this.#isClosed) {
+    while (presence.membership === undefined && !this.#isClosed && !this.#isStopping) {
       if (this.#failure !== undefined) throw this.#failure;
       const leftMs = deadlineMs - store.clock.nowMs();
       if (leftMs <= 0) {
@@ -98,6 +116,7 @@ export class Consumer {
     try {
       for (let yields = 0; ; yields++) {
         await this.join();
+        if (this.#isStopping) return stopped;
         const wakes = this.#wakes;
         const result = (await this.run(token, true, (_, claimNext) => claimNext())) ?? later;
         if (result.kind !== "later") return result;
@@ -116,25 +135,61 @@ export class Consumer {
     wantsNext: boolean,
     operation: (draft: Draft, claimNext: ClaimNext) => Claim | undefined,
   ): Promise<Claim | undefined> {
-    const { store } = this.#setup;
-    if (!wantsNext) return await store.run((draft) => operation(draft, () => undefined));
+    const { store, queue } = this.#setup;
+    if (!wantsNext) return await store.move(queue, (draft) => operation(draft, () => undefined));
     const now = Date.now();
     const wakes = this.#wakes;
     this.#idle = undefined;
     this.#claims += 1;
+    let result: Claim | undefined;
     try {
-      const result = await store.run((draft) => {
-        return operation(draft, () => this.#claim(draft, token, now));
+      await store.move(queue, (draft) => {
+        result = undefined;
+        result = operation(draft, () => this.#claim(draft, token, now));
       });
       this.#idle = result?.kind === "idle" && wakes === this.#wakes ? result : undefined;
+      if (result?.kind === "job") this.#hold(result, token, this.#lockTerms.lockMs);
       return result;
+    } catch (error) {
+      // The claim may have been applied, but BullMQ will never run the job.
+      const isInDoubt = isEngineError(error) && error.outcome === "unknown";
+      if (isInDoubt && result?.kind === "job") this.#hold(result, token, 0);
+      throw error;
     } finally {
       this.#claims -= 1;
+      if (this.#isStopping) this.#held.onEmpty?.();
+    }
+  }
+
+  /** The job with this id, if this worker is running it. */
+  held(id: string | undefined): HeldJob | undefined {
+    return this.#held.get(String(id));
+  }
+
+  /** Makes a call that may end a running job. `hasEnded` says whether it did. */
+  async ending<T>(
+    id: string | undefined,
+    call: () => Promise<T>,
+    hasEnded: (result: T) => boolean = () => true,
+  ): Promise<T> {
+    const job = this.held(id);
+    if (job === undefined) return await call();
+    job.calls += 1;
+    try {
+      const result = await call();
+      if (hasEnded(result)) this.#held.delete(job);
+      return result;
+    } catch (error) {
+      if (isLockGone(error)) this.#held.delete(job);
+      throw error;
+    } finally {
+      job.calls -= 1;
     }
   }
 
   /** Waits until a job may be available. Resolves to `false` after `timeoutMs`. */
   async wait(timeoutMs: number): Promise<boolean> {
+    while (this.#isStopping && !this.#isInterrupted) await this.#sleep(undefined);
     const wakes = this.#wakes;
     const waitMs = Math.min(timeoutMs, this.#idleForMs());
     if (waitMs > 0 && !this.#isInterrupted) await this.#sleep(waitMs);
@@ -159,19 +214,66 @@ export class Consumer {
 
   async close(): Promise<void> {
     this.#isClosed = true;
-    this.#recoveryTimer?.cancel();
+    this.#forgetEngine?.();
+    this.#held.close();
     this.interrupt(true);
+    await this.#leave();
+  }
+
+  async #leave(): Promise<void> {
+    this.#recoveryTimer?.cancel();
     await this.#recovery;
     await this.#presence?.close();
+  }
+
+  /** Lets the running jobs finish while the engine closes, and hands back those that take too long. */
+  async #stop(timeoutMs: number): Promise<void> {
+    const { store, onDrained } = this.#setup;
+    this.#isStopping = true;
+    this.#wake();
+    const drained = new Promise<void>((resolve) => {
+      this.#held.onEmpty = () => {
+        if (this.#claims === 0 && this.#held.all.length === 0) resolve();
+      };
+    });
+    this.#held.onEmpty?.();
+    const drainMs = Math.max(timeoutMs / 2, timeoutMs - RELEASE_TIMEOUT_MS);
+    if (!(await settlesWithin(store.clock, drained, drainMs))) {
+      // Each job goes before those already returned. One that stays active is recovered as stalled.
+      const jobs = this.#held.all.reverse();
+      await Promise.allSettled(
+        jobs.map(({ id, token }) => this.#change(id, (job) => giveBack(job, token))),
+      );
+    }
+    this.#held.close();
+    await onDrained();
+    await this.#leave();
+  }
+
+  get #lockTerms(): LockTerms {
+    const { store, options, ttlMs } = this.#setup;
+    this.#terms ??= lockTermsOf(store.client, options, ttlMs);
+    return this.#terms;
+  }
+
+  #hold({ id, data }: Claim & { kind: "job" }, token: string, leftMs: number): void {
+    if (this.#presence === undefined || this.#isClosed) return;
+    this.#held.add({ id, token, chars: data.text?.length ?? 0, leftMs, calls: 0 });
+  }
+
+  #change<T>(id: string, operation: (job: StoredJob) => T): Promise<T> {
+    const { store, queue } = this.#setup;
+    return store.move(queue, (draft) => operation(new StoredJob(draft, queue, id)));
   }
 
   #claim(draft: Draft, token: string, now: number): Claim {
     const { queue, options, workerName } = this.#setup;
     const { membership, rank = 0, workers = 1 } = this.#presence ?? {};
     if (workerName !== undefined && membership === undefined) return later;
-    if (draft.attempt.conflicts > conflictsWithClaimsMax) return later;
+    if (this.#isStopping || draft.attempt.conflicts > conflictsWithClaimsMax) return later;
     const demand = { rank, workers, claims: this.#claims, wakeRevision: this.#wakeRevision };
-    return claim(draft, { queue, picker: this.#picker, demand, options, membership, token, now });
+    const [picker, terms] = [this.#picker, this.#lockTerms];
+    return claim(draft, { queue, picker, demand, options, terms, membership, token, now });
   }
 
   /** How long the queue is known to have no job for this worker, unless it is woken. */
@@ -182,11 +284,16 @@ export class Consumer {
   }
 
   #register(name: string): Presence {
-    const { store, queue, ttlMs, onError } = this.#setup;
+    const { store, queue } = this.#setup;
+    const scope = scopeOf(store.client);
+    if (scope?.stopReason !== undefined) throw scope.stopReason;
+    this.#forgetEngine = scope?.onStop((_, timeoutMs) => {
+      void scope.running(() => this.#stop(timeoutMs));
+    });
     const presence: Presence = new Presence({
       client: store.client,
       prefix: queue.root,
-      ttlMs,
+      terms: this.#lockTerms.lease,
       onJoined: () => {
         const { lease } = presence.membership ?? {};
         this.#listed = lease && listClient(store, queue, name, lease).catch(this.#report);
@@ -200,7 +307,7 @@ export class Consumer {
         this.#wake();
       },
       onFailure: (error) => {
-        if (this.#failure === undefined && !this.#isClosed) onError(error);
+        if (this.#failure === undefined) this.#report(error);
         this.#failure ??= error;
         void presence.close();
         this.#wake();
@@ -211,7 +318,7 @@ export class Consumer {
   }
 
   readonly #report = (error: unknown): void => {
-    if (!this.#isClosed) this.#setup.onError(error);
+    if (!this.#isClosed && !this.#isStopping) this.#setup.onError(error);
   };
 
   #recoverSoon(): void {
@@ -232,7 +339,7 @@ export class Consumer {
     this.#isRecoveryQueued = true;
     const recovery = this.#recovery.then(async () => {
       this.#isRecoveryQueued = false;
-      if (this.#isClosed) return;
+      if (this.#isClosed || this.#isStopping) return;
       const isAlive = (worker: string) => this.#presence?.has(worker) ?? false;
       const stallsMax = options.maxStalledCount ?? 1;
       const ids = await recoverStalled(store, queue, { stallsMax, isAlive });
@@ -248,18 +355,16 @@ export class Consumer {
     for (const end of this.#sleepers) end();
   }
 
-  /** Waits for the next wake-up, at most `ms`, and keeps the process alive meanwhile. */
-  #sleep(ms: number): Promise<void> {
+  /** Waits for the next wake-up. With a limit, it keeps the process alive meanwhile. */
+  #sleep(ms: number | undefined): Promise<void> {
     const { clock } = this.#setup.store;
     return new Promise((resolve) => {
       const end = (): void => {
         this.#sleepers.delete(end);
-        timer.cancel();
-        keepAlive?.cancel();
+        for (const timer of timers) timer?.cancel();
         resolve();
       };
-      const timer = clock.setTimer(ms, end);
-      const keepAlive = clock.keepProcess?.();
+      const timers = ms === undefined ? [] : [clock.setTimer(ms, end), clock.keepProcess?.()];
       this.#sleepers.add(end);
     });
   }

@@ -1,10 +1,13 @@
 import type { Timer } from "@d-engine/core";
+import type { KeepJobs } from "bullmq";
 import { changeEach } from "../bulk.js";
 import { expire } from "../jobs/remove.js";
+import { numberOf } from "../numbers.js";
 import { type QueueKeys, sortKey } from "../queue-keys.js";
 import type { Batcher } from "../store/batcher.js";
 import { entriesOf } from "../store/cache.js";
 import { readCounts, readEntries } from "../store/reads.js";
+import { PileUp } from "./pile-up.js";
 
 /** Which finished jobs to keep: the newest `count`, for `age` seconds. */
 export interface Keep {
@@ -12,6 +15,15 @@ export interface Keep {
   readonly age?: number | undefined;
   /** The number of jobs that one finished job may remove for their age. */
   readonly limit?: number | undefined;
+}
+
+/** Reads `removeOnComplete` or `removeOnFail`. */
+export function keepOf(option: boolean | number | KeepJobs | undefined): Keep {
+  if (typeof option === "boolean" || !option)
+    return option === true || option === 0 ? { count: 0 } : {};
+  if (typeof option !== "object") return { count: numberOf(option) };
+  const { count, age, limit } = option as Keep;
+  return { count: numberOf(count), age: numberOf(age), limit: numberOf(limit) };
 }
 
 interface Due {
@@ -35,6 +47,7 @@ export class Retention {
   readonly #store: Batcher;
   readonly #queue: QueueKeys;
   readonly #onError: (error: unknown) => void;
+  readonly #pileUps: Record<Due["state"], PileUp>;
   readonly #due = new Map<string, Due>();
   #period = { endMs: 0, jobs: 0 };
   #timer: Timer | undefined;
@@ -44,11 +57,19 @@ export class Retention {
     this.#store = store;
     this.#queue = queue;
     this.#onError = onError;
+    this.#pileUps = {
+      completed: new PileUp(store, queue, "completed"),
+      failed: new PileUp(store, queue, "failed"),
+    };
   }
 
-  /** Applies `keep` after a job has finished. Never rejects. */
-  apply(state: Due["state"], keep: Keep, now: number): Promise<void> | undefined {
-    if (keep.age === undefined && !(Number(keep.count) > 0)) return undefined;
+  /** Applies `keep` after a job with `chars` of data and result has finished. Never rejects. */
+  apply(state: Due["state"], keep: Keep, now: number, chars: number): Promise<void> | undefined {
+    if (keep.age === undefined && !(Number(keep.count) > 0)) {
+      // The next count makes up for one that fails.
+      this.#pileUps[state].add(chars).catch(() => undefined);
+      return undefined;
+    }
     const name = `${state} ${keep.count} ${keep.age} ${keep.limit}`;
     const finished = (this.#due.get(name)?.finished ?? 0) + 1;
     this.#due.set(name, { state, keep, now, finished });

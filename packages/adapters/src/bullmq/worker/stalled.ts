@@ -1,11 +1,11 @@
-import { WORKERS } from "@d-engine/jobs/internal";
 import type { JobRecord } from "../jobs/job-record.js";
 import { StoredJob } from "../jobs/stored-job.js";
 import type { QueueKeys } from "../queue-keys.js";
 import type { Batcher } from "../store/batcher.js";
 import { parsed, readEntries, readTexts } from "../store/reads.js";
 
-const recordsPerRead = 500;
+/** A record can have 1 MiB. */
+const recordsPerRead = 50;
 
 /**
  * Returns active jobs to the front if their lock has expired or their worker's lease has ended.
@@ -30,7 +30,7 @@ export async function recoverStalled(
     });
     const moved = await Promise.all(
       suspects.map((id) =>
-        store.run((draft) => recover(new StoredJob(draft, queue, id), stallsMax)),
+        store.move(queue, (draft) => recover(new StoredJob(draft, queue, id), stallsMax)),
       ),
     );
     recovered.push(...suspects.filter((_, at) => moved[at]));
@@ -40,9 +40,8 @@ export async function recoverStalled(
 
 function recover(job: StoredJob, stallsMax: number): boolean {
   const { draft, queue } = job;
-  const { index, lock, repeatJobKey, stalledCounter = 0 } = job.record;
-  const isOrphan = lock?.worker !== undefined && !draft.has(queue.root + WORKERS + lock.worker);
-  if (index !== "active" || (job.lockToken !== undefined && !isOrphan)) return false;
+  const { index, repeatJobKey, stalledCounter = 0 } = job.record;
+  if (index !== "active" || (job.lockToken !== undefined && !job.isOrphan)) return false;
   job.update({ stalledCounter: stalledCounter + 1 });
   const isScheduled = repeatJobKey !== undefined && draft.has(queue.of("scheduler", repeatJobKey));
   if (stalledCounter >= stallsMax && !isScheduled) {
