@@ -57,7 +57,7 @@ export const jobMutations: readonly Mutation[] = [
     name: "job-id-added-twice",
     breaks: "an id is added once",
     file: `${src}/store/queue-change.ts`,
-    find: "this.draft.require(...guardsOf(given).map((key) => ({ key, exists: false })));",
+    find: "this.#takeId(given, free.get(given));",
     replace: "",
     tests: testsOf("adding"),
   },

@@ -9,6 +9,7 @@ import { etcdLimitMutations } from "./etcd-limit-mutations.js";
 import { growthMutations } from "./growth-mutations.js";
 import { handoverMutations } from "./handover-mutations.js";
 import { identityMutations } from "./identity-mutations.js";
+import { jobLimitMutations } from "./job-limit-mutations.js";
 import { jobMutations } from "./job-mutations.js";
 import { limitMutations } from "./limit-mutations.js";
 import { memberMutations } from "./member-mutations.js";
@@ -29,6 +30,7 @@ export const MUTATIONS: readonly Mutation[] = [
   ...configMutations,
   ...coordinationMutations,
   ...jobMutations,
+  ...jobLimitMutations,
   ...etcdLimitMutations,
   ...authMutations,
   ...limitMutations,
