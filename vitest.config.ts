@@ -44,7 +44,7 @@ const oneByOne = {
   platforms: ["tools/checks/platforms/*.test.ts"],
   /** Tests that inject faults, measure or load nodes, or wait to see that no election happens. */
   faults: [
-    "tools/faults/{fuzz/hostile,fuzz/live,chaos/directories,chaos/disks,chaos/ownership,chaos/pods,chaos/scenarios,chaos/versions}/**/*.test.ts",
+    "tools/faults/{fuzz/hostile,fuzz/live,chaos/directories,chaos/disks,chaos/jobs,chaos/ownership,chaos/pods,chaos/scenarios,chaos/versions}/**/*.test.ts",
     "tools/faults/{chaos,chaos/failover,chaos/soak,crash-test}/{chaos,failover,soak,crash-test}.test.ts",
     "tools/checks/compatibility/stored-data/later-releases.test.ts",
     "tools/checks/compatibility/shared-directory/*.test.ts",

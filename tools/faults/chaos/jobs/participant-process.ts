@@ -1,0 +1,94 @@
+import type { ChildProcess } from "node:child_process";
+import { join } from "node:path";
+import { spawnScript } from "../child-processes.js";
+import { compiled } from "../clients/site.js";
+import { eachLine, parseObject } from "../lines.js";
+import type { Participant } from "./participant.js";
+import type { PlanOptions } from "./plan.js";
+
+export interface ParticipantSetup {
+  /** The built checkout under test. */
+  readonly build: string;
+  readonly folder: string;
+  readonly mayHost: boolean;
+  readonly planOptions: PlanOptions;
+}
+
+export interface Call {
+  readonly id: number;
+  readonly name: keyof Participant;
+  readonly args: readonly unknown[];
+}
+
+export interface Reply {
+  readonly id: number;
+  readonly result?: unknown;
+  readonly error?: string;
+}
+
+const script = compiled(join(import.meta.dirname, "participant-main.js"));
+const outputCharsMax = 2_000;
+
+/** A child process that shares the round's directory, and runs a `Participant`. */
+export class ParticipantProcess {
+  /** Whether `kill` was called. */
+  isKilled = false;
+  readonly #child: ChildProcess;
+  readonly #calls = new Map<number, (reply: Reply) => void>();
+  readonly #exited: Promise<void>;
+  #hasExited = false;
+  #nextId = 0;
+
+  /** Calls `onCrash` with the end of the output if the process exits without being killed. */
+  constructor(setup: ParticipantSetup, onCrash: (message: string) => void) {
+    const child = spawnScript({ prefix: [], script, args: [JSON.stringify(setup)] });
+    this.#child = child;
+    let output = "";
+    eachLine(child.stderr!, (line) => {
+      output = `${output}\n${line.slice(0, 300)}`.slice(-outputCharsMax);
+    });
+    eachLine(child.stdout!, (line) => {
+      const reply = parseObject(line) as Reply | undefined;
+      if (reply !== undefined) this.#calls.get(reply.id)?.(reply);
+    });
+    // A write fails only if the process is gone, which ends the call below.
+    child.stdin!.on("error", () => undefined);
+    this.#exited = new Promise((resolve) => {
+      child.once("close", (code, signal) => {
+        this.#hasExited = true;
+        if (!this.isKilled) onCrash(`process ${this.pid} exited with ${code ?? signal}:${output}`);
+        for (const [id, end] of this.#calls) end({ id, error: "the process has exited" });
+        resolve();
+      });
+    });
+  }
+
+  get pid(): number {
+    return this.#child.pid!;
+  }
+
+  /** Calls a method of the participant, once its engine has started. */
+  call<Name extends keyof Participant>(
+    name: Name,
+    ...args: Parameters<Participant[Name]>
+  ): Promise<Awaited<ReturnType<Participant[Name]>>> {
+    const id = this.#nextId++;
+    return new Promise((resolve, reject) => {
+      const end = ({ result, error }: Reply): void => {
+        this.#calls.delete(id);
+        if (error === undefined) resolve(result as Awaited<ReturnType<Participant[Name]>>);
+        else reject(new Error(`${name} failed in process ${this.pid}: ${error}`));
+      };
+      if (this.#hasExited) return end({ id, error: "the process has exited" });
+      this.#calls.set(id, end);
+      this.#child.stdin!.write(`${JSON.stringify({ id, name, args } satisfies Call)}\n`);
+    });
+  }
+
+  /** Sends SIGKILL, and resolves when the process is gone. */
+  kill(): Promise<void> {
+    this.isKilled = true;
+    this.#child.kill("SIGKILL");
+    return this.#exited;
+  }
+}
