@@ -1,4 +1,5 @@
 import type { EngineClient } from "@d-engine/client";
+import type { AbstractKvClient } from "@d-engine/client/internal";
 import { internalsOf } from "@d-engine/coordination/internal";
 import { onTestFinished, vi } from "vitest";
 
@@ -9,7 +10,10 @@ import { onTestFinished, vi } from "vitest";
  * @param client a client that has not written to a queue yet
  * @param workers the prefix of the queue's worker keys, of which there must be one when arming
  */
-export function leaveBeforeCommit(client: EngineClient, workers: string) {
+export function leaveBeforeCommit(
+  client: EngineClient & Pick<AbstractKvClient, "execute">,
+  workers: string,
+) {
   let armedLease: number | undefined;
   let revoked: Promise<unknown> | undefined;
   // The clients of one engine share their session.
