@@ -8,8 +8,14 @@ import { runRound } from "./run-round.js";
 
 const build = join(import.meta.dirname, "../../../..");
 
-// A short version of `npm run job-faults`.
-it.concurrent.for(ROUNDS.flatMap((round) => APIS.map((api) => ({ api, round }))))(
+// A short version of `npm run job-faults`. The seed chooses what fills the store for each API.
+const [roomy, ...filling] = ROUNDS;
+const rounds = [
+  ...APIS.map((api) => ({ api, round: roomy })),
+  ...APIS.map((api, at) => ({ api, round: filling[(seed + at) % filling.length]! })),
+];
+
+it.concurrent.for(rounds)(
   "runs every job with its data and finishes it once, through kills and blocks ($api, $round)",
   { timeout: 300_000 },
   async (choice, { expect, onTestFinished }) => {
