@@ -487,7 +487,7 @@ describe("the shared lease", () => {
     for (const name of ["p", "q", "r"]) void tryLock(a, name);
     await bed.clock.advance(10_000);
     expect(a.calls.filter((kind) => kind === "leaseGrant")).toHaveLength(1);
-    expect(a.calls.filter((kind) => kind === "leaseKeepAlive")).toHaveLength(2);
+    expect(a.calls.filter((kind) => kind === "leaseKeepAlive")).toHaveLength(3);
   });
 
   it("is revoked after being idle for its TTL", async () => {

@@ -122,7 +122,7 @@ export class Lease implements AsyncDisposable {
     this.#forgetWake = this.#time.onWake(() => this.#onWake());
     setup.standby?.renewed(this.#deadlineMs - this.#time.nowMs());
     this.#scheduleExpiry();
-    if (setup.keepAlive) this.#renewAfter(this.ttlMs * renewFraction);
+    if (setup.keepAlive) this.#renewInTime(setup.sentMs);
   }
 
   /**
@@ -272,6 +272,11 @@ export class Lease implements AsyncDisposable {
     this.#isRenewalInDoubt = false;
     this.#setup.standby?.renewed(leftMs);
     this.#scheduleExpiry();
+    this.#renewInTime(sentMs);
+  }
+
+  /** Counts from when the grant or renewal was sent, since its response may have taken most of the TTL. */
+  #renewInTime(sentMs: number): void {
     const nextMs = sentMs + this.ttlMs * renewFraction - this.#time.nowMs();
     this.#renewAfter(Math.max(0, nextMs));
   }
