@@ -1,5 +1,5 @@
 import { setMaxListeners } from "node:events";
-import { type KvQuery, type KvQueryResult, withSession } from "@d-engine/codec";
+import { encodeKvWrite, type KvQuery, type KvQueryResult, withSession } from "@d-engine/codec";
 import {
   type Clock,
   checkTimeout,
@@ -25,6 +25,7 @@ import type { KvWriteOutcome } from "../kv/kv-port.js";
 import { RELEASE_TIMEOUT_MS } from "../kv/release.js";
 import type { Watch, WatchOptions } from "../watch-types.js";
 import { endsWhileAnswered } from "./ends-while-answered.js";
+import { isOutcomeOfProbe, isRefusedForContent, PROBE } from "./probe.js";
 import { attemptMs, pausesFromNow, type RepeatOptions, repeat } from "./repeat.js";
 import { SessionKeeper, sessionExpired } from "./session-keeper.js";
 import type { SessionOptions } from "./session-options.js";
@@ -257,18 +258,27 @@ export class ClientSession extends EncodingClient implements EngineClient {
     const onAbort = (): void => ended.abort(sources.find((one) => one?.aborted)?.reason);
     if (sources.some((one) => one?.aborted)) onAbort();
     for (const source of sources) source?.addEventListener("abort", onAbort);
+    let isInDoubt = false;
+    /** Set once a copy was refused while an earlier one may have been applied. */
+    let refusal: EngineError | undefined;
     const attempt = async (timeoutMs: number, count: number): Promise<KvWriteOutcome> => {
       try {
         if (count === 0) throw failure;
-        return await this.#attempt(command, sequence, timeoutMs, ended.signal);
+        const sent = refusal === undefined ? command : encodeKvWrite(this.slab, PROBE);
+        return await this.#attempt(sent, sequence, timeoutMs, ended.signal);
       } catch (error) {
         if (isEngineError(error, "SESSION_EXPIRED"))
           this.#keeper.end(sessionExpired(this.id, error));
-        throw error;
+        isInDoubt ||= isEngineError(error) && error.outcome === "unknown";
+        if (!isInDoubt || refusal !== undefined || !isRefusedForContent(error)) throw error;
+        refusal = error;
+        return await attempt(timeoutMs, count);
       }
     };
     try {
-      return await repeat(attempt, options);
+      const outcome = await repeat(attempt, options);
+      if (refusal !== undefined && isOutcomeOfProbe(outcome)) throw refusal;
+      return outcome;
     } finally {
       for (const source of sources) source?.removeEventListener("abort", onAbort);
     }
