@@ -117,10 +117,10 @@ export class MemoryQuota {
   }
 
   /** Throws `DISK_FULL`. Clients do not retry, since only deletes or an operator can fix it. */
-  refuse(store: KvStore): never {
+  refuse(store?: KvStore): never {
     this.#refused++;
     // With authentication, the caller may not be allowed to know about the keys of others.
-    const largest = store.auth.enabled ? "" : this.largestPrefixes(store);
+    const largest = store === undefined || store.auth.enabled ? "" : this.largestPrefixes(store);
     const parts = [this.toString(), "deletes and reads still work", largest];
     throw new EngineError("DISK_FULL", parts.filter(Boolean).join("; "));
   }
