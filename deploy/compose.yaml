@@ -3,7 +3,7 @@ name: d-engine
 
 # The same for every node, at the first start and at all later ones. A node finds itself by its host name.
 x-node: &node
-  image: d-engine:0.3.0
+  image: d-engine:0.4.0
   environment:
     D_ENGINE__CLUSTER__INITIAL_CLUSTER: "node-{1..3}:9081"
     # A node that lost its volume takes the place of its predecessor after a minute.

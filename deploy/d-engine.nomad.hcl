@@ -74,7 +74,7 @@ job "d-engine" {
     task "node" {
       driver = "docker"
       config {
-        image = "d-engine:0.3.0"
+        image = "d-engine:0.4.0"
         # The container has the name of its machine, by which the node finds itself.
         network_mode = "host"
       }

@@ -77,7 +77,7 @@ spec:
       terminationGracePeriodSeconds: 30
       containers:
         - name: d-engine
-          image: d-engine:0.3.0
+          image: d-engine:0.4.0
           args: [start, --log-level, info]
           env:
             # The same for every pod, at the first start and at all later ones. A pod finds itself by its name. The
