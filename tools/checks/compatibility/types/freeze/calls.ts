@@ -42,7 +42,7 @@ export class CallWriter {
     const passed = signature.parameters.map((parameter) => this.#argument(parameter, callee.self));
     const call = (given: readonly Argument[]) =>
       `${callee.expression}${explicit}(${given.map((argument) => argument.passed).join(", ")})`;
-    const declared = [callee.receiver ?? [], passed.map((argument) => argument.declared)].flat(2);
+    const declared = [callee.receiver ?? [], declarationsOf(passed)].flat(2);
     const head = `${generic}(${declared.join(", ")})`;
     const predicate = checker.getTypePredicateOfSignature(signature);
     if (predicate !== undefined) return this.#narrowing(predicate, passed, head, call(passed));
@@ -106,4 +106,13 @@ export class CallWriter {
     const members = type.getProperties().filter(isPublic);
     return members.length === 0 ? undefined : members;
   }
+}
+
+/** An unnamed options object is declared as required, so no parameter before it may be optional. */
+function declarationsOf(passed: readonly Argument[]): string[] {
+  const declared = passed.map((argument) => argument.declared);
+  const lastRequired = declared.map((text) => /^[\w$]+:/.test(text)).lastIndexOf(true);
+  return declared.map((text, at) =>
+    at < lastRequired ? text.replace(/^([\w$]+)\?: (.*)$/, "$1: ($2) | undefined") : text,
+  );
 }

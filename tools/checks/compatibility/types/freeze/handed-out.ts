@@ -5,7 +5,9 @@
  */
 export const HANDED_OUT: ReadonlySet<string> = new Set([
   // Interfaces that users call.
+  "Client.AuthAdmin",
   "Client.AuthPort",
+  "Client.ClusterAdmin",
   "Client.EngineClient",
   "Client.KvOperations",
   "Client.KvPort",
@@ -13,6 +15,8 @@ export const HANDED_OUT: ReadonlySet<string> = new Set([
   "Coordination.CoordinationClient",
   "Coordination.Held",
   "Coordination.Permit",
+  "Coordination.Transaction",
+  "DEngine.Engine",
   "Kv.Access",
   "Kv.KvReader",
   "Kv.ReadSource",
@@ -24,6 +28,7 @@ export const HANDED_OUT: ReadonlySet<string> = new Set([
   "Node.UnaryRequest",
   "Server.AdminNode",
   "Server.Caller",
+  "Server.GuestLink",
   "Server.LocalNode",
   "Server.LocalWatch",
   "ServerDriver.LocalMembership",
@@ -31,6 +36,7 @@ export const HANDED_OUT: ReadonlySet<string> = new Set([
   "AdaptersRedlock.Settings",
   "Core.RaftOptions",
   "DEngine.EngineSettings",
+  "Etcd.EtcdLimits",
   "Kv.KvLimits",
   "Node.StreamLimits",
   "Node.WatchBounds",
@@ -40,14 +46,19 @@ export const HANDED_OUT: ReadonlySet<string> = new Set([
   "ServerDriver.WatchOptions",
   // Results that users read.
   "AdaptersRedlock.ExecutionStats",
+  "Client.AuthDescription",
   "Client.ClusterMembers",
   "Client.MembersChanged",
   "Client.NodeReport",
   "Client.PeerReport",
+  "Client.SnapshotInfo",
+  "Client.Verification",
+  "Coordination.TransactionRange",
   "Core.Effects",
   "Core.PeerStatus",
   "Core.RaftStatus",
   "Core.WorkDone",
+  "Jobs.JobError",
   "Kv.MemorySize",
   "Server.LocalNodeStatus",
   "Server.ResolvedSettings",
@@ -65,10 +76,15 @@ export const GROWING: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Unexported classes that wire up a node's network. Programs may only pass them back to the
- * library, so their members are not frozen.
+ * Unexported classes that wire up a node's network or a client's recipes. Programs may only
+ * pass them back to the library, so their members are not frozen.
  */
-export const WIRING: ReadonlySet<string> = new Set(["GrpcTransport", "Network", "NodeSecurity"]);
+export const WIRING: ReadonlySet<string> = new Set([
+  "GrpcTransport",
+  "Network",
+  "NodeSecurity",
+  "RecipeScope",
+]);
 
 /**
  * Types of dependencies that the root package copies into its declarations. They change with those
