@@ -34,7 +34,9 @@ export function freezePrograms(root: string, revision: string): Map<string, stri
   }
   for (const text of [...found.values()]) {
     for (const [, helper] of text.matchAll(helpers)) {
-      found.set(`${helper}.ts`, git("show", `${revision}:${helper}.ts`));
+      const code = git("show", `${revision}:${helper}.ts`);
+      // A helper that imports the product's sources cannot run here. `run-example.ts` replaces it.
+      if (!code.includes('from "../')) found.set(`${helper}.ts`, code);
     }
   }
   return new Map([...found].map(([path, text]) => [`${path}.txt`, text]));

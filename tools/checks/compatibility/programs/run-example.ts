@@ -9,7 +9,12 @@ const timeoutMs = 300_000;
 
 /** A bare vitest config. The repository's own would resolve packages to their sources. */
 const settings = `export default {
-  test: { include: ["examples/**/*.test.ts"], pool: "forks", testTimeout: 60_000 },
+  test: {
+    include: ["examples/**/*.test.ts"],
+    pool: "forks",
+    testTimeout: 60_000,
+    expect: { poll: { timeout: 15_000 } },
+  },
 };
 `;
 
@@ -41,11 +46,27 @@ declare module "express-session" {
 }
 `;
 
+/** The parts of unrecorded helpers that the test of `examples/bank` uses, by path. */
+const bankHelpers = {
+  "packages/d-engine/test/engine-in.ts": `import { mkdtempSync } from "node:fs";
+import { join } from "node:path";
+
+export const temporaryDirectory = (): string => mkdtempSync(join(import.meta.dirname, "data-"));
+`,
+  "packages/server/test/access/node-with-users.ts": `import { freePort } from "../free-port.js";
+
+export const freeAddress = async (): Promise<string> => "127.0.0.1:" + (await freePort());
+`,
+};
+
 /** The examples of a release with their tests and support files, by path. */
 function exampleFiles({ files }: Release): Map<string, string> {
   const found = new Map([...files].filter(([path]) => !path.endsWith(".md")));
   if (found.has("examples/next/package.json")) found.set("examples/next/next.test.ts", nextTest);
   if (found.has("examples/web-app/app.mjs")) found.set("session-data.d.ts", sessionTypes);
+  if (found.has("examples/bank.test.ts")) {
+    for (const [path, text] of Object.entries(bankHelpers)) found.set(path, text);
+  }
   return found.set("vitest.config.mjs", settings);
 }
 
