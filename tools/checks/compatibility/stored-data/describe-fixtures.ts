@@ -6,14 +6,17 @@ import * as packages from "d-engine";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { freePort } from "../../../../packages/server/test/free-port.js";
 import { readEtcdContent } from "./etcd-content.js";
+import { runCommand } from "./run-command.js";
 import { readContent, readOwnKeys, type StoreContent } from "./store-content.js";
 import {
   countSystemRecords,
   type Expectation,
+  findBackup,
   locksReleased,
   nodesReady,
   readAddresses,
   readFeatureLevel,
+  SMALL,
   startNodes,
   unpackNodes,
 } from "./stored-nodes.js";
@@ -37,12 +40,13 @@ export function describeFixtures(version: string): void {
     afterAll(() => fixture.remove());
     testContent(fixture);
     testRecords(fixture);
+    testEncryption(fixture);
     testWrites(fixture);
   });
 }
 
 /** The nodes of one fixture, and what was read from them when they were last opened. */
-class Fixture {
+export class Fixture {
   readonly expected: Expectation;
   readonly temporary = mkdtempSync(join(tmpdir(), "d-engine-stored-"));
   configs: readonly packages.EngineConfig[] = [];
@@ -61,9 +65,12 @@ class Fixture {
   /** Each directory's startup count, or `undefined` if it does not record one. */
   get starts(): (number | undefined)[] {
     return this.configs.map(({ dataDir }) => {
-      // Since 0.3.0, a node that never had peers keeps its count in `.starts`.
-      const file = [".starts", ".starts.json"].map((name) => join(dataDir, name)).find(existsSync);
-      return file && JSON.parse(readFileSync(file, "utf8")).own.count;
+      // Since 0.3.0, a node without peers counts in `.starts`. Either file may be left from before.
+      const counts = [".starts", ".starts.json"]
+        .map((name) => join(dataDir, name))
+        .filter(existsSync)
+        .map((file) => JSON.parse(readFileSync(file, "utf8")).own.count);
+      return counts.length === 0 ? undefined : Math.max(...counts);
     });
   }
 
@@ -158,7 +165,7 @@ function testRecords(fixture: Fixture): void {
   }
 
   if (opening?.hasDeadHolders) {
-    it("also opens with SharedEngine, which frees the lock held by the killed guest process", async () => {
+    it("also opens with SharedEngine, which ends the leases of the killed processes", async () => {
       const [config] = await fixture.unpackTo(join(fixture.temporary, "shared"));
       await using engine = await packages.SharedEngine.start(config!);
       expect(engine.host?.isSelf).toBe(true);
@@ -167,6 +174,29 @@ function testRecords(fixture: Fixture): void {
       expect(entries).toHaveLength(fixture.expected.content.keys.length);
     });
   }
+}
+
+function testEncryption({ expected, temporary }: Fixture): void {
+  const backupKey = expected.opening?.backupKey;
+  if (backupKey === undefined) return;
+  const backups = join(temporary, "1");
+
+  it("cannot be read without its key", async () => {
+    for (const options of [{}, { backupKey: `not ${backupKey}` }]) {
+      await expect(packages.verifyBackup(findBackup(backups)!, options)).rejects.toMatchObject({
+        code: "INVALID_REQUEST",
+      });
+    }
+  });
+
+  it("is found by its name and restored by the command line", async () => {
+    const dataDir = join(temporary, "by-command");
+    const restore = ["snapshot", "restore", backups, "--data-dir", dataDir];
+    await runCommand(restore, { D_ENGINE__BACKUP__KEY: backupKey });
+    await using engine = await packages.EmbeddedEngine.start({ ...SMALL, dataDir });
+    await nodesReady([engine]);
+    expect(await readOwnKeys(engine)).toEqual(expected.content.keys);
+  });
 }
 
 function testWrites(fixture: Fixture): void {

@@ -2,6 +2,8 @@ import type { Login } from "./stored-nodes.js";
 
 const password = "correct horse";
 const ttlSeconds = 10 * 24 * 3_600;
+/** Deeper than d-engine's own API allows. */
+const txnDepth = 20;
 /** Lease ids outside d-engine's own range, which it stores as aliases. */
 const leaseIds = {
   first: { kept: "7587869165423423423", revoked: "7587869165423423424" },
@@ -15,6 +17,7 @@ const everyKey = { key: base64("\0"), range_end: base64("\0") };
 interface Response {
   readonly header?: { readonly revision: string };
   readonly token?: string;
+  readonly member?: { readonly ID: string };
   readonly kvs?: readonly Readonly<Record<string, string>>[];
   readonly leases?: readonly { readonly ID: string }[];
   readonly users?: readonly string[];
@@ -40,17 +43,18 @@ function gateway(address: string, token?: string): Post {
 }
 
 /**
- * Writes leases and users through the etcd API, then enables authentication. Writes in two halves,
- * so that a snapshot taken `between` them and the log after it each hold every kind of record.
+ * Writes leases, members and users through the etcd API, then enables authentication. Writes in two
+ * halves, so that a snapshot taken `between` them and the log after it each hold every kind of record.
  */
 export async function fillThroughEtcd(
   address: string,
+  unusedAddress: string,
   between: () => Promise<unknown>,
 ): Promise<Login[]> {
   const post = gateway(address);
-  await writeHalf(post, "first");
+  await writeHalf(post, "first", unusedAddress);
   await between();
-  await writeHalf(post, "second");
+  await writeHalf(post, "second", unusedAddress);
   await post("auth/user/add", { name: "root", password });
   await post("auth/user/grant", { user: "root", role: "root" });
   // The last change must be a put of a surviving key; see `eventsBetween`.
@@ -59,7 +63,11 @@ export async function fillThroughEtcd(
   return [{ credentials: { user: "first", password }, writes: "first/new", mayNotWrite: "last" }];
 }
 
-async function writeHalf(post: Post, half: keyof typeof leaseIds): Promise<void> {
+async function writeHalf(
+  post: Post,
+  half: keyof typeof leaseIds,
+  unusedAddress: string,
+): Promise<void> {
   for (const [name, ID] of Object.entries(leaseIds[half])) {
     await post("lease/grant", { ID, TTL: ttlSeconds });
     await post("kv/put", { key: base64(`${half}/${name}`), value: base64("bound"), lease: ID });
@@ -68,11 +76,21 @@ async function writeHalf(post: Post, half: keyof typeof leaseIds): Promise<void>
   await post("lease/revoke", { ID: leaseIds[half].revoked });
   await post("kv/put", { key: base64(`${half}/kept`), value: base64("again"), ignore_lease: true });
   await post("lock/lock", { name: base64(`${half}/lock`), lease: leaseIds[half].kept });
+  await post("kv/txn", nested(txnDepth, { key: base64(`${half}/deep`), value: base64("inside") }));
+  // Adding a member reserves its id, which stays reserved after the removal.
+  const learner = { peerURLs: [`http://${unusedAddress}`], isLearner: true };
+  const { member } = await post("cluster/member/add", learner);
+  await post("cluster/member/remove", { ID: member?.ID });
   const perm = { permType: "READWRITE", key: base64(`${half}/`), range_end: base64(`${half}0`) };
   await post("auth/role/add", { name: half });
   await post("auth/role/grant", { name: half, perm });
   await post("auth/user/add", { name: half, password });
   await post("auth/user/grant", { user: half, role: half });
+}
+
+function nested(depth: number, put: object): object {
+  const step = depth === 1 ? { request_put: put } : { request_txn: nested(depth - 1, put) };
+  return { success: [step] };
 }
 
 /** Reads every revision of a store written by `fillThroughEtcd`, through the etcd API. */

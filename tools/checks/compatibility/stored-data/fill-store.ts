@@ -6,6 +6,8 @@ import type { Login, RepeatableWrite } from "./stored-nodes.js";
 /** Long enough never to expire in a test. Lease time advances only while a node runs. */
 const longMs = 10 * 24 * 3_600_000;
 const shortMs = 100;
+/** Unlike lease time, the wall clock also advances while a fixture sits in the repository. */
+const farFuture = new Date("2200-01-01");
 const password = "correct horse";
 
 /** Facts about a fixture that cannot be read from its store. */
@@ -55,7 +57,7 @@ async function writeKeys(engine: EmbeddedEngine, half: string): Promise<void> {
   await client.deleteRange({ prefix: `${half}/range/` });
   await client
     .txn()
-    .if({ key: `${half}/swapped`, value: "b" })
+    .if({ key: `${half}/swapped`, value: "b" }, { key: { prefix: `${half}/range/` }, count: 0 })
     .then(
       { kind: "put", key: `${half}/txn/1`, value: "together" },
       { kind: "put", key: `${half}/txn/2`, value: "together" },
@@ -80,8 +82,11 @@ async function writeLeases(engine: EmbeddedEngine, id: number): Promise<void> {
   const revoked = await client.grantLease(longMs, { id: id + 1, keepAlive: false });
   await client.put(`lease/${id}/revoked`, "gone", { lease: revoked });
   await revoked.revoke();
-  await client.put(`lease/${id}/expired`, "gone", { ttlMs: shortMs });
-  while ((await client.get(`lease/${id}/expired`)) !== undefined) await pause(shortMs);
+  await client.put(`lease/${id}/wall clock`, "long", { expiresAt: farFuture });
+  for (const expiry of [{ ttlMs: shortMs }, { expiresAt: Date.now() + 5 * shortMs }]) {
+    await client.put(`lease/${id}/expired`, "gone", expiry);
+    while ((await client.get(`lease/${id}/expired`)) !== undefined) await pause(shortMs);
+  }
 }
 
 async function writeUsers({ auth }: EmbeddedEngine, half: string): Promise<Login[]> {

@@ -1,10 +1,12 @@
 import type { EngineClient } from "d-engine";
-import { loadReleased } from "./released.js";
+import { fillJobs } from "./fill-jobs.js";
+import { loadJobPackages, loadReleased } from "./released.js";
 import { SMALL } from "./stored-nodes.js";
 
 /**
  * Writes until killed, and reports each acknowledged write to its parent. Arguments: the release's
- * checkout, the data directory, and `embedded`, `host` or `guest`.
+ * checkout, the data directory, and `embedded`, `host` or `guest`. With `jobs`, it fills the job
+ * queues instead, and reports once when it has finished.
  */
 const callers = 8;
 const keysEach = 4;
@@ -23,10 +25,21 @@ async function writeForever(client: EngineClient, caller: number): Promise<void>
 
 const { engine, coordination } = await loadReleased(checkout);
 const Engine = role === "embedded" ? engine.EmbeddedEngine : engine.SharedEngine;
-const client = (await Engine.start({ ...SMALL, dataDir })).client();
+// With no tail the log is truncated at a snapshot, so older jobs are only in the snapshot.
+const started = await Engine.start({
+  ...SMALL,
+  dataDir,
+  ...(role === "jobs" && { logTailBytes: 0 }),
+});
+const client = started.client();
 if (role === "host") {
   // The host only serves its guest. The listener keeps the process alive.
   process.on("message", () => undefined).send?.("hosting");
+} else if (role === "jobs") {
+  await fillJobs(await loadJobPackages(checkout), client, () => started.admin.saveSnapshot());
+  // Without the history, `expected.json` is a fraction of the size.
+  await client.compact((await client.put("last", "one")).revision);
+  process.send?.("filled");
 } else {
   if (role === "guest") await coordination.acquireLock(client, "job", { ttlMs: lockTtlMs });
   await Promise.all(Array.from({ length: callers }, (_, caller) => writeForever(client, caller)));

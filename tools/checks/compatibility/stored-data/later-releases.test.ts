@@ -1,4 +1,8 @@
 import { VERSIONS } from "../releases.mjs";
 import { describeFixtures } from "./describe-fixtures.js";
+import { describeJobs } from "./describe-jobs.js";
 
-for (const version of VERSIONS.slice(1)) describeFixtures(version);
+for (const version of VERSIONS.slice(1)) {
+  describeFixtures(version);
+  describeJobs(version);
+}

@@ -1,5 +1,7 @@
+import { createRequire } from "node:module";
 import { join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
+import type { JobPackages } from "./job-content.js";
 
 /** The release's packages that are needed to write fixtures. */
 export interface Released {
@@ -16,5 +18,17 @@ export async function loadReleased(checkout: string): Promise<Released> {
     engine: await load("d-engine"),
     codec: await load("codec"),
     coordination: await load("coordination"),
+  };
+}
+
+/** Loads the job libraries of a release since 0.3.0, with the BullMQ that it was tested with. */
+export async function loadJobPackages(checkout: string): Promise<JobPackages> {
+  // Resolve from `tools`, because at the root "d-engine" is the root package.
+  const require = createRequire(join(resolve(checkout), "tools", "package.json"));
+  const load = (name: string) => import(pathToFileURL(require.resolve(name)).href);
+  return {
+    queue: (await load("d-engine/jobs")).queue,
+    bullmqBackend: (await load("d-engine/adapters/bullmq")).bullmqBackend,
+    bullmq: require("bullmq"),
   };
 }

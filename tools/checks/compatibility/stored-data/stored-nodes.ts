@@ -1,7 +1,7 @@
 import {
   createReadStream,
   createWriteStream,
-  existsSync,
+  readdirSync,
   readFileSync,
   writeFileSync,
 } from "node:fs";
@@ -13,6 +13,7 @@ import { SnapshotDecoder } from "@d-engine/codec";
 import { SNAPSHOT_NAMESPACE } from "@d-engine/core";
 import { readSystemRecord } from "@d-engine/node";
 import type { EmbeddedEngine, EngineClient, EngineConfig } from "d-engine";
+import type { JobContent } from "./job-content.js";
 import { unpackDirectory } from "./packed-directory.js";
 import type { StoreContent } from "./store-content.js";
 
@@ -35,6 +36,8 @@ export interface Expectation {
   readonly addresses?: readonly string[];
   /** The result of `readEtcdContent`, for nodes with the etcd API. */
   readonly etcd?: object;
+  /** The result of `readJobs`, and a time at which no delayed job was due yet. */
+  readonly jobs?: { readonly recordedAt: number; readonly content: JobContent };
 }
 
 export interface Opening {
@@ -44,6 +47,8 @@ export interface Opening {
   readonly offline?: boolean;
   /** Killed processes still hold locks, which the next host releases. */
   readonly hasDeadHolders?: boolean;
+  /** The secret of an encrypted backup. */
+  readonly backupKey?: string;
 }
 
 export interface RepeatableWrite {
@@ -81,7 +86,7 @@ export async function unpackNodes(
   packages: Packages,
   packed: readonly Uint8Array[],
   { folder, addresses }: { readonly folder: string; readonly addresses: readonly string[] },
-  { etcd = false, offline = false }: Opening = {},
+  { etcd = false, offline = false, backupKey }: Opening = {},
 ): Promise<readonly EngineConfig[]> {
   const nodes: EngineConfig[] = [];
   for (const [at, bytes] of packed.entries()) {
@@ -91,11 +96,25 @@ export async function unpackNodes(
     nodes.push({ ...SMALL, dataDir, etcd, listen: offline ? undefined : addresses[at] });
   }
   const [first] = nodes;
-  const file = first && join(first.dataDir, BACKUP_NAME);
-  if (file === undefined || !existsSync(file)) return nodes;
+  const file = first && findBackup(first.dataDir);
+  if (file === undefined) return nodes;
   const dataDir = join(folder, "restored");
-  await packages.restoreDirectory({ file, dataDir, initialCluster: { 1: first!.listen! } });
+  const initialCluster = { 1: first!.listen! };
+  await packages.restoreDirectory({
+    file,
+    dataDir,
+    initialCluster,
+    ...(backupKey && { backupKey }),
+  });
   return [{ ...first, dataDir }];
+}
+
+/** The path of the saved or encrypted backup in a directory, if it has one. */
+export function findBackup(directory: string): string | undefined {
+  const name = readdirSync(directory).find(
+    (name) => name === BACKUP_NAME || name.endsWith(".snapshot.enc"),
+  );
+  return name && join(directory, name);
 }
 
 /** Resolves once the nodes have loaded their directories, possibly before a leader is elected. */

@@ -3,21 +3,21 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { isDeepStrictEqual, parseArgs } from "node:util";
 import { readEtcdContent } from "./etcd-content.js";
+import { readJobs } from "./job-content.js";
 import { packDirectory } from "./packed-directory.js";
-import { loadReleased, type Released } from "./released.js";
+import { loadJobPackages, loadReleased, type Released } from "./released.js";
 import { readContent, readOwnKeys } from "./store-content.js";
 import {
   countSystemRecords,
   type Expectation,
   locksReleased,
   nodesReady,
-  type Opening,
   readAddresses,
   readFeatureLevel,
   startNodes,
   unpackNodes,
 } from "./stored-nodes.js";
-import { SCENARIOS } from "./write-scenarios.js";
+import { SCENARIOS, type Written } from "./write-scenarios.js";
 
 const help = `Writes data directories with a release, and records what that release reads back from them.
 
@@ -44,7 +44,7 @@ async function writeFixture(name: string, settings: Settings): Promise<void> {
     const written = await SCENARIOS[name]!.write({ released, checkout, folder, addresses });
     const packed = written.directories.map(packDirectory);
     const { repeatable = [], logins = [], acknowledged = [], opening } = written;
-    const read = await readBack(packed, settings, join(folder, "copy"), opening);
+    const read = await readBack(packed, settings, join(folder, "copy"), written);
     const expectation: Expectation = {
       ...read,
       repeatable,
@@ -69,9 +69,9 @@ async function writeFixture(name: string, settings: Settings): Promise<void> {
 /** Reads from a copy, so the packed data stays as the node left it. */
 async function readBack(
   packed: readonly Uint8Array[],
-  { released, addresses }: Settings,
+  { released, checkout, addresses }: Settings,
   folder: string,
-  opening: Opening = {},
+  { opening = {}, hasJobs }: Written,
 ): Promise<Omit<Expectation, "repeatable" | "logins" | "acknowledged">> {
   const configs = await unpackNodes(released.engine, packed, { folder, addresses }, opening);
   const engines = await startNodes(released.engine, configs);
@@ -90,6 +90,12 @@ async function readBack(
       featureLevel: await readFeatureLevel(released.engine, file),
       ...(opening.offline && { addresses: await readAddresses(engines[0]!) }),
       ...(opening.etcd && { etcd: await readEtcdContent(engines[0]!.address!) }),
+      ...(hasJobs && {
+        jobs: {
+          recordedAt: Date.now(),
+          content: await readJobs(await loadJobPackages(checkout), engines[0]!.client()),
+        },
+      }),
     };
   } finally {
     await Promise.all(engines.map((engine) => engine.close()));

@@ -10,6 +10,7 @@ import { fillStore, type Notes } from "./fill-store.js";
 import type { Released } from "./released.js";
 import {
   BACKUP_NAME,
+  findBackup,
   nodesReady,
   type Opening,
   readAddresses,
@@ -31,6 +32,8 @@ export interface Written extends Partial<Notes> {
   readonly directories: readonly string[];
   readonly acknowledged?: readonly string[];
   readonly opening?: Opening;
+  /** Whether the store has the queues of `fill-jobs.ts`. */
+  readonly hasJobs?: boolean;
 }
 
 interface Scenario {
@@ -53,6 +56,8 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
   "etcd-api": { since: "0.2.0", write: etcdApi },
   "moved-in-log": { since: "0.2.0", write: (context) => moved(context, "log") },
   "moved-in-snapshot": { since: "0.2.0", write: (context) => moved(context, "snapshot") },
+  "killed-with-jobs": { since: "0.3.0", write: killedWithJobs },
+  "encrypted-backup": { since: "0.3.0", write: encryptedBackup },
 };
 
 async function oneNode(
@@ -148,6 +153,13 @@ async function killedWhileShared({ checkout, folder }: ScenarioContext): Promise
   }
 }
 
+/** Kills a process that has jobs in every state, while its workers are running some of them. */
+async function killedWithJobs({ checkout, folder }: ScenarioContext): Promise<Written> {
+  const dataDir = join(folder, "1");
+  await killAfter(1, forkNode(checkout, dataDir, "jobs"));
+  return { directories: [dataDir], hasJobs: true, opening: { hasDeadHolders: true } };
+}
+
 function forkNode(checkout: string, dataDir: string, role: string): ChildProcess {
   return fork(join(import.meta.dirname, "killed-node-main.js"), [checkout, dataDir, role]);
 }
@@ -174,7 +186,9 @@ async function etcdApi({ released, folder, addresses }: ScenarioContext): Promis
   const dataDir = join(folder, "1");
   const config = { ...SMALL, dataDir, listen: addresses[0], etcd: true, logTailBytes: 0 };
   const [engine] = await startNodes(released.engine, [config]);
-  const logins = await fillThroughEtcd(engine!.address!, () => engine!.admin.saveSnapshot());
+  const logins = await fillThroughEtcd(engine!.address!, addresses[1]!, () =>
+    engine!.admin.saveSnapshot(),
+  );
   await engine!.close();
   return { directories: [dataDir], logins, opening: { etcd: true } };
 }
@@ -212,4 +226,21 @@ async function backup(context: ScenarioContext): Promise<Written> {
   await engine!.close();
   // A restored cluster does not keep the old cluster's sessions.
   return { directories: [directory], logins };
+}
+
+/** A scheduled backup of the jobs, under the name that the release gave it. */
+async function encryptedBackup(context: ScenarioContext): Promise<Written> {
+  const { EmbeddedEngine: Engine } = context.released.engine;
+  const config = { ...SMALL, dataDir: (await killedWithJobs(context)).directories[0]! };
+  const filled = await Engine.start(config);
+  // Backups are encrypted in chunks of 64 KiB, and this one must have more than one.
+  for (let at = 0; at < 8; at++) await filled.client().put(`large/${at}`, `${at}`.repeat(8_000));
+  await filled.close();
+  const [backupTo, backupKey] = [join(context.folder, "backups"), "the key of this fixture"];
+  mkdirSync(backupTo);
+  // A store that has no backup yet takes one right after its start.
+  const engine = await Engine.start({ ...config, backupTo, backupKey });
+  while (findBackup(backupTo) === undefined) await pause(50);
+  await engine.close();
+  return { directories: [backupTo], hasJobs: true, opening: { backupKey } };
 }

@@ -1,0 +1,11 @@
+import { join } from "node:path";
+import { runTool } from "../../packages/run-tool.js";
+
+const root = join(import.meta.dirname, "..", "..", "..", "..");
+const program = join(root, "packages", "d-engine", "bin", "d-engine.js");
+
+/** Runs `d-engine` of the current build and returns its output. Rejects if it fails. */
+export function runCommand(args: readonly string[], variables = {}): Promise<string> {
+  const env = { PATH: process.env.PATH, ...variables };
+  return runTool(process.execPath, [program, ...args], { env });
+}
