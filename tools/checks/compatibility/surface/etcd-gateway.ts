@@ -97,7 +97,10 @@ export async function readEtcdGateway(address: string): Promise<SurfaceList> {
     found[`GET ${path}`] = await factsOf(await fetch(`http://${address}${path}`));
   }
   const metrics = await (await fetch(`http://${address}/metrics`)).text();
-  found["GET /metrics, metrics"] = metrics.match(/(?<=^# TYPE ).*/gm) ?? [];
+  found["GET /metrics, metrics"] = (metrics.match(/(?<=^# TYPE ).*/gm) ?? []).filter(
+    // Some of these exist only on Linux, which the check of the admin port's metrics allows for.
+    (metric) => !metric.startsWith("process_"),
+  );
 
   const earlier: Responses = {};
   const post = async (path: string, body: object): Promise<unknown> => {

@@ -24,6 +24,8 @@ export const LISTS = {
   grpc: "clients that call it get UNIMPLEMENTED",
   local: "scripts that run it against a data directory fail, or cannot read its output",
   schedules: "scripts that read schedules from the console fail",
+  queues: "scripts and alerts that inspect or change job queues fail",
+  listings: "scripts and alerts that read locks, schedules, processes or backups fail",
   proto:
     "clients that were built from the released .proto files break, on the wire or when compiled",
 } as const;

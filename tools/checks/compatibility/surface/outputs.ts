@@ -110,8 +110,10 @@ export async function readLocalOutputs(
   return found;
 }
 
+const needsNoNode = /^(?:config|repair|snapshot (?:inspect|list|restore)|etcd import)/;
+
 /** `target` is appended to each command that needs a node. */
-async function runAll(
+export async function runAll(
   product: Product,
   lines: string,
   folder: string,
@@ -123,7 +125,7 @@ async function runAll(
     const words = command
       .split(" ")
       .map((word) => word.replace("FOLDER", folder).replace('""', ""));
-    const isRemote = !/^(?:config|repair|snapshot (?:inspect|restore)|etcd import)/.test(command);
+    const isRemote = !needsNoNode.test(command);
     const { io, result } = capture();
     const code = await product.runCli([...words, ...(isRemote ? target : [])], io);
     const { out } = result();

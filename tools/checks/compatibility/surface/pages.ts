@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
+import type { EngineClient } from "@d-engine/client";
 import type { SurfaceList } from "./frozen-list.js";
 import { shapeOf } from "./json-shape.js";
 
@@ -66,7 +67,7 @@ export async function readLogin(address: string, password: string): Promise<Surf
   };
 }
 
-/** Records how the console lists a schedule that has run. */
+/** Records how the console lists a schedule that is running. */
 export async function readSchedules(
   root: string,
   listen: string,
@@ -75,25 +76,48 @@ export async function readSchedules(
   const load = (name: string) =>
     import(pathToFileURL(join(root, "packages", name, "lib", "index.js")).href);
   const { connect } = (await load("client")) as typeof import("@d-engine/client");
-  const { schedule } = (await load("coordination")) as typeof import("@d-engine/coordination");
+  const recipes = (await load("coordination")) as typeof import("@d-engine/coordination");
   const client = await connect([listen]);
   try {
-    let job: ReturnType<typeof schedule> | undefined;
-    await new Promise((ran) => {
-      job = schedule(client, "report", "* * * * * *", ran, { timezone: "UTC" });
-    });
+    const stop = await startSchedule(recipes, client);
     const facts = await factsOf(await consoleCall(admin, "schedules"));
-    await job?.close();
+    await stop();
     return { "POST /api/schedules": facts };
   } finally {
     await client.close();
   }
 }
 
-function consoleCall(address: string, path: string, fields: object = {}): Promise<Response> {
+/**
+ * Resolves once a schedule is running, to a function that ends it. The run lasts until then, because
+ * only a running schedule is listed with its process.
+ */
+export function startSchedule(
+  { schedule }: typeof import("@d-engine/coordination"),
+  client: EngineClient,
+): Promise<() => Promise<void>> {
+  return new Promise((started) => {
+    const run = () =>
+      new Promise<void>((finish) => {
+        started(async () => {
+          const closed = job.close();
+          finish();
+          await closed;
+        });
+      });
+    const job = schedule(client, "report", "* * * * * *", run, { timezone: "UTC" });
+  });
+}
+
+export function consoleCall(
+  address: string,
+  path: string,
+  fields: object = {},
+  headers: Readonly<Record<string, string>> = {},
+): Promise<Response> {
   return fetch(`http://${address}/api/${path}`, {
     method: "POST",
-    headers: { "content-type": "application/json", "x-d-engine-console": "1" },
+    headers: { "content-type": "application/json", "x-d-engine-console": "1", ...headers },
     body: JSON.stringify(fields),
     signal: AbortSignal.timeout(streamMs),
   });

@@ -1,3 +1,5 @@
+import { join } from "node:path";
+import { readApplication } from "./application.js";
 import { readCommands } from "./commands.js";
 import { collectDocumented, readDocumented } from "./documented.js";
 import { readErrors } from "./errors.js";
@@ -73,12 +75,14 @@ const triesMax = 5;
  * nodes of `readNodes` run without it.
  */
 export async function readSingleNode(product: Product): Promise<SurfaceLists> {
-  const nodes = await RunningNodes.start(product.root, 1, ["--etcd", "true"]);
+  const flags = ["--etcd", "true", "--backup-to", "FOLDER/backups"];
+  const nodes = await RunningNodes.start(product.root, 1, flags);
   try {
     const { listen, admin, dataDir } = nodes.leader;
     return {
       local: await readLocalOutputs(product, dataDir, nodes.folder),
       schedules: await readSchedules(product.root, listen, admin),
+      ...(await readApplication(product, nodes.leader, join(nodes.folder, "backups"))),
       etcd: await readEtcdGateway(listen),
       grpc: await readGrpcMethods(product.root, listen),
     };

@@ -28,6 +28,7 @@ export class RunningNodes {
   readonly #nodes: RunningNode[] = [];
   #leader: RunningNode | undefined;
 
+  /** `FOLDER` in a flag is replaced with `folder`. */
   static async start(
     root: string,
     count = 2,
@@ -42,7 +43,7 @@ export class RunningNodes {
       running.#start(root, at + 1, listen, addresses[count + at]!, [
         "--initial-cluster",
         members,
-        ...flags,
+        ...flags.map((flag) => flag.replace("FOLDER", running.folder)),
       ]);
     }
     try {
