@@ -37,6 +37,7 @@ const oneByOne = {
     "tools/checks/readme.test.ts",
     "tools/checks/compatibility/programs/later-releases.test.ts",
     "tools/checks/compatibility/surface/single-node.test.ts",
+    "tools/checks/compatibility/types/all-releases.test.ts",
     "examples/!(three-nodes).test.ts",
     "examples/*/**/*.test.ts",
   ],

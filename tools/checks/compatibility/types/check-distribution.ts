@@ -9,11 +9,12 @@ import {
 } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { gunzipSync } from "node:zlib";
-import { VERSIONS } from "../releases.mjs";
+import { versionsBefore } from "../releases.mjs";
 import { compilePrograms } from "./compile.js";
 import { findMissingValues } from "./exported-values.js";
-import type { Finding } from "./finding.js";
-import type { Distribution } from "./freeze/entries.js";
+import { describeFindings, type Finding } from "./finding.js";
+import { DISTRIBUTIONS, type Distribution } from "./freeze/entries.js";
+import { findUnintended, REMOVED } from "./removed.js";
 
 const root = join(import.meta.dirname, "..", "..", "..", "..");
 
@@ -24,12 +25,28 @@ export function frozenFolder(version: string, distribution: Distribution): strin
   return join(import.meta.dirname, "gen", version, distribution);
 }
 
+/** Describes what breaks the programs of these releases in any distribution, unless it is intended. */
+export async function findTypeBreaks(versions: readonly string[]): Promise<string[]> {
+  const findings = DISTRIBUTIONS.map(async (distribution) => {
+    const where = distribution === "one-package" ? "in the root package: " : "";
+    const found = await checkDistribution(distribution, versions);
+    return found.map((finding) => ({ ...finding, problem: where + finding.problem }));
+  });
+  const removed = REMOVED.filter(({ changedIn }) =>
+    versionsBefore(changedIn).some((version) => versions.includes(version)),
+  );
+  return describeFindings(findUnintended((await Promise.all(findings)).flat(), removed));
+}
+
 /**
- * Compiles the frozen programs of all releases against the current build of a distribution, and
+ * Compiles the frozen programs of releases against the current build of a distribution, and
  * loads every value that they export. The root package is checked with both `import` and `require`.
  */
-export async function checkDistribution(distribution: Distribution): Promise<Finding[]> {
-  const versions = VERSIONS.filter((version) => existsSync(frozenFolder(version, distribution)));
+async function checkDistribution(
+  distribution: Distribution,
+  wanted: readonly string[],
+): Promise<Finding[]> {
+  const versions = wanted.filter((version) => existsSync(frozenFolder(version, distribution)));
   mkdirSync(join(root, ".tmp"), { recursive: true });
   const project = mkdtempSync(join(root, ".tmp", "types-"));
   try {
