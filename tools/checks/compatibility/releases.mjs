@@ -4,11 +4,12 @@
  * @property {string} commit a commit or tag of this repository
  * @property {{ log: number, directory: number, snapshot: number }} formats the format versions that it writes
  * @property {boolean} sharesDirectories whether it has `SharedEngine` and `--data-dir` for client commands
+ * @property {boolean} hasJobs whether it has `queue()` and the BullMQ backend
  */
 
 /**
- * Every release, oldest first. All compatibility checks and the upgrade steps of CI iterate over this
- * list; docs/internals/releasing.md explains how to add to it. Plain JavaScript, so that scripts can import it
+ * Every release, oldest first. All compatibility checks and the rolling upgrades use this list;
+ * docs/internals/releasing.md explains how to add to it. Plain JavaScript, so that scripts can import it
  * without a build.
  *
  * @type {readonly ReleaseEntry[]}
@@ -19,12 +20,21 @@ export const RELEASES = [
     commit: "d4c5d88",
     formats: { log: 1, directory: 1, snapshot: 1 },
     sharesDirectories: false,
+    hasJobs: false,
   },
   {
     version: "0.2.0",
     commit: "e69d626a",
     formats: { log: 1, directory: 1, snapshot: 1 },
     sharesDirectories: true,
+    hasJobs: false,
+  },
+  {
+    version: "0.3.0",
+    commit: "a630f305",
+    formats: { log: 1, directory: 1, snapshot: 1 },
+    sharesDirectories: true,
+    hasJobs: true,
   },
 ];
 

@@ -19,6 +19,8 @@ it.each([
   ["serves every released gRPC method, including those of etcd", "grpc"],
   ["keeps the output and exit codes of commands that use --data-dir", "local"],
   ["lists schedules in the console with all released fields", "schedules"],
+  ["keeps the commands, console routes and metrics of job queues", "queues"],
+  ["keeps the reports on locks, schedules, processes and backups", "listings"],
 ] as const)("%s", (_, list) => {
   expect(readReleased(released, VERSIONS.at(-1)!, list)).not.toEqual({});
   const losses = findReleasedLosses(released, list, today[list] ?? {});
