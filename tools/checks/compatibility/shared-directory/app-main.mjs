@@ -5,15 +5,18 @@
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
+import { openQueues } from "./app-queues.mjs";
 
 // Resolve from `tools`: at the root, "d-engine" is the root package, not importable in 0.1.0.
-const { resolve } = createRequire(join(process.argv[2] ?? "", "tools", "package.json"));
+const require = createRequire(join(process.argv[2] ?? "", "tools", "package.json"));
 /** @param {string} name */
-const load = (name) => import(pathToFileURL(resolve(name)).href);
+const load = (name) => import(pathToFileURL(require.resolve(name)).href);
 /** @type {typeof import("d-engine")} */
 const { EmbeddedEngine, SharedEngine } = await load("d-engine");
 /** @type {typeof import("@d-engine/coordination")} */
 const { acquireLock, tryLock } = await load("@d-engine/coordination");
+
+/** @typedef {keyof ReturnType<typeof openQueues>} Library */
 
 /** Small segments keep startup fast. */
 const settings = { segmentBytes: 4 * 1024 * 1024 };
@@ -28,6 +31,8 @@ let engine;
 let client;
 let isWriting = false;
 let writing = Promise.resolve();
+/** @type {ReturnType<typeof openQueues>} */
+let queues;
 
 /** @param {object} message */
 const send = (message) => process.send?.(message);
@@ -91,6 +96,22 @@ export const commands = {
     await lock?.release();
     return lock === undefined;
   },
+  /** Opens the queues, without starting a worker. Needs 0.3.0. */
+  async openQueues() {
+    const { queue } = await load("d-engine/jobs");
+    const { bullmqBackend } = await load("d-engine/adapters/bullmq");
+    queues = openQueues({ queue, bullmqBackend, bullmq: require("bullmq") }, client);
+  },
+  /** @param {Library} library @param {readonly { id: string, data: object }[]} jobs */
+  addJobs: async (library, jobs) => void (await queues[library].add(jobs)),
+  /** Starts a worker with one slot, whose jobs each wait for `finishJob`. @param {Library} library */
+  work: async (library) => queues[library].work(),
+  /** Returns the jobs that this process has started. @param {Library} library */
+  jobRuns: async (library) => queues[library].runs,
+  /** Lets the running job return this process's pid. @param {Library} library */
+  finishJob: async (library) => queues[library].finish(),
+  /** Returns the results of the completed jobs, by id. @param {Library} library */
+  jobResults: (library) => queues[library].results(),
   close: () => engine.close(),
 };
 

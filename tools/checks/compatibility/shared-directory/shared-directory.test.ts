@@ -159,6 +159,15 @@ describe.each(RELEASES)(
           // The new host also watches the guests that it has inherited.
           await takeLockFrom(bystander, successor, "of guest");
         });
+
+        if (!release.hasJobs) return;
+
+        it("runs every job once, with its data, while workers of both versions share the queues", async () => {
+          const apps = [await share(first), await share(second)] as const;
+          await Promise.all(apps.map((app) => app.call("openQueues")));
+          await Promise.all([shareQueue(apps, "queue"), shareQueue(apps, "bullmq")]);
+          expect(await agreedHost(apps)).toBe(apps[0]);
+        });
       },
     );
 
@@ -284,4 +293,31 @@ async function takeLockFrom(holder: AppProcess, waiter: AppProcess, name: string
   await holder.kill();
   await expect.poll(() => token, { timeout: lockPassesWithinMs }).toBeDefined();
   return token!;
+}
+
+/**
+ * Lets two workers compete for the jobs of a queue. Each round has two jobs of one producer, and a
+ * worker keeps its job until both have one, so each version runs jobs that the other has added.
+ */
+async function shareQueue(apps: readonly AppProcess[], library: "queue" | "bullmq"): Promise<void> {
+  const rounds = 6;
+  const runs = () => Promise.all(apps.map((app) => app.call("jobRuns", library)));
+  await Promise.all(apps.map((app) => app.call("work", library)));
+  const added: { id: string; data: object }[] = [];
+  for (let round = 0; round < rounds; round++) {
+    const jobs = ["a", "b"].map((name) => ({
+      id: `${round}-${name}`,
+      data: { round, name, text: "значение 🔑" },
+    }));
+    added.push(...jobs);
+    await apps[round % 2]!.call("addJobs", library, jobs);
+    const counts = async () => (await runs()).map(({ length }) => length);
+    await expect.poll(counts, { message: library }).toEqual([round + 1, round + 1]);
+    await Promise.all(apps.map((app) => app.call("finishJob", library)));
+  }
+  const workerOf = (await runs()).flatMap((own, at) => own.map(({ id }) => [id, apps[at]!.pid]));
+  for (const app of apps) {
+    await expect.poll(() => app.call("jobResults", library)).toEqual(Object.fromEntries(workerOf));
+  }
+  expect((await runs()).flat().sort((a, b) => a.id.localeCompare(b.id))).toEqual(added);
 }
