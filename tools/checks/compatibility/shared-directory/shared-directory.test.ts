@@ -16,8 +16,10 @@ const buildTimeoutMs = 600_000;
 const locked = { code: "DATA_DIR_LOCKED" };
 /** Locks have a one-hour TTL, so only the holder's death can free one this quickly. */
 const lockPassesWithinMs = 5_000;
+/** Each release must be built and takes minutes, so only `.ci/run --release` tests the older ones. */
+const releases = process.env.ALL_RELEASED === "1" ? RELEASES : RELEASES.slice(-1);
 
-describe.each(RELEASES)(
+describe.each(releases)(
   "a data directory shared by version $version and this checkout",
   (release) => {
     const checkouts = { old: "", new: root };
