@@ -19,8 +19,8 @@ export const jobLimitMutations: readonly Mutation[] = [
     tests: ["packages/client/src/api/kv/cut-off-ranges.test.ts"],
   },
   {
-    name: "job-reserve-crowds-out-leases",
-    breaks: "a worker can start on a full store",
+    name: "job-reserve-crowds-out-locks",
+    breaks: "locks work on a full store",
     file: "packages/kv/src/room/memory-quota.ts",
     find: "from.general = Math.max(from.general, liveBytes - reserveBytes / 2);",
     replace: "",

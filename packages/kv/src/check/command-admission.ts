@@ -88,7 +88,8 @@ export class CommandAdmission {
     }
     if (hasRoom && !this.#hasAllKeys(store)) return;
     const reserve = reserveFor(command, store);
-    if (this.#hasAllKeys(store, reserve === "jobs" ? jobReserveKeys : reserve * reserveKeys)) {
+    const extraKeys = typeof reserve === "number" ? reserve * reserveKeys : jobReserveKeys;
+    if (this.#hasAllKeys(store, extraKeys)) {
       for (const key of keysCreated(command)) this.#checkKeys(store, key);
     }
     if (!hasRoom && mayGrow(command, store) && !room?.hasReserve(store, reserve))

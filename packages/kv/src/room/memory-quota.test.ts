@@ -116,7 +116,7 @@ describe("a store that has exhausted its memory quota", () => {
     expect(refusalOf(machine, command)).toBeUndefined();
   });
 
-  it("bounds the reserve, and keeps half of it for leases and locks", () => {
+  it("bounds the reserve, and keeps half of it for locks", () => {
     const { machine } = machineOf(200, 200 * KIB);
     applyNext(machine, stamped({ kind: "leaseGrant", id: 7, ttlMs: 5_000, session: false }));
     const fill = (prefix: string): number => {
@@ -129,8 +129,21 @@ describe("a store that has exhausted its memory quota", () => {
     for (const prefix of ["presence/", "_coordination/lock/"]) {
       expect(fill(prefix) / (512 * KIB)).toBeCloseTo(0.95, 1);
     }
-    expect(refusalOf(machine, grant(false))).toBeDefined();
     expect(refusalOf(machine, del("key1"))).toBeUndefined();
+  });
+
+  it("lets a worker start after a large write has overshot the reserve, but bounds leases", () => {
+    const { machine } = machineOf(200, 200 * KIB);
+    const errors = Array.from({ length: 400 }, (_, at) => [`job/${at}`, 3 * KIB]);
+    const batch = queueTxn("jobs/a", Object.fromEntries(errors));
+    expect(refusalOf(machine, batch)).toBeUndefined();
+    applyNext(machine, batch);
+    let leases = 0;
+    for (; leases < 10_000 && !refusalOf(machine, grant(true)); leases++) {
+      applyNext(machine, grant(true));
+    }
+    expect(leases).toBe(4_096);
+    expect(refusalOf(machine, leased("_coordination/jobs/a/live/worker/1", 0))).toBeUndefined();
   });
 
   it("keeps half of the reserve from the progress of jobs, for locks and workers", () => {
@@ -146,7 +159,7 @@ describe("a store that has exhausted its memory quota", () => {
     }
   });
 
-  it("has a bounded job reserve, which leaves room for the leases and keys of workers", () => {
+  it("has a bounded job reserve, which leaves room for locks", () => {
     const { machine } = machineOf(200, 200 * KIB);
     const record = (at: number) =>
       queueTxn("bullmq/a", { [`job/${at}`]: 256 * KIB }, { usesReserve: true });
@@ -155,8 +168,7 @@ describe("a store that has exhausted its memory quota", () => {
       applyNext(machine, record(keys));
     }
     expect(keys).toBe(32 * 4);
-    for (const command of [grant(true), leased("_coordination/jobs/a/live/worker/1", 10)])
-      expect(refusalOf(machine, command)).toBeUndefined();
+    expect(refusalOf(machine, leased("_coordination/lock/a/queue/1", 10))).toBeUndefined();
     expect(refusalOf(machine, queueTxn("jobs/a", { "job/1": 9 }))).toBeDefined();
   });
 

@@ -2,7 +2,7 @@ import { EngineError } from "@d-engine/core";
 import type { KvStore } from "../kv-store.js";
 import { describeLargestPrefixes } from "./largest-prefixes.js";
 import type { ReserveShare } from "./reserve.js";
-import { liveBytesOf, type MemorySize, memoryOf } from "./store-memory.js";
+import { LEASE_BYTES, liveBytesOf, type MemorySize, memoryOf } from "./store-memory.js";
 
 /**
  * - `ample`: there is enough free memory.
@@ -38,8 +38,8 @@ export class MemoryQuota {
   #level: RoomLevel = "ample";
   #refused = 0;
   #seen = neverSeen;
-  /** The live bytes from which the reserves are counted. Set at their first use in a full store. */
-  #reserveFrom: { general: number; readonly jobs: number } | undefined;
+  /** The live bytes and leases from which the reserves count. Set at their first use in a full store. */
+  #reserveFrom: { general: number; readonly jobs: number; readonly leases: number } | undefined;
   /** The description of the largest prefixes, and the store's size when it was made. */
   #largest: { readonly text: string; readonly bytes: number } | undefined;
 
@@ -104,14 +104,17 @@ export class MemoryQuota {
     if (share === 0) return false;
     const liveBytes = liveBytesOf(store);
     // Writes that were in flight when the store filled up may have overshot the quota.
-    this.#reserveFrom ??= { general: liveBytes, jobs: liveBytes };
+    const leases = store.leases.grantedCount;
+    this.#reserveFrom ??= { general: liveBytes, jobs: liveBytes, leases };
     const from = this.#reserveFrom;
     const { totalBytes } = this.#max;
     const reserveBytes = Math.max(reserveBytesMin, totalBytes * reserveShare);
+    // One large write can overshoot the general reserve, and no worker can start without a lease.
+    if (share === "leases") return (leases - from.leases) * LEASE_BYTES < reserveBytes;
     if (share !== "jobs") return liveBytes - from.general < reserveBytes * share;
     if (liveBytes - from.jobs >= Math.max(jobReserveBytesMin, totalBytes * jobReserveShare))
       return false;
-    // Jobs must leave half of the general reserve to the leases and sessions that workers need.
+    // Jobs must leave half of the general reserve to locks.
     from.general = Math.max(from.general, liveBytes - reserveBytes / 2);
     return true;
   }

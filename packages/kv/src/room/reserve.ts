@@ -13,8 +13,8 @@ import { KEY_OVERHEAD_BYTES } from "./store-memory.js";
 
 /** A fraction of the general reserve. */
 type Share = 0 | 0.5 | 1;
-/** What a command may use of a full store: a share of the general reserve, or the job reserve. */
-export type ReserveShare = Share | "jobs";
+/** What a command may use of a full store: a share of the general reserve, or a reserve of its kind. */
+export type ReserveShare = Share | "jobs" | "leases";
 type Branches = Pick<TxnCommand, "success" | "failure">;
 
 /** The key prefixes of the coordination recipes and of the redlock adapter. */
@@ -23,6 +23,8 @@ const lockPrefixes = ["_coordination/", "redlock/"];
 const queueKey = /^_coordination\/(?:jobs|bullmq)\/[^/]*\/(data\/)?/;
 /** A transaction that compares this key asks for the job reserve. The key itself is never written. */
 const jobReserveKey = /^_coordination\/(?:jobs|bullmq)\/[^/]*\/use-reserve$/;
+/** The keys that a worker must write before it can take any job. */
+const workerKey = /^_coordination\/(?:jobs|bullmq)\/[^/]*\/(?:live\/worker|client)\//;
 /** Maximum size of the key and value of a put that may use the reserve. */
 const smallPutBytes = 4_096;
 /** The same for a queue's keys. The record of a failed job holds an error text. */
@@ -31,15 +33,16 @@ const queuePutBytes = 16_384;
 const freedKeysMax = { range: 1_000, command: 20_000 };
 
 /**
- * Returns the fraction of a full store's reserve that a command may fill. Leases, sessions and
- * locks get all of it. Other leased keys, the progress of jobs and balanced transactions get half,
- * so that they cannot crowd out the locks and sessions that deleting depends on.
+ * Returns what a command may use of a full store. Locks get all of the general reserve. Other leased
+ * keys, the progress of jobs and balanced transactions get half, so that they cannot crowd out the
+ * locks that deleting may depend on. Leases and sessions are limited by their number.
  *
  * A worker that is refused drops results and long errors, and asks for the job reserve. That covers
  * all keys of queues except payloads (rule: full-store-reserve).
  */
 export function reserveFor(command: WriteCommand, store: KvStore): ReserveShare {
-  if (command.kind === "leaseGrant") return 1;
+  if (command.kind === "leaseGrant") return "leases";
+  if (command.kind === "put" && isWorkerKey(command)) return "jobs";
   if (command.kind !== "put" && command.kind !== "txn") return 0;
   const txn: Branches = command.kind === "txn" ? command : { success: [command], failure: [] };
   const isBalanced = (isCounted: (put: PutCommand) => boolean): boolean =>
@@ -48,6 +51,10 @@ export function reserveFor(command: WriteCommand, store: KvStore): ReserveShare 
     return "jobs";
   if (isOnlyLocks(txn, store)) return 1;
   return isBalanced((put) => shareOf(put) === 0) ? 0.5 : 0;
+}
+
+function isWorkerKey(put: PutCommand): boolean {
+  return hasLease(put) && put.value.length <= smallPutBytes && workerKey.test(keyToString(put.key));
 }
 
 function asksForJobReserve({ compares }: TxnCommand): boolean {
@@ -66,11 +73,7 @@ function shareOf(put: PutCommand): Share {
   const isSmall = bytes <= smallPutBytes;
   const [queue, payload] = queueKey.exec(key) ?? [];
   if (payload !== undefined) return 0;
-  if (queue !== undefined) {
-    // A worker's key has a lease, and must exist before the worker can take any job.
-    if (isSmall && hasLease(put)) return 1;
-    return bytes <= queuePutBytes ? 0.5 : 0;
-  }
+  if (queue !== undefined) return bytes <= queuePutBytes ? 0.5 : 0;
   if (!isSmall) return 0;
   if (lockPrefixes.some((prefix) => key.startsWith(prefix))) return 1;
   return hasLease(put) ? 0.5 : 0;

@@ -79,9 +79,9 @@ const cost = {
 /** The memory that a key takes in addition to its bytes and its value. */
 export const KEY_OVERHEAD_BYTES = cost.keyHeap + cost.keyOutside;
 
+export const LEASE_BYTES = cost.leaseHeap + cost.leaseOutside;
+
 /** Like `memoryOf`, but without the history and stored session results, which limit themselves. */
 export function liveBytesOf({ records, leases, bytes }: KvStore): number {
-  return (
-    records.size * KEY_OVERHEAD_BYTES + bytes + leases.size * (cost.leaseHeap + cost.leaseOutside)
-  );
+  return records.size * KEY_OVERHEAD_BYTES + bytes + leases.size * LEASE_BYTES;
 }
