@@ -143,8 +143,14 @@ it(
 );
 
 const waiting = {
-  ...{ version: 1, state: "waiting", key: "open/ready/a", bytes: 1, priority: 0, addedAt: 0 },
-  ...{ attempts: 0, attemptsMax: 2 },
+  version: 1,
+  state: "waiting",
+  key: "open/ready/a",
+  bytes: 1,
+  priority: 0,
+  addedAt: 0,
+  attempts: 0,
+  attemptsMax: 2,
 } as const;
 const completed = { state: "completed", key: "completed/a", attempts: 1, finishedAt: 1 } as const;
 

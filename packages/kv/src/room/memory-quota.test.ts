@@ -42,9 +42,9 @@ const queueTxn = (queue: string, sizes: Record<string, number>, { usesReserve = 
       const test = { target: "createRevision", result: "equal", number: 0 } as const;
       return { key, rangeEnd: undefined, ...test, value: bytes("") };
     }),
-    success: Object.entries(sizes).map(([key, size]) =>
-      putOf(`_coordination/${queue}/${key}`, "v".repeat(size)),
-    ),
+    success: Object.entries(sizes).map(([key, size]) => {
+      return { ...putOf(`_coordination/${queue}/${key}`, ""), value: new Uint8Array(size) };
+    }),
     failure: [],
   });
 
