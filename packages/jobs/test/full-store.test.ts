@@ -11,12 +11,25 @@ const onError = () => undefined;
 it("gives each handler its data, although a claim reads more than a transaction returns", async () => {
   const { client } = await testEngine();
   const jobs = queue<string>(client, "q");
-  const payloads = [500_000, 1_000_000, 10, 900_000].map((size, at) => String(at).repeat(size));
-  await jobs.addMany(payloads.map((data) => ({ data, attempts: 1 })));
-  const seen: string[] = [];
-  jobs.work(({ data }) => void seen.push(data), { concurrency: 4 });
-  await expect.poll(() => jobs.counts()).toMatchObject({ completed: 4 });
-  expect(seen.map((data, at) => data === payloads[at])).toEqual([true, true, true, true]);
+  const dataOf = (id: string) => id.padEnd(2_000, ".");
+  const ids = numbers(250).map(String);
+  await jobs.addMany(ids.map((id) => ({ id, data: dataOf(id), attempts: 2, backoff })));
+  const seen: boolean[] = [];
+  const options = { concurrency: ids.length, onError };
+  // The first attempts give the jobs long records. The pause has the second ones claimed together.
+  let paused: Promise<void> | undefined;
+  const first = jobs.work(async () => {
+    paused ??= jobs.pause();
+    await paused;
+    throw new Error("e".repeat(3_000));
+  }, options);
+  await expect.poll(() => first.stats.failed).toBe(ids.length);
+  await expect.poll(() => jobs.counts()).toMatchObject({ waiting: ids.length });
+  await first.close();
+  await jobs.resume();
+  jobs.work(({ id, data }) => void seen.push(data === dataOf(id)), options);
+  await expect.poll(() => jobs.counts()).toMatchObject({ completed: ids.length });
+  expect(seen).toEqual(ids.map(() => true));
 });
 
 it("reports a job whose data was deleted, and does not run it", async () => {

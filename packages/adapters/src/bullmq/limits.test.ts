@@ -199,13 +199,20 @@ describe("a family that is too large for one transaction", () => {
   }
 
   it("is removed whole, and no parent is released on the way", async () => {
-    const { client, top, listen } = await family();
-    const events = listen();
-    const seen: string[] = [];
-    events.on("waiting", () => seen.push("waiting")).on("removed", () => seen.push("removed"));
-    await events.waitUntilReady();
+    const { client, top } = await family();
+    const { revision } = await client.put("before", "");
     await top.remove();
-    await expect.poll(() => seen).toEqual(times(83, () => "removed"));
+    await client.put(`${root}ready/end`, "");
+    const readied = client.watch(
+      { prefix: `${root}ready/` },
+      { fromRevision: revision, only: "put" },
+    );
+    for await (const { events } of readied) {
+      expect(events).toMatchObject([
+        { record: { key: new TextEncoder().encode(`${root}ready/end`) } },
+      ]);
+      break;
+    }
     const { entries } = await client.range(
       { start: `${root}d`, end: `${root}l` },
       { keysOnly: true },
