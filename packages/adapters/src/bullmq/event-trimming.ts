@@ -7,7 +7,7 @@ import { readCounts, readEntries, readJson, type Store } from "./store/reads.js"
 
 const defaultMaxLength = 10_000;
 const eventsBetweenTrimsMin = 100;
-/** What a full store keeps of a queue's events, and how often a client enforces that. */
+/** Limits on a queue's events in a full store, and how often a client enforces them. */
 const whenFull = { keys: 1_000, bytes: 256 * 1024, everyMs: 1_000 };
 
 /** Deletes old events, keeping at least `maxLength`. Resolves to the number that it deleted. */

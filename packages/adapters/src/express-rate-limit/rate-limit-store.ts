@@ -235,7 +235,7 @@ function windowOf(hits: KeyRecord | undefined, end: KeyRecord | undefined): Wind
   return hits && end && { hits, end, endsMs: endsMsOf(end) };
 }
 
-/** Treats an unreadable window as ended, because failing would lock its client out for good. */
+/** Treats an unreadable window as ended, because failing would lock its client out permanently. */
 function endsMsOf({ key, value }: KeyRecord): number {
   const endsMs = value.length === 0 ? Number.NaN : Number(textOf(value));
   if (!Number.isNaN(endsMs)) return endsMs;

@@ -139,7 +139,7 @@ export class Maintenance {
 
   async #recoverJobs(orphans: readonly ActiveEntry[]): Promise<void> {
     const store = this.#store;
-    // Read the data first, because a job that fails for good may be removed at once.
+    // Read the data first, because a job with no attempt left may be removed at once.
     const payloads = await store.values(orphans.map(({ id }) => store.keys.data(id)));
     const crashed = await store.move(async (change) => {
       const ended = orphans.map(async ({ id, worker }, at) => {

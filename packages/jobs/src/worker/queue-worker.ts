@@ -53,7 +53,7 @@ export class QueueWorker<Data> implements Worker {
   readonly #stats = { claimed: 0, lostClaims: 0, completed: 0, failed: 0 };
   /** The jobs that take up a slot: from their claim until their outcome is recorded. */
   readonly #jobs = new Set<RunningJob<Data>>();
-  /** Those of them that wait for free space, which other jobs may create. */
+  /** The jobs whose outcome is waiting for free space, which other jobs may create. */
   readonly #waitingForRoom = new Set<RunningJob<Data>>();
   /** The jobs whose outcome the next exchange records. */
   #ended: RunningJob<Data>[] = [];

@@ -19,7 +19,7 @@ export interface Claim {
   readonly permit: { readonly key: string; readonly startByMs: number } | undefined;
 }
 
-/** A handler that has been told to stop keeps its slot for this long. */
+/** A handler whose signal has aborted keeps its slot for this long. */
 const stopGraceMs = 5_000;
 
 /** One attempt, from its claim until its outcome is known. The first outcome counts. */

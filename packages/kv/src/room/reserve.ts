@@ -13,8 +13,8 @@ import { KEY_OVERHEAD_BYTES } from "./store-memory.js";
 
 /** A fraction of the general reserve. */
 type Share = 0 | 0.5 | 1;
-/** What a command may use of a full store: a share of the general reserve, or a reserve of its kind. */
-export type ReserveShare = Share | "jobs" | "leases";
+/** The space that a command may use in a full store: part of the general reserve, or a separate one. */
+export type ReserveShare = number | "jobs" | "leases";
 type Branches = Pick<TxnCommand, "success" | "failure">;
 
 /** The key prefixes of the coordination recipes and of the redlock adapter. */

@@ -86,7 +86,7 @@ export class DirectoryStandby implements Standby {
         isEnded = true;
         timer?.cancel();
         this.#forget(file);
-        // Work under the lease may go on for as long as the last write has promised.
+        // Work under the lease may continue for as long as the last write has promised.
         if (Atomics.load(file.untilMs, 1) !== 0n)
           nodeClock.setTimer(ttlMs / 2, () => removeIfWritten(file));
       },

@@ -11,7 +11,7 @@ export function renewalPath(lockDirectory: string, lease: number): string {
   return `${lockDirectory}/${lease}.renewal`;
 }
 
-/** What the main thread and the standby thread share about one lease. Times are `hrtime` in ms. */
+/** The state of one lease that both threads share. Times are `hrtime` in ms. */
 export interface RenewalFile {
   readonly path: string;
   /** How long each write keeps the lease. */

@@ -1,4 +1,4 @@
-import { readFileSync, rmSync } from "node:fs";
+import { readFileSync, rmSync, statSync } from "node:fs";
 import type { Clock, Timer } from "@d-engine/core";
 import { bestEffort, errnoOf } from "@d-engine/storage/internal";
 
@@ -37,13 +37,10 @@ export class RenewalReader {
     for (const timer of this.#timers.values()) timer.cancel();
   }
 
-  /** Returns since when the file is unchanged, or `undefined` if there is none. */
+  /** Returns when the file was first seen with its current text, or `undefined` if it is missing. */
   #read(id: number): number | undefined {
-    let text: string;
-    try {
-      text = readFileSync(this.#setup.pathOf(id), "latin1");
-    } catch (error) {
-      if (errnoOf(error) !== "ENOENT" && errnoOf(error) !== "ENOTDIR") throw error;
+    const text = textOf(this.#setup.pathOf(id));
+    if (text === undefined) {
       this.#seen.delete(id);
       return undefined;
     }
@@ -65,5 +62,15 @@ export class RenewalReader {
       });
     };
     this.#timers.set(id, clock.setTimer(intervalMs, check));
+  }
+}
+
+function textOf(path: string): string | undefined {
+  try {
+    // Most leases have no file, and an exception for each would slow down a mass expiry.
+    return statSync(path, { throwIfNoEntry: false }) && readFileSync(path, "latin1");
+  } catch (error) {
+    if (errnoOf(error) === "ENOENT" || errnoOf(error) === "ENOTDIR") return undefined;
+    throw error;
   }
 }
