@@ -30,8 +30,8 @@ interface ThreadData {
   readonly state: BigInt64Array;
 }
 
-/** A lease to renew, a lease to forget, or `undefined` to stop. */
-type Message = RenewalFile | { readonly path: string } | undefined;
+/** A lease to renew, or one to forget. */
+type Message = RenewalFile | { readonly path: string };
 
 export function monotonicMs(): number {
   return Number(realTime.hrtimeNs() / 1_000_000n);
@@ -75,7 +75,7 @@ export class StandbyThread {
 
   close(): void {
     this.#timer?.cancel();
-    this.#post(undefined);
+    void this.#worker?.terminate();
   }
 
   #post(message: Message): void {
@@ -114,7 +114,7 @@ function runThread(
 ): void {
   const files = new Map<string, RenewalFile>();
   const { hrtime } = own.process;
-  const timer = own.setInterval(() => {
+  own.setInterval(() => {
     const nowMs = Number(hrtime.bigint() / BigInt(1e6));
     const blockedMs = nowMs - Number(Atomics.load(state, 0));
     if (blockedMs < timing.blockedMs || blockedMs > timing.blockedMsMax) return;
@@ -125,10 +125,7 @@ function runThread(
     }
   }, timing.intervalMs);
   port.on("message", (message: Message) => {
-    if (message === undefined) {
-      own.clearInterval(timer);
-      port.close();
-    } else if ("untilMs" in message) files.set(message.path, message);
+    if ("untilMs" in message) files.set(message.path, message);
     else files.delete(message.path);
   });
 }
