@@ -1,5 +1,5 @@
 import type { AppendEntries, LogIndex, NodeId, Term } from "@d-engine/core";
-import { type EntryDraft, finishEntry, readEntryDraft } from "./entry-decoder.js";
+import { type EntryDraft, finishEntries, finishEntry, readEntryDraft } from "./entry-decoder.js";
 import { entrySize, writeEntryFields } from "./entry-encoder.js";
 import { plainEntry } from "./plain-entry.js";
 import { Reader } from "./reader.js";
@@ -116,7 +116,7 @@ export function decodeAppendEntriesRequest(bytes: Uint8Array, slab?: Slab): Appe
     term: term as Term,
     leaderId: leaderId as NodeId,
     prev: { term: prevTerm as Term, index: prevIndex as LogIndex },
-    entries: drafts.map((draft) => finishEntry(reader, draft)),
+    entries: finishEntries(reader, drafts),
     leaderCommit: leaderCommit as LogIndex,
     round,
   };

@@ -8,7 +8,7 @@ import {
   decodeAppendEntriesResponse,
   encodeAppendEntriesResponse,
 } from "./append-entries-response.js";
-import { CodecError } from "./codec-error.js";
+import { CodecError, UnknownChangeError } from "./codec-error.js";
 
 const bytesOf = (hex: string) => Uint8Array.from(Buffer.from(hex.replaceAll(" ", ""), "hex"));
 
@@ -52,6 +52,18 @@ describe("AppendEntriesRequest", () => {
     { name: "an entry that overruns into the next field", hex: "1001 2a02 0880 3001" },
   ])("rejects $name when decoding", ({ hex }) => {
     expect(() => decodeAppendEntriesRequest(bytesOf(hex))).toThrow(CodecError);
+  });
+
+  it.each([
+    { name: "no payload", hex: "2a00" },
+    { name: "a change of node 0", hex: "2a06 1a04 1a02 1200" },
+  ])("is malformed if an unknown change comes with an entry that has $name", ({ hex }) => {
+    const decode = (entries: string) => () =>
+      decodeAppendEntriesRequest(bytesOf(`1001 ${entries}`));
+    const unknownStatus = "2a0a 1a08 1a06 1a04 1004 0801";
+    expect(decode(unknownStatus)).toThrow(UnknownChangeError);
+    expect(decode(`${unknownStatus} ${hex}`)).toThrow(CodecError);
+    expect(decode(`${hex} ${unknownStatus}`)).toThrow(CodecError);
   });
 
   it("truncates a leader id to 32 bits, as protobuf specifies", () => {

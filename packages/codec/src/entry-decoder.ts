@@ -1,5 +1,6 @@
 import type { CommandPayload, Entry, LogIndex, NoopPayload, Payload, Term } from "@d-engine/core";
 import { NOOP } from "@d-engine/core";
+import { UnknownChangeError } from "./codec-error.js";
 import {
   type ChangeDraft,
   finishMembershipChange,
@@ -66,6 +67,22 @@ export function finishEntry(reader: Reader, draft: EntryDraft): Entry {
   // Only membership changes need converting; any other draft is already a valid entry.
   if (payload === draft.payload) return draft as Entry;
   return { index: draft.index, term: draft.term, payload };
+}
+
+/** Validates all entries of a message. Reports an unknown change only if no entry is malformed. */
+export function finishEntries(reader: Reader, drafts: readonly EntryDraft[]): Entry[] {
+  const entries: Entry[] = [];
+  let unknownChange: UnknownChangeError | undefined;
+  for (const draft of drafts) {
+    try {
+      entries.push(finishEntry(reader, draft));
+    } catch (error) {
+      if (!(error instanceof UnknownChangeError)) throw error;
+      unknownChange ??= error;
+    }
+  }
+  if (unknownChange !== undefined) throw unknownChange;
+  return entries;
 }
 
 /** Decodes a `d_engine.common.EntryPayload`. Memory ownership and errors match `decodeEntry`. */

@@ -70,10 +70,26 @@ export function expectedAppendEntriesRequest(
       term: safe(request.prevLogTerm) as Term,
       index: safe(request.prevLogIndex) as LogIndex,
     },
-    entries: request.entries.map(expectedEntry),
+    entries: expectedEntries(request.entries),
     leaderCommit: safe(request.leaderCommitIndex) as LogIndex,
     round: safe(request.round),
   };
+}
+
+/** A malformed entry takes precedence over an unknown change, wherever the two are. */
+function expectedEntries(entries: readonly common.Entry[]): Entry[] {
+  if (entries.some(isMalformed)) refuse("CodecError");
+  return entries.map(expectedEntry);
+}
+
+function isMalformed(entry: common.Entry): boolean {
+  try {
+    expectedEntry(entry);
+    return false;
+  } catch (error) {
+    if (!(error instanceof ExpectedRefusal)) throw error;
+    return error.refusal === "CodecError";
+  }
 }
 
 export function expectedAppendEntriesResponse(
