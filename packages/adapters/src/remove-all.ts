@@ -8,9 +8,9 @@ export interface RemoveOptions {
   readonly partKeys?: number;
 }
 
-interface Span {
-  readonly start: Uint8Array;
-  readonly end: Uint8Array | undefined;
+export interface Span {
+  readonly start: Uint8Array | string;
+  readonly end: Uint8Array | string | undefined;
 }
 
 /** Half the limit for a single delete, because other clients may add keys concurrently. */
@@ -43,7 +43,12 @@ function bytesOf(text: string): Uint8Array {
   return new TextEncoder().encode(text);
 }
 
-async function removeSpan(client: EngineClient, span: Span, partKeys: number): Promise<void> {
+/** Deletes the keys of `span`, in batches if there are too many for one command. */
+export async function removeSpan(
+  client: EngineClient,
+  span: Span,
+  partKeys = partKeysDefault,
+): Promise<void> {
   while ((await client.range(span, { countOnly: true })).count > partKeys) {
     const { entries } = await client.range(span, { limit: partKeys, keysOnly: true });
     const last = entries.at(-1);

@@ -1,6 +1,7 @@
 import type { KeySelection } from "@d-engine/client";
 import { txnParts } from "@d-engine/client/internal";
 import { LIVE, sessionOf } from "@d-engine/jobs/internal";
+import { removeSpan } from "../remove-all.js";
 import { unsupported } from "./errors.js";
 import { emit } from "./events.js";
 import { NO_PRIORITY } from "./jobs/job-record.js";
@@ -10,6 +11,7 @@ import { INDEXES, type Index, type QueueKeys, sortKey } from "./queue-keys.js";
 import type { Meta } from "./queue-meta.js";
 import type { Batcher } from "./store/batcher.js";
 import { type Entry, endOf } from "./store/cache.js";
+import { isTooLarge } from "./store/commit.js";
 import type { Draft } from "./store/draft.js";
 import { readCounts, readEntries, readJson } from "./store/reads.js";
 
@@ -130,6 +132,16 @@ export async function obliterate(
     [],
     spans.map((span) => ({ kind: "delete", keys: span })),
   );
-  await sessionOf(store.client).use((session) => session.txn().of(parts).commit());
+  const removeRest = () =>
+    sessionOf(store.client).use((session) => session.txn().of(parts).commit());
+  try {
+    await removeRest();
+  } catch (error) {
+    if (!isTooLarge(error)) throw error;
+    // `meta` goes last, because only a paused queue lets an interrupted call be repeated.
+    await removeSpan(store.client, { start: endOf(queue.clients), end: live });
+    await removeSpan(store.client, { start: `${queue.meta}\0`, end: endOf(queue.root) });
+    await removeRest();
+  }
   return true;
 }

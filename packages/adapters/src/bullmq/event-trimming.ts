@@ -1,5 +1,6 @@
 import { isPassing } from "@d-engine/coordination/internal";
 import { isEngineError } from "@d-engine/core";
+import { removeSpan } from "../remove-all.js";
 import { warn } from "../warn.js";
 import type { QueueKeys } from "./queue-keys.js";
 import { textOf } from "./store/cache.js";
@@ -27,7 +28,7 @@ export async function trimEvents(
       deleted += eventCountOf(key);
     }
   }
-  if (end !== undefined) await store.client.deleteRange({ start: queue.events, end });
+  if (end !== undefined) await removeSpan(store.client, { start: queue.events, end });
   return deleted;
 }
 
@@ -64,7 +65,7 @@ export function shedEvents(store: Store, queue: QueueKeys): void {
     });
     const last = over ?? (more ? entries.at(-1) : undefined);
     if (last !== undefined)
-      await store.client.deleteRange({ start: queue.events, end: `${textOf(last.key)}\0` });
+      await removeSpan(store.client, { start: queue.events, end: `${textOf(last.key)}\0` });
   };
   shed().catch((error: unknown) => onTrimFailed(queue, error));
 }

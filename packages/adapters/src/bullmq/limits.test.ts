@@ -1,3 +1,4 @@
+import { once } from "node:events";
 import type { EngineClient } from "@d-engine/client";
 import { EngineError } from "@d-engine/core";
 import {
@@ -239,6 +240,41 @@ describe("a family that is too large for one transaction", () => {
     const left = (await queue.getJobs()).map(({ id, deferredFailure }) => [id, deferredFailure]);
     expect(left).toEqual([["top", undefined]]);
     expect(await top.getState()).toBe("waiting");
+  });
+});
+
+describe("more keys than one command may delete", () => {
+  /** Writes the keys directly, because 100,001 calls of `job.log` would take a minute. */
+  async function crowd(client: EngineClient, prefix: string) {
+    for (let from = 0; from <= 100_000; from += 10_000) {
+      const keys = times(Math.min(10_000, 100_001 - from), (at) => `${prefix}${from + at}`);
+      const puts = keys.map((key) => ({ kind: "put", key, value: "" }) as const);
+      await client
+        .txn()
+        .then(...puts)
+        .commit();
+    }
+    return async () => (await client.range({ prefix }, { countOnly: true })).count;
+  }
+
+  it("go with a job that completes, which runs once and keeps its result", async () => {
+    const { client, queue, work, errors } = await started();
+    const job = await queue.add("a", {}, { removeOnComplete: true });
+    await job.log("first");
+    const [line] = (await client.range({ prefix: `${root}extra/` })).entries;
+    const count = await crowd(client, Buffer.from(line!.key).toString());
+    const processor = vi.fn(async () => "r".repeat(1_000));
+    const worker = work(processor);
+    const [, result] = await once(worker, "completed");
+    expect([result.length, processor.mock.calls.length, errors]).toEqual([1_000, 1, []]);
+    expect([await queue.getJob(job.id!), await count()]).toEqual([undefined, 0]);
+  });
+
+  it("go with an obliterated queue", async () => {
+    const { client, queue } = await started();
+    const count = await crowd(client, `${root}dedup/`);
+    await queue.obliterate();
+    expect([await count(), await queue.isPaused()]).toEqual([0, false]);
   });
 });
 

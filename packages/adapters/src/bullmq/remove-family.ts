@@ -1,10 +1,10 @@
-import { isEngineError } from "@d-engine/core";
 import { inSteps } from "./bulk.js";
 import { CHILD_LISTS } from "./jobs/children.js";
 import { isSpared, remove, removeOne, removeUnprocessedChildren } from "./jobs/remove.js";
 import { StoredJob } from "./jobs/stored-job.js";
 import type { QueueKeys } from "./queue-keys.js";
 import type { Batcher } from "./store/batcher.js";
+import { isTooLarge } from "./store/commit.js";
 import { readEntries } from "./store/reads.js";
 
 /** A job with all its descendants, or only the descendants that have neither finished nor started. */
@@ -36,7 +36,7 @@ export async function removeFamily(
       return true;
     });
   } catch (error) {
-    if (!isEngineError(error, "INVALID_REQUEST") || error.outcome !== "rejected") throw error;
+    if (!isTooLarge(error)) throw error;
   }
   const levels = await levelsOf(store, queue, `${queue.qualifiedName}:${id}`, scope);
   if (levels === undefined) return false;

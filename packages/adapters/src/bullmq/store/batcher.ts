@@ -5,7 +5,7 @@ import { type Clock, EngineError, invariant, isEngineError, sleep } from "@d-eng
 import { usingReserve } from "@d-engine/jobs/internal";
 import type { QueueKeys } from "../queue-keys.js";
 import { Cache, type Read, rangeOf } from "./cache.js";
-import { commit } from "./commit.js";
+import { commit, isTooLarge } from "./commit.js";
 import { type Attempt, Draft } from "./draft.js";
 
 /** An atomic operation. It may run several times, so it must change nothing but the draft. */
@@ -248,7 +248,7 @@ function isRefusal(error: unknown): boolean {
 }
 
 function isAboutSize(error: unknown): error is EngineError {
-  return isFull(error) || (isEngineError(error, "INVALID_REQUEST") && error.outcome === "rejected");
+  return isFull(error) || isTooLarge(error);
 }
 
 function mayHaveCommitted(error: unknown): boolean {

@@ -1,27 +1,30 @@
 import type { EngineClient, KeyRange, TxnCondition, TxnResult, TxnStep } from "@d-engine/client";
 import { hasEntries, isFull, txnParts } from "@d-engine/client/internal";
+import { type EngineError, isEngineError } from "@d-engine/core";
 import { sessionOf } from "@d-engine/jobs/internal";
+import { removeSpan } from "../../remove-all.js";
+import { warn } from "../../warn.js";
 import { nameOf, rangeOf, textOf } from "./cache.js";
 import type { Draft, Write } from "./draft.js";
 
-/** Commits a draft exactly once and updates the cache. Resolves to `false` after a conflict. */
+/**
+ * Commits a draft exactly once and updates the cache. Resolves to `false` after a conflict. Ranges with
+ * too many keys for one transaction are deleted after it.
+ */
 export async function commit(
   client: EngineClient,
   draft: Draft,
   reserve: TxnCondition | undefined,
 ): Promise<boolean> {
   for (const hook of draft.beforeCommit) hook();
-  const steps: TxnStep[] = draft.fetches.map(({ key }) => ({ kind: "range", keys: key }));
-  for (const [key, write] of draft.writes) steps.push(stepOf(key, write));
-  for (const step of draft.steps) steps.push(step);
-  for (const read of draft.prefetches.values()) {
-    const { keys, shape } = rangeOf(read);
-    steps.push({ kind: "range", keys, ...shape });
-  }
-  const parts = txnParts(reserve ? [...draft.conditions, reserve] : draft.conditions, steps);
+  let isWhole = true;
   let result: TxnResult;
   try {
-    result = await sessionOf(client).use((session) => session.txn().of(parts).commit());
+    result = await send(client, draft, reserve, isWhole).catch((error: unknown) => {
+      if (draft.deletedRanges.length === 0 || !isTooLarge(error)) throw error;
+      isWhole = false;
+      return send(client, draft, reserve, isWhole);
+    });
   } catch (error) {
     if (isFull(error)) for (const hook of draft.whenFull) hook();
     throw error;
@@ -30,7 +33,40 @@ export async function commit(
   draft.revision = result.revision;
   learn(draft, result);
   for (const hook of draft.afterCommit) hook();
+  if (!isWhole) await removeRanges(client, draft);
   return true;
+}
+
+/** Whether the store has refused a request for a limit that does not depend on free space. */
+export function isTooLarge(error: unknown): error is EngineError {
+  return isEngineError(error, "INVALID_REQUEST") && error.outcome === "rejected";
+}
+
+function send(
+  client: EngineClient,
+  draft: Draft,
+  reserve: TxnCondition | undefined,
+  withRanges: boolean,
+): Promise<TxnResult> {
+  const steps: TxnStep[] = draft.fetches.map(({ key }) => ({ kind: "range", keys: key }));
+  for (const [key, write] of draft.writes) steps.push(stepOf(key, write));
+  if (withRanges) for (const keys of draft.deletedRanges) steps.push({ kind: "delete", keys });
+  for (const step of draft.steps) steps.push(step);
+  for (const read of draft.prefetches.values()) {
+    const { keys, shape } = rangeOf(read);
+    steps.push({ kind: "range", keys, ...shape });
+  }
+  const parts = txnParts(reserve ? [...draft.conditions, reserve] : draft.conditions, steps);
+  return sessionOf(client).use((session) => session.txn().of(parts).commit());
+}
+
+/** Never rejects, because the draft has taken effect and must not run again. */
+async function removeRanges(client: EngineClient, { deletedRanges }: Draft): Promise<void> {
+  for (const range of deletedRanges) {
+    await removeSpan(client, range).catch((error: unknown) =>
+      warn(`cannot delete the unused keys from ${range.start} to ${range.end}`, error),
+    );
+  }
 }
 
 function stepOf(key: string, write: Write): TxnStep {

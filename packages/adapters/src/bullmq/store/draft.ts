@@ -49,7 +49,8 @@ export class Draft {
   readonly used = new Map<string, Fact>();
   readonly writes = new Map<string, Write>();
   readonly sets = new Map<string, SetChanges>();
-  /** Steps other than puts and deletes of single keys. */
+  readonly deletedRanges: { readonly start: string; readonly end: string }[] = [];
+  /** Steps other than puts and deletes. */
   readonly steps: TxnStep[] = [];
   /** Reads that the commit performs after its writes, to fill the cache. */
   readonly prefetches = new Map<string, Read>();
@@ -160,11 +161,11 @@ export class Draft {
     this.#write(key, undefined);
   }
 
-  /** Deletes a range. The draft must not read or write any of its keys afterwards. */
+  /** Deletes a range whose keys are never used again, because a large one may outlast the commit. */
   deleteRange(start: string, end: string): void {
     for (const key of this.writes.keys()) if (key >= start && key < end) this.delete(key);
     this.changes += 1;
-    this.steps.push({ kind: "delete", keys: { start, end } });
+    this.deletedRanges.push({ start, end });
   }
 
   /** Adds a key that is known to be missing to a set. */
@@ -204,7 +205,8 @@ export class Draft {
   /** Drops all changes, and keeps the conditions. */
   discardChanges(): void {
     for (const map of [this.writes, this.sets]) map.clear();
-    for (const list of [this.steps, this.beforeCommit, this.afterCommit]) list.length = 0;
+    for (const list of [this.steps, this.deletedRanges, this.beforeCommit, this.afterCommit])
+      list.length = 0;
     this.changes = 0;
   }
 
