@@ -27,6 +27,10 @@ describe("locks and schedules with --data-dir", () => {
   const list = async (...args: readonly string[]) =>
     (await run(...args, "--data-dir", app.dataDir)).out;
 
+  it("can verify the host's data", async () => {
+    expect(await list("verify")).toMatch(/^node 1 {2}[0-9a-f]{16}\nok, all members/);
+  });
+
   it("names the process of every holder and waiter, the host and its guests", async ({ skip }) => {
     skip(isWindows, "sets process.title, which on Windows belongs to the console");
     const { title } = process;

@@ -50,6 +50,10 @@ export class ForwardingNode implements LocalNode {
     return this.#node.auth;
   }
 
+  get integrity(): LocalNode["integrity"] {
+    return this.#node.integrity;
+  }
+
   status(): LocalNodeStatus {
     return this.#node.status();
   }
