@@ -1,17 +1,19 @@
 import { join } from "node:path";
 import { bullmqBackend } from "@d-engine/adapters/bullmq";
 import { queue } from "@d-engine/jobs";
+import type { KvNode } from "@d-engine/node";
 import { FlowProducer, Queue, setDefaultBackendFactory, Worker } from "bullmq";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { fillStore } from "../../jobs/test/engine-bed.js";
 import { runCli } from "../src/cli/run-cli.js";
 import { EmbeddedEngine } from "../src/index.js";
 import { capture } from "./captured-io.js";
 import { scratchFolder, small } from "./engine-processes.js";
 import { TRICKY, troubledQueue } from "./troubled-queue.js";
 
-async function start() {
+async function start(limits: object = small) {
   const logger = { debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() };
-  const config = { ...small, adminListen: "127.0.0.1:0", console: "off", logger } as const;
+  const config = { ...limits, adminListen: "127.0.0.1:0", console: "off", logger } as const;
   const dataDir = join(scratchFolder(), "data");
   const engine = await EmbeddedEngine.start(dataDir, config);
   onTestFinished(() => engine.close());
@@ -23,7 +25,7 @@ async function start() {
       [...samples].map(([, name, labels, value]) => [`${name}{${labels}}`, Number(value)]),
     );
   };
-  return { client: engine.client(), scrape, logger, dataDir };
+  return { engine, client: engine.client(), scrape, logger, dataDir };
 }
 
 describe("the metrics of job queues", () => {
@@ -49,6 +51,30 @@ describe("the metrics of job queues", () => {
     const { finishedAt = 0 } = (await troubled.jobs.get("failed")) ?? {};
     expect(samples[`queue_last_failure_timestamp_seconds{${label}}`]).toBe(finishedAt / 1_000);
     expect(samples["oldest_revision_age_seconds{}"]).toBeGreaterThanOrEqual(0);
+  });
+
+  it("show that workers use the reserve of a full store", async () => {
+    const { client, scrape } = await start({ storeBytesMax: 4_000_000 });
+    const jobs = queue(client, "mails");
+    await jobs.add(1);
+    await fillStore(client);
+    expect(await scrape()).toMatchObject({ "job_reserve_writes_total{}": 0 });
+    await using _ = jobs.work(() => undefined);
+    await expect.poll(async () => (await jobs.counts()).completed).toBe(1);
+    const samples = await scrape();
+    expect(samples["job_reserve_writes_total{}"]).toBeGreaterThan(0);
+    expect(samples["job_reserve_used_ratio{}"]).toBeCloseTo(0.5 / 32, 2);
+  });
+
+  it("count the leases that were kept on standby, and not those that expired", async () => {
+    const { engine, client, scrape } = await start();
+    const renewals = async () => (await scrape())["lease_standby_renewals_total{}"];
+    const expiring = await client.grantLease(50, { keepAlive: false });
+    await expect.poll(() => client.leaseTimeToLive(expiring.id)).toBeUndefined();
+    expect(await renewals()).toBe(0);
+    (engine.localNode as KvNode).standbyChecks.push(() => true);
+    await client.grantLease(50, { keepAlive: false });
+    await expect.poll(renewals).toBeGreaterThan(0);
   });
 
   it("count the jobs of BullMQ queues, as `queue list` does", async () => {

@@ -125,6 +125,11 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
     return this.limits.room?.largestPrefixes(this.#store) ?? "";
   }
 
+  /** The use of a full store's job reserve, if the store has a quota. @internal */
+  get jobReserve(): { readonly writes: number; readonly used: number } | undefined {
+    return this.limits.room?.jobReserve(this.#store);
+  }
+
   /** The latest applied timestamp, which is a lower bound on cluster time. */
   get lastStampMs(): number {
     return this.#store.leases.nowMs;

@@ -53,8 +53,12 @@ export const ADVICE: Readonly<Record<string, string>> = {
   store_memory_bytes:
     "above 80 % of the limit: [delete keys or add memory](operations.md#the-store-is-full)",
   store_full: "1: delete keys or add memory",
+  job_reserve_used_ratio: "above 0.06: BullMQ's schedulers pause; delete keys or add memory",
+  job_reserve_writes_total:
+    "rising: jobs complete without their results; delete keys or add memory",
   leases: "unbounded growth: clients that do not share leases",
   lease_expiries_total: "more than usual: clients crashed or were disconnected",
+  lease_standby_renewals_total: "keeps rising: a process blocks its event loop for many seconds",
   watches: "unbounded growth: watches that are never closed",
   watches_behind: "consumers that cannot keep up with writes",
   watches_overflowed_total: "rising: slow consumers had to restart their watches",

@@ -100,11 +100,14 @@ export class BackendCommands extends BackendQueries {
     producerId?: string,
   ): Promise<string | null> {
     const iteration = { schedulerId, millis, opts, now: Date.now() };
-    return this.store.run((draft) => advanceScheduler(draft, this.queue, iteration, producerId));
+    const { store, queue } = this;
+    // BullMQ drops the current job if this fails, and that job may be the one that frees space.
+    return store.move(queue, (draft) => advanceScheduler(draft, queue, iteration, producerId));
   }
 
   removeJobScheduler(schedulerId: string): Promise<number> {
-    return this.store.run((draft) => (removeScheduler(draft, this.queue, schedulerId) ? 0 : 1));
+    const { store, queue } = this;
+    return store.move(queue, (draft) => (removeScheduler(draft, queue, schedulerId) ? 0 : 1));
   }
 
   async updateData({ id }: JobHandle, data: unknown): Promise<void> {
@@ -130,7 +133,7 @@ export class BackendCommands extends BackendQueries {
   }
 
   async clearLogs(jobId: string, keep?: number): Promise<void> {
-    await this.withJob(jobId, (job) => trimLogs(job, keep ?? 0));
+    await this.moveJob(jobId, (job) => trimLogs(job, keep ?? 0));
   }
 
   changeDelay(jobId: string, delay: number): Promise<void> {

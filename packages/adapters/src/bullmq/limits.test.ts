@@ -160,6 +160,27 @@ describe("a full store", () => {
     expect(await queue.clean(0, 0, "completed")).toHaveLength(2);
   });
 
+  it("runs a scheduler's jobs, without keeping them until one has made room", async () => {
+    const { client, queue, work, errors } = await started(small);
+    await queue.upsertJobScheduler(
+      "clean-up",
+      { every: 10, limit: 8 },
+      { data: "d".repeat(9_000) },
+    );
+    await fillStore(client);
+    const kept: number[] = [];
+    const worker = work(async ({ data }) => {
+      expect(data).toHaveLength(9_000);
+      kept.push(await queue.getJobCountByTypes("completed", "failed"));
+      if (kept.length < 5) return;
+      await client.deleteRange({ prefix: "filler/" });
+      await expect.poll(() => client.put("probe", "p".repeat(100_000))).toBeDefined();
+    });
+    worker.on("failed", (_, error) => errors.push(error));
+    await expect.poll(() => queue.getCompletedCount()).toBe(4);
+    expect([kept, errors]).toEqual([[0, 0, 0, 0, 0, 1, 2, 3], []]);
+  });
+
   it("is announced once, and names the queue and removeOnComplete", async () => {
     const { queue, work, warnings } = await started({ storeBytesMax: 8_000_000 });
     work(async () => undefined);

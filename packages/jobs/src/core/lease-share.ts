@@ -80,7 +80,7 @@ export class LeaseShare {
     else lease.lost.addEventListener("abort", this.#onLeaseLost);
   }
 
-  /** Takes a share, after granting a lease if there is none. The caller must `leave` it. */
+  /** Takes a share, after granting a lease if there is none. The caller must call `leave`. */
   static async take(
     client: EngineClient,
     terms: LeaseTerms,

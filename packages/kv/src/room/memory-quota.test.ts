@@ -172,6 +172,18 @@ describe("a store that has exhausted its memory quota", () => {
     expect(refusalOf(machine, queueTxn("jobs/a", { "job/1": 9 }))).toBeDefined();
   });
 
+  it("stops the jobs of schedulers long before it stops workers", () => {
+    const { machine } = machineOf(200, 200 * KIB);
+    const next = (at: number) =>
+      queueTxn("bullmq/a", { [`data/repeat%3As%3A${at}`]: 256 * KIB }, { usesReserve: true });
+    let jobs = 0;
+    for (; jobs < 1_000 && !refusalOf(machine, next(jobs)); jobs++) applyNext(machine, next(jobs));
+    expect(jobs).toBe(8);
+    expect(machine.jobReserve).toEqual({ writes: 8, used: expect.closeTo(1 / 16, 3) });
+    const ending = queueTxn("bullmq/a", { "job/1": 9 }, { usesReserve: true });
+    expect(refusalOf(machine, ending)).toBeUndefined();
+  });
+
   it("names the prefixes that hold the most data", () => {
     const { machine } = machineOf(200, 200 * KIB);
     const keys = { _a: 1, "user:1": 300, "_coordination/bullmq/q/meta": 1, "tiny/1": 0 };

@@ -37,6 +37,7 @@ export class MemoryQuota {
   #used: MemorySize = { heapBytes: 0, totalBytes: 0 };
   #level: RoomLevel = "ample";
   #refused = 0;
+  #jobReserveWrites = 0;
   #seen = neverSeen;
   /** The live bytes and leases from which the reserves count. Set at their first use in a full store. */
   #reserveFrom: { general: number; readonly jobs: number; readonly leases: number } | undefined;
@@ -111,12 +112,22 @@ export class MemoryQuota {
     const reserveBytes = Math.max(reserveBytesMin, totalBytes * reserveShare);
     // One large write can overshoot the general reserve, and no worker can start without a lease.
     if (share === "leases") return (leases - from.leases) * LEASE_BYTES < reserveBytes;
-    if (share !== "jobs") return liveBytes - from.general < reserveBytes * share;
-    if (liveBytes - from.jobs >= Math.max(jobReserveBytesMin, totalBytes * jobReserveShare))
-      return false;
+    if (typeof share === "number") return liveBytes - from.general < reserveBytes * share;
+    if (this.#jobReserveUsed(liveBytes) >= (share === "jobs" ? 1 : schedulerShare)) return false;
+    this.#jobReserveWrites++;
     // Jobs must leave half of the general reserve to locks.
     from.general = Math.max(from.general, liveBytes - reserveBytes / 2);
     return true;
+  }
+
+  /** How many commands the job reserve has admitted, and the fraction of it in use. @internal */
+  jobReserve(store: KvStore): { readonly writes: number; readonly used: number } {
+    return { writes: this.#jobReserveWrites, used: this.#jobReserveUsed(liveBytesOf(store)) };
+  }
+
+  #jobReserveUsed(liveBytes: number): number {
+    const bytes = Math.max(0, liveBytes - (this.#reserveFrom?.jobs ?? liveBytes));
+    return bytes / Math.max(jobReserveBytesMin, this.#max.totalBytes * jobReserveShare);
   }
 
   /** Throws `DISK_FULL`. Clients do not retry, since only deletes or an operator can fix it. */
@@ -174,6 +185,8 @@ const reserveBytesMin = 1024 * 1024;
 /** A job takes over 1,000 bytes and grows by less than half of that, so workers stay below this. */
 const jobReserveShare = 0.5;
 const jobReserveBytesMin = 32 * 1024 * 1024;
+/** Schedulers add jobs only while less than this fraction of the job reserve is in use. */
+const schedulerShare = 1 / 16;
 
 const fullUntil = 0.95;
 const scarceFrom = 0.8;

@@ -14,7 +14,7 @@ import { KEY_OVERHEAD_BYTES } from "./store-memory.js";
 /** A fraction of the general reserve. */
 type Share = 0 | 0.5 | 1;
 /** The space that a command may use in a full store: part of the general reserve, or a separate one. */
-export type ReserveShare = number | "jobs" | "leases";
+export type ReserveShare = number | "jobs" | "schedulers" | "leases";
 type Branches = Pick<TxnCommand, "success" | "failure">;
 
 /** The key prefixes of the coordination recipes and of the redlock adapter. */
@@ -23,6 +23,8 @@ const lockPrefixes = ["_coordination/", "redlock/"];
 const queueKey = /^_coordination\/(?:jobs|bullmq)\/[^/]*\/(data\/)?/;
 /** A transaction that compares this key asks for the job reserve. The key itself is never written. */
 const jobReserveKey = /^_coordination\/(?:jobs|bullmq)\/[^/]*\/use-reserve$/;
+/** The payload of a BullMQ scheduler's job. */
+const scheduledPayloadKey = /^_coordination\/bullmq\/[^/]*\/data\/repeat%3A/;
 /** The keys that a worker must write before it can take any job. */
 const workerKey = /^_coordination\/(?:jobs|bullmq)\/[^/]*\/(?:live\/worker|client)\//;
 /** Maximum size of the key and value of a put that may use the reserve. */
@@ -38,7 +40,8 @@ const freedKeysMax = { range: 1_000, command: 20_000 };
  * locks that deleting may depend on. Leases and sessions are limited by their number.
  *
  * A worker that is refused drops results and long errors, and asks for the job reserve. That covers
- * all keys of queues except payloads (rule: full-store-reserve).
+ * all keys of queues except payloads. BullMQ runs a scheduler's job only after adding the next one,
+ * whose payload may therefore use a small part of it (rule: full-store-reserve).
  */
 export function reserveFor(command: WriteCommand, store: KvStore): ReserveShare {
   if (command.kind === "leaseGrant") return "leases";
@@ -47,8 +50,11 @@ export function reserveFor(command: WriteCommand, store: KvStore): ReserveShare 
   const txn: Branches = command.kind === "txn" ? command : { success: [command], failure: [] };
   const isBalanced = (isCounted: (put: PutCommand) => boolean): boolean =>
     netGrowth(txn, store, { keys: freedKeysMax.command, isCounted }) <= 0;
-  if (command.kind === "txn" && asksForJobReserve(command) && isBalanced(isPayloadOrForeign))
-    return "jobs";
+  if (command.kind === "txn" && asksForJobReserve(command)) {
+    if (isBalanced(isPayloadOrForeign)) return "jobs";
+    if (isBalanced((put) => isPayloadOrForeign(put) && !isScheduledPayload(put)))
+      return "schedulers";
+  }
   if (isOnlyLocks(txn, store)) return 1;
   return isBalanced((put) => shareOf(put) === 0) ? 0.5 : 0;
 }
@@ -64,6 +70,10 @@ function asksForJobReserve({ compares }: TxnCommand): boolean {
 function isPayloadOrForeign({ key }: PutCommand): boolean {
   const [queue, payload] = queueKey.exec(keyToString(key)) ?? [];
   return queue === undefined || payload !== undefined;
+}
+
+function isScheduledPayload({ key }: PutCommand): boolean {
+  return scheduledPayloadKey.test(keyToString(key));
 }
 
 /** Returns the fraction of the reserve that a put may fill even if nothing is freed for it. */

@@ -80,6 +80,8 @@ export class KvNode implements LocalNode {
   /** A due lease is renewed instead of expired if one of these returns true for it. @internal */
   readonly standbyChecks: ((lease: { readonly id: number; readonly ttlMs: number }) => boolean)[] =
     [];
+  /** How often one of `standbyChecks` has kept a lease. @internal */
+  standbyRenewals = 0;
   readonly #historySpan: HistorySpan;
   readonly #intake: KvIntake;
   readonly #wallClock: WallClockExpiry;
@@ -161,7 +163,11 @@ export class KvNode implements LocalNode {
         store,
         renew: (id) =>
           this.write(encodeKvWrite(this.#maintenanceSlab, { kind: "leaseKeepAlive", id })),
-        isRenewedOnStandby: (lease) => this.standbyChecks.some((check) => check(lease)),
+        isRenewedOnStandby: (lease) => {
+          const isRenewed = this.standbyChecks.some((check) => check(lease));
+          if (isRenewed) this.standbyRenewals++;
+          return isRenewed;
+        },
       },
     });
     const wallClock = new WallClockExpiry({

@@ -244,6 +244,16 @@ export const METRICS: readonly MetricRow[] = [
     return r.room?.refused ?? 0;
   }),
   gauge(
+    "job_reserve_used_ratio",
+    "how much of the job reserve is in use while the store is full, from 0 to 1",
+    ({ jobReserve }) => jobReserve?.used ?? 0,
+  ),
+  counter(
+    "job_reserve_writes_total",
+    "writes of workers that a full store accepted only without large results and errors",
+    ({ jobReserve }) => jobReserve?.writes ?? 0,
+  ),
+  gauge(
     "leases",
     "active leases, including those of single keys with a TTL",
     ({ store }) => store.leases,
@@ -252,6 +262,11 @@ export const METRICS: readonly MetricRow[] = [
     "lease_expiries_total",
     "commands that revoked expired leases",
     ({ driver }) => driver.expiries,
+  ),
+  counter(
+    "lease_standby_renewals_total",
+    "due leases that were kept because their process was busy, or waiting for a host",
+    ({ standbyRenewals }) => standbyRenewals ?? 0,
   ),
   gauge("watches", "open watches", ({ watch }) => watch.watches),
   gauge("watches_behind", "watches that are still catching up", (r) => r.watch.watchesBehind),

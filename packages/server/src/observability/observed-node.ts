@@ -43,6 +43,8 @@ export interface NodeReading {
   readonly historyAgeMs: number;
   readonly store: StoreReading;
   readonly room: RoomReading | undefined;
+  readonly jobReserve?: { readonly writes: number; readonly used: number } | undefined;
+  readonly standbyRenewals?: number;
   /** The number of limits that differ between members. */
   readonly differingLimits?: number;
   /** Set if scheduled backups are on. */
@@ -110,6 +112,8 @@ export function readNode(
     logLinesDropped: logger.linesDropped ?? 0,
     historyAgeMs: node.historyAgeMs,
     room: store.room,
+    jobReserve: store.jobReserve,
+    standbyRenewals: node.standbyRenewals,
     integrity: node.integrity,
     differingLimits: node.limitWarnings.length,
     ...(backups && { backups: { ...backups.report(), ...backups.counters } }),

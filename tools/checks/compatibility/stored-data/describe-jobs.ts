@@ -26,7 +26,7 @@ interface Opened {
 
 /**
  * Declares tests that read a release's jobs and run the unfinished ones with the current packages.
- * Both libraries take due times from `Date`, which stands still at the time of the recording until a
+ * Both libraries take due times from `Date`, which is frozen at the time of the recording until a
  * test moves it.
  */
 export function describeJobs(version: string): void {

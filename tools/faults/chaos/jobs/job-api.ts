@@ -29,7 +29,7 @@ export interface ApiSetup {
   readonly onError: (error: unknown) => void;
 }
 
-/** What the workload needs from `queue()` and from BullMQ. */
+/** The interface through which the workload uses `queue()` and BullMQ. */
 export interface JobApi {
   /** Whether a rejected `addMany` of up to 1 MiB has added nothing. */
   readonly isBulkAtomic: boolean;

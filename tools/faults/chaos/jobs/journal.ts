@@ -51,7 +51,7 @@ export type Entry = Event & { readonly pid: number; readonly atMs: number };
 
 /**
  * A file of JSON lines to which all processes of a round append. An event is written before the
- * process goes on, so the file has the true order of events, and a kill loses none.
+ * process continues, so the file has the true order of events, and a kill loses none.
  */
 export class Journal implements Disposable {
   readonly #file: number;

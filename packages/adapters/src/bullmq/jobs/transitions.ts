@@ -41,9 +41,12 @@ function oneMoreAttempt({ record }: StoredJob): { attemptsMade: number } {
 }
 
 /** Returns as much of an ending as the store can take, if it has refused the whole. */
-export function fittedFinish({ draft, id }: StoredJob, how: Finish): Finish {
+export function fittedFinish({ draft, id, record }: StoredJob, whole: Finish): Finish {
   const { refusal } = draft.attempt;
-  if (refusal === undefined) return how;
+  if (refusal === undefined) return whole;
+  // A scheduler still adds jobs to a full store, and kept ones would use up its reserve.
+  const isScheduledInFull = record.repeatJobKey !== undefined && isFull(refusal);
+  const how = isScheduledInFull ? { ...whole, isKept: false } : whole;
   if (how.state === "failed") {
     const outcome = shortened(how.outcome, LEAN_CHARS_MAX);
     return { ...how, outcome, failure: fitted(draft, how.failure) };
