@@ -1,7 +1,8 @@
 import { mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { describe, expect, it, onTestFinished } from "vitest";
+import { thisPlatform } from "@d-engine/platform";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { isWine } from "../../../../tools/checks/platforms/skips.js";
 import { PinnedDirectory } from "./pinned-directory.js";
 import { PinnedStore } from "./pinned-store.js";
@@ -52,6 +53,44 @@ describe("PinnedStore", () => {
       expect(() => store.assertUnchanged()).toThrow(lost);
     },
   );
+});
+
+describe("an identity file that a virus scanner holds", () => {
+  /** Returns a function that ends the scan. */
+  function scan() {
+    const spy = vi.spyOn(thisPlatform(), "whenFreeSync").mockImplementation(() => {
+      throw Object.assign(new Error("resource busy or locked"), { code: "EBUSY" });
+    });
+    onTestFinished(() => spy.mockRestore());
+    return () => spy.mockRestore();
+  }
+
+  it("is pinned at once, and read by the first check after the scan", async () => {
+    const endScan = scan();
+    const { store, putIdentity } = await pinned();
+    store.assertUnchanged();
+    endScan();
+    store.assertUnchanged();
+    putIdentity("ours", "second");
+    expect(() => store.assertUnchanged()).not.toThrow();
+  });
+
+  it("counts as lost if it is replaced before it could be read", async () => {
+    const endScan = scan();
+    const { store, putIdentity } = await pinned();
+    endScan();
+    putIdentity("ours", "second");
+    expect(() => store.assertUnchanged()).toThrow(lost);
+  });
+
+  it("is not taken for another store's when it has replaced the pinned one", async () => {
+    const { store, putIdentity } = await pinned();
+    putIdentity("ours", "second");
+    const endScan = scan();
+    expect(() => store.assertUnchanged()).toThrow(/EBUSY; another program is using it/);
+    endScan();
+    expect(() => store.assertUnchanged()).not.toThrow();
+  });
 });
 
 describe("PinnedDirectory", () => {

@@ -2,7 +2,7 @@ import { closeSync, existsSync, openSync, readFileSync } from "node:fs";
 import { thisPlatform } from "@d-engine/platform";
 import { EXCHANGE_NAME } from "../directory/exchange.js";
 import { IDENTITY_NAME } from "../directory/identity-file.js";
-import { isMissing, isResourceShortage, storageError } from "../storage-errors.js";
+import { errnoOf, isMissing, isResourceShortage, storageError } from "../storage-errors.js";
 import type { FileLink } from "./file-link.js";
 import { lostError, type PinnedDirectory } from "./pinned-directory.js";
 
@@ -10,6 +10,11 @@ interface OpenIdentity {
   /** `undefined` where an open file could not be replaced. */
   readonly fd: number | undefined;
   readonly link: FileLink;
+  /** `undefined` while another program, such as a virus scanner, keeps the file from being read. */
+  ids: StoreIds | undefined;
+}
+
+interface StoreIds {
   readonly clusterId: unknown;
   readonly instanceId: unknown;
 }
@@ -34,12 +39,23 @@ export class PinnedStore {
   /** Throws `DATA_DIR_LOST` if the store or its directory has been deleted, moved or replaced. */
   assertUnchanged(): void {
     this.#directory.assertInPlace();
-    if (this.#identity.link.checkQuickly() === undefined) return;
+    const before = this.#identity;
+    if (before.link.checkQuickly() === undefined) {
+      before.ids ??= this.#readIdsLate();
+      return;
+    }
     // A cluster member with outdated data replaces its files but remains a member, so the store is
     // not lost.
     if (existsSync(this.#directory.resolve(`${this.#directory.path}/${EXCHANGE_NAME}`))) return;
-    const [before, now] = [this.#identity, this.#reopen()];
-    const isSuccessor = now.clusterId === before.clusterId && now.instanceId !== before.instanceId;
+    const now = this.#reopen();
+    if (now.ids === undefined) {
+      closeIdentity(now);
+      throw storageError("reading", this.#path, { code: "EBUSY" });
+    }
+    const isSuccessor =
+      before.ids !== undefined &&
+      now.ids.clusterId === before.ids.clusterId &&
+      now.ids.instanceId !== before.ids.instanceId;
     closeIdentity(isSuccessor ? before : now);
     if (!isSuccessor) throw this.#lost();
     this.#identity = now;
@@ -47,6 +63,13 @@ export class PinnedStore {
 
   close(): void {
     closeIdentity(this.#identity);
+  }
+
+  /** Returns the IDs only if they come from the pinned file. */
+  #readIdsLate(): StoreIds | undefined {
+    const again = this.#open();
+    closeIdentity(again);
+    return this.#identity.link.checkQuickly() === undefined ? again.ids : undefined;
   }
 
   /**
@@ -63,14 +86,9 @@ export class PinnedStore {
   #open(): OpenIdentity {
     let fd: number | undefined;
     try {
-      const { pinsByDescriptor, whenFreeSync } = thisPlatform();
       const path = this.#directory.resolve(this.#path);
-      fd = pinsByDescriptor ? openSync(path, "r") : undefined;
-      return {
-        fd,
-        link: this.#directory.linkOf(fd, this.#path),
-        ...idsIn(whenFreeSync(() => readFileSync(fd ?? path, "utf8"))),
-      };
+      fd = thisPlatform().pinsByDescriptor ? openSync(path, "r") : undefined;
+      return { fd, link: this.#directory.linkOf(fd, this.#path), ids: readIds(fd ?? path) };
     } catch (error) {
       if (fd !== undefined) closeSync(fd);
       if (!isMissing(error)) throw storageError("reading", this.#path, error);
@@ -89,10 +107,17 @@ function closeIdentity({ fd }: OpenIdentity): void {
 }
 
 /**
- * Extracts the IDs from an identity file. Tolerates a damaged file, because startup reports the
- * damage.
+ * Reads the IDs of an identity file, unless it is busy. Tolerates a damaged file, because startup reports
+ * the damage.
  */
-function idsIn(text: string): Pick<OpenIdentity, "clusterId" | "instanceId"> {
+function readIds(file: number | string): StoreIds | undefined {
+  let text: string;
+  try {
+    text = thisPlatform().whenFreeSync(() => readFileSync(file, "utf8"));
+  } catch (error) {
+    if (errnoOf(error) === "EBUSY") return undefined;
+    throw error;
+  }
   const field = (name: string) => new RegExp(`"${name}":\\s*"(\\w*)"`).exec(text)?.[1];
   return { clusterId: field("clusterId"), instanceId: field("instanceId") };
 }
