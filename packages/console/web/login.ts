@@ -3,8 +3,13 @@ import { ApiError, call, NoAnswer, token } from "./api.js";
 import { element, emptyState, update } from "./element.js";
 import type { View } from "./page.js";
 
+export interface LoginView extends View {
+  /** Shows why a login is needed, unless the form already shows a message. */
+  explain(reason: string): void;
+}
+
 /** The login form. Credentials are sent only to the node. */
-export function loginView(reason: string, loggedIn: () => Promise<void>): View {
+export function loginView(loggedIn: () => Promise<void>): LoginView {
   const user = element("input", { name: "user", autocomplete: "username", required: true });
   const password = element("input", {
     name: "password",
@@ -12,7 +17,7 @@ export function loginView(reason: string, loggedIn: () => Promise<void>): View {
     autocomplete: "current-password",
     required: true,
   });
-  const problem = element("p", { class: "problem", role: "alert" }, reason);
+  const problem = element("p", { class: "problem", role: "alert" });
   const submit = element("button", { class: "primary" }, "Log in");
   const form = element(
     "form",
@@ -48,7 +53,10 @@ export function loginView(reason: string, loggedIn: () => Promise<void>): View {
     event.preventDefault();
     void logIn();
   });
-  return { root: form };
+  const explain = (reason: string): void => {
+    if (problem.textContent === "") update(problem, reason);
+  };
+  return { root: form, explain };
 }
 
 const plaintextWarning =

@@ -8,7 +8,7 @@ import { keysView } from "./keys-view.js";
 import { leasesView } from "./leases-view.js";
 import { Live } from "./live.js";
 import { locksView } from "./locks-view.js";
-import { closedState, loginView } from "./login.js";
+import { closedState, type LoginView, loginView } from "./login.js";
 import type { Page, View } from "./page.js";
 import { processesView } from "./processes-view.js";
 import { queuesView } from "./queues-view.js";
@@ -32,6 +32,8 @@ class Console implements Page {
   session: SessionAnswer;
   readonly live: Live;
   #view: View | undefined;
+  /** Set while the view is the login form. */
+  #login: LoginView | undefined;
   #said: { readonly text: string; readonly kind: string } | undefined;
   #timer = 0;
 
@@ -68,9 +70,15 @@ class Console implements Page {
   show(reason = ""): void {
     const names = viewsOf(this.session);
     const name = names.find((one) => `#${one}` === location.hash) ?? names[0];
-    this.#view?.close?.();
-    this.#view = this.#open(name, reason);
-    byId("view").replaceChildren(this.#view.root);
+    const needsLogin = this.#needsLogin(name);
+    // Several requests may learn at once that a login is needed. The form must keep what was typed.
+    if (!needsLogin || this.#login === undefined) {
+      this.#view?.close?.();
+      this.#login = needsLogin ? loginView(async () => await this.#renew()) : undefined;
+      this.#view = this.#login ?? this.#open(name);
+      byId("view").replaceChildren(this.#view.root);
+    }
+    if (reason !== "") this.#login?.explain(reason);
     document.title = `${VIEWS[name].title} · d-engine ${subjectOf(this.session)}`;
     byId("tabs").replaceChildren(
       ...names.map((id) =>
@@ -84,13 +92,17 @@ class Console implements Page {
     this.#showWho();
   }
 
-  #open(name: ViewName, reason: string): View {
-    const { open, hasKeys } = VIEWS[name];
+  #needsLogin(name: ViewName): boolean {
     const { level, closed, asksForUsers, user } = this.session;
-    if (!hasKeys) return open(this);
-    if (level === "status" || closed !== null) return { root: closedState(closed) };
-    if (!asksForUsers || user !== null) return open(this);
-    return loginView(reason, async () => await this.#renew());
+    const showsKeys = VIEWS[name].hasKeys && level !== "status" && closed === null;
+    return showsKeys && asksForUsers && user === null;
+  }
+
+  #open(name: ViewName): View {
+    const { open, hasKeys } = VIEWS[name];
+    const { level, closed } = this.session;
+    const isClosed = hasKeys && (level === "status" || closed !== null);
+    return isClosed ? { root: closedState(closed) } : open(this);
   }
 
   async #renew(reason = ""): Promise<void> {

@@ -168,6 +168,11 @@ describe.skipIf(!hasChromium)("the console in a browser", () => {
     };
     await logIn("guessed");
     await page.getByText("wrong user name or password").waitFor();
+    // A late response makes the page choose its view again, as a change of tab does.
+    await page.getByRole("link", { name: "Leases" }).click();
+    await page.locator("a[aria-current]", { hasText: "Leases" }).waitFor();
+    expect(await page.getByLabel("User").inputValue()).toBe("root");
+    await page.getByRole("link", { name: "Locks" }).click();
     await picture("login");
     await logIn("correct horse");
     await page.getByText("Nothing is held").waitFor();
