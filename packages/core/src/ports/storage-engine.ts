@@ -17,6 +17,21 @@ export interface NodeIdentity {
    * Any earlier removal of the same id applied to a predecessor.
    */
   readonly joinedAt: LogIndex;
+  /** Set if the directory was restored from a backup by version 0.4.0 or later. */
+  readonly origin?: StoreOrigin | undefined;
+}
+
+/** Where a restored store came from (rule: backup-ancestry). */
+export interface StoreOrigin {
+  /**
+   * When the restore chose its backup, in Unix milliseconds. It is at least the time of the last
+   * activity of every store in the backup's target.
+   */
+  readonly restoredAtMs: number;
+  /** The cluster id of the store that was backed up, if it is known. */
+  readonly parent?: string | undefined;
+  /** The highest revision of any store in the backup's target, if there was a target. */
+  readonly highestRevision?: number | undefined;
 }
 
 /** Progress of a long recovery, for display. */

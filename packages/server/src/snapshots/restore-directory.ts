@@ -9,6 +9,7 @@ import {
   type NodeIdentity,
   nodeId,
   type OpenedStorage,
+  type StoreOrigin,
   type Term,
 } from "@d-engine/core";
 import { KvBackupTransform } from "@d-engine/kv";
@@ -166,15 +167,17 @@ export async function makeFilled(
 export function identityOf(
   options: Omit<RestoreDirectoryOptions, "file" | "dataDir">,
   checksum: string,
+  origin?: StoreOrigin,
 ): NodeIdentity {
   const { nodeId, initialCluster, clusterToken = "" } = options;
-  return bootstrapIdentity({
+  const identity = bootstrapIdentity({
     nodeId: checkedNodeId(ownNodeId({ nodeId, initialCluster })),
     address: "",
     initialCluster:
       typeof initialCluster === "string" ? parseInitialCluster(initialCluster) : initialCluster,
     clusterToken: JSON.stringify(["restored", checksum, clusterToken]),
   });
+  return origin === undefined ? identity : { ...identity, origin };
 }
 
 function checkedNodeId(id: number): NodeId {

@@ -1,5 +1,5 @@
 import { CodecError, encodeConfigurationRecord } from "@d-engine/codec";
-import { EngineError, type LogIndex, type NodeIdentity } from "@d-engine/core";
+import { EngineError, type LogIndex, type NodeIdentity, type StoreOrigin } from "@d-engine/core";
 import type { Crc32 } from "../crc32.js";
 import type { FileSystem } from "../file-system.js";
 import { readSmallFile, replaceSmallFile } from "../small-file.js";
@@ -77,11 +77,12 @@ function parseIdentity(path: string, bytes: Uint8Array, crc32: Crc32): NodeIdent
   }
   const field = invalidField(fields);
   if (field !== undefined) throw dataCorruption(path, 0, `its field '${field}' is not valid`);
-  const { nodeId, clusterId, instanceId, bootstrap } = fields;
+  const { nodeId, clusterId, instanceId, bootstrap, origin } = fields;
   // Directories created before clusters could add nodes lack this field. They all belong to initial
   // members.
   const joinedAt = fields.joinedAt ?? (0 as LogIndex);
-  return { nodeId, clusterId, instanceId, bootstrap: withOutgoing(bootstrap), joinedAt };
+  const identity = { nodeId, clusterId, instanceId, bootstrap: withOutgoing(bootstrap), joinedAt };
+  return origin === undefined ? identity : { ...identity, origin };
 }
 
 /** Names the first field that is missing or has a value that no version writes. */
@@ -93,10 +94,16 @@ function invalidField(fields: StoredIdentity): keyof StoredIdentity | undefined 
   if (typeof instanceId !== "string" || !/^[0-9a-f]{32}$/.test(instanceId)) return "instanceId";
   if (!Number.isSafeInteger(joinedAt) || joinedAt < 0) return "joinedAt";
   if (!isBootstrap(bootstrap)) return "bootstrap";
+  if (fields.origin !== undefined && !isOrigin(fields.origin)) return "origin";
   const isMember = joinedAt > 0 || bootstrap.members.some(({ id }) => id === nodeId);
   return Number.isInteger(nodeId) && nodeId >= 1 && nodeId < 2 ** 32 && isMember
     ? undefined
     : "nodeId";
+}
+
+function isOrigin(origin: StoreOrigin | null): boolean {
+  const { restoredAtMs, parent = "", highestRevision = 0 } = origin ?? {};
+  return [restoredAtMs, highestRevision].every(Number.isSafeInteger) && typeof parent === "string";
 }
 
 function isBootstrap(bootstrap: NodeIdentity["bootstrap"] | undefined): boolean {
