@@ -64,6 +64,8 @@ export type {
 } from "@d-engine/core";
 export { ENGINE_ERRORS, EngineError, isEngineError } from "@d-engine/core";
 export type {
+  BackupCredentials,
+  BackupCredentialsProvider,
   DiagnosticsEvents,
   DiagnosticsMessage,
   DiagnosticsSource,

@@ -6,7 +6,8 @@ import { buffer } from "node:stream/consumers";
 import { connect } from "@d-engine/client";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { elements, textOf } from "../../server/src/backups/s3/xml.js";
-import { command, restoredKeys } from "./backup-tools.js";
+import { EmbeddedEngine } from "../src/index.js";
+import { command, keptLines, restoredKeys } from "./backup-tools.js";
 import { hasMinio, MinioServer } from "./minio-server.js";
 import { NodeProcesses } from "./node-processes.js";
 
@@ -135,6 +136,22 @@ describe.skipIf(!hasMinio)("scheduled backups to MinIO", () => {
       expect(printed).not.toContain(secret);
     }
   }, 180_000);
+
+  it("renew refused credentials, and warn once if the bucket keeps versions", async () => {
+    const status = "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>";
+    const body = Buffer.from(status);
+    const query = { versioning: "" };
+    await s3.client.call({ method: "PUT", key: "", query, body });
+    const ids = ["unknown", variables.AWS_ACCESS_KEY_ID!];
+    const secretAccessKey = variables.AWS_SECRET_ACCESS_KEY!;
+    const backupCredentials = () => ({ accessKeyId: ids.shift()!, secretAccessKey });
+    const { lines, logger } = keptLines();
+    const config = { backupTo: "s3://bucket/versions", backupKey, backupCredentials, logger };
+    await using engine = await EmbeddedEngine.start(join(folder, "versions"), config);
+    await engine.client().put("a", "b");
+    const warnings = () => lines.filter((line) => /keeps versions|backup failed/.test(line));
+    await expect.poll(warnings, { timeout: 30_000 }).toEqual([expect.stringContaining("versions")]);
+  });
 
   it("name the variable if the secret is wrong", async () => {
     const wrong = { ...variables, AWS_SECRET_ACCESS_KEY: "wrong" };

@@ -18,6 +18,10 @@ export { Callers } from "./auth/callers.js";
 export { embeddedAuth } from "./auth/embedded-auth.js";
 export type { Authentication, GivenToken } from "./auth/log-in.js";
 export { logIn, TOKEN_LIFETIME_MS } from "./auth/log-in.js";
+export type {
+  BackupCredentials,
+  BackupCredentialsProvider,
+} from "./backups/s3/backup-credentials.js";
 export {
   addressInPattern,
   INITIAL_MEMBERS_MAX,

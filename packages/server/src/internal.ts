@@ -29,7 +29,13 @@ export { backupSource } from "./backups/backup-source.js";
 export { type BackupTarget, listBackups } from "./backups/backup-target.js";
 export { restorableBackups, storeChanges } from "./backups/choose-backup.js";
 export { startsEncrypted } from "./backups/encryption.js";
-export { openTarget } from "./backups/open-target.js";
+export { type TargetOpener, targetOpener } from "./backups/open-target.js";
+export {
+  askSource,
+  CredentialsError,
+  checkedCredentials,
+  functionSource,
+} from "./backups/s3/backup-credentials.js";
 export { backupLogger } from "./backups/start-backups.js";
 export { thisHost } from "./bootstrap/own-member.js";
 export type { ControlPort, ControlRequest, EngineStatus } from "./control/control-calls.js";

@@ -23,10 +23,12 @@ import { STORAGE_BOUNDS, STORAGE_DEFAULTS } from "@d-engine/storage";
 import {
   BACKUP_DEFAULTS,
   BACKUP_RULES,
+  type BackupCredentialsOption,
   type BackupSettings,
   backupConflicts,
   type ResolvedBackupSettings,
 } from "./backups/backup-settings.js";
+import { CredentialsError, checkedCredentials } from "./backups/s3/backup-credentials.js";
 import { isClusterPattern } from "./bootstrap/cluster-pattern.js";
 import { type InitialCluster, parseInitialCluster } from "./bootstrap/initial-cluster.js";
 import { ownNodeId } from "./bootstrap/own-member.js";
@@ -117,7 +119,7 @@ export type EngineSettingsInput = {
    * @defaultValue `"auto"` if `initialCluster` is a pattern, else 1
    */
   readonly nodeId?: number | "auto" | undefined;
-};
+} & BackupCredentialsOption;
 
 const { pendingReadsMax: _, ...raftDefaults } = resolveRaftOptions();
 
@@ -142,6 +144,8 @@ export const ENGINE_DEFAULTS: EngineSettings = Object.freeze({
   clusterToken: "",
   foundWithout: undefined,
 });
+
+const settingNames = [...Object.keys(ENGINE_DEFAULTS), "backupCredentials"];
 
 export interface JoinSettings {
   readonly endpoints: readonly string[];
@@ -183,7 +187,7 @@ export function resolveSettings(input: EngineSettingsInput = {}): ResolvedSettin
   const given = Object.entries(input).filter(([, value]) => value !== undefined);
   const problems: string[] = [];
   for (const [name] of given) {
-    if (!Object.hasOwn(ENGINE_DEFAULTS, name)) problems.push(unknownSetting(name));
+    if (!settingNames.includes(name)) problems.push(unknownSetting(name));
   }
   const driver = pick(given, DRIVER_DEFAULTS);
   const storage = pick(given, STORAGE_DEFAULTS);
@@ -191,8 +195,8 @@ export function resolveSettings(input: EngineSettingsInput = {}): ResolvedSettin
   const security = pick(given, SECURITY_DEFAULTS);
   checkFields(problems, security, SECURITY_RULES);
   problems.push(...problemsOf(securityConflicts(security)));
-  const backups = pick(given, BACKUP_DEFAULTS);
-  checkFields(problems, backups, BACKUP_RULES);
+  const backups = { ...pick(given, BACKUP_DEFAULTS), ...credentialsOf(problems, input) };
+  checkFields<Required<BackupSettings>>(problems, backups, BACKUP_RULES);
   problems.push(...problemsOf(backupConflicts(backups)));
   const room = pick(given, QUOTA_DEFAULTS);
   checkFields(problems, room, QUOTA_RULES);
@@ -244,8 +248,21 @@ export function resolveSettings(input: EngineSettingsInput = {}): ResolvedSettin
 }
 
 function unknownSetting(name: string): string {
-  const meant = nearest(name, Object.keys(ENGINE_DEFAULTS));
+  const meant = nearest(name, settingNames);
   return `${name} is not a setting${meant === undefined ? "" : `, did you mean ${meant}?`}`;
+}
+
+function credentialsOf(problems: string[], input: EngineSettingsInput): BackupCredentialsOption {
+  const { backupCredentials: given } = input;
+  if (given === undefined) return {};
+  if (typeof given === "function") return { backupCredentials: given };
+  try {
+    return { backupCredentials: checkedCredentials(given, "backupCredentials") };
+  } catch (error) {
+    if (!(error instanceof CredentialsError)) throw error;
+    problems.push(error.message);
+    return {};
+  }
 }
 
 function resolveNodeId(value: number): NodeId {

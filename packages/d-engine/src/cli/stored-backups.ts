@@ -7,13 +7,13 @@ import {
   type BackupTarget,
   backupSource,
   listBackups,
-  openTarget,
   parseBackupName,
   parseLocation,
   restorableBackups,
   type StoredBackup,
   startsEncrypted,
   storeChanges,
+  targetOpener,
 } from "@d-engine/server/internal";
 import { resolveCommandConfig } from "../config/load-config.js";
 import { mergedValues } from "../config/resolve-config.js";
@@ -127,7 +127,7 @@ function jsonBackup(target: BackupTarget, backup: StoredBackup): object {
 function settingsOf(given: string | undefined, { config }: StoredBackupOptions, io: CliIo) {
   const { environment } = io;
   const values = mergedValues(resolveCommandConfig({ config, environment, flags: {} }));
-  const { backupTo = "", backupKey: key = "", backupEndpoint: endpoint = "" } = values;
+  const { backupTo = "", backupKey: key = "" } = values;
   if (given === undefined && backupTo === "") {
     throw new EngineError(
       "INVALID_REQUEST",
@@ -136,8 +136,9 @@ function settingsOf(given: string | undefined, { config }: StoredBackupOptions, 
   }
   const location = parseLocation(given ?? backupTo, "the location");
   const { signal } = new AbortController();
-  const access = { endpoint, variables: environment, clock: nodeClock, signal };
-  return { location, key, open: (where: typeof location) => openTarget(where, access) };
+  const logger = { warn: (message: string) => io.err(`d-engine: ${message}`) };
+  const opener = targetOpener(values, { logger, variables: environment, clock: nodeClock });
+  return { location, key, open: (where: typeof location) => opener(signal, undefined, where) };
 }
 
 /** Also true for a path that cannot be read, so that the command reports that. */

@@ -164,6 +164,9 @@ export const SECTIONS = {
     backupEndpoint:
       "URL of an S3-compatible service, with {bucket} if the bucket belongs in the host name " +
       "rather than the path; defaults to AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL or Amazon S3",
+    backupRegion: "region of the bucket; defaults to AWS_REGION, AWS_DEFAULT_REGION or us-east-1",
+    backupSse: "server-side encryption that S3 is asked to apply to new objects: AES256 or aws:kms",
+    backupSseKeyId: "id or ARN of the KMS key for aws:kms; by default, S3 chooses the key",
   },
   etcd: {
     etcd: "whether the node also serves the etcd v3 API on its port; must be the same on all members",
@@ -248,6 +251,9 @@ export const OWN_KEYS: { readonly [K in ConfigName]?: string } = {
   backupDaysKept: "days_kept",
   backupKey: "key",
   backupEndpoint: "endpoint",
+  backupRegion: "region",
+  backupSse: "sse",
+  backupSseKeyId: "sse_key_id",
   tlsCert: "cert",
   tlsKey: "key",
   tlsCa: "ca",

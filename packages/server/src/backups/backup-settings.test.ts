@@ -17,6 +17,15 @@ describe("the backup settings", () => {
     { backupTo: "https://user:hunter2@example.com/b", says: "unsupported scheme https" },
     { backupEndpoint: "https://user:hunter2@example.com", says: "without credentials" },
     { backupEndpoint: "localhost:9000", says: "backupEndpoint must be an http or https URL" },
+    { backupRegion: "hunter2.example.com/", says: "backupRegion is not a region" },
+    { backupSse: "hunter2", says: "use AES256 or aws:kms" },
+    { backupSse: "AES256", backupSseKeyId: "hunter2", says: "backupSse is not aws:kms" },
+    { backupSse: "aws:kms", backupSseKeyId: "hunter2\n", says: "not the id or ARN" },
+    { backupCredentials: "hunter2" as never, says: "backupCredentials must be an object" },
+    {
+      backupCredentials: { accessKeyId: "hunter2" } as never,
+      says: "secretAccessKey in backupCredentials",
+    },
     { backupKey: "hunter2", says: "backupKey is shorter than 16" },
     { backupIntervalMs: 60, says: "backupIntervalMs must be" },
   ])("are refused without quoting a secret: $says", ({ says, ...settings }) => {
@@ -42,7 +51,6 @@ describe("the backup settings", () => {
 });
 
 describe("readAccount", () => {
-  const keys = { AWS_ACCESS_KEY_ID: "id", AWS_SECRET_ACCESS_KEY: "secret\n" };
   const both = { AWS_ENDPOINT_URL: "http://all.test", AWS_ENDPOINT_URL_S3: "http://s3.test:9/x/" };
 
   it.each([
@@ -56,21 +64,19 @@ describe("readAccount", () => {
       more: { AWS_REGION: "a-1", AWS_DEFAULT_REGION: "b" },
       url: "https://abc.s3.a-1.amazonaws.com/",
     },
+    { more: { AWS_REGION: "a-1" }, region: "b-2", url: "https://abc.s3.b-2.amazonaws.com/" },
     { more: { ...both, AWS_ENDPOINT_URL_S3: "" }, url: "http://all.test/abc" },
     { more: both, url: "http://s3.test:9/x/abc" },
     { more: both, endpoint: "https://{bucket}.own.test", url: "https://abc.own.test/" },
-  ])("finds the bucket at $url", ({ bucket = "abc", endpoint = "", more = {}, url }) => {
-    const { bucketUrl, credentials } = readAccount(bucket, endpoint, { ...keys, ...more });
-    expect([bucketUrl.href, credentials.secretAccessKey]).toEqual([url, "secret"]);
+  ])("finds the bucket at $url", ({ bucket = "abc", endpoint = "", more = {}, region, url }) => {
+    expect(readAccount(bucket, endpoint, more, region).bucketUrl.href).toBe(url);
   });
 
   it.each([
-    { AWS_ACCESS_KEY_ID: "" },
-    { AWS_SESSION_TOKEN: "hunter2\r\nx: y" },
     { AWS_REGION: "hunter2.example.com/" },
     { AWS_ENDPOINT_URL: "http://a:hunter2@example.com" },
   ])("names an unusable variable, but not its value: %j", (bad) => {
-    const read = () => readAccount("abc", "", { ...keys, ...bad });
+    const read = () => readAccount("abc", "", bad);
     expect(read).toThrow(Object.keys(bad)[0]);
     expect(read).not.toThrow("hunter2");
   });

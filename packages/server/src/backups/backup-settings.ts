@@ -1,13 +1,14 @@
 import { integer, isEngineError, type SettingConflict, type SettingRules } from "@d-engine/core";
 import { parseEndpoint, parseLocation } from "./backup-location.js";
+import type { BackupCredentials, BackupCredentialsProvider } from "./s3/backup-credentials.js";
+import { checkedRegion } from "./s3/s3-account.js";
 
 /** Settings of scheduled backups. An empty string means not set. */
 export interface BackupSettings {
   /**
    * Turns on scheduled backups, into a directory or to `s3://bucket/prefix`. The leader takes them,
-   * so give every member, and every process of a `SharedEngine`, the same value. S3 credentials
-   * come from `AWS_ACCESS_KEY_ID`, `AWS_SECRET_ACCESS_KEY` and `AWS_SESSION_TOKEN`, and the region
-   * from `AWS_REGION`.
+   * so give every member, and every process of a `SharedEngine`, the same value. For S3, see also
+   * `backupCredentials` and `backupRegion`.
    *
    * @example
    * await SharedEngine.start("./data", { backupTo: "s3://my-bucket/my-app" });
@@ -30,26 +31,65 @@ export interface BackupSettings {
    * @defaultValue `AWS_ENDPOINT_URL_S3`, `AWS_ENDPOINT_URL`, or else Amazon S3
    */
   readonly backupEndpoint?: string;
+  /**
+   * The region of the bucket, such as `eu-west-1`.
+   * @defaultValue `AWS_REGION`, `AWS_DEFAULT_REGION`, or else `us-east-1`
+   */
+  readonly backupRegion?: string;
+  /**
+   * Asks S3 to encrypt each new object on its side, with `AES256` or `aws:kms`. Some bucket policies
+   * require this. Unlike `backupKey`, it does not hide the data from anyone who may read the bucket.
+   */
+  readonly backupSse?: string;
+  /** The id or ARN of the KMS key for `backupSse: "aws:kms"`. By default, S3 chooses the key. */
+  readonly backupSseKeyId?: string;
 }
 
-export type ResolvedBackupSettings = Required<BackupSettings>;
+/** The backup option that only code can set. */
+export interface BackupCredentialsOption {
+  /**
+   * Credentials for S3, or a function that returns them, such as a provider of the AWS SDK. The
+   * function runs in your thread, in the process that takes the backups. It is called again five
+   * minutes before `expiration`, after 15 minutes at most, and when S3 reports the credentials as
+   * expired or invalid.
+   *
+   * A malformed object fails the start with `INVALID_REQUEST`. If the function throws, returns
+   * something else or takes more than 20 s, the backup fails and is retried.
+   *
+   * @defaultValue the keys, web identity or container role in the `AWS_` variables
+   * @example
+   * await SharedEngine.start("./data", {
+   *   backupTo: "s3://my-bucket/my-app",
+   *   backupCredentials: async () => JSON.parse(await readFile("/run/secrets/s3.json", "utf8")),
+   * });
+   */
+  readonly backupCredentials?: BackupCredentials | BackupCredentialsProvider | undefined;
+}
 
-export const BACKUP_DEFAULTS: ResolvedBackupSettings = Object.freeze({
+export type ResolvedBackupSettings = Required<BackupSettings> & BackupCredentialsOption;
+
+export const BACKUP_DEFAULTS: Required<BackupSettings> = Object.freeze({
   backupTo: "",
   backupIntervalMs: 3_600_000,
   backupsKept: 24,
   backupDaysKept: 7,
   backupKey: "",
   backupEndpoint: "",
+  backupRegion: "",
+  backupSse: "",
+  backupSseKeyId: "",
 });
 
-export const BACKUP_RULES: SettingRules<ResolvedBackupSettings> = {
+export const BACKUP_RULES: SettingRules<Required<BackupSettings>> = {
   backupTo: { kind: "text" },
   backupIntervalMs: integer(1_000, 366 * 86_400_000),
   backupsKept: integer(0, 100_000),
   backupDaysKept: integer(0, 100_000),
   backupKey: { kind: "text" },
   backupEndpoint: { kind: "text" },
+  backupRegion: { kind: "text" },
+  backupSse: { kind: "text" },
+  backupSseKeyId: { kind: "text" },
 };
 
 /** Anyone who can read a backup can try keys offline. */
@@ -70,6 +110,8 @@ export function backupConflicts(settings: BackupSettings): SettingConflict[] {
   };
   check("backupTo", parseLocation);
   check("backupEndpoint", (text, name) => parseEndpoint(text, name, "bucket"));
+  check("backupRegion", checkedRegion);
+  conflicts.push(...sseConflicts(settings));
   if (settings.backupKey && settings.backupKey.length < keyLengthMin) {
     conflicts.push({
       settings: ["backupKey"],
@@ -78,4 +120,19 @@ export function backupConflicts(settings: BackupSettings): SettingConflict[] {
     });
   }
   return conflicts;
+}
+
+function sseConflicts({ backupSse, backupSseKeyId }: BackupSettings): SettingConflict[] {
+  if (backupSse && backupSse !== "AES256" && backupSse !== "aws:kms") {
+    const problem = "backupSse is not a kind of server-side encryption";
+    return [{ settings: ["backupSse"], problem, fix: "use AES256 or aws:kms" }];
+  }
+  if (!backupSseKeyId) return [];
+  if (backupSse !== "aws:kms") {
+    const problem = "backupSseKeyId is set, but backupSse is not aws:kms";
+    return [{ settings: ["backupSseKeyId", "backupSse"], problem, fix: "set both or neither" }];
+  }
+  if (/^[!-~]{1,2048}$/.test(backupSseKeyId)) return [];
+  const problem = "backupSseKeyId is not the id or ARN of a key";
+  return [{ settings: ["backupSseKeyId"], problem, fix: "remove spaces and line breaks" }];
 }

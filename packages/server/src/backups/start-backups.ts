@@ -8,7 +8,7 @@ import type { StartedKvNode } from "../start-kv-node.js";
 import { parseLocation } from "./backup-location.js";
 import { BackupScheduler, type BackupSchedulerSetup } from "./backup-scheduler.js";
 import type { ResolvedBackupSettings } from "./backup-settings.js";
-import { openTarget } from "./open-target.js";
+import { targetOpener } from "./open-target.js";
 
 const pieceBytes = 64 * 1024;
 
@@ -29,7 +29,6 @@ export function startBackups(
   { node, instances, logger }: Pick<StartedKvNode, "node" | "instances" | "logger">,
   settings: ResolvedBackupSettings,
 ): BackupScheduler {
-  const location = parseLocation(settings.backupTo, "backupTo");
   if (settings.backupKey === "" && process.env.D_ENGINE__BACKUP__KEY) {
     // With its own `backupLogger`, this warning cannot suppress the one for a failed backup.
     backupLogger(logger).warn(
@@ -37,14 +36,10 @@ export function startBackups(
         "read it; pass its value as backupKey",
     );
   }
-  // The delay before a retry must not keep a program alive that has nothing else to do.
-  const { wallMs, setTimer } = nodeClock;
-  const access = { endpoint: settings.backupEndpoint, clock: { wallMs, setTimer } };
   const scheduler = new BackupScheduler({
     node: backedUpNode(node, instances),
     settings,
-    openTarget: (signal, onRetry) =>
-      openTarget(location, { ...access, variables: process.env, signal, onRetry }),
+    openTarget: targetOpener(settings, { logger: backupLogger(logger) }),
     clock: nodeClock,
     logger: backupLogger(logger),
   });

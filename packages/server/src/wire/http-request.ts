@@ -24,6 +24,9 @@ export interface RequestTimeouts {
 /**
  * Sends a request and resolves when the headers of the response have arrived. The caller must read
  * or destroy the response. Redirects are not followed.
+ *
+ * Node's global agent keeps the connection for the next request for up to five seconds, without
+ * keeping the process alive. It also applies any proxy that the application has set up.
  */
 export function sendRequest(
   { origin, body, ...options }: OutgoingRequest,
@@ -47,4 +50,16 @@ export function sendRequest(
     });
     request.end(body);
   });
+}
+
+/** Reads a response or a file to its end. Rejects, and destroys it, if it exceeds `bytesMax`. */
+export async function readText(source: AsyncIterable<Buffer>, bytesMax: number): Promise<string> {
+  const pieces: Buffer[] = [];
+  let bytes = 0;
+  for await (const piece of source) {
+    bytes += piece.length;
+    if (bytes > bytesMax) throw new Error(`the response exceeds ${bytesMax} bytes`);
+    pieces.push(piece);
+  }
+  return Buffer.concat(pieces).toString();
 }

@@ -141,7 +141,7 @@ describe("a bucket", () => {
     },
     {
       reply: error(400, "AuthorizationHeaderMalformed", "<Region>eu-north-1</Region>"),
-      says: "set AWS_REGION to eu-north-1",
+      says: "set AWS_REGION or backupRegion to eu-north-1",
     },
   ])("is not asked again after a refusal: $says", async ({ reply, says }) => {
     const { target, requests } = await scripted(reply);
@@ -172,8 +172,31 @@ describe("a bucket", () => {
     );
   });
 
-  it("is not listed forever", async () => {
-    const { target } = await scripted(page("1", "t"), page("1", "t"));
+  it.each([
+    { more: "", next: "start-after=a%26b%2Fx1&marker=a%26b%2Fx1" },
+    { more: "<KeyCount>1</KeyCount>", next: "start-after=a%26b%2Fx1" },
+  ])("is listed without continuation tokens by $next", async ({ more, next }) => {
+    const rows = (...names: string[]) =>
+      names.map((name) => `<Contents><Key>a&amp;b/${name}</Key></Contents>`).join("");
+    const { target, lines } = await scripted(
+      xml("ListBucketResult", `<IsTruncated>true</IsTruncated>${more}${rows("x0", "x1")}`),
+      xml("ListBucketResult", rows("x1", "x2")),
+    );
+    expect((await target.list("x")).map(({ name }) => name)).toEqual(["x0", "x1", "x2"]);
+    expect(lines()[1]).toBe(`GET /bucket?list-type=2&prefix=a%26b%2Fx&${next}`);
+  });
+
+  it("has its uploads listed from the last one if it gives no markers", async () => {
+    const more =
+      "<IsTruncated>true</IsTruncated><Upload><Key>k</Key><UploadId>u</UploadId></Upload>";
+    const root = "ListMultipartUploadsResult";
+    const { target, lines } = await scripted(xml(root, more), xml(root));
+    await target.removeUnfinished(() => false);
+    expect(lines()[1]).toBe("GET /bucket?uploads=&key-marker=k&upload-id-marker=u");
+  });
+
+  it.each(["t", ""])("is not listed forever, with the token %j", async (token) => {
+    const { target } = await scripted(page("1", token), page("1", token));
     await expect(target.list()).rejects.toThrow("repeats a page");
   });
 

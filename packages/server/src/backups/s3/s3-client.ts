@@ -1,7 +1,9 @@
 import type { IncomingMessage } from "node:http";
 import { backoffMs, type Clock, EngineError, sleep } from "@d-engine/core";
 import aws4 from "aws4";
-import { type RequestTimeouts, sendRequest } from "../../wire/http-request.js";
+import { type RequestTimeouts, readText, sendRequest } from "../../wire/http-request.js";
+import { CredentialsError } from "./backup-credentials.js";
+import { CredentialCache, type SourcedCredentials } from "./credential-cache.js";
 import { readAccount, type S3Account, type Variables } from "./s3-account.js";
 import { S3Error } from "./s3-error.js";
 import { elements } from "./xml.js";
@@ -10,11 +12,17 @@ import { elements } from "./xml.js";
 export interface S3Access {
   /** The `backupEndpoint` setting. */
   readonly endpoint: string;
+  /** The `backupRegion` setting. */
+  readonly region?: string;
   readonly variables: Variables;
+  /** By default, the client has its own cache for the credentials that `variables` select. */
+  readonly credentials?: CredentialCache;
   readonly clock: Pick<Clock, "wallMs" | "setTimer" | "keepProcess">;
   /** Ends all requests, which then reject with its reason. */
   readonly signal: AbortSignal;
   readonly onRetry?: () => void;
+  /** Called for each write whose response shows that the bucket keeps versions. */
+  readonly onVersioned?: (bucket: string) => void;
   readonly timeouts?: RequestTimeouts;
 }
 
@@ -27,6 +35,12 @@ export interface S3Request {
   readonly body?: Uint8Array;
   /** The root element of a complete response, if the response has a body. */
   readonly root?: string;
+}
+
+/** A response with a 2xx status, and the credentials of its request. */
+interface Accepted {
+  readonly response: IncomingMessage;
+  readonly credentials: SourcedCredentials;
 }
 
 const attemptsMax = 5;
@@ -45,11 +59,13 @@ export class S3Client {
   readonly #bucket: string;
   readonly #access: S3Access;
   readonly #account: S3Account;
+  readonly #credentials: CredentialCache;
 
   constructor(bucket: string, access: S3Access) {
     this.#bucket = bucket;
     this.#access = access;
-    this.#account = readAccount(bucket, access.endpoint, access.variables);
+    this.#account = readAccount(bucket, access.endpoint, access.variables, access.region);
+    this.#credentials = access.credentials ?? new CredentialCache(access);
   }
 
   describe(key: string): string {
@@ -60,14 +76,17 @@ export class S3Client {
   async call(request: S3Request): Promise<{ readonly xml: string; readonly etag: string }> {
     for (let failures = 0; ; failures++) {
       try {
-        const response = await this.#send(request);
-        const xml = await readText(response);
+        const { response, credentials } = await this.#send(request);
+        const xml = await readText(response, xmlBytesMax);
         // CompleteMultipartUpload sends its status first, and may fail afterwards.
         if (/^\s*(<\?xml[^>]*>\s*)?<Error[\s>]/.test(xml))
-          throw this.#refusal(request, response, xml);
+          throw new S3Error(this.#what(request), response, xml, credentials);
         if (request.root !== undefined && elements(xml, request.root).length === 0) {
           throw new Error(`the response has no complete ${request.root}`);
         }
+        // The id is "null" while versioning is suspended.
+        const version = response.headers["x-amz-version-id"] || "null";
+        if (version !== "null") this.#access.onVersioned?.(this.#bucket);
         return { xml, etag: response.headers.etag ?? "" };
       } catch (error) {
         await this.#beforeRetry(request, error, failures);
@@ -77,9 +96,16 @@ export class S3Client {
 
   /** Makes one short attempt, even if the signal has aborted. Resolves to whether it succeeded. */
   async tryOnce(request: S3Request): Promise<boolean> {
-    const timeouts = { silenceMs: lastRequestMs, totalMs: lastRequestMs };
-    const sent = this.#send(request, new AbortController().signal, timeouts).then(readText);
-    return (await Promise.allSettled([sent]))[0].status === "fulfilled";
+    const late = new AbortController();
+    const timer = this.#access.clock.setTimer(lastRequestMs, () => late.abort());
+    try {
+      await readText((await this.#send(request, late.signal)).response, xmlBytesMax);
+      return true;
+    } catch {
+      return false;
+    } finally {
+      timer.cancel();
+    }
   }
 
   /** Streams an object. A broken download continues where it stopped. */
@@ -89,7 +115,7 @@ export class S3Client {
       const headers = offset === 0 ? {} : { range: `bytes=${offset}-` };
       const request = { method: "GET", key, headers } as const;
       try {
-        const response = await this.#send(request);
+        const { response } = await this.#send(request);
         // A server may ignore the range.
         let position = response.statusCode === 206 ? offset : 0;
         for await (const piece of response as AsyncIterable<Buffer>) {
@@ -106,15 +132,28 @@ export class S3Client {
     }
   }
 
-  /** Resolves to a response with a 2xx status. */
-  async #send(
+  /** Sends a request, and once more if its credentials are refused and there are newer ones. */
+  async #send(request: S3Request, signal = this.#access.signal): Promise<Accepted> {
+    const credentials = await this.#credentials.get(signal);
+    try {
+      return await this.#sendSigned(request, credentials, signal);
+    } catch (error) {
+      if (!(error instanceof S3Error && error.refusesCredentials)) throw error;
+      const renewed = await this.#credentials.replace(credentials, signal);
+      if (renewed === undefined) throw error;
+      this.#access.onRetry?.();
+      return await this.#sendSigned(request, renewed, signal);
+    }
+  }
+
+  async #sendSigned(
     request: S3Request,
-    signal = this.#access.signal,
-    timeouts = this.#access.timeouts ?? defaultTimeouts,
-  ): Promise<IncomingMessage> {
+    credentials: SourcedCredentials,
+    signal: AbortSignal,
+  ): Promise<Accepted> {
     const { method, key, query = {}, body } = request;
-    const { bucketUrl: origin, region, credentials } = this.#account;
-    const { clock } = this.#access;
+    const { bucketUrl: origin, region } = this.#account;
+    const { clock, timeouts = defaultTimeouts } = this.#access;
     const base = origin.pathname.replace(/\/$/, "");
     const resource = key === "" ? base || "/" : `${base}/${key.split("/").map(encoded).join("/")}`;
     const search = Object.entries(query).map(([name, value]) => `${name}=${encoded(value)}`);
@@ -125,14 +164,16 @@ export class S3Client {
     const { headers = {} } = aws4.sign({ ...signing, body: body as Buffer }, credentials);
     const outgoing = { origin, method, path, headers, body, signal };
     const response = await sendRequest(outgoing, timeouts, clock);
-    if (response.statusCode! < 300) return response;
-    throw this.#refusal(request, response, await readText(response));
+    if (response.statusCode! < 300) return { response, credentials };
+    const xml = await readText(response, xmlBytesMax);
+    throw new S3Error(this.#what(request), response, xml, credentials);
   }
 
   /** Waits before the next attempt, or throws if there should be none. */
   async #beforeRetry(request: S3Request, error: unknown, failures: number): Promise<void> {
     const { signal, clock, onRetry } = this.#access;
     signal.throwIfAborted();
+    if (error instanceof CredentialsError) throw error;
     const isLast = failures + 1 >= attemptsMax;
     if (error instanceof S3Error && (isLast || !error.isTransient)) throw error;
     if (isLast) {
@@ -148,10 +189,6 @@ export class S3Client {
     await sleep(clock, backoffMs(retryPolicy, failures, Math.random()), { signal });
   }
 
-  #refusal(request: S3Request, response: IncomingMessage, body: string): S3Error {
-    return new S3Error(this.#what(request), response, body, this.#account.credentials);
-  }
-
   #what({ method, key }: S3Request): string {
     return `${method} ${this.describe(key)}`;
   }
@@ -163,15 +200,4 @@ function encoded(text: string): string {
     /[!'()*]/g,
     (mark) => `%${mark.charCodeAt(0).toString(16).toUpperCase()}`,
   );
-}
-
-async function readText(response: AsyncIterable<Buffer>): Promise<string> {
-  const pieces: Buffer[] = [];
-  let bytes = 0;
-  for await (const piece of response) {
-    bytes += piece.length;
-    if (bytes > xmlBytesMax) throw new Error(`the response exceeds ${xmlBytesMax} bytes`);
-    pieces.push(piece);
-  }
-  return Buffer.concat(pieces).toString();
 }

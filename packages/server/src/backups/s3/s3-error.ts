@@ -1,11 +1,15 @@
 import type { IncomingMessage } from "node:http";
 import { EngineError, type EngineErrorCode } from "@d-engine/core";
-import type { S3Credentials } from "./s3-account.js";
+import type { SourcedCredentials } from "./credential-cache.js";
 import { textOf } from "./xml.js";
 
 /** Codes that are worth a retry whatever their HTTP status. `BadDigest` means damage in transit. */
 const transientCodes =
   /^(InternalError|SlowDown|ServiceUnavailable|RequestTimeout|OperationAborted|BadDigest|IncompleteBody|XAmzContentSHA256Mismatch)$/;
+
+/** Codes that say that the credentials have expired or are invalid, as the status 401 does. */
+const credentialCodes =
+  /^(ExpiredToken(Exception)?|TokenRefreshRequired|InvalidToken(Id)?|InvalidAccessKeyId|InvalidSecurity|SignatureDoesNotMatch)$/;
 
 const ADVICE = new Map([
   ["AccessDenied", "allow these credentials to list, read, write and delete under the prefix"],
@@ -23,18 +27,24 @@ export class S3Error extends EngineError {
   /** S3's own code, such as `NoSuchKey`. Empty if the response has none. */
   readonly s3Code: string;
   readonly isTransient: boolean;
+  /** Whether newer credentials might succeed. */
+  readonly refusesCredentials: boolean;
 
   /** `what` describes the request. `body` may quote credentials, which are removed. */
   constructor(
     what: string,
     { statusCode: status = 0, headers }: Pick<IncomingMessage, "statusCode" | "headers">,
     body: string,
-    credentials: S3Credentials,
+    credentials: SourcedCredentials,
   ) {
     const s3Code = textOf(body, "Code");
     const region = textOf(body, "Region") || headers["x-amz-bucket-region"];
     const isElsewhere = /Redirect$|^AuthorizationHeaderMalformed$/.test(s3Code) && region;
-    const advice = isElsewhere ? `set AWS_REGION to ${region}` : ADVICE.get(s3Code);
+    const refusesCredentials = status === 401 || credentialCodes.test(s3Code);
+    const { source } = credentials;
+    const usual =
+      refusesCredentials && source ? `check the credentials from ${source}` : ADVICE.get(s3Code);
+    const advice = isElsewhere ? `set AWS_REGION or backupRegion to ${region}` : usual;
     const message = redacted(textOf(body, "Message"), credentials).slice(0, shownCharsMax);
     const said = `${status} ${s3Code}${message && ` (${message})`}${advice ? `; ${advice}` : ""}`;
     const shown = redacted(said, credentials)
@@ -47,6 +57,7 @@ export class S3Error extends EngineError {
     super(codeOf(status, isTransient), `${what} failed with ${shown}`, { outcome: "rejected" });
     this.s3Code = s3Code;
     this.isTransient = isTransient;
+    this.refusesCredentials = refusesCredentials;
   }
 }
 
@@ -55,7 +66,10 @@ function codeOf(status: number, isTransient: boolean): EngineErrorCode {
   return isTransient ? "STORAGE_IO_ERROR" : "INVALID_REQUEST";
 }
 
-function redacted(text: string, { sessionToken, secretAccessKey, accessKeyId }: S3Credentials) {
+function redacted(
+  text: string,
+  { sessionToken, secretAccessKey, accessKeyId }: SourcedCredentials,
+) {
   let rest = text;
   for (const secret of [sessionToken, secretAccessKey, accessKeyId]) {
     if (secret !== undefined) rest = rest.replaceAll(secret, "(not shown)");

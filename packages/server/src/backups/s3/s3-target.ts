@@ -12,30 +12,46 @@ const [partBytesMin, partsMax] = [5 * 1024 * 1024, 9_900];
 const pagesMax = 1_000;
 const binary = { "content-type": "application/octet-stream" };
 
+/** The settings `backupSse` and `backupSseKeyId`. An empty string means not set. */
+export interface ServerEncryption {
+  readonly kind: string;
+  readonly keyId: string;
+}
+
+type Query = Readonly<Record<string, string>>;
+
 /** Keeps backups as objects under a prefix. An upload holds one part in memory. */
 export class S3Target implements BackupTarget {
   readonly #client: S3Client;
   readonly #prefix: string;
+  /** Headers for the request that creates an object. S3 refuses them on a part. */
+  readonly #creation: Readonly<Record<string, string>>;
 
-  constructor(client: S3Client, prefix: string) {
+  constructor(client: S3Client, prefix: string, encryption?: ServerEncryption) {
     this.#client = client;
     this.#prefix = prefix;
+    this.#creation = {
+      ...binary,
+      ...(encryption?.kind && { "x-amz-server-side-encryption": encryption.kind }),
+      ...(encryption?.keyId && { "x-amz-server-side-encryption-aws-kms-key-id": encryption.keyId }),
+    };
   }
 
   describe(name: string): string {
     return this.#client.describe(this.#prefix + name);
   }
 
-  async list(): Promise<TargetEntry[]> {
-    const entries: TargetEntry[] = [];
-    const query = { "list-type": "2", prefix: this.#prefix + BACKUP_NAME_START };
-    const markers = { "continuation-token": "NextContinuationToken" };
-    for await (const page of this.#pages(query, "ListBucketResult", markers)) {
+  async list(start = BACKUP_NAME_START): Promise<TargetEntry[]> {
+    // By name, because some services begin a page with the last key of the previous one.
+    const entries = new Map<string, TargetEntry>();
+    const query = { "list-type": "2", prefix: this.#prefix + start };
+    for await (const page of this.#pages(query, "ListBucketResult", objectsAfter)) {
       for (const object of elements(page, "Contents")) {
-        entries.push({ name: this.#nameOf(object), bytes: Number(textOf(object, "Size")) });
+        const name = this.#nameOf(object);
+        entries.set(name, { name, bytes: Number(textOf(object, "Size")) });
       }
     }
-    return entries;
+    return [...entries.values()];
   }
 
   async write(name: string, pieces: AsyncIterable<Uint8Array>, bytes: number): Promise<void> {
@@ -46,7 +62,10 @@ export class S3Target implements BackupTarget {
     try {
       for await (const { block, isLast } of inBlocks(pieces, partBytes)) {
         const put = { method: "PUT", key, body: block, headers: await digestsOf(block) } as const;
-        if (isLast && uploadId === undefined) return void (await this.#client.call(put));
+        if (isLast && uploadId === undefined) {
+          await this.#client.call({ ...put, headers: { ...put.headers, ...this.#creation } });
+          return;
+        }
         uploadId ??= await this.#begin(key);
         const query = { partNumber: String(etags.length + 1), uploadId };
         etags.push((await this.#client.call({ ...put, query })).etag);
@@ -68,10 +87,10 @@ export class S3Target implements BackupTarget {
   }
 
   async removeUnfinished(isOurs: (name: string) => boolean): Promise<void> {
-    const markers = { "key-marker": "NextKeyMarker", "upload-id-marker": "NextUploadIdMarker" };
+    const root = "ListMultipartUploadsResult";
     const aborts: S3Request[] = [];
     // Without a prefix, because MinIO would take it for a whole key.
-    for await (const page of this.#pages({ uploads: "" }, "ListMultipartUploadsResult", markers)) {
+    for await (const page of this.#pages({ uploads: "" }, root, uploadsAfter)) {
       for (const upload of elements(page, "Upload")) {
         const name = this.#nameOf(upload);
         if (isOurs(name)) aborts.push(abortOf(this.#prefix + name, textOf(upload, "UploadId")));
@@ -82,7 +101,8 @@ export class S3Target implements BackupTarget {
 
   async #begin(key: string): Promise<string> {
     const root = "InitiateMultipartUploadResult";
-    const request = { method: "POST", key, query: { uploads: "" }, headers: binary, root } as const;
+    const headers = this.#creation;
+    const request = { method: "POST", key, query: { uploads: "" }, headers, root } as const;
     return textOf((await this.#client.call(request)).xml, "UploadId");
   }
 
@@ -112,21 +132,18 @@ export class S3Target implements BackupTarget {
     }
   }
 
-  /** Yields a listing page by page. `markers` maps query parameters to the elements that set them. */
-  async *#pages(
-    kind: Readonly<Record<string, string>>,
-    root: string,
-    markers: Readonly<Record<string, string>>,
-  ): AsyncGenerator<string> {
-    let from: Record<string, string> = {};
+  /** Yields a listing page by page. `after` returns the parameters that continue after a page. */
+  async *#pages(kind: Query, root: string, after: (page: string) => Query): AsyncGenerator<string> {
+    let from: Query = {};
     for (let page = 0; page < pagesMax; page++) {
       const query = { ...kind, ...from };
       const { xml } = await this.#client.call({ method: "GET", key: "", query, root });
       yield xml;
       if (textOf(xml, "IsTruncated") !== "true") return;
-      const next = Object.entries(markers).map(([name, element]) => [name, textOf(xml, element)]);
-      if (next.every(([name, value]) => value === (from[name!] ?? ""))) break;
-      from = Object.fromEntries(next);
+      const next = after(xml);
+      const isEmpty = Object.values(next).every((value) => value === "");
+      if (isEmpty || JSON.stringify(next) === JSON.stringify(from)) break;
+      from = next;
     }
     throw new EngineError(
       "INVALID_RESPONSE",
@@ -139,6 +156,24 @@ export class S3Target implements BackupTarget {
     const key = textOf(element, "Key");
     return key.startsWith(this.#prefix) ? key.slice(this.#prefix.length) : "";
   }
+}
+
+function objectsAfter(page: string): Query {
+  const token = textOf(page, "NextContinuationToken");
+  if (token !== "") return { "continuation-token": token };
+  const key = textOf(elements(page, "Contents").at(-1) ?? "", "Key");
+  // Only version 2 of the listing has `KeyCount`, and it may refuse the `marker` of version 1.
+  if (textOf(page, "KeyCount") !== "") return { "start-after": key };
+  return { "start-after": key, marker: textOf(page, "NextMarker") || key };
+}
+
+function uploadsAfter(page: string): Query {
+  const key = textOf(page, "NextKeyMarker");
+  if (key !== "") {
+    return { "key-marker": key, "upload-id-marker": textOf(page, "NextUploadIdMarker") };
+  }
+  const last = elements(page, "Upload").at(-1) ?? "";
+  return { "key-marker": textOf(last, "Key"), "upload-id-marker": textOf(last, "UploadId") };
 }
 
 function abortOf(key: string, uploadId: string): S3Request {
