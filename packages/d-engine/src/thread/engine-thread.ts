@@ -1,8 +1,9 @@
 import { createRequire } from "node:module";
-import { Worker } from "node:worker_threads";
+import { SHARE_ENV, Worker } from "node:worker_threads";
 import { EngineError } from "@d-engine/core";
 import { type Logger, receivedError } from "@d-engine/server";
-import { sameHeapLimits } from "@d-engine/server/internal";
+import { checkedCredentials, sameHeapLimits } from "@d-engine/server/internal";
+import { credentialsReply } from "./credential-bridge.js";
 import { writeLine } from "./line-sender.js";
 import type { StartedWorker, WorkerMessage, WorkerStart } from "./worker-messages.js";
 
@@ -15,10 +16,20 @@ export class EngineThread {
   readonly ended: Promise<Error | undefined>;
 
   /** @throws EngineError `INVALID_REQUEST` if the settings cannot be cloned */
-  constructor(start: Omit<WorkerStart, "unreadLines">, logger: Logger | undefined) {
+  constructor(
+    start: Omit<WorkerStart, "unreadLines" | "asksForCredentials">,
+    logger: Logger | undefined,
+  ) {
+    const { backupCredentials: given, ...config } = start.config;
+    const provider = typeof given === "function" ? given : undefined;
+    // Cloning would drop getters and hidden fields, and fail on methods.
+    const fixed =
+      given === undefined || provider ? undefined : checkedCredentials(given, "backupCredentials");
     const unread = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
     const workerData: WorkerStart = {
       ...start,
+      config: { ...config, backupCredentials: fixed },
+      asksForCredentials: provider !== undefined,
       unreadLines: logger === undefined ? undefined : unread,
     };
     this.#worker = startWorker(workerData);
@@ -35,6 +46,8 @@ export class EngineThread {
       this.#worker.on("message", (message: WorkerMessage) => {
         if (message.kind === "line") {
           if (logger !== undefined) writeLine(logger, unread, message.line);
+        } else if (message.kind === "credentials") {
+          void credentialsReply(provider!).then((reply) => this.#worker.postMessage(reply));
         } else if (message.kind === "ended") {
           end = { error: message.error && receivedError(message.error) };
         } else {
@@ -74,6 +87,8 @@ function startWorker(workerData: WorkerStart): Worker {
       workerData,
       transferList: [workerData.port],
       execArgv: [],
+      // With a copy, backups would not see the `AWS_` variables that the program renews.
+      env: SHARE_ENV,
       resourceLimits: sameHeapLimits(),
       name: "d-engine",
     });

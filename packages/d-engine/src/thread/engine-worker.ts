@@ -2,6 +2,7 @@ import { parentPort, workerData } from "node:worker_threads";
 import { invariant } from "@d-engine/core";
 import { ENGINE_DEFAULTS, sentError } from "@d-engine/server";
 import { type ClaimingConfig, EmbeddedEngine } from "../embedded-engine.js";
+import { parentProvider } from "./credential-bridge.js";
 import { LineSender } from "./line-sender.js";
 import type { WorkerMessage, WorkerStart } from "./worker-messages.js";
 
@@ -12,14 +13,19 @@ import type { WorkerMessage, WorkerStart } from "./worker-messages.js";
 
 invariant(parentPort !== null, "this module must run as a worker thread");
 const parent = parentPort;
-const { config, localReads, port, unreadLines } = workerData as WorkerStart;
+const { config, asksForCredentials, localReads, port, unreadLines } = workerData as WorkerStart;
 const post = (message: WorkerMessage): void => parent.postMessage(message);
 
 /** Resolves once the engine stops, with the error that stopped it, if any. Never rejects. */
 async function runEngine(): Promise<Error | undefined> {
   try {
     const logger = unreadLines === undefined ? undefined : new LineSender(parent, unreadLines);
-    const own: ClaimingConfig = { ...config, logger, storeCopies: localReads ? 2 : 1 };
+    const own: ClaimingConfig = {
+      ...config,
+      ...(asksForCredentials && { backupCredentials: parentProvider(parent) }),
+      logger,
+      storeCopies: localReads ? 2 : 1,
+    };
     const engine = await EmbeddedEngine.start(own);
     const progressMs = config.watchProgressMs ?? ENGINE_DEFAULTS.watchProgressMs;
     const welcome = engine.serveThread(port, { localReads, progressMs });

@@ -114,7 +114,7 @@ export class ThreadedEngine implements Engine {
 
   /**
    * Starts an engine in a new worker thread. The settings are copied to the thread, so they must be
-   * plain values, except for `logger`, which is called in your thread.
+   * plain values, except for `logger` and `backupCredentials`, which are called in your thread.
    *
    * @throws EngineError the same errors as `EmbeddedEngine.start`, and `INVALID_REQUEST` if the
    *   settings cannot be cloned

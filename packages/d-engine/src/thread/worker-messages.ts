@@ -1,11 +1,13 @@
 import type { MessagePort } from "node:worker_threads";
-import type { NodeIdentity } from "@d-engine/core";
-import type { LogFields, SentError, ThreadWelcome } from "@d-engine/server";
+import type { EngineErrorCode, NodeIdentity } from "@d-engine/core";
+import type { BackupCredentials, LogFields, SentError, ThreadWelcome } from "@d-engine/server";
 import type { EngineConfig } from "../embedded-engine.js";
 
 /** The `workerData` of an engine's thread. */
 export interface WorkerStart {
   readonly config: Omit<EngineConfig, "logger" | "onProgress" | "signal">;
+  /** Whether `backupCredentials` is a function, which stays in the parent thread. */
+  readonly asksForCredentials: boolean;
   readonly localReads: boolean;
   /** The channel to the parent thread's clients. */
   readonly port: MessagePort;
@@ -34,5 +36,12 @@ export interface SentLine {
 export type WorkerMessage =
   | { readonly kind: "started"; readonly started: StartedWorker }
   | { readonly kind: "line"; readonly line: SentLine }
+  /** Asks the parent for a `CredentialsReply`. */
+  | { readonly kind: "credentials" }
   /** The engine failed to start or has stopped. `error` is `undefined` after a clean close. */
   | { readonly kind: "ended"; readonly error: SentError | undefined };
+
+/** The only message from the parent to the worker. */
+export type CredentialsReply =
+  | { readonly kind: "found"; readonly credentials: BackupCredentials }
+  | { readonly kind: "failed"; readonly message: string; readonly code: EngineErrorCode };
