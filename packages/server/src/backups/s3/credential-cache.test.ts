@@ -70,6 +70,7 @@ describe("credentials from a function", () => {
   it("are asked for once by concurrent requests, also after a refusal", async () => {
     const { cache, source } = numbered(undefined);
     const [first] = await Promise.all([cache.get(signal), cache.get(signal)]);
+    expect(source.calls).toBe(1);
     await cache.replace(first, signal);
     expect(await cache.replace(first, signal)).toMatchObject({ accessKeyId: "2" });
     expect(source.calls).toBe(2);
