@@ -130,6 +130,14 @@ groups:
           summary: Node {{ $labels.node }} cannot take backups
           description: Its log and `d-engine status` say why.
 
+      - alert: DEngineBackupLagging
+        expr: d_engine_backup_lag_seconds > 300
+        labels:
+          severity: warning
+        annotations:
+          summary: The backups of node {{ $labels.node }} lack {{ $value | humanizeDuration }} of writes
+          description: The target is unreachable or too slow. See the node's log.
+
       - alert: DEngineBackupOverdue
         expr: d_engine_backup_overdue == 1
         labels:

@@ -8,6 +8,8 @@ export { EngineError, isEngineError } from "@d-engine/core";
 export type { ClientTls, TlsVersion } from "@d-engine/rpc/http2";
 export type { AuthAdmin, AuthDescription, AuthRole, AuthUser } from "./api/admin/auth-admin.js";
 export type {
+  BackedUp,
+  BackUpOptions,
   BackupReport,
   ChangeOptions,
   ClusterAdmin,

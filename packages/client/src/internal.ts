@@ -1,6 +1,6 @@
 /** Shared with the other d-engine packages. Not a public API: it may change in any release. */
 
-export { ADMIN_CALLS } from "./api/admin/admin-calls.js";
+export { ADMIN_CALLS, BACK_UP_TIMEOUT_MS } from "./api/admin/admin-calls.js";
 export { type AuthPort, type AuthRequest, PortAuthAdmin } from "./api/admin/auth-admin.js";
 export {
   NO_CLUSTER_SECRET_WARNING,

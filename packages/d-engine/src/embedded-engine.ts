@@ -160,7 +160,7 @@ export class EmbeddedEngine extends EngineHandle<WriteOutcome> implements Engine
     settings: Omit<EngineConfig, "dataDir"> = {},
   ): Promise<EmbeddedEngine> {
     checkStartInMemory({ settings });
-    const unfit = ["dataDir", "join", "initialCluster"].find((name) => {
+    const unfit = ["dataDir", "join", "initialCluster", "restoreIfEmpty"].find((name) => {
       return Reflect.get(settings ?? {}, name) !== undefined;
     });
     if (unfit !== undefined) {
@@ -350,16 +350,17 @@ export class EmbeddedEngine extends EngineHandle<WriteOutcome> implements Engine
   }
 
   /**
-   * Stops the recipes that use this engine (see `Engine.close`), transfers leadership, gives
-   * in-flight calls up to `closeTimeoutMs` to finish, closes the port and releases the data
-   * directory. Later calls reject with `CLOSED`. Safe to call more than once. Never rejects;
+   * Stops the recipes that use this engine (see `Engine.close`), uploads the last writes to
+   * `backupTo`, transfers leadership, gives in-flight calls up to `closeTimeoutMs` to finish, closes
+   * the port and releases the data directory.
+   * Later calls reject with `CLOSED`. Safe to call more than once. Never rejects;
    * `closed` reports any error.
    */
   override async close(): Promise<void> {
     const stopping = this.#recipes.stop(nodeClock, this.#closeTimeoutMs);
     if (stopping !== undefined) await stopping;
     const { backups } = this.#started;
-    if (backups !== undefined) await backups.close(Math.min(backupMsMax, this.#closeTimeoutMs));
+    if (backups !== undefined) await backups.close(this.#closeTimeoutMs);
     await this.#admin?.close();
     if (this.#server !== undefined) await this.#drainClients(this.#server);
     // Close the socket before releasing the directory. Clients reconnect to the next host.
@@ -387,9 +388,6 @@ export class EmbeddedEngine extends EngineHandle<WriteOutcome> implements Engine
 
 /** Calls that take longer get the rest of their time while the engine closes. */
 const drainClientsMsMax = 2_000;
-
-/** A backup that takes longer is left to the next leader, host or start. */
-const backupMsMax = 3_000;
 
 const checkStartInMemory = declareCall("startInMemory", { settings: optional(isObject) });
 

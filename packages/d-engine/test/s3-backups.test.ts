@@ -65,7 +65,17 @@ describe.skipIf(!hasMinio)("scheduled backups to MinIO", () => {
 
     await using nodes = await NodeProcesses.of(1);
     const flags = ["--backup-to", location, "--backup-interval-ms", "1s", "--log-level", "info"];
-    const start = () => nodes.start(1, ...flags, "--backups-kept", "2", "--backup-days-kept", "0");
+    const start = () =>
+      nodes.start(
+        1,
+        ...flags,
+        "--backup-lag-ms",
+        "0",
+        "--backups-kept",
+        "2",
+        "--backup-days-kept",
+        "0",
+      );
     const first = await start().ready();
     await using client = await connect(nodes.addresses());
     const keys: Record<string, string> = {};

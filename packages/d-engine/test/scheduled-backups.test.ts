@@ -28,7 +28,7 @@ afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
 const at = (name: string) => join(folder, name);
 const names = () => (existsSync(backupTo) ? readdirSync(backupTo).sort() : []);
-const finished = () => names().filter((name) => !name.endsWith(".part"));
+const finished = () => names().filter((name) => /\.snapshot(\.enc)?$/.test(name));
 const backupKey = "a secret of enough length";
 
 /** Runs a program that writes one key and exits. Its backups are always due. */
@@ -49,7 +49,7 @@ describe("scheduled backups into a directory", () => {
     const environment = { D_ENGINE__BACKUP__KEY: backupKey };
     const { dataDir: _, ...config } = loadConfig({ file: at("node.toml"), environment });
     await runBriefly("data", "a", config);
-    const [name = ""] = names();
+    const [name = ""] = finished();
     expect(readFileSync(join(backupTo, name)).includes("plain value")).toBe(false);
     const listed = await command({}, "snapshot", "list", "--config", at("node.toml"));
     expect(listed.out).toMatch(new RegExp(`^TAKEN.*\\n.* 1 .*${name}\\n$`));
@@ -71,8 +71,8 @@ describe("scheduled backups into a directory", () => {
   });
 
   it("fall back from a damaged latest backup only on request", async () => {
-    await runBriefly("data", "a");
-    await runBriefly("data", "b");
+    await runBriefly("data", "a", { backupLagMs: 0 });
+    await runBriefly("data", "b", { backupLagMs: 0 });
     const [older, latest] = names().map((name) => join(backupTo, name));
     writeFileSync(latest!, readFileSync(latest!).subarray(0, -1));
     const refused = await command({}, "snapshot", "restore", backupTo, "--data-dir", at("new"));
@@ -183,6 +183,7 @@ describe("scheduled backups of a SharedEngine", () => {
     const [first] = finished();
     await engine.client().put("b", "2", { timeoutMs: 20_000 });
     await expect.poll(() => names().filter((name) => name.startsWith(first!))).toEqual([]);
+    await engine.admin.backUp();
     expect(await restoredKeys({}, backupTo, at("new"))).toEqual({ a: "1", b: "2" });
   });
 

@@ -23,13 +23,18 @@ export {
   storageError,
 } from "@d-engine/storage/internal";
 export { Callers } from "./auth/callers.js";
-export { parseLocation } from "./backups/backup-location.js";
-export { parseBackupName, type StoredBackup } from "./backups/backup-name.js";
+export { storeChanges } from "./backups/ancestry.js";
+export { BackupKey } from "./backups/backup-key.js";
+export { type BackupLocation, parseLocation } from "./backups/backup-location.js";
+export { parseName, type StoredBackup } from "./backups/backup-name.js";
 export { backupSource } from "./backups/backup-source.js";
-export { type BackupTarget, listBackups } from "./backups/backup-target.js";
-export { restorableBackups, storeChanges } from "./backups/choose-backup.js";
+export type { BackupTarget } from "./backups/backup-target.js";
+export { NoBackupError, pointText, type RestoreLimit } from "./backups/choose-backup.js";
 export { startsEncrypted } from "./backups/encryption.js";
+export { type LatestOptions, planRestore } from "./backups/load-latest.js";
 export { type TargetOpener, targetOpener } from "./backups/open-target.js";
+export { type RestorableSpan, restorableSpans } from "./backups/restorable-spans.js";
+export { restoreLatestInto } from "./backups/restore-latest.js";
 export {
   askSource,
   CredentialsError,
@@ -37,6 +42,7 @@ export {
   functionSource,
 } from "./backups/s3/backup-credentials.js";
 export { backupLogger } from "./backups/start-backups.js";
+export { readCatalog } from "./backups/stored-store.js";
 export { thisHost } from "./bootstrap/own-member.js";
 export type { ControlPort, ControlRequest, EngineStatus } from "./control/control-calls.js";
 export { adminOver, authOver } from "./control/control-client.js";

@@ -233,6 +233,7 @@ export function resolveSettings(input: EngineSettingsInput = {}): ResolvedSettin
   const unset = names.filter((name) => !given.some(([other]) => other === name));
   // Spares are also limited by size, and a log of small segments needs many of them.
   const spares = unset.includes("spareSegmentsMax") ? { spareSegmentsMax: 1_024 } : {};
+  const hasFixedInterval = input.backupIntervalMs !== undefined;
   const frozen = {
     driver: Object.freeze({ ...driver, unset: Object.freeze(unset) }),
     room: Object.freeze(room),
@@ -240,7 +241,9 @@ export function resolveSettings(input: EngineSettingsInput = {}): ResolvedSettin
     watch: Object.freeze(watch),
     security: Object.freeze(security),
     ports: Object.freeze(ports),
-    ...(backups.backupTo === "" ? {} : { backups: Object.freeze(backups) }),
+    ...(backups.backupTo === ""
+      ? {}
+      : { backups: Object.freeze({ ...backups, hasFixedInterval }) }),
   };
   const first = { initialCluster, foundWithout: Object.freeze(foundWithout) };
   const cluster = { nodeId: id, ...first, join, clusterToken, ...place };

@@ -5,7 +5,9 @@ import { MemoryStorage, nodeClock, nodeFileStorage } from "@d-engine/storage";
 import { LOCK_NAME, LogCounters, naming, OwnedDirectory } from "@d-engine/storage/internal";
 import { Attempts } from "./auth/attempts.js";
 import type { BackupScheduler } from "./backups/backup-scheduler.js";
-import { checkBackupsApart, startBackups } from "./backups/start-backups.js";
+import { BackupTap } from "./backups/backup-tap.js";
+import { restoreIfEmpty } from "./backups/restore-if-empty.js";
+import { backupLogger, checkBackupsApart, startBackups } from "./backups/start-backups.js";
 import { forgetPendingJoin, pendingInstanceId } from "./join/pending-join.js";
 import { returnWithNewDirectory } from "./join/return-to-cluster.js";
 import { renewalPath } from "./local/standby/renewal-file.js";
@@ -77,6 +79,11 @@ export async function startKvNode(
     await naming("locking", path, () => directory.refuseIfHeld());
     const isTemporary = hooks.claim?.onYield !== undefined;
     const effective = isTemporary ? await keepingStoredFiles(settings, directory) : settings;
+    const { backups } = settings;
+    if (backups?.restoreIfEmpty && !hooks.claim?.needsStore) {
+      const { signal, logger } = hooks;
+      await restoreIfEmpty(directory, settings, backups, { signal, logger: backupLogger(logger) });
+    }
     const started = await openOrRejoin(directory, effective, hooks);
     void started.node.driver.closed.then(unpin);
     return started;
@@ -126,12 +133,12 @@ async function openKvNode(
     marker?.advance();
     hooks.onProgress?.(progress);
   };
-  const files = { storage, joinInstanceId, directory, fileSystem };
+  const diskSpace = new DiskSpace(owned.realPath, nodeClock.nowMs);
+  const files = { storage, joinInstanceId, directory, fileSystem, diskSpace };
   const onNode = (node: KvNode): void => honorRenewalFiles(node, owned);
   const started = await assembleKvNode(files, settings, { ...hooks, onProgress }, onNode);
   marker?.remove();
   if (started.node.identity.joinedAt > 0) await forgetPendingJoin(directory, fileSystem);
-  const diskSpace = new DiskSpace(owned.realPath, nodeClock.nowMs);
   return { ...started, diskSpace, logCounters: storage.logCounters, directory: owned };
 }
 
@@ -151,13 +158,16 @@ export async function startMemoryNode(
   hooks: StartSurroundings,
 ): Promise<StartedKvNode> {
   const storage = new MemoryStorage(nodeClock, { snapshotsKept: 1 });
-  const started = await assembleKvNode({ storage }, settings, hooks);
   const diskSpace = new DiskSpace(undefined, nodeClock.nowMs);
+  const started = await assembleKvNode({ storage, diskSpace }, settings, hooks);
   return { ...started, diskSpace, logCounters: new LogCounters() };
 }
 
+type NodeFiles = Pick<StartedKvNode, "diskSpace"> &
+  Pick<StartNodeSetup<unknown>, "storage" | "joinInstanceId" | "directory" | "fileSystem">;
+
 async function assembleKvNode(
-  files: Pick<StartNodeSetup<unknown>, "storage" | "joinInstanceId" | "directory" | "fileSystem">,
+  { diskSpace, ...files }: NodeFiles,
   settings: ResolvedSettings,
   hooks: StartSurroundings,
   /** Called before the node can expire a lease. */
@@ -177,7 +187,9 @@ async function assembleKvNode(
     hooks.onProgress?.(progress);
   };
   const isAuthEnabled = (): boolean => store.auth.enabled;
-  const machine = { stateMachine: store, stamps, room: room.own, isAuthEnabled };
+  const backupSettings = hooks.claim?.onYield === undefined ? settings.backups : undefined;
+  const logTap = backupSettings && new BackupTap(store, diskSpace, backupSettings.backupLagMs > 0);
+  const machine = { stateMachine: store, stamps, room: room.own, isAuthEnabled, logTap };
   const started = await startNode({ ...hooks, ...machine, ...files, onProgress, settings });
   const { driver, peers, security, instances, founding, search } = started;
   const { features, diagnostics, lease } = started;
@@ -197,9 +209,7 @@ async function assembleKvNode(
   });
   const attempts = new Attempts(nowMs);
   const running = { node, lease, attempts, peers, security, instances, founding, search };
-  const isTemporary = hooks.claim?.onYield !== undefined;
-  const backups =
-    settings.backups && !isTemporary && startBackups({ ...running, logger }, settings.backups);
+  const backups = logTap && startBackups({ ...running, logger }, backupSettings, logTap);
   return { ...running, profileOf: started.profileOf, ports, logger, ...(backups && { backups }) };
 }
 

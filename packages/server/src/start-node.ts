@@ -16,6 +16,7 @@ import {
   type Joined,
   joinCluster,
   LeaseFeed,
+  type LogTap,
   type Member,
   type StampSource,
   startMember,
@@ -77,6 +78,8 @@ export interface StartNodeSetup<Result> extends StartSurroundings {
   readonly settings: ResolvedSettings;
   /** The timestamp source, for a state machine whose commands carry the cluster time. */
   readonly stamps?: StampSource | undefined;
+  /** @internal */
+  readonly logTap?: LogTap | undefined;
   /** The store's memory quota, which is announced to the other members. */
   readonly room?: MemorySize | undefined;
   /** Whether authentication is enabled in the applied state. @defaultValue always disabled */
@@ -168,6 +171,7 @@ async function startSecured<Result>(
     replaceAfterMs: settings.replaceAfterMs,
     logger,
     observer: diagnostics,
+    logTap: setup.logTap,
     lease,
     onProgress,
     signal,

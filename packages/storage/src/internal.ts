@@ -17,6 +17,7 @@ export { platformOf, processExists } from "./node/local-system.js";
 export type { HolderExit } from "./node/lock-holder.js";
 export { awaitHolderExit } from "./node/lock-holder.js";
 export { removeSocketSync } from "./node/lock-pointer.js";
+export { fillEmptyDataDirectory } from "./node/open-file-storage.js";
 export type { DirectoryClaim } from "./node/owned-directory.js";
 export { OwnedDirectory } from "./node/owned-directory.js";
 export type { DirectoryRef } from "./node/pinned-directory.js";

@@ -75,6 +75,8 @@ export const ADVICE: Readonly<Record<string, string>> = {
   event_loop_blocked_seconds_total:
     "more than 0.1 per second: your own code, a suspended machine, or too little CPU",
   event_loop_longest_turn_seconds: "above 0.05: the log says what took so long",
+  backup_lag_seconds: "above `lag_ms`: the loss of the disk would lose this much",
+  backup_series_broken_total: "rising: the target is too slow, or loses objects",
   backup_timestamp_seconds: "older than two intervals, or missing on the leader: no recent backup",
   backup_failing: "1: the log and `d-engine status` say [why](backups.md#when-a-backup-fails)",
   backup_overdue: "1: backups fail, or take longer than `interval_ms`",

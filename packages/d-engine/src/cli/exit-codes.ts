@@ -5,7 +5,10 @@ export const EXIT = Object.freeze({
   failed: 1,
   /** The command-line arguments are invalid. */
   usage: 2,
-  /** A negative result: key or lease not found, comparison failed, or `repair` or `verify` found damage. */
+  /**
+   * A negative result: key, lease or backup not found, comparison failed, or `repair` or `verify`
+   * found damage.
+   */
   negative: 3,
   /** A write was sent but got no response, so it may or may not take effect. */
   unknown: 4,

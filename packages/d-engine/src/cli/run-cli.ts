@@ -36,8 +36,8 @@ Exit codes:
   0  success
   1  the command failed and had no effect, for example on a damaged backup; stderr says why
   2  invalid arguments
-  3  the key, lease or job does not exist, a comparison did not match, or repair or verify found
-     damage
+  3  the key, lease or job does not exist, there is no backup yet, a comparison did not match, or
+     repair or verify found damage
   4  a write was sent, but no response arrived; it may have taken effect
   5  a lock was lost while its command ran (otherwise, lock and elect return the command's exit code)
   6  start and etcd serve only: restarting the node will not help until you fix its settings or data,

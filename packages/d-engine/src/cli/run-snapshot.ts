@@ -1,15 +1,25 @@
+import { EngineError } from "@d-engine/core";
 import {
   backupPieces,
   ENGINE_DEFAULTS,
   inspectSnapshot,
   isClusterPattern,
   ownNodeId,
+  type RestoreDirectoryOptions,
   restoreDirectory,
   type SnapshotSummary,
   verifyBackup,
 } from "@d-engine/server";
 import {
   BACKUP_SEAL_BYTES,
+  type BackupSource,
+  backupSource,
+  type LatestOptions,
+  NoBackupError,
+  planRestore,
+  pointText,
+  type RestoreLimit,
+  restoreLatestInto,
   restoreSource,
   verifySource,
   writeNewFile,
@@ -17,12 +27,8 @@ import {
 import type { CliIo } from "./cli-io.js";
 import { EXIT, type ExitCode } from "./exit-codes.js";
 import { type RemoteOptions, withAdmin } from "./remote-options.js";
-import {
-  findBackups,
-  type NamedBackups,
-  type StoredBackupOptions,
-  withLatest,
-} from "./stored-backups.js";
+import { reportError } from "./report-error.js";
+import { findBackups, type NamedBackups, type StoredBackupOptions } from "./stored-backups.js";
 
 export interface SaveCommandOptions extends RemoteOptions {
   readonly consistency: "linearizable" | "eventual";
@@ -33,6 +39,7 @@ export interface RestoreCommandOptions extends StoredBackupOptions {
   readonly nodeId?: number | "auto" | undefined;
   readonly initialCluster?: string;
   readonly clusterToken?: string;
+  readonly until?: RestoreLimit;
   readonly skipDamaged?: boolean;
 }
 
@@ -72,25 +79,28 @@ export async function restore(
     },
   };
   const found = await findBackups(given, options, io);
-  const { identity, dataDir, backup, droppedKeys } =
-    found.kind === "file"
-      ? { ...(await restoreDirectory({ ...member, file: found.file })), backup: undefined }
-      : await withLatest(found.sources, options.skipDamaged ?? false, io, async (source) => ({
-          ...(await restoreSource(source, member)),
-          backup: source.name,
-        }));
+  let restored: Awaited<ReturnType<typeof restoreFound>>;
+  try {
+    restored = await restoreFound(found, member, options);
+  } catch (error) {
+    if (!(error instanceof NoBackupError)) throw error;
+    reportError(error, io, { json, effect: "reads" });
+    return EXIT.negative;
+  }
+  const { identity, dataDir, backup, droppedKeys, point } = restored;
   const { clusterId, bootstrap, nodeId } = identity;
   const ids = bootstrap.members.map(({ id }) => id);
   if (json) {
     io.out(
-      `${JSON.stringify({ dataDir, nodeId, clusterId, members: ids, backup, droppedKeys })}\n`,
+      `${JSON.stringify({ dataDir, nodeId, clusterId, members: ids, backup, droppedKeys, ...point })}\n`,
     );
   } else {
     const own = bootstrap.members.find(({ id }) => id === nodeId)?.address;
     const others = ids.filter((id) => id !== nodeId);
     if (backup !== undefined) io.out(`restored ${backup}\n`);
+    if (point !== undefined) io.out(`with the writes up to ${pointText(point)}\n`);
     io.out(`ok, ${dataDir} is node ${nodeId} of the new cluster ${clusterId}\n`);
-    if (droppedKeys) io.out(`keys dropped because they have a lease or expire: ${droppedKeys}\n`);
+    if (droppedKeys) io.out(`keys dropped because they have a lease: ${droppedKeys}\n`);
     if (others.length === 0) {
       io.out("your application can open it now; or, to run it as a server,\n");
     } else {
@@ -104,6 +114,28 @@ export async function restore(
     io.out(`start it with: d-engine start --data-dir ${options.dataDir} ${way}\n`);
   }
   return EXIT.ok;
+}
+
+async function restoreFound(
+  found: NamedBackups,
+  member: Omit<RestoreDirectoryOptions, "file">,
+  { until, skipDamaged }: RestoreCommandOptions,
+) {
+  if (found.kind === "latest") {
+    const restored = await restoreLatestInto(member, { ...found.latest, until, skipDamaged });
+    const { revision, atMs, pieces } = restored;
+    return { ...restored, point: { revision, atMs, pieces } };
+  }
+  if (until !== undefined) {
+    const message = "--until needs the writes after a backup; name its directory or prefix instead";
+    throw new EngineError("INVALID_REQUEST", message);
+  }
+  if (found.kind === "stored") {
+    const restored = await restoreSource(found.source, member);
+    return { ...restored, backup: found.source.name, point: undefined };
+  }
+  const restored = await restoreDirectory({ ...member, file: found.file });
+  return { ...restored, backup: undefined, point: undefined };
 }
 
 export async function inspectBackup(
@@ -129,7 +161,7 @@ async function verified(found: NamedBackups) {
       isEncrypted: false,
     };
   }
-  const source = found.sources[0]!;
+  const source = found.kind === "stored" ? found.source : await newestBackup(found.latest);
   const { checksum } = await verifySource(source);
   return {
     file: source.name,
@@ -137,6 +169,11 @@ async function verified(found: NamedBackups) {
     pieces: source.read(),
     isEncrypted: source.isEncrypted ?? false,
   };
+}
+
+async function newestBackup(latest: LatestOptions): Promise<BackupSource> {
+  const { plans } = await planRestore(latest);
+  return backupSource(latest.target, plans[0]!.backup, latest.key);
 }
 
 function jsonSummary(file: string, checksum: string, summary: SnapshotSummary): object {

@@ -18,7 +18,9 @@ const SHOWN: { readonly [K in ConfigName]?: string } = {
   zone: "",
   replaceAfterMs: "0",
   backupTo: "",
+  backupLagMs: "10000",
   backupIntervalMs: "3600000",
+  restoreIfEmpty: "false",
   tlsCert: "",
   tlsKey: "",
   tlsCa: "",
@@ -65,6 +67,7 @@ const PLACEHOLDERS: { readonly [K in ConfigName]?: string } = {
   logLevel: "error|warn|info",
   defaultConsistency: "level",
   allowClientOverride: "true|false",
+  restoreIfEmpty: "true|false",
   autoPromote: "true|false",
   etcd: "true|false",
 };

@@ -155,18 +155,25 @@ export const SECTIONS = {
       "how long overwritten and deleted values are retained; 0 means no time limit",
   },
   backup: {
-    backupTo: "directory or s3://bucket/prefix for scheduled backups; set the same on all members",
-    backupIntervalMs: "time between backups; an unchanged store is not saved again",
-    backupsKept: "number of newest backups to keep; 0 never deletes one",
+    backupTo: "directory or s3://bucket/prefix for continuous backup; set the same on all members",
+    backupLagMs:
+      "time within which a write reaches the target, at least 1000; 0 takes only full backups",
+    backupIntervalMs:
+      "time between full backups; an unchanged store is not saved again, and unless this is set, " +
+      "a store over 16 MiB waits up to a day for writes of half its size",
+    backupsKept:
+      "number of newest full backups to keep, with the writes after them; 0 deletes nothing",
     backupDaysKept: "number of days (UTC) whose last backup is kept as well",
     backupKey:
-      "secret of at least 16 characters that encrypts scheduled backups; best set through the environment",
+      "secret of at least 16 characters that encrypts backups and pieces; best set through the environment",
     backupEndpoint:
       "URL of an S3-compatible service, with {bucket} if the bucket belongs in the host name " +
       "rather than the path; defaults to AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL or Amazon S3",
     backupRegion: "region of the bucket; defaults to AWS_REGION, AWS_DEFAULT_REGION or us-east-1",
     backupSse: "server-side encryption that S3 is asked to apply to new objects: AES256 or aws:kms",
     backupSseKeyId: "id or ARN of the KMS key for aws:kms; by default, S3 chooses the key",
+    restoreIfEmpty:
+      "whether a single node with an empty data directory restores the latest backup at its start",
   },
   etcd: {
     etcd: "whether the node also serves the etcd v3 API on its port; must be the same on all members",
@@ -246,6 +253,7 @@ export const OWN_KEYS: { readonly [K in ConfigName]?: string } = {
   etcdTxnOpsMax: "txn_ops_max",
   etcdRequestBytesMax: "request_bytes_max",
   backupTo: "to",
+  backupLagMs: "lag_ms",
   backupIntervalMs: "interval_ms",
   backupsKept: "kept",
   backupDaysKept: "days_kept",

@@ -35,7 +35,7 @@ describe("d-engine snapshot", () => {
 
   it("counts the dropped keys, and says that an application can open the directory", async () => {
     const { out } = await run("snapshot", "restore", file, "--data-dir", at("new"));
-    expect(out).toMatch(/lease or expire: 2\nyour application can open it/);
+    expect(out).toMatch(/lease: 2\nyour application can open it/);
     const json = await run("snapshot", "restore", file, "--data-dir", at("other"), "--json");
     expect(JSON.parse(json.out).droppedKeys).toBe(2);
   });

@@ -54,6 +54,11 @@ export class ForwardingNode implements LocalNode {
     return this.#node.integrity;
   }
 
+  /** @internal */
+  get backUp(): LocalNode["backUp"] {
+    return this.#node.backUp;
+  }
+
   status(): LocalNodeStatus {
     return this.#node.status();
   }

@@ -7,6 +7,7 @@ import { LeaderSilence } from "./leadership/leader-silence.js";
 import { LeaderTracker } from "./leadership/leader-tracker.js";
 import { Leadership, leaderHintOf } from "./leadership/leadership.js";
 import { Lifecycle } from "./lifecycle.js";
+import type { LogTap } from "./log-tap.js";
 import { type BootstrapGate, OPEN_GATE } from "./membership/bootstrap-gate.js";
 import { MemberAddresses } from "./membership/member-addresses.js";
 import { Membership } from "./membership/membership.js";
@@ -42,17 +43,18 @@ export class DriverParts<Result> {
   readonly lifecycle: Lifecycle;
   readonly takingPart: BootstrapGate;
   readonly places: MemberAddresses;
+  readonly logTap: LogTap | undefined;
 
   constructor(setup: DriverSetup<Result>, recovered: Recovered) {
     const { clock, raftOptions, options, transport, storage, logger = silentLogger } = setup;
-    const { takingPart = OPEN_GATE } = setup;
+    const { takingPart = OPEN_GATE, logTap } = setup;
     const { electionTimeoutMs, heartbeatIntervalMs } = raftOptions;
     const { identity, log } = storage;
     const { configuration, replayed, tail } = recovered;
-    const { counters, latencies, events } = this;
     const node = nodeOf(setup, recovered);
     this.logger = logger;
     this.node = node;
+    this.logTap = logTap;
     this.time = new ClusterTime(clock, setup.stamps);
     this.time.restored(tail);
     this.takingPart = takingPart;
@@ -61,7 +63,7 @@ export class DriverParts<Result> {
     setup.onLogged?.(tail);
     this.membership = new Membership({ identity, configuration, clock, logger, electionTimeoutMs });
     this.silence = new LeaderSilence({ ...setup, node, electionTimeoutMs });
-    const { time, silence, places } = this;
+    const { time, silence, places, counters, latencies, events } = this;
     const clocks = new ClockWatch(clock, options.clockJumpMs);
     const shared = {
       ...setup,
@@ -116,9 +118,14 @@ export class DriverParts<Result> {
       onTick: (lateMs) => events.tick(lateMs),
       tickDueMs: () => events.tickDueMs,
       onClockJump: (byMs) => events.clockJumped(byMs),
-      quiesce: () => this.snapshots.close(),
+      quiesce: () => this.#quiesce(),
       idle: () => this.requests.idle,
     });
+  }
+
+  async #quiesce(): Promise<void> {
+    await this.snapshots.close();
+    await this.logTap?.closing();
   }
 
   /** The error that calls are currently rejected with, if any. */

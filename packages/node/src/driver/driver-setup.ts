@@ -13,6 +13,7 @@ import {
   type Transport,
 } from "@d-engine/core";
 import type { StampSource } from "./cluster-time.js";
+import type { LogTap } from "./log-tap.js";
 import type { BootstrapGate } from "./membership/bootstrap-gate.js";
 import type { AnnouncedPlaces, PlaceRecords } from "./membership/member-addresses.js";
 import { NO_RESERVED_IDS, promotionOf, type ReservedIds } from "./membership/reserved-ids.js";
@@ -73,6 +74,8 @@ export interface DriverSetup<Result> {
   readonly logger?: Logger | undefined;
   readonly observer?: DriverObserver | undefined;
   readonly lease?: LeaseFeed | undefined;
+  /** @internal */
+  readonly logTap?: LogTap | undefined;
   readonly onProgress?: ((progress: RecoveryProgress) => void) | undefined;
   /** Aborts startup. `start` rejects with the abort reason. */
   readonly signal?: AbortSignal | undefined;

@@ -1,5 +1,6 @@
 import {
   abortable,
+  type Entry,
   type LeaderHint,
   type LogIndex,
   type LogStore,
@@ -351,6 +352,16 @@ export class Driver<Result> {
 
   get logBytes(): number {
     return this.#log.bytes;
+  }
+
+  /** See `LogStore.read`. @internal */
+  readLog(from: LogIndex, to: LogIndex, bytesMax: number): Promise<readonly Entry[]> {
+    return this.#log.read(from, to, bytesMax);
+  }
+
+  /** See `LogStore.bytesAfter`. @internal */
+  logBytesAfter(index: LogIndex): number {
+    return this.#log.bytesAfter?.(index) ?? 0;
   }
 
   /** Returns the leader's ID and address, if known. */

@@ -37,6 +37,7 @@ export class NodeEvents<Result> implements CoreLoopEvents<Result> {
 
   applied(upTo: LogIndex): void {
     this.#parts.snapshots.applied();
+    this.#parts.logTap?.applied();
     this.#parts.requests.applied(upTo);
   }
 

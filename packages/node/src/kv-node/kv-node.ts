@@ -74,6 +74,8 @@ export class KvNode implements LocalNode {
   readonly features: FeatureGate;
   /** Set by a server that takes scheduled backups. @internal */
   backupReport?: () => NonNullable<LocalNodeStatus["backups"]>;
+  /** @internal */
+  backUp: LocalNode["backUp"];
   /** Set by a server: the members that refuse its connections, and why. @internal */
   refusals?: () => ReadonlyMap<number, string>;
   integrity: DataIntegrity | undefined;

@@ -134,6 +134,8 @@ export interface LocalNode {
   readonly auth: NodeAuth;
   /** Absent on a node that was opened only for a command, and so has no peers. */
   readonly integrity?: DataIntegrity | undefined;
+  /** Set by a server with `backupTo`. Resolves to a revision that the target has. @internal */
+  readonly backUp?: ((isFull: boolean, signal: AbortSignal) => Promise<number>) | undefined;
   leaderHint(): LeaderHint | undefined;
   /** Validates, appends and applies an encoded `WriteCommand`, taking ownership of its bytes. */
   write(command: Uint8Array, options?: WriteRequestOptions): Promise<WriteOutcome>;

@@ -1,4 +1,6 @@
 import {
+  type BackedUp,
+  type BackUpOptions,
   type CallOptions,
   type ChangeOptions,
   type ClusterAdmin,
@@ -35,6 +37,7 @@ import { type AdminNode, saveFreshSnapshot, usableLeader } from "@d-engine/node"
 import { nodeClock } from "@d-engine/storage";
 import { ProgramToken } from "../auth/program-token.js";
 import type { NodeSecurity } from "../security/node-security.js";
+import { backUpNow } from "../services/back-up.js";
 import { verifyMembers } from "../services/verify.js";
 import { reportOf } from "./node-report.js";
 
@@ -161,6 +164,14 @@ export class EmbeddedAdmin implements ClusterAdmin {
     return await this.#atLeader(
       () => verifyMembers(this.#node, { ...timed, caller: this.#caller }),
       (admin) => admin.verify(timed),
+    );
+  }
+
+  async backUp(options?: BackUpOptions): Promise<BackedUp> {
+    ADMIN_CALLS.backUp(options);
+    return await this.#atLeader(
+      () => backUpNow(this.#node, options?.full === true, { ...options, caller: this.#caller }),
+      (admin) => admin.backUp(options),
     );
   }
 

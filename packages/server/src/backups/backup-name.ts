@@ -1,15 +1,23 @@
 /*
- * The name of a scheduled backup holds all that listing, scheduling and retention need, so there is
- * no index that could disagree with the objects:
+ * Names hold all that listing, scheduling and retention need, so there is no index that could
+ * disagree with the objects. Every name has the same stem, and one of five endings:
  *
- *     d-engine-20270105T120000.000Z-CLUSTER-AUTHOR-r42.3.snapshot[.enc]
+ *     d-engine-20270105T120000.000Z-CLUSTER-AUTHOR-r42.3
+ *         .snapshot[.enc]                   a full backup
+ *         .SERIES.POSITION.start[.enc]      where the pieces after the same stem's backup begin
+ *         .SERIES.FROM.TO.LEVEL.log[.enc]   a piece: the commands between two positions
+ *         .PARENT.RESTORED_AT.origin        the store that this one was restored from, or "none"
+ *         .alive                            this store still ran after a copy of it was restored
  *
- * Files and objects with any other name are never read or deleted.
+ * A series is an unbroken run of one log. A position is a log index and a hash of that entry, so
+ * pieces of two histories never link up. Files and objects with any other name are never read or
+ * deleted.
  */
+import { assertNever } from "@d-engine/core";
 
-/** The fields in the name of a backup. */
+/** The fields that all names have. */
 export interface BackupFacts {
-  /** When the backup began, in Unix milliseconds. */
+  /** In Unix milliseconds. A backup or piece has the writes up to this time. */
   readonly atMs: number;
   readonly clusterId: string;
   /**
@@ -17,37 +25,125 @@ export interface BackupFacts {
    * enough, because clusters with the same initial members and token share it.
    */
   readonly author: string;
-  /** The backup contains at least this revision of the store, and of its users and roles. */
+  /** The object reaches at least this revision of the store, and of its users and roles. */
   readonly revision: number;
   readonly authRevision: number;
   readonly isEncrypted: boolean;
 }
 
-/** A backup in a directory or bucket. */
-export interface StoredBackup extends BackupFacts {
-  readonly name: string;
-  readonly bytes: number;
+/** The log up to and including one entry. */
+export interface LogPosition {
+  readonly index: number;
+  /** Eight hex digits of the entry's hash. */
+  readonly tag: string;
 }
+
+/** The fields in the ending of a name. */
+export type Ending =
+  | { readonly kind: "backup" }
+  | { readonly kind: "start"; readonly series: string; readonly position: LogPosition }
+  | {
+      readonly kind: "piece";
+      readonly series: string;
+      readonly from: LogPosition;
+      readonly to: LogPosition;
+      /** How many times the commands in it have been merged. */
+      readonly level: number;
+    }
+  | { readonly kind: "origin"; readonly parent: string | undefined; readonly restoredAtMs: number }
+  | { readonly kind: "alive" };
+
+/** An object in a directory or bucket. */
+export type Stored<Kind extends Ending["kind"] = Ending["kind"]> = BackupFacts &
+  Extract<Ending, { readonly kind: Kind }> & { readonly name: string; readonly bytes: number };
+
+export type StoredBackup = Stored<"backup">;
+export type StoredPiece = Stored<"piece">;
 
 export const BACKUP_NAME_START = "d-engine-";
 
 const pattern =
-  /^d-engine-(\d{4})(\d\d)(\d\dT\d\d)(\d\d)(\d\d\.\d{3}Z)-([\w-]+)-([\da-f]{8})-r(\d+)\.(\d+)\.snapshot(\.enc)?$/;
+  /^d-engine-(\d{4})(\d\d)(\d\dT\d\d)(\d\d)(\d\d\.\d{3}Z)-([\w-]+)-([\da-f]{8})-r(\d+)\.(\d+)\.(.+?)(\.enc)?$/;
 
-export function backupName(facts: BackupFacts): string {
+/** Describes an object that is about to be written. */
+export function named<Kind extends Ending["kind"]>(
+  facts: BackupFacts,
+  ending: Ending & { readonly kind: Kind },
+  bytes = 0,
+): Stored<Kind> {
   const { atMs, clusterId, author, revision, authRevision, isEncrypted } = facts;
-  const time = new Date(atMs).toISOString().replace(/[-:]/g, "");
-  const state = `r${revision}.${authRevision}.snapshot${isEncrypted ? ".enc" : ""}`;
-  return `${BACKUP_NAME_START}${time}-${clusterId}-${author}-${state}`;
+  const name = `${stemOf(facts)}.${endingText(ending)}${isEncrypted ? ".enc" : ""}`;
+  const common = { atMs, clusterId, author, revision, authRevision, isEncrypted };
+  return { ...common, ...ending, name, bytes } as Stored<Kind>;
 }
 
-/** Returns `undefined` if `name` is not the name of a backup. */
-export function parseBackupName(name: string): BackupFacts | undefined {
+export function stemOf({ atMs, clusterId, author, revision, authRevision }: BackupFacts): string {
+  const time = new Date(atMs).toISOString().replace(/[-:]/g, "");
+  return `${BACKUP_NAME_START}${time}-${clusterId}-${author}-r${revision}.${authRevision}`;
+}
+
+export function positionText({ index, tag }: LogPosition): string {
+  return `${index}_${tag}`;
+}
+
+function endingText(ending: Ending): string {
+  switch (ending.kind) {
+    case "backup":
+      return "snapshot";
+    case "start":
+      return `${ending.series}.${positionText(ending.position)}.start`;
+    case "piece": {
+      const { series, from, to, level } = ending;
+      return `${series}.${positionText(from)}.${positionText(to)}.${level}.log`;
+    }
+    case "origin":
+      return `${ending.parent ?? "none"}.${ending.restoredAtMs}.origin`;
+    case "alive":
+      return "alive";
+    default:
+      return assertNever(ending);
+  }
+}
+
+/** Returns `undefined` if `name` is not one of our names. */
+export function parseName(name: string, bytes = 0): Stored | undefined {
   const match = pattern.exec(name);
   if (match === null) return undefined;
-  const [, year, month, dayAndHour, minute, second, clusterId = "", author = "", ...state] = match;
+  const [, year, month, dayAndHour, minute, second, clusterId = "", author = "", ...rest] = match;
   const atMs = Date.parse(`${year}-${month}-${dayAndHour}:${minute}:${second}`);
-  if (Number.isNaN(atMs)) return undefined;
-  const [revision, authRevision] = [Number(state[0]), Number(state[1])];
-  return { atMs, clusterId, author, revision, authRevision, isEncrypted: state[2] !== undefined };
+  const ending = parseEnding(rest[2]!);
+  if (Number.isNaN(atMs) || ending === undefined) return undefined;
+  const [revision, authRevision] = [Number(rest[0]), Number(rest[1])];
+  const facts = { atMs, clusterId, author, revision, authRevision };
+  return { ...facts, isEncrypted: rest[3] !== undefined, ...ending, name, bytes };
+}
+
+function parseEnding(text: string): Ending | undefined {
+  if (text === "snapshot") return { kind: "backup" };
+  if (text === "alive") return { kind: "alive" };
+  const [first = "", second = "", third = "", fourth] = text.split(".");
+  if (/^[\w-]+\.\d+\.origin$/.test(text)) {
+    const parent = first === "none" ? undefined : first;
+    return { kind: "origin", parent, restoredAtMs: Number(second) };
+  }
+  if (/^[\da-f]{8}\.\d+_[\da-f]{8}\.start$/.test(text)) {
+    return { kind: "start", series: first, position: parsePosition(second) };
+  }
+  if (!/^[\da-f]{8}(\.\d+_[\da-f]{8}){2}\.\d+\.log$/.test(text)) return undefined;
+  const [from, to] = [parsePosition(second), parsePosition(third)];
+  if (from.index >= to.index) return undefined;
+  return { kind: "piece", series: first, from, to, level: Number(fourth) };
+}
+
+function parsePosition(text: string): LogPosition {
+  const [index, tag = ""] = text.split("_");
+  return { index: Number(index), tag };
+}
+
+/** The state that an object or a store has reached. */
+export type Progress = Pick<BackupFacts, "revision" | "authRevision">;
+
+/** Orders the states of one store. Unlike their times, this does not depend on a clock. */
+export function compareProgress(a: Progress, b: Progress): number {
+  return a.revision - b.revision || a.authRevision - b.authRevision;
 }

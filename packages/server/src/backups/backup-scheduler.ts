@@ -1,46 +1,30 @@
 import type { BackupReport } from "@d-engine/client";
-import { Backoff, type Clock, EngineError, type Logger, sleep } from "@d-engine/core";
-import { type BackedUpNode, type BackupCounters, BackupSeries } from "./backup-series.js";
+import { type Clock, EngineError, type Logger, sleep } from "@d-engine/core";
+import type { BackedUpNode, BackupCounters } from "./backed-up-node.js";
+import { BackupKey } from "./backup-key.js";
 import type { ResolvedBackupSettings } from "./backup-settings.js";
 import type { BackupTarget } from "./backup-target.js";
+import { BackupTenure, type BackupTenureSetup } from "./backup-tenure.js";
+import { type AppliedState, WriteTimes } from "./write-times.js";
 
 export interface BackupSchedulerSetup {
-  readonly node: BackedUpNode & {
-    /** Whether the node is the leader and ready to serve. */
-    leads(): boolean;
-    /** Whether the store has never been written to. */
-    isBlank(): boolean;
-  };
+  readonly node: BackedUpNode;
   readonly settings: ResolvedBackupSettings;
-  /** Called for each attempt, so that it sees renewed credentials. */
   readonly openTarget: (signal: AbortSignal, onRetry: () => void) => BackupTarget;
   readonly clock: Pick<Clock, "wallMs" | "nowMs" | "setTimer" | "keepProcess">;
   readonly logger: Logger;
+  /** Reports writes that a stop has left behind. */
+  readonly warnAtStop: (message: string) => void;
 }
 
-/** The backup state of one period of leadership. */
-interface Tenure {
-  readonly series: BackupSeries;
-  readonly ended: AbortController;
-  readonly retries: Backoff;
-  /** When to start the next attempt, or `undefined` to wait for the first write. */
-  dueAtMs: number | undefined;
-  /** When the first attempt since the last success began. */
-  tryingSinceMs: number | undefined;
-  failure: string | undefined;
-  isOverdue: boolean;
-}
-
-/** How long a backup that is made up may take before it counts as overdue. */
-const graceMsMax = 60_000;
+/** A full backup that takes longer is left to the next leader, host or start, if pieces can wait. */
+const fullBackupMsMax = 3_000;
+/** Bounds the last upload, during which no other process can take over the directory. */
+const lastUploadMsMax = 2_000;
 /** How long a close waits for an aborted backup, whose file system may hang. */
 const abortMsMax = 1_500;
-const retryPolicy = { firstMs: 5_000, maxMs: 300_000 };
 
-/**
- * Runs backups while the node leads. It has no timer: each tick of the node compares the wall clock
- * with the next due time, which also works after the machine has slept.
- */
+/** Runs backups while the node leads, and finishes them when it stops. */
 export class BackupScheduler {
   readonly counters: BackupCounters = {
     saved: 0,
@@ -48,122 +32,170 @@ export class BackupScheduler {
     failed: 0,
     retries: 0,
     cleanupsFailed: 0,
+    piecesSaved: 0,
+    piecesMerged: 0,
+    piecesFailed: 0,
+    seriesBroken: 0,
+    uploadedBytes: 0,
   };
   readonly #setup: BackupSchedulerSetup;
-  #tenure: Tenure | undefined;
-  #running: Promise<void> | undefined;
-  #isClosed = false;
+  readonly #tenureSetup: BackupTenureSetup;
+  readonly #times: WriteTimes;
+  #tenure: BackupTenure | undefined;
+  /** From `closing` on, the tenure outlasts the leadership, so that it can upload the last writes. */
+  #state: "running" | "closing" | "closed" = "running";
+  /** Whether the target has failed, or has been too slow, since the close began. */
+  #hasGivenUp = false;
 
   constructor(setup: BackupSchedulerSetup) {
+    const { counters } = this;
     this.#setup = setup;
+    this.#times = new WriteTimes(setup.clock);
+    const key = new BackupKey(setup.settings.backupKey);
+    const openTarget = (signal: AbortSignal) =>
+      counting(
+        setup.openTarget(signal, () => counters.retries++),
+        counters,
+      );
+    this.#tenureSetup = { ...setup, key, times: this.#times, openTarget, counters };
   }
 
   report(): BackupReport {
-    const { series, failure, isOverdue = false } = this.#tenure ?? {};
-    return { currentAtMs: series?.currentAtMs, failure, isOverdue };
+    return (
+      this.#tenure?.report() ?? { currentAtMs: undefined, failure: undefined, isOverdue: false }
+    );
+  }
+
+  /** Call after entries have been applied. */
+  applied({ index, revision, authRevision }: AppliedState): void {
+    this.#times.note(index, revision, authRevision, this.#setup.node.leads());
+  }
+
+  /** The first log entry that continuous backup needs. Before the first listing, it needs all. */
+  get neededFrom(): number | undefined {
+    if (this.#tenure !== undefined) return this.#tenure.continuous?.neededFrom;
+    // A follower keeps a tail of the log anyway.
+    return this.#setup.node.isAlone() ? 0 : undefined;
+  }
+
+  /** The clock time at which the next tick is needed. */
+  get dueMs(): number {
+    return this.#tenure?.uploads?.dueMs ?? Number.POSITIVE_INFINITY;
+  }
+
+  /** The log index of the newest change, if the target is not known to have all changes. */
+  get unsavedIndex(): number | undefined {
+    return this.#leading()?.continuous?.pending && this.#times.last?.index;
   }
 
   tick(): void {
-    const { node, clock, settings } = this.#setup;
-    if (this.#isClosed) return;
-    if (!node.leads()) {
-      this.#endTenure();
-      return;
-    }
-    const nowMs = clock.wallMs();
-    this.#tenure ??= this.#newTenure(nowMs);
-    const tenure = this.#tenure;
-    this.#checkOverdue(tenure, nowMs);
-    const waitMs = tenure.dueAtMs === undefined ? undefined : tenure.dueAtMs - nowMs;
-    // A wait of more than one interval means that the clock has been set back.
-    const isDue =
-      waitMs === undefined ? !node.isBlank() : waitMs <= 0 || waitMs > settings.backupIntervalMs;
-    if (!isDue || this.#running !== undefined) return;
-    tenure.tryingSinceMs ??= nowMs;
-    this.#running = this.#attempt(tenure).finally(() => {
-      this.#running = undefined;
-    });
+    if (this.#state === "running") this.#leading()?.tick();
+  }
+
+  /** See `ClusterAdmin.backUp`. Resolves to a revision that the target has. */
+  async backUp(isFull: boolean, signal: AbortSignal): Promise<number> {
+    const { node } = this.#setup;
+    const tenure = this.#leading();
+    if (tenure === undefined) throw new EngineError("NOT_LEADER", "only the leader takes backups");
+    const { revision } = await node.catchUp(signal);
+    await tenure.backUp(isFull);
+    return revision;
   }
 
   /**
-   * Gives a backup that is running or due `waitMs` to finish, and then aborts it. Without that
-   * time, a program that runs only briefly would never be backed up.
+   * Spends up to `waitMs` on uploading the writes so far, while the node still serves. A full backup
+   * that is due gets some time too, or a program that runs only briefly would never take one.
    */
   async close(waitMs: number): Promise<void> {
+    const tenure = this.#leading();
+    if (this.#state === "running") this.#state = "closing";
+    if (tenure === undefined) return;
     const { clock } = this.#setup;
-    const endMs = clock.nowMs() + waitMs;
-    await this.#awaitRunning(waitMs);
-    this.tick();
-    await this.#awaitRunning(endMs - clock.nowMs());
-    this.abort();
-    await this.#awaitRunning(abortMsMax);
+    const fullByMs = clock.nowMs() + Math.min(waitMs, fullBackupMsMax);
+    const checked = tenure.check();
+    await this.#upload(tenure, waitMs);
+    await this.#within(checked, fullByMs - clock.nowMs());
   }
 
-  /** Aborts the running backup and starts no more. */
-  abort(): void {
-    this.#isClosed = true;
-    this.#endTenure();
+  /** Uploads the writes so far for a program that ends without `close`, or warns. */
+  async beforeExit(waitMs: number): Promise<void> {
+    const tenure = this.#leading();
+    if (tenure === undefined) return;
+    await this.#upload(tenure, waitMs);
+    this.#warnIfBehind(tenure);
   }
 
-  async #awaitRunning(timeoutMs: number): Promise<void> {
-    if (this.#running === undefined) return;
+  /** Uploads what was applied since `close`. Call when the node has stopped serving. */
+  async finish(): Promise<void> {
+    const tenure = this.#tenure;
+    const isOrderly = this.#state === "closing";
+    this.#state = "closed";
+    if (tenure === undefined) return;
+    if (isOrderly && !this.#hasGivenUp && tenure.continuous?.pending !== undefined) {
+      await this.#within(tenure.uploads?.flight.run(), lastUploadMsMax);
+    }
+    this.#warnIfBehind(tenure);
+    tenure.end();
+    const running = [tenure.upkeep.pending, tenure.uploads?.flight.pending];
+    await this.#within(Promise.all(running), abortMsMax);
+  }
+
+  #leading(): BackupTenure | undefined {
+    if (this.#state === "closed") return undefined;
+    if (this.#state === "closing") return this.#tenure;
+    if (this.#setup.node.leads()) {
+      this.#tenure ??= new BackupTenure(this.#tenureSetup);
+    } else {
+      this.#tenure?.end();
+      this.#tenure = undefined;
+    }
+    return this.#tenure;
+  }
+
+  async #upload(tenure: BackupTenure, waitMs: number): Promise<void> {
+    if (tenure.continuous === undefined) return;
+    this.#hasGivenUp = true;
+    // The tenure has logged the failure, and `#warnIfBehind` says what is lost.
+    const uploaded = tenure.backUp(false).then(
+      () => (this.#hasGivenUp = false),
+      () => undefined,
+    );
+    await this.#within(uploaded, waitMs);
+  }
+
+  #warnIfBehind(tenure: BackupTenure): void {
+    if (tenure.continuous?.pending === undefined) return;
+    const { lagMs, failure = "closeTimeoutMs has run out" } = tenure.report();
+    const writes =
+      lagMs === undefined ? "writes" : `the writes of the last ${Math.ceil(lagMs / 1_000)} s`;
+    this.#setup.warnAtStop(
+      `stopping although ${writes} up to revision ${this.#times.last?.revision} may not be backed ` +
+        `up (${failure}); keep the data directory, whose next start uploads them`,
+    );
+  }
+
+  async #within(work: Promise<unknown> | undefined, timeoutMs: number): Promise<void> {
     const done = new AbortController();
     const timeout = sleep(this.#setup.clock, Math.max(0, timeoutMs), { signal: done.signal });
-    await Promise.race([this.#running, timeout]);
+    await Promise.race([work, timeout]);
     done.abort();
   }
+}
 
-  #newTenure(nowMs: number): Tenure {
-    const { settings } = this.#setup;
-    const maxMs = Math.min(retryPolicy.maxMs, settings.backupIntervalMs);
-    return {
-      series: new BackupSeries({ ...this.#setup, counters: this.counters }),
-      ended: new AbortController(),
-      retries: new Backoff({ ...retryPolicy, maxMs }),
-      dueAtMs: nowMs,
-      tryingSinceMs: undefined,
-      failure: undefined,
-      isOverdue: false,
-    };
-  }
-
-  #endTenure(): void {
-    this.#tenure?.ended.abort(new EngineError("CLOSED", "the node is closing or no longer leads"));
-    this.#tenure = undefined;
-  }
-
-  async #attempt(tenure: Tenure): Promise<void> {
-    const { openTarget, settings, clock, logger } = this.#setup;
-    const { signal } = tenure.ended;
-    try {
-      const target = openTarget(signal, () => this.counters.retries++);
-      await tenure.series.update(target, signal);
-      if (tenure.failure !== undefined) logger.info("backups work again");
-      const { currentAtMs } = tenure.series;
-      tenure.dueAtMs = currentAtMs && currentAtMs + settings.backupIntervalMs;
-      tenure.tryingSinceMs = undefined;
-      tenure.failure = undefined;
-      tenure.isOverdue = false;
-      tenure.retries.reset();
-    } catch (error) {
-      if (signal.aborted) return logger.info(`backup interrupted: ${signal.reason.message}`);
-      const delayMs = tenure.retries.nextMs();
-      tenure.dueAtMs = clock.wallMs() + delayMs;
-      tenure.failure = (error as Error).message;
-      this.counters.failed++;
-      logger.error(`backup failed, next attempt in ${delayMs} ms: ${tenure.failure}`);
+/** Counts the bytes that are written to `target`. */
+function counting(target: BackupTarget, counters: BackupCounters): BackupTarget {
+  async function* counted(pieces: AsyncIterable<Uint8Array>) {
+    for await (const piece of pieces) {
+      counters.uploadedBytes += piece.length;
+      yield piece;
     }
   }
-
-  #checkOverdue(tenure: Tenure, nowMs: number): void {
-    const { tryingSinceMs, isOverdue, series } = tenure;
-    if (tryingSinceMs === undefined || isOverdue) return;
-    const { backupIntervalMs } = this.#setup.settings;
-    const lateFromMs = (series.currentAtMs ?? tryingSinceMs - backupIntervalMs) + backupIntervalMs;
-    if (nowMs - lateFromMs < backupIntervalMs) return;
-    if (nowMs - tryingSinceMs < Math.min(backupIntervalMs, graceMsMax)) return;
-    tenure.isOverdue = true;
-    const since = new Date(lateFromMs).toISOString();
-    this.#setup.logger.error(`backup overdue: none has succeeded since one was due at ${since}`);
-  }
+  return {
+    describe: (name) => target.describe(name),
+    list: () => target.list(),
+    write: (name, pieces, bytes) => target.write(name, counted(pieces), bytes),
+    read: (name) => target.read(name),
+    remove: (name) => target.remove(name),
+    removeUnfinished: (isOurs) => target.removeUnfinished(isOurs),
+  };
 }

@@ -1,27 +1,48 @@
-import { integer, isEngineError, type SettingConflict, type SettingRules } from "@d-engine/core";
+import {
+  choice,
+  integer,
+  isEngineError,
+  type SettingConflict,
+  type SettingRules,
+} from "@d-engine/core";
 import { parseEndpoint, parseLocation } from "./backup-location.js";
 import type { BackupCredentials, BackupCredentialsProvider } from "./s3/backup-credentials.js";
 import { checkedRegion } from "./s3/s3-account.js";
 
-/** Settings of scheduled backups. An empty string means not set. */
+/** Settings of backups. An empty string means not set. */
 export interface BackupSettings {
   /**
-   * Turns on scheduled backups, into a directory or to `s3://bucket/prefix`. The leader takes them,
-   * so give every member, and every process of a `SharedEngine`, the same value. For S3, see also
+   * Turns on continuous backup, into a directory or to `s3://bucket/prefix`. The leader uploads, so
+   * give every member, and every process of a `SharedEngine`, the same value. For S3, see also
    * `backupCredentials` and `backupRegion`.
    *
    * @example
    * await SharedEngine.start("./data", { backupTo: "s3://my-bucket/my-app" });
    */
   readonly backupTo?: string;
-  /** The time between backups. An unchanged store is not saved again. @defaultValue 3600000 */
+  /**
+   * Every write reaches a working target within this time, which is at least 1000. 0 turns
+   * continuous backup off, and leaves only the full backups.
+   * @defaultValue 10000
+   */
+  readonly backupLagMs?: number;
+  /**
+   * The time between full backups. An unchanged store is not saved again. Unless this is set, a
+   * store over 16 MiB waits up to a day for writes of half its size.
+   * @defaultValue 3600000
+   */
   readonly backupIntervalMs?: number;
-  /** How many of the newest backups to keep. 0 never deletes one. @defaultValue 24 */
+  /**
+   * How many of the newest full backups to keep, with the writes after them. 0 never deletes
+   * anything.
+   * @defaultValue 24
+   */
   readonly backupsKept?: number;
   /** Also keeps the last backup of this many days (UTC) that have one. @defaultValue 7 */
   readonly backupDaysKept?: number;
   /**
-   * Encrypts scheduled backups with this secret of at least 16 characters. A restore needs it too.
+   * Encrypts all that goes to `backupTo` with this secret of at least 16 characters, of which a
+   * final newline is not part. A restore needs it too.
    * An embedded engine does not read `D_ENGINE__BACKUP__KEY` by itself.
    */
   readonly backupKey?: string;
@@ -43,6 +64,16 @@ export interface BackupSettings {
   readonly backupSse?: string;
   /** The id or ARN of the KMS key for `backupSse: "aws:kms"`. By default, S3 chooses the key. */
   readonly backupSseKeyId?: string;
+  /**
+   * Restores the latest backup in `backupTo` if the data directory is empty. The engine starts empty
+   * only if the target can be read and has no backup. Otherwise the start rejects with the cause,
+   * such as a wrong key, a damaged piece or competing stores. Not for members of a cluster.
+   *
+   * @defaultValue false
+   * @example
+   * await SharedEngine.start("./data", { backupTo: "s3://my-bucket/my-app", restoreIfEmpty: true });
+   */
+  readonly restoreIfEmpty?: boolean;
 }
 
 /** The backup option that only code can set. */
@@ -66,10 +97,15 @@ export interface BackupCredentialsOption {
   readonly backupCredentials?: BackupCredentials | BackupCredentialsProvider | undefined;
 }
 
-export type ResolvedBackupSettings = Required<BackupSettings> & BackupCredentialsOption;
+export type ResolvedBackupSettings = Required<BackupSettings> &
+  BackupCredentialsOption & {
+    /** Whether the user has set `backupIntervalMs`. */
+    readonly hasFixedInterval?: boolean;
+  };
 
 export const BACKUP_DEFAULTS: Required<BackupSettings> = Object.freeze({
   backupTo: "",
+  backupLagMs: 10_000,
   backupIntervalMs: 3_600_000,
   backupsKept: 24,
   backupDaysKept: 7,
@@ -78,10 +114,12 @@ export const BACKUP_DEFAULTS: Required<BackupSettings> = Object.freeze({
   backupRegion: "",
   backupSse: "",
   backupSseKeyId: "",
+  restoreIfEmpty: false,
 });
 
 export const BACKUP_RULES: SettingRules<Required<BackupSettings>> = {
   backupTo: { kind: "text" },
+  backupLagMs: integer(0, 86_400_000),
   backupIntervalMs: integer(1_000, 366 * 86_400_000),
   backupsKept: integer(0, 100_000),
   backupDaysKept: integer(0, 100_000),
@@ -90,10 +128,12 @@ export const BACKUP_RULES: SettingRules<Required<BackupSettings>> = {
   backupRegion: { kind: "text" },
   backupSse: { kind: "text" },
   backupSseKeyId: { kind: "text" },
+  restoreIfEmpty: choice(true, false),
 };
 
 /** Anyone who can read a backup can try keys offline. */
 const keyLengthMin = 16;
+const lagMsMin = 1_000;
 
 /** Finds unusable text settings. The problems never quote a value, which might hold a secret. */
 export function backupConflicts(settings: BackupSettings): SettingConflict[] {
@@ -112,6 +152,19 @@ export function backupConflicts(settings: BackupSettings): SettingConflict[] {
   check("backupEndpoint", (text, name) => parseEndpoint(text, name, "bucket"));
   check("backupRegion", checkedRegion);
   conflicts.push(...sseConflicts(settings));
+  if (settings.backupLagMs && settings.backupLagMs < lagMsMin) {
+    const problem = `backupLagMs (${settings.backupLagMs}) is below ${lagMsMin}`;
+    const fix = "raise it, or use 0 to turn continuous backup off";
+    conflicts.push({ settings: ["backupLagMs"], problem, fix });
+  }
+  if (settings.restoreIfEmpty === true && !settings.backupTo) {
+    const problem = "restoreIfEmpty is set without backupTo";
+    conflicts.push({
+      settings: ["restoreIfEmpty", "backupTo"],
+      problem,
+      fix: "set both or neither",
+    });
+  }
   if (settings.backupKey && settings.backupKey.length < keyLengthMin) {
     conflicts.push({
       settings: ["backupKey"],

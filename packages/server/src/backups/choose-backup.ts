@@ -1,67 +1,136 @@
 import { EngineError } from "@d-engine/core";
-import { RESTORED_REVISION_GAP } from "@d-engine/kv";
-import type { StoredBackup } from "./backup-name.js";
-import type { BackupTarget } from "./backup-target.js";
+import { ancestorsOf, currentStores, storeChanges } from "./ancestry.js";
+import { compareProgress, type StoredBackup, type StoredPiece } from "./backup-name.js";
+import type { Catalog, StoredStore } from "./stored-store.js";
+
+/** The last point to restore: a Unix time in milliseconds, or a revision. */
+export type RestoreLimit =
+  | { readonly kind: "time"; readonly atMs: number }
+  | { readonly kind: "revision"; readonly revision: number };
+
+export interface Choice {
+  /** The target's path or URL, for errors. */
+  readonly shown: string;
+  /** The start of a cluster id, or empty. */
+  readonly cluster: string;
+  readonly until: RestoreLimit | undefined;
+  readonly nowMs: number;
+}
+
+/** One way to restore. */
+export interface RestorePlan {
+  readonly store: StoredStore;
+  readonly backup: StoredBackup;
+  /** The last piece that continues the backup, or the backup itself. */
+  readonly end: StoredBackup | StoredPiece;
+}
 
 const shownMax = 10;
 
+/** The target can be read, and has no backup. */
+export class NoBackupError extends EngineError {
+  constructor(shown: string) {
+    super("INVALID_REQUEST", `${shown} has no backup; check the location`);
+  }
+}
+
 /**
- * Returns the backups that may be restored as "the latest", newest first. `listed` is sorted oldest
- * first, and `cluster` is the start of a cluster id, or empty.
+ * Returns the ways to restore the latest store, best first. Later ones use its older backups, and
+ * then those of the stores before it.
  *
- * @throws EngineError `INVALID_REQUEST` if there is none, or if they are of unrelated stores, since
- *   the newest may then be of an empty replacement or of another application
+ * @throws NoBackupError; EngineError `INVALID_REQUEST` if no backup is old enough, or if stores
+ *   compete, since the newest may then be a drill, an empty replacement or another application
  */
-export function restorableBackups(
-  target: Pick<BackupTarget, "describe">,
-  listed: readonly StoredBackup[],
-  cluster: string,
-): StoredBackup[] {
-  const backups = listed.filter(({ clusterId }) => clusterId.startsWith(cluster));
-  if (backups.length === 0) {
-    const whose = cluster === "" ? "" : ` of cluster ${cluster}`;
-    const message = `${target.describe("")} has no backup${whose}; check the location`;
-    throw new EngineError("INVALID_REQUEST", message);
+export function* restorePlans(catalog: Catalog, choice: Choice): Generator<RestorePlan, void> {
+  const { shown, until } = choice;
+  const stores = chosenStores(catalog, choice);
+  const latest = latestStore(stores, choice);
+  const known = [latest, ...ancestorsOf(latest, catalog)].filter((one) => stores.includes(one));
+  const others = stores
+    .filter((one) => !known.includes(one))
+    .sort(byHead)
+    .reverse();
+  // Only a recorded parent is certain. Without one, any store that was replaced may be an ancestor.
+  const line = known.at(-1)!.origin?.parent === undefined ? [...known, ...others] : known;
+  if (until?.kind === "revision" && until.revision > latest.head!.revision) {
+    refuse(`${shown} ends at revision ${latest.head!.revision}; choose an earlier one`);
   }
-  if (backups.every((backup, at) => at === 0 || continues(backups[at - 1]!, backup))) {
-    return backups.reverse();
+  let hasPlan = false;
+  for (const store of line) {
+    const plans = store.backups
+      .filter((backup) => isWithin(backup, until))
+      .map((backup) => ({ store, backup, end: endOf(store, backup) }));
+    hasPlan ||= plans.length > 0;
+    yield* plans.sort(comparePlans).reverse();
   }
-  const choice =
-    storeChanges(backups).size === 0
-      ? "; choose with --cluster, or"
-      : ' with the same cluster id; see "d-engine snapshot list", and';
-  const newestByAuthor = new Map(
-    backups.map((one) => [`${one.clusterId} ${one.author}`, one.name]),
+  if (hasPlan) return;
+  const oldest = line.flatMap(({ backups }) => backups.slice(0, 1)).at(-1);
+  if (oldest === undefined) {
+    const message = `${shown} has writes of the store ${latest.clusterId}, but the full backup before them is missing`;
+    throw new EngineError("DATA_CORRUPTION", message);
+  }
+  refuse(`the oldest backup in ${shown} is of ${pointText(oldest)}; choose a later point`);
+}
+
+/** Whether all that is in `object` comes before the limit. */
+export function isWithin(object: StoredBackup | StoredPiece, until: RestoreLimit | undefined) {
+  if (until === undefined) return true;
+  return until.kind === "time" ? object.atMs <= until.atMs : object.revision <= until.revision;
+}
+
+export function pointText({ atMs, revision }: { atMs: number; revision: number }): string {
+  return `${new Date(atMs).toISOString()} (revision ${revision})`;
+}
+
+/** Returns the last piece that continues `backup` beyond its own state, or else `backup`. */
+export function endOf(store: StoredStore, backup: StoredBackup): StoredBackup | StoredPiece {
+  const last = store.piecesAfter(backup).at(-1);
+  return last !== undefined && compareProgress(last, backup) > 0 ? last : backup;
+}
+
+/** The plan that reaches furthest is best, and then the one with the least to replay. */
+function comparePlans(a: RestorePlan, b: RestorePlan): number {
+  return (
+    compareProgress(a.end, b.end) ||
+    Number(a.backup.isEncrypted) - Number(b.backup.isEncrypted) ||
+    compareProgress(a.backup, b.backup) ||
+    a.backup.atMs - b.backup.atMs
   );
-  const names = [...newestByAuthor.values()].sort().slice(-shownMax);
-  throw new EngineError(
-    "INVALID_REQUEST",
-    `${target.describe("")} has backups of more than one store${choice} ` +
-      `append the name of a backup to the location. The newest of each node: ${names.join(", ")}`,
+}
+
+function chosenStores(catalog: Catalog, { shown, cluster }: Choice): StoredStore[] {
+  const all = [...catalog.values()].filter(({ head }) => head !== undefined);
+  if (all.length === 0) throw new NoBackupError(shown);
+  const stores = all.filter(({ clusterId }) => clusterId.startsWith(cluster));
+  if (stores.length === 0)
+    refuse(`${shown} has no backup of cluster ${cluster}; check the location`);
+  return stores;
+}
+
+function latestStore(stores: readonly StoredStore[], { shown, nowMs }: Choice): StoredStore {
+  const current = currentStores(stores);
+  const isMixed = current.some((store) => storeChanges(store, nowMs).size > 0);
+  if (current.length === 1 && !isMixed) return current[0]!;
+  const choice = isMixed
+    ? ' with the same cluster id; see "d-engine snapshot list", and'
+    : "; choose with --cluster, or";
+  const newest = current.flatMap(({ backups }) => [
+    ...new Map(backups.map(({ author, name }) => [author, name])).values(),
+  ]);
+  const copies = current.flatMap(({ clusterId, origin }) =>
+    origin?.parent === undefined ? [] : ` ${clusterId} was restored from ${origin.parent}.`,
+  );
+  return refuse(
+    `${shown} has backups of more than one store${choice} append the name of a backup to the ` +
+      `location.${copies.slice(-shownMax).join("")} The newest of each node: ` +
+      newest.sort().slice(-shownMax).join(", "),
   );
 }
 
-/**
- * Returns the backups with a lower revision than the previous one of their cluster id. They are of
- * another store, such as a cluster that was started again on empty directories. `listed` is sorted
- * oldest first.
- */
-export function storeChanges(listed: readonly StoredBackup[]): ReadonlySet<StoredBackup> {
-  const previous = new Map<string, StoredBackup>();
-  const changes = new Set<StoredBackup>();
-  for (const backup of listed) {
-    if (!continues(previous.get(backup.clusterId) ?? backup, backup)) changes.add(backup);
-    previous.set(backup.clusterId, backup);
-  }
-  return changes;
+function byHead(a: StoredStore, b: StoredStore): number {
+  return compareProgress(a.head!, b.head!);
 }
 
-/** Whether `later` can come from the same store as `earlier`, or from a restored copy of it. */
-function continues(earlier: StoredBackup, later: StoredBackup): boolean {
-  if (later.clusterId === earlier.clusterId) return later.revision >= earlier.revision;
-  return restoresOf(later) > restoresOf(earlier);
-}
-
-function restoresOf({ revision }: StoredBackup): number {
-  return Math.floor(revision / RESTORED_REVISION_GAP);
+function refuse(message: string): never {
+  throw new EngineError("INVALID_REQUEST", message);
 }

@@ -36,6 +36,8 @@ export class DirectoryTarget implements BackupTarget {
 
   async write(name: string, pieces: AsyncIterable<Uint8Array>): Promise<void> {
     await naming("creating", this.#path, () => mkdir(this.#path, { recursive: true, mode: 0o700 }));
+    // An attempt that failed after its rename has left the same content under this name.
+    await this.remove(name);
     await writeNewFile(this.describe(name), pieces, async () => this.#signal.throwIfAborted());
   }
 

@@ -1,15 +1,17 @@
-import { randomBytes } from "node:crypto";
-import { Readable } from "node:stream";
+import { createHash, randomBytes } from "node:crypto";
 import { buffer } from "node:stream/consumers";
 import { beforeAll, describe, expect, it } from "vitest";
+import { BackupKey } from "./backup-key.js";
 import { decrypted, encrypted } from "./encryption.js";
 
 const secret = "correct horse battery staple";
-const [header, plainChunk, chunk] = [48, 65_536, 65_552];
+const [header, plainChunk, chunk] = [80, 65_536, 65_552];
 
-const encrypt = (plain: Buffer) => buffer(encrypted(Readable.from([plain]), secret));
-const decrypt = (pieces: readonly Buffer[], key = secret) =>
-  buffer(decrypted(Readable.from(pieces), key, "the-file"));
+const own = new BackupKey(secret);
+
+const encrypt = (plain: Buffer) => buffer(encrypted([plain], own, "its-name"));
+const decrypt = (pieces: readonly Buffer[], key = own, name?: string) =>
+  buffer(decrypted(pieces, key, "the-file", name));
 
 function flipped(bytes: Buffer, at: number): Buffer[] {
   const copy = Buffer.from(bytes);
@@ -25,12 +27,12 @@ describe("an encrypted backup", () => {
   });
 
   it("decrypts from pieces of any size", async () => {
-    const cuts = [0, 1, 47, 49, header + chunk, header + chunk + 1, file.length];
+    const cuts = [0, 1, 47, 81, header + chunk, header + chunk + 1, file.length];
     const pieces = cuts.slice(1).map((end, at) => file.subarray(cuts[at], end));
     expect(await decrypt(pieces)).toEqual(plain);
   });
 
-  it("has a new salt each time, and hides its content", async () => {
+  it("has a new cipher key each time, and hides its content", async () => {
     const again = await encrypt(plain);
     expect(again.subarray(header, header + 32)).not.toEqual(file.subarray(header, header + 32));
     expect(file.includes(plain.subarray(0, 32))).toBe(false);
@@ -44,11 +46,28 @@ describe("an encrypted backup", () => {
     expect(String(await decrypt([stored]))).toBe("hello");
   });
 
+  it("ignores a final newline in the secret, also where 0.3.0 did not", async () => {
+    expect(await decrypt([file], new BackupKey(`${secret}\r\n`))).toEqual(plain);
+    const withNewline = Buffer.from(
+      "ZGVuZ2VuYzEHBwcHBwcHBwcHBwcHBwcHmtuN2V+IfxmzgRjArhUaBbg5S3cHJDv0mZfYr6z2ji7hvUAOvd7fn8N0FK6W",
+      "base64",
+    );
+    expect(String(await decrypt([withNewline], new BackupKey(secret)))).toBe("hello");
+  });
+
+  it("is bound to its name, unless the reader does not ask", async () => {
+    expect(await decrypt([file], own, "its-name")).toEqual(plain);
+    await expect(decrypt([file], own, "another")).rejects.toThrow("written under another name");
+    const forged = Buffer.concat([file.subarray(0, 56), Buffer.alloc(16)]);
+    const hash = createHash("sha256").update(forged).digest().subarray(0, 8);
+    await expect(decrypt([forged, hash, file.subarray(header)])).rejects.toThrow("authentication");
+  });
+
   it.each([
     { key: "another key of enough length", says: "the-file is encrypted with a different key" },
     { key: "", says: "the-file is encrypted; set D_ENGINE__BACKUP__KEY" },
   ])("tells a wrong key from damage: $says", async ({ key, says }) => {
-    await expect(decrypt([file], key)).rejects.toMatchObject({
+    await expect(decrypt([file], new BackupKey(key))).rejects.toMatchObject({
       code: "INVALID_REQUEST",
       message: expect.stringContaining(says),
     });

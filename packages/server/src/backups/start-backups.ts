@@ -1,13 +1,23 @@
 import { createHash } from "node:crypto";
 import { isAbsolute, relative, resolve, sep } from "node:path";
 import { sealedBackup } from "@d-engine/client/internal";
-import { EngineError, type Logger, silentLogger } from "@d-engine/core";
+import {
+  EngineError,
+  isEngineError,
+  type Logger,
+  type LogIndex,
+  silentLogger,
+} from "@d-engine/core";
 import type { KvNode } from "@d-engine/node";
 import { nodeClock } from "@d-engine/storage";
+import { readSnapshotHead } from "../snapshots/snapshot-head.js";
 import type { StartedKvNode } from "../start-kv-node.js";
+import { backUpAtExit } from "./back-up-at-exit.js";
+import type { BackedUpNode } from "./backed-up-node.js";
 import { parseLocation } from "./backup-location.js";
-import { BackupScheduler, type BackupSchedulerSetup } from "./backup-scheduler.js";
+import { BackupScheduler } from "./backup-scheduler.js";
 import type { ResolvedBackupSettings } from "./backup-settings.js";
+import type { BackupTap } from "./backup-tap.js";
 import { targetOpener } from "./open-target.js";
 
 const pieceBytes = 64 * 1024;
@@ -24,11 +34,13 @@ export function checkBackupsApart(backupTo: string, dataDir: string): void {
   );
 }
 
-/** Takes scheduled backups whenever the node leads, until it stops. */
+/** Takes backups whenever the node leads, until it stops. `tap` must be the node's `LogTap`. */
 export function startBackups(
   { node, instances, logger }: Pick<StartedKvNode, "node" | "instances" | "logger">,
   settings: ResolvedBackupSettings,
+  tap: BackupTap,
 ): BackupScheduler {
+  const { driver } = node;
   if (settings.backupKey === "" && process.env.D_ENGINE__BACKUP__KEY) {
     // With its own `backupLogger`, this warning cannot suppress the one for a failed backup.
     backupLogger(logger).warn(
@@ -42,15 +54,25 @@ export function startBackups(
     openTarget: targetOpener(settings, { logger: backupLogger(logger) }),
     clock: nodeClock,
     logger: backupLogger(logger),
+    warnAtStop: (message) => backupLogger(logger).warn(message),
   });
+  tap.attach({
+    backups: scheduler,
+    snapshotBytes: () => driver.newestSnapshot?.bytes ?? 0,
+    logBytes: () => driver.logBytes,
+  });
+  node.backUp = (isFull, signal) => scheduler.backUp(isFull, signal);
   node.backupReport = () => {
     const report = scheduler.report();
     // Anyone may ask for the status, and the reason names the bucket or directory.
     const isHidden = report.failure !== undefined && node.store.auth.enabled;
     return isHidden ? { ...report, failure: "the node's log has the reason" } : report;
   };
-  node.driver.ticks.subscribe(() => scheduler.tick());
-  void node.driver.closed.then(() => scheduler.abort());
+  driver.ticks.subscribe(
+    () => scheduler.tick(),
+    () => scheduler.dueMs,
+  );
+  void driver.closed.then(backUpAtExit(scheduler, driver.options.closeTimeoutMs));
   return scheduler;
 }
 
@@ -68,16 +90,14 @@ export function backupLogger(logger: Logger | undefined): Logger {
   return { info, warn, error: warn };
 }
 
-function backedUpNode(
-  node: KvNode,
-  instances: StartedKvNode["instances"],
-): BackupSchedulerSetup["node"] {
+function backedUpNode(node: KvNode, instances: StartedKvNode["instances"]): BackedUpNode {
   const { driver, store } = node;
-  const { clusterId, instanceId } = driver.identity;
+  const { clusterId, instanceId, origin } = driver.identity;
   const author = authorOf(instanceId);
   return {
     clusterId,
     author,
+    origin,
     authors: () => {
       const recorded = driver.configuration.members.flatMap(
         ({ id }) => instances.instanceOf(id) ?? [],
@@ -85,7 +105,7 @@ function backedUpNode(
       return [author, ...recorded.map(authorOf)];
     },
     leads: () => driver.serving && driver.leads,
-    isBlank: () => store.revision + store.auth.revision === 0,
+    isAlone: () => driver.isOnlyMember,
     async catchUp(signal) {
       const level = driver.options.allowClientOverride ? "linearizable" : undefined;
       await node.read([], { ...(level && { consistency: level }), signal });
@@ -95,14 +115,27 @@ function backedUpNode(
       await driver.saveSnapshot({ signal });
       const file = await driver.openSnapshot();
       try {
-        const { checksum, bytes } = file.label;
-        const pieces = untilAborted(file.pieces(pieceBytes), signal);
-        await use(sealedBackup(pieces, Buffer.from(checksum).toString("hex")), bytes);
+        const { checksum, bytes, lastIncluded } = file.label;
+        const { meta, revision } = await readSnapshotHead(file.pieces(pieceBytes));
+        const plain = untilAborted(file.pieces(pieceBytes), signal);
+        const pieces = sealedBackup(plain, Buffer.from(checksum).toString("hex"));
+        const { createdAtMs } = meta;
+        return await use({ pieces, bytes, index: lastIncluded.index, revision, createdAtMs });
       } finally {
         await file.close();
       }
     },
+    lastApplied: () => store.lastApplied,
+    readLog: (from, to, bytesMax) =>
+      driver.readLog(from as LogIndex, to as LogIndex, bytesMax).catch(unlessLost),
+    logBytesAfter: (index) => driver.logBytesAfter(index as LogIndex),
   };
+}
+
+/** The entries have been purged, or their segment is damaged. A full backup needs neither. */
+function unlessLost(error: unknown): undefined {
+  if (!isEngineError(error, "INVALID_REQUEST") && !isEngineError(error, "DATA_CORRUPTION"))
+    throw error;
 }
 
 /** An instance id can serve as a member's credential, so names hold only a short hash of it. */

@@ -29,6 +29,7 @@ export const ADMIN_METHODS: Methods<ClusterAdmin> = {
   promoteMember: "write",
   transferLeadership: "write",
   verify: "read",
+  backUp: "write",
   saveSnapshot: "read",
 };
 

@@ -25,6 +25,7 @@ const slackMs = 1_000;
 /** The default timeout of calls whose duration depends on the size of the store. */
 const longCallMs = 600_000;
 const longCalls: ReadonlySet<string> = new Set([
+  "admin.backUp",
   "admin.saveSnapshot",
   "admin.verify",
   "readDownload",

@@ -10,7 +10,7 @@ import type {
 } from "@d-engine/node";
 import type { LogCounters } from "@d-engine/storage";
 import type { AuthMetrics } from "../auth/attempts.js";
-import type { BackupCounters } from "../backups/backup-series.js";
+import type { BackupCounters } from "../backups/backed-up-node.js";
 import type { PeerTransportMetrics } from "../peers/peer-transport.js";
 import type { SecurityMetrics } from "../security/node-security.js";
 import type { StartedKvNode } from "../start-kv-node.js";

@@ -12,6 +12,7 @@ import { admin as adminProto, auth, create, toBinary } from "@d-engine/proto";
 import { changeUsers } from "../auth/change-users.js";
 import { describeUsers } from "../auth/describe-users.js";
 import { type Authentication, logIn } from "../auth/log-in.js";
+import { backUp } from "./back-up.js";
 import { downloadSnapshot } from "./download-snapshot.js";
 import { saveSnapshot } from "./save-snapshot.js";
 import { status } from "./status.js";
@@ -24,6 +25,7 @@ export function adminService(node: LocalNode, admin: AdminNode | undefined): Ser
     const unary = {
       Status: status(node),
       Verify: unimplemented("Verify"),
+      BackUp: unimplemented("BackUp"),
       TransferLeadership: unimplemented("TransferLeadership"),
       SaveSnapshot: unimplemented("SaveSnapshot"),
     };
@@ -32,6 +34,7 @@ export function adminService(node: LocalNode, admin: AdminNode | undefined): Ser
   const unary = {
     Status: status(node),
     Verify: verify(node),
+    BackUp: backUp(node),
     TransferLeadership: transferLeadership(node, admin),
     SaveSnapshot: saveSnapshot(node, admin),
   };

@@ -35,6 +35,7 @@ export function status(node: LocalNode): ServeUnary {
           currentAtMs: BigInt(now.backups.currentAtMs ?? 0),
           failure: now.backups.failure ?? "",
           overdue: now.backups.isOverdue,
+          ...(now.backups.lagMs !== undefined && { lagMs: BigInt(now.backups.lagMs) }),
         },
       }),
       ...(divergence && { divergence: { ...divergence, members: [...divergence.members] } }),

@@ -4,6 +4,7 @@ import { type FileHandle, open } from "node:fs/promises";
 import { declareCall, isOptions, isText } from "@d-engine/client/internal";
 import { encodeSnapshotRecords } from "@d-engine/codec";
 import { EngineError, SNAPSHOT_NAMESPACE } from "@d-engine/core";
+import { BackupKey } from "../backups/backup-key.js";
 import { decrypted, startsEncrypted } from "../backups/encryption.js";
 import { corrupt } from "./corrupt.js";
 import type { SnapshotPieces } from "./read-snapshot.js";
@@ -133,21 +134,30 @@ export async function* withoutSeal(
  * @throws EngineError `DATA_CORRUPTION`, and the errors of the source
  */
 export async function verifySource(source: BackupSource): Promise<BackupFile> {
-  const pieces = withoutSeal(source.read(), source.name);
+  const pieces = snapshotOf(source);
   let bytes = 0;
   for (;;) {
     const { done, value } = await pieces.next();
-    if (done) return { bytes, checksum: value ?? corrupt(source.name, unsealed) };
+    if (done) return { bytes, checksum: value };
     bytes += value.length;
   }
+}
+
+/** Like `withoutSeal`, but a missing checksum is an error. */
+export async function* snapshotOf(source: BackupSource): AsyncGenerator<Uint8Array, string> {
+  return (yield* withoutSeal(source.read(), source.name)) ?? corrupt(source.name, unsealed);
 }
 
 const unsealed = "does not end with a checksum: it is truncated or not a backup";
 
 /** Returns a source that decrypts the file, or `undefined` if it is not encrypted. */
-export async function encryptedSource(path: string, key = ""): Promise<BackupSource | undefined> {
+export async function encryptedSource(
+  path: string,
+  secret = "",
+): Promise<BackupSource | undefined> {
   const { buffer } = await withFile(path, (file) => file.read(Buffer.alloc(8), 0, 8, 0));
   if (!startsEncrypted(buffer)) return undefined;
+  const key = new BackupKey(secret);
   const read = () => decrypted(createReadStream(path, { highWaterMark: pieceBytes }), key, path);
   return { name: path, isEncrypted: true, read };
 }

@@ -1,3 +1,4 @@
+import type { SnapshotMeta } from "@d-engine/codec";
 import { EngineError, SNAPSHOT_NAMESPACE } from "@d-engine/core";
 import { KvStateMachine, type KvView } from "@d-engine/kv";
 import { readSnapshot, type SnapshotPieces } from "./read-snapshot.js";
@@ -8,16 +9,23 @@ import { readSnapshot, type SnapshotPieces } from "./read-snapshot.js";
  * @throws EngineError `DATA_CORRUPTION`, `VERSION_MISMATCH`
  */
 export async function loadBackup(pieces: SnapshotPieces): Promise<KvView> {
-  const store = new KvStateMachine();
-  const restoration = store.restore();
-  let lastIndex: Parameters<typeof restoration.finish>[0] | undefined;
-  for await (const { meta, records } of readSnapshot(pieces)) {
-    lastIndex = meta.lastIncluded.index;
-    for (const record of records) {
+  return (await loadStore(pieces)).machine.view();
+}
+
+/** Like `loadBackup`, for a caller that applies further commands. */
+export async function loadStore(
+  pieces: SnapshotPieces,
+): Promise<{ readonly machine: KvStateMachine; readonly meta: SnapshotMeta }> {
+  const machine = new KvStateMachine();
+  const restoration = machine.restore();
+  let meta: SnapshotMeta | undefined;
+  for await (const part of readSnapshot(pieces)) {
+    meta = part.meta;
+    for (const record of part.records) {
       if (record.key[0]! >= SNAPSHOT_NAMESPACE.stateMachineFrom) restoration.add(record);
     }
   }
-  if (lastIndex === undefined) throw new EngineError("DATA_CORRUPTION", "the backup is empty");
-  restoration.finish(lastIndex);
-  return store.view();
+  if (meta === undefined) throw new EngineError("DATA_CORRUPTION", "the backup is empty");
+  restoration.finish(meta.lastIncluded.index);
+  return { machine, meta };
 }

@@ -182,8 +182,8 @@ describe("a bucket", () => {
       xml("ListBucketResult", `<IsTruncated>true</IsTruncated>${more}${rows("x0", "x1")}`),
       xml("ListBucketResult", rows("x1", "x2")),
     );
-    expect((await target.list("x")).map(({ name }) => name)).toEqual(["x0", "x1", "x2"]);
-    expect(lines()[1]).toBe(`GET /bucket?list-type=2&prefix=a%26b%2Fx&${next}`);
+    expect((await target.list()).map(({ name }) => name)).toEqual(["x0", "x1", "x2"]);
+    expect(lines()[1]).toBe(`GET /bucket?list-type=2&prefix=a%26b%2Fd-engine-&${next}`);
   });
 
   it("has its uploads listed from the last one if it gives no markers", async () => {

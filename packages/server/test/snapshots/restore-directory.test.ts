@@ -2,7 +2,6 @@ import { createHash } from "node:crypto";
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { Readable } from "node:stream";
 import { buffer } from "node:stream/consumers";
 import { sealedBackup } from "@d-engine/client/internal";
 import { encodePut, encodeSnapshotMeta, encodeSnapshotRecords, Slab } from "@d-engine/codec";
@@ -10,6 +9,7 @@ import { isEngineError, type LogIndex, nodeId, type Term } from "@d-engine/core"
 import { KvStateMachine, RESTORED_REVISION_GAP } from "@d-engine/kv";
 import { nodeFileStorage } from "@d-engine/storage";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
+import { BackupKey } from "../../src/backups/backup-key.js";
 import { encrypted } from "../../src/backups/encryption.js";
 import { thisHost } from "../../src/bootstrap/own-member.js";
 import { verifyBackup } from "../../src/snapshots/backup-file.js";
@@ -58,7 +58,10 @@ describe("an encrypted backup", () => {
 
   it("is verified, inspected and restored with its key, and is not called corrupt without", async () => {
     const [secret, dataDir] = [join(folder, "secret"), join(folder, "data")];
-    writeFileSync(secret, await buffer(encrypted(Readable.from([readFileSync(file)]), backupKey)));
+    writeFileSync(
+      secret,
+      await buffer(encrypted([readFileSync(file)], new BackupKey(backupKey), "name")),
+    );
     const refusal = {
       code: "INVALID_REQUEST",
       message: expect.stringMatching(/is encrypted; .*backupKey/),

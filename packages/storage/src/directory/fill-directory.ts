@@ -17,19 +17,32 @@ export async function fillDirectory(
   context: ExchangeContext,
   make: (directory: string) => Promise<void>,
 ): Promise<void> {
+  const advice = "stop everything that uses it and move it away, or choose a new directory";
+  if (!(await fillIfEmpty(context, make, advice))) throw notEmpty(context.directory);
+}
+
+/**
+ * Like `fillDirectory`, but resolves to whether the directory was empty. `advice` is for the message
+ * of `DATA_DIR_LOCKED`.
+ */
+export async function fillIfEmpty(
+  context: ExchangeContext,
+  make: (directory: string) => Promise<void>,
+  advice?: string,
+): Promise<boolean> {
   const { directory, fileSystem } = context;
   const prepared = { ...context, directory: `${directory}/${PREPARED_NAME}` };
   const before = await naming("reading", directory, () => fileSystem.stat(directory));
-  const advice = "stop everything that uses it and move it away, or choose a new directory";
   const lock = await claimDirectory(fileSystem, directory, advice);
   let isFilled = false;
   try {
     await finishExchange(context);
-    if ((await dataFiles(context)).length > 0) throw notEmpty(directory);
+    if ((await dataFiles(context)).length > 0) return false;
     await make(prepared.directory);
     const take = await finishedFiles(prepared);
     await exchangeFiles(context, { away: [], take, keptIn: "" });
     isFilled = true;
+    return true;
   } finally {
     if (!isFilled) await removeTree(fileSystem, prepared.directory);
     await lock.release();

@@ -2,7 +2,7 @@ import { randomBytes } from "node:crypto";
 import * as path from "node:path";
 import { crc32 } from "node:zlib";
 import type { Clock, OpenedStorage, OpenStorageOptions } from "@d-engine/core";
-import { fillDirectory } from "../directory/fill-directory.js";
+import { fillDirectory, fillIfEmpty } from "../directory/fill-directory.js";
 import { FileStorage } from "../file-storage.js";
 import type { FileSystem } from "../file-system.js";
 import { DirectoryRepair } from "../repair/directory-repair.js";
@@ -43,6 +43,15 @@ export function fillDataDirectory(
   make: (directory: string) => Promise<void>,
 ): Promise<void> {
   return fillDirectory(storageOptions(directory, {}), make);
+}
+
+/** Like `fillDataDirectory`, but leaves a directory with data alone. See `fillIfEmpty`. */
+export function fillEmptyDataDirectory(
+  directory: string,
+  fileSystem: FileSystem,
+  make: (directory: string) => Promise<void>,
+): Promise<boolean> {
+  return fillIfEmpty(storageOptions(directory, { fileSystem }), make);
 }
 
 function storageOptions(directory: string, options: NodeFileStorageOptions): FileStorageOptions {

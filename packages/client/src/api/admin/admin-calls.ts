@@ -1,10 +1,19 @@
 import { isBoolean, isNumber, isOneOf, isOptions, isText } from "../arguments/checks.js";
 import { declareCall, declareOptions } from "../arguments/declare-call.js";
 import { CALL_CHECKS, type CallOptions } from "../client-types.js";
-import type { ChangeOptions, NewMember, ReplaceOptions, SnapshotOptions } from "./cluster-admin.js";
+import type {
+  BackUpOptions,
+  ChangeOptions,
+  NewMember,
+  ReplaceOptions,
+  SnapshotOptions,
+} from "./cluster-admin.js";
 
 const changeChecks = { ...CALL_CHECKS, version: isNumber };
 const snapshotChecks = { ...CALL_CHECKS, consistency: isOneOf("linearizable", "eventual") };
+
+/** The default timeout of `backUp`, whose duration depends on the size of the store. */
+export const BACK_UP_TIMEOUT_MS = 600_000;
 
 /** Argument checks shared by all `ClusterAdmin` implementations. @internal */
 export const ADMIN_CALLS = {
@@ -27,6 +36,7 @@ export const ADMIN_CALLS = {
   promoteMember: declareOptions<ChangeOptions>("promoteMember", changeChecks),
   transferLeadership: declareOptions<CallOptions>("transferLeadership", CALL_CHECKS),
   verify: declareOptions<CallOptions>("verify", CALL_CHECKS),
+  backUp: declareOptions<BackUpOptions>("backUp", { ...CALL_CHECKS, full: isBoolean }),
   saveSnapshot: declareOptions<SnapshotOptions>("saveSnapshot", snapshotChecks),
   downloadSnapshot: declareOptions<SnapshotOptions>("downloadSnapshot", snapshotChecks),
 } as const;

@@ -57,17 +57,34 @@ export interface NodeReport {
   readonly peers: readonly PeerReport[];
 }
 
-/** The state of scheduled backups. Only the leader takes them, so other nodes have no news. */
+/** The state of backups. Only the leader takes them, so other nodes have no news. */
 export interface BackupReport {
   /**
-   * When the newest backup last matched the store, in Unix milliseconds: the time at which it was
-   * taken, or at which the store was last found unchanged. `undefined` if no backup is known.
+   * When the backups last matched the store, in Unix milliseconds. `undefined` if no backup is
+   * known.
    */
   readonly currentAtMs: number | undefined;
+  /**
+   * The target has every write that was acknowledged more than this many milliseconds ago. Absent
+   * while that is unknown, if continuous backup is off, and on nodes older than 0.4.0.
+   */
+  readonly lagMs?: number;
   /** Why the last attempt failed, or `undefined` if it did not. */
   readonly failure: string | undefined;
   /** Whether a backup is more than one interval late. */
   readonly isOverdue: boolean;
+}
+
+/** Options for `ClusterAdmin.backUp`. */
+export interface BackUpOptions extends CallOptions {
+  /** Takes a full backup too, unless the newest one has every write. @defaultValue false */
+  readonly full?: boolean | undefined;
+}
+
+/** The result of `ClusterAdmin.backUp`. */
+export interface BackedUp {
+  /** The target has every write up to this revision. */
+  readonly revision: number;
 }
 
 /** A known difference between the data of a node and that of other members. */
@@ -237,6 +254,18 @@ export interface ClusterAdmin extends AsyncDisposable {
    * const agree = members.every(({ hash }) => hash !== undefined && hash === members[0].hash);
    */
   verify(options?: CallOptions): Promise<Verification>;
+  /**
+   * Backs up now. Resolves once every write that was acknowledged before the call is in `backupTo`.
+   * The default timeout is ten minutes. After a timeout or failure, the leader keeps trying.
+   *
+   * @throws EngineError `INVALID_REQUEST` if the leader has no `backupTo`; `STORAGE_IO_ERROR` with
+   *   the reason if the upload fails; `OUTCOME_UNKNOWN` after the timeout; `UNIMPLEMENTED`
+   *   if the leader is older than 0.4.0
+   * @example
+   * const { revision } = await engine.admin.backUp();
+   * console.log(`if the migration goes wrong, restore with --until ${revision}`);
+   */
+  backUp(options?: BackUpOptions): Promise<BackedUp>;
   /** Saves a snapshot in a node's data directory, which allows the node to compact its log. */
   saveSnapshot(options?: SnapshotOptions): Promise<SnapshotInfo>;
   /**

@@ -19,6 +19,7 @@ import {
 } from "@d-engine/proto";
 import { parseHostPort } from "@d-engine/rpc";
 import type {
+  BackedUp,
   DivergenceReport,
   MembersChanged,
   NewMember,
@@ -116,6 +117,7 @@ export function decodeStatus(body: Uint8Array): NodeReport {
         currentAtMs: Number(status.backups.currentAtMs) || undefined,
         failure: status.backups.failure || undefined,
         isOverdue: status.backups.overdue,
+        ...(status.backups.lagMs !== undefined && { lagMs: Number(status.backups.lagMs) }),
       },
     }),
     ...(status.divergence && { divergence: divergenceOf(status.divergence) }),
@@ -181,6 +183,14 @@ export function infoOf(info: admin.SnapshotInfo | undefined): SnapshotInfo {
     checksum: Buffer.from(info.checksum).toString("hex"),
     bytes: Number(info.bytes),
   };
+}
+
+export function encodeBackUp(full: boolean): Uint8Array {
+  return toBinary(admin.BackUpRequestSchema, create(admin.BackUpRequestSchema, { full }));
+}
+
+export function decodeBackedUp(body: Uint8Array): BackedUp {
+  return { revision: Number(decode(admin.BackUpResponseSchema, body).revision) };
 }
 
 function idsOf(ids: number | readonly number[]): readonly [NodeId, ...NodeId[]] {

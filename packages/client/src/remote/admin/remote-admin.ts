@@ -1,8 +1,10 @@
 import type { MembershipChange } from "@d-engine/core";
 import { admin, cluster } from "@d-engine/proto";
 import { pathOf } from "@d-engine/rpc";
-import { ADMIN_CALLS } from "../../api/admin/admin-calls.js";
+import { ADMIN_CALLS, BACK_UP_TIMEOUT_MS } from "../../api/admin/admin-calls.js";
 import type {
+  BackedUp,
+  BackUpOptions,
   ChangeOptions,
   ClusterAdmin,
   ClusterMembers,
@@ -29,10 +31,12 @@ import { AdminCaller } from "./admin-caller.js";
 import {
   additionOf,
   checkedId,
+  decodeBackedUp,
   decodeChanged,
   decodeSaved,
   decodeStatus,
   decodeVerification,
+  encodeBackUp,
   encodeChange,
   encodeSnapshotRequest,
   encodeTransfer,
@@ -179,6 +183,21 @@ class RemoteAdmin implements ClusterAdmin {
         decode: decodeVerification,
       },
       options,
+    );
+  }
+
+  async backUp(options?: BackUpOptions): Promise<BackedUp> {
+    ADMIN_CALLS.backUp(options);
+    return await this.#caller.run(
+      {
+        // As a read, a failed upload would be repeated until the timeout.
+        operation: "write",
+        route: "leader",
+        path: pathOf(admin.AdminService.method.backUp),
+        body: encodeBackUp(options?.full === true),
+        decode: decodeBackedUp,
+      },
+      { ...options, timeoutMs: options?.timeoutMs ?? BACK_UP_TIMEOUT_MS },
     );
   }
 

@@ -1,9 +1,12 @@
+import { BACK_UP_TIMEOUT_MS } from "@d-engine/client/internal";
 import { type Command, Option } from "commander";
 import type { CliIo } from "../cli-io.js";
 import { directoryOption } from "../directory-option.js";
+import { EXIT } from "../exit-codes.js";
 import type { Finish } from "../finish.js";
 import { addMemberOptions, givenNodeId } from "../member-options.js";
-import { addRemoteOptions } from "../remote-options.js";
+import { addRemoteOptions, type RemoteOptions, withAdmin } from "../remote-options.js";
+import { parseLimit } from "../restore-limit.js";
 import type { RestoreCommandOptions, SaveCommandOptions } from "../run-snapshot.js";
 import type { StoredBackupOptions } from "../stored-backups.js";
 
@@ -17,28 +20,32 @@ Examples:
     --initial-cluster 1=10.0.0.1:9081,2=10.0.0.2:9081,3=10.0.0.3:9081
   d-engine snapshot list s3://my-bucket/my-app
   d-engine snapshot restore s3://my-bucket/my-app --data-dir ./new
+  d-engine snapshot restore s3://my-bucket/my-app --data-dir ./new --until 2027-01-05T14:30:00Z
+  d-engine snapshot upload --data-dir ./data
 
-A directory or prefix stands for its latest scheduled backup (see d-engine start --backup-to). The
-key of encrypted backups comes from D_ENGINE__BACKUP__KEY or --config. "save" does not encrypt.
+A directory or prefix stands for its newest full backup and the writes after it (see d-engine start
+--backup-to). If it has no backup yet, "restore" exits with 3. The key of encrypted backups comes from
+D_ENGINE__BACKUP__KEY or --config. "save" does not encrypt.
 
-A restore creates a new cluster, without the keys that have a lease or expire. Restore the same file for
-each of its members, with the same --initial-cluster and --cluster-token, and then start the nodes.`;
+A restore creates a new cluster, without locks and other keys that have a lease. Restore each of its
+members with the same backup, --initial-cluster and --cluster-token, and then start the nodes.`;
 
-const BACKUP_ARGUMENT = "a backup, or a directory or s3://bucket/prefix with scheduled backups";
+const BACKUP_ARGUMENT = "a backup, or a directory or s3://bucket/prefix with backups";
 
 export function addSnapshotCommand(program: Command, io: CliIo, finish: Finish): void {
   const snapshot = program.command("snapshot").description("back up and restore a cluster");
   snapshot.addHelpText("after", EXAMPLES);
   addSave(snapshot, io, finish);
+  addUpload(snapshot, io, finish);
   addRestore(snapshot, io, finish);
   const list = snapshot
     .command("list")
-    .description("list scheduled backups")
+    .description("list backups, and the spans that can be restored")
     .argument("[location]", "directory or s3://bucket/prefix (default: the setting backup.to)");
   addStoredOptions(list).action((location: string | undefined, options: StoredBackupOptions) =>
     finish("reads", options, async () => {
-      const { listStored } = await import("../stored-backups.js");
-      return await listStored(location, options, io);
+      const { listBackups } = await import("../list-backups.js");
+      return await listBackups(location, options, io);
     }),
   );
   const inspect = snapshot
@@ -81,6 +88,26 @@ function addSave(snapshot: Command, io: CliIo, finish: Finish): void {
   );
 }
 
+function addUpload(snapshot: Command, io: CliIo, finish: Finish): void {
+  const upload = snapshot
+    .command("upload")
+    .description(
+      "back up now: wait until a running engine has uploaded every write to its backup.to",
+    )
+    .option("--full", "take a full backup too", false);
+  addRemoteOptions(upload, BACK_UP_TIMEOUT_MS).action(
+    (options: RemoteOptions & { full: boolean }) =>
+      finish("reads", options, async () => {
+        const { full, json, timeout: timeoutMs } = options;
+        const { revision } = await withAdmin(options, (admin) => admin.backUp({ full, timeoutMs }));
+        io.out(
+          json ? `${JSON.stringify({ revision })}\n` : `ok, backed up to revision ${revision}\n`,
+        );
+        return EXIT.ok;
+      }),
+  );
+}
+
 function addRestore(snapshot: Command, io: CliIo, finish: Finish): void {
   const restore = snapshot
     .command("restore")
@@ -90,7 +117,8 @@ function addRestore(snapshot: Command, io: CliIo, finish: Finish): void {
       directoryOption("-d, --data-dir <path>", "new or empty directory").makeOptionMandatory(),
     );
   addStoredOptions(addMemberOptions(restore))
-    .option("--skip-damaged", "use an older backup if the latest is damaged", false)
+    .option("--until <time|revision>", "leave out the writes after this point", parseLimit)
+    .option("--skip-damaged", "restore as much as is whole if a backup or piece is damaged", false)
     .action((file: string, options: RestoreCommandOptions, command: Command) =>
       finish("reads", options, async () => {
         const nodeId = givenNodeId(command, options);

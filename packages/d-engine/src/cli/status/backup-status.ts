@@ -5,21 +5,23 @@ export function leaderReport(reports: readonly NodeReport[]): NodeReport | undef
   return reports.filter(({ role }) => role === "leader").sort((a, b) => b.term - a.term)[0];
 }
 
-/** Returns the `backup` line of `d-engine status`, if the leader takes backups. */
+/** Returns the `backup` lines of `d-engine status`, if the leader takes backups. */
 export function backupLines(reports: readonly NodeReport[]): readonly string[] {
   const backups = leaderReport(reports)?.backups;
   if (backups === undefined) return [];
-  const { currentAtMs } = backups;
-  if (currentAtMs === undefined) return ["backup     none known yet"];
-  return [`backup     up to date as of ${new Date(currentAtMs).toISOString()}`];
+  const { currentAtMs, lagMs } = backups;
+  const lag = lagMs === undefined ? [] : [`backup lag ${(lagMs / 1_000).toFixed(1)} s`];
+  if (currentAtMs === undefined) return ["backup     none known yet", ...lag];
+  return [`backup     up to date as of ${new Date(currentAtMs).toISOString()}`, ...lag];
 }
 
 /** Returns the `backups` field for JSON output, omitted if the leader takes none. */
 export function jsonBackups(reports: readonly NodeReport[]): object {
   const backups = leaderReport(reports)?.backups;
   if (backups === undefined) return {};
-  const { currentAtMs = null, failure = null, isOverdue } = backups;
-  return { backups: { currentAtMs, failure, isOverdue } };
+  const { currentAtMs = null, failure = null, isOverdue, lagMs } = backups;
+  const lagSeconds = lagMs === undefined ? null : lagMs / 1_000;
+  return { backups: { currentAtMs, lagSeconds, failure, isOverdue } };
 }
 
 export function backupWarnings(reports: readonly NodeReport[]): readonly string[] {

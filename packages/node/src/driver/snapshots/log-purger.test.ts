@@ -133,7 +133,9 @@ describe("LogPurger", () => {
       durable: 9,
     },
     { name: "the durable index when the local disk is the slowest", applied: 9, durable: 5 },
-  ])("purges no further than $name", async ({ applied, durable }) => {
+    { name: "the entries that a tap holds", applied: 9, durable: 9, held: [5, 100] },
+    { name: "the limit of a tap's hold requires", applied: 9, durable: 9, held: [2, 4] },
+  ])("purges no further than $name", async ({ applied, durable, held }) => {
     const clock = new VirtualClock();
     const lastIncluded = { term: 1 as Term, index: 9 as LogIndex };
     const label = { lastIncluded, checksum: new Uint8Array(32), bytes: 1 };
@@ -142,7 +144,9 @@ describe("LogPurger", () => {
     const posted: InputEvent[] = [];
     const log = {
       bytes: 1,
-      purgePoint: (index: LogIndex) => (purged.length > 0 ? undefined : { term: 1, index }),
+      // Each entry takes one byte.
+      purgePoint: (upTo: LogIndex, tailBytes: number) =>
+        purged.length > 0 ? undefined : { term: 1, index: Math.min(upTo, 9 - tailBytes) },
       purge: async (base: LogId) => void purged.push(base),
     };
     const node = { status: () => ({ appliedIndex: applied, durableIndex: durable }) };
@@ -155,6 +159,7 @@ describe("LogPurger", () => {
       logger: silentLogger,
       counters: new Counters(),
       hold: () => undefined,
+      logTap: held && { hold: () => ({ index: held[0] as LogIndex, bytesMax: held[1]! }) },
       makeSnapshot: () => undefined,
       post: (event) => posted.push(event),
     });

@@ -8,6 +8,7 @@ import type {
   RaftNode,
   SnapshotStore,
 } from "@d-engine/core";
+import type { LogTap } from "../log-tap.js";
 import type { Counters } from "../metrics/metrics.js";
 import { Cooldown } from "./cooldown.js";
 import type { LogBudget } from "./log-budget.js";
@@ -22,16 +23,17 @@ export interface LogPurgerSetup {
   readonly counters: Counters;
   /** Last index of the oldest snapshot being sent. Its receiver will need the entries after it. */
   readonly hold: () => LogIndex | undefined;
+  readonly logTap?: Pick<LogTap, "hold"> | undefined;
   /** Starts a snapshot so that more of the log can be purged. */
   readonly makeSnapshot: () => void;
   readonly post: (event: InputEvent) => void;
 }
 
 /**
- * Purges the entries that a durable snapshot covers, except for a tail for slow followers and the
- * entries after a snapshot being sent (rule: log-retention). When the log reaches `logBytesMax`,
- * those are purged too. If the log is still too large, `full` is set until a newer snapshot frees
- * space.
+ * Purges the entries that a durable snapshot covers, except for a tail for slow followers, the entries
+ * after a snapshot being sent, and those that a `LogTap` holds (rule: log-retention). When the log
+ * reaches `logBytesMax`, those are purged too. If the log is still too large, `full` is set until a
+ * newer snapshot frees space.
  */
 export class LogPurger {
   readonly #setup: LogPurgerSetup;
@@ -82,15 +84,25 @@ export class LogPurger {
   }
 
   #purge(atLimit: boolean): void {
-    const { log, budget, counters, hold } = this.#setup;
+    const { log, counters, hold } = this.#setup;
     const covered = this.#covered();
     const held = Math.min(covered, hold() ?? covered) as LogIndex;
-    const base = log.purgePoint(held, budget.tailBytes);
+    const base = this.#purgePoint(held);
     const least = atLimit ? log.purgePoint(covered, 0) : base;
     if (least === undefined) return;
     if (least.index !== base?.index) counters.logTailsDropped += 1;
     if (least.index > held) counters.transferHoldsDropped += 1;
     this.#purgeTo(least);
+  }
+
+  #purgePoint(upTo: LogIndex): LogId | undefined {
+    const { log, budget, logTap } = this.#setup;
+    const base = log.purgePoint(upTo, budget.tailBytes);
+    const hold = base && logTap?.hold();
+    if (hold === undefined || hold.index >= upTo) return base;
+    const unneeded = log.purgePoint(hold.index, budget.tailBytes);
+    const excess = log.purgePoint(upTo, Math.max(budget.tailBytes, hold.bytesMax));
+    return (excess?.index ?? 0) > (unneeded?.index ?? 0) ? excess : unneeded;
   }
 
   /**

@@ -21,6 +21,7 @@ import {
   TokenBucket,
   type Transport,
 } from "@d-engine/core";
+import type { LogTap } from "../log-tap.js";
 import type { AppliedConfiguration } from "../membership/applied-configuration.js";
 import type { Counters, DriverMetrics } from "../metrics/metrics.js";
 import type { DriverObserver } from "../observer.js";
@@ -49,6 +50,7 @@ export interface SnapshotsSetup {
   readonly logger: Logger;
   readonly counters: Counters;
   readonly observer?: DriverObserver | undefined;
+  readonly logTap?: LogTap | undefined;
   /** The amount of log that recovery applied after the newest snapshot. */
   readonly replayed: Applied;
   /** If true, snapshots are taken only on request, and the log is not purged. */

@@ -41,10 +41,10 @@ export class S3Target implements BackupTarget {
     return this.#client.describe(this.#prefix + name);
   }
 
-  async list(start = BACKUP_NAME_START): Promise<TargetEntry[]> {
+  async list(): Promise<TargetEntry[]> {
     // By name, because some services begin a page with the last key of the previous one.
     const entries = new Map<string, TargetEntry>();
-    const query = { "list-type": "2", prefix: this.#prefix + start };
+    const query = { "list-type": "2", prefix: this.#prefix + BACKUP_NAME_START };
     for await (const page of this.#pages(query, "ListBucketResult", objectsAfter)) {
       for (const object of elements(page, "Contents")) {
         const name = this.#nameOf(object);

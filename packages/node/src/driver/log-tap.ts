@@ -1,0 +1,17 @@
+import type { LogIndex } from "@d-engine/core";
+
+/** Asks a node to keep the entries after `index`, as long as the log stays within `bytesMax`. */
+export interface LogHold {
+  readonly index: LogIndex;
+  readonly bytesMax: number;
+}
+
+/** A reader that follows the applied log with `Driver.readLog`, as continuous backup does. */
+export interface LogTap {
+  /** Called before a purge, from the node's first tick on (rule: log-retention). */
+  hold(): LogHold | undefined;
+  /** Called after each slice of applied entries. Must not throw or block. */
+  applied(): void;
+  /** Called when the node has stopped serving. The log stays readable until this resolves. */
+  closing(): Promise<void>;
+}

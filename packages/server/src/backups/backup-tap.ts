@@ -1,0 +1,55 @@
+import type { LogIndex } from "@d-engine/core";
+import type { KvStateMachine } from "@d-engine/kv";
+import type { LogHold, LogTap } from "@d-engine/node";
+import type { DiskSpace } from "../observability/disk-space.js";
+import type { BackupScheduler } from "./backup-scheduler.js";
+
+/** How much log a store with a smaller snapshot keeps for a target that is out of reach. */
+const holdBytes = 256 * 2 ** 20;
+
+/** What the tap needs of a node that has started. */
+export interface TappedNode {
+  readonly backups: BackupScheduler;
+  snapshotBytes(): number;
+  logBytes(): number;
+}
+
+/** Connects a node's log to its backups. It exists before both, so that the start purges nothing. */
+export class BackupTap implements LogTap {
+  readonly #store: KvStateMachine;
+  readonly #diskSpace: Pick<DiskSpace, "read">;
+  readonly #isContinuous: boolean;
+  #node: TappedNode | undefined;
+
+  constructor(store: KvStateMachine, diskSpace: Pick<DiskSpace, "read">, isContinuous: boolean) {
+    this.#store = store;
+    this.#diskSpace = diskSpace;
+    this.#isContinuous = isContinuous;
+  }
+
+  attach(node: TappedNode): void {
+    this.#node = node;
+    this.applied();
+  }
+
+  /** Beyond the size of a snapshot, a full backup is cheaper than the pieces. */
+  hold(): LogHold | undefined {
+    const node = this.#node;
+    const neededFrom = node === undefined ? 0 : node.backups.neededFrom;
+    if (neededFrom === undefined || !this.#isContinuous) return undefined;
+    const index = Math.max(0, neededFrom - 1) as LogIndex;
+    if (node === undefined) return { index, bytesMax: Number.POSITIVE_INFINITY };
+    const freeBytes = this.#diskSpace.read()?.freeBytes ?? Number.POSITIVE_INFINITY;
+    const wantedBytes = Math.max(holdBytes, node.snapshotBytes());
+    return { index, bytesMax: Math.min(wantedBytes, (freeBytes + node.logBytes()) / 4) };
+  }
+
+  applied(): void {
+    const { lastApplied: index, revision, auth } = this.#store;
+    this.#node?.backups.applied({ index, revision, authRevision: auth.revision });
+  }
+
+  async closing(): Promise<void> {
+    await this.#node?.backups.finish();
+  }
+}

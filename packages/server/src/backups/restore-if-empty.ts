@@ -1,0 +1,77 @@
+import { stat } from "node:fs/promises";
+import { dirname } from "node:path";
+import { EngineError, type Logger } from "@d-engine/core";
+import { nodeClock } from "@d-engine/storage";
+import {
+  fillEmptyDataDirectory,
+  IDENTITY_NAME,
+  naming,
+  type OwnedDirectory,
+} from "@d-engine/storage/internal";
+import type { ResolvedSettings } from "../options.js";
+import { BackupKey } from "./backup-key.js";
+import { parseLocation } from "./backup-location.js";
+import type { ResolvedBackupSettings } from "./backup-settings.js";
+import { NoBackupError, pointText } from "./choose-backup.js";
+import { targetOpener } from "./open-target.js";
+import { restoreLatest } from "./restore-latest.js";
+
+/**
+ * Fills a directory without data from the latest backup, if the target has one. It holds the
+ * directory's lock meanwhile, so of several processes only one restores, and none starts empty.
+ *
+ * @throws EngineError `DATA_DIR_LOCKED`, and any error of the target or the backups
+ */
+export async function restoreIfEmpty(
+  { path, fileSystem }: OwnedDirectory,
+  { nodeId, address, storage, initialCluster = { [nodeId]: address }, join }: ResolvedSettings,
+  backups: ResolvedBackupSettings,
+  { logger, signal }: { readonly logger: Logger; readonly signal: AbortSignal | undefined },
+): Promise<void> {
+  if (join !== undefined || Object.keys(initialCluster).length > 1) {
+    throw new EngineError(
+      "INVALID_REQUEST",
+      "restoreIfEmpty is only for a single node, because an empty member gets its data from the " +
+        "other members; remove it",
+    );
+  }
+  const identityPath = `${path}/${IDENTITY_NAME}`;
+  if ((await naming("reading", path, () => fileSystem.stat(identityPath))) !== undefined) return;
+  const open = targetOpener(backups, { logger, clock: nodeClock });
+  const options = {
+    target: open(signal ?? new AbortController().signal),
+    key: new BackupKey(backups.backupKey),
+    needsEncrypted: true,
+    clock: nodeClock,
+    warn: (message: string) => logger.warn(message),
+  };
+  const member = { nodeId, initialCluster };
+  try {
+    await fillEmptyDataDirectory(path, fileSystem, async (made) => {
+      const restored = await restoreLatest(made, member, options, storage);
+      logger.info(`restored ${restored.backup}, up to ${pointText(restored)}`);
+    });
+  } catch (error) {
+    if (!(error instanceof NoBackupError)) throw explained(error, path);
+    await checkReachable(backups.backupTo);
+    logger.info(`starting empty, because ${options.target.describe("")} has no backup`);
+  }
+}
+
+/** A target that has yet to be created has no backup, but a missing parent suggests a missing mount. */
+async function checkReachable(backupTo: string): Promise<void> {
+  const location = parseLocation(backupTo, "backupTo");
+  if (location.kind !== "directory") return;
+  const parent = dirname(location.path);
+  await stat(parent).catch((cause: NodeJS.ErrnoException) => {
+    const message = `restoreIfEmpty cannot look for backups, because reading ${parent} failed: ${cause.code}; mount or create it`;
+    throw new EngineError("INVALID_REQUEST", message, { cause });
+  });
+}
+
+function explained(error: unknown, dataDir: string): unknown {
+  if (!(error instanceof EngineError) || error.code === "DATA_DIR_LOCKED") return error;
+  const command = error.message.includes(" --") ? ` (with "d-engine snapshot restore")` : "";
+  const message = `${dataDir} is empty, and restoreIfEmpty failed: ${error.message}${command}`;
+  return new EngineError(error.code, message, { cause: error, outcome: "rejected" });
+}

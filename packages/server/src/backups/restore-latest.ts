@@ -1,0 +1,58 @@
+import { resolve } from "node:path";
+import type { NodeIdentity } from "@d-engine/core";
+import { type FileStorageTuning, fillDataDirectory } from "@d-engine/storage";
+import {
+  identityOf,
+  makeRestored,
+  type RestoreDirectoryOptions,
+} from "../snapshots/restore-directory.js";
+import { type LatestOptions, loadLatest } from "./load-latest.js";
+
+export interface RestoredLatest {
+  readonly identity: NodeIdentity;
+  /** The path or URL of the full backup. */
+  readonly backup: string;
+  /** How many pieces were applied after it. */
+  readonly pieces: number;
+  /** The original store's revision and time at the restored point. */
+  readonly revision: number;
+  readonly atMs: number;
+  readonly droppedKeys: number;
+}
+
+/** Like `restoreDirectory`, for the latest state in a target. Rejects like `loadLatest` too. */
+export async function restoreLatestInto(
+  member: Omit<RestoreDirectoryOptions, "file">,
+  options: LatestOptions,
+): Promise<RestoredLatest & { readonly dataDir: string }> {
+  const dataDir = resolve(member.dataDir);
+  // Bad members and an occupied directory are refused before anything is downloaded.
+  identityOf(member, "");
+  let restored: RestoredLatest | undefined;
+  await fillDataDirectory(dataDir, async (made) => {
+    restored = await restoreLatest(made, member, options);
+  });
+  return { ...restored!, dataDir };
+}
+
+/** Creates a data directory at the new path `dataDir`. Rejects like `loadLatest`. */
+export async function restoreLatest(
+  dataDir: string,
+  member: Omit<RestoreDirectoryOptions, "file" | "dataDir">,
+  options: LatestOptions,
+  tuning: FileStorageTuning = {},
+): Promise<RestoredLatest> {
+  const { backup, state, origin } = await loadLatest(options);
+  const identity = identityOf(member, state.checksum, origin);
+  const snapshot = () => state.snapshot(identity.bootstrap);
+  const droppedKeys = await makeRestored(dataDir, identity, snapshot, tuning);
+  const { pieces, revision, atMs } = state;
+  return {
+    identity,
+    backup: options.target.describe(backup.name),
+    pieces,
+    revision,
+    atMs,
+    droppedKeys,
+  };
+}

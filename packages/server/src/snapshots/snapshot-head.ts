@@ -1,0 +1,20 @@
+import type { SnapshotMeta } from "@d-engine/codec";
+import { SNAPSHOT_NAMESPACE } from "@d-engine/core";
+import { KvSnapshotReader } from "@d-engine/kv";
+import { corrupt } from "./corrupt.js";
+import { readSnapshot, type SnapshotPieces } from "./read-snapshot.js";
+
+export interface SnapshotHead {
+  readonly meta: SnapshotMeta;
+  readonly revision: number;
+}
+
+/** Reads only the start of a snapshot of the key-value store, without verifying its checksum. */
+export async function readSnapshotHead(pieces: SnapshotPieces): Promise<SnapshotHead> {
+  for await (const { meta, records } of readSnapshot(pieces)) {
+    const first = records.find(({ key }) => key[0]! >= SNAPSHOT_NAMESPACE.stateMachineFrom);
+    const part = first && new KvSnapshotReader().read(first);
+    if (part?.kind === "state") return { meta, revision: part.revision };
+  }
+  return corrupt("the snapshot", "has no store");
+}
