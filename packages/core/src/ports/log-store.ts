@@ -65,8 +65,8 @@ export interface LogStore {
   start(listener: LogStoreListener): void;
   write(write: LogWrite): void;
   /**
-   * Records a newer commit index for the next batch or seal, without causing a write or sync.
-   * Without this, an idle log would not record that its last batch was committed.
+   * Records a newer commit index with the next batch or seal. If none follows, the log writes it
+   * by itself once it has been idle for a while.
    */
   committed?(index: LogIndex): void;
   /**

@@ -32,7 +32,7 @@
  *   index on. Reset (3): zeros (4), index (8), term (8). A reset means that a snapshot replaced the
  *   log: all earlier entries are discarded, and the log continues right after this position.
  * - `seal`: no payload. Written when the log goes idle, so that the last data batch is followed by
- *   a valid batch.
+ *   a valid batch. A second one records a commit index that arrived after the first.
  * - `roll`: no payload. Ends every segment that has a successor, so that a missing last file is
  *   detected. Every segment reserves its last sector for it.
  *

@@ -47,6 +47,11 @@ export class BatchAppender {
     return this.#newest;
   }
 
+  /** The latest commit index on disk. */
+  get commitIndex(): LogIndex {
+    return this.#commitIndex;
+  }
+
   /** Writes `builder` as one batch, rolling to the next segment from `pool` if needed. */
   async append(builder: BatchBuilder, commitIndex: LogIndex, pool: SegmentPool): Promise<void> {
     const bytes = builder.byteLength;
@@ -68,7 +73,12 @@ export class BatchAppender {
 
   /** Whether a `seal` batch is needed and fits in the segment. */
   get canSeal(): boolean {
-    return this.#newest !== "seal" && this.#newest !== "roll" && this.#hasRoomForSeal;
+    return this.#newest !== "seal" && this.fitsSeal;
+  }
+
+  /** Whether the current segment can take a `seal` batch, even right after another one. */
+  get fitsSeal(): boolean {
+    return this.#newest !== "roll" && this.#map.current.hasRoomFor(SECTOR_BYTES);
   }
 
   /**
@@ -78,6 +88,12 @@ export class BatchAppender {
   async seal(commitIndex: LogIndex): Promise<void> {
     this.#commitIndex = commitIndex;
     await this.#appendControl("seal", BATCH_HEADER_BYTES);
+  }
+
+  /** Like `seal`, but continues in the next segment if the current one is full. */
+  async recordCommit(commitIndex: LogIndex, pool: SegmentPool): Promise<void> {
+    if (!this.fitsSeal) await this.roll(pool, SECTOR_BYTES);
+    await this.seal(commitIndex);
   }
 
   /** Ends the current segment and starts the next, once `pool` has one for `batchBytes`. */
@@ -111,10 +127,6 @@ export class BatchAppender {
     this.#map.segments.push(segment);
     const end = BATCH_HEADER_BYTES + SEGMENT_RECORD_BYTES;
     await this.#appendControl("segment", end);
-  }
-
-  get #hasRoomForSeal(): boolean {
-    return this.#map.current.hasRoomFor(SECTOR_BYTES);
   }
 
   /**

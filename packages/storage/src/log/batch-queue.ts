@@ -45,6 +45,8 @@ export class BatchQueue {
    */
   #nextEntry = hardStateMissing;
   #commitIndex: LogIndex;
+  /** The newest index passed to `committed`. */
+  #reportedCommit = 0 as LogIndex;
   #completes = 0;
   #batch: BatchId | undefined;
   #isEmpty = true;
@@ -73,13 +75,13 @@ export class BatchQueue {
   }
 
   /**
-   * Records a newer commit index for the next batch or seal. Ignored while a write is waiting to be
-   * encoded, because that write may replace entries that the index covers, and it carries its own
-   * commit index.
+   * Records a newer commit index for the next batch or seal. It takes effect once no write is
+   * waiting to be encoded, because such a write may replace entries that the index covers.
    */
   committed(index: LogIndex): void {
-    if (this.#next < this.#pending.length || index > this.#pending.last) return;
-    if (index > this.#commitIndex) this.#commitIndex = index;
+    if (index > this.#pending.last) return;
+    this.#reportedCommit = index;
+    if (this.#next === this.#pending.length) this.#adoptReportedCommit();
   }
 
   get isEmpty(): boolean {
@@ -137,6 +139,11 @@ export class BatchQueue {
       this.#completes++;
       this.#batch = write.batch;
     }
+    this.#adoptReportedCommit();
+  }
+
+  #adoptReportedCommit(): void {
+    if (this.#reportedCommit > this.#commitIndex) this.#commitIndex = this.#reportedCommit;
   }
 
   /** Returns whether the write is now fully encoded. */

@@ -35,7 +35,6 @@ export class FileLog implements LogStore {
   readonly #map: LogMap;
   /** Terms of the log including queued writes, which may be ahead of the durable log. */
   readonly #encodedTerms: TermRuns;
-  readonly #queue: BatchQueue;
   readonly #writer: LogWriter;
   readonly #reader: LogReader;
   readonly #pool: SegmentPool;
@@ -50,7 +49,7 @@ export class FileLog implements LogStore {
     this.#map = map;
     this.#encodedTerms = new TermRuns(base, terms.toArray());
     const pending = new PendingWrites(last.index);
-    this.#queue = new BatchQueue({
+    const queue = new BatchQueue({
       pending,
       terms: this.#encodedTerms,
       commitIndex,
@@ -63,7 +62,7 @@ export class FileLog implements LogStore {
     });
     this.#pool = pool;
     this.#room = new LogRoom(context, map, pool);
-    this.#writer = new LogWriter({ context, queue: this.#queue, appender: parts.appender, pool });
+    this.#writer = new LogWriter({ context, queue, appender: parts.appender, pool });
     this.#reader = new LogReader(context, map, pending);
   }
 
@@ -107,7 +106,7 @@ export class FileLog implements LogStore {
   }
 
   committed(index: LogIndex): void {
-    this.#queue.committed(index);
+    this.#writer.committed(index);
   }
 
   read(from: LogIndex, to: LogIndex, bytesMax: number): Promise<readonly Entry[]> {

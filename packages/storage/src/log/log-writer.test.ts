@@ -1,7 +1,7 @@
 import type { BatchId, LogIndex } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { commandEntry } from "../testing/log-session.js";
-import { SimulatedStorage } from "../testing/simulated-storage.js";
+import { commandEntries, commandEntry } from "../testing/log-session.js";
+import { SimulatedStorage, settled } from "../testing/simulated-storage.js";
 
 /** Opens a log and returns functions that count its writes to the first segment. */
 async function arrange() {
@@ -25,7 +25,7 @@ async function arrange() {
     for (let round = 0; round < 2; round++) await storage.idle();
     return writes;
   };
-  return { session, write, writesWhenIdle };
+  return { storage, session, write, writesWhenIdle };
 }
 
 describe("LogWriter", () => {
@@ -45,5 +45,73 @@ describe("LogWriter", () => {
     write(true);
     await session.opened.close();
     expect(await writesWhenIdle()).toBe(2);
+  });
+});
+
+describe("a commit index that arrives after the seal", () => {
+  async function commitAfterCrash(storage: SimulatedStorage): Promise<number> {
+    for (let round = 0; round < 4; round++) await storage.idle();
+    storage.disk.powerLoss();
+    return (await storage.open()).log.recovered.commitIndex;
+  }
+
+  it("is written once, and then the log stays idle", async () => {
+    const { storage, session, write, writesWhenIdle } = await arrange();
+    write(false);
+    expect(await writesWhenIdle()).toBe(2);
+    session.log.committed?.(1 as LogIndex);
+    expect(await writesWhenIdle()).toBe(3);
+    expect(await writesWhenIdle()).toBe(3);
+    expect(await commitAfterCrash(storage)).toBe(1);
+  });
+
+  it("is written on close", async () => {
+    const { storage, session, write, writesWhenIdle } = await arrange();
+    write(false);
+    await writesWhenIdle();
+    session.log.committed?.(1 as LogIndex);
+    await session.opened.close();
+    expect(await commitAfterCrash(storage)).toBe(1);
+  });
+
+  it("costs no write of its own between the writes of a slow writer", async () => {
+    const { storage, session, write, writesWhenIdle } = await arrange();
+    for (let index = 1; index <= 6; index++) {
+      write(false);
+      for (let step = 0; step < 3; step++) {
+        await settled();
+        if (step === 2) session.log.committed?.(index as LogIndex);
+        storage.clock.advance(100);
+      }
+      await settled();
+    }
+    expect(await writesWhenIdle()).toBe(6 * 2 + 1);
+  });
+
+  it("is not written for a write that skips the seal", async () => {
+    const { session, write, writesWhenIdle } = await arrange();
+    write(true);
+    await writesWhenIdle();
+    session.log.committed?.(1 as LogIndex);
+    expect(await writesWhenIdle()).toBe(1);
+  });
+
+  it("is written wherever in its segment the log ends", async () => {
+    for (let count = 1; count <= 9; count++) {
+      const storage = new SimulatedStorage(count, { segmentBytes: 4096 });
+      const session = await storage.open();
+      for (const entry of commandEntries(1, count + 1)) await session.persist({ entries: [entry] });
+      await storage.idle();
+      session.log.committed?.(count as LogIndex);
+      expect(await commitAfterCrash(storage)).toBe(count);
+    }
+  });
+
+  it("is kept if it arrives while later writes wait for a batch", async () => {
+    const { storage, session } = await arrange();
+    const batch = session.write({ entries: commandEntries(1, 7, 1, "x".repeat(1_900)) });
+    session.log.committed?.(2 as LogIndex);
+    await session.until(batch);
+    expect(await commitAfterCrash(storage)).toBe(2);
   });
 });

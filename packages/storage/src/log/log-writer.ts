@@ -2,6 +2,7 @@ import {
   EngineError,
   invariant,
   isEngineError,
+  type LogIndex,
   type LogStoreListener,
   type LogWrite,
   type Timer,
@@ -17,6 +18,12 @@ interface WriterParts {
   readonly appender: BatchAppender;
   readonly pool: SegmentPool;
 }
+
+/**
+ * How long the log must be idle before a commit index gets a write of its own. A follower learns of
+ * most commits after its seal, and should not pay a third write for each entry of a slow writer.
+ */
+const lateCommitMs = 500;
 
 /**
  * Drives the log's writes. At most one write is in flight, and everything queued in the meantime
@@ -38,6 +45,10 @@ export class LogWriter {
   #sealDue = false;
   /** Whether the newest batch must be sealed when the log goes idle. */
   #needsSeal = false;
+  /** Whether the newest batch goes without a seal, even once it is committed. */
+  #skipsSeal = false;
+  #commitTimer: Timer | undefined;
+  #commitDue = false;
   #lastWriteMs = 0;
 
   constructor(parts: WriterParts) {
@@ -62,11 +73,18 @@ export class LogWriter {
     this.#wake();
   }
 
+  /** Records a commit index with the next batch or seal, or else by itself (rule: late-commit). */
+  committed(index: LogIndex): void {
+    this.#parts.queue.committed(index);
+    this.#scheduleCommit();
+  }
+
   /** Stops writing permanently. The listener is notified asynchronously. */
   fail(error: unknown): void {
     if (this.#state === "failed") return;
     this.#state = "failed";
     this.#sealTimer?.cancel();
+    this.#commitTimer?.cancel();
     this.#failure = error instanceof Error ? error : new Error(String(error));
     this.#reportFailure();
   }
@@ -80,9 +98,11 @@ export class LogWriter {
   /** Flushes the queue and writes a seal. Does nothing if already closed or failed. */
   async close(): Promise<void> {
     this.#sealTimer?.cancel();
+    this.#commitTimer?.cancel();
     if (this.#state === "open") {
       this.#state = "closing";
       this.#sealDue = true;
+      this.#commitDue = true;
       this.#wake();
     }
     await this.#run;
@@ -112,6 +132,7 @@ export class LogWriter {
     }
     this.#isRunning = false;
     this.#scheduleSeal();
+    this.#scheduleCommit();
   }
 
   #launch(): { readonly landing: Promise<FilledBatch | undefined> } | undefined {
@@ -120,14 +141,34 @@ export class LogWriter {
     if (filled !== undefined) {
       const written = appender.append(filled.builder, filled.commitIndex, pool);
       this.#needsSeal = filled.needsSeal;
+      this.#skipsSeal = !filled.needsSeal;
       queue.refill();
       return { landing: this.#land(written, filled) };
     }
+    const sealing = this.#seal() ?? this.#recordCommit();
+    return sealing && { landing: sealing.then(() => undefined) };
+  }
+
+  #seal(): Promise<void> | undefined {
+    const { queue, appender } = this.#parts;
     if (!this.#sealDue) return undefined;
     this.#sealDue = false;
     this.#needsSeal = false;
-    if (!appender.canSeal) return undefined;
-    return { landing: appender.seal(queue.commitIndex).then(() => undefined) };
+    return appender.canSeal ? appender.seal(queue.commitIndex) : undefined;
+  }
+
+  #recordCommit(): Promise<void> | undefined {
+    const { queue, appender, pool } = this.#parts;
+    if (!this.#commitDue) return undefined;
+    this.#commitDue = false;
+    // A commit index is not worth waiting for disk space, or a new segment at a close.
+    const hasRoom = appender.fitsSeal || (this.#state === "open" && pool.held !== undefined);
+    return this.#owesCommit && hasRoom ? appender.recordCommit(queue.commitIndex, pool) : undefined;
+  }
+
+  get #owesCommit(): boolean {
+    const { queue, appender } = this.#parts;
+    return !this.#skipsSeal && queue.commitIndex > appender.commitIndex;
   }
 
   async #land(written: Promise<void>, filled: FilledBatch): Promise<FilledBatch> {
@@ -161,7 +202,22 @@ export class LogWriter {
       }
       this.#sealDue = this.#needsSeal && this.#parts.appender.canSeal;
       if (this.#sealDue) this.#wake();
+      else this.#scheduleCommit();
     };
     this.#sealTimer = clock.setTimer(sealAfterMs, check);
+  }
+
+  /** Sets a timer only for a commit index that no write in flight or planned seal will carry. */
+  #scheduleCommit(): void {
+    if (this.#isRunning || this.#sealTimer !== undefined || this.#commitTimer !== undefined) return;
+    if (this.#state !== "open" || !this.#owesCommit) return;
+    const { clock } = this.#parts.context;
+    const lastWriteMs = this.#lastWriteMs;
+    this.#commitTimer = clock.setTimer(lateCommitMs, () => {
+      this.#commitTimer = undefined;
+      this.#commitDue = !this.#isRunning && this.#lastWriteMs === lastWriteMs;
+      if (this.#commitDue) this.#wake();
+      else this.#scheduleCommit();
+    });
   }
 }
