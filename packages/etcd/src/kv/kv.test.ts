@@ -1,3 +1,4 @@
+import { encodeKvWrite, Slab } from "@d-engine/codec";
 import {
   Cluster,
   KV,
@@ -6,6 +7,7 @@ import {
   RangeRequest_SortTarget,
 } from "@d-engine/proto/etcd";
 import { beforeEach, describe, expect, it, vi } from "vitest";
+import { resolved } from "../../../node/src/driver/testing/outcome.js";
 import { Bed } from "../../test/bed.js";
 import { plain } from "../../test/comparable.js";
 
@@ -185,6 +187,18 @@ describe("the etcd KV service", () => {
     };
     expect(await told(range, { key: a, revision: 2n })).toEqual(compacted);
     expect(await told(compact, { revision: 3n })).toEqual(compacted);
+  });
+
+  it("accepts the first compaction of a revision that the store has compacted by itself", async () => {
+    for (let i = 0; i < 3; i++) await bed.ask(put, { key: a });
+    const { node, clock } = bed.running;
+    await resolved(clock, node.write(encodeKvWrite(new Slab(), { kind: "compact", revision: 4 })));
+    for (const revision of [3n, 4n]) {
+      expect(await told(compact, { revision })).toMatchObject({
+        answer: { header: { revision: "4" } },
+      });
+      expect(await told(compact, { revision })).toMatchObject({ status: "OUT_OF_RANGE" });
+    }
   });
 
   it("reports the member list and the node's status", async () => {
