@@ -11,6 +11,25 @@ describe("password hashing", () => {
     expect(Buffer.from(first).includes("paß")).toBe(false);
   });
 
+  // These hashes come from crypt(3).
+  it.each([
+    ["made-up-1", "$2a$04$abcdefghijklmnopqrstuuglSAc/1PVexN6bHXo8Bvg5TJta4nnJq"],
+    ["paß€", "$2b$05$./0123456789ABCDEFGHIeheySqY4XpSwmTbDqXQ9fPScFQW3qyXS"],
+    [`${"x".repeat(71)}yz`, "$2y$04$zyxwvutsrqponmlkjihgfetqrIIg7OrD6CDX9JorNZuktnWgZRvn2"],
+  ])(
+    "matches only the original password with a bcrypt hash of etcd: %s",
+    async (password, hash) => {
+      expect(await passwordMatches(password, Buffer.from(hash))).toBe(true);
+      expect(await passwordMatches(`x${password}`, Buffer.from(hash))).toBe(false);
+    },
+  );
+
+  it("accepts neither the bcrypt hash of an empty password nor one that takes too long", async () => {
+    const empty = "$2a$04$abcdefghijklmnopqrstuubyCG3zY1GIXMyxfivm.ClDiInHzxjiq";
+    expect(await passwordMatches("", Buffer.from(empty))).toBe(false);
+    expect(await passwordMatches("a", Buffer.from(empty.replace("04", "31")))).toBe(false);
+  });
+
   it.each([
     { name: "an empty password", password: "" },
     { name: "a password over the size limit", password: "a".repeat(PASSWORD_BYTES_MAX + 1) },

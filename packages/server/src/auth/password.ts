@@ -1,5 +1,6 @@
 import { randomBytes, type ScryptOptions, scrypt, timingSafeEqual } from "node:crypto";
 import { EngineError } from "@d-engine/core";
+import { bcryptMatches, isUsableBcrypt } from "./bcrypt.js";
 
 /**
  * Layout of a stored password hash (52 bytes): version 1, log2 of the cost, block size,
@@ -31,9 +32,12 @@ export async function hashPassword(password: string): Promise<Uint8Array> {
   return Buffer.concat([head, salt, hash]);
 }
 
+/** `stored` comes from `hashPassword`, or is the bcrypt hash of a user restored from etcd. */
 export async function passwordMatches(password: string, stored: Uint8Array): Promise<boolean> {
   const [storedVersion, log2 = 0, r = 0, p = 0] = stored;
   const bytes = Buffer.from(password);
+  // etcd hashes an empty password too, but here it never logs in.
+  if (isUsableBcrypt(stored)) return bytes.length > 0 && (await bcryptMatches(bytes, stored));
   if (storedVersion !== version || stored.length !== headBytes + saltBytes + hashBytes)
     return false;
   if (bytes.length > PASSWORD_BYTES_MAX || log2 > costLog2 + 4 || r > 2 * blockSize || p > 4)
