@@ -22,6 +22,7 @@ export {
   removeHolderSync,
   storageError,
 } from "@d-engine/storage/internal";
+export { isUsableBcrypt } from "./auth/bcrypt.js";
 export { Callers } from "./auth/callers.js";
 export { storeChanges } from "./backups/ancestry.js";
 export { BackupKey } from "./backups/backup-key.js";
@@ -90,6 +91,7 @@ export { sameHeapLimits } from "./settings/memory-limits.js";
 export { BACKUP_SEAL_BYTES, type BackupSource, verifySource } from "./snapshots/backup-file.js";
 export { withTemporaryFile, writeNewFile } from "./snapshots/new-file.js";
 export { restoreSource } from "./snapshots/restore-directory.js";
+export { restoreForeignState } from "./snapshots/restore-foreign-state.js";
 export { startMemoryNode } from "./start-kv-node.js";
 export type { StartSurroundings } from "./start-node.js";
 export { usableListenAddress } from "./wire/listen-address.js";

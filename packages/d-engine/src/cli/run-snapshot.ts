@@ -25,6 +25,7 @@ import {
   writeNewFile,
 } from "@d-engine/server/internal";
 import type { CliIo } from "./cli-io.js";
+import { isEtcdFile } from "./etcd/is-etcd-file.js";
 import { EXIT, type ExitCode } from "./exit-codes.js";
 import { type RemoteOptions, withAdmin } from "./remote-options.js";
 import { reportError } from "./report-error.js";
@@ -69,6 +70,9 @@ export async function restore(
   options: RestoreCommandOptions,
   io: CliIo,
 ): Promise<ExitCode> {
+  if (await isEtcdFile(given)) {
+    return await (await import("./etcd/etcd-backup.js")).restoreEtcdBackup(given, options, io);
+  }
   const { initialCluster, clusterToken, json } = options;
   const member = {
     dataDir: options.dataDir,
@@ -143,6 +147,9 @@ export async function inspectBackup(
   options: StoredBackupOptions,
   io: CliIo,
 ): Promise<ExitCode> {
+  if (await isEtcdFile(given)) {
+    return await (await import("./etcd/etcd-backup.js")).inspectEtcdBackup(given, options, io);
+  }
   const found = await findBackups(given, options, io);
   const { file, checksum, pieces, isEncrypted } = await verified(found);
   const summary = await inspectSnapshot(pieces);

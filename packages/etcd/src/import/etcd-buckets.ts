@@ -1,9 +1,10 @@
 import { type DescMessage, fromBinary, type MessageShape } from "@d-engine/proto";
 import { BoltReader, corrupt, type FileBytes, notOfEtcd } from "../bolt/bolt-reader.js";
+import { LOGINS_BUCKET } from "../snapshot/logins-bucket.js";
 
 /** The buckets that an import reads, besides `key`, and those that it ignores. */
 const imported = ["lease", "meta", "authUsers", "authRoles"];
-const ignored = ["alarm", "auth", "cluster", "members", "members_removed"];
+const ignored = ["alarm", "auth", "cluster", "members", "members_removed", LOGINS_BUCKET];
 
 /**
  * Opens an etcd database. This reads only a few pages, however large the file is.

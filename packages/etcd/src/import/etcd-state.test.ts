@@ -2,6 +2,7 @@ import { Auth, KV, Lease, Permission_Type as Type } from "@d-engine/proto/etcd";
 import { expect, it } from "vitest";
 import { Bed } from "../../test/bed.js";
 import { checkedBytes, savedSnapshot } from "../../test/saved-snapshot.js";
+import { planEtcdFile } from "../snapshot/etcd-file.js";
 import { readEtcdState } from "./etcd-state.js";
 
 it("reads back everything in a snapshot except the passwords", async () => {
@@ -37,4 +38,25 @@ it("reads back everything in a snapshot except the passwords", async () => {
     { roles: ["reader"], password: Uint8Array.of() },
   ]);
   expect([...state.auth.users.keys()]).toEqual([...store.auth.users.keys()]);
+});
+
+it("reads back the logins on request, and refuses a file that lacks them", async () => {
+  const bed = await Bed.start();
+  await bed.ask(Auth.method.userAdd, { name: "root", password: "secret" });
+  await bed.ask(Auth.method.userGrantRole, { user: "root", role: "root" });
+  await bed.ask(Auth.method.authEnable, {});
+  const { auth } = bed.running.store;
+  const planning = planEtcdFile(bed.running.store.view());
+  let part = planning.next();
+  while (!part.done) part = planning.next();
+  const file = Buffer.concat([...part.value.pieces()]);
+  const read = () =>
+    readEtcdState(
+      { size: file.length, read: (at, length) => file.subarray(at, at + length) },
+      { withLogins: true },
+    );
+  expect(read().auth).toMatchObject({ enabled: true, users: auth.users, tokenKey: { length: 0 } });
+  // Version 0.3.0 wrote no such bucket.
+  file.write("d-enginf", file.lastIndexOf("d-engine"));
+  expect(read).toThrow(/1 users but no passwords.*etcd import/);
 });

@@ -10,7 +10,7 @@ import { type KeyValue, KeyValueSchema, StoredLeaseSchema } from "@d-engine/prot
 import { type BoltReader, corrupt, type FileBytes } from "../bolt/bolt-reader.js";
 import { leaseNamed } from "../lease/lease-ids.js";
 import { decodeRecord, openEtcdFile } from "./etcd-buckets.js";
-import { readEtcdUsers } from "./etcd-users.js";
+import { readEtcdLogins, readEtcdUsers } from "./etcd-users.js";
 
 /** The contents of an etcd database file. */
 export interface EtcdState extends ForeignState {
@@ -21,12 +21,16 @@ export interface EtcdState extends ForeignState {
 
 /**
  * Reads an etcd snapshot, or the `member/snap/db` file of a stopped etcd. Returns the keys at the
- * latest revision, the leases, and the users without their passwords.
+ * latest revision, the leases, and the users. `withLogins` adds their passwords and tokens, and
+ * whether authentication is on.
  *
  * @throws EngineError `DATA_CORRUPTION` if the file is damaged or was not written by etcd,
  *   `INVALID_REQUEST` if our store cannot represent its state
  */
-export function readEtcdState(file: FileBytes): EtcdState {
+export function readEtcdState(
+  file: FileBytes,
+  options?: { readonly withLogins?: boolean },
+): EtcdState {
   const reader = openEtcdFile(file);
   const leases = readLeases(reader);
   const compacted = compactedAt(reader);
@@ -40,7 +44,7 @@ export function readEtcdState(file: FileBytes): EtcdState {
   return {
     revision: Math.max(newest, compacted, 1),
     ...{ records, leases: [...leases.values()], keyBytesMax, valueBytesMax },
-    auth: readEtcdUsers(reader),
+    auth: options?.withLogins ? readEtcdLogins(reader) : readEtcdUsers(reader),
   };
 }
 

@@ -1,19 +1,43 @@
+import { EngineError } from "@d-engine/core";
 import { type AuthRole, AuthState, type AuthUser, ROOT_ROLE, spanRange } from "@d-engine/kv";
 import { StoredRoleSchema, StoredUserSchema } from "@d-engine/proto/etcd";
 import { nameOf, rightOf } from "../auth/change-users.js";
 import { type BoltEntry, type BoltReader, corrupt } from "../bolt/bolt-reader.js";
 import { spanOf } from "../kv/spans.js";
+import { LOGINS_BUCKET, readLoginsBucket } from "../snapshot/logins-bucket.js";
 import { decodeRecord } from "./etcd-buckets.js";
 
 /**
- * Reads the users and roles from an etcd database file. etcd hashes passwords differently, so users
- * are imported without passwords and authentication stays off until they are set.
+ * Reads the users and roles with their passwords, and whether authentication is on.
+ *
+ * @throws EngineError `INVALID_REQUEST` for a file in which d-engine 0.3.0 or older has saved users
  */
-export function readEtcdUsers(reader: BoltReader): AuthState {
+export function readEtcdLogins(reader: BoltReader): AuthState {
+  const settings = [...reader.entries("auth")];
+  // etcd fills that bucket when it starts on a file. It keeps ours, but without updating it.
+  if (settings.length === 0 && reader.bucketNames.includes(LOGINS_BUCKET)) {
+    return readLoginsBucket(reader);
+  }
+  const auth = readEtcdUsers(reader, true);
+  if (settings.length === 0 && auth.users.size > 0) {
+    throw new EngineError(
+      "INVALID_REQUEST",
+      `the file has ${auth.users.size} users but no passwords, which d-engine saves since 0.4.0; ` +
+        'run "d-engine etcd import --without-passwords --from FILE", which leaves authentication ' +
+        "off until you set passwords and enable it",
+    );
+  }
+  const enabled = settings.some(({ key, value }) => `${key}` === "authEnabled" && value[0] === 1);
+  if (enabled && auth.users.size === 0) throw corrupt("has authentication on, but no users");
+  return new AuthState({ ...auth, enabled });
+}
+
+/** Reads the users and roles from etcd's own buckets, and leaves authentication off. */
+export function readEtcdUsers(reader: BoltReader, withPasswords = false): AuthState {
   const roles = Array.from(reader.entries("authRoles"), readRole);
   const known = new Set([ROOT_ROLE, ...roles.map(({ name }) => name)]);
   const users = Array.from(reader.entries("authUsers"), (entry, at) => {
-    const user = readUser(entry, at + 1);
+    const user = readUser(entry, at + 1, withPasswords);
     return { ...user, roles: user.roles.filter((role) => known.has(role)) };
   });
   return new AuthState({
@@ -23,10 +47,11 @@ export function readEtcdUsers(reader: BoltReader): AuthState {
   });
 }
 
-function readUser({ key, value }: BoltEntry, epoch: number): AuthUser {
-  const { name, roles } = decodeRecord(StoredUserSchema, value, "user");
+function readUser({ key, value }: BoltEntry, epoch: number, withPassword: boolean): AuthUser {
+  const { name, roles, password: hash, options } = decodeRecord(StoredUserSchema, value, "user");
   if (!key.equals(Buffer.from(name))) throw corrupt("has a damaged user");
-  const password = new Uint8Array(0);
+  // etcd can keep a hash for a user that it never lets log in with a password.
+  const password = Uint8Array.from(withPassword && !options?.noPassword ? hash : []);
   return { name: nameOf(name), epoch, password, roles: roles.map(nameOf).sort(), tokens: [] };
 }
 

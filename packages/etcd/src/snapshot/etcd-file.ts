@@ -16,11 +16,12 @@ import {
   writeLease,
   writeNumber,
 } from "../wire/key-values.js";
+import { loginsBucket } from "./logins-bucket.js";
 import { orderOfWrites, type WrittenKeys } from "./order-of-writes.js";
 
 /**
  * Incrementally plans an etcd database file for a state: all keys with their metadata, the leases,
- * and the users without passwords. History is not included.
+ * and the users, whose passwords only d-engine can read. History is not included.
  */
 export function* planEtcdFile(
   view: KvView,
@@ -32,6 +33,7 @@ export function* planEtcdFile(
     { name: "authRoles", elements: () => roleElements(view.state.auth) },
     { name: "authUsers", elements: () => userElements(view.state.auth) },
     emptyBucket("cluster"),
+    ...loginsBucket(view.state.auth),
     { name: "key", elements: () => keyElements(view, written) },
     { name: "lease", elements: () => leaseElements(view, wallMs) },
     ...["members", "members_removed"].map(emptyBucket),

@@ -20,9 +20,9 @@ Example:
   d-engine etcd export etcd.db
   etcdctl snapshot restore etcd.db --data-dir default.etcd
 
-The file contains all keys with their revisions and versions, the leases, and the users without their
-passwords, so set those before etcdctl auth enable. It does not contain the history. The cluster does
-not need to have the etcd API enabled, and with --data-dir it need not be running.`;
+The file contains all keys with their revisions and versions, the leases, and the users. etcd cannot
+use their passwords, so set those before etcdctl auth enable. It does not contain the history. The cluster
+does not need to have the etcd API enabled, and with --data-dir it need not be running.`;
 
 export function addEtcdCommand(program: Command, io: CliIo, finish: Finish): void {
   const etcd = program.command("etcd").description("replace etcd, or migrate data from or to it");

@@ -44,10 +44,7 @@ export interface Copied {
 
 /** Creates a data directory from an etcd snapshot or from etcd's own database file. */
 export async function copyFile(path: string, options: CopyOptions, io: CliIo): Promise<Copied> {
-  // Refuse a foreign or truncated file before reading all of it.
-  withFile(path, openEtcdFile);
-  const checksum = await verifyChecksum(path);
-  const state = withFile(path, (file) => readEtcdState(file));
+  const { checksum, state } = await readEtcdFile(path, { withLogins: false });
   if (!options.withoutPasswords) refuseUsers(state);
   const { identity, dataDir } = await importDirectory({
     ...{ dataDir: options.dataDir, nodeId: options.nodeId, clusterToken: options.clusterToken },
@@ -62,6 +59,17 @@ export async function copyFile(path: string, options: CopyOptions, io: CliIo): P
   if (options.json) io.out(`${JSON.stringify({ dataDir, nodeId, clusterId, ...counts })}\n`);
   else io.out(`${summaryLines(options, state, identity).join("\n")}\n`);
   return { clusterId, revision };
+}
+
+/** Verifies and reads a file. `hasChecksum` is false for etcd's own database file. */
+export async function readEtcdFile(path: string, options: { readonly withLogins: boolean }) {
+  // Refuse a foreign or truncated file before reading all of it.
+  withFile(path, openEtcdFile);
+  const checksum = await verifyChecksum(path);
+  return withFile(path, (file) => ({
+    ...{ checksum, bytes: file.size, hasChecksum: file.size % 512 === digestBytes },
+    state: readEtcdState(file, options),
+  }));
 }
 
 /** Creates a data directory from a running etcd and buffers the revisions after the snapshot. */
@@ -171,16 +179,32 @@ function refuseUsers({ auth: { users } }: EtcdState): void {
     "INVALID_REQUEST",
     `cannot import the passwords of etcd's ${users.size} users; pass --without-passwords ` +
       "to import the users without them, which leaves authentication off until you set " +
-      "passwords and enable it",
+      'passwords and enable it; or keep them with "d-engine snapshot restore" of a snapshot file',
   );
 }
 
 function summaryLines(
   options: CopyOptions,
   state: EtcdState,
-  { nodeId, bootstrap: { members } }: RestoredDirectory["identity"],
+  identity: RestoredDirectory["identity"],
 ): readonly string[] {
-  const { revision, records, leases, auth, keyBytesMax, valueBytesMax } = state;
+  const { revision, records, leases, auth } = state;
+  return [
+    `ok, ${options.dataDir} has ${records.size} keys and ${leases.length} leases of etcd, at revision ${revision}`,
+    ...(identity.bootstrap.members.length > 1
+      ? ["now import the same file for the other members"]
+      : []),
+    `start it with: ${startCommand(options, state, identity)}`,
+    ...(auth.users.size > 0 ? [passwordsLater] : []),
+  ];
+}
+
+/** Returns the command that starts a node on the new directory, with limits that fit its data. */
+export function startCommand(
+  options: Pick<CopyOptions, "dataDir" | "initialCluster" | "to">,
+  { keyBytesMax, valueBytesMax }: EtcdState,
+  { nodeId, bootstrap: { members } }: RestoredDirectory["identity"],
+): string {
   const { dataDir, initialCluster, to } = options;
   const limits = [
     ...(keyBytesMax > usualKeyBytes ? [`--key-bytes-max ${keyBytesMax}`] : []),
@@ -198,12 +222,7 @@ function summaryLines(
     place,
     ...limits,
   ];
-  return [
-    `ok, ${dataDir} has ${records.size} keys and ${leases.length} leases of etcd, at revision ${revision}`,
-    ...(members.length > 1 ? ["now import the same file for the other members"] : []),
-    `start it with: ${start.join(" ")}`,
-    ...(auth.users.size > 0 ? [passwordsLater] : []),
-  ];
+  return start.join(" ");
 }
 
 const passwordsLater =

@@ -1,0 +1,46 @@
+import { createHash, randomBytes } from "node:crypto";
+import { EngineError } from "@d-engine/core";
+import { AuthState, RESTORED_REVISION_GAP } from "@d-engine/kv";
+import { type ImportDirectoryOptions, importDirectory } from "./import-directory.js";
+import { identityOf, type RestoredDirectory } from "./restore-directory.js";
+
+/**
+ * Like `importDirectory`, for a state that is a backup. Its store has issued later revisions, so
+ * the revision is raised (rule: restore-as-new-cluster). Leases restart with their full TTL instead
+ * of being dropped, because in etcd's format every key that expires has one.
+ *
+ * @throws EngineError with the same codes as `restoreDirectory`
+ */
+export async function restoreForeignState(
+  options: ImportDirectoryOptions,
+): Promise<RestoredDirectory & { readonly revision: number }> {
+  const { state, checksum } = options;
+  const revision = state.revision + RESTORED_REVISION_GAP;
+  const isAlone = identityOf(options, checksum).bootstrap.members.length === 1;
+  const auth = state.auth.enabled ? withTokenKey(state.auth, isAlone) : state.auth;
+  const restored = await importDirectory({ ...options, state: { ...state, revision, auth } });
+  return { ...restored, revision };
+}
+
+/**
+ * Adds the key that signs logins. Members that are restored separately must arrive at the same
+ * one, so they derive it from the only secrets that they share: the salted hashes in the backup.
+ */
+function withTokenKey(auth: AuthState, isAlone: boolean): AuthState {
+  if (isAlone) return new AuthState({ ...auth, tokenKey: randomBytes(32) });
+  const secrets = Buffer.concat(
+    [...auth.users.values()].flatMap(({ password, tokens }) => [
+      password,
+      ...tokens.map(({ hash }) => hash),
+    ]),
+  );
+  if (secrets.length === 0) {
+    throw new EngineError(
+      "INVALID_REQUEST",
+      "authentication is on, but no user has a password from which the members could derive a " +
+        "shared key: restore one member without --initial-cluster, and let the others join it",
+    );
+  }
+  const tokenKey = createHash("sha256").update("d-engine token key").update(secrets).digest();
+  return new AuthState({ ...auth, tokenKey });
+}
