@@ -84,6 +84,8 @@ export {
   encodeChunk,
   encodeSnapshotResponse,
 } from "./peers/snapshot-codec.js";
+export { type Rescue, rescueDirectory } from "./repair/rescue-directory.js";
+export { forgetRescueOrder, rescueOnce } from "./repair/rescue-once.js";
 export { NodeSecurity, type TlsUse } from "./security/node-security.js";
 export { PeerSecret } from "./security/peer-secret.js";
 export type { ListenerTls } from "./security/server-tls.js";

@@ -18,6 +18,7 @@ import { nodeMutations } from "./node-mutations.js";
 import { ownershipMutations } from "./ownership-mutations.js";
 import { portMutations } from "./port-mutations.js";
 import { readMutations } from "./read-mutations.js";
+import { rescueMutations } from "./rescue-mutations.js";
 import { storageMutations } from "./storage-mutations.js";
 
 /** Every deliberate bug, in report order. */
@@ -41,5 +42,6 @@ export const MUTATIONS: readonly Mutation[] = [
   ...handoverMutations,
   ...ownershipMutations,
   ...portMutations,
+  ...rescueMutations,
   ...backupMutations,
 ];

@@ -17,6 +17,7 @@ import {
 } from "./credential-options.js";
 import { directoryOption } from "./directory-option.js";
 import { readTimeoutMs } from "./numbers.js";
+import { RESCUE_ADVICE } from "./rescue-advice.js";
 import { addTlsOptions, readTls, type TlsCommandOptions } from "./tls-options.js";
 import { withDirectory } from "./with-directory.js";
 
@@ -124,8 +125,18 @@ async function withConnection<Connection extends AsyncDisposable, Result>(
   try {
     return await run(options.endpoints);
   } catch (error) {
-    throw options.usesDefaultEndpoint ? withEndpointHint(error) : error;
+    const hinted = withRescueHint(error);
+    throw options.usesDefaultEndpoint ? withEndpointHint(hinted) : hinted;
   }
+}
+
+function withRescueHint(error: unknown): unknown {
+  if (!isEngineError(error) || error.outcome !== "rejected") return error;
+  const { code, message, outcome } = error;
+  // Only a node that responds can show this. An unreachable one may just be at another address.
+  const isLeaderless = /knows (of )?no (ready )?leader|no leader is known/.test(message);
+  if (!isLeaderless || message.includes("d-engine rescue")) return error;
+  return new EngineError(code, `${message}; ${RESCUE_ADVICE}`, { cause: error, outcome });
 }
 
 function withEndpointHint(error: unknown): unknown {

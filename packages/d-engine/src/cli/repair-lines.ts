@@ -88,7 +88,7 @@ function remedyLines(report: RepairReport, dataDir: string): readonly string[] {
         isRemoved(report) || hasQuorumWithout(report)
           ? "If the others are lost as well:"
           : "If the others have no quorum, make a new cluster from the member with the most entries:",
-        ...salvage.slice(1),
+        `  d-engine rescue --data-dir ${directory} --accept-data-loss`,
       ];
     case "salvage":
       return [

@@ -17,6 +17,7 @@ import { addMemberCommand } from "./commands/member.js";
 import { addPutCommand } from "./commands/put.js";
 import { addQueueCommand } from "./commands/queue.js";
 import { addRepairCommand } from "./commands/repair.js";
+import { addRescueCommand } from "./commands/rescue.js";
 import { addRoleCommand } from "./commands/role.js";
 import { addScanCommand } from "./commands/scan.js";
 import { addSnapshotCommand } from "./commands/snapshot.js";
@@ -56,6 +57,7 @@ const GUESSES = [
     task: "back up or restore",
     command: "snapshot",
   },
+  { words: ["recover", "force-new-cluster"], task: "replace a lost majority", command: "rescue" },
   { words: ["job", "jobs", "queues"], task: "manage jobs", command: "queue" },
 ];
 
@@ -133,6 +135,7 @@ export function buildProgram(io: CliIo, finish: Finish): Command {
   addVerifyCommand(program, io, finish);
   addSnapshotCommand(program, io, finish);
   addRepairCommand(program, io, finish);
+  addRescueCommand(program, io, finish);
   addEtcdCommand(program, io, finish);
   addAuthCommand(program, io, finish);
   addUserCommand(program, io, finish);

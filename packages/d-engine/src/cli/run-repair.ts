@@ -1,10 +1,10 @@
-import { stat } from "node:fs/promises";
-import { EngineError } from "@d-engine/core";
 import { DataRepair, type RepairReport, verifyBackup } from "@d-engine/server";
 import { writeNewFile } from "@d-engine/server/internal";
 import type { CliIo } from "./cli-io.js";
 import { EXIT, type ExitCode } from "./exit-codes.js";
 import { recoveryOptions, reportLines } from "./repair-lines.js";
+import { requireOwner } from "./require-owner.js";
+import { RESCUE_ADVICE } from "./rescue-advice.js";
 
 export interface RepairCommandOptions {
   readonly dataDir: string;
@@ -23,27 +23,10 @@ interface Done {
   readonly keptIn: string | undefined;
 }
 
-/** Only the directory's owner may repair it: the node could not read files created by root. */
-async function requireOwner({
-  dataDir,
-  apply,
-  reset,
-  trustCopy,
-}: RepairCommandOptions): Promise<void> {
-  if (!apply && !reset && !trustCopy) return;
-  const owner = await stat(dataDir).then(
-    ({ uid }) => uid,
-    () => undefined,
-  );
-  const user = process.getuid?.();
-  if (owner === undefined || user === undefined || owner === user) return;
-  const message = `${dataDir} is owned by user ${owner}, not ${user}: run the repair as the node's user`;
-  throw new EngineError("STORAGE_PERMISSION_DENIED", message);
-}
-
 /** Inspects a data directory and performs the requested salvage, repair or reset. */
 export async function repairData(options: RepairCommandOptions, io: CliIo): Promise<ExitCode> {
-  await requireOwner(options);
+  const { apply, reset, trustCopy } = options;
+  if (apply || reset || trustCopy) await requireOwner(options.dataDir, "repair");
   await using repair = await DataRepair.open(options.dataDir);
   const { report } = repair;
   if (!options.json) io.out(lines(reportLines(report)));
@@ -81,7 +64,10 @@ function outcome(
   const saved = salvaged === undefined ? [] : [`ok, ${salvaged} is a backup of what can be read`];
   if (trustCopy)
     return [...saved, "ok, the directory is trusted; do the same on the other members"];
-  if (wouldStart(report)) return [...saved, "ok, nothing is damaged"];
+  if (wouldStart(report)) {
+    const rescue = report.members.length > 1 && !report.isCustom ? [RESCUE_ADVICE] : [];
+    return [...saved, ...rescue, "ok, nothing is damaged"];
+  }
   if (keptIn === undefined) return [...saved, ...recoveryOptions(report, dataDir)];
   const done = reset ? "everything was set aside" : "repaired";
   return [...saved, `ok, ${done}; what was taken away is in ${dataDir}/${keptIn}`];

@@ -9,6 +9,7 @@ import {
   storageError,
 } from "@d-engine/server/internal";
 import { HostElection } from "../shared/host-election.js";
+import { RESCUE_ADVICE } from "./rescue-advice.js";
 
 /**
  * Runs `use` with the endpoint of the engine that has the data directory open. If there is none,
@@ -61,6 +62,6 @@ function withRootCause(error: unknown, election: HostElection, dataDir: string):
   if (!hasNoLeader || election.engine === undefined || election.engine.isLeader) return error;
   const message =
     `${dataDir} belongs to a cluster member whose node is not running: start the node, or ` +
-    "connect to the other members with --endpoints";
+    `connect to the other members with --endpoints; ${RESCUE_ADVICE}`;
   return new EngineError(code, message, { cause: error, outcome });
 }

@@ -185,7 +185,6 @@ describe("the node that etcd's flags describe", () => {
     ["--auto-compaction-retention=1d", /such as 30m/],
     [`--name=${"n".repeat(3_000)}`, /more than 3000 characters/],
     ["--discovery-srv=example.com", /not supported/],
-    ["--force-new-cluster", /not supported/],
     ["--enable-v2", /not supported/],
     ["--proxy=on", /not supported/],
     ["--ca-file=ca.pem", /use --trusted-ca-file/],

@@ -21,6 +21,7 @@ import {
 import type { GivenAddress } from "../members/member-search.js";
 import { otherInitialMembers } from "../members/other-initial-members.js";
 import type { PeerProof } from "../members/peer-proof.js";
+import { RESCUE_ADVICE } from "../members/rescue-advice.js";
 import type { Connect } from "./join-caller.js";
 import { type Attempt, attemptToJoin, type Joined, type Joining } from "./join-cluster.js";
 
@@ -99,7 +100,10 @@ export async function claimMemberSlot(setup: MemberSlotSetup): Promise<Joined | 
       continue;
     }
     if (attempt.why !== lastLogged) {
-      logger.warn(`this node has no data and is waiting to rejoin its cluster: ${attempt.why}`);
+      const advice = newest?.leaderAddress === undefined ? `. ${RESCUE_ADVICE}` : "";
+      logger.warn(
+        `this node has no data and is waiting to rejoin its cluster: ${attempt.why}${advice}`,
+      );
       lastLogged = attempt.why;
     }
     await sleep(clock, pauseMs, { signal, ref: false });

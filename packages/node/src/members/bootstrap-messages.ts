@@ -2,11 +2,12 @@
 import type { Member, NodeId } from "@d-engine/core";
 import { shortInstanceId } from "./instance-mask.js";
 import type { Introduction } from "./introduction.js";
+import { RESCUE_ADVICE } from "./rescue-advice.js";
 
 const advice = "list permanently lost members in found_without";
 const onlyIfNew =
   "Use found_without only if this cluster has never had data, because it would otherwise " +
-  "bootstrap a second, empty cluster. If the cluster has moved to other machines, delete " +
+  "bootstrap a second, empty cluster. If the cluster was rescued or has moved, delete " +
   "this empty data directory and start with join instead";
 const correctedSince =
   "If you changed initial_cluster or cluster_token after this node first started, delete " +
@@ -50,6 +51,7 @@ export function waitingFor(
   return (
     "this node is empty and is waiting for all initial members to confirm that they are new; " +
     `${reasons.join("; ")}. Start the missing members, or ${advice}. ${onlyIfNew}` +
-    (sawForeignCluster ? `. ${correctedSince}` : "")
+    (sawForeignCluster ? `. ${correctedSince}` : "") +
+    `. ${RESCUE_ADVICE}`
   );
 }

@@ -29,6 +29,7 @@ import {
 import { LoggedMembers } from "./logged-members.js";
 import { otherInitialMembers } from "./other-initial-members.js";
 import type { PeerProof } from "./peer-proof.js";
+import { RESCUE_ADVICE } from "./rescue-advice.js";
 
 /** Initial and maximum backoff between handshakes with a member. */
 const backoffFirstMs = 50;
@@ -354,8 +355,10 @@ export class ClusterBootstrap implements BootstrapGate {
     const says = `node ${member.id} at ${member.address} says: `;
     if (standing === "replaced" || standing === "outdated" || standing === "removed") {
       const code = standing === "removed" ? "NODE_REMOVED" : "NODE_REPLACED";
+      // Replacing a member needs a leader.
+      const isStuck = standing === "replaced" && greeting.leaderAddress === undefined;
       if (standing !== "replaced" || this.#setup.mayReplace !== true)
-        this.#end(code, says + reason);
+        this.#end(code, says + reason + (isStuck ? `. ${RESCUE_ADVICE}` : ""));
       else this.#end("CLUSTER_UNAVAILABLE", `${says}${reason}; ${ASKS_AGAIN}`);
     } else if (greeting.mustJoin) {
       this.#end("CLUSTER_UNAVAILABLE", `${says}this node was re-added; ${JOINS_AGAIN}`);

@@ -17,6 +17,7 @@ import {
 import type { IncarnationTracker } from "./incarnation-tracker.js";
 import type { Greeting, Introduction, VoterList } from "./introduction.js";
 import { TRUST_ADVICE } from "./rejoin-required.js";
+import { RESCUE_ADVICE } from "./rescue-advice.js";
 
 export interface CopyRecoverySetup {
   readonly self: NodeId;
@@ -185,6 +186,6 @@ function waiting(silent: string): EngineError {
   return new EngineError(
     "CLUSTER_UNAVAILABLE",
     "this data directory is a copy, so it may lack writes that this node has acknowledged; waiting " +
-      `for ${silent} to confirm it. Start the missing members. ${TRUST_ADVICE}`,
+      `for ${silent} to confirm it. Start the missing members. ${TRUST_ADVICE}. ${RESCUE_ADVICE}`,
   );
 }

@@ -23,6 +23,7 @@ import { isSameAddress } from "./member-place.js";
 import { type GivenAddress, MemberSearch } from "./member-search.js";
 import type { PeerAdmission, PeerAdmissionOptions } from "./peer-admission.js";
 import type { PeerProof } from "./peer-proof.js";
+import { RESCUE_ADVICE } from "./rescue-advice.js";
 import { SilentVoters } from "./silent-voters.js";
 import { Succession } from "./succession.js";
 import { SystemStateMachine } from "./system-state-machine.js";
@@ -168,6 +169,7 @@ export async function startMember<Result, Way extends PeerWay>(
   const instances = registrarOf(setup, stateMachine, witnessed, { driver, peers });
   const features = featuresOf(setup, stateMachine, { driver, peers });
   replaceSilentVoters(setup, stateMachine, witnessed, { driver, founding, features });
+  warnWithoutLeader(setup, stateMachine, driver);
   registrar = instances;
   reviewLimits = followLimits(limits, driver);
   if (founding !== undefined) followBootstrap(founding, { driver, instances, peers });
@@ -178,6 +180,27 @@ export async function startMember<Result, Way extends PeerWay>(
   recordAddresses(setup, stateMachine, { ...announcedPlaces, driver, instances, gate: features });
   const profileOf = profilesOf(announcedPlaces, stateMachine);
   return { driver, peers, instances, features, limits, founding, search, integrity, profileOf };
+}
+
+/** Election timeouts without a leader before the warning. Even an unlucky election takes fewer. */
+const leaderlessTimeouts = 8;
+
+/** Warns once per outage. An empty member has its own message. */
+function warnWithoutLeader<Result, Way extends PeerWay>(
+  { raftOptions, logger = silentLogger }: MemberSetup<Result, Way>,
+  records: SystemStateMachine<Result>,
+  driver: Driver<Result>,
+): void {
+  const limitMs = leaderlessTimeouts * raftOptions.electionTimeoutMs;
+  let hasWarned = false;
+  driver.ticks.subscribe(() => {
+    const isLeaderless = driver.leader.current === undefined && driver.silence.leaderMs >= limitMs;
+    const isDue = isLeaderless && records.hasData;
+    if (isDue && !hasWarned) {
+      logger.warn(`no leader for ${limitMs} ms: start the missing members. ${RESCUE_ADVICE}`);
+    }
+    hasWarned = isDue;
+  });
 }
 
 function registrarOf<Result, Way extends PeerWay>(

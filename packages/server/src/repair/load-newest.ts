@@ -6,7 +6,7 @@ import { type LoadedState, loadState } from "./load-state.js";
 
 /** The latest state in a directory that a node could start from. */
 export interface NewestState {
-  /** Includes all entries in a single-node cluster, and only committed entries otherwise. */
+  /** Includes all entries in a single-node cluster or with `keepsTail`, else the committed ones. */
   readonly state: LoadedState;
   readonly isAlone: boolean;
   /** True for a custom state machine, in which case `state` holds only the membership. */
@@ -19,13 +19,16 @@ export interface NewestState {
  *
  * @throws EngineError `VERSION_MISMATCH` for data written by a newer version
  */
-export async function loadNewest(repair: DirectoryRepair): Promise<NewestState | undefined> {
+export async function loadNewest(
+  repair: DirectoryRepair,
+  { keepsTail = false } = {},
+): Promise<NewestState | undefined> {
   let isCustom: boolean | undefined;
   for (;;) {
     const state = repair.stateToLoad;
     if (state === undefined || state.last.index === 0) return undefined;
     try {
-      return await tryState(repair, state, isCustom === true);
+      return await tryState(repair, state, { isCustom: isCustom === true, keepsTail });
     } catch (error) {
       if (isCustom === undefined && isUnreadable(error)) {
         isCustom = await hasCustomState(repair, state);
@@ -41,7 +44,7 @@ export async function loadNewest(repair: DirectoryRepair): Promise<NewestState |
 async function tryState(
   repair: DirectoryRepair,
   readable: ReadableState,
-  isCustom: boolean,
+  { isCustom, keepsTail }: { readonly isCustom: boolean; readonly keepsTail: boolean },
 ): Promise<NewestState> {
   const { identity } = repair.findings;
   // Also try uncommitted entries, since a bad entry would crash the member once it is committed.
@@ -52,7 +55,8 @@ async function tryState(
   const isAlone =
     identity !== undefined && (await isOnlyMember(repair, state.committedConfiguration, identity));
   // On a single-node cluster, every stored entry is committed.
-  if (isAlone || readable.last.index === readable.committed) return { state, isAlone, isCustom };
+  if (isAlone || keepsTail || readable.last.index === readable.committed)
+    return { state, isAlone, isCustom };
   // Release the first copy, because two copies of a large store may not fit in memory.
   state = undefined;
   state = await loadState(repair, readable, { isCustom, withTail: false });

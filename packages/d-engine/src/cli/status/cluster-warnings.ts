@@ -4,10 +4,11 @@ import {
   isEngineError,
   type NodeReport,
 } from "@d-engine/client";
+import { RESCUE_ADVICE } from "../rescue-advice.js";
 import { backupWarnings, leaderReport } from "./backup-status.js";
 import { secretWarnings, silenceWarnings } from "./member-warnings.js";
 
-/** Returns problems that need an operator's attention even though the cluster is available. */
+/** Returns problems that need an operator's attention. */
 export function clusterWarnings(reports: readonly NodeReport[]): readonly string[] {
   const limits = new Set(reports.flatMap((report) => report.limitWarnings ?? []));
   const alarms = new Set(reports.flatMap(({ divergence }) => divergence?.message ?? []));
@@ -18,7 +19,13 @@ export function clusterWarnings(reports: readonly NodeReport[]): readonly string
     ...silenceWarnings(leaderReport(reports)),
     ...limits,
     ...backupWarnings(reports),
+    ...noLeader(reports),
   ];
+}
+
+function noLeader(reports: readonly NodeReport[]): readonly string[] {
+  if (reports.length === 0 || reports.some(({ leaderId }) => leaderId !== undefined)) return [];
+  return [`no node knows a leader: start the missing members; ${RESCUE_ADVICE}`];
 }
 
 /** The member list cannot show this: a node of another cluster keeps its entry there. */
@@ -31,7 +38,8 @@ function differentClusters(reports: readonly NodeReport[]): readonly string[] {
   const groups = [...clusters].map(([id, nodes]) => `node ${[...nodes].join(", ")} to ${id}`);
   return [
     `the nodes belong to different clusters: ${groups.join("; ")}. Check the addresses. If a node ` +
-      "was left out of a restore, stop it, move its directory away and restore the same backup for it",
+      "was left out of a restore, stop it, move its directory away and restore the same backup for it; " +
+      "after a rescue, let the old members join with empty directories",
   ];
 }
 

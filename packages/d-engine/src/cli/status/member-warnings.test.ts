@@ -4,7 +4,14 @@ import { expect, it } from "vitest";
 import { clusterWarnings } from "./cluster-warnings.js";
 
 const node = (id: number, more: Partial<NodeReport> = {}) =>
-  ({ nodeId: id, role: "follower", version: "0.3.0", peers: [], ...more }) as NodeReport;
+  ({
+    nodeId: id,
+    leaderId: 1,
+    role: "follower",
+    version: "0.3.0",
+    peers: [],
+    ...more,
+  }) as NodeReport;
 const lacks = { lacksClusterSecret: true };
 
 it.each([

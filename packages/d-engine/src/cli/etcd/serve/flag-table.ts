@@ -47,6 +47,7 @@ export const HONORED_FLAGS = {
   "initial-cluster": "text",
   "initial-cluster-token": "text",
   "initial-cluster-state": "text",
+  "force-new-cluster": "bool",
   "heartbeat-interval": "uint",
   "election-timeout": "uint",
   "quota-backend-bytes": "int",
@@ -114,10 +115,6 @@ export const UNSUPPORTED_FLAGS: Readonly<Record<string, Unsupported>> = {
   discovery,
   "discovery-srv": discovery,
   "discovery-endpoints": discovery,
-  "force-new-cluster": {
-    type: "bool",
-    fix: 'start a new cluster from a backup with "d-engine snapshot restore", and remove it',
-  },
   "enable-v2": { type: "bool", fix: noV2 },
   "enable-v2v3": { type: "text", fix: noV2 },
   proxy: { type: "text", fix: "d-engine has no proxy mode; connect clients to the members" },

@@ -7,6 +7,7 @@ import type { ClaimingConfig } from "../../../embedded-engine.js";
 import { etcdDirectoryError, hasNodeData, isEtcdDirectory } from "./data-directory.js";
 import { engineSettings } from "./engine-settings.js";
 import type { EtcdFlags } from "./etcd-flags.js";
+import { forceNewCluster } from "./force-new-cluster.js";
 import { type ListenUrls, listenersOf, listenUrls } from "./listen-urls.js";
 import { type MemberSettings, memberName, memberSettings } from "./member-settings.js";
 import { bootstrapping, firstMembers, joining, joinsExisting, restarting } from "./membership.js";
@@ -49,6 +50,7 @@ export async function planNode(
   const tlsSetup = { flags, limits: protocolLimits(flags), dataDir, logger };
   const tls = await openBothSides(tlsSetup, urls, member, setup.defer);
   if (ignored.length > 0) logger.warn(`these flags have no effect here: ${ignored.join(", ")}`);
+  if (flags.get("force-new-cluster")) await forceNewCluster(dataDir, logger);
   const first = () =>
     joins ? joining(flags, member, tls.dialing, signal) : bootstrapping(flags, member);
   const tokenSeconds = flags.get("auth-token-ttl") || 300;
@@ -56,7 +58,8 @@ export async function planNode(
   const config: ClaimingConfig = {
     ...{ ...settings, ...tls.dialing?.settings, dataDir, etcd: true, logger, signal },
     ...{ listen: member.dialed.address, advertise: member.dialed.address },
-    ...(isNew ? await first() : restarting(dataDir)),
+    // The flag also finishes an interrupted rescue, during which the directory looks new.
+    ...(hasNodeData(dataDir) ? restarting(dataDir) : await first()),
     asEtcd: {
       listeners: listenersOf(flags, urls, tls),
       corsOrigins: flags.get("cors") ?? ["*"],

@@ -28,6 +28,7 @@ do, such as discovery, stops the start. Variables named D_ENGINE__* set what etc
 
 Client URLs accept no calls from members. Metrics URLs serve /metrics, /health, /livez and /readyz.
 To add a member, run etcdctl member add, and start it with --initial-cluster-state existing.
+--force-new-cluster does what "d-engine rescue" does, but not if the previous start had the flag too.
 
 Example:
   d-engine etcd serve --name infra1 --data-dir /var/lib/d-engine \\

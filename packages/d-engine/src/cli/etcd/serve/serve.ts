@@ -1,5 +1,6 @@
 import type { Logger } from "@d-engine/core";
 import { tuneRuntime } from "@d-engine/server";
+import { forgetRescueOrder } from "@d-engine/server/internal";
 import { StandaloneEngine } from "../../../standalone-engine.js";
 import type { CliIo } from "../../cli-io.js";
 import { EXIT, type ExitCode } from "../../exit-codes.js";
@@ -50,6 +51,7 @@ async function serve(setup: PlanSetup): Promise<void> {
   const { flags, environment, logger, signal } = setup;
   const { config, member } = await planNode(setup);
   await using server = await StandaloneEngine.start(config);
+  if (!flags.get("force-new-cluster")) await forgetRescueOrder(server.dataDir);
   tuneRuntime();
   const { engine } = server;
   const { revisions } = retentionOf(flags);

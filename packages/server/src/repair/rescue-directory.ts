@@ -1,0 +1,124 @@
+import { EngineError, type LogId, type NodeIdentity } from "@d-engine/core";
+import { type DirectoryRepair, openDirectoryRepair } from "@d-engine/storage";
+import { bootstrapIdentity } from "../bootstrap/initial-cluster.js";
+import { makeRestored } from "../snapshots/restore-directory.js";
+import { snapshotPieces } from "../snapshots/snapshot-pieces.js";
+import { findObstacles } from "./find-obstacles.js";
+import { loadNewest, type NewestState } from "./load-newest.js";
+
+export interface RescueOptions {
+  /** Allows a directory that has lost entries to damage, or whose node was removed. */
+  readonly acceptDataLoss?: boolean;
+  /** Called once the directory is locked and read. If it returns false, nothing is changed. */
+  readonly isWanted?: (identity: NodeIdentity) => Promise<boolean>;
+}
+
+export type Rescue =
+  /** The node is the only member already, or `isWanted` declined. */
+  | { readonly kind: "unchanged"; readonly identity: NodeIdentity }
+  | {
+      readonly kind: "rescued";
+      readonly identity: NodeIdentity;
+      /** The last entry of the old log, which the new cluster includes. */
+      readonly last: LogId;
+      /** The number of included entries that the node did not know to be committed. */
+      readonly unconfirmedEntries: number;
+      readonly droppedKeys: number;
+      /** The ids of the other members of the old cluster. */
+      readonly formerMembers: readonly number[];
+      /** The subdirectory of the data directory that holds the old files. */
+      readonly keptIn: string;
+    };
+
+/**
+ * Turns the data directory of a stopped member into that of a new single-node cluster, with every
+ * entry of its log (rule: rescue-keeps-tail). A crash leaves either the old or the new directory.
+ *
+ * @throws EngineError `INVALID_REQUEST` if the directory has no usable data or the rescue needs
+ *   `acceptDataLoss`, and the errors of `DataRepair.open`
+ */
+export async function rescueDirectory(
+  dataDir: string,
+  options: RescueOptions = {},
+): Promise<Rescue> {
+  const repair = await openDirectoryRepair(dataDir);
+  try {
+    const old = repair.findings.identity;
+    if (old === undefined) {
+      throw refusal(repair, 'its identity is lost; run "d-engine repair" to salvage its data');
+    }
+    if ((await options.isWanted?.(old)) === false) return { kind: "unchanged", identity: old };
+    const newest = await loadNewest(repair, { keepsTail: true });
+    if (newest === undefined) {
+      throw refusal(repair, "it has no readable entries; rescue a member that has the data");
+    }
+    if (newest.isAlone) return { kind: "unchanged", identity: old };
+    await refuseUnfit(repair, newest, options);
+    return await replace(repair, old, newest);
+  } finally {
+    await repair.close();
+  }
+}
+
+async function refuseUnfit(
+  repair: DirectoryRepair,
+  newest: NewestState,
+  { acceptDataLoss = false }: RescueOptions,
+): Promise<void> {
+  if (newest.isCustom) {
+    const why = "it has a custom state machine, whose data only your program can read";
+    throw refusal(repair, `${why}; start the node, and copy the data with eventual reads`);
+  }
+  const obstacle = (await findObstacles(repair, newest)).find(
+    ({ code }) => code !== "NODE_REMOVED",
+  );
+  if (obstacle !== undefined) {
+    const { code, file, what } = obstacle;
+    throw new EngineError(code, `${repair.directory} was not changed: ${file}: ${what}`);
+  }
+  if (acceptDataLoss) return;
+  const advice = 'rescue another member, or run "d-engine rescue --accept-data-loss"';
+  if (newest.state.isRemoved) {
+    throw refusal(repair, `its node was removed, and lacks all later writes; ${advice}`);
+  }
+  if (repair.findings.state?.isComplete !== true) {
+    const { index } = newest.state.meta.lastIncluded;
+    throw refusal(repair, `it is damaged, and can be read only up to entry ${index}; ${advice}`);
+  }
+}
+
+/** Restores the state in place, as the lost members may have issued later revisions. */
+async function replace(
+  repair: DirectoryRepair,
+  { nodeId }: NodeIdentity,
+  { state }: NewestState,
+): Promise<Rescue> {
+  const known = [state.configuration, state.committedConfiguration].flatMap(
+    ({ members, leaving = [] }) => [...members, ...leaving],
+  );
+  const address = known.find(({ id }) => id === nodeId)?.address ?? "";
+  const identity = bootstrapIdentity({ nodeId, address });
+  const last = state.meta.lastIncluded;
+  const unconfirmedEntries = last.index - (repair.stateToLoad?.committed ?? 0);
+  const formerMembers = [...new Set(known.map(({ id }) => id))].filter((id) => id !== nodeId);
+  let droppedKeys = 0;
+  const keptIn = await repair.replace(async (prepared) => {
+    const { segmentBytes } = repair;
+    droppedKeys = await makeRestored(prepared, identity, () => snapshotPieces(state), {
+      segmentBytes,
+    });
+  });
+  return {
+    kind: "rescued",
+    identity,
+    last,
+    unconfirmedEntries,
+    droppedKeys,
+    formerMembers,
+    keptIn,
+  };
+}
+
+function refusal({ directory }: DirectoryRepair, why: string): EngineError {
+  return new EngineError("INVALID_REQUEST", `${directory} was not changed: ${why}`);
+}
