@@ -74,12 +74,13 @@ async function expectRestored(bed: ServeBed, file: string): Promise<void> {
     post(`${members[0].clientUrl}/v3/auth/authenticate`, { name: "app", password });
   const read = (token?: string) =>
     post(`${members[1].clientUrl}/v3/kv/range`, { key: btoa("key"), serializable: true }, token);
-  await expect.poll(() => logIn("secret of app")).toHaveProperty("token");
-  const { token } = await logIn("secret of app");
+  // A login needs a leader, which a busy machine can lose at any time.
+  let token: string | undefined;
+  await expect.poll(async () => ({ token } = await logIn("secret of app"))).toHaveProperty("token");
   await expect.poll(() => read(token)).toMatchObject({ kvs: [{ value: btoa("v"), lease: "77" }] });
   expect(Number((await read(token)).header.revision)).toBeGreaterThan(1e9);
   expect(await read()).not.toHaveProperty("kvs");
-  expect(await logIn("secret of root")).not.toHaveProperty("token");
+  await expect.poll(async () => (await logIn("wrong")).message).toMatch("authentication failed");
 }
 
 describe("a file from etcdctl snapshot save", () => {

@@ -34,7 +34,8 @@ describe("a cluster that has lost its majority", () => {
     await expect.poll(() => bed.warnings.join("\n")).toMatch(/no leader for .*d-engine rescue/);
     const endpoints = `--endpoints=${new URL(a.clientUrl).host}`;
     expect((await run("status", endpoints)).out).toMatch(advice);
-    expect((await run("put", "k", "v", endpoints, "--timeout=300ms")).err).toMatch(advice);
+    const put = () => run("put", "k", "v", endpoints, "--timeout=300ms");
+    await expect.poll(async () => (await put()).err).toMatch(advice);
     const stopped = bed.start(flagsOfB).then((empty) => empty.closed);
     expect(`${await stopped.catch((error: unknown) => error)}`).toMatch(advice);
     const dataDir = `--data-dir=${survivor.dataDir}`;

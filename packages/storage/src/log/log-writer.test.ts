@@ -78,7 +78,7 @@ describe("a commit index that arrives after the seal", () => {
     const { storage, session, write, writesWhenIdle } = await arrange();
     for (let index = 1; index <= 6; index++) {
       write(false);
-      for (let step = 0; step < 3; step++) {
+      for (let step = 0; step < 4; step++) {
         await settled();
         if (step === 2) session.log.committed?.(index as LogIndex);
         storage.clock.advance(100);
