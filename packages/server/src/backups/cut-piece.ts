@@ -9,7 +9,7 @@ import type { WriteMark } from "./write-times.js";
 /** A piece ends with the first entry that makes it this large. It then fits one S3 request. */
 export const PIECE_BYTES_MAX = 4 * 2 ** 20;
 /** Decoding this much blocks the event loop for about a millisecond. */
-const readBytesMax = 256 * 1024;
+const sliceBytesMax = 256 * 1024;
 
 export interface CutPiece {
   readonly body: Uint8Array;
@@ -33,7 +33,7 @@ export async function cutPiece(
   let next = 0;
   for (let from = after + 1; ; ) {
     signal.throwIfAborted();
-    const entries = await node.readLog(from, end, readBytesMax);
+    const entries = await node.readLog(from, end, sliceBytesMax);
     if (entries === undefined) return undefined;
     for (const entry of entries) {
       const { index, payload } = entry;
