@@ -37,7 +37,7 @@ export async function passwordMatches(password: string, stored: Uint8Array): Pro
   const [storedVersion, log2 = 0, r = 0, p = 0] = stored;
   const bytes = Buffer.from(password);
   // etcd hashes an empty password too, but here it never logs in.
-  if (isUsableBcrypt(stored)) return bytes.length > 0 && (await bcryptMatches(bytes, stored));
+  if (isUsableBcrypt(stored)) return bytes.length > 0 && (await bcryptMatches(password, stored));
   if (storedVersion !== version || stored.length !== headBytes + saltBytes + hashBytes)
     return false;
   if (bytes.length > PASSWORD_BYTES_MAX || log2 > costLog2 + 4 || r > 2 * blockSize || p > 4)
