@@ -72,6 +72,11 @@ export interface RaftNodeSetup {
    * @defaultValue none
    */
   readonly firstCommandOf?: ((noop: LogId) => Uint8Array | undefined) | undefined;
+  /**
+   * Returns a command for a new leader to log after that one, and so before any proposal.
+   * @defaultValue none
+   */
+  readonly openingCommand?: (() => Uint8Array | undefined) | undefined;
   /** A safe integer chosen randomly at each startup and included in every read-index id. */
   readonly nonce: number;
 }
@@ -97,6 +102,7 @@ export class RaftState {
   readonly movedTo: (id: NodeId) => string | undefined;
   readonly promotionOf: (id: NodeId) => Promotion | undefined;
   readonly firstCommandOf: (noop: LogId) => Uint8Array | undefined;
+  readonly openingCommand?: (() => Uint8Array | undefined) | undefined;
   readonly forwardedReads: ForwardedReads;
 
   /** The time of the current input (rule: monotonic-time). */
@@ -150,6 +156,7 @@ export class RaftState {
     this.movedTo = setup.movedTo ?? (() => undefined);
     this.promotionOf = setup.promotionOf ?? (() => "balanced");
     this.firstCommandOf = setup.firstCommandOf ?? (() => undefined);
+    this.openingCommand = setup.openingCommand;
     this.options = setup.options;
     this.random = setup.random;
     this.log = new RaftLog(setup);

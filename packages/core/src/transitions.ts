@@ -176,10 +176,13 @@ export function becomeLeader(node: RaftState): void {
 
 function firstEntries(node: RaftState, index: LogIndex): readonly Entry[] {
   const { term } = node;
-  const noop = { index, term, payload: NOOP };
-  const command = node.firstCommandOf({ term, index });
-  if (command === undefined) return [noop];
-  return [noop, { index: (index + 1) as LogIndex, term, payload: { kind: "command", command } }];
+  const entries: Entry[] = [{ index, term, payload: NOOP }];
+  for (const command of [node.firstCommandOf({ term, index }), node.openingCommand?.()]) {
+    if (command === undefined) continue;
+    const next = (index + entries.length) as LogIndex;
+    entries.push({ index: next, term, payload: { kind: "command", command } });
+  }
+  return entries;
 }
 
 /** All other members of the current configuration: voters of both halves, and learners. */

@@ -2,6 +2,7 @@ import { crc32 } from "node:zlib";
 import {
   type Logger,
   type NodeId,
+  type NodeIdentity,
   type OpenedStorage,
   type Random,
   type RecoveryProgress,
@@ -80,6 +81,8 @@ export interface StartNodeSetup<Result> extends StartSurroundings {
   readonly stamps?: StampSource | undefined;
   /** @internal */
   readonly logTap?: LogTap | undefined;
+  /** Returns a command that this node logs before any write whenever it becomes the leader. */
+  readonly openingCommand?: ((identity: NodeIdentity) => Uint8Array | undefined) | undefined;
   /** The store's memory quota, which is announced to the other members. */
   readonly room?: MemorySize | undefined;
   /** Whether authentication is enabled in the applied state. @defaultValue always disabled */
@@ -143,6 +146,7 @@ async function startSecured<Result>(
     storage,
     stateMachine: setup.stateMachine,
     stamps: setup.stamps,
+    openingCommand: () => setup.openingCommand?.(storage.identity),
     connect: (parts) =>
       new PeerTransport({
         ...parts,

@@ -45,6 +45,12 @@ export interface DriverSetup<Result> {
   readonly onLogged?: ((entries: readonly Entry[]) => void) | undefined;
   /** Returns a command for a new leader to log right after its noop. @defaultValue none */
   readonly firstCommandOf?: ((noop: LogId) => Uint8Array | undefined) | undefined;
+  /**
+   * Returns a command for the state machine that a new leader logs before any proposal. The state
+   * machine may lag behind the log, so the command must be harmless if repeated.
+   * @defaultValue none
+   */
+  readonly openingCommand?: (() => Uint8Array | undefined) | undefined;
   readonly clock: Clock;
   /** Process CPU time in milliseconds, to distinguish a busy event loop from a starved process. */
   readonly cpuMs?: (() => number) | undefined;
@@ -102,6 +108,7 @@ export function nodeOf<Result>(setup: DriverSetup<Result>, recovered: Recovered)
     movedTo: (id) => places?.placeOf(id)?.address,
     promotionOf: (id) => promotionOf(reservations, id),
     firstCommandOf: setup.firstCommandOf,
+    openingCommand: setup.openingCommand,
     nonce: Math.floor(random.next() * Number.MAX_SAFE_INTEGER),
   });
 }

@@ -41,7 +41,7 @@ export class SnapshotCluster {
   async startNode(
     id: NodeId,
     options: Partial<DriverOptions> = {},
-    parts: Pick<KvNodeParts, "store" | "logger" | "observer"> = {},
+    parts: Pick<KvNodeParts, "store" | "logger" | "observer" | "openingCommand"> = {},
   ): Promise<RunningKvNode> {
     const member = this.#member(id);
     const process = { alive: true };

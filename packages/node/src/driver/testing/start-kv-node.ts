@@ -42,6 +42,7 @@ export interface KvNodeParts {
   readonly joinedAt?: number;
   /** Whether the node applies system commands, as a cluster member does. @defaultValue false */
   readonly hasSystemState?: boolean;
+  readonly openingCommand?: () => Uint8Array | undefined;
 }
 
 export interface RunningKvNode {
@@ -84,6 +85,7 @@ export async function startKvNode(parts: KvNodeParts = {}): Promise<RunningKvNod
     stateMachine: system ?? store,
     reservations: system,
     stamps: kvStamps(store),
+    openingCommand: parts.openingCommand,
     transport: parts.transport ?? new NullTransport(),
     clock: parts.driverClock ?? clock,
     crc32,
