@@ -88,7 +88,7 @@ type CommandDraft =
   | ExpireDraft
   | TimeCommand
   | AuthDraft
-  | BeginCommand;
+  | Draft<BeginCommand>;
 
 function newCommand(kind: KvCommand["kind"]): CommandDraft {
   switch (kind) {
@@ -148,7 +148,7 @@ function readMember(reader: Reader, command: CommandDraft, counts?: TxnCounts): 
       if (reader.hasMore()) refuseUnknownField(reader, "Time", reader.tag("Time"), false);
       return;
     case "begin":
-      if (reader.hasMore()) refuseUnknownField(reader, "Begin", reader.tag("Begin"), false);
+      readBegin(reader, command);
       return;
     case "auth":
       readAuthChange(reader, command);
@@ -195,6 +195,15 @@ function readCompact(reader: Reader, compact: Draft<CompactCommand>): void {
     const tag = reader.tag("Compact");
     if (tag === 0x08) compact.revision = reader.uint64("Compact.revision");
     else refuseUnknownField(reader, "Compact", tag, tag >>> 3 === 1);
+  }
+}
+
+function readBegin(reader: Reader, begin: Draft<BeginCommand>): void {
+  while (reader.hasMore()) {
+    const tag = reader.tag("Begin");
+    if (tag === 0x08) begin.fromRevision = reader.uint64("Begin.from_revision");
+    else if (tag === 0x10) begin.toRevision = reader.uint64("Begin.to_revision");
+    else refuseUnknownField(reader, "Begin", tag, tag >>> 3 <= 2);
   }
 }
 

@@ -61,7 +61,10 @@ export function writeKvCommand(writer: Writer, command: GivenCommand): void {
       writeExpire(writer, command);
       return;
     case "time":
+      return;
     case "begin":
+      writer.uint64Field(0x08, command.fromRevision ?? 0, "Begin.from_revision");
+      writer.uint64Field(0x10, command.toRevision ?? 0, "Begin.to_revision");
       return;
     case "auth":
       writeAuthChange(writer, command);
@@ -105,8 +108,9 @@ function memberSize(command: GivenCommand): number {
     case "expire":
       return command.leases.reduce((size, one) => size + delimitedSize(deadlineSize(one)), 0);
     case "time":
-    case "begin":
       return 0;
+    case "begin":
+      return uintFieldSize(command.fromRevision ?? 0) + uintFieldSize(command.toRevision ?? 0);
     case "auth":
       return authChangeSize(command);
     default:

@@ -113,9 +113,15 @@ export interface TimeCommand {
   readonly kind: "time";
 }
 
-/** Sets the revision of a never-modified store to 1, the revision at which etcd starts. */
+/**
+ * Sets the revision of a never-modified store to 1, the revision at which etcd starts. With
+ * `toRevision`, it raises the revision of a restored store instead. Only a leader proposes that form.
+ */
 export interface BeginCommand {
   readonly kind: "begin";
+  /** The revision that the restore left. The command has no effect at any other. */
+  readonly fromRevision?: number;
+  readonly toRevision?: number;
 }
 
 export type AuthChangeKind =

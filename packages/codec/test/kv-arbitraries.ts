@@ -144,6 +144,11 @@ export const kvCommand: fc.Arbitrary<KvCommand> = fc.oneof(
   fc.record({ kind: fc.constant("expire" as const), leases: fc.array(deadline, short) }),
   fc.constant({ kind: "time" as const }),
   fc.constant({ kind: "begin" as const }),
+  fc.record({
+    kind: fc.constant("begin" as const),
+    fromRevision: uint64.filter((revision) => revision > 0),
+    toRevision: uint64.filter((revision) => revision > 0),
+  }),
   authCommand,
 );
 

@@ -133,7 +133,7 @@ describe("a command from a newer version", () => {
     { name: "an operation", hex: "620101", field: "Command .* has field 12" },
     { name: "a put field", hex: "1205 0a016b 4801", field: "Put .* has field 9" },
     { name: "a time field", hex: "4a02 0801", field: "Time .* has field 1" },
-    { name: "a begin field", hex: "5a02 0801", field: "Begin .* has field 1" },
+    { name: "a begin field", hex: "5a02 1801", field: "Begin .* has field 3" },
     {
       name: "a range field in a transaction",
       hex: "0a08 1206 1a04 0a00 4001",

@@ -69,8 +69,15 @@ export function expectedKvCommand(bytes: Uint8Array): KvCommand {
       return { kind: "expire", leases };
     }
     case "time":
-    case "begin":
       return { kind: operation.case };
+    case "begin": {
+      const { fromRevision, toRevision } = operation.value;
+      return {
+        kind: "begin",
+        ...(fromRevision > 0n && { fromRevision: Number(fromRevision) }),
+        ...(toRevision > 0n && { toRevision: Number(toRevision) }),
+      };
+    }
     case "auth":
       return expectedAuth(operation.value);
     case undefined:

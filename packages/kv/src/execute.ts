@@ -3,7 +3,7 @@ import { assertNever, type LogIndex } from "@d-engine/core";
 import type { Access } from "./auth/access.js";
 import { changedAuth } from "./auth/apply-auth.js";
 import { denialOf } from "./auth/authorize.js";
-import { applyBegin } from "./handlers/begin.js";
+import { applyBegin, raisesRevision } from "./handlers/begin.js";
 import { applyCompact } from "./handlers/compact.js";
 import { applyCompareAndSwap } from "./handlers/compare-and-swap.js";
 import { applyDelete } from "./handlers/delete.js";
@@ -105,8 +105,8 @@ function accessFor(store: KvStore, command: WriteCommand): Access | WriteRefusal
 }
 
 /** Whether a command is leader-only maintenance, which has no user. */
-function isMaintenance({ kind }: WriteCommand): boolean {
-  return kind === "expire" || kind === "time";
+function isMaintenance(command: WriteCommand): boolean {
+  return command.kind === "expire" || command.kind === "time" || raisesRevision(command);
 }
 
 /** Applies an auth change. It changes no key, so the revision does not advance. */
@@ -141,7 +141,7 @@ function executeOnce(
     case "auth":
       return applyAuth(store, command);
     case "begin":
-      return applyBegin(store);
+      return applyBegin(store, command);
     default:
       return assertNever(command);
   }

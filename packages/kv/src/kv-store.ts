@@ -174,6 +174,13 @@ export class KvStore implements LeaseStore {
     this.history.begin();
   }
 
+  /** Moves a store without events forward to `revision`, and compacts everything before that. */
+  skipTo(revision: number): void {
+    if (revision <= this.#revision || this.history.oldestEventRevision <= this.#revision) return;
+    this.#revision = revision;
+    this.history.skipTo(revision);
+  }
+
   removeKeys(keys: readonly string[]): void {
     for (const key of keys) {
       const row = this.find(key);

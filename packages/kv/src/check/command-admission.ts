@@ -2,6 +2,7 @@ import type { WriteCommand } from "@d-engine/codec";
 import { EngineError } from "@d-engine/core";
 import type { Access } from "../auth/access.js";
 import { denialOf } from "../auth/authorize.js";
+import { raisesRevision } from "../handlers/begin.js";
 import type { KvStore } from "../kv-store.js";
 import { checkLeaseLimit } from "../leases/check-lease.js";
 import { type KvLimits, type LoweredLimits, originOf, withLowered } from "../limits.js";
@@ -112,12 +113,14 @@ export class CommandAdmission {
 }
 
 /** Rejects leader-only commands, so clients cannot advance cluster time or impersonate users. */
-function checkClientCommand({ kind, stampMs, identity }: WriteCommand): void {
+function checkClientCommand(command: WriteCommand): void {
+  const { kind, stampMs, identity } = command;
   if (identity !== undefined) {
     refuse("only the leader may set the user of a command; send a token with the request");
   }
   if (stampMs !== undefined) refuse("only the leader may set the timestamp of a command; omit it");
   if (kind === "auth") refuse("users and roles must be changed through the AuthService");
+  if (raisesRevision(command)) refuse("only the leader may raise the revision");
   if (kind !== "expire" && kind !== "time") return;
   refuse(`a command of kind ${kind} can only be proposed by the leader`);
 }

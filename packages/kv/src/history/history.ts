@@ -90,6 +90,12 @@ export class History implements HistoryEvents {
     this.#oldestEventRevision = 2;
   }
 
+  /** Makes an empty history start after `revision`. */
+  skipTo(revision: number): void {
+    this.#oldestRevision = revision;
+    this.#oldestEventRevision = revision + 1;
+  }
+
   /** Makes `revision` the oldest readable one. It must not exceed the current revision. */
   compact(revision: number): void {
     this.#oldestRevision = revision;

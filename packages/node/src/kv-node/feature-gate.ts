@@ -12,6 +12,7 @@ import type { EngineError } from "@d-engine/core";
  * - 7: wall-clock expiry and count compares
  * - 8: deep transactions and large deletes, and reserved node IDs
  * - 9: the record of a replaced voter that is expected back
+ * - 10: the command that raises a restored cluster's revision. The restore records this level.
  */
 export const KV_COMMANDS_LEVEL = 2;
 export const AUTH_LEVEL = 3;
@@ -21,8 +22,9 @@ export const ETCD_LEVEL = 6;
 export const EXPIRY_LEVEL = 7;
 export const ETCD_PARITY_LEVEL = 8;
 export const EXPECTED_MEMBER_LEVEL = 9;
+export const RESTORED_CLUSTER_LEVEL = 10;
 
-export const FEATURE_LEVEL = 9;
+export const FEATURE_LEVEL = 10;
 
 /** Checks whether all members support a feature level. */
 export interface FeatureGate {

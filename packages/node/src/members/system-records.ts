@@ -101,7 +101,7 @@ function reservationRecords({ reservations }: InstanceRegistry): readonly Snapsh
 }
 
 /** Level 1 has no record, so that versions without feature levels can read the snapshot. */
-function levelRecords(level: number): readonly SnapshotRecord[] {
+export function levelRecords(level: number): readonly SnapshotRecord[] {
   if (level === 1) return [];
   const writer = new Writer();
   writer.uint64Field(levelTag, level, "LevelRecord.level");

@@ -279,9 +279,23 @@ export class WatchHub implements WatchOwner {
    * until the next compaction.
    */
   #onCompacted(): void {
+    if (this.#setup.source.revision > this.#revision) this.#onSkipped();
     const middle = (this.#setup.source.oldestEventRevision + this.#revision) / 2;
     for (const watch of this.#live) if (watch.reportedRevision < middle) watch.reportPosition();
     countWork("telling watches", Math.ceil(this.#live.size / comparisonsPerStep));
+  }
+
+  /**
+   * A restored cluster has skipped revisions (rule: restore-as-new-cluster). A watch that was up to
+   * date has missed nothing. A watch that waits for a skipped revision got it from another store.
+   */
+  #onSkipped(): void {
+    const had = this.#revision;
+    this.#revision = this.#setup.source.revision;
+    for (const watch of [...this.#live]) {
+      if (watch.phase.kind !== "live" || watch.phase.next > this.#revision) continue;
+      if (watch.phase.next > had + 1) this.#compacted(watch);
+    }
   }
 
   /** After a snapshot is installed, live watches must catch up on the revisions that it skipped. */

@@ -116,7 +116,11 @@ export class TwinStore {
         return succeeded;
       case "begin":
         // etcd's revisions start at 1.
-        this.revision = Math.max(1, this.revision);
+        if (command.toRevision === undefined) this.revision = Math.max(1, this.revision);
+        else if ((command.fromRevision ?? 0) === this.revision) {
+          this.revision = command.toRevision;
+          this.oldestRevision = command.toRevision;
+        }
         return succeeded;
       case "time":
       // Simulations do not use authentication.
