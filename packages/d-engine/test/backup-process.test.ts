@@ -4,8 +4,6 @@ import { connect } from "@d-engine/client";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { NodeProcesses } from "./node-processes.js";
 
-const restoredAbove = 1e9;
-
 describe("a backup of a three-node cluster", () => {
   let source: NodeProcesses;
   let file: string;
@@ -30,6 +28,7 @@ describe("a backup of a three-node cluster", () => {
       await using target = await NodeProcesses.of(size);
       const ids = Array.from({ length: size }, (_, at) => at + 1);
       const cluster = ["--initial-cluster", target.initialCluster(ids), "--json"];
+      const restoredMicros = Date.now() * 1_000;
       const clusterIds = new Set<string>();
       for (const id of ids) {
         const own = ["--data-dir", target.dataDir(id), "--node-id", String(id)];
@@ -45,7 +44,7 @@ describe("a backup of a three-node cluster", () => {
       const { entries, revision: now } = await client.scanPrefix("k/");
       expect(entries).toHaveLength(50);
       expect(await client.getString("k/49", { consistency: "linearizable" })).toBe("v49");
-      expect(now).toBe(revision + restoredAbove);
+      expect(now).toBeGreaterThan(Math.max(revision, restoredMicros));
       expect(await client.put("k/0", "new")).toEqual({ revision: now + 1 });
       expect(await client.listMembers()).toHaveLength(size);
     },

@@ -47,6 +47,7 @@ export type { MemorySize } from "./room/store-memory.js";
 export type { ForeignLease, ForeignRecord, ForeignState } from "./snapshot/foreign-state.js";
 export { foreignStateRecords } from "./snapshot/foreign-state.js";
 export { KV_NAMESPACE } from "./snapshot/namespaces.js";
+export type { KvBackupTransformOptions } from "./snapshot/restore-backup.js";
 export { KvBackupTransform, RESTORED_REVISION_GAP } from "./snapshot/restore-backup.js";
 export type { StoredRecord } from "./snapshot/store-codec.js";
 export type { StorePart } from "./snapshot/store-reader.js";

@@ -388,8 +388,10 @@ describe("restoring a store", () => {
 });
 
 describe("KvBackupTransform", () => {
-  function transformed(records: readonly SnapshotRecord[]): SnapshotRecord[] {
-    const transform = new KvBackupTransform();
+  function transformed(
+    records: readonly SnapshotRecord[],
+    transform = new KvBackupTransform(),
+  ): SnapshotRecord[] {
     const result = records.flatMap((record) => transform.next(record) ?? []);
     transform.end();
     return result;
@@ -411,12 +413,13 @@ describe("KvBackupTransform", () => {
     expect(recordsOf(restored.view()).map(({ key }) => key)).toEqual(["a", "c"]);
   });
 
-  it("drops all events, leases and sessions", () => {
+  it("drops all events, granted leases and sessions", () => {
     const slab = new Slab();
     const machine = machineWith(put("a", "1"), put("a", "2"), put("b", "1"));
     const grant = { kind: "leaseGrant", id: 7, ttlMs: 1000, session: true } as const;
     applyNext(machine, appendStamp(slab, encodeKvWrite(slab, grant), 5));
-    applyNext(machine, appendStamp(slab, put("c", "1", 1000), 6));
+    const locked = { kind: "put", key: bytes("c"), value: bytes("1"), ttlMs: 0, lease: 7 } as const;
+    applyNext(machine, encodeKvWrite(slab, locked));
     const restored = restoredFrom(transformed(recordsIn(machine)));
     expect(recordsOf(restored.view()).map(({ key }) => key)).toEqual(["a", "b"]);
     const revision = 1_000_000_004;
@@ -426,6 +429,74 @@ describe("KvBackupTransform", () => {
     restored.events(revision + 1, undefined, () =>
       expect.fail("unexpected event from the old cluster"),
     );
+  });
+
+  /** At cluster time 5,000, "ttl" has 600 ms left and "overdue" has not been removed yet. */
+  function withExpiringKeys(): SnapshotRecord[] {
+    const slab = new Slab();
+    const putOf = (key: string) => ({ kind: "put", key: bytes(key), value: bytes("1") }) as const;
+    const grant = { kind: "leaseGrant", id: 7, ttlMs: 1000, session: false } as const;
+    return recordsIn(
+      machineWith(
+        appendStamp(slab, put("overdue", "1", 100), 4_000),
+        appendStamp(slab, put("ttl", "1", 1_000), 4_600),
+        encodeKvWrite(slab, { ...putOf("until"), ttlMs: 0, expiresAtMs: 99_000 }),
+        appendStamp(slab, encodeKvWrite(slab, grant), 5_000),
+        encodeKvWrite(slab, { ...putOf("lock"), ttlMs: 0, lease: 7 }),
+      ),
+    );
+  }
+
+  it("keeps keys that expire, and counts a TTL from the time of the backup", () => {
+    const transform = new KvBackupTransform({ createdAtMs: 70_000 });
+    const restored = restoredFrom(transformed(withExpiringKeys(), transform));
+    expect(recordsOf(restored.view()).map(({ key }) => key)).toEqual(["overdue", "ttl", "until"]);
+    expect([transform.droppedKeys, restored.nextDeadlineMs]).toEqual([1, undefined]);
+    const slab = new Slab();
+    const kept = { key: bytes("ttl"), value: bytes("2"), ttlMs: 0, keepLease: true };
+    applyNext(restored, encodeKvWrite(slab, { kind: "put", ...kept }));
+    // A new implicit lease must not get the id of a restored one.
+    applyNext(restored, appendStamp(slab, put("new", "1", 1_000), 5_001));
+    const expire = restored.expiredByWallClock(99_000)!;
+    expect(expire.leases.map(({ deadlineMs }) => deadlineMs)).toEqual([70_000, 70_600, 99_000]);
+    applyNext(restored, appendStamp(slab, encodeKvWrite(slab, expire), 5_002));
+    expect(recordsOf(restored.view()).map(({ key }) => key)).toEqual(["new"]);
+  });
+
+  it("keeps the remaining cluster time if the backup has no date", () => {
+    const restored = restoredFrom(transformed(withExpiringKeys()));
+    expect([restored.lastStampMs, restored.nextWallDeadlineMs]).toEqual([5_000, 99_000]);
+    const deadlines = restored.expiredAt(9_000)?.leases.map(({ deadlineMs }) => deadlineMs);
+    expect(deadlines).toEqual([4_100, 5_600]);
+  });
+
+  describe("followed by the leader's raise", () => {
+    const [from, to] = [1_000_000_001, 1_800_000_000_000_000];
+    const raise = (fromRevision: number, toRevision: number) =>
+      encodeKvWrite(new Slab(), { kind: "begin", fromRevision, toRevision });
+    const restore = () => restoredFrom(transformed(recordsIn(machineWith(put("a", "1")))));
+
+    it("skips to the new revision once, and keeps a history from there", () => {
+      const machine = restore();
+      expect(applyNext(machine, raise(from, to)).revision).toBe(to);
+      expect(applyNext(machine, raise(from, to + 50)).revision).toBe(to);
+      expect([machine.oldestRevision, machine.oldestEventRevision]).toEqual([to, to + 1]);
+      expect(applyNext(machine, put("a", "2")).revision).toBe(to + 1);
+      expect(restoredFrom(recordsIn(machine)).stateHash()).toBe(machine.stateHash());
+    });
+
+    it("never lowers the revision, or raises a store that has been written to", () => {
+      const machine = restore();
+      expect(applyNext(machine, raise(from, from - 1)).revision).toBe(from);
+      applyNext(machine, put("a", "2"));
+      for (const at of [from, from + 1]) {
+        expect(applyNext(machine, raise(at, to)).revision).toBe(from + 1);
+      }
+    });
+
+    it("refuses the command from a client", () => {
+      expect(() => restore().validateClient(raise(from, to))).toThrow("only the leader may raise");
+    });
   });
 
   it("rejects a backup that is truncated, is not a store, or has too high a revision", () => {

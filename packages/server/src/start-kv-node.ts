@@ -1,4 +1,10 @@
-import { EngineError, type Logger, type RecoveryProgress, silentLogger } from "@d-engine/core";
+import {
+  EngineError,
+  type Logger,
+  type NodeIdentity,
+  type RecoveryProgress,
+  silentLogger,
+} from "@d-engine/core";
 import { KvStateMachine, MemoryQuota } from "@d-engine/kv";
 import { KvNode, kvStamps, type LeaseFeed, type Member, QuotaSync } from "@d-engine/node";
 import { MemoryStorage, nodeClock, nodeFileStorage } from "@d-engine/storage";
@@ -20,6 +26,7 @@ import type { NodeSecurity } from "./security/node-security.js";
 import { settingAdvice } from "./settings/setting-conflicts.js";
 import { lowered, ownQuota, watchHeap } from "./settings/store-quota.js";
 import { keepingStoredFiles } from "./settings/stored-files.js";
+import { raiseCommand } from "./snapshots/restored-revision.js";
 import {
   givenAddresses,
   joinTransport,
@@ -189,8 +196,10 @@ async function assembleKvNode(
   const isAuthEnabled = (): boolean => store.auth.enabled;
   const backupSettings = hooks.claim?.onYield === undefined ? settings.backups : undefined;
   const logTap = backupSettings && new BackupTap(store, diskSpace, backupSettings.backupLagMs > 0);
-  const machine = { stateMachine: store, stamps, room: room.own, isAuthEnabled, logTap };
-  const started = await startNode({ ...hooks, ...machine, ...files, onProgress, settings });
+  const openingCommand = ({ origin }: NodeIdentity) =>
+    raiseCommand(store.revision, origin, nodeClock.wallMs());
+  const machine = { stateMachine: store, stamps, room: room.own, isAuthEnabled, openingCommand };
+  const started = await startNode({ ...hooks, ...machine, ...files, logTap, onProgress, settings });
   const { driver, peers, security, instances, founding, search } = started;
   const { features, diagnostics, lease } = started;
   const node = new KvNode(driver, store, features, settings.watch, peers.admission.guard);

@@ -32,6 +32,11 @@ export interface StoreOrigin {
   readonly parent?: string | undefined;
   /** The highest revision of any store in the backup's target, if there was a target. */
   readonly highestRevision?: number | undefined;
+  /**
+   * Set for a cluster of several members: the revision that they all start with, and that the first
+   * leader raises (rule: restore-as-new-cluster).
+   */
+  readonly provisionalRevision?: number | undefined;
 }
 
 /** Progress of a long recovery, for display. */

@@ -124,7 +124,7 @@ describe("d-engine snapshot", () => {
     const client = engine.client();
     expect(await client.getString("k7")).toBe("value 7");
     const { revision } = await client.put("new", "x");
-    expect(revision).toBe(1_000_000_021);
+    expect(revision).toBeGreaterThan(engine.identity.origin!.restoredAtMs * 1_000);
     expect(engine.identity.clusterId).not.toBe(engines[0]!.identity.clusterId);
   });
 

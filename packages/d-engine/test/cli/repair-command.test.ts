@@ -3,13 +3,15 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { isEngineError } from "@d-engine/core";
 import type { RepairReport } from "@d-engine/server";
+import { inspectSnapshot } from "@d-engine/server";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { runCli } from "../../src/cli/run-cli.js";
 import { EmbeddedEngine } from "../../src/embedded-engine.js";
 import { capture } from "../captured-io.js";
 
 const tuning = { segmentBytes: 4 << 20 };
-const restoredAbove = 1e9;
+const startedMicros = Date.now() * 1_000;
+const fromClock = expect.toSatisfy((revision: number) => revision > startedMicros);
 let folder: string;
 let dataDir: string;
 beforeEach(() => {
@@ -100,7 +102,7 @@ describe("d-engine repair", () => {
     const { keptIn } = await report("--apply", "--accept-data-loss");
     expect(readdirSync(join(dataDir, keptIn!)).sort()).toEqual(["identity.json", "log"]);
     // Lost revisions and fencing tokens must never be reused (rule: restore-as-new-cluster).
-    expect(await held()).toEqual({ keys: left, revision: left + restoredAbove });
+    expect(await held()).toEqual({ keys: left, revision: fromClock });
     expect(await repair("--apply")).toMatchObject({
       code: 0,
       out: expect.stringContaining("nothing is damaged"),
@@ -150,7 +152,9 @@ describe("d-engine repair", () => {
     dataDir = join(folder, "restored");
     const { io } = capture();
     expect(await runCli(["snapshot", "restore", backup, "--data-dir", dataDir], io)).toBe(0);
-    expect(await held()).toEqual({ keys: 40, revision: 40 + restoredAbove });
+    expect(await held()).toEqual({ keys: 40, revision: fromClock });
+    // Without a date, keys with a TTL keep the time that they had left.
+    expect((await inspectSnapshot([readFileSync(backup)])).meta.createdAtMs).toBe(0);
   });
 
   it("does not assume a single-node cluster if members were added after the damage", async () => {

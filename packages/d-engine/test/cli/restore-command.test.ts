@@ -19,6 +19,7 @@ beforeEach(async () => {
   await client.put("kept", "1");
   await client.put("ttl", "1", { ttlMs: 600_000 });
   await client.put("expires", "1", { expiresAt: Date.now() + 600_000 });
+  await client.put("held", "1", { lease: await client.grantLease(600_000) });
   expect((await run("snapshot", "save", file, "--data-dir", at("data"))).code).toBe(0);
 });
 afterEach(() => rmSync(folder, { recursive: true, force: true }));
@@ -35,9 +36,9 @@ describe("d-engine snapshot", () => {
 
   it("counts the dropped keys, and says that an application can open the directory", async () => {
     const { out } = await run("snapshot", "restore", file, "--data-dir", at("new"));
-    expect(out).toMatch(/lease: 2\nyour application can open it/);
+    expect(out).toMatch(/keys dropped .*: 1\nyour application can open it/);
     const json = await run("snapshot", "restore", file, "--data-dir", at("other"), "--json");
-    expect(JSON.parse(json.out).droppedKeys).toBe(2);
+    expect(JSON.parse(json.out).droppedKeys).toBe(1);
   });
 
   it("does not suggest sharing a directory that is in use", async () => {

@@ -1,28 +1,55 @@
 import { EngineError, type SnapshotRecord } from "@d-engine/core";
+import { type Lease, OWN_LEASE_IDS_FROM } from "../leases/lease.js";
+import { encodeLease } from "../leases/lease-codec.js";
+import type { LeasePart } from "../leases/lease-snapshot-reader.js";
 import { KV_NAMESPACE } from "./namespaces.js";
 import { encodeStoreEnd, encodeStoreState, withoutHistory } from "./store-codec.js";
 import { KvSnapshotReader } from "./store-reader.js";
 
 /**
- * The amount by which a restore raises the backup's revision. The original cluster cannot have
- * advanced this far since the backup, so no revision or fencing token is ever reused.
+ * The amount by which `KvBackupTransform` raises the backup's revision by default. The original
+ * cluster cannot have advanced this far since the backup.
  */
 export const RESTORED_REVISION_GAP = 1_000_000_000;
 
+/** Options for `KvBackupTransform`. */
+export interface KvBackupTransformOptions {
+  /**
+   * When the store had the backup's state, in Unix milliseconds. A key with a TTL then ends at the
+   * wall-clock time at which it would have ended in that store.
+   * @defaultValue 0, for unknown: such a key keeps the cluster time that it had left
+   */
+  readonly createdAtMs?: number | undefined;
+  /**
+   * Returns the restored store's revision, which must exceed the backup's.
+   * @defaultValue adds `RESTORED_REVISION_GAP`
+   */
+  readonly raise?: ((revision: number) => number) | undefined;
+}
+
 /**
  * Converts a backup's store records for a new cluster (rule: restore-as-new-cluster). The revision
- * rises by `RESTORED_REVISION_GAP` and all history is dropped. Leases, sessions and keys with a
- * lease are dropped too, so that an expired lock does not come back. Users, roles and passwords are
- * kept.
+ * rises and all history is dropped. Granted leases, their keys and sessions are dropped too, so that
+ * a released lock does not come back. Keys with their own TTL or end time are kept, and so are
+ * users, roles and passwords.
  *
  * Use one instance per backup. The remaining key records pass through unchanged.
  */
 export class KvBackupTransform {
   readonly #reader = new KvSnapshotReader();
+  readonly #createdAtMs: number;
+  readonly #raise: (revision: number) => number;
+  /** The backup's newest timestamp, in cluster time. */
+  #stampMs = 0;
   #keys = 0;
   #droppedKeys = 0;
 
-  /** The number of keys dropped so far because they have a lease or expire. */
+  constructor({ createdAtMs = 0, raise = addGap }: KvBackupTransformOptions = {}) {
+    this.#createdAtMs = createdAtMs;
+    this.#raise = raise;
+  }
+
+  /** The number of keys dropped so far because they are attached to a granted lease. */
   get droppedKeys(): number {
     return this.#droppedKeys;
   }
@@ -35,7 +62,7 @@ export class KvBackupTransform {
   next(record: SnapshotRecord): SnapshotRecord | undefined {
     const part = this.#reader.read(record);
     if (part.kind === "state") {
-      const revision = raised(part.revision);
+      const revision = this.#raised(part.revision);
       return {
         key: Uint8Array.of(KV_NAMESPACE.state),
         value: encodeStoreState({ revision, ...withoutHistory(revision) }),
@@ -45,8 +72,9 @@ export class KvBackupTransform {
       return { key: Uint8Array.of(KV_NAMESPACE.end), value: encodeStoreEnd(this.#keys) };
     }
     if (part.kind === "auth") return record;
+    if (part.kind === "leases") return this.#leaseRecord(part.part, record);
     if (part.kind !== "record") return undefined;
-    if (part.record.lease !== 0) {
+    if (part.record.lease !== 0 && part.record.lease < OWN_LEASE_IDS_FROM) {
       this.#droppedKeys++;
       return undefined;
     }
@@ -58,13 +86,35 @@ export class KvBackupTransform {
   end(): void {
     this.#reader.checkComplete();
   }
+
+  #raised(revision: number): number {
+    const raised = this.#raise(revision);
+    if (Number.isSafeInteger(raised) && raised > revision) return raised;
+    const message = `the backup's revision ${revision} cannot be raised to ${raised}`;
+    throw new EngineError("DATA_CORRUPTION", message);
+  }
+
+  /** Keeps the implicit leases, and the clock and counter that their deadlines and IDs rely on. */
+  #leaseRecord(part: LeasePart, record: SnapshotRecord): SnapshotRecord | undefined {
+    if (part.kind === "leaseState" && part.ended === undefined) {
+      this.#stampMs = part.clock.nowMs;
+      return record;
+    }
+    if (part.kind !== "lease" || !part.lease.own) return undefined;
+    if (part.lease.wallClock || this.#createdAtMs === 0) return record;
+    return { key: record.key, value: this.#onWallClock(part.lease) };
+  }
+
+  /**
+   * Cluster time stands still in a backup, so a TTL would not count the backup's age. The newest
+   * timestamp is never ahead of the cluster time at `createdAtMs`, so the key does not end early.
+   */
+  #onWallClock(lease: Lease): Uint8Array {
+    const deadlineMs = this.#createdAtMs + Math.max(0, lease.deadlineMs - this.#stampMs);
+    return encodeLease({ ttlMs: 0, deadlineMs, session: false, wallClock: true });
+  }
 }
 
-function raised(revision: number): number {
-  const sum = revision + RESTORED_REVISION_GAP;
-  if (Number.isSafeInteger(sum)) return sum;
-  throw new EngineError(
-    "DATA_CORRUPTION",
-    `the backup's revision ${revision} is too large to be raised by ${RESTORED_REVISION_GAP}`,
-  );
+function addGap(revision: number): number {
+  return revision + RESTORED_REVISION_GAP;
 }

@@ -1,6 +1,6 @@
 import { sealedBackup } from "@d-engine/client/internal";
 import { EngineError, type LogIndex, type Member, type NodeIdentity } from "@d-engine/core";
-import { type DirectoryRepair, openDirectoryRepair } from "@d-engine/storage";
+import { type DirectoryRepair, nodeClock, openDirectoryRepair } from "@d-engine/storage";
 import { bootstrapIdentity } from "../bootstrap/initial-cluster.js";
 import { forgetPendingJoin } from "../join/pending-join.js";
 import { inspectSnapshot } from "../snapshots/inspect-snapshot.js";
@@ -146,7 +146,11 @@ export class DataRepair implements AsyncDisposable {
     const own = state?.configuration.members[0];
     if (state === undefined || own === undefined)
       throw this.#refusal("it contains no readable state");
-    const identity = bootstrapIdentity({ nodeId: own.id, address: own.address });
+    const parent = this.#repair.findings.identity?.clusterId;
+    const identity = {
+      ...bootstrapIdentity({ nodeId: own.id, address: own.address }),
+      origin: { restoredAtMs: Math.floor(nodeClock.wallMs()), parent },
+    };
     const { segmentBytes } = this.#repair;
     return this.#repair.replace(async (dataDir) => {
       await makeRestored(dataDir, identity, () => snapshotPieces(state), { segmentBytes });

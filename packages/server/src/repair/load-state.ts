@@ -56,7 +56,8 @@ export async function loadState(
   const { term } = termRuns.filter((run) => run.index <= index).at(-1) ?? base;
   return {
     meta: {
-      createdAtMs: Math.floor(nodeClock.wallMs()),
+      // The log does not say when the node had this state, so TTLs keep their remaining time.
+      createdAtMs: 0,
       authorId: storage.identity.nodeId,
       lastIncluded: { term, index },
     },

@@ -70,7 +70,7 @@ export interface ReadableContent {
   /** The last log entry included in the state. */
   readonly last: LogId;
   readonly revision: number;
-  /** The number of keys. Keys attached to a lease are not restored and not counted. */
+  /** The number of keys. Keys attached to a granted lease are not restored and not counted. */
   readonly keys: number;
 }
 

@@ -15,7 +15,7 @@ import {
 import { type ForeignState, foreignStateRecords, KvSnapshotReader } from "@d-engine/kv";
 import { fillDataDirectory } from "@d-engine/storage";
 import {
-  identityOf,
+  derivedIdentity,
   makeFilled,
   type RestoreDirectoryOptions,
   type RestoredDirectory,
@@ -38,7 +38,7 @@ export interface ImportDirectoryOptions
 export async function importDirectory(options: ImportDirectoryOptions): Promise<RestoredDirectory> {
   const { state, checksum } = options;
   const dataDir = resolve(options.dataDir);
-  const identity = identityOf(options, checksum);
+  const identity = derivedIdentity(options, ["restored", checksum]);
   await fillDataDirectory(dataDir, (made) =>
     makeFilled(made, identity, firstEntry, snapshotOf(identity, state)),
   );

@@ -4,6 +4,7 @@ import {
   encodeSnapshotMeta,
   encodeSnapshotRecords,
   newerVersion,
+  type SnapshotMeta,
 } from "@d-engine/codec";
 import {
   EngineError,
@@ -32,8 +33,12 @@ export interface RestoreBackupOptions {
 
 /**
  * Converts a backup into the initial snapshot of a new cluster. The revision is raised by 10^9 and
- * older history is compacted, so that no revision or fencing token is issued twice. Keys attached
- * to a lease are dropped, so that no lock is restored. The old membership is discarded.
+ * older history is compacted, so that no revision or fencing token of the old cluster is issued
+ * again. Keys attached to a granted lease are dropped, so that no lock is restored. Keys with `ttlMs`
+ * or `expiresAt` keep their end times. The old membership is discarded.
+ *
+ * Two clusters restored like this from one backup issue the same revisions. `restoreDirectory`
+ * avoids that.
  *
  * The snapshot keeps the backup's log position, and the new log starts after it. *Every* member
  * must therefore start from this snapshot, or a majority that started empty could elect a leader
@@ -53,19 +58,40 @@ export async function* restoreBackup(
   pieces: SnapshotPieces,
   options: RestoreBackupOptions,
 ): AsyncGenerator<Uint8Array> {
-  const configuration = configurationRecord(options.members);
-  const transform = options.stateMachine ?? new KvBackupTransform();
-  let hasBegun = false;
+  const { members, stateMachine } = options;
+  yield* restoredPieces(pieces, {
+    members,
+    transformOf: ({ createdAtMs }) => stateMachine ?? new KvBackupTransform({ createdAtMs }),
+  });
+}
+
+interface Conversion extends Pick<RestoreBackupOptions, "members"> {
+  /** The system records that the new cluster starts with. @defaultValue none */
+  readonly system?: readonly SnapshotRecord[];
+  readonly transformOf: (meta: SnapshotMeta) => BackupTransform;
+}
+
+/** Implements `restoreBackup`. */
+export async function* restoredPieces(
+  pieces: SnapshotPieces,
+  { members, system = [], transformOf }: Conversion,
+): AsyncGenerator<Uint8Array> {
+  const configuration = configurationRecord(members);
+  let transform: BackupTransform | undefined;
   for await (const { meta, records } of readSnapshot(pieces)) {
-    if (!hasBegun) {
+    if (transform === undefined) {
+      transform = transformOf(meta);
       yield encodeSnapshotMeta(meta);
-      yield encodeSnapshotRecords([configuration]);
-      hasBegun = true;
+      yield encodeSnapshotRecords([configuration, ...system]);
     }
-    const restored = records.flatMap((record) => restoredRecord(record, transform) ?? []);
+    const restored: SnapshotRecord[] = [];
+    for (const record of records) {
+      const kept = restoredRecord(record, transform);
+      if (kept !== undefined) restored.push(kept);
+    }
     if (restored.length > 0) yield encodeSnapshotRecords(restored);
   }
-  transform.end();
+  transform?.end();
 }
 
 function restoredRecord(

@@ -9,11 +9,18 @@ import {
   type NodeIdentity,
   nodeId,
   type OpenedStorage,
+  SNAPSHOT_NAMESPACE,
   type StoreOrigin,
   type Term,
 } from "@d-engine/core";
-import { KvBackupTransform } from "@d-engine/kv";
-import { type FileStorageTuning, fillDataDirectory, nodeFileStorage } from "@d-engine/storage";
+import { KvBackupTransform, KvSnapshotReader } from "@d-engine/kv";
+import { levelRecords, RESTORED_CLUSTER_LEVEL } from "@d-engine/node/internal";
+import {
+  type FileStorageTuning,
+  fillDataDirectory,
+  nodeClock,
+  nodeFileStorage,
+} from "@d-engine/storage";
 import {
   bootstrapIdentity,
   type InitialCluster,
@@ -30,7 +37,8 @@ import {
   withoutSeal,
 } from "./backup-file.js";
 import { readSnapshot } from "./read-snapshot.js";
-import { restoreBackup } from "./restore-backup.js";
+import { restoredPieces } from "./restore-backup.js";
+import { provisionalRevision, restoredRevision } from "./restored-revision.js";
 
 /** Options for `restoreDirectory`. */
 export interface RestoreDirectoryOptions extends ReadBackupOptions {
@@ -74,7 +82,7 @@ export interface RestoredDirectory {
   readonly checksum: string;
   /** The absolute path of the data directory. */
   readonly dataDir: string;
-  /** The number of keys that were not restored because they have a lease or expire. */
+  /** The number of keys that were not restored because they are attached to a lease. */
   readonly droppedKeys?: number;
 }
 
@@ -98,12 +106,11 @@ export async function restoreDirectory(
   if (source !== undefined) return await restoreSource(source, options);
   const dataDir = resolve(options.dataDir);
   const { bytes, checksum } = await verifyBackup(file);
-  const identity = identityOf(options, checksum);
-  let droppedKeys = 0;
+  let restored = { identity: identityOf(options, checksum), droppedKeys: 0 };
   await fillDataDirectory(dataDir, async (made) => {
-    droppedKeys = await makeRestored(made, identity, () => backupPieces(file, bytes));
+    restored = await restoreInto(made, restored.identity, () => backupPieces(file, bytes));
   });
-  return { identity, checksum, dataDir, droppedKeys };
+  return { ...restored, checksum, dataDir };
 }
 
 /**
@@ -119,19 +126,18 @@ export async function restoreSource(
   let restored = { identity: identityOf(options, ""), checksum: "", dataDir, droppedKeys: 0 };
   await fillDataDirectory(dataDir, async (made) => {
     const { checksum } = await verifySource(source);
-    const identity = identityOf(options, checksum);
-    const droppedKeys = await makeRestored(made, identity, async function* () {
+    const written = await restoreInto(made, identityOf(options, checksum), async function* () {
       if ((yield* withoutSeal(source.read(), source.name)) === checksum) return;
       throw new EngineError("DATA_CORRUPTION", `${source.name} changed while it was restored`);
     });
-    restored = { identity, checksum, dataDir, droppedKeys };
+    restored = { ...written, checksum, dataDir };
   });
   return restored;
 }
 
 /**
  * Creates a member's data directory from a backup, and resolves to the number of dropped keys.
- * Calls `pieces` twice.
+ * Calls `pieces` twice. An identity without an origin gets one.
  */
 export async function makeRestored(
   dataDir: string,
@@ -139,12 +145,37 @@ export async function makeRestored(
   pieces: () => AsyncIterable<Uint8Array>,
   tuning: FileStorageTuning = {},
 ): Promise<number> {
-  const lastIncluded = await lastIncludedOf(pieces());
-  const { members } = identity.bootstrap;
-  const stateMachine = new KvBackupTransform();
-  const snapshot = restoreBackup(pieces(), { members, stateMachine });
-  await makeFilled(dataDir, identity, lastIncluded, snapshot, tuning);
-  return stateMachine.droppedKeys;
+  return (await restoreInto(dataDir, identity, pieces, tuning)).droppedKeys;
+}
+
+/**
+ * Implements `makeRestored`, and also returns the identity that it stored. A single node takes its
+ * revision from the clock. The members of a cluster must all get the same state, so they leave that
+ * to their first leader (rule: restore-as-new-cluster).
+ */
+async function restoreInto(
+  dataDir: string,
+  given: NodeIdentity,
+  pieces: () => AsyncIterable<Uint8Array>,
+  tuning: FileStorageTuning = {},
+): Promise<{ identity: NodeIdentity; droppedKeys: number }> {
+  const { meta, revision } = await headOf(pieces());
+  const { members } = given.bootstrap;
+  const { provisionalRevision: _, ...origin } = given.origin ?? newOrigin();
+  const isAlone = members.length === 1;
+  const raised = isAlone
+    ? restoredRevision(revision, origin, nodeClock.wallMs())
+    : provisionalRevision(revision);
+  const identity = {
+    ...given,
+    origin: isAlone ? origin : { ...origin, provisionalRevision: raised },
+  };
+  // With the level already recorded, the leader need not wait to hear from every member.
+  const system = isAlone ? [] : levelRecords(RESTORED_CLUSTER_LEVEL);
+  const transform = new KvBackupTransform({ createdAtMs: meta.createdAtMs, raise: () => raised });
+  const snapshot = restoredPieces(pieces(), { members, system, transformOf: () => transform });
+  await makeFilled(dataDir, identity, meta.lastIncluded, snapshot, tuning);
+  return { identity, droppedKeys: transform.droppedKeys };
 }
 
 /** Creates a member's data directory from a snapshot already converted for the new cluster. */
@@ -163,21 +194,36 @@ export async function makeFilled(
   }
 }
 
-/** Mixes the backup's checksum into the token, so that the restored cluster gets a new id. */
+/**
+ * Returns the identity of a restored member. Versions before 0.4.0 make another state from the same
+ * backup, so the token differs from theirs, and members restored by both refuse each other.
+ */
 export function identityOf(
-  options: Omit<RestoreDirectoryOptions, "file" | "dataDir">,
+  options: MemberOptions,
   checksum: string,
-  origin?: StoreOrigin,
+  origin: StoreOrigin = newOrigin(),
 ): NodeIdentity {
-  const { nodeId, initialCluster, clusterToken = "" } = options;
-  const identity = bootstrapIdentity({
+  return { ...derivedIdentity(options, ["restored", 2, checksum]), origin };
+}
+
+type MemberOptions = Omit<RestoreDirectoryOptions, "file" | "dataDir">;
+
+/** Mixes `source`, which names the data, into the token, so that the cluster gets a new id. */
+export function derivedIdentity(
+  { nodeId, initialCluster, clusterToken = "" }: MemberOptions,
+  source: readonly (string | number)[],
+): NodeIdentity {
+  return bootstrapIdentity({
     nodeId: checkedNodeId(ownNodeId({ nodeId, initialCluster })),
     address: "",
     initialCluster:
       typeof initialCluster === "string" ? parseInitialCluster(initialCluster) : initialCluster,
-    clusterToken: JSON.stringify(["restored", checksum, clusterToken]),
+    clusterToken: JSON.stringify([...source, clusterToken]),
   });
-  return origin === undefined ? identity : { ...identity, origin };
+}
+
+function newOrigin(): StoreOrigin {
+  return { restoredAtMs: Math.floor(nodeClock.wallMs()) };
 }
 
 function checkedNodeId(id: number): NodeId {
@@ -205,9 +251,14 @@ async function fill(
   await persistTerm(storage, lastIncluded.term);
 }
 
-async function lastIncludedOf(pieces: AsyncIterable<Uint8Array>) {
-  for await (const { meta } of readSnapshot(pieces)) return meta.lastIncluded;
-  throw new EngineError("DATA_CORRUPTION", "the backup is empty");
+/** Reads a backup up to the store's first record, which holds its revision. */
+async function headOf(pieces: AsyncIterable<Uint8Array>) {
+  for await (const { meta, records } of readSnapshot(pieces)) {
+    const first = records.find(({ key }) => key[0]! >= SNAPSHOT_NAMESPACE.stateMachineFrom);
+    const part = first && new KvSnapshotReader().read(first);
+    if (part?.kind === "state") return { meta, revision: part.revision };
+  }
+  throw new EngineError("DATA_CORRUPTION", "the backup has no key-value store");
 }
 
 function persistTerm({ log }: OpenedStorage, term: Term): Promise<void> {

@@ -4,9 +4,16 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { sealedBackup } from "@d-engine/client/internal";
-import { encodePut, encodeSnapshotMeta, encodeSnapshotRecords, Slab } from "@d-engine/codec";
+import {
+  encodePut,
+  encodeSnapshotMeta,
+  encodeSnapshotRecords,
+  Slab,
+  SnapshotDecoder,
+} from "@d-engine/codec";
 import { isEngineError, type LogIndex, nodeId, type Term } from "@d-engine/core";
 import { KvStateMachine, RESTORED_REVISION_GAP } from "@d-engine/kv";
+import { readSystemRecord } from "@d-engine/node";
 import { nodeFileStorage } from "@d-engine/storage";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { BackupKey } from "../../src/backups/backup-key.js";
@@ -14,7 +21,11 @@ import { encrypted } from "../../src/backups/encryption.js";
 import { thisHost } from "../../src/bootstrap/own-member.js";
 import { verifyBackup } from "../../src/snapshots/backup-file.js";
 import { inspectSnapshot } from "../../src/snapshots/inspect-snapshot.js";
-import { restoreDirectory } from "../../src/snapshots/restore-directory.js";
+import {
+  derivedIdentity,
+  identityOf,
+  restoreDirectory,
+} from "../../src/snapshots/restore-directory.js";
 import { smallDisk } from "../small-disk.js";
 
 const initialCluster = { 1: "a:1", 2: "b:1", 3: "c:1" };
@@ -125,6 +136,34 @@ describe("restoreDirectory", () => {
     expect(summary.configuration?.members.map(({ id }) => id)).toEqual([1, 2, 3]);
     await made.close();
     await storage.close();
+  });
+
+  it("records an origin, and gives all members the same state at different times", async () => {
+    const restore = async (nodeId: number) => {
+      const dataDir = join(folder, `${nodeId}`);
+      const { identity } = await restoreDirectory({ file, dataDir, nodeId, initialCluster });
+      expect(identity.origin).toEqual({
+        restoredAtMs: expect.closeTo(Date.now(), -6),
+        provisionalRevision: 10 + RESTORED_REVISION_GAP,
+      });
+      const storage = await nodeFileStorage(dataDir).open({ createIdentity: () => identity });
+      const made = await storage.snapshots!.open(storage.snapshots!.newest!.lastIncluded);
+      const bytes = await buffer(Readable.from(made.pieces(1e6)));
+      await made.close();
+      await storage.close();
+      return bytes;
+    };
+    const first = await restore(1);
+    expect(await restore(2)).toEqual(first);
+    // An older version must refuse the directory, because it cannot apply the leader's raise.
+    const records = new SnapshotDecoder().push(first);
+    expect(readSystemRecord(records[1]!)).toEqual({ kind: "level", level: 10 });
+  });
+
+  it("gives members another cluster id than older versions, whose state differs", () => {
+    const member = { nodeId: 1, initialCluster };
+    const older = derivedIdentity(member, ["restored", "checksum"]);
+    expect(identityOf(member, "checksum").clusterId).not.toBe(older.clusterId);
   });
 
   it("derives the cluster id from the backup, members and token", async () => {

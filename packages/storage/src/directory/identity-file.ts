@@ -102,8 +102,9 @@ function invalidField(fields: StoredIdentity): keyof StoredIdentity | undefined 
 }
 
 function isOrigin(origin: StoreOrigin | null): boolean {
-  const { restoredAtMs, parent = "", highestRevision = 0 } = origin ?? {};
-  return [restoredAtMs, highestRevision].every(Number.isSafeInteger) && typeof parent === "string";
+  const { restoredAtMs, parent = "", highestRevision = 0, provisionalRevision = 0 } = origin ?? {};
+  const numbers = [restoredAtMs, highestRevision, provisionalRevision];
+  return numbers.every(Number.isSafeInteger) && typeof parent === "string";
 }
 
 function isBootstrap(bootstrap: NodeIdentity["bootstrap"] | undefined): boolean {

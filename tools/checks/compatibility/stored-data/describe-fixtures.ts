@@ -5,6 +5,7 @@ import { connect } from "@d-engine/client";
 import * as packages from "d-engine";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { freePort } from "../../../../packages/server/test/free-port.js";
+import { readBackupKeys } from "./backup-keys.js";
 import { readEtcdContent } from "./etcd-content.js";
 import { runCommand } from "./run-command.js";
 import { readContent, readOwnKeys, type StoreContent } from "./store-content.js";
@@ -47,7 +48,10 @@ export function describeFixtures(version: string): void {
 
 /** The nodes of one fixture, and what was read from them when they were last opened. */
 export class Fixture {
-  readonly expected: Expectation;
+  /** What the release read. For a backup, `unpack` adds what a restore has kept since 0.4.0. */
+  expected: Expectation;
+  /** For a backup, the Unix time in microseconds just before it was restored. */
+  restoredMicros: number | undefined;
   readonly temporary = mkdtempSync(join(tmpdir(), "d-engine-stored-"));
   configs: readonly packages.EngineConfig[] = [];
   engines: readonly packages.EmbeddedEngine[] = [];
@@ -75,8 +79,24 @@ export class Fixture {
   }
 
   async unpack(): Promise<void> {
+    const nowMs = Date.now();
     this.configs = await this.unpackTo(this.temporary);
     this.packedStarts = this.starts;
+    const backup = findBackup(join(this.temporary, "1"));
+    if (backup !== undefined) await this.#expectRestored(backup, nowMs);
+  }
+
+  /** A restore keeps the keys that the release kept, and every expiring key that has not ended. */
+  async #expectRestored(backup: string, nowMs: number): Promise<void> {
+    const { content, opening } = this.expected;
+    const stored = await readBackupKeys(backup, opening?.backupKey);
+    const expiring = stored.filter(({ endsMs }) => Number.isFinite(endsMs));
+    const isLasting = (key: string) => !expiring.some(({ text }) => text === key);
+    const keys = stored.filter(({ endsMs }) => endsMs > nowMs).map(({ text }) => text);
+    expect(keys.filter(isLasting)).toEqual(content.keys.filter(isLasting));
+    const leasesInAll = keys.filter((key) => !isLasting(key)).length;
+    this.expected = { ...this.expected, content: { ...content, keys, leasesInAll } };
+    this.restoredMicros = nowMs * 1_000;
   }
 
   async unpackTo(folder: string): Promise<readonly packages.EngineConfig[]> {
@@ -108,12 +128,26 @@ export class Fixture {
 function testContent(fixture: Fixture): void {
   const { expected } = fixture;
   const parts = Object.keys(expected.content) as (keyof StoreContent)[];
-  it.each(parts.filter((part) => part !== "leases"))("has the same %s on every node", (part) => {
-    for (const content of fixture.contents) expect(content[part]).toEqual(expected.content[part]);
+  const compared = parts.filter((part) => part !== "leases" && part !== "revision");
+  it.each(compared)("has the same %s on every node", (part) => {
+    for (const content of fixture.contents) {
+      expect(content[part]).toEqual(fixture.expected.content[part]);
+    }
+  });
+
+  it("has the same revision on every node, or that of the clock after a restore", () => {
+    const { contents, restoredMicros } = fixture;
+    for (const { revision } of contents) {
+      if (restoredMicros === undefined) expect(revision).toBe(expected.content.revision);
+      else {
+        expect(revision).toBeGreaterThanOrEqual(restoredMicros);
+        expect(revision).toBeLessThan(Date.now() * 1_000);
+      }
+    }
   });
 
   it("has every key in each node's own directory", () => {
-    for (const keys of fixture.ownKeys) expect(keys).toEqual(expected.content.keys);
+    for (const keys of fixture.ownKeys) expect(keys).toEqual(fixture.expected.content.keys);
   });
 
   it("has the same leases, with their remaining TTLs", () => {
@@ -176,7 +210,8 @@ function testRecords(fixture: Fixture): void {
   }
 }
 
-function testEncryption({ expected, temporary }: Fixture): void {
+function testEncryption(fixture: Fixture): void {
+  const { expected, temporary } = fixture;
   const backupKey = expected.opening?.backupKey;
   if (backupKey === undefined) return;
   const backups = join(temporary, "1");
@@ -195,7 +230,7 @@ function testEncryption({ expected, temporary }: Fixture): void {
     await runCommand(restore, { D_ENGINE__BACKUP__KEY: backupKey });
     await using engine = await packages.EmbeddedEngine.start({ ...SMALL, dataDir });
     await nodesReady([engine]);
-    expect(await readOwnKeys(engine)).toEqual(expected.content.keys);
+    expect(await readOwnKeys(engine)).toEqual(fixture.expected.content.keys);
   });
 }
 
@@ -208,7 +243,7 @@ function testWrites(fixture: Fixture): void {
       const answer = await leader.localNode.write(Buffer.from(command, "base64"));
       expect(answer).toMatchObject({ succeeded, revision });
     }
-    expect(await readOwnKeys(leader)).toEqual(expected.content.keys);
+    expect(await readOwnKeys(leader)).toEqual(fixture.expected.content.keys);
   });
 
   it("keeps users' passwords, tokens and permissions", async () => {

@@ -19,7 +19,8 @@ interface Opened {
   engine: EmbeddedEngine;
   client: EngineClient;
   readonly recordedAt: number;
-  readonly isRestored: boolean;
+  /** Whether the key that reserves the id of a removed job has ended since the backup. */
+  hasReservationEnded: boolean;
   /** The BullMQ objects of the current test. */
   readonly closable: { close(): Promise<void> }[];
 }
@@ -34,10 +35,11 @@ export function describeJobs(version: string): void {
   describe.each(names)(`the jobs of ${version}/%s`, (name) => {
     const fixture = new Fixture(join(import.meta.dirname, "released", version, name));
     const { recordedAt, content } = fixture.expected.jobs!;
-    const isRestored = fixture.expected.opening?.backupKey !== undefined;
-    const opened = { recordedAt, isRestored, closable: [] } as Partial<Opened> as Opened;
+    const opened = { recordedAt, closable: [] } as Partial<Opened> as Opened;
     beforeAll(async () => {
       await fixture.unpack();
+      const { keys } = fixture.expected.content;
+      opened.hasReservationEnded = !keys.some((key) => key.includes("/mails/unique/unique = "));
       opened.engine = await EmbeddedEngine.start(fixture.configs[0]!);
       fixture.engines = [opened.engine];
       opened.client = opened.engine.client();
@@ -73,8 +75,7 @@ function testQueues(opened: Opened): void {
       cause: { name: "RangeError", message: "failed went wrong" },
     });
     expect(await mails.add({}, { id: "waiting" })).toMatchObject({ added: false });
-    // A key with a TTL reserves the id of a removed job, and a restore drops such keys.
-    if (opened.isRestored) return;
+    if (opened.hasReservationEnded) return;
     expect(await mails.add({}, { id: "unique" })).toMatchObject({ added: false });
   });
 

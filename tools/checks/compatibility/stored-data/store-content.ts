@@ -131,7 +131,7 @@ function eventText(event: WatchEvent): string {
   return `${event.revision}: ${change}${before}`;
 }
 
-function recordText(record: KeyRecord): string {
+export function recordText(record: KeyRecord): string {
   const { key, value, createRevision, modRevision, version, lease } = record;
   const bound = lease === 0 ? "" : `, lease ${lease}`;
   return (
