@@ -19,6 +19,7 @@ import { ownershipMutations } from "./ownership-mutations.js";
 import { portMutations } from "./port-mutations.js";
 import { readMutations } from "./read-mutations.js";
 import { rescueMutations } from "./rescue-mutations.js";
+import { restoreMutations } from "./restore-mutations.js";
 import { storageMutations } from "./storage-mutations.js";
 
 /** Every deliberate bug, in report order. */
@@ -26,6 +27,7 @@ export const MUTATIONS: readonly Mutation[] = [
   ...coreMutations,
   ...readMutations,
   ...storageMutations,
+  ...restoreMutations,
   ...nodeMutations,
   ...growthMutations,
   ...configMutations,
