@@ -8,13 +8,17 @@ import { endOf, prefixed, takeAll } from "../watch/testing/watched.js";
 const slab = new Slab();
 const ids = [1, 2, 3].map(nodeId);
 const put = (value: string) => encodePut(slab, stringToKey("k"), stringToKey(value));
-/** Each node has a clock of its own. */
-const revisionOf = (id: NodeId) => 1_800_000_000_000_000 + id * 1_000;
+/** The revision that each node asked for when it was last elected. */
+const asked = new Map<NodeId, number>();
+const revisionOf = (id: NodeId) => asked.get(id)!;
 
 /** Starts a node that tries to raise the revision from 0 whenever it becomes the leader. */
 function start(cluster: SnapshotCluster, id: NodeId) {
-  const raise = { kind: "begin", fromRevision: 0, toRevision: revisionOf(id) } as const;
-  return cluster.startNode(id, {}, { openingCommand: () => encodeKvWrite(slab, raise) });
+  const openingCommand = () => {
+    asked.set(id, 1_800_000_000_000_000 + Math.floor(cluster.clock.nowMs() * 1_000));
+    return encodeKvWrite(slab, { kind: "begin", fromRevision: 0, toRevision: revisionOf(id) });
+  };
+  return cluster.startNode(id, {}, { openingCommand });
 }
 
 /** Returns as soon as a node has won the election, before it has committed anything. */
