@@ -21,8 +21,6 @@ export type { DriverSetup } from "./driver/driver-setup.js";
 export { Fifo } from "./driver/fifo.js";
 export type { LeaderListener } from "./driver/leadership/leader-tracker.js";
 export type { NodeState } from "./driver/lifecycle.js";
-/** @internal */
-export type { LogHold, LogTap } from "./driver/log-tap.js";
 export { AppliedConfiguration } from "./driver/membership/applied-configuration.js";
 export type { MembershipListener } from "./driver/membership/membership-feed.js";
 export { isOpaque, isSystemCommand, wrapOpaque } from "./driver/membership/system-command.js";

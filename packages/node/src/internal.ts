@@ -1,3 +1,4 @@
 /** Internals for this repository's packages, tests and tools. Applications must not use them. */
+export type { LogHold, LogTap } from "./driver/log-tap.js";
 export { RESTORED_CLUSTER_LEVEL } from "./kv-node/feature-gate.js";
 export { levelRecords } from "./members/system-records.js";

@@ -17,11 +17,11 @@ import {
   type Joined,
   joinCluster,
   LeaseFeed,
-  type LogTap,
   type Member,
   type StampSource,
   startMember,
 } from "@d-engine/node";
+import type { LogTap } from "@d-engine/node/internal";
 import { type FileSystem, nodeClock } from "@d-engine/storage";
 import type { DirectoryClaim } from "@d-engine/storage/internal";
 import { bootstrapIdentity, randomId } from "./bootstrap/initial-cluster.js";

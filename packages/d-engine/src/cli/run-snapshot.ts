@@ -71,6 +71,7 @@ export async function restore(
   io: CliIo,
 ): Promise<ExitCode> {
   if (await isEtcdFile(given)) {
+    refuseLimit(options);
     return await (await import("./etcd/etcd-backup.js")).restoreEtcdBackup(given, options, io);
   }
   const { initialCluster, clusterToken, json } = options;
@@ -104,7 +105,7 @@ export async function restore(
     if (backup !== undefined) io.out(`restored ${backup}\n`);
     if (point !== undefined) io.out(`with the writes up to ${pointText(point)}\n`);
     io.out(`ok, ${dataDir} is node ${nodeId} of the new cluster ${clusterId}\n`);
-    if (droppedKeys) io.out(`keys dropped because they have a lease: ${droppedKeys}\n`);
+    if (droppedKeys) io.out(`keys dropped because they are attached to a lease: ${droppedKeys}\n`);
     if (others.length === 0) {
       io.out("your application can open it now; or, to run it as a server,\n");
     } else {
@@ -130,16 +131,19 @@ async function restoreFound(
     const { revision, atMs, pieces } = restored;
     return { ...restored, point: { revision, atMs, pieces } };
   }
-  if (until !== undefined) {
-    const message = "--until needs the writes after a backup; name its directory or prefix instead";
-    throw new EngineError("INVALID_REQUEST", message);
-  }
+  refuseLimit({ until });
   if (found.kind === "stored") {
     const restored = await restoreSource(found.source, member);
     return { ...restored, backup: found.source.name, point: undefined };
   }
   const restored = await restoreDirectory({ ...member, file: found.file });
   return { ...restored, backup: undefined, point: undefined };
+}
+
+function refuseLimit({ until }: { readonly until?: RestoreLimit | undefined }): void {
+  if (until === undefined) return;
+  const message = "--until needs the writes after a backup; name its directory or prefix instead";
+  throw new EngineError("INVALID_REQUEST", message);
 }
 
 export async function inspectBackup(

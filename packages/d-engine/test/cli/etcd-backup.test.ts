@@ -78,7 +78,7 @@ async function expectRestored(bed: ServeBed, file: string): Promise<void> {
   let token: string | undefined;
   await expect.poll(async () => ({ token } = await logIn("secret of app"))).toHaveProperty("token");
   await expect.poll(() => read(token)).toMatchObject({ kvs: [{ value: btoa("v"), lease: "77" }] });
-  expect(Number((await read(token)).header.revision)).toBeGreaterThan(1e9);
+  expect(Number((await read(token)).header.revision)).toBeGreaterThan(1e15);
   expect(await read()).not.toHaveProperty("kvs");
   await expect.poll(async () => (await logIn("wrong")).message).toMatch("authentication failed");
 }

@@ -1,6 +1,6 @@
 import type { LogIndex } from "@d-engine/core";
 import type { KvStateMachine } from "@d-engine/kv";
-import type { LogHold, LogTap } from "@d-engine/node";
+import type { LogHold, LogTap } from "@d-engine/node/internal";
 import type { DiskSpace } from "../observability/disk-space.js";
 import type { BackupScheduler } from "./backup-scheduler.js";
 

@@ -1,6 +1,11 @@
 import { createHash } from "node:crypto";
-import { EngineError, type MembershipConfiguration } from "@d-engine/core";
-import { type BackupSource, snapshotOf, verifySource } from "../snapshots/backup-file.js";
+import type { MembershipConfiguration } from "@d-engine/core";
+import {
+  type BackupSource,
+  snapshotOf,
+  unchangedSnapshot,
+  verifySource,
+} from "../snapshots/backup-file.js";
 import { corrupt } from "../snapshots/corrupt.js";
 import { loadStore } from "../snapshots/load-backup.js";
 import { readSnapshotHead } from "../snapshots/snapshot-head.js";
@@ -34,7 +39,7 @@ export async function loadRestorable(setup: Omit<ReplaySetup, "machine">): Promi
     checkRevision(source, backup, revision);
     const { atMs, authRevision } = backup;
     const replayed = { atMs, pieces: 0, isComplete: false, store };
-    const snapshot = () => unchanged(source, checksum);
+    const snapshot = () => unchangedSnapshot(source, checksum);
     return { ...replayed, revision, authRevision, checksum, snapshot };
   }
   const hash = createHash("sha256");
@@ -61,9 +66,4 @@ export async function loadRestorable(setup: Omit<ReplaySetup, "machine">): Promi
 function checkRevision(source: BackupSource, backup: StoredBackup, revision: number): void {
   if (revision >= backup.revision) return;
   corrupt(source.name, `was renamed: it holds revision ${revision}, not ${backup.revision}`);
-}
-
-async function* unchanged(source: BackupSource, checksum: string): AsyncGenerator<Uint8Array> {
-  if ((yield* snapshotOf(source)) === checksum) return;
-  throw new EngineError("DATA_CORRUPTION", `${source.name} changed while it was restored`);
 }

@@ -1,11 +1,11 @@
 import { sealedBackup } from "@d-engine/client/internal";
 import { EngineError, type LogIndex, type Member, type NodeIdentity } from "@d-engine/core";
-import { type DirectoryRepair, nodeClock, openDirectoryRepair } from "@d-engine/storage";
+import { type DirectoryRepair, openDirectoryRepair } from "@d-engine/storage";
 import { bootstrapIdentity } from "../bootstrap/initial-cluster.js";
 import { forgetPendingJoin } from "../join/pending-join.js";
 import { inspectSnapshot } from "../snapshots/inspect-snapshot.js";
 import { restoreBackup } from "../snapshots/restore-backup.js";
-import { makeRestored } from "../snapshots/restore-directory.js";
+import { makeRestored, newOrigin } from "../snapshots/restore-directory.js";
 import { snapshotPieces } from "../snapshots/snapshot-pieces.js";
 import { findObstacles } from "./find-obstacles.js";
 import { loadNewest, type NewestState } from "./load-newest.js";
@@ -149,7 +149,7 @@ export class DataRepair implements AsyncDisposable {
     const parent = this.#repair.findings.identity?.clusterId;
     const identity = {
       ...bootstrapIdentity({ nodeId: own.id, address: own.address }),
-      origin: { restoredAtMs: Math.floor(nodeClock.wallMs()), parent },
+      origin: newOrigin(parent),
     };
     const { segmentBytes } = this.#repair;
     return this.#repair.replace(async (dataDir) => {

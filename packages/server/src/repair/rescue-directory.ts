@@ -1,7 +1,7 @@
 import { EngineError, type LogId, type NodeIdentity } from "@d-engine/core";
 import { type DirectoryRepair, openDirectoryRepair } from "@d-engine/storage";
 import { bootstrapIdentity } from "../bootstrap/initial-cluster.js";
-import { makeRestored } from "../snapshots/restore-directory.js";
+import { makeRestored, newOrigin } from "../snapshots/restore-directory.js";
 import { snapshotPieces } from "../snapshots/snapshot-pieces.js";
 import { findObstacles } from "./find-obstacles.js";
 import { loadNewest, type NewestState } from "./load-newest.js";
@@ -90,14 +90,14 @@ async function refuseUnfit(
 /** Restores the state in place, as the lost members may have issued later revisions. */
 async function replace(
   repair: DirectoryRepair,
-  { nodeId }: NodeIdentity,
+  { nodeId, clusterId }: NodeIdentity,
   { state }: NewestState,
 ): Promise<Rescue> {
   const known = [state.configuration, state.committedConfiguration].flatMap(
     ({ members, leaving = [] }) => [...members, ...leaving],
   );
   const address = known.find(({ id }) => id === nodeId)?.address ?? "";
-  const identity = bootstrapIdentity({ nodeId, address });
+  const identity = { ...bootstrapIdentity({ nodeId, address }), origin: newOrigin(clusterId) };
   const last = state.meta.lastIncluded;
   const unconfirmedEntries = last.index - (repair.stateToLoad?.committed ?? 0);
   const formerMembers = [...new Set(known.map(({ id }) => id))].filter((id) => id !== nodeId);

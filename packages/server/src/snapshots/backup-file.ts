@@ -148,6 +148,15 @@ export async function* snapshotOf(source: BackupSource): AsyncGenerator<Uint8Arr
   return (yield* withoutSeal(source.read(), source.name)) ?? corrupt(source.name, unsealed);
 }
 
+/** Like `snapshotOf`, for a backup that has been verified before. */
+export async function* unchangedSnapshot(
+  source: BackupSource,
+  checksum: string,
+): AsyncGenerator<Uint8Array> {
+  if ((yield* snapshotOf(source)) !== checksum)
+    corrupt(source.name, "changed while it was restored");
+}
+
 const unsealed = "does not end with a checksum: it is truncated or not a backup";
 
 /** Returns a source that decrypts the file, or `undefined` if it is not encrypted. */

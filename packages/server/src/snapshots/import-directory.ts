@@ -39,10 +39,20 @@ export async function importDirectory(options: ImportDirectoryOptions): Promise<
   const { state, checksum } = options;
   const dataDir = resolve(options.dataDir);
   const identity = derivedIdentity(options, ["restored", checksum]);
-  await fillDataDirectory(dataDir, (made) =>
-    makeFilled(made, identity, firstEntry, snapshotOf(identity, state)),
-  );
+  await fillWithForeignState(dataDir, identity, state);
   return { identity, checksum, dataDir };
+}
+
+/** Implements `importDirectory`. `system` are the system records that the cluster starts with. */
+export function fillWithForeignState(
+  dataDir: string,
+  identity: NodeIdentity,
+  state: ForeignState,
+  system: readonly SnapshotRecord[] = [],
+): Promise<void> {
+  return fillDataDirectory(dataDir, (made) =>
+    makeFilled(made, identity, firstEntry, snapshotOf(identity, state, system)),
+  );
 }
 
 /** A synthetic log position that represents the source store's whole history. */
@@ -51,11 +61,12 @@ const firstEntry: LogId = { index: 1 as LogIndex, term: 1 as Term };
 async function* snapshotOf(
   { bootstrap }: NodeIdentity,
   state: ForeignState,
+  system: readonly SnapshotRecord[],
 ): AsyncGenerator<Uint8Array> {
   const authorId = bootstrap.members[0]!.id;
   yield encodeSnapshotMeta({ createdAtMs: 0, authorId, lastIncluded: firstEntry });
   const key = Uint8Array.of(SNAPSHOT_NAMESPACE.configuration);
-  yield encodeSnapshotRecords([{ key, value: encodeConfigurationRecord(bootstrap) }]);
+  yield encodeSnapshotRecords([{ key, value: encodeConfigurationRecord(bootstrap) }, ...system]);
   let batch: SnapshotRecord[] = [];
   let bytes = 0;
   const reader = new KvSnapshotReader();

@@ -1,4 +1,4 @@
-import { resolve } from "node:path";
+import { basename, resolve } from "node:path";
 import { declareCall, isAnything, isOptions, isText } from "@d-engine/client/internal";
 import {
   type BatchId,
@@ -9,11 +9,10 @@ import {
   type NodeIdentity,
   nodeId,
   type OpenedStorage,
-  SNAPSHOT_NAMESPACE,
   type StoreOrigin,
   type Term,
 } from "@d-engine/core";
-import { KvBackupTransform, KvSnapshotReader } from "@d-engine/kv";
+import { KvBackupTransform } from "@d-engine/kv";
 import { levelRecords, RESTORED_CLUSTER_LEVEL } from "@d-engine/node/internal";
 import {
   type FileStorageTuning,
@@ -21,6 +20,7 @@ import {
   nodeClock,
   nodeFileStorage,
 } from "@d-engine/storage";
+import { parseName } from "../backups/backup-name.js";
 import {
   bootstrapIdentity,
   type InitialCluster,
@@ -32,13 +32,13 @@ import {
   backupPieces,
   encryptedSource,
   type ReadBackupOptions,
+  unchangedSnapshot,
   verifyBackup,
   verifySource,
-  withoutSeal,
 } from "./backup-file.js";
-import { readSnapshot } from "./read-snapshot.js";
 import { restoredPieces } from "./restore-backup.js";
 import { provisionalRevision, restoredRevision } from "./restored-revision.js";
+import { readSnapshotHead } from "./snapshot-head.js";
 
 /** Options for `restoreDirectory`. */
 export interface RestoreDirectoryOptions extends ReadBackupOptions {
@@ -106,7 +106,7 @@ export async function restoreDirectory(
   if (source !== undefined) return await restoreSource(source, options);
   const dataDir = resolve(options.dataDir);
   const { bytes, checksum } = await verifyBackup(file);
-  let restored = { identity: identityOf(options, checksum), droppedKeys: 0 };
+  let restored = { identity: identityOf(options, checksum, originFromName(file)), droppedKeys: 0 };
   await fillDataDirectory(dataDir, async (made) => {
     restored = await restoreInto(made, restored.identity, () => backupPieces(file, bytes));
   });
@@ -126,10 +126,8 @@ export async function restoreSource(
   let restored = { identity: identityOf(options, ""), checksum: "", dataDir, droppedKeys: 0 };
   await fillDataDirectory(dataDir, async (made) => {
     const { checksum } = await verifySource(source);
-    const written = await restoreInto(made, identityOf(options, checksum), async function* () {
-      if ((yield* withoutSeal(source.read(), source.name)) === checksum) return;
-      throw new EngineError("DATA_CORRUPTION", `${source.name} changed while it was restored`);
-    });
+    const identity = identityOf(options, checksum, originFromName(source.name));
+    const written = await restoreInto(made, identity, () => unchangedSnapshot(source, checksum));
     restored = { ...written, checksum, dataDir };
   });
   return restored;
@@ -148,34 +146,40 @@ export async function makeRestored(
   return (await restoreInto(dataDir, identity, pieces, tuning)).droppedKeys;
 }
 
-/**
- * Implements `makeRestored`, and also returns the identity that it stored. A single node takes its
- * revision from the clock. The members of a cluster must all get the same state, so they leave that
- * to their first leader (rule: restore-as-new-cluster).
- */
+/** Implements `makeRestored`, and also returns the identity that it stored. */
 async function restoreInto(
   dataDir: string,
   given: NodeIdentity,
   pieces: () => AsyncIterable<Uint8Array>,
   tuning: FileStorageTuning = {},
 ): Promise<{ identity: NodeIdentity; droppedKeys: number }> {
-  const { meta, revision } = await headOf(pieces());
+  const { meta, revision } = await readSnapshotHead(pieces());
   const { members } = given.bootstrap;
+  const { identity, revision: raised, system } = restoredStart(given, revision);
+  const transform = new KvBackupTransform({ createdAtMs: meta.createdAtMs, raise: () => raised });
+  const snapshot = restoredPieces(pieces(), { members, system, transformOf: () => transform });
+  await makeFilled(dataDir, identity, meta.lastIncluded, snapshot, tuning);
+  return { identity, droppedKeys: transform.droppedKeys };
+}
+
+/**
+ * Returns what a member starts with if it is restored from a backup at `revision`. A single node
+ * takes its revision from the clock. The members of a cluster must all get the same state, so they
+ * leave that to their first leader (rule: restore-as-new-cluster).
+ */
+export function restoredStart(given: NodeIdentity, revision: number) {
   const { provisionalRevision: _, ...origin } = given.origin ?? newOrigin();
-  const isAlone = members.length === 1;
+  const isAlone = given.bootstrap.members.length === 1;
   const raised = isAlone
     ? restoredRevision(revision, origin, nodeClock.wallMs())
     : provisionalRevision(revision);
-  const identity = {
+  const identity: NodeIdentity = {
     ...given,
     origin: isAlone ? origin : { ...origin, provisionalRevision: raised },
   };
   // With the level already recorded, the leader need not wait to hear from every member.
   const system = isAlone ? [] : levelRecords(RESTORED_CLUSTER_LEVEL);
-  const transform = new KvBackupTransform({ createdAtMs: meta.createdAtMs, raise: () => raised });
-  const snapshot = restoredPieces(pieces(), { members, system, transformOf: () => transform });
-  await makeFilled(dataDir, identity, meta.lastIncluded, snapshot, tuning);
-  return { identity, droppedKeys: transform.droppedKeys };
+  return { identity, revision: raised, system };
 }
 
 /** Creates a member's data directory from a snapshot already converted for the new cluster. */
@@ -222,8 +226,14 @@ export function derivedIdentity(
   });
 }
 
-function newOrigin(): StoreOrigin {
-  return { restoredAtMs: Math.floor(nodeClock.wallMs()) };
+/** Returns the origin of a store that is restored now. `parent` is a cluster id. */
+export function newOrigin(parent?: string): StoreOrigin {
+  return { restoredAtMs: Math.floor(nodeClock.wallMs()), ...(parent && { parent }) };
+}
+
+/** The name of a backup in a target says which store it is of. */
+function originFromName(path: string): StoreOrigin {
+  return newOrigin(parseName(basename(path))?.clusterId);
 }
 
 function checkedNodeId(id: number): NodeId {
@@ -249,16 +259,6 @@ async function fill(
   }
   // Persist the snapshot's term, so that no member votes or campaigns in an earlier one.
   await persistTerm(storage, lastIncluded.term);
-}
-
-/** Reads a backup up to the store's first record, which holds its revision. */
-async function headOf(pieces: AsyncIterable<Uint8Array>) {
-  for await (const { meta, records } of readSnapshot(pieces)) {
-    const first = records.find(({ key }) => key[0]! >= SNAPSHOT_NAMESPACE.stateMachineFrom);
-    const part = first && new KvSnapshotReader().read(first);
-    if (part?.kind === "state") return { meta, revision: part.revision };
-  }
-  throw new EngineError("DATA_CORRUPTION", "the backup has no key-value store");
 }
 
 function persistTerm({ log }: OpenedStorage, term: Term): Promise<void> {

@@ -1,8 +1,9 @@
 import { createHash, randomBytes } from "node:crypto";
+import { resolve } from "node:path";
 import { EngineError } from "@d-engine/core";
-import { AuthState, RESTORED_REVISION_GAP } from "@d-engine/kv";
-import { type ImportDirectoryOptions, importDirectory } from "./import-directory.js";
-import { identityOf, type RestoredDirectory } from "./restore-directory.js";
+import { AuthState } from "@d-engine/kv";
+import { fillWithForeignState, type ImportDirectoryOptions } from "./import-directory.js";
+import { identityOf, type RestoredDirectory, restoredStart } from "./restore-directory.js";
 
 /**
  * Like `importDirectory`, for a state that is a backup. Its store has issued later revisions, so
@@ -15,11 +16,15 @@ export async function restoreForeignState(
   options: ImportDirectoryOptions,
 ): Promise<RestoredDirectory & { readonly revision: number }> {
   const { state, checksum } = options;
-  const revision = state.revision + RESTORED_REVISION_GAP;
-  const isAlone = identityOf(options, checksum).bootstrap.members.length === 1;
+  const dataDir = resolve(options.dataDir);
+  const { identity, revision, system } = restoredStart(
+    identityOf(options, checksum),
+    state.revision,
+  );
+  const isAlone = identity.bootstrap.members.length === 1;
   const auth = state.auth.enabled ? withTokenKey(state.auth, isAlone) : state.auth;
-  const restored = await importDirectory({ ...options, state: { ...state, revision, auth } });
-  return { ...restored, revision };
+  await fillWithForeignState(dataDir, identity, { ...state, revision, auth }, system);
+  return { identity, checksum, dataDir, revision };
 }
 
 /**

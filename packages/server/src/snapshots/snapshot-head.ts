@@ -16,5 +16,5 @@ export async function readSnapshotHead(pieces: SnapshotPieces): Promise<Snapshot
     const part = first && new KvSnapshotReader().read(first);
     if (part?.kind === "state") return { meta, revision: part.revision };
   }
-  return corrupt("the snapshot", "has no store");
+  return corrupt("the backup", "has no key-value store");
 }

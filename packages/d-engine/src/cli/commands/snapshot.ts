@@ -28,7 +28,8 @@ A directory or prefix stands for its newest full backup and the writes after it 
 D_ENGINE__BACKUP__KEY or --config. "save" does not encrypt.
 
 A restore creates a new cluster, without locks and other keys that have a lease. Restore each of its
-members with the same backup, --initial-cluster and --cluster-token, and then start the nodes.`;
+members with the same backup, --initial-cluster and --cluster-token, and then start the nodes.
+A file from "etcdctl snapshot save" can be restored too, and keeps its leases.`;
 
 const BACKUP_ARGUMENT = "a backup, or a directory or s3://bucket/prefix with backups";
 

@@ -2,11 +2,12 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { sealedBackup } from "@d-engine/client/internal";
 import { appendStamp, encodeKvWrite, Slab, type WriteCommand } from "@d-engine/codec";
 import { type Entry, type LogIndex, nodeId, type StoreOrigin, type Term } from "@d-engine/core";
-import { KvStateMachine } from "@d-engine/kv";
+import { KvBackupTransform, KvStateMachine } from "@d-engine/kv";
 import { nodeClock } from "@d-engine/storage";
 import { bootstrapIdentity } from "../../bootstrap/initial-cluster.js";
 import { loadStore } from "../../snapshots/load-backup.js";
 import { restoreBackup } from "../../snapshots/restore-backup.js";
+import { restoredRevision } from "../../snapshots/restored-revision.js";
 import { snapshotPieces } from "../../snapshots/snapshot-pieces.js";
 import type { BackedUpNode } from "../backed-up-node.js";
 import { BackupKey } from "../backup-key.js";
@@ -117,7 +118,13 @@ export class BackedUpStore {
   /** Restores from the target into a new store with the same settings. */
   async restored(options: Partial<LatestOptions> = {}): Promise<BackedUpStore> {
     const { state, origin } = await this.load(options);
-    const converted = restoreBackup(state.snapshot(configuration), configuration);
+    const raise = (revision: number) =>
+      restoredRevision(revision, origin, this.target.clock.wallMs());
+    const stateMachine = new KvBackupTransform({ raise });
+    const converted = restoreBackup(state.snapshot(configuration), {
+      ...configuration,
+      stateMachine,
+    });
     const { machine } = await loadStore(converted);
     return new BackedUpStore(this.#settings, { target: this.target, machine, origin });
   }
