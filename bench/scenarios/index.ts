@@ -1,3 +1,4 @@
+import { backupHour, backupRates, backupRestore } from "./backup.js";
 import { callers, etcdClient, etcdClientAlone, events, eventsInStep } from "./callers.js";
 import { catchUp } from "./catch-up.js";
 import { client, cluster, reads } from "./cluster.js";
@@ -42,6 +43,9 @@ export const SCENARIOS = {
   "catch-up": catchUp,
   distance,
   "events-in-step": eventsInStep,
+  "backup-rates": backupRates,
+  "backup-hour": backupHour,
+  "backup-restore": backupRestore,
 } as const satisfies Readonly<Record<string, Scenario>>;
 
 export type ScenarioName = keyof typeof SCENARIOS;
@@ -54,4 +58,7 @@ export const ON_REQUEST: readonly ScenarioName[] = [
   "catch-up",
   "distance",
   "events-in-step",
+  "backup-rates",
+  "backup-hour",
+  "backup-restore",
 ];
