@@ -13,7 +13,8 @@ export async function* inBlocks(
   bytes: number,
   firstBytes = bytes,
 ): AsyncGenerator<Block> {
-  const buffer = Buffer.allocUnsafe(bytes);
+  // Most streams are far shorter than a block, so the buffer grows as needed.
+  let buffer = Buffer.alloc(0);
   let [filled, wanted] = [0, firstBytes];
   for await (const piece of pieces) {
     for (let at = 0; at < piece.length; ) {
@@ -22,6 +23,11 @@ export async function* inBlocks(
         [filled, wanted] = [0, bytes];
       }
       const taken = piece.subarray(at, at + wanted - filled);
+      if (filled + taken.length > buffer.length) {
+        const larger = Buffer.allocUnsafe(Math.min(bytes, 4 * (filled + taken.length)));
+        buffer.copy(larger, 0, 0, filled);
+        buffer = larger;
+      }
       buffer.set(taken, filled);
       filled += taken.length;
       at += taken.length;
