@@ -113,6 +113,18 @@ describe("continuous backup", () => {
     ]);
   });
 
+  it("reports a gap that it finds after a takeover", async () => {
+    const store = await withPieces(1);
+    store.put();
+    store.purge();
+    store.start();
+    await store.backUp();
+    expect([store.scheduler.counters.seriesBroken, await spansOf(store)]).toEqual([
+      1,
+      ["1-2", "3-3"],
+    ]);
+  });
+
   it("does not continue a series of another history with the same cluster id", async () => {
     const store = await withPieces(2);
     const { target, clusterId } = store;
@@ -140,6 +152,14 @@ describe("continuous backup", () => {
     await store.scheduler.close(60_000);
     await store.scheduler.finish();
     expect([store.target.revisions, (await store.load()).revision]).toEqual([[1], 4]);
+  });
+
+  it("does not know the lag while it cannot replace a backup that the target has lost", async () => {
+    const store = await withPieces(1);
+    store.target.files.delete(store.target.objects("backup")[0]!.name);
+    store.target.fault = "write";
+    await store.after(hour);
+    expect(store.scheduler.report()).not.toHaveProperty("lagMs");
   });
 
   it("merges small pieces, so that a restore needs few requests", async () => {

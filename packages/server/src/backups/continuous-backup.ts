@@ -108,7 +108,7 @@ export class ContinuousBackup {
         : undefined;
       const newer = chain.pieces.filter(({ from }) => from.index >= position.index);
       if (listed !== undefined) chain.pieces = [...listed, ...newer];
-      else this.#lose(`${target.describe("")} has lost a backup or piece`);
+      else this.#distrust(`${target.describe("")} has lost a backup or piece`);
     }
     if (this.#chain === undefined) await this.#findChain(target, store);
   }
@@ -132,7 +132,10 @@ export class ContinuousBackup {
         logger.warn(`taking a new backup, because ${error.message}`);
       }
     }
+    const isFirstListing = this.#neededFrom === 0;
     this.#neededFrom = undefined;
+    if (isFirstListing && tried.size > 0)
+      this.#broken(`${target.describe("")} has no series that this node can continue`);
   }
 
   /** Call before a full backup is taken, and pass the result to `follow`. */
@@ -201,7 +204,7 @@ export class ContinuousBackup {
     } catch (error) {
       if (!isEngineError(error, "DATA_CORRUPTION")) throw error;
       this.#damaged = chain.start.series;
-      this.#lose(error.message);
+      this.#distrust(error.message);
       return [];
     }
     const [body, { from, level }, last] = [Buffer.concat(bodies), run[0]!, run.at(-1)!];
@@ -244,10 +247,20 @@ export class ContinuousBackup {
     this.#setup.times.forgetBefore(index);
   }
 
+  /** Like `#lose`, if the target no longer has what was uploaded. */
+  #distrust(reason: string): void {
+    this.#saved = undefined;
+    this.#lose(reason);
+  }
+
   #lose(reason: string): void {
     if (this.#chain === undefined) return;
     this.#chain = undefined;
     this.#neededFrom = undefined;
+    this.#broken(reason);
+  }
+
+  #broken(reason: string): void {
     this.#setup.counters.seriesBroken++;
     this.#setup.logger.warn(`continuous backup starts over, because ${reason}`);
   }
