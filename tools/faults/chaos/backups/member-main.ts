@@ -1,0 +1,58 @@
+// Runs an engine under load, and prints a `Report` per line. It reads commands from its input.
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { pathToFileURL } from "node:url";
+import type * as Simulator from "@d-engine/simulator";
+import type * as Engines from "d-engine";
+import { eachLine } from "../lines.js";
+import { machineMs } from "../ownership/engine-process.js";
+import { load, root } from "./checkout.js";
+import type { Report } from "./history.js";
+import type { MemberSetup } from "./member-process.js";
+import { retried } from "./until.js";
+import { Workload } from "./workload.js";
+
+const { config, workload: wanted } = JSON.parse(process.argv[2]!) as MemberSetup;
+const { SharedEngine } = load("d-engine") as typeof Engines;
+// Loading the whole simulator would add half to the time that a start takes.
+const prngUrl = pathToFileURL(join(root, "packages/simulator/dist/prng.js"));
+const { Prng } = (await import(prngUrl.href)) as Pick<typeof Simulator, "Prng">;
+const report = (line: Report) => console.log(JSON.stringify(line));
+
+async function sample(engine: Engines.SharedEngine, client: Engines.EngineClient): Promise<void> {
+  if (!engine.host?.isSelf) return;
+  const askedMs = machineMs();
+  const { role, term, backups, peers } = await engine.admin.status();
+  const receivedMs = machineMs();
+  if (role !== "leader") return;
+  if (peers.length > 0) {
+    // A leader that has been replaced without noticing cannot know of its successor's writes.
+    await client.get("token", { consistency: "linearizable" });
+    if ((await engine.admin.status()).term !== term) return;
+  }
+  report({ kind: "sample", term, lagMs: backups?.lagMs, askedMs, receivedMs });
+}
+
+async function main(): Promise<void> {
+  const engine = await retried("the engine to start", () => SharedEngine.start(config));
+  void engine.closed.then((error) => {
+    if (error !== undefined) throw error;
+  });
+  const client = engine.client();
+  const workload =
+    wanted && new Workload(client, new Prng(wanted.seed), wanted.valueBytesMax, report);
+  void workload?.run().then(() => report({ kind: "idle" }));
+  eachLine(process.stdin, async (command) => {
+    if (command === "hurry") return workload?.hurry();
+    if (command === "idle") return workload?.stop();
+    await engine.close();
+    // The callback runs after earlier warnings have been written.
+    process.stderr.write("closed\n", () => process.exit(0));
+  });
+  // The input ends when the parent dies.
+  process.stdin.on("end", () => process.exit(1));
+  report({ kind: "started" });
+  for (; ; await sleep(50)) await sample(engine, client).catch(() => undefined);
+}
+
+await main();

@@ -1,0 +1,55 @@
+import { randomInt } from "node:crypto";
+import { appendFileSync, mkdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { Prng } from "@d-engine/simulator";
+import type * as Clients from "d-engine/client";
+import { freePorts } from "../network/ports.js";
+import { load } from "./checkout.js";
+import { Fleet } from "./fleet.js";
+import { inflictFaults } from "./inflict-faults.js";
+import { judgeRound, type Verdict } from "./judge-round.js";
+import { Minio } from "./minio.js";
+import { Oracle } from "./oracle.js";
+import { drawPlan, type Plan, type PlanOptions } from "./plan.js";
+import { Restorer } from "./restorer.js";
+import { retried } from "./until.js";
+
+/** Runs one round in `folder`, where it leaves the bucket, a log and the history. */
+export async function runRound(options: PlanOptions, folder: string): Promise<Verdict> {
+  mkdirSync(folder, { recursive: true });
+  try {
+    return await play(drawPlan(options), folder);
+  } catch (error) {
+    return { summary: "the round did not finish", failures: [String(error)] };
+  }
+}
+
+async function play(plan: Plan, folder: string): Promise<Verdict> {
+  const { connect, connectAdmin } = load("d-engine/client") as typeof Clients;
+  const log = (message: string) =>
+    appendFileSync(join(folder, "log.txt"), `${new Date().toISOString()} ${message}\n`);
+  log(JSON.stringify(plan));
+  const nodes = plan.layout === "cluster" ? 3 : 1;
+  // Ports do not follow the seed, so that two runs of one seed can share a machine.
+  const ports = await freePorts(3 + 2 * nodes, new Prng(randomInt(2 ** 31)));
+  const nextAddress = () => `127.0.0.1:${ports.pop()}`;
+  const addresses = Array.from({ length: nodes }, nextAddress);
+  const adminAddresses = Array.from({ length: nodes }, nextAddress);
+
+  await using minio = new Minio(folder, ports.pop()!, ports.pop()!);
+  await minio.start();
+  const { proxy, endpoint } = minio;
+  const { backupKey } = plan.settings;
+  const restorer = new Restorer({ folder, endpoint, address: nextAddress(), backupKey });
+  const setup = { plan, folder, endpoint: proxy.endpoint, addresses, adminAddresses };
+  await using fleet = new Fleet(setup);
+  await fleet.startAll("loaded");
+  await using client = await retried("a connection", () => connect(addresses));
+  await using admin = connectAdmin(addresses);
+  const stage = { plan, fleet, proxy, client, admin, oracle: new Oracle(client), restorer, log };
+  try {
+    return await judgeRound(stage, await inflictFaults(stage));
+  } finally {
+    writeFileSync(join(folder, "history.json"), JSON.stringify(fleet.history));
+  }
+}
