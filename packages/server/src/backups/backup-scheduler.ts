@@ -129,15 +129,19 @@ export class BackupScheduler {
   async finish(): Promise<void> {
     const tenure = this.#tenure;
     const isOrderly = this.#state === "closing";
-    this.#state = "closed";
-    if (tenure === undefined) return;
-    if (isOrderly && !this.#hasGivenUp && tenure.continuous?.pending !== undefined) {
+    if (isOrderly && !this.#hasGivenUp && tenure?.continuous?.pending !== undefined) {
       await this.#within(tenure.uploads?.flight.run(), lastUploadMsMax);
     }
-    this.#warnIfBehind(tenure);
-    tenure.end();
-    const running = [tenure.upkeep.pending, tenure.uploads?.flight.pending];
+    if (tenure !== undefined) this.#warnIfBehind(tenure);
+    this.abort();
+    const running = [tenure?.upkeep.pending, tenure?.uploads?.flight.pending];
     await this.#within(Promise.all(running), abortMsMax);
+  }
+
+  /** Aborts what is running, and starts no more. */
+  abort(): void {
+    this.#state = "closed";
+    this.#tenure?.end();
   }
 
   #leading(): BackupTenure | undefined {

@@ -56,6 +56,8 @@ export class ContinuousBackup {
   #neededFrom: number | undefined = 0;
   /** A series in which this process has found a damaged piece. */
   #damaged: string | undefined;
+  /** Whether the target has ever lost an object. It may then lack writes of any age. */
+  #hasLostData = false;
 
   constructor(setup: ContinuousBackupSetup) {
     this.#setup = setup;
@@ -90,6 +92,7 @@ export class ContinuousBackup {
     const { clock } = this.#setup;
     const { pending } = this;
     if (pending === undefined) return 0;
+    if (this.#saved === undefined && this.#hasLostData) return undefined;
     if (pending.sinceMs !== undefined) return Math.ceil(clock.nowMs() - pending.sinceMs);
     const lagMs = this.#saved && Math.ceil(clock.wallMs() - this.#saved.atMs);
     return lagMs !== undefined && lagMs > 0 ? lagMs : undefined;
@@ -250,6 +253,7 @@ export class ContinuousBackup {
   /** Like `#lose`, if the target no longer has what was uploaded. */
   #distrust(reason: string): void {
     this.#saved = undefined;
+    this.#hasLostData = true;
     this.#lose(reason);
   }
 
