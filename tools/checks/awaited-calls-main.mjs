@@ -117,6 +117,7 @@ const ofAdmin = {
   replaceMember: (a) => a.replaceMember(9, timeout),
   transferLeadership: (a) => a.transferLeadership(2, timeout),
   verify: (a) => a.verify(timeout),
+  backUp: (a) => a.backUp(timeout),
   close,
 };
 

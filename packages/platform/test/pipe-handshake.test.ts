@@ -92,9 +92,10 @@ describe("the handshake on a pipe", () => {
     const setTimer = vi.spyOn(realTime, "setTimeout");
     onTestFinished(() => setTimer.mockRestore());
     const [socket] = await greet(path);
-    const [onTimeout, delayMs] = setTimer.mock.calls[0]!;
-    expect(delayMs).toBe(HANDSHAKE_MS_MAX);
-    onTimeout();
+    // Code from earlier test files in this worker may set timers too.
+    const timers = setTimer.mock.calls.filter(([, delayMs]) => delayMs === HANDSHAKE_MS_MAX);
+    expect(timers).not.toEqual([]);
+    for (const [onTimeout] of timers) onTimeout();
     await closeOf(socket);
   });
 

@@ -16,6 +16,7 @@ const calls: Readonly<Record<string, () => Promise<unknown>>> = {
   promoteMember: () => admin.promoteMember([4], wrong),
   transferLeadership: () => admin.transferLeadership(4, wrong),
   verify: () => admin.verify(wrong),
+  backUp: () => admin.backUp(wrong),
   saveSnapshot: () => admin.saveSnapshot(wrong),
   downloadSnapshot: () => admin.downloadSnapshot(wrong)[Symbol.asyncIterator]().next(),
   describe: () => auth.describe(wrong),
