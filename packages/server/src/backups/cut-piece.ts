@@ -10,6 +10,8 @@ import type { WriteMark } from "./write-times.js";
 export const PIECE_BYTES_MAX = 4 * 2 ** 20;
 /** Decoding this much blocks the event loop for about a millisecond. */
 const sliceBytesMax = 256 * 1024;
+/** Room for the entry that fills a piece, so that the piece need not be copied. */
+const slackBytes = 16 * 1024;
 
 export interface CutPiece {
   readonly body: Uint8Array;
@@ -23,12 +25,15 @@ export interface CutPiece {
  * Resolves to `undefined` if the log no longer has these entries.
  */
 export async function cutPiece(
-  node: Pick<BackedUpNode, "readLog">,
+  node: Pick<BackedUpNode, "readLog" | "logBytesAfter">,
   after: number,
   marks: readonly WriteMark[],
   signal: AbortSignal,
 ): Promise<CutPiece | undefined> {
-  const writer = new PieceWriter(after);
+  const writer = new PieceWriter(
+    after,
+    Math.min(node.logBytesAfter(after), PIECE_BYTES_MAX) + slackBytes,
+  );
   const end = marks.at(-1)!.index + 1;
   let next = 0;
   for (let from = after + 1; ; ) {

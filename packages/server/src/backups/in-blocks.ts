@@ -4,6 +4,9 @@ export interface Block {
   readonly isLast: boolean;
 }
 
+/** A stream that is longer than this gets a buffer for a whole block. */
+const shortBytes = 128 * 1024;
+
 /**
  * Regroups a stream into blocks of `bytes`, of which the first has `firstBytes`, which must not be
  * more. The last block may be shorter, and is empty only if the stream is.
@@ -24,7 +27,10 @@ export async function* inBlocks(
       }
       const taken = piece.subarray(at, at + wanted - filled);
       if (filled + taken.length > buffer.length) {
-        const larger = Buffer.allocUnsafe(Math.min(bytes, 4 * (filled + taken.length)));
+        const needed = filled + taken.length;
+        const larger = Buffer.allocUnsafe(
+          needed > shortBytes ? bytes : Math.min(bytes, 4 * needed),
+        );
         buffer.copy(larger, 0, 0, filled);
         buffer = larger;
       }

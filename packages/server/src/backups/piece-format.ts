@@ -48,14 +48,15 @@ export interface CommandGroup {
  * last copy of each. They only set a deadline from the highest timestamp, so the state is the same.
  */
 export class PieceWriter {
-  readonly #writer = new Writer();
+  readonly #writer: Writer;
   #index: number;
   /** The current run, by command without its timestamp, in log order. */
   readonly #renewals = new Map<string, LoggedCommand>();
   #stampMs = 0;
 
-  /** The piece begins after the entry `index`. */
-  constructor(index: number) {
+  /** The piece begins after the entry `index`, and probably fits in `expectedBytes`. */
+  constructor(index: number, expectedBytes: number) {
+    this.#writer = new Writer(Buffer.allocUnsafeSlow(expectedBytes));
     this.#index = index;
   }
 

@@ -1,4 +1,4 @@
-import { createHash, getFips } from "node:crypto";
+import { createHash, getFips, webcrypto } from "node:crypto";
 import { EngineError, realTime } from "@d-engine/core";
 import { BACKUP_NAME_START } from "../backup-name.js";
 import type { BackupTarget, TargetEntry } from "../backup-target.js";
@@ -184,14 +184,21 @@ const hashSliceBytes = 256 * 1024;
 
 /** S3 checks both digests. Buckets with Object Lock require the MD5, which FIPS mode lacks. */
 async function digestsOf(body: Uint8Array): Promise<Record<string, string>> {
-  const [sha256, md5] = [createHash("sha256"), getFips() ? undefined : createHash("md5")];
+  // Web Crypto hashes in the thread pool, but has no MD5.
+  const [sha256, md5] = await Promise.all([
+    webcrypto.subtle.digest("SHA-256", body),
+    getFips() ? undefined : md5Of(body),
+  ]);
+  const digests = { ...binary, "X-Amz-Content-Sha256": Buffer.from(sha256).toString("hex") };
+  return md5 === undefined ? digests : { ...digests, "content-md5": md5 };
+}
+
+async function md5Of(body: Uint8Array): Promise<string> {
+  const md5 = createHash("md5");
   for (let at = 0; at < body.length; at += hashSliceBytes) {
-    const slice = body.subarray(at, at + hashSliceBytes);
-    sha256.update(slice);
-    md5?.update(slice);
-    // A whole part would block the event loop for tens of milliseconds.
+    md5.update(body.subarray(at, at + hashSliceBytes));
+    // A whole part would block the event loop for ten milliseconds.
     await new Promise<void>((resolve) => realTime.setImmediate(resolve));
   }
-  const digests = { ...binary, "X-Amz-Content-Sha256": sha256.digest("hex") };
-  return md5 === undefined ? digests : { ...digests, "content-md5": md5.digest("base64") };
+  return md5.digest("base64");
 }

@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { sealedBackup } from "@d-engine/client/internal";
-import { appendStamp, encodeKvWrite, Slab, type WriteCommand } from "@d-engine/codec";
+import { appendStamp, encodeKvWrite, Slab } from "@d-engine/codec";
 import { type Entry, type LogIndex, nodeId, type StoreOrigin, type Term } from "@d-engine/core";
 import { KvBackupTransform, KvStateMachine } from "@d-engine/kv";
 import { nodeClock } from "@d-engine/storage";
@@ -65,7 +65,7 @@ export class BackedUpStore {
   }
 
   /** Applies a command with a timestamp, as the leader would. */
-  apply(command: WriteCommand): void {
+  apply(command: Parameters<typeof encodeKvWrite>[1]): void {
     const slab = new Slab();
     const stamped = appendStamp(slab, encodeKvWrite(slab, command), this.target.nowMs);
     this.#append({ kind: "command", command: stamped });
