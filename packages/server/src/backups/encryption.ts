@@ -68,7 +68,7 @@ export function decrypted(
 ): AsyncGenerator<Uint8Array> {
   return byStart(pieces, async function* (start, all) {
     const headBytes = start.toString("latin1") === oldMagic ? checkEnd : nameEnd;
-    const blocks = inBlocks(all, plainBytes + tagBytes, headBytes + hashBytes);
+    const blocks = inBlocks(all, plainBytes + tagBytes, { firstBytes: headBytes + hashBytes });
     let cipherKey: Buffer | undefined;
     let index = 0;
     for await (const { block, isLast } of blocks) {

@@ -4,20 +4,17 @@ export interface Block {
   readonly isLast: boolean;
 }
 
-/** A stream that is longer than this gets a buffer for a whole block. */
-const shortBytes = 128 * 1024;
-
 /**
  * Regroups a stream into blocks of `bytes`, of which the first has `firstBytes`, which must not be
- * more. The last block may be shorter, and is empty only if the stream is.
+ * more. The last block may be shorter, and is empty only if the stream is. The buffer is no larger
+ * than `expectedBytes` until it must be, since large buffers bring the next garbage collection nearer.
  */
 export async function* inBlocks(
   pieces: AsyncIterable<Uint8Array>,
   bytes: number,
-  firstBytes = bytes,
+  { firstBytes = bytes, expectedBytes = bytes } = {},
 ): AsyncGenerator<Block> {
-  // Most streams are far shorter than a block, so the buffer grows as needed.
-  let buffer = Buffer.alloc(0);
+  let buffer = Buffer.allocUnsafe(Math.min(bytes, expectedBytes));
   let [filled, wanted] = [0, firstBytes];
   for await (const piece of pieces) {
     for (let at = 0; at < piece.length; ) {
@@ -26,14 +23,7 @@ export async function* inBlocks(
         [filled, wanted] = [0, bytes];
       }
       const taken = piece.subarray(at, at + wanted - filled);
-      if (filled + taken.length > buffer.length) {
-        const needed = filled + taken.length;
-        const larger = Buffer.allocUnsafe(
-          needed > shortBytes ? bytes : Math.min(bytes, 4 * needed),
-        );
-        buffer.copy(larger, 0, 0, filled);
-        buffer = larger;
-      }
+      if (filled + taken.length > buffer.length) buffer = Buffer.concat([buffer], bytes);
       buffer.set(taken, filled);
       filled += taken.length;
       at += taken.length;

@@ -57,10 +57,12 @@ export class S3Target implements BackupTarget {
   async write(name: string, pieces: AsyncIterable<Uint8Array>, bytes: number): Promise<void> {
     const key = this.#prefix + name;
     const partBytes = Math.max(partBytesMin, Math.ceil(bytes / partsMax));
+    // Encryption and framing add a little.
+    const expectedBytes = Math.ceil(1.001 * bytes) + 1_024;
     const etags: string[] = [];
     let uploadId: string | undefined;
     try {
-      for await (const { block, isLast } of inBlocks(pieces, partBytes)) {
+      for await (const { block, isLast } of inBlocks(pieces, partBytes, { expectedBytes })) {
         const put = { method: "PUT", key, body: block, headers: await digestsOf(block) } as const;
         if (isLast && uploadId === undefined) {
           await this.#client.call({ ...put, headers: { ...put.headers, ...this.#creation } });
