@@ -120,6 +120,7 @@ function operatorRows({ address }: Targets): readonly MethodRow[] {
     row(operator.status, { public: "exposes only counts, like the metrics" }),
     row(operator.transferLeadership, "root", { targetId: 1 }),
     row(operator.verify, "root"),
+    row(operator.backUp, "root"),
     row(operator.saveSnapshot, "root"),
     row(operator.downloadSnapshot, "root"),
     row(users.authenticate, { public: "needed to log in" }, { user: "root", password: "guess" }),
