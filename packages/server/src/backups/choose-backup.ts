@@ -84,7 +84,7 @@ export function pointText({ atMs, revision }: { atMs: number; revision: number }
 
 /** Returns the last piece that continues `backup` beyond its own state, or else `backup`. */
 export function endOf(store: StoredStore, backup: StoredBackup): StoredBackup | StoredPiece {
-  const last = store.piecesAfter(backup).at(-1);
+  const last = store.lastPieceAfter(backup);
   return last !== undefined && compareProgress(last, backup) > 0 ? last : backup;
 }
 

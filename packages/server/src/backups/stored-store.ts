@@ -33,6 +33,8 @@ export class StoredStore {
   readonly activeAtMs: number;
   readonly #starts: ReadonlyMap<string, Stored<"start">>;
   readonly #piecesFrom: ReadonlyMap<string, readonly StoredPiece[]>;
+  /** The furthest piece that can be reached from each position. */
+  #furthest: Map<string, StoredPiece> | undefined;
 
   constructor(clusterId: string, objects: readonly Stored[]) {
     this.clusterId = clusterId;
@@ -57,11 +59,15 @@ export class StoredStore {
 
   /** Returns the fewest pieces that lead from `backup` as far as the target is whole. */
   piecesAfter(backup: StoredBackup): StoredPiece[] {
+    const [start, last] = [this.startOf(backup), this.lastPieceAfter(backup)];
+    return (start && last && this.piecesBetween(start, last.to)) ?? [];
+  }
+
+  /** Returns the piece at which `piecesAfter` ends. It is cheap enough to ask for every backup. */
+  lastPieceAfter(backup: StoredBackup): StoredPiece | undefined {
     const start = this.startOf(backup);
-    if (start === undefined) return [];
-    const reached = this.#reachedFrom(start);
-    const last = [...reached.values()].sort((a, b) => a.to.index - b.to.index).at(-1);
-    return pathTo(reached, last);
+    this.#furthest ??= furthestPieces(this.pieces);
+    return start && this.#furthest.get(linkOf(start, start.position));
   }
 
   /** Returns the fewest pieces that lead from `start` to `end`, or `undefined` if none do. */
@@ -86,6 +92,16 @@ export class StoredStore {
     }
     return reached;
   }
+}
+
+function furthestPieces(pieces: readonly StoredPiece[]): Map<string, StoredPiece> {
+  const furthest = new Map<string, StoredPiece>();
+  for (const piece of [...pieces].sort((a, b) => b.from.index - a.from.index)) {
+    const link = linkOf(piece, piece.from);
+    const end = furthest.get(linkOf(piece, piece.to)) ?? piece;
+    if (end.to.index > (furthest.get(link)?.to.index ?? 0)) furthest.set(link, end);
+  }
+  return furthest;
 }
 
 function pathTo(
