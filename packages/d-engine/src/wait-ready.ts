@@ -69,7 +69,7 @@ const waitReadyTimeoutMs = 30_000;
 function notReady(timeoutMs: number, reasons: NotReadyReasons | undefined): EngineError {
   const waitsFor =
     reasons?.waitsFor?.() ??
-    'are enough members running? If a majority is lost for good, see "d-engine rescue --help"';
+    'are enough members running? If a majority is permanently lost, see "d-engine rescue --help"';
   const message = reasons?.awaitsVote()
     ? `this node is replacing a lost member and did not become a voter within ${timeoutMs} ms: it is still catching up`
     : `no leader was elected within ${timeoutMs} ms; ${waitsFor}`;

@@ -45,7 +45,7 @@ async function expiringBucket(onExpiry?: () => void) {
     requests.flatMap(({ method, headers }) =>
       method === "PUT" ? headers["x-amz-security-token"] : [],
     );
-  /** Writes a key, and expects that the first backup goes on with the token `new`. */
+  /** Writes a key, and expects that the first backup continues with the token `new`. */
   const expectRenewal = async (engine: Engine): Promise<void> => {
     await engine.client().put("a", "b");
     await expect.poll(() => uploadTokens().slice(0, 2), patiently).toEqual(["old", "new"]);

@@ -1,3 +1,3 @@
 /** Ends each message that an operator meets after the loss of a majority. */
 export const RESCUE_ADVICE =
-  'if a majority of the data directories is lost for good, see "d-engine rescue --help"';
+  'if a majority of the data directories is permanently lost, see "d-engine rescue --help"';

@@ -7,7 +7,7 @@ import type { BackupScheduler } from "./backup-scheduler.js";
 /** How much log a store with a smaller snapshot keeps for a target that is out of reach. */
 const holdBytes = 256 * 2 ** 20;
 
-/** What the tap needs of a node that has started. */
+/** The parts of a started node that the tap uses. */
 export interface TappedNode {
   readonly backups: BackupScheduler;
   snapshotBytes(): number;

@@ -50,7 +50,7 @@ const seriesTriedMax = 3;
 export class ContinuousBackup {
   readonly #setup: ContinuousBackupSetup;
   #chain: Chain | undefined;
-  /** What the target is known to have, even if the series cannot be continued. */
+  /** The state that the target is known to have, even if the series cannot be continued. */
   #saved: (AppliedState & { readonly atMs: number }) | undefined;
   /** The entry from which on the log is needed while there is no chain. */
   #neededFrom: number | undefined = 0;
@@ -63,7 +63,7 @@ export class ContinuousBackup {
     this.#setup = setup;
   }
 
-  /** The backup that new pieces continue. If there is none, a full backup is needed. */
+  /** The backup that new pieces continue. Without one, a full backup is needed. */
   get base(): StoredBackup | undefined {
     return this.#chain?.base;
   }

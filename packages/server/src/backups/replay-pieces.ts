@@ -30,7 +30,7 @@ export interface Replayed {
   store: StoredStore;
 }
 
-/** Each of them takes up to a few mebibytes. */
+/** A download holds one piece in memory. */
 const downloadsMax = 8;
 /** A running store merges and deletes pieces while they are read. */
 const listingsMax = 10;

@@ -8,7 +8,7 @@ const EXAMPLES = `
 Example:
   d-engine rescue --data-dir ./data
 
-Use this only if a majority of the data directories is lost for good. Stop all members, and run it on one
+Use this only if a majority of the data directories is permanently lost. Stop all members, and run it on one
 survivor. It becomes a new cluster of one, with every write in its log, and the others then join with
 empty directories. Of several survivors, take the one whose last entry has the highest term, and then the
 highest number; "d-engine repair" shows both. The old files move to damaged-TIME in the data directory.`;
