@@ -32,14 +32,13 @@ type Rescued = Extract<Rescue, { kind: "rescued" }>;
 
 /** Describes what a rescue has done, one fact per line. */
 export function rescueLines(dataDir: string, done: Rescued): readonly string[] {
-  const { identity, last, unconfirmedEntries, droppedKeys, formerMembers, keptIn } = done;
+  const { identity, last, unconfirmedEntries, formerMembers, keptIn } = done;
   const lines = [
     `${dataDir} is node ${identity.nodeId}, the only member of the new cluster ${identity.clusterId}`,
     `it has all entries up to ${last.index} of term ${last.term}` +
       (unconfirmedEntries > 0 ? `, ${unconfirmedEntries} of them not known to be committed` : ""),
+    `the old files are in ${dataDir}/${keptIn}`,
   ];
-  if (droppedKeys > 0) lines.push(`keys dropped because they have a lease: ${droppedKeys}`);
-  lines.push(`the old files are in ${dataDir}/${keptIn}`);
   if (formerMembers.length > 0) {
     const ids = formerMembers.join(", ");
     lines.push(`never start node ${ids} on an old directory: the old cluster could run on`);

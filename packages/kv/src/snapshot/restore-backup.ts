@@ -1,5 +1,5 @@
 import { EngineError, type SnapshotRecord } from "@d-engine/core";
-import { type Lease, OWN_LEASE_IDS_FROM } from "../leases/lease.js";
+import { type Lease, visibleLease } from "../leases/lease.js";
 import { encodeLease } from "../leases/lease-codec.js";
 import type { LeasePart } from "../leases/lease-snapshot-reader.js";
 import { KV_NAMESPACE } from "./namespaces.js";
@@ -25,6 +25,11 @@ export interface KvBackupTransformOptions {
    * @defaultValue adds `RESTORED_REVISION_GAP`
    */
   readonly raise?: ((revision: number) => number) | undefined;
+  /**
+   * Keeps granted leases, their keys and sessions too, for a state that was current a moment ago.
+   * @defaultValue false
+   */
+  readonly keepsLeases?: boolean | undefined;
 }
 
 /**
@@ -39,12 +44,15 @@ export class KvBackupTransform {
   readonly #reader = new KvSnapshotReader();
   readonly #createdAtMs: number;
   readonly #raise: (revision: number) => number;
+  readonly #keepsLeases: boolean;
   /** The backup's newest timestamp, in cluster time. */
   #stampMs = 0;
   #keys = 0;
   #droppedKeys = 0;
 
-  constructor({ createdAtMs = 0, raise = addGap }: KvBackupTransformOptions = {}) {
+  constructor(options: KvBackupTransformOptions = {}) {
+    const { createdAtMs = 0, raise = addGap, keepsLeases = false } = options;
+    this.#keepsLeases = keepsLeases;
     this.#createdAtMs = createdAtMs;
     this.#raise = raise;
   }
@@ -74,7 +82,7 @@ export class KvBackupTransform {
     if (part.kind === "auth") return record;
     if (part.kind === "leases") return this.#leaseRecord(part.part, record);
     if (part.kind !== "record") return undefined;
-    if (part.record.lease !== 0 && part.record.lease < OWN_LEASE_IDS_FROM) {
+    if (visibleLease(part.record.lease) !== 0 && !this.#keepsLeases) {
       this.#droppedKeys++;
       return undefined;
     }
@@ -96,11 +104,13 @@ export class KvBackupTransform {
 
   /** Keeps the implicit leases, and the clock and counter that their deadlines and IDs rely on. */
   #leaseRecord(part: LeasePart, record: SnapshotRecord): SnapshotRecord | undefined {
-    if (part.kind === "leaseState" && part.ended === undefined) {
+    if (part.kind === "leaseState") {
+      // Only the history refers to an ended lease.
+      if (part.ended !== undefined) return undefined;
       this.#stampMs = part.clock.nowMs;
       return record;
     }
-    if (part.kind !== "lease" || !part.lease.own) return undefined;
+    if (part.kind !== "lease" || !part.lease.own) return this.#keepsLeases ? record : undefined;
     if (part.lease.wallClock || this.#createdAtMs === 0) return record;
     return { key: record.key, value: this.#onWallClock(part.lease) };
   }

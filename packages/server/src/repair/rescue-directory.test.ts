@@ -1,6 +1,6 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { encodePut, Slab } from "@d-engine/codec";
+import { appendStamp, encodeKvWrite, encodePut, Slab } from "@d-engine/codec";
 import { type LogIndex, nodeId, type Payload } from "@d-engine/core";
 import { RESTORED_REVISION_GAP } from "@d-engine/kv";
 import { entryOf, hardStateOf, LogSession, testIdentity } from "@d-engine/storage/testing";
@@ -73,6 +73,22 @@ describe("rescueDirectory", () => {
       },
       [...puts, removal(2)],
     ));
+
+  it("keeps leases, sessions and their keys", () => {
+    const slab = new Slab();
+    const [key, value] = [Buffer.from("held"), Buffer.from("")];
+    const commands = [
+      encodeKvWrite(slab, { kind: "leaseGrant", id: 7, ttlMs: 3_600_000, session: true }),
+      encodeKvWrite(slab, { kind: "put", key, value, ttlMs: 0, lease: 7 }),
+    ];
+    return withSurvivor(
+      async (dataDir) => {
+        await rescueDirectory(dataDir);
+        expect((await started(dataDir)).keys).toEqual(["held"]);
+      },
+      commands.map((command) => ({ kind: "command", command: appendStamp(slab, command, 1) })),
+    );
+  });
 
   it("refuses a member without entries", () =>
     withSurvivor(async (dataDir) => {

@@ -23,7 +23,6 @@ export type Rescue =
       readonly last: LogId;
       /** The number of included entries that the node did not know to be committed. */
       readonly unconfirmedEntries: number;
-      readonly droppedKeys: number;
       /** The ids of the other members of the old cluster. */
       readonly formerMembers: readonly number[];
       /** The subdirectory of the data directory that holds the old files. */
@@ -101,19 +100,15 @@ async function replace(
   const last = state.meta.lastIncluded;
   const unconfirmedEntries = last.index - (repair.stateToLoad?.committed ?? 0);
   const formerMembers = [...new Set(known.map(({ id }) => id))].filter((id) => id !== nodeId);
-  let droppedKeys = 0;
   const keptIn = await repair.replace(async (prepared) => {
-    const { segmentBytes } = repair;
-    droppedKeys = await makeRestored(prepared, identity, () => snapshotPieces(state), {
-      segmentBytes,
-    });
+    const options = { segmentBytes: repair.segmentBytes, keepsLeases: true };
+    await makeRestored(prepared, identity, () => snapshotPieces(state), options);
   });
   return {
     kind: "rescued",
     identity,
     last,
     unconfirmedEntries,
-    droppedKeys,
     formerMembers,
     keptIn,
   };

@@ -12,7 +12,7 @@ import {
   type StoreOrigin,
   type Term,
 } from "@d-engine/core";
-import { KvBackupTransform } from "@d-engine/kv";
+import { KvBackupTransform, type KvBackupTransformOptions } from "@d-engine/kv";
 import { levelRecords, RESTORED_CLUSTER_LEVEL } from "@d-engine/node/internal";
 import {
   type FileStorageTuning,
@@ -141,22 +141,28 @@ export async function makeRestored(
   dataDir: string,
   identity: NodeIdentity,
   pieces: () => AsyncIterable<Uint8Array>,
-  tuning: FileStorageTuning = {},
+  options: RestoreTuning = {},
 ): Promise<number> {
-  return (await restoreInto(dataDir, identity, pieces, tuning)).droppedKeys;
+  return (await restoreInto(dataDir, identity, pieces, options)).droppedKeys;
 }
+
+type RestoreTuning = FileStorageTuning & Pick<KvBackupTransformOptions, "keepsLeases">;
 
 /** Implements `makeRestored`, and also returns the identity that it stored. */
 async function restoreInto(
   dataDir: string,
   given: NodeIdentity,
   pieces: () => AsyncIterable<Uint8Array>,
-  tuning: FileStorageTuning = {},
+  { keepsLeases, ...tuning }: RestoreTuning = {},
 ): Promise<{ identity: NodeIdentity; droppedKeys: number }> {
   const { meta, revision } = await readSnapshotHead(pieces());
   const { members } = given.bootstrap;
   const { identity, revision: raised, system } = restoredStart(given, revision);
-  const transform = new KvBackupTransform({ createdAtMs: meta.createdAtMs, raise: () => raised });
+  const transform = new KvBackupTransform({
+    createdAtMs: meta.createdAtMs,
+    raise: () => raised,
+    keepsLeases,
+  });
   const snapshot = restoredPieces(pieces(), { members, system, transformOf: () => transform });
   await makeFilled(dataDir, identity, meta.lastIncluded, snapshot, tuning);
   return { identity, droppedKeys: transform.droppedKeys };
