@@ -130,7 +130,7 @@ export const backupMutations: readonly Mutation[] = [
     file: `${backups}/piece-format.ts`,
     find: "const key = keyToString(command.subarray(0, -stampBytes));",
     replace: 'const key = "";',
-    tests: [`${backups}/backup-model.test.ts`],
+    tests: [`${backups}/continuous-backup.test.ts`],
   },
   {
     name: "backup-of-the-close-left-behind",

@@ -37,9 +37,11 @@ describe("continuous backup", () => {
 
   it("uploads nothing for renewals, and only the last of them with the next write", async () => {
     const store = await withPieces(0);
-    store.apply({ kind: "leaseGrant", id: 7, ttlMs: 10_000, session: false });
+    for (const id of [7, 8]) store.apply({ kind: "leaseGrant", id, ttlMs: 10_000, session: false });
     for (let count = 0; count < 200; count++) {
-      store.apply(count % 3 === 0 ? { kind: "time" } : { kind: "leaseKeepAlive", id: 7 });
+      store.apply(
+        count % 3 === 0 ? { kind: "time" } : { kind: "leaseKeepAlive", id: 6 + (count % 3) },
+      );
       expect(await store.after(3_000)).toBe("");
     }
     store.put("held", "", 7);
