@@ -2,6 +2,7 @@
  * Checks passwords against the bcrypt hashes of users that were restored from etcd. d-engine never
  * creates such a hash: a new password gets scrypt.
  */
+import { compare } from "bcryptjs";
 
 /** `$2a$COST$`, then 16 bytes of salt and 23 of hash in bcrypt's base64. */
 const syntax = /^\$2[aby]\$(\d\d)\$[./A-Za-z\d]{53}$/;
@@ -17,6 +18,5 @@ export function isUsableBcrypt(stored: Uint8Array): boolean {
 
 /** Blocks the event loop for up to 100 ms at a time. `stored` must be usable. */
 export async function bcryptMatches(password: string, stored: Uint8Array): Promise<boolean> {
-  const { compare } = await import("bcryptjs");
   return await compare(password, Buffer.from(stored).toString("latin1"));
 }
