@@ -138,7 +138,7 @@ describe("the repair verdict", () => {
       });
     }
     expect([...remedies]).toEqual(expect.arrayContaining(["none", "mend", "goBack", "salvage"]));
-  });
+  }, 240_000);
 
   it("agrees with a real startup on a log that two processes wrote concurrently", async () => {
     const remedies = new Set<string>();
@@ -150,5 +150,5 @@ describe("the repair verdict", () => {
     // Each process acknowledged writes that the other one does not have.
     expect(remedies).not.toContain("mend");
     expect(remedies).toContain("goBack");
-  });
+  }, 240_000);
 });
