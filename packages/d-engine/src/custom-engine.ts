@@ -72,7 +72,7 @@ export class CustomEngine<Result> extends EngineHandle<Result> {
       signal,
     });
     const engine = new CustomEngine(driver);
-    await engine.elected(resolved.raft.electionTimeoutMs);
+    await engine.elected(signal);
     return engine;
   }
 

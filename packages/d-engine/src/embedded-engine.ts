@@ -224,7 +224,7 @@ export class EmbeddedEngine extends EngineHandle<WriteOutcome> implements Engine
               snapshotBytesPerSecond,
             );
       const engine = new EmbeddedEngine(started, { server, adminServer }, settings, limits);
-      if (started.node.isOnlyMember) await engine.elected(settings.raft.electionTimeoutMs);
+      if (started.node.isOnlyMember) await engine.elected(signal);
       if (dataDir === undefined) return engine;
       engine.#localPort = await openLocalPort(dataDir, started, requestTimeoutMs, engine.control);
       return engine;

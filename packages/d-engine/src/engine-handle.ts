@@ -11,6 +11,8 @@ import {
 import { keepWhileAwaited } from "./awaited-nodes.js";
 import { type WaitReadyOptions, waitReady } from "./wait-ready.js";
 
+const slowElectionMsMax = 30_000;
+
 /** The API that all running engines share, regardless of their state machine. */
 export abstract class EngineHandle<Result> implements AsyncDisposable {
   readonly #driver: Driver<Result>;
@@ -69,15 +71,25 @@ export abstract class EngineHandle<Result> implements AsyncDisposable {
   }
 
   /**
-   * Waits for a sole voter to elect itself, which takes one or two disk writes. Does not throw if
-   * those writes fail (local reads still work) or if the engine stops (`closed` reports why).
+   * Waits for a sole voter to elect itself, which takes one or two disk writes. A slow disk gets up
+   * to 30 s for them. Does not throw if they take longer or the disk is full (local reads still
+   * work), if `signal` aborts, or if the engine stops (`closed` reports why).
    */
-  protected async elected(electionTimeoutMs: number): Promise<void> {
-    await this.waitReady({ timeoutMs: electionTimeoutMs }).catch((error: unknown) => {
-      const isExpected =
-        isEngineError(error, "CLUSTER_UNAVAILABLE") || isEngineError(error, "CLOSED");
-      if (!isExpected) throw error;
-    });
+  protected async elected(signal: AbortSignal | undefined): Promise<void> {
+    const driver = this.#driver;
+    const { electionTimeoutMs: timeoutMs, condition, counters } = driver;
+    for (let waitedMs = 0; waitedMs < slowElectionMsMax; waitedMs += timeoutMs) {
+      const { batchesWritten } = counters;
+      try {
+        await this.waitReady({ timeoutMs });
+        return;
+      } catch (error) {
+        if (isEngineError(error, "CLOSED")) return;
+        if (!isEngineError(error, "CLUSTER_UNAVAILABLE")) throw error;
+      }
+      const isUnderWay = driver.isWriting || counters.batchesWritten > batchesWritten;
+      if (!isUnderWay || !condition.hasRoom || signal?.aborted) return;
+    }
   }
 
   /**

@@ -1,4 +1,4 @@
-import { nodeFileStorage } from "@d-engine/storage";
+import { MemoryStorage, nodeClock, nodeFileStorage } from "@d-engine/storage";
 import { describe, expect, it } from "vitest";
 import { EmbeddedEngine, EngineError, type LogIndex, type StateMachine } from "../src/index.js";
 import { temporaryDirectory } from "./engine-in.js";
@@ -46,5 +46,40 @@ describe("EmbeddedEngine.startCustom", () => {
     await using engine = await start(second);
     await engine.waitReady();
     expect(await engine.read(() => second.total, { consistency: "linearizable" })).toBe(5);
+  });
+});
+
+describe("the start of a single node on a slow disk", () => {
+  const config = { electionTimeoutMs: 100, heartbeatIntervalMs: 20 };
+
+  it("resolves only when the node accepts writes", async () => {
+    let writeMs = 4 * config.electionTimeoutMs;
+    const defer = (persist: () => void) => void nodeClock.setTimer(writeMs, persist);
+    const storage = new MemoryStorage({ ...nodeClock, defer });
+    await using engine = await EmbeddedEngine.startCustom({
+      storage,
+      stateMachine: new Counter(),
+      config,
+    });
+    writeMs = 0;
+    expect(engine.isLeader).toBe(true);
+    expect(await engine.propose(Uint8Array.of(2))).toBe(2);
+  });
+
+  it("stops waiting for the disk when its signal aborts", { timeout: 15_000 }, async () => {
+    const starting = new AbortController();
+    const held: (() => void)[] = [];
+    let defer = (persist: () => void) => {
+      held.push(persist);
+      starting.abort();
+    };
+    await using engine = await EmbeddedEngine.startCustom({
+      storage: new MemoryStorage({ ...nodeClock, defer: (persist) => defer(persist) }),
+      stateMachine: new Counter(),
+      config: { ...config, signal: starting.signal },
+    });
+    defer = (persist) => nodeClock.defer(persist);
+    expect(engine.isLeader).toBe(false);
+    for (const persist of held) persist();
   });
 });
