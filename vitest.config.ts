@@ -91,7 +91,8 @@ export default defineConfig({
           include,
           exclude,
           // Run two files at once in groups that mostly wait on processes, responses and installs.
-          maxWorkers: name === "faults" ? 1 : 2,
+          // Setting up Wine can stall the disk for longer than a call's timeout.
+          maxWorkers: name === "faults" || name === "platforms" ? 1 : 2,
           // Concurrent tests each have their own cluster and mostly wait for elections.
           maxConcurrency: name === "faults" ? 2 : 3,
           sequence: { groupOrder: at + 1 },

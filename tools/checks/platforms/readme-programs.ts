@@ -43,6 +43,9 @@ export async function expectReadmeToWork(
   for (const { code, prints } of examples) {
     writeFileSync(join(project, "example.mjs"), code);
     const example = start("example.mjs");
-    expect([await example.ended, wordsOf(example.output)]).toEqual([0, wordsOf(prints!)]);
+    const exitCode = await example.ended;
+    // Bun prints source lines before an error, which would fill CI's summary of the failure.
+    expect(exitCode, example.output.replace(/^\d+ \|.*\n/gm, "")).toBe(0);
+    expect(wordsOf(example.output)).toEqual(wordsOf(prints!));
   }
 }
