@@ -1,9 +1,9 @@
 import { spawn, spawnSync } from "node:child_process";
-import { once } from "node:events";
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { freeAddresses } from "../systems/free-addresses.js";
+import { killOnExit } from "./kill-on-exit.js";
 
 export interface MinioServer extends AsyncDisposable {
   /** The environment variables with which d-engine reaches the bucket `bench`. */
@@ -24,14 +24,7 @@ export async function startMinio(folder: string): Promise<MinioServer> {
   const env = { ...process.env, ...own, MINIO_BROWSER: "off", MINIO_UPDATE: "off" };
   const args = ["server", "--quiet", "--certs-dir", join(folder, "certs"), "--address", address];
   const child = spawn("minio", [...args, data], { env, stdio: "ignore" });
-  const exited = once(child, "exit");
-  const kill = (): void => void child.kill("SIGKILL");
-  process.once("exit", kill);
-  const stop = async (): Promise<void> => {
-    process.off("exit", kill);
-    kill();
-    await exited;
-  };
+  const stop = killOnExit(child);
   const endpoint = `http://${address}`;
   const isReady = () =>
     fetch(`${endpoint}/minio/health/cluster`).then(

@@ -2,6 +2,7 @@ import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { freeAddresses } from "../systems/free-addresses.js";
+import { killOnExit } from "./kill-on-exit.js";
 
 export interface ValkeyServer extends AsyncDisposable {
   readonly pid: number;
@@ -36,14 +37,7 @@ export async function startValkey(
     stdio: ["ignore", "pipe", "inherit"],
   });
   await once(child, "spawn");
-  const exited = once(child, "exit");
-  const kill = (): void => void child.kill("SIGKILL");
-  process.once("exit", kill);
-  const stop = async (): Promise<void> => {
-    process.off("exit", kill);
-    kill();
-    await exited;
-  };
+  const stop = killOnExit(child);
   let log = "";
   for await (const line of createInterface({ input: child.stdout })) {
     log += `${line}\n`;
