@@ -116,7 +116,7 @@ export class KvBackupTransform {
   }
 
   /**
-   * Cluster time stands still in a backup, so a TTL would not count the backup's age. The newest
+   * Cluster time does not advance in a backup, so a TTL would ignore the backup's age. The newest
    * timestamp is never ahead of the cluster time at `createdAtMs`, so the key does not end early.
    */
   #onWallClock(lease: Lease): Uint8Array {

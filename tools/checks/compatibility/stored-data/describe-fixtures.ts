@@ -48,7 +48,7 @@ export function describeFixtures(version: string): void {
 
 /** The nodes of one fixture, and what was read from them when they were last opened. */
 export class Fixture {
-  /** What the release read. For a backup, `unpack` adds what a restore has kept since 0.4.0. */
+  /** The data that the release read. For a backup, `unpack` adds the keys that 0.4.0 restores too. */
   expected: Expectation;
   /** For a backup, the Unix time in microseconds just before it was restored. */
   restoredMicros: number | undefined;

@@ -48,7 +48,7 @@ export function checkLags({ name, revision, beganMs }: Restored, history: Histor
   ];
 }
 
-/** What a clean stop has promised to leave in the target. */
+/** The writes that a clean stop must leave in the target. */
 export interface CleanStop {
   /** The last revision that the watch had seen when the stop began. */
   readonly revision: number;

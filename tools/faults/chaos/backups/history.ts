@@ -25,7 +25,7 @@ export interface Sample {
 /** One line of a member's output. */
 export type Report = Write | Sample | { readonly kind: "started" | "idle" | "job" };
 
-/** What the processes of a round have reported. */
+/** The reports of all processes in a round. */
 export class History {
   readonly writes: Write[] = [];
   readonly samples: Sample[] = [];
