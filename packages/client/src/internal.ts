@@ -6,7 +6,7 @@ export {
   NO_CLUSTER_SECRET_WARNING,
   noClusterSecretWarning,
 } from "./api/admin/cluster-secret-warning.js";
-export { keyArgument } from "./api/argument-bytes.js";
+export { briefCopy, keyArgument } from "./api/argument-bytes.js";
 export {
   checkOf,
   type FieldChecks,
@@ -30,8 +30,9 @@ export { type ChangeSource, Changes } from "./api/changes.js";
 export { CALL_CHECKS, type ClusterView, READ_CHECKS } from "./api/client-types.js";
 export { afterPrefix, compareBytes, isKeys, spanOf } from "./api/key-selection.js";
 export { AbstractKvClient } from "./api/kv/abstract-kv-client.js";
-export { CLIENT_CALLS } from "./api/kv/client-calls.js";
-export { checkPut, EncodingClient } from "./api/kv/encoding-client.js";
+export type { Backend, MembershipStream, Values } from "./api/kv/backend.js";
+export { BackendClient } from "./api/kv/backend-client.js";
+export { checkPut, EncodingClient, writeOutcome } from "./api/kv/encoding-client.js";
 export { type Enqueued, enqueue } from "./api/kv/enqueue.js";
 export type { KvOutcome, KvWriteOutcome } from "./api/kv/kv-port.js";
 export { isLease, leaseIdOf } from "./api/kv/lease.js";
@@ -49,12 +50,14 @@ export { hasEntries, type TxnParts, txnParts } from "./api/kv/txn-steps.js";
 export { RecipeScope } from "./api/recipe-scope.js";
 export { isFull } from "./api/retry.js";
 export { endsWhileAnswered } from "./api/sessions/ends-while-answered.js";
-export { openSession } from "./api/sessions/open-session.js";
+export { LazySession, notSent } from "./api/sessions/lazy-session.js";
+export { PrimaryClient } from "./api/sessions/primary-client.js";
+export { SingleReader, type StreamOwner } from "./api/single-reader.js";
 export { systemClock } from "./api/system-clock.js";
 export { toBytes, toText } from "./api/to-bytes.js";
 export { restacked, traced, tracedFailure, withCaller } from "./api/traced.js";
 export { strangeCharacter, userPem, userSecret, userText } from "./api/user-text.js";
-export { WATCH_CHECKS } from "./api/watch-types.js";
+export { neverBegan, WATCH_CHECKS } from "./api/watch-types.js";
 export {
   type ResolvedConnectOptions,
   resolveConnectOptions,
@@ -89,6 +92,7 @@ export {
 export { AdminCaller } from "./remote/admin/admin-caller.js";
 export { additionOf, checkedId, promotionOf, removalOf } from "./remote/admin/admin-messages.js";
 export { sealedBackup } from "./remote/admin/backup.js";
+export { connectPeerAdmin } from "./remote/admin/remote-admin.js";
 export { connectAuthPort } from "./remote/admin/remote-auth.js";
 export { replaceMember } from "./remote/admin/replace-member.js";
 export { connectLazilyOver, connectOver } from "./remote/connect.js";

@@ -384,7 +384,6 @@ describe("a session of an embedded client", () => {
     const others = transport();
     const embedded = new ForwardingClient({
       node: old.node,
-      local: new EmbeddedClient(old.node),
       clock: cluster.clock,
       timeoutMs: 2_000,
       connectPeers: () => clientOver(others),

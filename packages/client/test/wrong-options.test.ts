@@ -38,6 +38,7 @@ const calls: Readonly<Record<string, (client: EngineClient, options: object) => 
 const others = new Set([
   ...["constructor", "close", "endLeases", "putWithLease", "execute", "carry", "write", "query"],
   ...[
+    "checkOpen",
     "joinScope",
     "withoutLeaseLimit",
     "onClose",

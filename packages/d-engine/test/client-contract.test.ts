@@ -16,6 +16,7 @@ import { type ThreeEngines, threeEngines } from "./three-engines.js";
 
 const roots: string[] = [];
 const elections: HostElection[] = [];
+let host: HostElection | undefined;
 let replaced: ReplacedHost | undefined;
 let cluster: ThreeEngines;
 
@@ -46,6 +47,22 @@ const kinds: { readonly name: string; readonly make: () => Promise<EngineClient>
       elections.push(election);
       return election.client();
     },
+  },
+  {
+    name: "the host of a shared engine",
+    make: async () => {
+      if (host === undefined) {
+        const root = mkdtempSync(join(tmpdir(), "d-engine-"));
+        roots.push(root);
+        host = await HostElection.open({ dataDir: root, watchProgressMs: 20 });
+        elections.push(host);
+      }
+      return host.client();
+    },
+  },
+  {
+    name: "a session in a follower",
+    make: async () => await (await cluster.follower()).client().openSession(),
   },
   {
     name: "a guest whose host is constantly replaced",
@@ -89,6 +106,9 @@ describe.each(kinds)("a client ($name)", ({ name, make }) => {
   let client: EngineClient;
   let number = 0;
   const isReplaced = name.includes("replaced");
+  const isAlone = isReplaced || name.includes("the host");
+  /** The watches and reads of a session belong to its client, and outlive the session. */
+  const isSession = name.includes("session");
   beforeAll(async () => {
     client = await make();
   });
@@ -123,6 +143,39 @@ describe.each(kinds)("a client ($name)", ({ name, make }) => {
       count: 3,
       entries: [],
     });
+  });
+
+  it("rejects ready() with CLOSED if the watch was closed before it was established", async () => {
+    const watch = client.watch(fresh());
+    await watch.return?.();
+    await expect(watch.ready()).rejects.toMatchObject({ code: "CLOSED" });
+    expect(await watch.next()).toEqual({ done: true, value: undefined });
+  });
+
+  it("still resolves ready() after a watch that has delivered an event is closed", async () => {
+    const key = fresh();
+    const { revision } = await client.put(key, "v");
+    const watch = client.watch(key, { fromRevision: revision });
+    await watch.next();
+    await watch.return?.();
+    expect(await watch.ready()).toBe(revision - 1);
+  });
+
+  it("reports an empty key through the watch, and only once through next()", async () => {
+    const watch = client.watch("");
+    await expect(watch.ready()).rejects.toMatchObject({ code: "INVALID_REQUEST" });
+    await expect(watch.next()).rejects.toMatchObject({ code: "INVALID_REQUEST" });
+    expect(await watch.next()).toEqual({ done: true, value: undefined });
+  });
+
+  it("reads the key that it was given, even if the caller reuses the array at once", async () => {
+    const at = fresh();
+    await client.put(`${at}a`, "first");
+    await client.put(`${at}b`, "second");
+    const key = new TextEncoder().encode(`${at}a`);
+    const reads = [client.get(key), client.getMulti([key]).then(([value]) => value)];
+    key[key.length - 1] = "b".charCodeAt(0);
+    expect((await Promise.all(reads)).map((value) => text(value!))).toEqual(["first", "first"]);
   });
 
   it("reads all pages of a range at one revision despite concurrent writes", async () => {
@@ -284,7 +337,7 @@ describe.each(kinds)("a client ($name)", ({ name, make }) => {
     expect(await client.getString(key, { timeoutMs, consistency: "linearizable" })).toBe("v");
     const { entries } = await client.range({ prefix: key }, { timeoutMs });
     expect(entries).toHaveLength(1);
-    expect(await client.listMembers({ timeoutMs })).toHaveLength(isReplaced ? 1 : 3);
+    expect(await client.listMembers({ timeoutMs })).toHaveLength(isAlone ? 1 : 3);
   });
 
   it("supports leases and sessions with a TTL of months", async () => {
@@ -416,7 +469,7 @@ describe.each(kinds)("a client ($name)", ({ name, make }) => {
     await watch.return?.();
   });
 
-  it("ends its watches and leases on close", async () => {
+  it.runIf(!isSession)("ends its watches and leases on close", async () => {
     const other = await make();
     const lease = await other.grantLease(60_000);
     const watch = other.watch(fresh());

@@ -66,6 +66,40 @@ describe("joining a cluster", () => {
     expect(lines).toContainEqual(expect.stringMatching(/^join is only used to discover members/));
   });
 
+  it("forwards admin calls to members that joined after the first forwarded call", async () => {
+    const base = temporaryDirectory();
+    const engines: EmbeddedEngine[] = [];
+    const add = async (): Promise<EmbeddedEngine> => {
+      const nodeId = engines.length + 1;
+      const listen = `127.0.0.1:${await freePort()}`;
+      const seed = engines[0]?.address;
+      const dataDir = join(base, `${nodeId}`);
+      const engine = await start({ dataDir, nodeId, listen, ...(seed && { join: seed }) });
+      engines.push(engine);
+      return engine;
+    };
+    const [follower, ...first] = [await add(), await add(), await add()];
+    const lead = async (engine: EmbeddedEngine): Promise<void> => {
+      await until(() => engines.every((one) => voters(one).length === engines.length));
+      await engine.admin.transferLeadership(engine.identity.nodeId);
+      await until(() => follower.leaderInfo?.leaderId === engine.identity.nodeId);
+      await until(() => engine.localNode.status().leaderReady);
+    };
+    await lead(first[0]!);
+    await follower.admin.verify();
+    await follower.auth.addRole("before");
+
+    const [leader] = [await add(), await add()];
+    await lead(leader);
+    await leader.admin.removeMember([2, 3]);
+    await Promise.all(first.map((engine) => engine.close()));
+    await until(() => voters(follower).length === 3);
+
+    await follower.auth.addRole("after");
+    const { members } = await follower.admin.verify();
+    expect(members.map(({ id }) => id).sort()).toEqual([1, 4, 5]);
+  });
+
   it("promotes a standby learner to replace a dead voter without losing a write", async () => {
     const base = temporaryDirectory();
     const at: string[] = [];

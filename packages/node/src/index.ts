@@ -6,8 +6,9 @@
 export { Cancellation } from "@d-engine/core";
 export { BackpressureQueue, QUEUE_LIMITS } from "./clients/backpressure-queue.js";
 export { EmbeddedClient } from "./clients/embedded-client.js";
-export { ForwardingClient, mayBeForwarded } from "./clients/forwarding-client.js";
+export { ForwardingClient } from "./clients/forwarding-client.js";
 export { ForwardingNode } from "./clients/forwarding-node.js";
+export { mayBeForwarded } from "./clients/leader-link.js";
 export {
   ProcessRef,
   /** @deprecated Use `ProcessRef`. */

@@ -1,4 +1,6 @@
 /** Internals for this repository's packages, tests and tools. Applications must not use them. */
+
+export { LeaderLink, peerAddresses } from "./clients/leader-link.js";
 export type { LogHold, LogTap } from "./driver/log-tap.js";
 export { RESTORED_CLUSTER_LEVEL } from "./kv-node/feature-gate.js";
 export { levelRecords } from "./members/system-records.js";

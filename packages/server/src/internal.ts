@@ -49,6 +49,7 @@ export type { ControlPort, ControlRequest, EngineStatus } from "./control/contro
 export { adminOver, authOver } from "./control/control-client.js";
 export { ControlServer } from "./control/control-server.js";
 export { callHost } from "./control/control-service.js";
+export { statusPart } from "./control/status-part.js";
 export { EngineFailure } from "./engine-failure.js";
 export { lookUpMember } from "./join/look-up-member.js";
 export { DeadGuests } from "./local/dead-guests.js";

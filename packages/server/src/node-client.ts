@@ -1,21 +1,21 @@
-import { connectLazily, type RemoteClient } from "@d-engine/client";
-import { EmbeddedClient, ForwardingClient, type KvNode, QUEUE_LIMITS } from "@d-engine/node";
+import { type ConnectOptions, connectLazily, type RemoteClient } from "@d-engine/client";
+import { isEngineError } from "@d-engine/core";
+import { ForwardingClient, type KvNode, type LocalNode, QUEUE_LIMITS } from "@d-engine/node";
+import { LeaderLink, peerAddresses } from "@d-engine/node/internal";
 import { nodeClock } from "@d-engine/storage";
 import { ProgramToken } from "./auth/program-token.js";
 import type { NodeSecurity } from "./security/node-security.js";
 
+type Security = Pick<NodeSecurity, "clientTls">;
+
 /** Creates a client for a node in this process. Leader-only calls are forwarded to the leader. */
-export function nodeClient(
-  node: KvNode,
-  security: Pick<NodeSecurity, "clientTls">,
-  timeoutMs: number,
-): ForwardingClient {
+export function nodeClient(node: KvNode, security: Security, timeoutMs: number): ForwardingClient {
+  const connectPeers = (): RemoteClient => sharedPeersOf(node, security);
   return new ForwardingClient({
     node,
-    local: new EmbeddedClient(node),
     clock: nodeClock,
     timeoutMs,
-    connectPeers: () => sharedPeersOf(node, security.clientTls),
+    connectPeers,
     sharesPeers: true,
   });
 }
@@ -23,26 +23,41 @@ export function nodeClient(
 const peerClients = new WeakMap<KvNode, RemoteClient>();
 
 /** All clients of a node forward through one set of connections, which closes with the node. */
-function sharedPeersOf(node: KvNode, tls: NodeSecurity["clientTls"]): RemoteClient {
+function sharedPeersOf(node: KvNode, security: Security): RemoteClient {
   const known = peerClients.get(node);
   if (known !== undefined) return known;
-  const peers = peersOf(node, tls);
+  const options = { ...peerOptions(node, security), callsInFlightMax: QUEUE_LIMITS.callsMax };
+  const addresses = () => peerAddresses(node);
+  const peers = connectLazily(addresses(), options).endpointsFrom(addresses);
   peerClients.set(node, peers);
   void node.driver.closed.then(() => peers.close());
   return peers;
 }
 
-function peersOf(node: KvNode, tls: NodeSecurity["clientTls"]): RemoteClient {
-  // Look up addresses on each call, because members can move.
-  const others = (): readonly string[] => {
-    const { configuration, nodeId } = node.status();
-    return configuration.members.filter(({ id }) => id !== nodeId).map(({ address }) => address);
-  };
+/**
+ * Creates the link that forwards changes to members or users. It forwards only on `NOT_LEADER`,
+ * because the other refusals of such calls come from the leader itself. `token` replaces the
+ * embedding program's own.
+ */
+export function adminLink<Peers extends { close(): Promise<void> }>(
+  node: LocalNode,
+  security: Security,
+  timeoutMs: number,
+  connect: (addresses: () => readonly string[], options: ConnectOptions) => Peers,
+  token?: () => string | undefined,
+): LeaderLink<Peers> {
+  const options = () => ({ ...peerOptions(node, security), timeoutMs, ...(token && { token }) });
+  return new LeaderLink({
+    node,
+    clock: nodeClock,
+    timeoutMs,
+    connect: () => connect(() => peerAddresses(node), options()),
+    isRefusal: (error) => isEngineError(error, "NOT_LEADER"),
+  });
+}
+
+/** A peer's address may since belong to another cluster, so every call names this one. */
+function peerOptions(node: LocalNode, { clientTls: tls }: Security): ConnectOptions {
   const token = new ProgramToken(node);
-  return connectLazily(others(), {
-    clusterId: node.identity.clusterId,
-    token: () => token.current(),
-    tls,
-    callsInFlightMax: QUEUE_LIMITS.callsMax,
-  }).endpointsFrom(others);
+  return { clusterId: node.identity.clusterId, token: () => token.current(), tls };
 }

@@ -104,7 +104,7 @@ const drivers: readonly Mutation[] = [
   {
     name: "value-shared-with-caller",
     breaks: "modifying a returned value does not change the store",
-    file: "packages/node/src/clients/embedded-client.ts",
+    file: "packages/node/src/clients/node-backend.ts",
     find: "return value === undefined ? undefined : this.#copies.copy(value);",
     replace: "return value;",
     tests: ["packages/d-engine/test/embedded-client.test.ts"],

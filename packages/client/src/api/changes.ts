@@ -1,4 +1,4 @@
-import { EngineError } from "@d-engine/core";
+import { SingleReader } from "./single-reader.js";
 
 /** The observable value behind a `Changes` stream. @internal */
 export interface ChangeSource<Value> {
@@ -23,8 +23,6 @@ export interface ChangesOptions {
   readonly keepAlive?: { during<T>(promise: Promise<T>): Promise<T> } | undefined;
 }
 
-type Result<Value> = IteratorResult<Value, undefined>;
-
 /**
  * Yields the current value and then each change to a single consumer. A slow consumer skips to the
  * latest value, so nothing queues up.
@@ -33,97 +31,49 @@ type Result<Value> = IteratorResult<Value, undefined>;
  * loop and `return()` all unsubscribe.
  * @internal
  */
-export class Changes<Value> implements AsyncIterableIterator<Value, undefined> {
+export class Changes<Value> extends SingleReader<Value> {
   readonly #source: ChangeSource<Value>;
   readonly #options: ChangesOptions;
   /** True if the latest value has not been yielded yet. */
-  #fresh = true;
-  #released = false;
-  #iterated = false;
+  #isFresh = true;
   #unsubscribe: (() => void) | undefined;
-  #wake: (() => void) | undefined;
 
   constructor(source: ChangeSource<Value>, options: ChangesOptions = {}) {
+    super("change stream", options.signal);
     this.#source = source;
     this.#options = options;
   }
 
-  [Symbol.asyncIterator](): this {
-    if (this.#iterated) throw secondConsumer();
-    this.#iterated = true;
-    return this;
+  override next(): Promise<IteratorResult<Value, undefined>> {
+    const result = super.next();
+    return this.#options.keepAlive?.during(result) ?? result;
   }
 
-  async next(): Promise<Result<Value>> {
-    if (this.#wake !== undefined) throw secondConsumer();
-    this.#subscribe();
-    while (!this.#isOver && (!this.#fresh || this.#source.pending === true)) {
-      const woken = new Promise<void>((resolve) => {
-        this.#wake = resolve;
-      });
-      await (this.#options.keepAlive?.during(woken) ?? woken);
-      this.#wake = undefined;
-    }
-    if (this.#isOver) return this.#end();
-    this.#fresh = false;
-    return { done: false, value: this.#source.current };
+  protected take(): IteratorYieldResult<Value> | undefined {
+    const source = this.#source;
+    const { signal, closing } = this.#options;
+    const isOpen = (): boolean => !source.ended && !signal?.aborted && !closing?.aborted;
+    if (isOpen() && this.#unsubscribe === undefined) this.#subscribe();
+    if (!isOpen()) this.end(signal?.aborted ? signal.reason : source.failure);
+    if (this.isOver || !this.#isFresh || source.pending === true) return undefined;
+    this.#isFresh = false;
+    return { done: false, value: source.current };
   }
 
-  async return(): Promise<Result<Value>> {
-    this.#release();
-    return { done: true, value: undefined };
+  protected release(): void {
+    this.#options.closing?.removeEventListener("abort", this.#onClosing);
+    this.#unsubscribe?.();
   }
 
   #subscribe(): void {
-    if (this.#isOver || this.#unsubscribe !== undefined) return;
-    const { signal, closing } = this.#options;
-    const wake = (): void => this.#wake?.();
-    const unsubscribe = this.#source.subscribe(() => {
-      this.#fresh = true;
-      wake();
+    this.#unsubscribe = this.#source.subscribe(() => {
+      this.#isFresh = true;
+      this.wakeSoon();
     });
-    // Unsubscribe as soon as the stream ends, even with no pending read, since the consumer may
-    // never read again.
-    const end = (): void => {
-      signal?.removeEventListener("abort", end);
-      closing?.removeEventListener("abort", end);
-      unsubscribe();
-      wake();
-    };
-    signal?.addEventListener("abort", end, { once: true });
-    closing?.addEventListener("abort", end, { once: true });
-    this.#unsubscribe = end;
+    // End even with no pending read, since the consumer may never read again.
+    this.#options.closing?.addEventListener("abort", this.#onClosing, { once: true });
+    this.open();
   }
 
-  /** The first call throws the error that ended the stream. Later calls return `done`. */
-  #end(): Result<Value> {
-    const first = !this.#released;
-    this.#release();
-    if (first) {
-      this.#options.signal?.throwIfAborted();
-      if (this.#source.failure !== undefined) throw this.#source.failure;
-    }
-    return { done: true, value: undefined };
-  }
-
-  #release(): void {
-    this.#released = true;
-    this.#unsubscribe?.();
-    this.#unsubscribe = undefined;
-    this.#wake?.();
-  }
-
-  get #isOver(): boolean {
-    const { signal, closing } = this.#options;
-    return (
-      this.#released || this.#source.ended || signal?.aborted === true || closing?.aborted === true
-    );
-  }
-}
-
-function secondConsumer(): EngineError {
-  return new EngineError(
-    "INVALID_REQUEST",
-    "a change stream supports only one consumer; open another stream",
-  );
+  readonly #onClosing = (): void => this.end(this.#source.failure);
 }

@@ -1,4 +1,4 @@
-import type { EngineError } from "@d-engine/core";
+import { EngineError } from "@d-engine/core";
 import { type FieldChecks, isBoolean, isNumber, isOneOf } from "./arguments/checks.js";
 import { CALL_CHECKS, type CallOptions } from "./client-types.js";
 
@@ -109,7 +109,12 @@ export interface Watch extends AsyncIterableIterator<WatchBatch, undefined> {
   /**
    * Resolves once the watch is established, to the revision after which every write is reported.
    * Rejects like `next`, and also if no node serves the watch within the client's `timeoutMs`,
-   * which closes the watch.
+   * which closes the watch. Rejects with `CLOSED` if the watch was closed before it was established.
    */
   ready(): Promise<number>;
+}
+
+/** Returns the error of `ready` for a watch that ended, with `error` or normally, before it began. */
+export function neverBegan(error: unknown): unknown {
+  return error ?? new EngineError("CLOSED", "the watch was closed");
 }

@@ -1,5 +1,5 @@
 import type { KeyRecord } from "@d-engine/client";
-import { EngineError } from "@d-engine/core";
+import { SingleReader } from "@d-engine/client/internal";
 import { keyString, PrefixFollower } from "../follow/prefix-follower.js";
 import type { RecipePorts } from "../recipe-ports.js";
 
@@ -23,23 +23,17 @@ export interface ObserveOptions {
 const candidatesMax = 1_000_000;
 const bytesMax = 256 * 1024 * 1024;
 
-type Result = IteratorResult<Leader | undefined, undefined>;
-
 /** Watches an election's candidates and buffers the latest leader change until it is read. */
-export class LeaderObservation implements AsyncIterableIterator<Leader | undefined, undefined> {
+export class LeaderObservation extends SingleReader<Leader | undefined> {
   readonly #follower: PrefixFollower;
-  readonly #signal: AbortSignal | undefined;
   #first: KeyRecord | undefined;
   /** Whether the consumer has yet to read a leader change. The initial state counts as one. */
   #hasChanged = false;
   #isKnown = false;
-  #end: { readonly error: unknown } | undefined;
-  #isIterated = false;
-  #wake: (() => void) | undefined;
 
   constructor(ports: RecipePorts, prefix: string, { signal }: ObserveOptions) {
+    super("observation", signal);
     signal?.throwIfAborted();
-    this.#signal = signal;
     this.#follower = new PrefixFollower({
       ports,
       prefix,
@@ -47,43 +41,21 @@ export class LeaderObservation implements AsyncIterableIterator<Leader | undefin
       bytesMax,
       onChanges: () => this.#updateLeader(),
       onLiveChange: () => undefined,
-      onFailure: (error) => this.#finish(error),
-      onEngineClose: () => this.#finish(undefined),
+      onFailure: (error) => this.end(error),
+      onEngineClose: () => this.end(undefined),
     });
-    signal?.addEventListener("abort", this.#onAbort, { once: true });
+    this.open();
   }
 
-  [Symbol.asyncIterator](): this {
-    if (this.#isIterated) throw secondConsumer();
-    this.#isIterated = true;
-    return this;
-  }
-
-  async next(): Promise<Result> {
-    if (this.#wake !== undefined) throw secondConsumer();
-    while (!this.#hasChanged && this.#end === undefined) {
-      await new Promise<void>((resolve) => {
-        this.#wake = resolve;
-      });
-      this.#wake = undefined;
-    }
-    const end = this.#end;
-    if (end !== undefined) {
-      // Throw the error only once; later `next` calls report the end of the iteration.
-      this.#end = { error: undefined };
-      if (end.error !== undefined) throw end.error;
-      return over;
-    }
+  protected take(): IteratorYieldResult<Leader | undefined> | undefined {
+    if (this.isOver || !this.#hasChanged) return undefined;
     this.#hasChanged = false;
     return { done: false, value: this.#first && leaderOf(this.#first) };
   }
 
-  async return(): Promise<Result> {
-    this.#finish(undefined);
-    return over;
+  protected release(): void {
+    this.#follower.close();
   }
-
-  readonly #onAbort = (): void => this.#finish(this.#signal?.reason);
 
   #updateLeader(): void {
     const first = this.#stillFirst() ?? earliest(this.#follower.records.values());
@@ -91,7 +63,7 @@ export class LeaderObservation implements AsyncIterableIterator<Leader | undefin
     this.#first = first;
     this.#isKnown = true;
     this.#hasChanged = true;
-    this.#wake?.();
+    this.wakeSoon();
   }
 
   /**
@@ -99,14 +71,6 @@ export class LeaderObservation implements AsyncIterableIterator<Leader | undefin
    */
   #stillFirst(): KeyRecord | undefined {
     return this.#first && this.#follower.records.get(keyString(this.#first.key));
-  }
-
-  #finish(error: unknown): void {
-    if (this.#end !== undefined) return;
-    this.#end = { error };
-    this.#follower.close();
-    this.#signal?.removeEventListener("abort", this.#onAbort);
-    this.#wake?.();
   }
 }
 
@@ -120,13 +84,4 @@ function earliest(records: Iterable<KeyRecord>): KeyRecord | undefined {
 
 function leaderOf({ value, createRevision, modRevision }: KeyRecord): Leader {
   return { value, token: createRevision, revision: modRevision };
-}
-
-const over: Result = { done: true, value: undefined };
-
-function secondConsumer(): EngineError {
-  return new EngineError(
-    "INVALID_REQUEST",
-    "an observation can have only one consumer; call observe again for each consumer",
-  );
 }

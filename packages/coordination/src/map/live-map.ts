@@ -233,9 +233,7 @@ export class LiveMap<T> implements AsyncDisposable {
       },
       held: (key: string) => map.#shown.get(key),
     };
-    const reader = new MapChangesReader<T>(source, signal, (done) => this.#readers.delete(done));
-    this.#readers.add(reader);
-    return reader;
+    return new MapChangesReader<T>(source, signal, this.#readers);
   }
 
   /** Stops watching. Pending waits reject with `CLOSED`. Safe to call more than once. */
@@ -326,7 +324,7 @@ export class LiveMap<T> implements AsyncDisposable {
       if (this.#end !== undefined) wait.reject(this.#endError());
       else if (wait.isOver()) wait.resolve();
     }
-    for (const reader of this.#readers) reader.wake();
+    for (const reader of this.#readers) reader.notify();
   }
 
   async #wait(isOver: () => boolean, options: CallOptions = {}): Promise<void> {

@@ -1,4 +1,4 @@
-import { EngineError } from "@d-engine/core";
+import { SingleReader } from "@d-engine/client/internal";
 
 /** A change to one key. */
 export type MapChange<T> =
@@ -31,32 +31,25 @@ export interface MapSource<T> {
   readonly end: { readonly error: unknown } | undefined;
 }
 
-type Result<T> = IteratorResult<MapChanges<T>, undefined>;
-
 /**
  * Delivers a map's changes to one consumer, coalesced per key. A slow consumer gets the oldest
  * `previous` and the latest value of each key, and nothing for a key that was added and deleted
  * again. The backlog is therefore bounded by the number of keys.
  */
-export class MapChangesReader<T> implements AsyncIterableIterator<MapChanges<T>, undefined> {
+export class MapChangesReader<T> extends SingleReader<MapChanges<T>> {
   readonly #source: MapSource<T>;
-  readonly #signal: AbortSignal | undefined;
-  readonly #onRelease: (reader: MapChangesReader<T>) => void;
   /** Changed keys, each with the value that the consumer last saw. */
   #pending = new Map<string, Held<T> | undefined>();
-  #isReleased = false;
-  #isIterated = false;
-  #wake: (() => void) | undefined;
 
+  /** The reader is in `readers` until it ends. */
   constructor(
     source: MapSource<T>,
     signal: AbortSignal | undefined,
-    onRelease: (reader: MapChangesReader<T>) => void,
+    readers: Set<MapChangesReader<T>>,
   ) {
+    super("change stream", signal, { streams: readers });
     this.#source = source;
-    this.#signal = signal;
-    this.#onRelease = onRelease;
-    signal?.addEventListener("abort", this.#onAbort, { once: true });
+    this.open();
   }
 
   /** Records that a key has changed. */
@@ -65,43 +58,23 @@ export class MapChangesReader<T> implements AsyncIterableIterator<MapChanges<T>,
   }
 
   /** Called after a whole revision has been recorded, or when the map stops. */
-  wake(): void {
-    this.#wake?.();
+  notify(): void {
+    this.wakeSoon();
   }
 
-  [Symbol.asyncIterator](): this {
-    if (this.#isIterated) throw secondConsumer();
-    this.#isIterated = true;
-    return this;
+  protected take(): IteratorYieldResult<MapChanges<T>> | undefined {
+    const { revision, end } = this.#source;
+    const changes = this.#coalesced();
+    if (changes.length > 0) return { done: false, value: { revision, changes } };
+    if (end !== undefined) this.end(end.error);
+    return undefined;
   }
 
-  async next(): Promise<Result<T>> {
-    if (this.#wake !== undefined) throw secondConsumer();
-    for (;;) {
-      if (this.#isReleased) return over;
-      if (this.#signal?.aborted) return this.#throw(this.#signal.reason);
-      const changes = this.#take();
-      if (changes.length > 0) {
-        return { done: false, value: { revision: this.#source.revision, changes } };
-      }
-      const { end } = this.#source;
-      if (end !== undefined)
-        return end.error === undefined ? this.return() : this.#throw(end.error);
-      await new Promise<void>((resolve) => {
-        this.#wake = resolve;
-      });
-      this.#wake = undefined;
-    }
+  protected release(): void {
+    this.#pending.clear();
   }
 
-  async return(): Promise<Result<T>> {
-    this.#release();
-    return over;
-  }
-
-  readonly #onAbort = (): void => this.#wake?.();
-
-  #take(): MapChange<T>[] {
+  #coalesced(): MapChange<T>[] {
     const pending = this.#pending;
     this.#pending = new Map();
     const changes: MapChange<T>[] = [];
@@ -114,27 +87,4 @@ export class MapChangesReader<T> implements AsyncIterableIterator<MapChanges<T>,
     }
     return changes;
   }
-
-  #throw(error: unknown): never {
-    this.#release();
-    throw error;
-  }
-
-  #release(): void {
-    if (this.#isReleased) return;
-    this.#isReleased = true;
-    this.#pending.clear();
-    this.#signal?.removeEventListener("abort", this.#onAbort);
-    this.#onRelease(this);
-    this.#wake?.();
-  }
-}
-
-const over: { readonly done: true; readonly value: undefined } = { done: true, value: undefined };
-
-function secondConsumer(): EngineError {
-  return new EngineError(
-    "INVALID_REQUEST",
-    "a change stream can have only one consumer; call changes() again for each consumer",
-  );
 }

@@ -1,33 +1,10 @@
-import type {
-  Bytes,
-  CallOptions,
-  ClientSession,
-  KeySelection,
-  PutOptions,
-  PutResult,
-  ReadOptions,
-  ScanResult,
-  SessionOptions,
-  Watch,
-  WatchOptions,
-} from "@d-engine/client";
-import {
-  AbstractKvClient,
-  type KvOutcome,
-  type KvWriteOutcome,
-  openSession,
-  toBytes,
-} from "@d-engine/client/internal";
+import type { CallOptions, KeySelection, ReadOptions, Watch, WatchOptions } from "@d-engine/client";
+import { PrimaryClient } from "@d-engine/client/internal";
 import {
   decodeWriteCommand,
-  encodeCompareAndSwap,
-  encodeDelete,
-  encodeKvWrite,
-  encodePut,
   type KvCommand,
   type KvQuery,
   type KvQueryResult,
-  Slab,
 } from "@d-engine/codec";
 import { EngineError } from "@d-engine/core";
 import type { WriteOutcome } from "@d-engine/kv";
@@ -56,24 +33,40 @@ const timeoutDefaultMs = 5_000;
  * nothing gets through while the client is cut off. An unanswered write fails with
  * `OUTCOME_UNKNOWN` and may still arrive later.
  */
-export class BedClient extends AbstractKvClient {
-  override readonly clock: ClientClock;
+export class BedClient extends PrimaryClient {
+  declare readonly clock: ClientClock;
   readonly id: number;
   /** Every call made so far, in order. */
   readonly calls: CallKind[] = [];
   /** Chooses the delays and losses of each call. */
   fate: (kind: CallKind) => Fate = () => noFaults;
   readonly #bed: StoreBed;
-  readonly #slab = new Slab();
   readonly #watches = new Set<BedWatch>();
   #isCut = false;
-  #isClosed = false;
 
   constructor(bed: StoreBed, id: number) {
-    super();
+    super({
+      clock: new ClientClock(bed.clock),
+      write: (command, finish, options) => this.#write(command, options).then(finish),
+      query: (query, options) => this.#query(query, options),
+      read: async (keys, options) => {
+        const found = await Promise.all(keys.map((key) => this.range(key, options)));
+        return found.map(({ entries }) => entries[0]?.value);
+      },
+      scan: async (prefix, options) => {
+        const { entries, revision } = await this.range({ prefix }, options);
+        return { entries, revision };
+      },
+      watch: (selection, options) => this.#watch(selection, options),
+      members: notHere,
+      leaderId: notHere,
+      membership: notHere,
+      close: async () => {
+        for (const watch of [...this.#watches]) watch.break(undefined);
+      },
+    });
     this.#bed = bed;
     this.id = id;
-    this.clock = new ClientClock(bed.clock);
   }
 
   get isCut(): boolean {
@@ -114,31 +107,18 @@ export class BedClient extends AbstractKvClient {
     for (const watch of [...this.#watches]) watch.break(error);
   }
 
-  async execute(command: KvCommand, options?: CallOptions): Promise<KvOutcome> {
-    const bytes = encodeKvWrite(this.#slab, command);
-    const { succeeded, revision, detail } = await this.#write(command.kind, bytes, options);
-    return { succeeded, revision, detail };
-  }
-
-  async carry(command: Uint8Array, options?: CallOptions): Promise<KvWriteOutcome> {
+  #write(command: Uint8Array, options: CallOptions | undefined): Promise<WriteOutcome> {
     const { kind } = decodeWriteCommand(command);
     if (kind === "none") throw new Error("the command has no kind");
-    const { succeeded, revision, existed, detail } = await this.#write(kind, command, options);
-    return { succeeded, revision, existed, detail };
+    return this.#call(kind, "OUTCOME_UNKNOWN", () => this.#bed.apply(command), options);
   }
 
-  openSession(options?: SessionOptions): Promise<ClientSession> {
-    return openSession({ client: this, clock: this.clock, sessions: this.sessions }, options);
-  }
-
-  async query(query: KvQuery, options?: ReadOptions): Promise<KvQueryResult> {
+  #query(query: KvQuery, options: ReadOptions | undefined): Promise<KvQueryResult> {
     const ask = () => this.#bed.query(query, options?.consistency);
-    return await this.#call(query.kind, "CLUSTER_UNAVAILABLE", ask, options);
+    return this.#call(query.kind, "CLUSTER_UNAVAILABLE", ask, options);
   }
 
-  watch(selection: KeySelection, options: WatchOptions = {}): Watch {
-    this.#checkOpen();
-    options.signal?.throwIfAborted();
+  #watch(selection: KeySelection, options: WatchOptions): Watch {
     const watch = new BedWatch(spanOf(selection), options, {
       open: (spec) => this.#bed.watch(spec),
       clock: this.clock,
@@ -149,72 +129,6 @@ export class BedClient extends AbstractKvClient {
     return watch.reader;
   }
 
-  async put(key: Bytes, value: Bytes, options: PutOptions = {}): Promise<PutResult> {
-    const { lease } = options;
-    if (lease !== undefined) return await this.putWithLease(key, value, { ...options, lease });
-    const bytes = encodePut(
-      this.#slab,
-      toBytes(key, "key"),
-      toBytes(value, "value"),
-      options.ttlMs,
-    );
-    const { revision } = await this.#write("put", bytes, options);
-    return { revision };
-  }
-
-  async delete(key: Bytes, options?: CallOptions): Promise<boolean> {
-    const bytes = encodeDelete(this.#slab, toBytes(key, "key"));
-    const { existed } = await this.#write("delete", bytes, options);
-    return existed;
-  }
-
-  async compareAndSwap(
-    key: Bytes,
-    expected: Bytes | undefined,
-    value: Bytes,
-    options?: CallOptions,
-  ): Promise<boolean> {
-    const bytes = encodeCompareAndSwap(
-      this.#slab,
-      toBytes(key, "key"),
-      expected === undefined ? undefined : toBytes(expected, "expected"),
-      toBytes(value, "value"),
-    );
-    const { succeeded } = await this.#write("compareAndSwap", bytes, options);
-    return succeeded;
-  }
-
-  async getMulti(
-    keys: readonly Bytes[],
-    options?: ReadOptions,
-  ): Promise<(Uint8Array | undefined)[]> {
-    const found = await Promise.all(keys.map((key) => this.range(key, options)));
-    return found.map(({ entries }) => entries[0]?.value);
-  }
-
-  async scanPrefix(prefix: Bytes, options?: ReadOptions): Promise<ScanResult> {
-    const { entries, revision } = await this.range({ prefix }, options);
-    return { entries, revision };
-  }
-
-  async close(): Promise<void> {
-    this.#isClosed = true;
-    this.endLeases();
-    for (const watch of [...this.#watches]) watch.break(undefined);
-  }
-
-  listMembers = (): never => notHere();
-  getLeaderId = (): never => notHere();
-  watchMembership = (): never => notHere();
-
-  async #write(
-    kind: CallKind,
-    bytes: Uint8Array,
-    options: CallOptions | undefined,
-  ): Promise<WriteOutcome> {
-    return await this.#call(kind, "OUTCOME_UNKNOWN", () => this.#bed.apply(bytes), options);
-  }
-
   #call<T>(
     kind: CallKind,
     silence: "OUTCOME_UNKNOWN" | "CLUSTER_UNAVAILABLE",
@@ -222,7 +136,6 @@ export class BedClient extends AbstractKvClient {
     { signal, timeoutMs = timeoutDefaultMs }: CallOptions = {},
   ): Promise<T> {
     return new Promise((resolve, reject) => {
-      this.#checkOpen();
       signal?.throwIfAborted();
       this.calls.push(kind);
       const end = (settle: () => void): void => {
@@ -262,10 +175,6 @@ export class BedClient extends AbstractKvClient {
     if (backMs === undefined) return;
     await pass(backMs);
     if (!this.isCut) this.clock.setTimer(0, () => end(settle));
-  }
-
-  #checkOpen(): void {
-    if (this.#isClosed) throw new EngineError("CLOSED", "the client is closed");
   }
 }
 

@@ -82,7 +82,7 @@ export class BedWatch {
       return;
     }
     this.#local.onReadable = () => this.pump();
-    this.#remote.take({ kind: "created", id: 1, revision: this.#local.revision });
+    this.#remote.receive({ kind: "created", id: 1, revision: this.#local.revision });
     this.pump();
   }
 
@@ -97,11 +97,11 @@ export class BedWatch {
     }
     const { revision } = message;
     if (message.kind === "progress") {
-      this.#remote.take({ kind: "progress", id: 1, revision });
+      this.#remote.receive({ kind: "progress", id: 1, revision });
       return;
     }
     const events = message.events.map(watchEventOf);
-    this.#remote.take({ kind: "events", id: 1, events, revision, bytes: 100 * events.length });
+    this.#remote.receive({ kind: "events", id: 1, events, revision, bytes: 100 * events.length });
   }
 
   #end(): void {

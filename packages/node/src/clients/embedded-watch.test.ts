@@ -137,7 +137,6 @@ describe("EmbeddedWatch", () => {
   });
 
   it.each([
-    { name: "an empty key", call: () => client.watch("") },
     { name: "an invalid revision", call: () => client.watch("k", { fromRevision: 0 }) },
     { name: "an inverted range", call: () => client.watch({ start: "b", end: "a" }) },
   ])("throws synchronously for $name", ({ call }) => {

@@ -6,7 +6,8 @@ import { MemberAddresses } from "../driver/membership/member-addresses.js";
 import { follow } from "../driver/testing/outcome.js";
 import { type Cluster, type RunningKvNode, startCluster } from "../driver/testing/start-kv-node.js";
 import { EmbeddedClient } from "./embedded-client.js";
-import { ForwardingClient, mayBeForwarded } from "./forwarding-client.js";
+import { ForwardingClient } from "./forwarding-client.js";
+import { mayBeForwarded } from "./leader-link.js";
 
 interface Forwarding {
   readonly client: ForwardingClient;
@@ -18,7 +19,6 @@ function clientOf({ clock }: Cluster, at: RunningKvNode, leader: RunningKvNode):
   let connections = 0;
   const client = new ForwardingClient({
     node: at.node,
-    local: new EmbeddedClient(at.node),
     clock,
     timeoutMs: 5_000,
     connectPeers: () => {
@@ -119,8 +119,7 @@ describe("ForwardingClient", () => {
   it("forwards a call with its remaining timeout, but not if the timeout has expired", async () => {
     const { cluster, follower } = await start();
     const { clock } = cluster;
-    const local = new EmbeddedClient(follower.node);
-    local.query = async () => {
+    follower.node.query = async () => {
       clock.stall(300);
       throw new EngineError("NOT_LEADER", "not any more");
     };
@@ -131,7 +130,7 @@ describe("ForwardingClient", () => {
       return { kind: "leases", ids: [] };
     };
     const connectPeers = (): EncodingClient => remote;
-    const setup = { node: follower.node, local, clock, timeoutMs: 5_000, connectPeers };
+    const setup = { node: follower.node, clock, timeoutMs: 5_000, connectPeers };
     const client = new ForwardingClient(setup);
     const ask = (options: ReadOptions) =>
       client.query({ kind: "leaseList" }, { consistency: "linearizable", ...options });

@@ -1,4 +1,4 @@
-import type { CallOptions, KeyValue, ReadOptions } from "@d-engine/client";
+import type { KeyValue, ReadOptions } from "@d-engine/client";
 import type { EncodingClient } from "@d-engine/client/internal";
 import { decodeKvQuery, type KvQuery, type KvQueryResult } from "@d-engine/codec";
 import type { Clock, LeaderHint, NodeIdentity } from "@d-engine/core";
@@ -18,7 +18,7 @@ import type {
 } from "../kv-node/local-node.js";
 import type { NodeAuth } from "../kv-node/node-auth.js";
 import type { LocalWatch, WatchSpec } from "../watch/local-watch.js";
-import { mayBeForwarded } from "./forwarding-client.js";
+import { LeaderLink } from "./leader-link.js";
 
 /**
  * A `LocalNode` that forwards leader-only calls to the leader. It serves callers that cannot reach
@@ -26,16 +26,15 @@ import { mayBeForwarded } from "./forwarding-client.js";
  */
 export class ForwardingNode implements LocalNode {
   readonly #node: KvNode;
-  readonly #client: EncodingClient;
-  readonly #clock: Clock;
+  readonly #link: LeaderLink<EncodingClient>;
 
   /**
    * `client` has the privileges of the embedding program, so only that program may call this node.
    */
   constructor(node: KvNode, client: EncodingClient, clock: Clock) {
     this.#node = node;
-    this.#client = client;
-    this.#clock = clock;
+    const { requestTimeoutMs: timeoutMs } = node.driver.options;
+    this.#link = new LeaderLink({ node, clock, timeoutMs, connect: () => client });
   }
 
   get identity(): NodeIdentity {
@@ -75,7 +74,7 @@ export class ForwardingNode implements LocalNode {
     return this.#orForward(
       this.#node.write(command, options),
       options,
-      async (bounds) => (await this.#client.carry(command, bounds)) as WriteOutcome,
+      async (client, bounds) => (await client.carry(command, bounds)) as WriteOutcome,
     );
   }
 
@@ -83,8 +82,8 @@ export class ForwardingNode implements LocalNode {
     keys: readonly Uint8Array[],
     options: ReadRequestOptions = {},
   ): Promise<readonly (Uint8Array | undefined)[]> {
-    return this.#orForward(this.#node.read(keys, options), options, (bounds) =>
-      this.#client.getMulti(keys, bounds),
+    return this.#orForward(this.#node.read(keys, options), options, (client, bounds) =>
+      client.getMulti(keys, bounds),
     );
   }
 
@@ -92,14 +91,14 @@ export class ForwardingNode implements LocalNode {
     prefix: Uint8Array,
     options: ScanRequestOptions = {},
   ): Promise<{ readonly entries: readonly KeyValue[]; readonly revision: number }> {
-    return this.#orForward(this.#node.scan(prefix, options), options, (bounds) =>
-      this.#client.scanPrefix(prefix, bounds),
+    return this.#orForward(this.#node.scan(prefix, options), options, (client, bounds) =>
+      client.scanPrefix(prefix, bounds),
     );
   }
 
   query(query: Uint8Array | KvQuery, options: QueryRequestOptions = {}): Promise<KvQueryResult> {
-    return this.#orForward(this.#node.query(query, options), options, (bounds) =>
-      this.#client.query(query instanceof Uint8Array ? decodeKvQuery(query) : query, bounds),
+    return this.#orForward(this.#node.query(query, options), options, (client, bounds) =>
+      client.query(query instanceof Uint8Array ? decodeKvQuery(query) : query, bounds),
     );
   }
 
@@ -107,34 +106,17 @@ export class ForwardingNode implements LocalNode {
     return this.#node.watch(spec, options);
   }
 
-  /** Forwards the call with the remaining timeout if it definitely had no effect locally. */
   #orForward<T>(
     here: Promise<T>,
     options: DeadlineOptions & ReadRequestOptions,
-    elsewhere: (bounds: CallOptions & ReadOptions) => Promise<T>,
+    there: (client: EncodingClient, bounds: ReadOptions) => Promise<T>,
   ): Promise<T> {
-    return this.#node.isOnlyMember ? here : this.#forwardOnRefusal(here, options, elsewhere);
-  }
-
-  async #forwardOnRefusal<T>(
-    here: Promise<T>,
-    options: DeadlineOptions & ReadRequestOptions,
-    elsewhere: (bounds: CallOptions & ReadOptions) => Promise<T>,
-  ): Promise<T> {
-    const sinceMs = this.#clock.nowMs();
-    try {
-      return await here;
-    } catch (error) {
-      if (this.#node.isOnlyMember || !mayBeForwarded(error)) throw error;
-      const { timeoutMs, signal, consistency } = options;
-      const leftMs =
-        timeoutMs === undefined ? undefined : timeoutMs - (this.#clock.nowMs() - sinceMs);
-      if (leftMs !== undefined && leftMs < 1) throw error;
-      return await elsewhere({
-        ...(leftMs !== undefined && { timeoutMs: leftMs }),
-        ...(signal instanceof AbortSignal && { signal }),
-        ...(consistency !== undefined && { consistency }),
-      });
-    }
+    if (this.#node.isOnlyMember) return here;
+    const { timeoutMs, signal, consistency } = options;
+    return this.#link.atLeader(() => here, there, {
+      ...(timeoutMs !== undefined && { timeoutMs }),
+      ...(signal instanceof AbortSignal && { signal }),
+      ...(consistency !== undefined && { consistency }),
+    });
   }
 }

@@ -8,6 +8,7 @@ export class ProcessRef {
   #holds = 0;
   readonly #clock: Pick<Clock, "keepProcess">;
   #timer: Timer | undefined;
+  #onReleased: (() => void) | undefined;
 
   constructor(clock: Pick<Clock, "keepProcess">) {
     this.#clock = clock;
@@ -35,6 +36,15 @@ export class ProcessRef {
     if (this.#holds > 0) return;
     this.#timer?.cancel();
     this.#timer = undefined;
+    this.#onReleased?.();
+  }
+
+  /** Resolves once nothing keeps the process alive through this object. For one caller only. */
+  released(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#onReleased = resolve;
+      if (this.#holds === 0) resolve();
+    });
   }
 
   /** Keeps the process alive while `promise` is pending. */

@@ -1,23 +1,24 @@
-import {
-  type BackedUp,
-  type BackUpOptions,
-  type CallOptions,
-  type ChangeOptions,
-  type ClusterAdmin,
-  type ClusterMembers,
-  connectAdmin,
-  type MembersChanged,
-  type NewMember,
-  type NodeReport,
-  type ReplaceOptions,
-  type SnapshotInfo,
-  type SnapshotOptions,
-  type Verification,
+import type {
+  BackedUp,
+  BackUpOptions,
+  CallOptions,
+  ChangeOptions,
+  ClusterAdmin,
+  ClusterMembers,
+  MembersChanged,
+  NewMember,
+  NodeReport,
+  ReplaceOptions,
+  SnapshotInfo,
+  SnapshotOptions,
+  Verification,
 } from "@d-engine/client";
 import {
   ADMIN_CALLS,
   additionOf,
+  BACK_UP_TIMEOUT_MS,
   checkedId,
+  connectPeerAdmin,
   promotionOf,
   removalOf,
   replaceMember,
@@ -25,7 +26,6 @@ import {
 } from "@d-engine/client/internal";
 import {
   EngineError,
-  isEngineError,
   type LogIndex,
   type MembershipChange,
   type NodeId,
@@ -34,8 +34,9 @@ import {
 } from "@d-engine/core";
 import type { Caller, LocalNode } from "@d-engine/node";
 import { type AdminNode, saveFreshSnapshot, usableLeader } from "@d-engine/node";
+import type { LeaderLink } from "@d-engine/node/internal";
 import { nodeClock } from "@d-engine/storage";
-import { ProgramToken } from "../auth/program-token.js";
+import { adminLink } from "../node-client.js";
 import type { NodeSecurity } from "../security/node-security.js";
 import { backUpNow } from "../services/back-up.js";
 import { verifyMembers } from "../services/verify.js";
@@ -54,11 +55,9 @@ export interface Actor {
 export class EmbeddedAdmin implements ClusterAdmin {
   readonly #node: LocalNode;
   readonly #admin: AdminNode;
-  readonly #security: Pick<NodeSecurity, "clientTls">;
   readonly #timeoutMs: number;
   readonly #caller: Caller | undefined;
-  readonly #token: () => string | undefined;
-  #remote: ClusterAdmin | undefined;
+  readonly #link: LeaderLink<ClusterAdmin>;
 
   /** Without `actor`, calls run as the embedding program, which has full access. */
   constructor(
@@ -70,11 +69,10 @@ export class EmbeddedAdmin implements ClusterAdmin {
   ) {
     this.#node = node;
     this.#admin = admin;
-    this.#security = security;
     this.#timeoutMs = timeoutMs;
     this.#caller = actor?.caller;
-    const program = new ProgramToken(node);
-    this.#token = () => (actor === undefined ? program.current() : actor.token);
+    const token = actor && (() => actor.token);
+    this.#link = adminLink(node, security, timeoutMs, connectPeerAdmin, token);
   }
 
   async members(options?: CallOptions): Promise<ClusterMembers> {
@@ -120,7 +118,7 @@ export class EmbeddedAdmin implements ClusterAdmin {
     ADMIN_CALLS.replaceMember(options);
     this.#node.auth.checkRoot(this.#caller, "change the members");
     const timed = { timeoutMs: this.#timeoutMs, ...options };
-    return await this.#atLeader(
+    return await this.#link.atLeader(
       async () => {
         const { role, leaderReady, nodeId } = this.#node.status();
         if (role !== "leader" || !leaderReady) {
@@ -134,7 +132,8 @@ export class EmbeddedAdmin implements ClusterAdmin {
         };
         return await replaceMember({ ...own, leaderStatus, clock: nodeClock }, id, timed);
       },
-      (admin) => admin.replaceMember(id, timed),
+      (admin, rest) => admin.replaceMember(id, rest),
+      timed,
     );
   }
 
@@ -152,26 +151,29 @@ export class EmbeddedAdmin implements ClusterAdmin {
     ADMIN_CALLS.transferLeadership(options);
     const target = checkedId(id);
     this.#node.auth.checkRoot(this.#caller, "transfer leadership");
-    await this.#atLeader(
-      () => this.#admin.transferLeadership(target),
-      (admin) => admin.transferLeadership(id, options),
+    await this.#link.atLeader(
+      async () => await this.#admin.transferLeadership(target),
+      (admin, rest) => admin.transferLeadership(id, rest),
+      options,
     );
   }
 
   async verify(options?: CallOptions): Promise<Verification> {
     ADMIN_CALLS.verify(options);
     const timed = { timeoutMs: this.#timeoutMs, ...options };
-    return await this.#atLeader(
+    return await this.#link.atLeader(
       () => verifyMembers(this.#node, { ...timed, caller: this.#caller }),
-      (admin) => admin.verify(timed),
+      (admin, rest) => admin.verify(rest),
+      timed,
     );
   }
 
   async backUp(options?: BackUpOptions): Promise<BackedUp> {
     ADMIN_CALLS.backUp(options);
-    return await this.#atLeader(
+    return await this.#link.atLeader(
       () => backUpNow(this.#node, options?.full === true, { ...options, caller: this.#caller }),
-      (admin) => admin.backUp(options),
+      (admin, rest) => admin.backUp(rest),
+      { ...options, timeoutMs: options?.timeoutMs ?? BACK_UP_TIMEOUT_MS },
     );
   }
 
@@ -191,11 +193,9 @@ export class EmbeddedAdmin implements ClusterAdmin {
     }
   }
 
-  async close(): Promise<void> {
-    const remote = this.#remote;
-    // Other processes call this object too, so the next forwarded call connects again.
-    this.#remote = undefined;
-    await remote?.close();
+  /** Other processes call this object too, so the next forwarded call connects again. */
+  close(): Promise<void> {
+    return this.#link.close();
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -216,42 +216,14 @@ export class EmbeddedAdmin implements ClusterAdmin {
     this.#node.auth.checkRoot(this.#caller, "change the members");
     const timed = { timeoutMs: this.#timeoutMs, ...options };
     const version = options.version as LogIndex | undefined;
-    return await this.#atLeader(
+    return await this.#link.atLeader(
       async () => {
         const { logId } = await this.#admin.changeMembership(change, { ...timed, version });
         return { version: logId.index };
       },
-      (admin) => there(admin, timed),
+      there,
+      timed,
     );
-  }
-
-  /** Runs the call locally. On `NOT_LEADER`, which has no effect, retries via the peers. */
-  async #atLeader<T>(
-    here: () => Promise<T>,
-    there: (admin: ClusterAdmin) => Promise<T>,
-  ): Promise<T> {
-    try {
-      return await here();
-    } catch (error) {
-      const remote = isEngineError(error, "NOT_LEADER") ? this.#remoteAdmin() : undefined;
-      if (remote === undefined) throw error;
-      return await there(remote);
-    }
-  }
-
-  #remoteAdmin(): ClusterAdmin | undefined {
-    const { configuration, nodeId } = this.#node.status();
-    const others = configuration.members.filter(({ id }) => id !== nodeId);
-    if (others.length === 0) return undefined;
-    const leader = this.#node.leaderHint();
-    const addresses = others.map(({ address }) => address);
-    if (leader !== undefined && leader.address !== "") addresses.unshift(leader.address);
-    this.#remote ??= connectAdmin(addresses, {
-      timeoutMs: this.#timeoutMs,
-      token: this.#token,
-      tls: this.#security.clientTls,
-    });
-    return this.#remote;
   }
 }
 

@@ -69,10 +69,14 @@ export function effectOf(method: string): Effect | undefined {
   return effects.get(method);
 }
 
-/** The result of the `status` method. */
+/** The result of the `status` method. It crosses processes of different versions, so only add fields. */
 export interface EngineStatus {
   readonly identity: Pick<NodeIdentity, "nodeId" | "clusterId">;
   readonly leader: LeaderInfo | undefined;
+  /** Whether the node is a learner that the cluster needs as a voter. Older hosts omit it. */
+  readonly awaitsVote?: boolean;
+  /** The reason why the node does not take part in its cluster, if there is one. */
+  readonly waitsFor?: string | undefined;
   readonly membership: MembershipSnapshot;
   readonly address: string | undefined;
   readonly adminAddress: string | undefined;

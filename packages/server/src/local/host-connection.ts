@@ -1,10 +1,12 @@
 import type { CallOptions, ClientSession, RemoteClient } from "@d-engine/client";
-import type { KvWriteOutcome } from "@d-engine/client/internal";
+import { type Backend, BackendClient, type KvWriteOutcome } from "@d-engine/client/internal";
 import { type EngineError, isEngineError } from "@d-engine/core";
 import { nodeClock } from "@d-engine/storage";
 import { CallQueue } from "./call-queue.js";
 import { HostSession } from "./host-session.js";
 import { SlowCalls } from "./slow-calls.js";
+
+type Finish<T> = (outcome: KvWriteOutcome) => T;
 
 /** Calls in flight to the host. The limit for writes fits in a session's window. */
 const inFlightMax = { writes: 1_000, reads: 5_000 };
@@ -15,6 +17,7 @@ const inFlightMax = { writes: 1_000, reads: 5_000 };
  */
 export class HostConnection {
   readonly client: RemoteClient;
+  readonly backend: Backend;
   readonly timeoutMs: number;
   readonly slowCalls = new SlowCalls(nodeClock);
   /** Called with each session that must end with this process. */
@@ -27,6 +30,7 @@ export class HostConnection {
   /** Takes ownership of `client`. `timeoutMs` is its default timeout. */
   constructor(client: RemoteClient, timeoutMs = 5_000) {
     this.client = client;
+    this.backend = BackendClient.backendOf(client);
     this.timeoutMs = timeoutMs;
     this.#writes = new CallQueue(inFlightMax.writes, timeoutMs);
     this.#reads = new CallQueue(inFlightMax.reads, timeoutMs);
@@ -52,15 +56,20 @@ export class HostConnection {
   }
 
   /** Sends a write once. Its outcome may be unknown if the host exits. */
-  write(command: Uint8Array, options: CallOptions | undefined): Promise<KvWriteOutcome> {
+  write<T>(command: Uint8Array, finish: Finish<T>, options: CallOptions | undefined): Promise<T> {
     const send = (rest: CallOptions | undefined) =>
-      this.#acrossTakeover(() => this.client.carry(command, rest), options);
+      this.#acrossTakeover(() => this.backend.write(command, finish, rest), options);
     return this.#writes.run(send, command.length, options);
   }
 
   /** Sends a write in a session, so that it is applied exactly once even if the host changes. */
-  writeOnce(command: Uint8Array, options: CallOptions | undefined): Promise<KvWriteOutcome> {
-    return this.#writes.run((rest) => this.#session.write(command, rest), command.length, options);
+  writeOnce<T>(
+    command: Uint8Array,
+    finish: Finish<T>,
+    options: CallOptions | undefined,
+  ): Promise<T> {
+    const send = (rest: CallOptions | undefined) => this.#session.write(command, finish, rest);
+    return this.#writes.run(send, command.length, options);
   }
 
   /** Waits for calls in flight and closes the connection. Never rejects. */

@@ -6,6 +6,7 @@ import { assertNever, EngineError, isEngineError } from "@d-engine/core";
 import { ReadYielder } from "@d-engine/node";
 import { nodeClock } from "@d-engine/storage";
 import { effectOf } from "../control/control-calls.js";
+import { statusPart } from "../control/status-part.js";
 import { BatchingOutbox } from "./batching-outbox.js";
 import { ELSEWHERE, LocalCopy } from "./local-copy.js";
 import { receivedError, sendable, sendableCommand } from "./sendable.js";
@@ -136,9 +137,9 @@ export class ThreadLink {
   /** Exposes part of the node's last reported status as a subscribable source. */
   statusSource<Value>(read: (status: ThreadStatus) => Value): ChangeSource<Value> {
     const link = this;
-    return {
+    const status: ChangeSource<ThreadStatus> = {
       get current() {
-        return read(link.#status);
+        return link.#status;
       },
       get ended() {
         return link.#ended !== undefined;
@@ -148,6 +149,7 @@ export class ThreadLink {
         return () => link.#statusListeners.delete(listener);
       },
     };
+    return statusPart(status, read);
   }
 
   /** Asks the engine to close. `end` is called once it has closed. */

@@ -1,9 +1,7 @@
 import type {
   Consistency,
   KeySelection,
-  LeaderInfo,
   MemberInfo,
-  MembershipSnapshot,
   ScanResult,
   WatchBatch,
   WatchOptions,
@@ -11,7 +9,7 @@ import type {
 import type { KvWriteOutcome } from "@d-engine/client/internal";
 import type { KvQuery, KvQueryResult } from "@d-engine/codec";
 import type { EngineError, NodeId } from "@d-engine/core";
-import type { ControlRequest } from "../control/control-calls.js";
+import type { ControlRequest, EngineStatus } from "../control/control-calls.js";
 import type { LeaseMemory } from "./shared-lease.js";
 
 /*
@@ -75,12 +73,7 @@ export type CallerMessage =
   | { readonly kind: "close" };
 
 /** The node's view of the leader and the membership. */
-export interface ThreadStatus {
-  readonly leader: LeaderInfo | undefined;
-  /** Whether the node is not ready because it is a learner that the cluster needs as a voter. */
-  readonly awaitsVote?: boolean;
-  readonly membership: MembershipSnapshot;
-}
+export type ThreadStatus = Pick<EngineStatus, "leader" | "awaitsVote" | "membership">;
 
 /** The initial state sent to a thread that connects to the engine. */
 export interface ThreadWelcome {

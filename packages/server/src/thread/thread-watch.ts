@@ -1,59 +1,46 @@
 import type { KeySelection, Watch, WatchBatch, WatchOptions } from "@d-engine/client";
-import { spanOf, traced, tracedFailure } from "@d-engine/client/internal";
-import { EngineError, isEngineError } from "@d-engine/core";
+import {
+  neverBegan,
+  SingleReader,
+  type StreamOwner,
+  spanOf,
+  traced,
+} from "@d-engine/client/internal";
+import { isEngineError } from "@d-engine/core";
 import type { ThreadLink } from "./thread-link.js";
-
-export interface ThreadWatchSetup {
-  readonly link: ThreadLink;
-  readonly onEnd: (watch: ThreadWatch) => void;
-}
-
-type Result = IteratorResult<WatchBatch, undefined>;
-
-/** Settles the pending call of `next`. */
-type Settle = (result: Result | Promise<never>) => void;
-
-const over: Result = { done: true, value: undefined };
+import type { ThreadResults } from "./thread-messages.js";
 
 /** A watch on an engine in another thread. Each `next` fetches one batch; nothing is buffered. */
-export class ThreadWatch implements Watch {
-  readonly #setup: ThreadWatchSetup;
+export class ThreadWatch extends SingleReader<WatchBatch> implements Watch {
+  readonly #link: ThreadLink;
   readonly #id: number;
   readonly #signal: AbortSignal | undefined;
   readonly #begun: Promise<number>;
-  readonly #onAbort = (): void => this.#end({ error: this.#signal?.reason });
   #revision: number;
-  #waiting: Settle | undefined;
-  #isOver = false;
-  /** The error for the next call of `next` to throw. */
-  #failure: { readonly error: unknown } | undefined;
-  #iterated = false;
+  /** Set by the engine's response, or by a call of `ready`, which then waits for that response. */
+  #hasBegun = false;
+  /** The error that `ready` throws, if the watch ended before it began. */
+  #refusal: unknown;
+  #isFetching = false;
+  #fetched: WatchBatch | undefined;
 
-  /** @throws EngineError `INVALID_REQUEST`, or the signal's reason if it is already aborted */
-  constructor(setup: ThreadWatchSetup, selection: KeySelection, options: WatchOptions) {
-    const { signal, ...rest } = options;
-    signal?.throwIfAborted();
-    spanOf(selection); // throws if the selection is invalid
-    const { fromRevision = 1 } = rest;
-    if (!Number.isSafeInteger(fromRevision) || fromRevision < 1) {
-      const message = `fromRevision must be a positive integer, got ${fromRevision}`;
-      throw new EngineError("INVALID_REQUEST", message);
-    }
-    this.#setup = setup;
-    this.#revision = fromRevision - 1;
+  /** @throws EngineError `INVALID_REQUEST` if the selection is invalid */
+  constructor(link: ThreadLink, selection: KeySelection, given: WatchOptions, owner: StreamOwner) {
+    const { signal, ...options } = given;
+    super("watch", signal, owner);
+    spanOf(selection);
+    this.#link = link;
     this.#signal = signal;
-    signal?.addEventListener("abort", this.#onAbort, { once: true });
-    this.#id = setup.link.addWatch((revision) => {
+    this.#revision = (options.fromRevision ?? 1) - 1;
+    this.#id = link.addWatch((revision) => {
       this.#revision = revision;
     });
-    const request = { kind: "watch", watch: this.#id, selection, options: rest } as const;
-    this.#begun = setup.link.call(request);
-    this.#begun.then(
-      (revision) => {
-        this.#revision = Math.max(this.#revision, revision);
-      },
-      (error: unknown) => this.#end({ error }),
-    );
+    this.#begun = link.call({ kind: "watch", watch: this.#id, selection, options });
+    this.#begun.then((revision) => {
+      this.#hasBegun = true;
+      this.#revision = Math.max(this.#revision, revision);
+    }, this.#onError);
+    this.open();
   }
 
   get revision(): number {
@@ -61,83 +48,37 @@ export class ThreadWatch implements Watch {
   }
 
   ready(): Promise<number> {
-    return traced(this.#begun);
+    this.#hasBegun = true;
+    const begun = this.#refusal === undefined ? this.#begun : Promise.reject(this.#refusal);
+    return traced(begun, { signal: this.#signal });
   }
 
-  [Symbol.asyncIterator](): this {
-    if (this.#iterated) throw secondConsumer();
-    this.#iterated = true;
-    return this;
+  protected take(): IteratorYieldResult<WatchBatch> | undefined {
+    const batch = this.#fetched;
+    this.#fetched = undefined;
+    if (batch !== undefined) return { done: false, value: batch };
+    if (this.#isFetching || this.isOver) return undefined;
+    this.#isFetching = true;
+    this.#link.call({ kind: "next", watch: this.#id }).then(this.#onFetched, this.#onError);
+    return undefined;
   }
 
-  next(): Promise<Result> {
-    if (this.#waiting !== undefined) return Promise.reject(secondConsumer());
-    return new Promise((resolve) => {
-      this.#waiting = resolve;
-      if (this.#isOver) this.#settleEnded();
-      else void this.#fetch();
-    });
+  protected release(error: unknown): void {
+    if (!this.#hasBegun) this.#refusal = neverBegan(error);
+    this.#link.removeWatch(this.#id);
   }
 
-  async return(): Promise<Result> {
-    this.close();
-    return over;
-  }
+  readonly #onFetched = ({ batch, revision }: ThreadResults["next"]): void => {
+    this.#isFetching = false;
+    if (batch === undefined) this.end(undefined);
+    if (this.isOver) return;
+    this.#revision = revision;
+    this.#fetched = batch;
+    this.wake();
+  };
 
-  /** Ends the watch without an error. Idempotent. */
-  close(): void {
-    this.#failure = undefined;
-    this.#end(undefined);
-  }
-
-  async #fetch(): Promise<void> {
-    const { link } = this.#setup;
-    try {
-      const { batch, revision } = await link.call({ kind: "next", watch: this.#id });
-      if (this.#isOver) return;
-      if (batch === undefined) {
-        this.#end(undefined);
-        return;
-      }
-      this.#revision = revision;
-      const waiting = this.#waiting;
-      this.#waiting = undefined;
-      waiting?.({ done: false, value: batch });
-    } catch (error) {
-      this.#end({ error });
-    }
-  }
-
-  #end(failure: { readonly error: unknown } | undefined): void {
-    if (this.#isOver) return;
-    this.#isOver = true;
-    // Closing the engine ends the watch without an error.
-    if (failure !== undefined && !isCloseOf(failure.error)) this.#failure = failure;
-    this.#signal?.removeEventListener("abort", this.#onAbort);
-    this.#setup.link.removeWatch(this.#id);
-    this.#setup.onEnd(this);
-    this.#settleEnded();
-  }
-
-  #settleEnded(): void {
-    const waiting = this.#waiting;
-    if (waiting === undefined) return;
-    this.#waiting = undefined;
-    const failure = this.#failure;
-    this.#failure = undefined;
-    if (failure === undefined) waiting(over);
-    else waiting(tracedFailure(failure.error, this.#signal));
-  }
-}
-
-/** Whether the error comes from a normal close and not from an engine failure. */
-function isCloseOf(error: unknown): boolean {
-  return isEngineError(error, "CLOSED") && error.cause === undefined;
-}
-
-function secondConsumer(): EngineError {
-  return new EngineError(
-    "INVALID_REQUEST",
-    "a watch can only be read by one consumer; open another watch",
-  );
+  /** Closing the engine ends the watch without an error. A failure of the engine has a cause. */
+  readonly #onError = (error: unknown): void => {
+    this.end(isEngineError(error, "CLOSED") && error.cause === undefined ? undefined : error);
+  };
 }

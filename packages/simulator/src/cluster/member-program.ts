@@ -89,7 +89,7 @@ export class MemberProgram {
     this.local = new EmbeddedClient(this.kv);
     const { timeoutMs } = CONNECT_DEFAULTS;
     const connectPeers = () => this.#connectPeers(setup);
-    const parts = { node: this.kv, local: this.local, clock, timeoutMs, connectPeers };
+    const parts = { node: this.kv, clock, timeoutMs, connectPeers };
     this.client = new ForwardingClient(parts);
   }
 

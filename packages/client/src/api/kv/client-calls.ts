@@ -22,7 +22,7 @@ function hasOnlyConsistency(options: ReadOptions | undefined): boolean {
   return true;
 }
 
-/** Argument checks for the methods that each client implements itself. @internal */
+/** Argument checks for the methods of `BackendClient`. @internal */
 export const CLIENT_CALLS = {
   get: (options: ReadOptions | undefined): void => {
     if (!hasOnlyConsistency(options)) checkGet(options);

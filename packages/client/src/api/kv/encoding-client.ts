@@ -158,6 +158,12 @@ function kvOutcome({ succeeded, revision, detail }: KvWriteOutcome): KvOutcome {
   return { succeeded, revision, detail };
 }
 
-function writeOutcome({ succeeded, revision, existed, detail }: KvWriteOutcome): KvWriteOutcome {
+/** Copies the fields that callers may see, since a node's own outcome has more. @internal */
+export function writeOutcome({
+  succeeded,
+  revision,
+  existed,
+  detail,
+}: KvWriteOutcome): KvWriteOutcome {
   return { succeeded, revision, existed, detail };
 }

@@ -1,29 +1,13 @@
 import { setMaxListeners } from "node:events";
-import { encodeKvWrite, type KvQuery, type KvQueryResult, withSession } from "@d-engine/codec";
-import {
-  type Clock,
-  checkTimeout,
-  EngineError,
-  isEngineError,
-  type NodeId,
-  sleep,
-} from "@d-engine/core";
-import type {
-  Bytes,
-  CallOptions,
-  MemberInfo,
-  MembershipSnapshot,
-  ReadOptions,
-  ScanResult,
-  WatchMembershipOptions,
-} from "../client-types.js";
+import { encodeKvWrite, withSession } from "@d-engine/codec";
+import { type Clock, checkTimeout, EngineError, isEngineError, sleep } from "@d-engine/core";
+import type { CallOptions } from "../client-types.js";
 import type { EngineClient } from "../engine-client.js";
-import type { KeySelection } from "../key-selection.js";
 import type { AbstractKvClient } from "../kv/abstract-kv-client.js";
-import { EncodingClient } from "../kv/encoding-client.js";
+import { backendOver } from "../kv/backend.js";
+import { BackendClient } from "../kv/backend-client.js";
 import type { KvWriteOutcome } from "../kv/kv-port.js";
 import { RELEASE_TIMEOUT_MS } from "../kv/release.js";
-import type { Watch, WatchOptions } from "../watch-types.js";
 import { endsWhileAnswered } from "./ends-while-answered.js";
 import { isOutcomeOfProbe, isRefusedForContent, PROBE } from "./probe.js";
 import { attemptMs, pausesFromNow, type RepeatOptions, repeat } from "./repeat.js";
@@ -57,11 +41,10 @@ export interface ClientSessionSetup {
  *
  * A session is also a lease: keys attached to its `id` are deleted when it ends.
  */
-export class ClientSession extends EncodingClient implements EngineClient {
+export class ClientSession extends BackendClient implements EngineClient {
   /** The session id, which is also its lease id. */
   readonly id: number;
   readonly ttlMs: number;
-  protected readonly clock: Clock;
   readonly #setup: ClientSessionSetup;
   readonly #client: AbstractKvClient;
   readonly #window: SessionWindow;
@@ -74,15 +57,15 @@ export class ClientSession extends EncodingClient implements EngineClient {
   readonly #writesAborted = new AbortController();
 
   constructor(setup: ClientSessionSetup) {
-    super();
     const { client, clock, id, ttlMs } = setup;
+    // Reads and watches belong to the client, and outlive the session.
+    super({ ...backendOver(client), clock });
     this.#setup = setup;
     this.#client = client;
     ClientSession.endLeasesWith(this, client);
     this.joinScope(client.recipeScope, false);
     this.id = id;
     this.ttlMs = ttlMs;
-    this.clock = clock;
     this.#window = new SessionWindow(clock);
     // Every write that is being retried listens.
     setMaxListeners(Number.POSITIVE_INFINITY, this.#writesAborted.signal);
@@ -120,12 +103,12 @@ export class ClientSession extends EncodingClient implements EngineClient {
   }
 
   /** @internal */
-  async write<T>(
+  override async write<T>(
     command: Uint8Array,
     finish: (outcome: KvWriteOutcome) => T,
     options: CallOptions & Pick<RepeatOptions, "extraMs"> = {},
   ): Promise<T> {
-    this.#checkOpen();
+    this.#checkWritable();
     const { signal } = options;
     signal?.throwIfAborted();
     const { clock } = this;
@@ -163,41 +146,6 @@ export class ClientSession extends EncodingClient implements EngineClient {
     }
   }
 
-  /** @internal */
-  override query(query: KvQuery, options?: ReadOptions): Promise<KvQueryResult> {
-    return this.#client.query(query, options);
-  }
-
-  override get(key: Bytes, options?: ReadOptions): Promise<Uint8Array | undefined> {
-    return this.#client.get(key, options);
-  }
-
-  getMulti(keys: readonly Bytes[], options?: ReadOptions): Promise<(Uint8Array | undefined)[]> {
-    return this.#client.getMulti(keys, options);
-  }
-
-  scanPrefix(prefix: Bytes, options?: ReadOptions): Promise<ScanResult> {
-    return this.#client.scanPrefix(prefix, options);
-  }
-
-  watch(selection: KeySelection, options?: WatchOptions): Watch {
-    return this.#client.watch(selection, options);
-  }
-
-  listMembers(options?: CallOptions): Promise<readonly MemberInfo[]> {
-    return this.#client.listMembers(options);
-  }
-
-  getLeaderId(options?: CallOptions): Promise<NodeId | undefined> {
-    return this.#client.getLeaderId(options);
-  }
-
-  watchMembership(
-    options?: WatchMembershipOptions,
-  ): AsyncIterableIterator<MembershipSnapshot, undefined> {
-    return this.#client.watchMembership(options);
-  }
-
   /** Opens another session on the same client. */
   openSession(options?: SessionOptions): Promise<ClientSession> {
     return this.#client.openSession(options);
@@ -210,7 +158,7 @@ export class ClientSession extends EncodingClient implements EngineClient {
    * If the cluster cannot accept writes, this stops waiting after a few seconds. In-flight writes
    * then reject with `OUTCOME_UNKNOWN`, and the session expires on its own.
    */
-  close(): Promise<void> {
+  override close(): Promise<void> {
     this.#closed ??= this.#close();
     return this.#closed;
   }
@@ -305,7 +253,7 @@ export class ClientSession extends EncodingClient implements EngineClient {
     await sleep(this.clock, RELEASE_TIMEOUT_MS, { signal: idle.signal }).catch(() => undefined);
   }
 
-  #checkOpen(): void {
+  #checkWritable(): void {
     this.expired.throwIfAborted();
     if (this.#closed === undefined && !this.#abandoned) return;
     throw new EngineError("CLOSED", `session ${this.id} is closed`);

@@ -3,7 +3,6 @@ import type { Clock } from "@d-engine/core";
 import type { TransportAnswer, TransportCallOptions } from "../../protocol/client-transport.js";
 import type { RequestLimits } from "../request-limits.js";
 import { Alarm } from "./alarm.js";
-import { Arrival } from "./arrival.js";
 import { CallQueue } from "./call-queue.js";
 import { EarlyFlush } from "./early-flush.js";
 import {
@@ -70,7 +69,6 @@ export class OperationStream {
   readonly #deadlines: Alarm;
   readonly #helloAlarm: Alarm;
   readonly #watchdog: Watchdog;
-  readonly #arrival: Arrival;
   /** Only for a Unix socket. The leader of a cluster gains more from large batches. */
   readonly #earlyFlush: EarlyFlush | undefined;
   #state: "opening" | "open" | "closing" | "ending" | "over" = "opening";
@@ -125,7 +123,6 @@ export class OperationStream {
         this.#proceed();
       },
     });
-    this.#arrival = new Arrival(setup.bytesReceived);
     this.#earlyFlush = setup.address.startsWith("unix:") ? new EarlyFlush(clock) : undefined;
     this.#helloAlarm.set(clock.nowMs() + options.helloTimeoutMs);
   }
@@ -254,7 +251,6 @@ export class OperationStream {
 
   #received(stream: RequestStream, message: Uint8Array): void {
     this.#watchdog.heard();
-    this.#arrival.mark();
     try {
       const { hello, window, results, draining } = decodeSessionResponse(message, this.#slab);
       if (window !== undefined) stream.window = window;
@@ -319,11 +315,11 @@ export class OperationStream {
   #missHello(): void {
     const { clock, options } = this.#setup;
     this.#hellosMissed += 1;
-    if (!this.#arrival.isInProgress || this.#hellosMissed >= helloTimeoutFactor) {
+    if (!this.#watchdog.isReceiving || this.#hellosMissed >= helloTimeoutFactor) {
       this.#break("operation stream handshake timed out", true);
       return;
     }
-    this.#arrival.mark();
+    this.#watchdog.heard();
     this.#helloAlarm.set(clock.nowMs() + options.helloTimeoutMs);
   }
 
@@ -360,7 +356,7 @@ export class OperationStream {
       const isArriving =
         call.deadlineMs <= nowMs &&
         this.#isInFlight(call) &&
-        (call.hasBegun || this.#arrival.isInProgress) &&
+        (call.hasBegun || this.#watchdog.isReceiving) &&
         call.extendDeadline(nowMs + arrivalPollMs);
       if (isArriving || call.deadlineMs > nowMs) earliestMs = Math.min(earliestMs, call.deadlineMs);
       else this.#abandon(call, "deadline", "timed out waiting for a response");

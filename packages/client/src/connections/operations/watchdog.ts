@@ -18,6 +18,11 @@ export interface WatchdogSetup {
 
 /** Ticks per silence timeout. */
 const ticksPerTimeout = 4;
+/**
+ * Receiving this many bytes without a complete message means that a large one is arriving. The
+ * threshold is above idle ping traffic but low enough for links of a few KB/s.
+ */
+const arrivingBytesMin = 4 * 1024;
 
 /**
  * Detects a peer that is silent while responses are pending, and a stream that is idle. It counts
@@ -30,11 +35,20 @@ export class Watchdog {
   #timer: Timer | undefined;
   #silentTicks = 0;
   #bytes: number | undefined;
+  #bytesWhenHeard = 0;
   #idleTicks = 0;
 
   constructor(setup: WatchdogSetup) {
     this.#setup = setup;
     this.#intervalMs = Math.max(1, setup.silenceTimeoutMs / ticksPerTimeout);
+    this.heard();
+  }
+
+  /** Whether a large message has been arriving since the last call of `heard`. */
+  get isReceiving(): boolean {
+    // The count restarts at zero on a new connection.
+    const bytes = this.#setup.bytesReceived?.() ?? 0;
+    return Math.abs(bytes - this.#bytesWhenHeard) >= arrivingBytesMin;
   }
 
   start(): void {
@@ -52,6 +66,7 @@ export class Watchdog {
   /** Records that the peer sent something. */
   heard(): void {
     this.#silentTicks = 0;
+    this.#bytesWhenHeard = this.#setup.bytesReceived?.() ?? 0;
   }
 
   /** Records a new call, which resets the idle count. */
@@ -70,7 +85,7 @@ export class Watchdog {
     } = this.#setup;
     onTick?.();
     const bytes = this.#setup.bytesReceived?.();
-    if (bytes !== this.#bytes) this.heard();
+    if (bytes !== this.#bytes) this.#silentTicks = 0;
     this.#bytes = bytes;
     if (isOwed()) {
       this.#silentTicks += 1;

@@ -30,11 +30,17 @@ export class AdminCaller {
   readonly #channels = new Map<string, NodeChannel>();
   #closed = false;
 
-  constructor(options: ResolvedConnectOptions, ports: ConnectionPorts) {
+  /** `endpoints` replaces the fixed list in `options`, for a caller that knows the current members. */
+  constructor(
+    options: ResolvedConnectOptions,
+    ports: ConnectionPorts,
+    endpoints?: () => readonly string[],
+  ) {
     this.#options = options;
     this.#ports = ports;
     // Start with the first endpoint, not a random one: operators put the intended node first.
     this.cache = new LeaderCache(options.endpoints, 0);
+    if (endpoints !== undefined) this.cache.seedsFrom(endpoints);
   }
 
   run<T>(call: AdminCall<T>, options: CallOptions = {}): Promise<T> {

@@ -63,15 +63,28 @@ export function connectAdmin(
   return new RemoteAdmin(resolved, clusterPorts(resolved));
 }
 
+/** Like `connectAdmin`, but asks `endpoints` for the addresses at each attempt. @internal */
+export function connectPeerAdmin(
+  endpoints: () => readonly string[],
+  options: ConnectOptions,
+): ClusterAdmin {
+  const resolved = resolveConnectOptions(endpoints(), options);
+  return new RemoteAdmin(resolved, clusterPorts(resolved), endpoints);
+}
+
 class RemoteAdmin implements ClusterAdmin {
   readonly #options: ResolvedConnectOptions;
   readonly #ports: ConnectionPorts;
   readonly #caller: AdminCaller;
 
-  constructor(options: ResolvedConnectOptions, ports: ConnectionPorts) {
+  constructor(
+    options: ResolvedConnectOptions,
+    ports: ConnectionPorts,
+    endpoints?: () => readonly string[],
+  ) {
     this.#options = options;
     this.#ports = ports;
-    this.#caller = new AdminCaller(options, ports);
+    this.#caller = new AdminCaller(options, ports, endpoints);
   }
 
   async members(options?: CallOptions): Promise<ClusterMembers> {

@@ -19,10 +19,20 @@ export function connectAuth(endpoints: readonly string[], options: ConnectOption
   return new PortAuthAdmin(connectAuthPort(endpoints, options));
 }
 
-/** Creates the transport used by `connectAuth`. @internal */
-export function connectAuthPort(endpoints: readonly string[], options: ConnectOptions): AuthPort {
-  const resolved = resolveConnectOptions(endpoints, options);
-  const caller = new AdminCaller(resolved, clusterPorts(resolved));
+/**
+ * Creates the transport used by `connectAuth`. A function is asked for the endpoints at each attempt.
+ * @internal
+ */
+export function connectAuthPort(
+  endpoints: readonly string[] | (() => readonly string[]),
+  options: ConnectOptions,
+): AuthPort {
+  const source = typeof endpoints === "function" ? endpoints : undefined;
+  const resolved = resolveConnectOptions(
+    typeof endpoints === "function" ? endpoints() : endpoints,
+    options,
+  );
+  const caller = new AdminCaller(resolved, clusterPorts(resolved), source);
   const { change, describe } = auth.AuthService.method;
   return {
     change: (request, options) =>

@@ -1,6 +1,7 @@
 import { EngineError, type Timer } from "@d-engine/core";
 import type { KeySelection } from "../../api/key-selection.js";
 import { spanOf } from "../../api/key-selection.js";
+import type { StreamOwner } from "../../api/single-reader.js";
 import type { Watch, WatchOptions } from "../../api/watch-types.js";
 import { RemoteWatch, type WatchHost } from "./remote-watch.js";
 import { WatchStream, type WatchStreamSetup } from "./watch-stream.js";
@@ -28,7 +29,6 @@ export class ClientWatches implements WatchHost {
   readonly #streams: (WatchStream | undefined)[] = [];
   /** The stream that carries each watch, or its retry timer while it is backing off. */
   readonly #assignments = new Map<RemoteWatch, WatchStream | Timer>();
-  readonly #owners = new WeakMap<RemoteWatch, object>();
   readonly #watchesMax: number;
   #closed = false;
 
@@ -41,18 +41,15 @@ export class ClientWatches implements WatchHost {
    * @throws EngineError `CLOSED`, `INVALID_REQUEST` for invalid arguments, or `RATE_LIMITED` if
    *   `watchesMax` watches are already open
    */
-  watch(selection: KeySelection, options: WatchOptions = {}, owner?: object): Watch {
+  watch(selection: KeySelection, options: WatchOptions, owner?: StreamOwner): Watch {
     if (this.#closed) throw new EngineError("CLOSED", "the client is closed");
-    options.signal?.throwIfAborted();
     const span = spanOf(selection);
-    checkFrom(options.fromRevision);
     checkWatchTimeout(options.timeoutMs);
     if (this.#assignments.size >= this.#watchesMax) {
       const message = `this client already has ${this.#watchesMax} open watches; close some first`;
       throw new EngineError("RATE_LIMITED", message);
     }
-    const watch = new RemoteWatch(span, options, this);
-    if (owner !== undefined) this.#owners.set(watch, owner);
+    const watch = new RemoteWatch(span, options, this, owner);
     const inUse = this.#streams.findIndex((stream) => stream?.isEmpty === false);
     this.#carry(watch, Math.max(0, inUse));
     return watch;
@@ -62,14 +59,7 @@ export class ClientWatches implements WatchHost {
   close(): void {
     this.#closed = true;
     for (const stream of this.#streams) stream?.close();
-    for (const watch of [...this.#assignments.keys()]) watch.fail(undefined);
-  }
-
-  /** Ends the watches that were opened with this `owner`. */
-  closeOwnedBy(owner: object): void {
-    for (const watch of [...this.#assignments.keys()]) {
-      if (this.#owners.get(watch) === owner) watch.fail(undefined);
-    }
+    for (const watch of [...this.#assignments.keys()]) watch.close();
   }
 
   park(watch: RemoteWatch): void {
@@ -134,12 +124,4 @@ export class ClientWatches implements WatchHost {
 function checkWatchTimeout(timeoutMs: number | undefined): void {
   if (timeoutMs === undefined || timeoutMs > 0) return;
   throw new EngineError("INVALID_REQUEST", `timeoutMs must be greater than 0, got ${timeoutMs}`);
-}
-
-function checkFrom(revision: number | undefined): void {
-  if (revision === undefined || (Number.isSafeInteger(revision) && revision >= 1)) return;
-  throw new EngineError(
-    "INVALID_REQUEST",
-    `fromRevision must be a positive integer, got ${revision}`,
-  );
 }

@@ -1,7 +1,13 @@
 import type { KeySpan } from "@d-engine/codec";
 import { EngineError } from "@d-engine/core";
-import { traced, tracedFailure } from "../../api/traced.js";
-import type { Watch, WatchBatch, WatchOptions } from "../../api/watch-types.js";
+import { SingleReader, type StreamOwner } from "../../api/single-reader.js";
+import { traced } from "../../api/traced.js";
+import {
+  neverBegan,
+  type Watch,
+  type WatchBatch,
+  type WatchOptions,
+} from "../../api/watch-types.js";
 import { waitingBytesMax } from "../../connections/inbound-stream.js";
 import { leftOut, type WatchInput, type WatchOutput } from "../../protocol/watch-messages.js";
 
@@ -27,14 +33,12 @@ export interface Refusals {
   readonly error: EngineError;
 }
 
-type Result = IteratorResult<WatchBatch, undefined>;
-
 /**
  * One watch, independent of the streams that carry it. It tracks the last received revision so that
  * each new stream resumes from there, and it drops duplicates. Its buffer is bounded: a watch with
  * a lagging consumer is parked (paused), so it cannot slow down other watches on the same stream.
  */
-export class RemoteWatch implements Watch {
+export class RemoteWatch extends SingleReader<WatchBatch> implements Watch {
   readonly #span: KeySpan;
   readonly #options: WatchOptions;
   readonly #host: WatchHost;
@@ -50,20 +54,16 @@ export class RemoteWatch implements Watch {
   /** The time since which no node has served the watch, and the last error. */
   #unserved: { readonly sinceMs: number; readonly error: EngineError | undefined } | undefined;
   #isAwaited = false;
-  /** Set once the watch has ended. `error` is undefined for a normal end. */
-  #end: { readonly error: unknown } | undefined;
-  #iterated = false;
-  /** Resolves the pending `next` call. The buffer is empty while there is one. */
-  #reader: ((result: Result | Promise<Result>) => void) | undefined;
   #onReady: ((revision: number) => void) | undefined;
   #onNotReady: ((error: unknown) => void) | undefined;
   readonly #ready: Promise<number>;
 
-  constructor(span: KeySpan, options: WatchOptions, host: WatchHost) {
+  constructor(span: KeySpan, options: WatchOptions, host: WatchHost, owner?: StreamOwner) {
+    super("watch", options.signal, owner);
     this.#span = span;
     this.#options = options;
     this.#host = host;
-    const { fromRevision, signal } = options;
+    const { fromRevision } = options;
     this.#received = fromRevision === undefined ? undefined : fromRevision - 1;
     this.#revision = this.#received ?? 0;
     this.#ready = new Promise((resolve, reject) => {
@@ -72,7 +72,7 @@ export class RemoteWatch implements Watch {
     });
     // Avoid an unhandled rejection. Callers that never call `ready` get the error from `next`.
     this.#ready.catch(() => undefined);
-    signal?.addEventListener("abort", this.#onAbort, { once: true });
+    this.open();
   }
 
   get revision(): number {
@@ -95,7 +95,7 @@ export class RemoteWatch implements Watch {
   }
 
   get refusal(): EngineError | undefined {
-    return this.#end === undefined ? (this.#refusals ?? this.#unserved)?.error : undefined;
+    return this.isOver ? undefined : (this.#refusals ?? this.#unserved)?.error;
   }
 
   /**
@@ -121,27 +121,6 @@ export class RemoteWatch implements Watch {
     return traced(this.#ready, this.#options);
   }
 
-  [Symbol.asyncIterator](): this {
-    if (this.#iterated) throw secondConsumer();
-    this.#iterated = true;
-    return this;
-  }
-
-  next(): Promise<Result> {
-    if (this.#reader !== undefined) return Promise.reject(secondConsumer());
-    const first = this.#waiting.shift();
-    if (first !== undefined) return Promise.resolve({ done: false, value: this.#deliver(first) });
-    if (this.#end !== undefined) return this.#reportEnd(this.#end);
-    return new Promise((resolve) => {
-      this.#reader = resolve;
-    });
-  }
-
-  async return(): Promise<Result> {
-    this.fail(undefined);
-    return { done: true, value: undefined };
-  }
-
   /** Builds the request that creates or resumes this watch on a stream. */
   creation(id: number): WatchInput {
     const { previous = false, only } = this.#options;
@@ -157,8 +136,8 @@ export class RemoteWatch implements Watch {
   }
 
   /** Handles a stream message for this watch. */
-  take(output: Exclude<WatchOutput, { readonly kind: "canceled" }>): void {
-    if (this.#end !== undefined) return;
+  receive(output: Exclude<WatchOutput, { readonly kind: "canceled" }>): void {
+    if (this.isOver) return;
     if (output.kind === "created") this.#begin(output.revision);
     else if (output.kind === "events") this.#add(output);
     else this.#advance(output.revision);
@@ -176,24 +155,21 @@ export class RemoteWatch implements Watch {
     return this.#refusals;
   }
 
-  /** Ends the watch. Buffered events are delivered before an error, but dropped on close. */
+  /** Ends the watch. Buffered events are delivered before the error. */
   fail(error: unknown): void {
-    if (this.#end !== undefined) return;
-    this.#end = { error };
-    if (error === undefined) this.#waiting.length = 0;
-    this.#options.signal?.removeEventListener("abort", this.#onAbort);
-    if (!this.#hasBegun)
-      this.#onNotReady?.(error ?? new EngineError("CLOSED", "the watch was closed"));
-    this.#host.release(this);
-    const reader = this.#reader;
-    this.#reader = undefined;
-    reader?.(this.#reportEnd(this.#end));
+    this.end(error);
   }
 
-  readonly #onAbort = (): void => {
-    this.#waiting.length = 0;
-    this.fail(this.#options.signal?.reason);
-  };
+  protected take(): IteratorYieldResult<WatchBatch> | undefined {
+    const first = this.#waiting.shift();
+    return first && { done: false, value: this.#deliver(first) };
+  }
+
+  protected release(error: unknown): void {
+    if (error === undefined) this.#waiting.length = 0;
+    if (!this.#hasBegun) this.#onNotReady?.(neverBegan(error));
+    this.#host.release(this);
+  }
 
   /** Handles the node's confirmation. Fails if the node's start revision would skip events. */
   #begin(revision: number): void {
@@ -217,17 +193,10 @@ export class RemoteWatch implements Watch {
     const isNew = (events[0]?.revision ?? revision) > received;
     const news = isNew ? events : events.filter((event) => event.revision > received);
     this.#received = revision;
-    const batch = { revision, events: news };
-    const reader = this.#reader;
-    if (reader !== undefined) {
-      this.#reader = undefined;
-      this.#revision = revision;
-      reader({ done: false, value: batch });
-      return;
-    }
-    this.#waiting.push({ batch, bytes });
+    this.#waiting.push({ batch: { revision, events: news }, bytes });
     this.#waitingEvents += news.length;
     this.#waitingBytes += bytes;
+    this.wake();
     if (this.#parked || !this.#isFull) return;
     this.#parked = true;
     this.#unserved = undefined;
@@ -253,20 +222,7 @@ export class RemoteWatch implements Watch {
     return batch;
   }
 
-  #reportEnd({ error }: { readonly error: unknown }): Promise<Result> {
-    this.#end = { error: undefined };
-    if (error !== undefined) return tracedFailure(error, this.#options.signal);
-    return Promise.resolve({ done: true, value: undefined });
-  }
-
   get #isFull(): boolean {
     return this.#waitingEvents >= waitingEventsMax || this.#waitingBytes >= waitingBytesMax;
   }
-}
-
-function secondConsumer(): EngineError {
-  return new EngineError(
-    "INVALID_REQUEST",
-    "a watch can only be read by one consumer; open another watch",
-  );
 }

@@ -188,7 +188,7 @@ export class WatchStream {
     const watch = this.#byId.get(output.id);
     if (watch === undefined) return; // late message for a canceled watch
     if (output.kind === "canceled") this.#canceled(watch, output);
-    else watch.take(output);
+    else watch.receive(output);
   }
 
   #canceled(

@@ -1,0 +1,67 @@
+import type { KvQuery, KvQueryResult } from "@d-engine/codec";
+import type { Clock, NodeId } from "@d-engine/core";
+import type {
+  Bytes,
+  CallOptions,
+  MemberInfo,
+  MembershipSnapshot,
+  ReadOptions,
+  ScanResult,
+  WatchMembershipOptions,
+} from "../client-types.js";
+import type { KeySelection } from "../key-selection.js";
+import type { StreamOwner } from "../single-reader.js";
+import type { Watch, WatchOptions } from "../watch-types.js";
+import { AbstractKvClient } from "./abstract-kv-client.js";
+import type { KvWriteOutcome } from "./kv-port.js";
+
+export type Values = (Uint8Array | undefined)[];
+export type MembershipStream = AsyncIterableIterator<MembershipSnapshot, undefined>;
+
+/**
+ * The way from a `BackendClient` to the store. Options arrive checked, and the caller can no longer
+ * change the bytes. Any method may throw instead of rejecting.
+ * @internal
+ */
+export interface Backend {
+  readonly clock: Clock;
+  /** Executes an encoded `WriteCommand`, and resolves to `finish(outcome)`. */
+  write<T>(
+    command: Uint8Array,
+    finish: (outcome: KvWriteOutcome) => T,
+    options: CallOptions | undefined,
+  ): Promise<T>;
+  /**
+   * A faster `read` for one key, or `undefined` if there is none for this call. It gets the caller's
+   * own key, and adds the caller's stack to its errors itself.
+   */
+  get?(key: Bytes, options: ReadOptions | undefined): Promise<Values[number]> | undefined;
+  read(keys: readonly Uint8Array[], options: ReadOptions | undefined): Promise<Values>;
+  scan(prefix: Uint8Array, options: ReadOptions | undefined): Promise<ScanResult>;
+  query(query: KvQuery, options: ReadOptions | undefined): Promise<KvQueryResult>;
+  /** Checks and copies `selection` itself, with `spanOf`. */
+  watch(selection: KeySelection, options: WatchOptions, owner: StreamOwner): Watch;
+  members(options: CallOptions | undefined): Promise<readonly MemberInfo[]>;
+  leaderId(options: CallOptions | undefined): Promise<NodeId | undefined>;
+  /** The stream ends when `closing` aborts. */
+  membership(options: WatchMembershipOptions, closing: AbortSignal): MembershipStream;
+  /** Waits for the calls in flight. Called once, and no calls follow. Never rejects. */
+  close(): Promise<void>;
+}
+
+/** Returns a backend that passes each call to `client`, which keeps its streams and stays open. */
+export function backendOver(client: AbstractKvClient): Backend {
+  return {
+    clock: AbstractKvClient.clockOf(client),
+    write: (command, finish, options) => client.carry(command, options).then(finish),
+    get: (key, options) => client.get(key, options),
+    read: (keys, options) => client.getMulti(keys, options),
+    scan: (prefix, options) => client.scanPrefix(prefix, options),
+    query: (query, options) => client.query(query, options),
+    watch: (selection, options) => client.watch(selection, options),
+    members: (options) => client.listMembers(options),
+    leaderId: (options) => client.getLeaderId(options),
+    membership: (options) => client.watchMembership(options),
+    close: async () => undefined,
+  };
+}

@@ -1,0 +1,143 @@
+import {
+  abortable,
+  type Clock,
+  checkTimeout,
+  EngineError,
+  isEngineError,
+  type Timer,
+} from "@d-engine/core";
+import type { CallOptions } from "../client-types.js";
+import type { ClientSession } from "./client-session.js";
+
+export interface LazySessionSetup {
+  readonly clock: Clock;
+  /** Opens a session. One that is never used expires, so a lost response does no harm. */
+  readonly open: () => Promise<ClientSession>;
+  /** Returns how long the session may be unused before it is closed. @defaultValue no limit */
+  readonly idleMs?: () => number;
+  /** Called when an idle session is closed. */
+  readonly onIdle?: () => void;
+}
+
+/** An exactly-once session that opens on first use, and again after it has ended. @internal */
+export class LazySession {
+  readonly #setup: LazySessionSetup;
+  #opening: Promise<ClientSession> | undefined;
+  #open: ClientSession | undefined;
+  #users = 0;
+  #lastUseMs = 0;
+  #idleTimer: Timer | undefined;
+  #isStopped = false;
+
+  constructor(setup: LazySessionSetup) {
+    this.#setup = setup;
+  }
+
+  /** The open session, if no write is using it. */
+  get idle(): ClientSession | undefined {
+    return this.#users === 0 ? this.#open : undefined;
+  }
+
+  /**
+   * Calls `write` with an open session, and waits for one within the limits of `options`. If the
+   * session turns out to have expired before the write was sent, calls it once more with a new one,
+   * so `write` must commit at most once.
+   */
+  async use<T>(write: (session: ClientSession) => Promise<T>, options?: CallOptions): Promise<T> {
+    this.#users += 1;
+    try {
+      for (let isFirst = true; ; isFirst = false) {
+        const session = this.#open ?? (await this.#awaitSession(options));
+        try {
+          return await write(session);
+        } catch (error) {
+          const isRefused = isEngineError(error, "SESSION_EXPIRED") && error.outcome === "rejected";
+          if (!isRefused || !isFirst) throw error;
+        }
+      }
+    } finally {
+      this.#users -= 1;
+      if (this.#users === 0) this.#becameIdle();
+    }
+  }
+
+  /** Resolves to the session that is open or opening, if any. Never rejects. */
+  async settled(): Promise<ClientSession | undefined> {
+    return await this.#opening?.catch(() => undefined);
+  }
+
+  /** Stops the idle timer, and leaves the session to its client. */
+  stop(): void {
+    this.#isStopped = true;
+    this.#idleTimer?.cancel();
+  }
+
+  /** Waits for writes in flight and ends the session. Never rejects. */
+  async close(): Promise<void> {
+    this.stop();
+    await (await this.settled())?.close();
+  }
+
+  async #awaitSession({ signal, timeoutMs }: CallOptions = {}): Promise<ClientSession> {
+    this.#opening ??= this.#newSession();
+    const opened = abortable(this.#opening, signal);
+    if (timeoutMs === undefined) return await opened;
+    let timer: Timer | undefined;
+    const late = new Promise<never>((_, reject) => {
+      const message = `the store did not respond within ${timeoutMs} ms; the write was not sent`;
+      const fail = (): void => reject(new EngineError("CLUSTER_UNAVAILABLE", message));
+      timer = this.#setup.clock.setTimer(checkTimeout(timeoutMs), fail);
+    });
+    return await Promise.race([opened, late]).finally(() => timer?.cancel());
+  }
+
+  #newSession(): Promise<ClientSession> {
+    const opening = this.#setup.open().catch(notSent);
+    const forget = (): void => {
+      if (this.#opening === opening) this.#forget();
+    };
+    opening.then((session) => {
+      if (this.#opening !== opening) return;
+      this.#open = session;
+      session.expired.addEventListener("abort", forget, { once: true });
+    }, forget);
+    return opening;
+  }
+
+  #forget(): void {
+    this.#opening = undefined;
+    this.#open = undefined;
+  }
+
+  /** One timer serves all writes, because starting one for each would slow a lone caller down. */
+  #becameIdle(): void {
+    const { clock, idleMs } = this.#setup;
+    if (idleMs === undefined) return;
+    this.#lastUseMs = clock.nowMs();
+    if (this.#idleTimer === undefined) this.#closeIfIdleFor(idleMs());
+  }
+
+  #closeIfIdleFor(idleMs: number): void {
+    const { clock, onIdle } = this.#setup;
+    this.#idleTimer = undefined;
+    if (this.#users > 0 || this.#isStopped || this.#opening === undefined) return;
+    const leftMs = this.#lastUseMs + idleMs - clock.nowMs();
+    if (leftMs > 0) {
+      this.#idleTimer = clock.setTimer(leftMs, () => this.#closeIfIdleFor(idleMs));
+      return;
+    }
+    void this.settled().then((session) => session?.close());
+    this.#forget();
+    onIdle?.();
+  }
+}
+
+/** The outcome of the session's grant may be unknown, but the write has certainly had no effect. */
+export function notSent(cause: unknown): never {
+  if (!isEngineError(cause) || cause.outcome === "rejected") throw cause;
+  const message = "the store did not respond in time; the write was not sent";
+  throw new EngineError(cause.code === "CLOSED" ? "CLOSED" : "CLUSTER_UNAVAILABLE", message, {
+    cause,
+    outcome: "rejected",
+  });
+}

@@ -1,0 +1,15 @@
+import { BackendClient } from "../kv/backend-client.js";
+import type { ClientSession } from "./client-session.js";
+import { openSession } from "./open-session.js";
+import type { SessionOptions } from "./session-options.js";
+
+/**
+ * A client that is not itself a session. `BackendClient` cannot open sessions, because
+ * `ClientSession` extends it.
+ * @internal
+ */
+export class PrimaryClient extends BackendClient {
+  openSession(options?: SessionOptions): Promise<ClientSession> {
+    return openSession({ client: this, clock: this.clock, sessions: this.sessions }, options);
+  }
+}

@@ -1,0 +1,260 @@
+import type {
+  Bytes,
+  CallOptions,
+  Consistency,
+  KeySelection,
+  MemberInfo,
+  ReadOptions,
+  ScanResult,
+  Watch,
+  WatchMembershipOptions,
+  WatchOptions,
+} from "@d-engine/client";
+import {
+  type Backend,
+  briefCopy,
+  Changes,
+  type EncodingClient,
+  type KvWriteOutcome,
+  keyArgument,
+  type MembershipStream,
+  type StreamOwner,
+  spanOf,
+  traced,
+  type Values,
+} from "@d-engine/client/internal";
+import { type KvQuery, type KvQueryResult, keyToString, Slab } from "@d-engine/codec";
+import type { Clock, NodeId } from "@d-engine/core";
+import { type KvStateMachine, lowestByte, type WriteOutcome } from "@d-engine/kv";
+import type { KvNode } from "../kv-node/kv-node.js";
+import { membershipSource } from "../kv-node/membership-source.js";
+import type { Ranges } from "../kv-node/wall-clock-expiry.js";
+import { BackpressureQueue, QUEUE_LIMITS } from "./backpressure-queue.js";
+import { EmbeddedWatch, type WatchedNode } from "./embedded-watch.js";
+import type { Forwarded, LeaderLink } from "./leader-link.js";
+import { LongTasks } from "./long-tasks.js";
+import { ProcessRef } from "./process-ref.js";
+
+type Value = Uint8Array | undefined;
+
+/**
+ * Carries calls to a node in this thread. A request is copied only once, into the log. If the node
+ * is overloaded, a call waits until its deadline and then rejects with `RATE_LIMITED`.
+ *
+ * `link` takes writes and lease reads to the leader. Without it, they reject with `NOT_LEADER` on
+ * any other node.
+ */
+export class NodeBackend implements Backend {
+  readonly clock: Clock;
+  readonly #node: KvNode;
+  readonly #link: LeaderLink<EncodingClient> | undefined;
+  readonly #copies = new Slab();
+  readonly #keepAlive: ProcessRef;
+  readonly #watched: WatchedNode;
+  readonly #writes: BackpressureQueue;
+  readonly #reads: BackpressureQueue;
+
+  constructor(node: KvNode, link?: LeaderLink<EncodingClient>) {
+    this.#node = node;
+    this.#link = link;
+    this.clock = node.driver.time.clock;
+    this.#keepAlive = new ProcessRef(this.clock);
+    const { counters, options } = node.driver;
+    const crowdedBytes = options.pendingProposalBytesMax / 4;
+    const queue = {
+      clock: this.clock,
+      keepAlive: this.#keepAlive,
+      rejectedCount: () => counters.rateLimited + counters.logFull,
+      appendFailureCount: () => counters.proposalsRefused,
+      timeoutMs: options.requestTimeoutMs,
+      retryAfterMs: options.retryAfterMs,
+      ...QUEUE_LIMITS,
+    };
+    this.#writes = new BackpressureQueue({
+      ...queue,
+      isOverloaded: () => node.driver.metrics().pendingProposalBytes > crowdedBytes,
+    });
+    this.#reads = new BackpressureQueue({ ...queue, isOverloaded: () => false });
+    this.#watched = {
+      tasks: new LongTasks(this.clock),
+      open: (spec) => node.watch(spec),
+      copy: (value) => this.#copies.copy(value),
+    };
+  }
+
+  write<T>(
+    command: Uint8Array,
+    finish: (outcome: KvWriteOutcome) => T,
+    options: CallOptions | undefined,
+  ): Promise<T> {
+    const node = this.#node;
+    const attempt = (bounds: CallOptions | undefined): Promise<T> =>
+      node.writeWith(command, finish as (outcome: WriteOutcome) => T, bounds);
+    if (this.#link === undefined || node.isOnlyMember)
+      return this.#writes.run(attempt, command.length, options);
+    // Validate before forwarding. Commands that need a timestamp are left to the leader.
+    if (!node.driver.leads && !node.store.demandsOf(command).stamp) node.store.validate(command);
+    return this.#atLeader(
+      this.#link,
+      () => this.#writes.run(attempt, command.length, options),
+      (peers, rest) => peers.write(command, finish, rest),
+      options,
+    );
+  }
+
+  get(key: Bytes, options: ReadOptions | undefined): Promise<Value> {
+    const node = this.#node;
+    const level = this.#levelOf(options);
+    const stored = this.#storedKey(key);
+    if (level !== "linearizable" && !hasTimeoutOrSignal(options)) {
+      const answer = this.#atOnce(stored, level);
+      if (answer !== undefined) return answer;
+    }
+    if (level === "eventual") {
+      const serve = (): Value => this.#copy(node.unexpiredValue(stored));
+      return traced(this.#readHere(serve, options, undefined), options);
+    }
+    const ranges = () => [{ from: stored, to: stored + lowestByte }];
+    const here = (): Promise<Value> =>
+      this.#readHere((store) => this.#copy(store.getByString(stored)), options, ranges);
+    const own = typeof key === "string" || node.isOnlyMember ? key : briefCopy(key, "key");
+    return traced(
+      this.#read(here, (peers, rest) => peers.get(own, rest), options),
+      options,
+    );
+  }
+
+  /**
+   * Reads without waiting. Returns `undefined` if the key has expired but is still stored, and for
+   * a lease read if there is no valid leader lease.
+   */
+  getAtOnce(key: Bytes, level: "eventual" | "lease"): Promise<Value> | undefined {
+    return this.#atOnce(this.#storedKey(key), level);
+  }
+
+  getLocal(key: Bytes): Value {
+    this.#node.driver.checkServingData();
+    return this.#copy(this.#node.unexpiredValue(this.#storedKey(key)));
+  }
+
+  read(keys: readonly Uint8Array[], options: ReadOptions | undefined): Promise<Values> {
+    const node = this.#node;
+    for (const key of keys) node.checkKey(key);
+    const serve = () => node.valuesOf(keys, options).map((value) => this.#copy(value));
+    const here = () => this.#readHere(serve, options, () => node.rangesToAwait(keys, options));
+    return this.#read(here, (peers, rest) => peers.getMulti(keys, rest), options);
+  }
+
+  scan(prefix: Uint8Array, options: ReadOptions | undefined): Promise<ScanResult> {
+    const take = (key: Uint8Array, value: Uint8Array) => ({ key, value: this.#copies.copy(value) });
+    const scan = (bounds: ReadOptions | undefined) => this.#node.scanWith(prefix, take, bounds);
+    const here = (): Promise<ScanResult> => this.#reads.run(scan, 0, options);
+    return this.#read(here, (peers, rest) => peers.scanPrefix(prefix, rest), options);
+  }
+
+  query(query: KvQuery, options: ReadOptions | undefined): Promise<KvQueryResult> {
+    const here = () => this.#reads.run((bounds) => this.#node.query(query, bounds), 0, options);
+    return this.#read(here, (peers, rest) => peers.query(query, rest), options);
+  }
+
+  /** Watches the changes that this node applies, in any role, without contacting other nodes. */
+  watch(selection: KeySelection, options: WatchOptions, owner: StreamOwner): Watch {
+    const kept = { ...owner, keepAlive: this.#keepAlive };
+    return new EmbeddedWatch(this.#watched, spanOf(selection), options, kept);
+  }
+
+  async members(options: CallOptions | undefined): Promise<readonly MemberInfo[]> {
+    options?.signal?.throwIfAborted();
+    const { configuration, nodeId, role, leaderId } = this.#node.status();
+    return configuration.members.map(({ id, address, status, zone }) => {
+      const known = id === nodeId ? role : id === leaderId ? "leader" : undefined;
+      return { id, address, status, role: known, ...(zone === undefined ? {} : { zone }) };
+    });
+  }
+
+  async leaderId(options: CallOptions | undefined): Promise<NodeId | undefined> {
+    options?.signal?.throwIfAborted();
+    return this.#node.driver.leader.current?.leaderId;
+  }
+
+  membership({ signal }: WatchMembershipOptions, closing: AbortSignal): MembershipStream {
+    const source = membershipSource(this.#node.driver);
+    return new Changes(source, { signal, closing, keepAlive: this.#keepAlive });
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([this.#link?.close(), this.#writes.emptied(), this.#reads.emptied()]);
+    await this.#node.driver.settled();
+  }
+
+  /** Any node can serve a linearizable read, but only the leader can serve a lease read. */
+  #read<T>(
+    here: () => Promise<T>,
+    there: Forwarded<EncodingClient, ReadOptions, T>,
+    options: ReadOptions | undefined,
+  ): Promise<T> {
+    const link = this.#link;
+    const level = this.#levelOf(options);
+    if (link === undefined || level === "eventual" || this.#node.isOnlyMember) return here();
+    if (level === "lease") return this.#atLeader(link, here, there, options);
+    return link.atLeader(here, there, options);
+  }
+
+  /** A follower forwards at once. A closed node tries the call, to report its own error. */
+  #atLeader<T>(
+    link: LeaderLink<EncodingClient>,
+    here: () => Promise<T>,
+    there: Forwarded<EncodingClient, ReadOptions, T>,
+    options: ReadOptions | undefined,
+  ): Promise<T> {
+    const { leads, serving } = this.#node.driver;
+    return leads || !serving ? link.atLeader(here, there, options) : link.forward(there, options);
+  }
+
+  #readHere<T>(
+    serve: (store: KvStateMachine) => T,
+    options: ReadOptions | undefined,
+    ranges: Ranges | undefined,
+  ): Promise<T> {
+    const read = (bounds: ReadOptions | undefined) => this.#node.readWith(serve, bounds, ranges);
+    return this.#reads.run(read, 0, options);
+  }
+
+  #atOnce(stored: string, level: "eventual" | "lease"): Promise<Value> | undefined {
+    const node = this.#node;
+    if (node.hasExpired(stored)) return undefined;
+    return node.driver.readAtOnce(level, () => this.#copy(node.store.getByString(stored)));
+  }
+
+  #levelOf(options: ReadOptions | undefined): Consistency {
+    return options?.consistency ?? this.#node.driver.options.defaultConsistency;
+  }
+
+  /**
+   * Whether `key` is an ASCII string of valid length. The store indexes such a key by the same
+   * string, so a read can skip encoding and decoding it.
+   */
+  #isOneByteKey(key: Bytes): key is string {
+    if (typeof key !== "string" || key.length === 0) return false;
+    if (key.length > this.#node.store.limits.keyBytesMax) return false;
+    for (let at = 0; at < key.length; at++) if (key.charCodeAt(at) > 0x7f) return false;
+    return true;
+  }
+
+  /** Converts `key` to the store's string form, which the caller cannot modify later. */
+  #storedKey(key: Bytes): string {
+    if (this.#isOneByteKey(key)) return key;
+    const bytes = keyArgument.of(key, "key");
+    this.#node.checkKey(bytes);
+    return keyToString(bytes);
+  }
+
+  /** Copies a value for the user, because the store shares its bytes with the log. */
+  #copy(value: Value): Value {
+    return value === undefined ? undefined : this.#copies.copy(value);
+  }
+}
+
+function hasTimeoutOrSignal(options: CallOptions | undefined): boolean {
+  return options?.signal !== undefined || options?.timeoutMs !== undefined;
+}

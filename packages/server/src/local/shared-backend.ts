@@ -1,0 +1,249 @@
+import type {
+  Bytes,
+  CallOptions,
+  ClusterMembers,
+  KeySelection,
+  Lease,
+  MemberInfo,
+  ReadOptions,
+  ScanResult,
+  Watch,
+  WatchMembershipOptions,
+  WatchOptions,
+} from "@d-engine/client";
+import {
+  type AbstractKvClient,
+  type Backend,
+  BackendClient,
+  briefCopy,
+  type KvWriteOutcome,
+  type MembershipStream,
+  restacked,
+  type Standby,
+  type StreamOwner,
+  type Values,
+} from "@d-engine/client/internal";
+import type { KvQuery, KvQueryResult } from "@d-engine/codec";
+import { EngineError, isEngineError, type NodeId } from "@d-engine/core";
+import { nodeClock } from "@d-engine/storage";
+import { callHost } from "../control/control-service.js";
+import { ProcessRef } from "../process-ref.js";
+import type { GuestLink } from "./guest-link.js";
+import type { HostConnection } from "./host-connection.js";
+
+/** The state of a shared engine that its clients depend on. */
+export interface SharedSurroundings {
+  /** A client of the in-process engine, while this process is the host. */
+  readonly hosted: AbstractKvClient | undefined;
+  readonly isClosed: boolean;
+  /** The error that stopped the engine, if it failed. */
+  readonly failure?: EngineError | undefined;
+  readonly exactlyOnce: boolean;
+  readonly link?: Pick<GuestLink, "controlCaller">;
+  /** @internal */
+  readonly standby?: Standby | undefined;
+  /** Ties a lease to this process until `lost` aborts. */
+  hold(lease: number, lost: AbortSignal): void;
+  /** Called with each new lease. */
+  granted?(lease: Lease): void;
+  /** Called when a request has waited unusually long for the host process. */
+  doubt?(): void;
+}
+
+/**
+ * Calls the engine's own backend while this process is the host. Otherwise it calls the host
+ * process, and fails over to the next host if that one exits.
+ */
+export class SharedBackend implements Backend {
+  readonly clock = nodeClock;
+  /** Counts the calls in flight. */
+  readonly calls = new ProcessRef();
+  readonly #engine: SharedSurroundings;
+  readonly #connection: HostConnection;
+  readonly #explain: (error: EngineError) => EngineError;
+  readonly #doubt: () => void;
+
+  /** `explain` adds context to an error, such as whose settings caused it. */
+  constructor(
+    engine: SharedSurroundings,
+    connection: HostConnection,
+    explain: (error: EngineError) => EngineError,
+  ) {
+    this.#engine = engine;
+    this.#connection = connection;
+    this.#explain = explain;
+    this.#doubt = doubter(engine);
+  }
+
+  write<T>(
+    command: Uint8Array,
+    finish: (outcome: KvWriteOutcome) => T,
+    options: CallOptions | undefined,
+  ): Promise<T> {
+    const connection = this.#connection;
+    return this.#route(
+      (host) => host.write(command, finish, options),
+      () =>
+        this.#engine.exactlyOnce
+          ? connection.writeOnce(command, finish, options)
+          : connection.write(command, finish, options),
+    );
+  }
+
+  /** Like `write`, but a guest bypasses the shared session and its queue. */
+  writeDirectly<T>(
+    command: Uint8Array,
+    finish: (outcome: KvWriteOutcome) => T,
+    options: CallOptions | undefined,
+  ): Promise<T> {
+    const write = (backend: Backend): Promise<T> => backend.write(command, finish, options);
+    return this.#route(write, () => write(this.#connection.backend));
+  }
+
+  get(key: Bytes, options: ReadOptions | undefined): Promise<Values[number]> | undefined {
+    if (this.#engine.hosted === undefined) return undefined;
+    // The call may be repeated at the next host, after the caller has reused its array.
+    const own = typeof key === "string" ? key : briefCopy(key, "key");
+    const get = (backend: Backend, rest: ReadOptions | undefined) =>
+      backend.get?.(own, rest) ?? backend.read([briefCopy(own, "key")], rest).then(([one]) => one);
+    return this.#read(get, options);
+  }
+
+  read(keys: readonly Uint8Array[], options: ReadOptions | undefined): Promise<Values> {
+    return this.#read((backend, rest) => backend.read(keys, rest), options);
+  }
+
+  scan(prefix: Uint8Array, options: ReadOptions | undefined): Promise<ScanResult> {
+    return this.#read((backend, rest) => backend.scan(prefix, rest), options);
+  }
+
+  query(query: KvQuery, options: ReadOptions | undefined): Promise<KvQueryResult> {
+    return this.#read((backend, rest) => backend.query(query, rest), options);
+  }
+
+  /** Uses the socket even in the host, so that a watch resumes on the next host without a gap. */
+  watch(selection: KeySelection, options: WatchOptions, { streams }: StreamOwner): Watch {
+    this.checkOpen();
+    const explain = (error: unknown): unknown =>
+      error === undefined ? this.#engine.failure : this.#explained(error);
+    const owner = { streams, keepAlive: this.calls, explain };
+    return this.#connection.backend.watch(selection, options, owner);
+  }
+
+  members(options: CallOptions | undefined): Promise<readonly MemberInfo[]> {
+    return this.#route(
+      (host) => host.members(options),
+      () => this.#connection.read((rest) => this.#membersAtHost(rest), options),
+    );
+  }
+
+  leaderId(options: CallOptions | undefined): Promise<NodeId | undefined> {
+    return this.#read((backend, rest) => backend.leaderId(rest), options);
+  }
+
+  membership(options: WatchMembershipOptions, closing: AbortSignal): MembershipStream {
+    this.checkOpen();
+    return this.#connection.client.watchMembershipUntil(closing, options, this.calls);
+  }
+
+  close(): Promise<void> {
+    return this.calls.released();
+  }
+
+  /** Throws if the engine has closed or failed. */
+  checkOpen(): void {
+    const { isClosed, failure } = this.#engine;
+    if (isClosed) throw failure ?? new EngineError("CLOSED", "the client is closed");
+  }
+
+  /** Prefers the control service, because the others list the socket as the host's address. */
+  async #membersAtHost(options: CallOptions | undefined): Promise<readonly MemberInfo[]> {
+    const { backend, timeoutMs } = this.#connection;
+    const caller = this.#engine.link?.controlCaller?.();
+    if (caller === undefined) return await backend.members(options);
+    const bounds = { signal: options?.signal, timeoutMs: options?.timeoutMs ?? timeoutMs };
+    try {
+      const result = await callHost(caller, { method: "admin.members", args: [] }, bounds);
+      return (result as ClusterMembers).members;
+    } catch (error) {
+      if (!isEngineError(error, "UNIMPLEMENTED")) throw error;
+      return await backend.members(options);
+    } finally {
+      caller.close();
+    }
+  }
+
+  #read<T>(
+    call: (backend: Backend, options: ReadOptions | undefined) => Promise<T>,
+    options: ReadOptions | undefined,
+  ): Promise<T> {
+    const connection = this.#connection;
+    return this.#route(
+      (host) => call(host, options),
+      () => connection.read((rest) => attempted(() => call(connection.backend, rest)), options),
+    );
+  }
+
+  /**
+   * Calls the local engine if this process is the host, or the next host once it has closed. Adds
+   * only one promise, which matters to a put in the host.
+   */
+  #route<T>(here: (host: Backend) => Promise<T>, elsewhere: () => Promise<T>): Promise<T> {
+    this.checkOpen();
+    this.calls.enter();
+    const { hosted } = this.#engine;
+    if (hosted === undefined) return this.#callHost(elsewhere);
+    return attempted(() => here(BackendClient.backendOf(hosted))).then(this.#onResult, (error) => {
+      const isLeft = isEngineError(error, "CLOSED") && error.outcome === "rejected";
+      if (isLeft && !this.#engine.isClosed) return this.#callHost(elsewhere);
+      this.calls.leave();
+      throw isEngineError(error) ? restacked(this.#explain(error)) : error;
+    });
+  }
+
+  readonly #onResult = <T>(result: T): T => {
+    this.calls.leave();
+    return result;
+  };
+
+  /** Ends the call that `#route` has counted. */
+  #callHost<T>(elsewhere: () => Promise<T>): Promise<T> {
+    const { slowCalls } = this.#connection;
+    const group = slowCalls.enter(this.#doubt);
+    return attempted(elsewhere).then(
+      (result) => {
+        slowCalls.leave(group);
+        return this.#onResult(result);
+      },
+      (error: unknown) => {
+        slowCalls.leave(group);
+        this.calls.leave();
+        throw restacked(this.#explained(error));
+      },
+    );
+  }
+
+  /** Adds what the engine knows about the cause of an error, preserving its outcome. */
+  #explained(error: unknown): unknown {
+    const { failure } = this.#engine;
+    if (!isEngineError(error)) return error;
+    if (failure === undefined) return this.#explain(error);
+    if (error.outcome === "rejected") return failure;
+    const message = `the engine stopped before the write was acknowledged: ${failure.message}`;
+    return new EngineError("OUTCOME_UNKNOWN", message, { cause: failure });
+  }
+}
+
+/** Calls `call`, and turns an exception into a rejection. */
+function attempted<T>(call: () => Promise<T>): Promise<T> {
+  try {
+    return call();
+  } catch (error) {
+    return Promise.reject(error);
+  }
+}
+
+/** Not a method, because the connection keeps the function and must not keep a client alive. */
+function doubter(engine: SharedSurroundings): () => void {
+  return () => engine.doubt?.();
+}
