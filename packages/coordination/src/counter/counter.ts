@@ -5,6 +5,7 @@ import {
   declareCall,
   declareOptions,
   endsWhileAnswered,
+  LazySession,
   traced,
 } from "@d-engine/client/internal";
 import { EngineError } from "@d-engine/core";
@@ -52,10 +53,10 @@ export class Counter implements AsyncDisposable {
   readonly name: string;
   readonly #client: CoordinationClient;
   readonly #key: string;
+  readonly #session: LazySession;
   #pending: Pending[] = [];
   #isBusy = false;
   #known: CounterState | undefined;
-  #session: Promise<ClientSession> | undefined;
   #closed: Promise<void> | undefined;
   /** Aborts when the counter is closing and no node responds. */
   readonly #abandoned = new AbortController();
@@ -68,6 +69,11 @@ export class Counter implements AsyncDisposable {
     this.#key = `${recipePrefix("counter", name)}value`;
     this.#client = client;
     this.name = name;
+    const { signal } = this.#abandoned;
+    this.#session = new LazySession({
+      clock: AbstractKvClient.clockOf(client),
+      open: () => client.openSession({ ttlMs: sessionTtlMs, signal }),
+    });
   }
 
   /** Reads the current value. */
@@ -127,7 +133,7 @@ export class Counter implements AsyncDisposable {
       const batch = this.#pending;
       this.#pending = [];
       try {
-        await this.#add(batch);
+        await this.#session.use((session) => this.#add(session, batch));
       } catch (error) {
         this.#known = undefined;
         for (const { reject } of batch) reject(error);
@@ -137,8 +143,7 @@ export class Counter implements AsyncDisposable {
     this.#onIdle?.();
   }
 
-  async #add(batch: readonly Pending[]): Promise<void> {
-    const session = await this.#currentSession();
+  async #add(session: ClientSession, batch: readonly Pending[]): Promise<void> {
     let known = this.#known ?? absent;
     for (let attempt = 1; attempt <= attemptsMax; attempt++) {
       const { value, settle } = applyAdditions(this.#what, known, batch);
@@ -160,16 +165,6 @@ export class Counter implements AsyncDisposable {
     throw new EngineError("RATE_LIMITED", message, { retryAfterMs: 100 });
   }
 
-  /** Returns the session, opening a new one if the previous one has expired. */
-  async #currentSession(): Promise<ClientSession> {
-    const before = await this.#session?.catch(() => undefined);
-    if (before !== undefined && !before.expired.aborted) return before;
-    const { signal } = this.#abandoned;
-    signal.throwIfAborted();
-    this.#session = this.#client.openSession({ ttlMs: sessionTtlMs, signal });
-    return await this.#session;
-  }
-
   async #endWork(): Promise<void> {
     const idle = new AbortController();
     const ended = new Promise<void>((resolve) => {
@@ -182,14 +177,13 @@ export class Counter implements AsyncDisposable {
     if (await endsWhileAnswered(this.#client, clock, idle.signal)) return;
     const message = `${this.#what} was closed before the cluster responded`;
     this.#abandoned.abort(new EngineError("CLUSTER_UNAVAILABLE", message));
-    void this.#session?.then((session) => session.giveUp()).catch(() => undefined);
+    void this.#session.settled().then((session) => session?.giveUp());
     await ended;
   }
 
   async #end(): Promise<void> {
     if (this.#isBusy) await this.#endWork();
-    const session = await this.#session?.catch(() => undefined);
-    await session?.close();
+    await this.#session.close();
   }
 }
 

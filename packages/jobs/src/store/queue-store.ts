@@ -1,9 +1,9 @@
 import type { EngineClient, KeyRange, KeySelection, RangeOptions } from "@d-engine/client";
-import { AbstractKvClient, isFull } from "@d-engine/client/internal";
+import { AbstractKvClient, isFull, type LazySession } from "@d-engine/client/internal";
 import { type Transaction, transact } from "@d-engine/coordination";
 import { type Attempt, dateMsOf } from "@d-engine/coordination/internal";
 import type { Clock } from "@d-engine/core";
-import { type QueueSession, sessionOf } from "../core/queue-session.js";
+import { sessionOf } from "../core/queue-session.js";
 import { QueueChange } from "./queue-change.js";
 import { QueueKeys } from "./queue-keys.js";
 
@@ -13,7 +13,7 @@ export class QueueStore {
   readonly name: string;
   readonly keys: QueueKeys;
   readonly clock: Clock;
-  readonly session: QueueSession;
+  readonly session: LazySession;
 
   constructor(client: EngineClient, name: string) {
     this.client = client;
