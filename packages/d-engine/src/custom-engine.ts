@@ -8,9 +8,10 @@ import {
   optional,
   READ_CHECKS,
 } from "@d-engine/client/internal";
-import type { StateMachine, StorageEngine } from "@d-engine/core";
+import type { NodeIdentity, StateMachine, StorageEngine } from "@d-engine/core";
 import {
   type Driver,
+  type DriverMetrics,
   type EngineSettingsInput,
   guardedHooks,
   ProcessRef,
@@ -19,6 +20,7 @@ import {
   startNode,
   wrapOpaque,
 } from "@d-engine/server";
+import { driverView, elected } from "./driver-view.js";
 import { EngineHandle } from "./engine-handle.js";
 
 /** Settings for an engine with custom storage or a custom state machine. */
@@ -46,11 +48,11 @@ const checkPropose = declareCall("propose", { command: isCommand, options });
 const checkRead = declareCall("read", { serve: isFunction, options });
 
 /** A running engine with your own storage or state machine. */
-export class CustomEngine<Result> extends EngineHandle<Result> {
+export class CustomEngine<Result> extends EngineHandle<NodeIdentity> {
   readonly #driver: Driver<Result>;
 
   private constructor(driver: Driver<Result>) {
-    super(driver);
+    super(driverView(driver));
     this.#driver = driver;
   }
 
@@ -72,7 +74,7 @@ export class CustomEngine<Result> extends EngineHandle<Result> {
       signal,
     });
     const engine = new CustomEngine(driver);
-    await engine.elected(signal);
+    await elected(engine, driver, signal);
     return engine;
   }
 
@@ -103,6 +105,19 @@ export class CustomEngine<Result> extends EngineHandle<Result> {
   ): Promise<T> {
     checkRead({ serve, options });
     return await this.#driver.read(serve, options);
+  }
+
+  /** Returns the engine's counters since startup and its current queue lengths. */
+  metrics(): DriverMetrics {
+    return this.#driver.metrics();
+  }
+
+  /**
+   * Waits up to `closeTimeoutMs` for accepted calls, then closes the storage. Later calls reject
+   * with `CLOSED`. Safe to call more than once. Never rejects; `closed` reports any error.
+   */
+  close(): Promise<void> {
+    return this.keepAlive.during(this.#driver.close());
   }
 }
 

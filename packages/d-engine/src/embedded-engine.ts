@@ -1,9 +1,10 @@
 import type { MessagePort } from "node:worker_threads";
 import type { AuthAdmin, ClusterAdmin } from "@d-engine/client";
 import { declareCall, isObject, optional, RecipeScope, traced } from "@d-engine/client/internal";
-import { EngineError } from "@d-engine/core";
+import { EngineError, type NodeIdentity } from "@d-engine/core";
 import {
   type AdminServer,
+  type DriverMetrics,
   EmbeddedAdmin,
   type EngineSettingsInput,
   embeddedAuth,
@@ -25,7 +26,6 @@ import {
   ThreadServer,
   type ThreadServerSetup,
   type ThreadWelcome,
-  type WriteOutcome,
 } from "@d-engine/server";
 import {
   type ControlPort,
@@ -36,6 +36,7 @@ import {
   startMemoryNode,
 } from "@d-engine/server/internal";
 import { CustomEngine, type CustomEngineParts } from "./custom-engine.js";
+import { driverView, elected } from "./driver-view.js";
 import type { Engine } from "./engine.js";
 import { EngineHandle } from "./engine-handle.js";
 import { etcdLimitsOf, withEtcdDefaults } from "./etcd-limits.js";
@@ -74,7 +75,7 @@ export interface ClaimingConfig extends EngineConfig {
  * const client = engine.client();
  * await client.put("config/rate", "100");
  */
-export class EmbeddedEngine extends EngineHandle<WriteOutcome> implements Engine {
+export class EmbeddedEngine extends EngineHandle<NodeIdentity> implements Engine {
   readonly #started: StartedKvNode;
   readonly #server: GrpcServer | undefined;
   readonly #adminServer: AdminServer | undefined;
@@ -94,7 +95,7 @@ export class EmbeddedEngine extends EngineHandle<WriteOutcome> implements Engine
     { driver }: ResolvedSettings,
     given: object,
   ) {
-    super(started.node.driver);
+    super(driverView(started.node.driver));
     this.#started = started;
     this.#standby = new InProcessStandby(started.node);
     this.#server = ports.server;
@@ -104,6 +105,8 @@ export class EmbeddedEngine extends EngineHandle<WriteOutcome> implements Engine
     const status = () => ({
       identity: { nodeId: this.identity.nodeId, clusterId: this.identity.clusterId },
       leader: this.leaderInfo,
+      awaitsVote: started.node.driver.readyLeader.awaitsVote,
+      waitsFor: started.node.driver.waitsFor,
       membership: membershipSource(started.node.driver).current,
       address: this.address,
       adminAddress: this.adminAddress,
@@ -224,7 +227,7 @@ export class EmbeddedEngine extends EngineHandle<WriteOutcome> implements Engine
               snapshotBytesPerSecond,
             );
       const engine = new EmbeddedEngine(started, { server, adminServer }, settings, limits);
-      if (started.node.isOnlyMember) await engine.elected(signal);
+      if (started.node.isOnlyMember) await elected(engine, started.node.driver, signal);
       if (dataDir === undefined) return engine;
       engine.#localPort = await openLocalPort(dataDir, started, requestTimeoutMs, engine.control);
       return engine;
@@ -297,6 +300,11 @@ export class EmbeddedEngine extends EngineHandle<WriteOutcome> implements Engine
     return this.#auth;
   }
 
+  /** Returns the engine's counters since startup and its current queue lengths. */
+  metrics(): DriverMetrics {
+    return this.#started.node.driver.metrics();
+  }
+
   /** The `host:port` that the engine listens on, or `undefined` if it is not listening. */
   get address(): string | undefined {
     return this.#server?.address;
@@ -356,16 +364,16 @@ export class EmbeddedEngine extends EngineHandle<WriteOutcome> implements Engine
    * Later calls reject with `CLOSED`. Safe to call more than once. Never rejects;
    * `closed` reports any error.
    */
-  override async close(): Promise<void> {
+  async close(): Promise<void> {
     const stopping = this.#recipes.stop(nodeClock, this.#closeTimeoutMs);
     if (stopping !== undefined) await stopping;
     const { backups } = this.#started;
     if (backups !== undefined) await backups.close(this.#closeTimeoutMs);
-    await this.#admin?.close();
+    await Promise.all([this.#admin?.close(), this.#auth?.close()]);
     if (this.#server !== undefined) await this.#drainClients(this.#server);
     // Close the socket before releasing the directory. Clients reconnect to the next host.
     await this.#localPort?.close(this.state === "running");
-    await super.close();
+    await this.keepAlive.during(this.#started.node.driver.close());
     await this.#closePorts();
   }
 

@@ -1,55 +1,58 @@
 import type { LeaderInfo, MembershipSnapshot } from "@d-engine/client";
 import { type ChangeSource, Changes } from "@d-engine/client/internal";
-import { isEngineError, type NodeIdentity } from "@d-engine/core";
-import {
-  type Driver,
-  type DriverMetrics,
-  membershipSource,
-  type NodeState,
-  ProcessRef,
-} from "@d-engine/server";
-import { keepWhileAwaited } from "./awaited-nodes.js";
+import { type NodeState, ProcessRef } from "@d-engine/server";
+import { statusPart } from "@d-engine/server/internal";
+import type { NodeView } from "./node-view.js";
 import { type WaitReadyOptions, waitReady } from "./wait-ready.js";
 
-const slowElectionMsMax = 30_000;
-
-/** The API that all running engines share, regardless of their state machine. */
-export abstract class EngineHandle<Result> implements AsyncDisposable {
-  readonly #driver: Driver<Result>;
+/** The API that all running engines share, wherever their node runs and whatever it stores. */
+export abstract class EngineHandle<Identity extends { readonly nodeId: number }>
+  implements AsyncDisposable
+{
+  readonly #node: NodeView<Identity>;
   /** Keeps the process alive while a call is waiting on the engine. */
   protected readonly keepAlive = new ProcessRef();
 
-  protected constructor(driver: Driver<Result>) {
-    this.#driver = driver;
-    keepWhileAwaited(driver, this.keepAlive);
+  protected constructor(node: NodeView<Identity>) {
+    this.#node = node;
   }
 
-  /** The engine's state: `running` until `close` is called or the disk fails. */
+  /** The engine's state: `running` until `close` is called or the engine fails. */
   get state(): NodeState {
-    return this.#driver.state;
+    return this.#node.state;
   }
 
-  /** Resolves once the engine stops, with the error that stopped it, if any. Never rejects. */
+  /**
+   * Resolves once the engine stops, with the error that stopped it, if any. For example,
+   * `DATA_DIR_LOST` is reported within two seconds of the directory being deleted or moved. Never
+   * rejects, and does not keep the process alive.
+   */
   get closed(): Promise<Error | undefined> {
-    return this.#driver.closed;
+    return this.#node.closed;
   }
 
   /** The node and cluster IDs, which are fixed when the data directory is created. */
-  get identity(): NodeIdentity {
-    return this.#driver.identity;
+  get identity(): Identity {
+    return this.#node.identity;
   }
 
-  /** The current leader as known to this node, or `undefined` if it knows of none. */
+  /**
+   * The Raft leader as known to the node, or `undefined` if it knows of none. The guests of a shared
+   * directory learn of a change up to half a second late, and know of none while there is no host.
+   */
   get leaderInfo(): LeaderInfo | undefined {
-    return this.#driver.leader.current;
+    return this.#node.leader.current;
   }
 
   /** @internal */
   get leaderChanges(): ChangeSource<LeaderInfo | undefined> {
-    return this.#driver.leader;
+    return this.#node.leader;
   }
 
-  /** Whether this node is the leader. This may have changed by the time you act on it. */
+  /**
+   * Whether the node is the Raft leader. This may have changed by the time you act on it. All
+   * processes that share a directory get the same answer, so use `runAsLeader` to pick one.
+   */
   get isLeader(): boolean {
     return this.leaderInfo?.leaderId === this.identity.nodeId;
   }
@@ -63,33 +66,12 @@ export abstract class EngineHandle<Result> implements AsyncDisposable {
    * const { leaderId, term } = await engine.waitReady({ timeoutMs: 5_000 });
    */
   waitReady(options?: WaitReadyOptions): Promise<LeaderInfo> {
-    const driver = this.#driver;
-    return waitReady(driver.readyLeader, () => driver.failure, options, {
-      waitsFor: () => driver.waitsFor,
-      awaitsVote: () => driver.readyLeader.awaitsVote,
+    const status = this.#node.readiness();
+    const ready = statusPart(status, ({ leader, awaitsVote }) => (awaitsVote ? undefined : leader));
+    return waitReady(ready, () => this.#node.failure, options, {
+      waitsFor: () => status.current.waitsFor,
+      awaitsVote: () => status.current.awaitsVote === true,
     });
-  }
-
-  /**
-   * Waits for a sole voter to elect itself, which takes one or two disk writes. A slow disk gets up
-   * to 30 s for them. Does not throw if they take longer or the disk is full (local reads still
-   * work), if `signal` aborts, or if the engine stops (`closed` reports why).
-   */
-  protected async elected(signal: AbortSignal | undefined): Promise<void> {
-    const driver = this.#driver;
-    const { electionTimeoutMs: timeoutMs, condition, counters } = driver;
-    for (let waitedMs = 0; waitedMs < slowElectionMsMax; waitedMs += timeoutMs) {
-      const { batchesWritten } = counters;
-      try {
-        await this.waitReady({ timeoutMs });
-        return;
-      } catch (error) {
-        if (isEngineError(error, "CLOSED")) return;
-        if (!isEngineError(error, "CLUSTER_UNAVAILABLE")) throw error;
-      }
-      const isUnderWay = driver.isWriting || counters.batchesWritten > batchesWritten;
-      if (!isUnderWay || !condition.hasRoom || signal?.aborted) return;
-    }
   }
 
   /**
@@ -102,7 +84,7 @@ export abstract class EngineHandle<Result> implements AsyncDisposable {
    * }
    */
   leaderChangeNotifier(): AsyncIterableIterator<LeaderInfo | undefined> {
-    return new Changes(this.#driver.leader, { keepAlive: this.keepAlive });
+    return new Changes(this.#node.leader, { keepAlive: this.keepAlive });
   }
 
   /**
@@ -115,21 +97,10 @@ export abstract class EngineHandle<Result> implements AsyncDisposable {
    * }
    */
   watchMembership(): AsyncIterableIterator<MembershipSnapshot> {
-    return new Changes(membershipSource(this.#driver), { keepAlive: this.keepAlive });
+    return new Changes(this.#node.membership, { keepAlive: this.keepAlive });
   }
 
-  /** Returns the engine's counters since startup and its current queue lengths. */
-  metrics(): DriverMetrics {
-    return this.#driver.metrics();
-  }
-
-  /**
-   * Waits up to `closeTimeoutMs` for accepted calls, then releases the data directory. Later calls
-   * reject with `CLOSED`. Safe to call more than once. Never rejects; `closed` reports any error.
-   */
-  close(): Promise<void> {
-    return this.keepAlive.during(this.#driver.close());
-  }
+  abstract close(): Promise<void>;
 
   /** An alias of `close`. */
   stop(): Promise<void> {

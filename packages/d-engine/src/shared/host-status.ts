@@ -1,21 +1,32 @@
-import type { LeaderInfo } from "@d-engine/client";
+import type { LeaderInfo, MembershipSnapshot } from "@d-engine/client";
 import type { AdminCaller, ChangeSource } from "@d-engine/client/internal";
 import { isEngineError, type LogIndex, sleep, type Term } from "@d-engine/core";
-import { nodeClock, ProcessRef } from "@d-engine/server";
-import { type ControlPort, callHost, type EngineStatus } from "@d-engine/server/internal";
+import { type NodeState, nodeClock, ProcessRef } from "@d-engine/server";
+import {
+  type ControlPort,
+  callHost,
+  type EngineStatus,
+  statusPart,
+} from "@d-engine/server/internal";
+import type { DistantNode } from "../engine-proxy.js";
+import type { Readiness } from "../node-view.js";
 import type { HostElection } from "./host-election.js";
 
 /** How often a guest asks for the leader of a cluster. */
 const clusterPollMs = 500;
 /** How often it asks a single node that listens, and so may grow into a cluster. */
 const alonePollMs = 5_000;
+/** How often it asks while `waitReady` is pending. */
+const readyPollMs = 50;
 
 /**
  * Reaches the engine of whichever process is the host, and keeps a copy of its status for the
  * properties that cannot wait. A node that does not listen stays its own leader, so it is asked
  * only once.
  */
-export class HostStatus {
+export class HostStatus
+  implements DistantNode<EngineStatus["identity"]>, ChangeSource<EngineStatus>
+{
   readonly #election: HostElection;
   readonly #timeoutMs: number;
   readonly #listeners = new Set<() => void>();
@@ -51,16 +62,81 @@ export class HostStatus {
   }
 
   /** The status that a host reported last. */
-  get last(): EngineStatus {
+  get current(): EngineStatus {
     return this.#status!;
   }
 
+  get ended(): boolean {
+    return this.#election.host.ended;
+  }
+
+  get identity(): EngineStatus["identity"] {
+    return this.current.identity;
+  }
+
+  get address(): string | undefined {
+    return this.current.address;
+  }
+
+  get adminAddress(): string | undefined {
+    return this.current.adminAddress;
+  }
+
+  get failure(): Error | undefined {
+    return this.#election.failure;
+  }
+
+  get closed(): Promise<Error | undefined> {
+    return this.#election.closed;
+  }
+
+  get state(): NodeState {
+    if (this.failure !== undefined) return "failed";
+    return this.ended ? "closed" : "running";
+  }
+
   /** The node's leader, or `undefined` if it knows of none or no process is the host. */
-  readonly leader: ChangeSource<LeaderInfo | undefined> = leaderSource(
-    () => (this.#isCurrent ? this.#status?.leader : undefined),
-    () => this.#election.host.ended,
-    (listener) => this.subscribe(listener),
+  readonly leader: ChangeSource<LeaderInfo | undefined> = statusPart(this, (status) =>
+    this.#isCurrent ? status.leader : undefined,
   );
+
+  readonly membership: ChangeSource<MembershipSnapshot> = statusPart(
+    this,
+    (status) => status.membership,
+  );
+
+  /** Asks the host again and again, because the copy may stem from a host that has since died. */
+  readiness(): ChangeSource<Readiness> {
+    let fresh: Readiness = { leader: undefined, waitsFor: "the host has not responded" };
+    const poll = async (listener: () => void, signal: AbortSignal): Promise<void> => {
+      while (!signal.aborted) {
+        fresh = await this.#fetch(signal).catch((error: Error) => ({
+          leader: undefined,
+          waitsFor: error.message,
+        }));
+        listener();
+        await sleep(nodeClock, readyPollMs, { signal, ref: false }).catch(() => undefined);
+      }
+    };
+    const host = this.#election.host;
+    return {
+      get current() {
+        return fresh;
+      },
+      get ended() {
+        return host.ended;
+      },
+      subscribe(listener) {
+        const polling = new AbortController();
+        void poll(listener, polling.signal);
+        const unsubscribe = host.subscribe(listener);
+        return () => {
+          polling.abort();
+          unsubscribe();
+        };
+      },
+    };
+  }
 
   /** Sends a control request to the host, and waits for the next host if there is none. */
   readonly control: ControlPort = (request, signal) => {
@@ -183,29 +259,4 @@ function pollMsOf(status: EngineStatus): number | undefined {
   const { leader, membership } = status;
   if (leader === undefined || membership.members.length > 1) return clusterPollMs;
   return isIsolated(status) ? undefined : alonePollMs;
-}
-
-/** Notifies its listeners only when the leader or its term has changed, or the source ends. */
-function leaderSource(
-  read: () => LeaderInfo | undefined,
-  hasEnded: () => boolean,
-  subscribe: (listener: () => void) => () => void,
-): ChangeSource<LeaderInfo | undefined> {
-  return {
-    get current() {
-      return read();
-    },
-    get ended() {
-      return hasEnded();
-    },
-    subscribe(listener) {
-      let last = read();
-      return subscribe(() => {
-        const leader = read();
-        const isSame = leader?.leaderId === last?.leaderId && leader?.term === last?.term;
-        last = leader;
-        if (!isSame || hasEnded()) listener();
-      });
-    },
-  };
 }

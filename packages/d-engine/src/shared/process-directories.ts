@@ -49,7 +49,7 @@ function warnWithoutBackups(status: HostStatus, { logger }: SharedConfig): () =>
   const log = backupLogger(guardedHooks({ logger }).logger);
   let hadBackups = true;
   const check = (): void => {
-    const { hasBackups = false } = status.last;
+    const { hasBackups = false } = status.current;
     if (hadBackups && !hasBackups) {
       log.warn(
         "no backups are taken, because the host was started without backupTo; give every process the same settings",
@@ -82,8 +82,8 @@ async function open(config: SharedConfig): Promise<OpenDirectory> {
   const status = await HostStatus.open(election, requestTimeoutMs);
   election.standby = new DirectoryStandby({
     lockDirectory: election.directory!.lockDirectory,
-    isHonored: () => status.last.readsRenewalFiles === true && isAlone(status.last),
-    isLoneHost: () => election.engine !== undefined && isIsolated(status.last),
+    isHonored: () => status.current.readsRenewalFiles === true && isAlone(status.current),
+    isLoneHost: () => election.engine !== undefined && isIsolated(status.current),
   });
   followTakeovers(election, status);
   return { election, status };
@@ -97,7 +97,7 @@ function followTakeovers(election: HostElection, status: HostStatus): void {
     takeover?.abort();
     if (host.isPresent || host.ended || directory === undefined) return;
     takeover = new AbortController();
-    const isTimeStopped = isIsolated(status.last);
+    const isTimeStopped = isIsolated(status.current);
     void followStartup(directory.lockDirectory, directory.system, takeover.signal, (fromMs, toMs) =>
       election.paused(fromMs, toMs, isTimeStopped),
     );
@@ -106,10 +106,10 @@ function followTakeovers(election: HostElection, status: HostStatus): void {
 
 /**
  * Shared by all copies of this module in the process. The key names the layout of an entry, so a
- * copy of version 0.2.0 keeps its own map and takes part like another process.
+ * copy of an older version keeps its own map and takes part like another process.
  */
 function directoriesOfProcess(): Map<string, Entry> {
-  const key = Symbol.for("d-engine.shared.2");
+  const key = Symbol.for("d-engine.shared.3");
   const shared = globalThis as { [key]?: Map<string, Entry> };
   shared[key] ??= new Map();
   return shared[key];

@@ -1,22 +1,10 @@
-import type {
-  AuthAdmin,
-  ClusterAdmin,
-  EngineClient,
-  LeaderInfo,
-  MembershipSnapshot,
-} from "@d-engine/client";
+import type { EngineClient, LeaderInfo, MembershipSnapshot } from "@d-engine/client";
 import { type AbstractKvClient, Changes, RecipeScope, traced } from "@d-engine/client/internal";
-import { EngineError, type Term } from "@d-engine/core";
-import {
-  type DriverMetrics,
-  ENGINE_DEFAULTS,
-  type NodeState,
-  nodeClock,
-  ProcessRef,
-} from "@d-engine/server";
-import { adminOver, authOver } from "@d-engine/server/internal";
+import type { EngineError } from "@d-engine/core";
+import { ENGINE_DEFAULTS, type NodeState, nodeClock } from "@d-engine/server";
 import type { EngineConfig } from "../embedded-engine.js";
 import type { Engine } from "../engine.js";
+import { EngineProxy } from "../engine-proxy.js";
 import { explainLimit, limitsOf } from "../limits-in-force.js";
 import { type StartArgument, startConfigOf } from "../start-config.js";
 import type { WaitReadyOptions } from "../wait-ready.js";
@@ -64,28 +52,22 @@ export interface SharedConfig extends EngineConfig {
  * await using engine = await SharedEngine.start("./data");
  * await engine.client().put("greeting", "hello");
  */
-export class SharedEngine implements Engine {
-  /** Manages the cluster: its members, its leader, and backups. The host runs the calls. */
-  readonly admin: ClusterAdmin;
-  /** Manages users and roles, with full access. The host runs the calls. */
-  readonly auth: AuthAdmin;
+export class SharedEngine extends EngineProxy<Engine["identity"]> implements Engine {
   readonly #election: HostElection;
   readonly #status: HostStatus;
   readonly #recipes: RecipeScope;
   readonly #config: SharedConfig;
-  readonly #keepAlive = new ProcessRef();
   readonly #leave: () => Promise<void>;
   #closed: Promise<void> | undefined;
   #hasLeft = false;
 
   private constructor({ election, status, leave }: DirectoryUse, config: SharedConfig) {
+    super(status);
     this.#election = election;
     this.#status = status;
     this.#leave = leave;
     this.#config = config;
     this.#recipes = new RecipeScope(() => this.#newClient(), election);
-    this.admin = adminOver(status.control);
-    this.auth = authOver(status.control);
   }
 
   /**
@@ -126,86 +108,30 @@ export class SharedEngine implements Engine {
     const whose = host.isSelf
       ? "the first start() in this process"
       : `the host (process ${host.pid})`;
-    return explainLimit(error, limitsOf(this.#config), this.#status.last.limits, whose);
+    return explainLimit(error, limitsOf(this.#config), this.#status.current.limits, whose);
   };
 
-  /** Fetches the node's counters since the current host started it, and its queue lengths. */
-  async metrics(): Promise<DriverMetrics> {
-    return (await traced(this.#status.control({ method: "metrics", args: [] }))) as DriverMetrics;
-  }
-
-  /** The node and cluster IDs, which are fixed when the data directory is created. */
-  get identity(): Engine["identity"] {
-    return this.#status.last.identity;
-  }
-
-  /** The `host:port` that the host listens on, or `undefined` if it is not listening. */
-  get address(): string | undefined {
-    return this.#status.last.address;
-  }
-
-  /** The `host:port` of the host's admin HTTP port, or `undefined` if it has none. */
-  get adminAddress(): string | undefined {
-    return this.#status.last.adminAddress;
-  }
-
-  /**
-   * The Raft leader as known to the node, or `undefined` if it knows of none or no process is the
-   * host. In a cluster, a guest learns of a change up to half a second late.
-   */
-  get leaderInfo(): LeaderInfo | undefined {
-    return this.#status.leader.current;
-  }
-
-  /**
-   * Whether the node is the Raft leader. All processes get the same answer: use `runAsLeader` to
-   * pick one, and `host` to see which one runs the node.
-   */
-  get isLeader(): boolean {
-    return this.leaderInfo?.leaderId === this.identity.nodeId;
-  }
-
-  /** Yields the current Raft leader, then each change. Ends when the engine closes. */
-  leaderChangeNotifier(): AsyncIterableIterator<LeaderInfo | undefined> {
-    return new Changes(this.#status.leader, { keepAlive: this.#keepAlive });
-  }
-
   /** Yields the current members, then each change, across hosts. Ends when the engine closes. */
-  watchMembership(): AsyncIterableIterator<MembershipSnapshot> {
-    if (!this.#election.isClosed) {
-      return this.#newClient().watchMembership({ timeoutMs: Number.POSITIVE_INFINITY });
-    }
-    const { membership: current } = this.#status.last;
-    return new Changes({ current, ended: true, subscribe: () => () => undefined });
+  override watchMembership(): AsyncIterableIterator<MembershipSnapshot> {
+    if (this.#election.isClosed) return super.watchMembership();
+    // The host's status is polled, but its socket reports each change at once.
+    return this.#newClient().watchMembership({ timeoutMs: Number.POSITIVE_INFINITY });
   }
 
   /** `running` until `close` is called in this process, or the data directory is lost. */
-  get state(): NodeState {
-    if (this.#election.failure !== undefined) return "failed";
+  override get state(): NodeState {
+    if (super.state === "failed") return "failed";
     if (this.#hasLeft) return "closed";
     return this.#closed === undefined ? "running" : "closing";
   }
 
   /**
-   * Resolves when there is a leader.
+   * Resolves when there is a leader. See `EmbeddedEngine.waitReady`.
    *
    * @throws EngineError `CLUSTER_UNAVAILABLE` after `timeoutMs`, `CLOSED` if the engine stops
    */
-  async waitReady(options: WaitReadyOptions = {}): Promise<LeaderInfo> {
-    const { engine, link } = this.#election;
-    if (engine !== undefined) return await engine.waitReady(options);
-    const { timeoutMs = 30_000, signal } = options;
-    const client = link.client(timeoutMs);
-    const admin = link.admin();
-    try {
-      const bounds = { timeoutMs, ...(signal && { signal }) };
-      await this.#keepAlive.during(client.refresh(bounds));
-      const { leaderId, term } = await admin.status(bounds);
-      if (leaderId !== undefined) return { leaderId, term: term as Term };
-      throw new EngineError("CLUSTER_UNAVAILABLE", "the leader changed; call waitReady again");
-    } finally {
-      await Promise.all([client.close(), admin[Symbol.asyncDispose]()]);
-    }
+  override waitReady(options?: WaitReadyOptions): Promise<LeaderInfo> {
+    return this.#election.engine?.waitReady(options) ?? super.waitReady(options);
   }
 
   /** The process that currently hosts the engine, or `undefined` if there is none. */
@@ -215,16 +141,7 @@ export class SharedEngine implements Engine {
 
   /** Yields the current host, then each change. Ends when the engine closes. */
   hostChanges(): AsyncIterableIterator<HostInfo | undefined> {
-    return new Changes(this.#election.host, { keepAlive: this.#keepAlive });
-  }
-
-  /**
-   * Resolves when the engine closes in this process, with the error that stopped it, if any. For
-   * example, `DATA_DIR_LOST` is reported within two seconds of the directory being deleted or
-   * moved. Never rejects.
-   */
-  get closed(): Promise<Error | undefined> {
-    return this.#election.closed;
+    return new Changes(this.#election.host, { keepAlive: this.keepAlive });
   }
 
   /**
@@ -243,15 +160,5 @@ export class SharedEngine implements Engine {
     if (stopping !== undefined) await stopping;
     await this.#leave();
     this.#hasLeft = true;
-  }
-
-  /** An alias of `close`. */
-  stop(): Promise<void> {
-    return this.close();
-  }
-
-  /** Calls `close`, for `await using`. */
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.close();
   }
 }

@@ -1,0 +1,53 @@
+import type { LeaderInfo, MembershipSnapshot } from "@d-engine/client";
+import type { ChangeSource } from "@d-engine/client/internal";
+import type { NodeIdentity } from "@d-engine/core";
+import type { NodeState, ThreadLink } from "@d-engine/server";
+import { atExit, type ControlPort, removeHolderSync } from "@d-engine/server/internal";
+import type { DistantNode } from "../engine-proxy.js";
+import type { Readiness } from "../node-view.js";
+import type { StartedWorker } from "./worker-messages.js";
+
+/** The view of a node in a worker thread. `ended` resolves when that thread has exited. */
+export class ThreadView implements DistantNode<NodeIdentity> {
+  readonly link: ThreadLink;
+  readonly identity: NodeIdentity;
+  readonly address: string | undefined;
+  readonly adminAddress: string | undefined;
+  readonly leader: ChangeSource<LeaderInfo | undefined>;
+  readonly membership: ChangeSource<MembershipSnapshot>;
+  readonly closed: Promise<Error | undefined>;
+  state: NodeState = "running";
+  failure: Error | undefined;
+
+  constructor(ended: Promise<Error | undefined>, started: StartedWorker, link: ThreadLink) {
+    const { lockSocket } = started;
+    this.link = link;
+    this.identity = started.identity;
+    this.address = started.address;
+    this.adminAddress = started.adminAddress;
+    this.leader = link.statusSource(({ leader }) => leader);
+    this.membership = link.statusSource(({ membership }) => membership);
+    const cancelExit =
+      lockSocket === undefined ? undefined : atExit(() => removeHolderSync(lockSocket));
+    this.closed = ended.then((failure) => {
+      cancelExit?.();
+      this.failure = failure;
+      this.state = failure === undefined ? "closed" : "failed";
+      link.end(failure);
+      return failure;
+    });
+  }
+
+  readonly control: ControlPort = (request, signal) =>
+    this.link.call({ kind: "control", ...request }, { signal });
+
+  readiness(): ChangeSource<Readiness> {
+    return this.link.statusSource((status) => status);
+  }
+
+  close(): void {
+    if (this.state !== "running") return;
+    this.state = "closing";
+    this.link.close();
+  }
+}
