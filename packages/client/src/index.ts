@@ -257,4 +257,4 @@ export {
   /** @deprecated */ connectLazilyOver,
   /** @deprecated */ connectOver,
 } from "./remote/connect.js";
-export type { /** @deprecated */ ClientPorts } from "./remote/remote-client.js";
+export type { /** @deprecated */ ClientPorts } from "./remote/remote-backend.js";

@@ -96,4 +96,4 @@ export { connectPeerAdmin } from "./remote/admin/remote-admin.js";
 export { connectAuthPort } from "./remote/admin/remote-auth.js";
 export { replaceMember } from "./remote/admin/replace-member.js";
 export { connectLazilyOver, connectOver } from "./remote/connect.js";
-export type { ClientPorts } from "./remote/remote-client.js";
+export type { ClientPorts } from "./remote/remote-backend.js";

@@ -48,7 +48,7 @@ const checkPropose = declareCall("propose", { command: isCommand, options });
 const checkRead = declareCall("read", { serve: isFunction, options });
 
 /** A running engine with your own storage or state machine. */
-export class CustomEngine<Result> extends EngineHandle<NodeIdentity> {
+export class CustomEngine<Result> extends EngineHandle {
   readonly #driver: Driver<Result>;
 
   private constructor(driver: Driver<Result>) {
@@ -105,6 +105,11 @@ export class CustomEngine<Result> extends EngineHandle<NodeIdentity> {
   ): Promise<T> {
     checkRead({ serve, options });
     return await this.#driver.read(serve, options);
+  }
+
+  /** The node and cluster IDs, which are fixed when the data directory is created. */
+  override get identity(): NodeIdentity {
+    return this.#driver.identity;
   }
 
   /** Returns the engine's counters since startup and its current queue lengths. */

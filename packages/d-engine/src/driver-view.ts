@@ -1,11 +1,11 @@
-import { isEngineError, type NodeIdentity } from "@d-engine/core";
+import { isEngineError } from "@d-engine/core";
 import { type Driver, membershipSource, ProcessRef } from "@d-engine/server";
 import { keepWhileAwaited } from "./awaited-nodes.js";
 import type { EngineHandle } from "./engine-handle.js";
 import type { NodeView } from "./node-view.js";
 
 /** Returns the view of a node in this thread, whose pending calls then keep the process alive. */
-export function driverView<Result>(driver: Driver<Result>): NodeView<NodeIdentity> {
+export function driverView<Result>(driver: Driver<Result>): NodeView {
   keepWhileAwaited(driver, new ProcessRef());
   const { leader, readyLeader } = driver;
   return {
@@ -42,7 +42,7 @@ const slowElectionMsMax = 30_000;
  * work), if `signal` aborts, or if the engine stops (`closed` reports why).
  */
 export async function elected<Result>(
-  engine: Pick<EngineHandle<NodeIdentity>, "waitReady">,
+  engine: Pick<EngineHandle, "waitReady">,
   driver: Driver<Result>,
   signal: AbortSignal | undefined,
 ): Promise<void> {

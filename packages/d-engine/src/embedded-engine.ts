@@ -75,7 +75,7 @@ export interface ClaimingConfig extends EngineConfig {
  * const client = engine.client();
  * await client.put("config/rate", "100");
  */
-export class EmbeddedEngine extends EngineHandle<NodeIdentity> implements Engine {
+export class EmbeddedEngine extends EngineHandle implements Engine {
   readonly #started: StartedKvNode;
   readonly #server: GrpcServer | undefined;
   readonly #adminServer: AdminServer | undefined;
@@ -298,6 +298,11 @@ export class EmbeddedEngine extends EngineHandle<NodeIdentity> implements Engine
     const auth = (): AuthAdmin => embeddedAuth(node, attempts, security, this.#timeoutMs);
     this.#auth ??= keptAlive(auth(), this.keepAlive);
     return this.#auth;
+  }
+
+  /** The node and cluster IDs, which are fixed when the data directory is created. */
+  override get identity(): NodeIdentity {
+    return this.#started.node.identity;
   }
 
   /** Returns the engine's counters since startup and its current queue lengths. */

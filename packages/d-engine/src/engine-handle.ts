@@ -1,19 +1,18 @@
 import type { LeaderInfo, MembershipSnapshot } from "@d-engine/client";
 import { type ChangeSource, Changes } from "@d-engine/client/internal";
+import type { NodeIdentity } from "@d-engine/core";
 import { type NodeState, ProcessRef } from "@d-engine/server";
 import { statusPart } from "@d-engine/server/internal";
 import type { NodeView } from "./node-view.js";
 import { type WaitReadyOptions, waitReady } from "./wait-ready.js";
 
 /** The API that all running engines share, wherever their node runs and whatever it stores. */
-export abstract class EngineHandle<Identity extends { readonly nodeId: number }>
-  implements AsyncDisposable
-{
-  readonly #node: NodeView<Identity>;
+export abstract class EngineHandle implements AsyncDisposable {
+  readonly #node: NodeView;
   /** Keeps the process alive while a call is waiting on the engine. */
   protected readonly keepAlive = new ProcessRef();
 
-  protected constructor(node: NodeView<Identity>) {
+  protected constructor(node: NodeView) {
     this.#node = node;
   }
 
@@ -32,7 +31,7 @@ export abstract class EngineHandle<Identity extends { readonly nodeId: number }>
   }
 
   /** The node and cluster IDs, which are fixed when the data directory is created. */
-  get identity(): Identity {
+  get identity(): Pick<NodeIdentity, "nodeId" | "clusterId"> {
     return this.#node.identity;
   }
 

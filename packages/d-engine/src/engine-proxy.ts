@@ -5,25 +5,23 @@ import { adminOver, authOver, type ControlPort } from "@d-engine/server/internal
 import { EngineHandle } from "./engine-handle.js";
 import type { NodeView } from "./node-view.js";
 
-export interface DistantNode<Identity> extends NodeView<Identity> {
+export interface DistantNode extends NodeView {
   readonly control: ControlPort;
   readonly address: string | undefined;
   readonly adminAddress: string | undefined;
 }
 
 /** The handle of an engine that may run in another thread or process. */
-export abstract class EngineProxy<
-  Identity extends { readonly nodeId: number },
-> extends EngineHandle<Identity> {
+export abstract class EngineProxy extends EngineHandle {
   /** Manages the cluster: its members, its leader, and backups. See `EmbeddedEngine.admin`. */
   readonly admin: ClusterAdmin;
   /** Manages users and roles, with full access. See `EmbeddedEngine.auth`. */
   readonly auth: AuthAdmin;
   /** Runs admin, auth and metrics calls where the node is. @internal */
   readonly control: ControlPort;
-  readonly #node: DistantNode<Identity>;
+  readonly #node: DistantNode;
 
-  protected constructor(node: DistantNode<Identity>) {
+  protected constructor(node: DistantNode) {
     super(node);
     this.#node = node;
     this.control = node.control;

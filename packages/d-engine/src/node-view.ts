@@ -6,8 +6,8 @@ import type { EngineStatus } from "@d-engine/server/internal";
 export type Readiness = Pick<EngineStatus, "leader" | "awaitsVote" | "waitsFor">;
 
 /** A node as its engine handle sees it, whether it runs here, in a thread or in the host. */
-export interface NodeView<Identity> {
-  readonly identity: Identity;
+export interface NodeView {
+  readonly identity: EngineStatus["identity"];
   readonly state: NodeState;
   readonly closed: Promise<Error | undefined>;
   /** The error that stopped the node. It is set before the sources below end. */

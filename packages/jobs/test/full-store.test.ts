@@ -135,8 +135,8 @@ describe("a full store", () => {
     await expect.poll(() => client.get("fits")).toBeDefined();
     expect([await jobs.get("fits"), await client.get("too large")]).toEqual([undefined, undefined]);
     expect(warnings).toContainEqual(expect.stringMatching(/waiting for free space/));
-    await client.deleteRange({ prefix: "filler/" });
-    await jobs.result("too large");
+    // A finished job is removed, so ask for its result before there is room for it to finish.
+    await Promise.all([jobs.result("too large"), client.deleteRange({ prefix: "filler/" })]);
     expect([runs, (await client.get("too large"))?.length]).toEqual([
       ["too large", "fits"],
       10_000,

@@ -48,7 +48,7 @@ export { openGuestLink } from "./local/guest-link.js";
 export type { OpenLocalPort } from "./local/open-local-port.js";
 export { openLocalPort } from "./local/open-local-port.js";
 export { Presence } from "./local/presence.js";
-export type { SharedSurroundings } from "./local/shared-client.js";
+export type { SharedSurroundings } from "./local/shared-backend.js";
 export { SharedClient } from "./local/shared-client.js";
 export { nodeClient } from "./node-client.js";
 export type { AdminServerOptions, AdminSite } from "./observability/admin-server.js";

@@ -9,7 +9,8 @@ import { clusterPorts } from "../connections/default-ports.js";
 import { NodeConnections } from "../connections/node-connections.js";
 import type { FollowerPorts } from "../routing/member-follower.js";
 import { errorOfFailure } from "../routing/retrying-caller.js";
-import { type ClientPorts, RemoteClient } from "./remote-client.js";
+import type { ClientPorts } from "./remote-backend.js";
+import { RemoteClient } from "./remote-client.js";
 
 /**
  * Connects to a cluster. Pass one or more nodes as `host:port` or `http://host:port`; the client

@@ -15,8 +15,6 @@ import type { Watch, WatchOptions } from "../api/watch-types.js";
 import type { ResolvedConnectOptions } from "../connections/connect-options.js";
 import { type ClientPorts, RemoteBackend } from "./remote-backend.js";
 
-export type { ClientPorts };
-
 /**
  * A client for a remote cluster. Create one with `connect`.
  *

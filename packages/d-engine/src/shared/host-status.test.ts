@@ -6,7 +6,7 @@ import { HostStatus } from "./host-status.js";
 
 const leader = { leaderId: 2, term: 1 };
 
-class Handle extends EngineProxy<{ readonly nodeId: number }> {
+class Handle extends EngineProxy {
   static over = (status: HostStatus) => new Handle(status);
   close = async () => undefined;
 }

@@ -24,9 +24,7 @@ const readyPollMs = 50;
  * properties that cannot wait. A node that does not listen stays its own leader, so it is asked
  * only once.
  */
-export class HostStatus
-  implements DistantNode<EngineStatus["identity"]>, ChangeSource<EngineStatus>
-{
+export class HostStatus implements DistantNode, ChangeSource<EngineStatus> {
   readonly #election: HostElection;
   readonly #timeoutMs: number;
   readonly #listeners = new Set<() => void>();

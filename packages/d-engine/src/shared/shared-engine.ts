@@ -52,7 +52,7 @@ export interface SharedConfig extends EngineConfig {
  * await using engine = await SharedEngine.start("./data");
  * await engine.client().put("greeting", "hello");
  */
-export class SharedEngine extends EngineProxy<Engine["identity"]> implements Engine {
+export class SharedEngine extends EngineProxy implements Engine {
   readonly #election: HostElection;
   readonly #status: HostStatus;
   readonly #recipes: RecipeScope;

@@ -8,7 +8,7 @@ import type { Readiness } from "../node-view.js";
 import type { StartedWorker } from "./worker-messages.js";
 
 /** The view of a node in a worker thread. `ended` resolves when that thread has exited. */
-export class ThreadView implements DistantNode<NodeIdentity> {
+export class ThreadView implements DistantNode {
   readonly link: ThreadLink;
   readonly identity: NodeIdentity;
   readonly address: string | undefined;

@@ -44,7 +44,7 @@ export interface ThreadedConfig extends Omit<EngineConfig, "onProgress"> {
  * const client = engine.client();
  * await client.put("config/rate", "100");
  */
-export class ThreadedEngine extends EngineProxy<NodeIdentity> implements Engine {
+export class ThreadedEngine extends EngineProxy implements Engine {
   readonly #thread: ThreadView;
   readonly #leaseEnd = new EngineFailure();
   readonly #recipes = new RecipeScope(() => this.#newClient());
@@ -108,6 +108,11 @@ export class ThreadedEngine extends EngineProxy<NodeIdentity> implements Engine 
     const client = new ThreadClient(this.#thread.link);
     client.standby = this.#standby;
     return this.#leaseEnd.bind(client);
+  }
+
+  /** The node and cluster IDs, which are fixed when the data directory is created. */
+  override get identity(): NodeIdentity {
+    return this.#thread.identity;
   }
 
   /** Closes the engine like `EmbeddedEngine.close`, and ends its thread. */

@@ -17,8 +17,6 @@ import type { EngineError } from "@d-engine/core";
 import { HostConnection } from "./host-connection.js";
 import { SharedBackend, type SharedSurroundings } from "./shared-backend.js";
 
-export type { SharedSurroundings };
-
 /** The client of a shared engine. It ties its leases and sessions to this process. */
 export class SharedClient extends PrimaryClient {
   readonly #engine: SharedSurroundings;

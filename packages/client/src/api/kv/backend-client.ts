@@ -57,6 +57,7 @@ export abstract class BackendClient extends EncodingClient {
     }
   }
 
+  /** See `EngineClient.get`. */
   override get(key: Bytes, options?: ReadOptions): Promise<Uint8Array | undefined> {
     try {
       this.checkOpen();
@@ -73,6 +74,7 @@ export abstract class BackendClient extends EncodingClient {
     }
   }
 
+  /** See `EngineClient.getMulti`. */
   getMulti(keys: readonly Bytes[], options?: ReadOptions): Promise<(Uint8Array | undefined)[]> {
     return this.#call(options, () => {
       CLIENT_CALLS.keys({ keys });
@@ -82,6 +84,7 @@ export abstract class BackendClient extends EncodingClient {
     });
   }
 
+  /** See `EngineClient.scanPrefix`. */
   scanPrefix(prefix: Bytes, options?: ReadOptions): Promise<ScanResult> {
     return this.#call(options, () => {
       CLIENT_CALLS.scanPrefix(options);
@@ -89,7 +92,7 @@ export abstract class BackendClient extends EncodingClient {
     });
   }
 
-  /** @internal */
+  /** Runs a low-level query. Use `range` or `leaseTimeToLive` instead. */
   query(query: KvQuery, options?: ReadOptions): Promise<KvQueryResult> {
     try {
       this.checkOpen();
@@ -99,6 +102,7 @@ export abstract class BackendClient extends EncodingClient {
     }
   }
 
+  /** See `EngineClient.listMembers`. */
   listMembers(options?: CallOptions): Promise<readonly MemberInfo[]> {
     return this.#call(options, () => {
       CLIENT_CALLS.listMembers(options);
@@ -106,6 +110,7 @@ export abstract class BackendClient extends EncodingClient {
     });
   }
 
+  /** See `EngineClient.getLeaderId`. */
   getLeaderId(options?: CallOptions): Promise<NodeId | undefined> {
     return this.#call(options, () => {
       CLIENT_CALLS.getLeaderId(options);
@@ -113,6 +118,7 @@ export abstract class BackendClient extends EncodingClient {
     });
   }
 
+  /** See `EngineClient.watch`. */
   watch(selection: KeySelection, options?: WatchOptions): Watch {
     this.checkOpen();
     checkWatch(options);
@@ -120,6 +126,7 @@ export abstract class BackendClient extends EncodingClient {
     return this.#backend.watch(selection, options ?? {}, { streams: this.#watches });
   }
 
+  /** See `EngineClient.watchMembership`. */
   watchMembership(
     options?: WatchMembershipOptions,
   ): AsyncIterableIterator<MembershipSnapshot, undefined> {
@@ -129,6 +136,7 @@ export abstract class BackendClient extends EncodingClient {
     return this.#backend.membership(options ?? {}, this.#closing.signal);
   }
 
+  /** See `EngineClient.close`. */
   close(): Promise<void> {
     this.endLeases();
     this.#isClosed = true;

@@ -9,6 +9,7 @@ import type { SessionOptions } from "./session-options.js";
  * @internal
  */
 export class PrimaryClient extends BackendClient {
+  /** See `EngineClient.openSession`. */
   openSession(options?: SessionOptions): Promise<ClientSession> {
     return openSession({ client: this, clock: this.clock, sessions: this.sessions }, options);
   }
