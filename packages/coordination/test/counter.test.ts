@@ -92,6 +92,24 @@ describe("counter", () => {
     );
   });
 
+  it("repeats an addition that a revoked session refused", async () => {
+    const one = counter(a, "n");
+    follow(one.add());
+    await bed.clock.advance(20);
+    follow(b.leases().then(([id]) => b.execute({ kind: "leaseRevoke", id: id! })));
+    await bed.clock.advance(20);
+    const second = follow(one.add());
+    await bed.clock.advance(100);
+    expect(second.value).toBe(2);
+  });
+
+  it("reports an addition as refused if no response to its session's grant arrives", async () => {
+    a.fate = () => ({ thereMs: 1, backMs: undefined });
+    const added = follow(counter(a, "n").add());
+    await bed.clock.advance(120_000);
+    expect(added.error).toMatchObject({ code: "CLUSTER_UNAVAILABLE", outcome: "rejected" });
+  });
+
   it("rejects additions beyond the queue limit and applies the queued ones", async () => {
     const one = counter(a, "n");
     const added = Array.from({ length: 10_000 }, () => one.add());

@@ -32,4 +32,23 @@ describe("an address that now belongs to another cluster", () => {
     await using stranger = await connect([listen]);
     expect(await stranger.getString("rate")).toBe("theirs");
   });
+
+  it("gets no admin or auth call that a member forwards to its old leader", async () => {
+    const base = temporaryDirectory();
+    const [listen, own] = [`127.0.0.1:${await freePort()}`, `127.0.0.1:${await freePort()}`];
+    const leader = await engineIn(join(base, "leader"), { listen });
+    const joining = { nodeId: 2, listen: own, join: listen, joinAs: "readOnly" } as const;
+    const member = await engineIn(join(base, "member"), joining);
+    await member.waitReady();
+    await leader.close();
+    const theirs = await engineIn(join(base, "theirs"), { listen });
+
+    const calls = [
+      member.auth.addRole("ours", { timeoutMs: 1_500 }),
+      member.admin.addMember({ id: 7, address: "127.0.0.1:1" }, { timeoutMs: 1_500 }),
+    ];
+    await Promise.all(calls.map((call) => expect(call).rejects.toThrow()));
+    expect((await theirs.auth.describe()).roles.map(({ name }) => name)).not.toContain("ours");
+    expect((await theirs.admin.members()).members).toHaveLength(1);
+  });
 });

@@ -24,7 +24,7 @@ beforeEach(() => {
 /** Puts a key and lets three seconds pass. */
 async function put() {
   const command = encodePut(new Slab(), Buffer.from("key"), Buffer.from("value"));
-  const outcome = follow(session.write(command, undefined));
+  const outcome = follow(session.write(command, (result) => result, undefined));
   await bed.clock.advance(3_000);
   expect(outcome.value).toMatchObject({ succeeded: true });
 }
