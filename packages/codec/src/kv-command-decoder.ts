@@ -44,7 +44,7 @@ export function readKvCommand(reader: Reader, counts?: TxnCounts): KvCommand {
   let command: CommandDraft | undefined;
   while (reader.hasMore()) {
     const tag = reader.tag("Command");
-    const kind = commandKinds[(tag >>> 3) - 1];
+    const kind = commandKinds[tag >>> 3];
     if (kind === undefined || (tag & 7) !== LENGTH_DELIMITED) {
       refuseUnknownField(reader, "Command", tag, kind !== undefined);
     }
@@ -57,20 +57,24 @@ export function readKvCommand(reader: Reader, counts?: TxnCounts): KvCommand {
   return command ?? reader.fail("Command", "missing operation");
 }
 
-/** Command kinds in the field order of `Command.operation`, starting at field 1. */
-const commandKinds: readonly KvCommand["kind"][] = [
-  "txn",
-  "put",
-  "deleteRange",
-  "leaseGrant",
-  "leaseKeepAlive",
-  "leaseRevoke",
-  "compact",
-  "expire",
-  "time",
-  "auth",
-  "begin",
-];
+/** The field number of each kind in `Command.operation`. */
+const commandFields: Readonly<Record<KvCommand["kind"], number>> = {
+  txn: 1,
+  put: 2,
+  deleteRange: 3,
+  leaseGrant: 4,
+  leaseKeepAlive: 5,
+  leaseRevoke: 6,
+  compact: 7,
+  expire: 8,
+  time: 9,
+  auth: 10,
+  begin: 11,
+};
+/** The kinds by field number. */
+const commandKinds: KvCommand["kind"][] = [];
+for (const [kind, field] of Object.entries(commandFields))
+  commandKinds[field] = kind as KvCommand["kind"];
 
 interface ExpireDraft {
   readonly kind: "expire";

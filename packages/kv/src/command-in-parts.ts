@@ -1,13 +1,10 @@
-import type { DeleteRangeCommand, TxnCommand, TxnOperation, WriteCommand } from "@d-engine/codec";
+import type { WriteCommand } from "@d-engine/codec";
 import type { LogIndex } from "@d-engine/core";
-import { executeInParts, type LargeCommand, mayBeLarge } from "./execute.js";
-import { countsHistory } from "./handlers/txn.js";
+import { executeInParts } from "./execute.js";
 import type { KvStore } from "./kv-store.js";
 import { KvView } from "./kv-view.js";
-import { type InParts, PART_KEYS } from "./parts.js";
-import { spanRange } from "./prefix-range.js";
+import type { InParts } from "./parts.js";
 import type { IndexedState } from "./store-state.js";
-import { planInParts } from "./txn/txn-plan.js";
 import type { WriteOutcome } from "./write-outcome.js";
 
 /**
@@ -30,11 +27,11 @@ export class CommandInParts {
   readonly leases: number;
   readonly #parts: InParts<WriteOutcome>;
 
-  constructor(store: KvStore, command: LargeCommand, lastApplied: LogIndex) {
+  constructor(store: KvStore, command: WriteCommand, lastApplied: LogIndex) {
     this.view = new KvView(store.snapshot(), lastApplied);
     this.bytes = store.bytes;
     this.leases = store.leases.size;
-    this.#parts = executeInParts(store, command);
+    this.#parts = executeInParts(store, command, (lastApplied + 1) as LogIndex);
   }
 
   /** Runs the next step. Returns the outcome after the last one. */
@@ -42,50 +39,4 @@ export class CommandInParts {
     const part = this.#parts.next();
     return part.done ? part.value : undefined;
   }
-}
-
-/** Whether a command may change or compare so many keys that it should be applied in steps. */
-export function isLarge(store: KvStore, command: WriteCommand): command is LargeCommand {
-  if (!mayBeLarge(command)) return false;
-  if (changesOf(store, command, PART_KEYS) >= PART_KEYS) return true;
-  return (
-    command.kind === "txn" && comparesRanges(command) && !planInParts(store, command).next().done
-  );
-}
-
-function comparesRanges({ compares, success, failure }: TxnCommand): boolean {
-  const isInner = (operation: TxnOperation): boolean =>
-    operation.kind === "txn" && comparesRanges(operation);
-  return (
-    compares.some(({ rangeEnd }) => rangeEnd !== undefined) ||
-    success.some(isInner) ||
-    failure.some(isInner)
-  );
-}
-
-/** Estimates how many keys a command changes. For a transaction, stops counting at `max`. */
-function changesOf(
-  store: KvStore,
-  command: LargeCommand | DeleteRangeCommand | TxnCommand,
-  max: number,
-): number {
-  const { leases } = store;
-  if (command.kind === "deleteRange") {
-    return command.rangeEnd === undefined ? 1 : store.records.count(spanRange(command));
-  }
-  if (command.kind === "leaseRevoke")
-    return leases.keyCount(leases.idOf(command.id, command.alias));
-  if (command.kind === "expire") {
-    return command.leases.reduce((keys, { id }) => keys + leases.keyCount(id), 0);
-  }
-  let keys = 0;
-  for (const branch of [command.success, command.failure]) {
-    for (const operation of branch) {
-      if (keys >= max) return keys;
-      if (operation.kind === "range" && countsHistory(operation)) return max;
-      const isSingle = operation.kind === "put" || operation.kind === "range";
-      keys += isSingle ? 1 : changesOf(store, operation, max - keys);
-    }
-  }
-  return keys;
 }

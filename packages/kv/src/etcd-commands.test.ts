@@ -183,10 +183,13 @@ it.each([
   "an etcd-specific command requires feature level 6: $name",
   ({ command }) => {
     const machine = new KvStateMachine();
-    expect(machine.demandsOf(write(command)).etcd).toBe(true);
+    expect(machine.demandsOf(write(command))).toMatchObject({ level: 6, etcd: true });
     const inTxn = { kind: "txn", compares: [], success: [], failure: [command] } as const;
     if (command.kind !== "put" && command.kind !== "txn") return;
-    expect(machine.demandsOf(write(inTxn as unknown as KvCommand)).etcd).toBe(true);
+    expect(machine.demandsOf(write(inTxn as unknown as KvCommand))).toMatchObject({
+      level: 6,
+      etcd: true,
+    });
   },
 );
 
@@ -225,7 +228,10 @@ describe("an unlimited transaction", () => {
     const remove = { kind: "deleteRange", key: bytes("a"), rangeEnd: bytes("b") } as const;
     for (const command of [nested(1), remove]) {
       expect(machine.demandsOf(write(command)).unlimited).toBeUndefined();
-      expect(machine.demandsOf(write({ ...command, unlimited: true })).unlimited).toBe(true);
+      expect(machine.demandsOf(write({ ...command, unlimited: true }))).toMatchObject({
+        level: 8,
+        unlimited: true,
+      });
     }
   });
 });

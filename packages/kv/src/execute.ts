@@ -1,22 +1,9 @@
-import type { AuthCommand, WriteCommand } from "@d-engine/codec";
-import { assertNever, type LogIndex } from "@d-engine/core";
+import type { WriteCommand } from "@d-engine/codec";
+import type { LogIndex } from "@d-engine/core";
 import type { Access } from "./auth/access.js";
-import { changedAuth } from "./auth/apply-auth.js";
-import { denialOf } from "./auth/authorize.js";
-import { applyBegin, raisesRevision } from "./handlers/begin.js";
-import { applyCompact } from "./handlers/compact.js";
-import { applyCompareAndSwap } from "./handlers/compare-and-swap.js";
-import { applyDelete } from "./handlers/delete.js";
-import { deleteRangeInParts } from "./handlers/delete-range.js";
-import { applyPut } from "./handlers/put.js";
-import { txnInParts } from "./handlers/txn.js";
+import { denialOf, rulesOf } from "./commands.js";
 import type { KvStore } from "./kv-store.js";
-import { expireInParts } from "./leases/expire.js";
-import { applyLeaseGrant } from "./leases/lease-grant.js";
-import { applyLeaseKeepAlive } from "./leases/lease-keep-alive.js";
-import { leaseRevokeInParts } from "./leases/lease-revoke.js";
 import { refused } from "./leases/lease-store.js";
-import { applyTime } from "./leases/time.js";
 import { type InParts, runToCompletion } from "./parts.js";
 import type { WriteOutcome, WriteRefusal } from "./write-outcome.js";
 
@@ -26,43 +13,22 @@ import type { WriteOutcome, WriteRefusal } from "./write-outcome.js";
  * (rule: exactly-once-sessions).
  */
 export function execute(store: KvStore, command: WriteCommand, index: LogIndex): WriteOutcome {
-  if (mayBeLarge(command)) return runToCompletion(executeInParts(store, command));
   const admitted = admit(store, command);
   if (isOutcome(admitted)) return admitted;
-  return recorded(store, command, executeOnce(store, command, index, admitted?.name ?? ""));
-}
-
-/** The commands that may change many keys. */
-export type LargeCommand = Extract<
-  WriteCommand,
-  { readonly kind: "txn" | "deleteRange" | "leaseRevoke" | "expire" }
->;
-
-export function mayBeLarge(command: WriteCommand): command is LargeCommand {
-  const { kind } = command;
-  return kind === "txn" || kind === "deleteRange" || kind === "leaseRevoke" || kind === "expire";
+  const result = rulesOf(command).execute(store, command, index, admitted?.name ?? "");
+  return recorded(store, command, "succeeded" in result ? result : runToCompletion(result));
 }
 
 /** Like `execute`, but in steps. Nothing else may read or change the store between steps. */
-export function* executeInParts(store: KvStore, command: LargeCommand): InParts<WriteOutcome> {
+export function* executeInParts(
+  store: KvStore,
+  command: WriteCommand,
+  index: LogIndex,
+): InParts<WriteOutcome> {
   const admitted = admit(store, command);
   if (isOutcome(admitted)) return admitted;
-  return recorded(store, command, yield* partsOf(store, command));
-}
-
-function partsOf(store: KvStore, command: LargeCommand): InParts<WriteOutcome> {
-  switch (command.kind) {
-    case "txn":
-      return txnInParts(store, command);
-    case "deleteRange":
-      return deleteRangeInParts(store, command);
-    case "leaseRevoke":
-      return leaseRevokeInParts(store, command);
-    case "expire":
-      return expireInParts(store, command);
-    default:
-      return assertNever(command);
-  }
+  const result = rulesOf(command).execute(store, command, index, admitted?.name ?? "");
+  return recorded(store, command, "succeeded" in result ? result : yield* result);
 }
 
 /** Returns the outcome if the command must not run, or else the writer's permissions, if any. */
@@ -100,49 +66,6 @@ function recorded(store: KvStore, { mark }: WriteCommand, outcome: WriteOutcome)
  */
 function accessFor(store: KvStore, command: WriteCommand): Access | WriteRefusal | undefined {
   const { auth } = store;
-  if (!auth.enabled || isMaintenance(command)) return undefined;
+  if (!auth.enabled || rulesOf(command).proposer(command) === "leader") return undefined;
   return auth.accessFor(command.identity);
-}
-
-/** Whether a command is leader-only maintenance, which has no user. */
-function isMaintenance(command: WriteCommand): boolean {
-  return command.kind === "expire" || command.kind === "time" || raisesRevision(command);
-}
-
-/** Applies an auth change. It changes no key, so the revision does not advance. */
-function applyAuth(store: KvStore, command: AuthCommand): WriteOutcome {
-  const changed = changedAuth(store.auth, command);
-  if ("code" in changed) return refused(store, changed);
-  store.auth = changed;
-  return { succeeded: true, revision: store.revision, existed: false };
-}
-
-function executeOnce(
-  store: KvStore,
-  command: Exclude<WriteCommand, LargeCommand>,
-  index: LogIndex,
-  owner: string,
-): WriteOutcome {
-  switch (command.kind) {
-    case "put":
-      return applyPut(store, command);
-    case "delete":
-      return applyDelete(store, command);
-    case "compareAndSwap":
-      return applyCompareAndSwap(store, command);
-    case "leaseGrant":
-      return applyLeaseGrant(store, command, index, owner);
-    case "leaseKeepAlive":
-      return applyLeaseKeepAlive(store, command);
-    case "compact":
-      return applyCompact(store, command);
-    case "time":
-      return applyTime(store);
-    case "auth":
-      return applyAuth(store, command);
-    case "begin":
-      return applyBegin(store, command);
-    default:
-      return assertNever(command);
-  }
 }

@@ -7,6 +7,7 @@ export { deniedRoot } from "./auth/denials.js";
 export { checkChanges } from "./check/check-changes.js";
 export { TXN_DEPTH_MAX } from "./check/check-txn.js";
 export type { CommandDemands } from "./check/demands.js";
+export { rangesOf } from "./commands.js";
 export { compareBytes } from "./compare-bytes.js";
 export { TOO_MANY_DELETES } from "./handlers/delete-range.js";
 export type { EventVisitor, KvEvent } from "./history/kv-event.js";
@@ -17,7 +18,6 @@ export { KvStateMachine } from "./kv-state-machine.js";
 export { KvView } from "./kv-view.js";
 export { EXPIRE_LEASES_MAX, LEASE_KEYS_MOST } from "./leases/bounds.js";
 export { isAlias, type Lease, visibleLease } from "./leases/lease.js";
-export { rangesOf } from "./leases/overdue-keys.js";
 export type { KvBounds, KvLimits, LoweredLimits } from "./limits.js";
 export { KV_LIMIT_BOUNDS, KV_LIMITS_DEFAULTS, resolveKvLimits } from "./limits.js";
 export {

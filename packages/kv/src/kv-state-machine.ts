@@ -11,12 +11,13 @@ import {
 } from "@d-engine/core";
 import type { Access } from "./auth/access.js";
 import type { AuthState } from "./auth/auth-state.js";
-import { denialOf, queryDenialOf } from "./auth/authorize.js";
+import { queryDenialOf } from "./auth/authorize.js";
 import { NamedPut } from "./auth/named-put.js";
 import { CommandAdmission } from "./check/command-admission.js";
 import { decodeLogged, decodeProposed } from "./check/decode-command.js";
 import type { CommandDemands } from "./check/demands.js";
-import { CommandInParts, isLarge } from "./command-in-parts.js";
+import { CommandInParts } from "./command-in-parts.js";
+import { denialOf, rangesOf, rulesOf } from "./commands.js";
 import { execute } from "./execute.js";
 import { applyPlainPut } from "./handlers/put.js";
 import { compactionDue } from "./history/compaction-due.js";
@@ -29,7 +30,7 @@ import { KvView } from "./kv-view.js";
 import { EXPIRE_LEASES_MAX } from "./leases/bounds.js";
 import type { Lease } from "./leases/lease.js";
 import { OWN_LEASE_IDS_FROM } from "./leases/lease.js";
-import { overdueKeys, rangesOf } from "./leases/overdue-keys.js";
+import { overdueKeys } from "./leases/overdue-keys.js";
 import { type KvLimits, type LoweredLimits, resolveKvLimits } from "./limits.js";
 import type { InParts } from "./parts.js";
 import { PlainPut } from "./plain-put.js";
@@ -470,7 +471,7 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
   #execute(bytes: Uint8Array, index: LogIndex): WriteOutcome | undefined {
     if (this.#inProgress === undefined) {
       const command = decodeLogged(bytes, index);
-      if (!this.appliesInParts || !isLarge(this.#store, command)) {
+      if (!this.appliesInParts || !rulesOf(command).isLarge(command, this.#store)) {
         return execute(this.#store, command, index);
       }
       this.#inProgress = new CommandInParts(this.#store, command, this.#lastApplied);

@@ -43,7 +43,7 @@ export const authMutations: readonly Mutation[] = [
     name: "branch-not-taken-unguarded",
     breaks: "both branches of a transaction are authorized",
     file: `${kv}/auth/authorize.ts`,
-    find: "first(failure, (one) => operation(store, one, access, checked))",
+    find: "first(failure, (one) => operationDenialOf(one, store, access, checked))",
     replace: "undefined",
     tests: [`${kv}/auth/auth.test.ts`],
   },

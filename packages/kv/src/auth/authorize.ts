@@ -1,11 +1,11 @@
-import type { Compare, KvQuery, TxnCommand, TxnOperation, WriteCommand } from "@d-engine/codec";
+import type { Compare, KvQuery, TxnCommand, TxnOperation } from "@d-engine/codec";
 import { assertNever } from "@d-engine/core";
 import type { LeaseTable } from "../leases/lease-table.js";
 import { type KeyRange, lowestByte, spanRange } from "../prefix-range.js";
 import type { SessionTable } from "../sessions/session-table.js";
 import type { WriteRefusal } from "../write-outcome.js";
 import type { Access } from "./access.js";
-import { deniedKeys, deniedLease, deniedRoot } from "./denials.js";
+import { deniedKeys, deniedLease } from "./denials.js";
 
 /** The parts of the store that authorization depends on, besides the user. */
 export interface LeaseOwnership {
@@ -13,48 +13,7 @@ export interface LeaseOwnership {
   readonly sessions: SessionTable;
 }
 
-/**
- * Returns why `access` does not allow a command, or `undefined` if it does. Both branches of a
- * transaction are checked; otherwise a compare could leak data that the user may not read.
- */
-export function denialOf(
-  store: LeaseOwnership,
-  command: WriteCommand,
-  access: Access,
-): WriteRefusal | undefined {
-  if (access.root) return undefined;
-  switch (command.kind) {
-    case "delete":
-      return write(access, spanRange({ key: command.key, rangeEnd: undefined }));
-    case "compareAndSwap": {
-      const range = spanRange({ key: command.key, rangeEnd: undefined });
-      return read(access, range) ?? write(access, range);
-    }
-    case "put":
-    case "deleteRange":
-    case "txn":
-      return operation(store, command, access, new Set());
-    case "leaseKeepAlive":
-    case "leaseRevoke":
-      return lease(store, store.leases.idOf(command.id, command.alias), access);
-    case "compact":
-      return deniedRoot(access, "compact the history");
-    case "auth":
-      if (command.change === "setPassword" && command.user === access.name) return undefined;
-      return deniedRoot(access, "change users and roles");
-    case "leaseGrant":
-    // This command changes no data that a client can read.
-    case "begin":
-    // Clients cannot propose these (rule: validate-before-append).
-    case "expire":
-    case "time":
-      return undefined;
-    default:
-      return assertNever(command);
-  }
-}
-
-/** Like `denialOf`, for a query. Lease IDs are public, but their keys are not. */
+/** Returns why `access` does not allow a query, if so. Lease IDs are public, but not their keys. */
 export function queryDenialOf(
   { leases }: LeaseOwnership,
   query: KvQuery,
@@ -63,7 +22,7 @@ export function queryDenialOf(
   if (access.root) return undefined;
   switch (query.kind) {
     case "range":
-      return read(access, spanRange(query));
+      return readDenialOf(access, spanRange(query));
     case "leaseTimeToLive": {
       const mayRead = (key: string) => access.mayRead({ from: key, to: key + lowestByte });
       if (!query.keys || leases.everyKey(query.id, mayRead)) return undefined;
@@ -78,29 +37,37 @@ export function queryDenialOf(
 
 /** Returns why `access` does not allow reading a range, or `undefined` if it does. */
 export function readDenialOf(access: Access, range: KeyRange): WriteRefusal | undefined {
-  return read(access, range);
+  return access.mayRead(range) ? undefined : deniedKeys(access, "read", range);
 }
 
-/** Authorizes one operation. `checked` avoids rechecking a lease, which visits all its keys. */
-function operation(
-  store: LeaseOwnership,
+/** Like `readDenialOf`, for writing. */
+export function writeDenialOf(access: Access, range: KeyRange): WriteRefusal | undefined {
+  return access.mayWrite(range) ? undefined : deniedKeys(access, "write", range);
+}
+
+/**
+ * Authorizes one operation. Both branches of a transaction are checked; otherwise a compare could
+ * leak data that the user may not read. `checked` avoids rechecking a lease, which visits all its keys.
+ */
+export function operationDenialOf(
   one: TxnOperation,
+  store: LeaseOwnership,
   access: Access,
-  checked: Set<number>,
+  checked = new Set<number>(),
 ): WriteRefusal | undefined {
   switch (one.kind) {
     case "put": {
-      const denied = write(access, spanRange({ key: one.key, rangeEnd: undefined }));
+      const denied = writeDenialOf(access, spanRange({ key: one.key, rangeEnd: undefined }));
       if (denied !== undefined) return denied;
       const bound = store.leases.idOf(one.lease ?? 0, one.leaseAlias);
       if (bound === 0 || checked.has(bound)) return undefined;
       checked.add(bound);
-      return lease(store, bound, access);
+      return leaseDenialOf(store, bound, access);
     }
     case "deleteRange":
-      return write(access, spanRange(one));
+      return writeDenialOf(access, spanRange(one));
     case "range":
-      return read(access, spanRange(one));
+      return readDenialOf(access, spanRange(one));
     case "txn":
       return txn(store, one, access, checked);
     default:
@@ -115,9 +82,9 @@ function txn(
   checked: Set<number>,
 ): WriteRefusal | undefined {
   return (
-    first(compares, (compare: Compare) => read(access, spanRange(compare))) ??
-    first(success, (one) => operation(store, one, access, checked)) ??
-    first(failure, (one) => operation(store, one, access, checked))
+    first(compares, (compare: Compare) => readDenialOf(access, spanRange(compare))) ??
+    first(success, (one) => operationDenialOf(one, store, access, checked)) ??
+    first(failure, (one) => operationDenialOf(one, store, access, checked))
   );
 }
 
@@ -132,16 +99,8 @@ function first<T>(
   return undefined;
 }
 
-function read(access: Access, range: KeyRange): WriteRefusal | undefined {
-  return access.mayRead(range) ? undefined : deniedKeys(access, "read", range);
-}
-
-function write(access: Access, range: KeyRange): WriteRefusal | undefined {
-  return access.mayWrite(range) ? undefined : deniedKeys(access, "write", range);
-}
-
 /** Using a lease requires write access to its keys, since it controls when they are deleted. */
-function lease(
+export function leaseDenialOf(
   { leases, sessions }: LeaseOwnership,
   id: number,
   access: Access,

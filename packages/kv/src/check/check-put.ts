@@ -3,7 +3,7 @@ import { checkNamedLease, checkTtl } from "../leases/check-lease.js";
 import type { KvLimits } from "../limits.js";
 import { checkKey, checkValue, refuse } from "./check-sizes.js";
 
-/** Validates a put without a TTL like `checkCommand`, using only the key and value sizes. */
+/** Validates a put without a TTL like `checkPut`, using only the key and value sizes. */
 export function checkPlainPut(keyBytes: number, valueBytes: number, limits: KvLimits): void {
   checkKey(keyBytes, limits);
   checkValue("value", valueBytes, limits);

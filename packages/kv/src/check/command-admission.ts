@@ -1,17 +1,14 @@
 import type { WriteCommand } from "@d-engine/codec";
 import { EngineError } from "@d-engine/core";
 import type { Access } from "../auth/access.js";
-import { denialOf } from "../auth/authorize.js";
-import { raisesRevision } from "../handlers/begin.js";
+import { denialOf, rulesOf } from "../commands.js";
 import type { KvStore } from "../kv-store.js";
-import { checkLeaseLimit } from "../leases/check-lease.js";
+import { checkSessionMark } from "../leases/check-lease.js";
 import { type KvLimits, type LoweredLimits, originOf, withLowered } from "../limits.js";
 import { PlainPut } from "../plain-put.js";
-import { keysCreated, mayGrow, putGrows } from "../room/growth.js";
+import { putGrows } from "../room/growth.js";
 import { reserveFor } from "../room/reserve.js";
-import { checkCommand } from "./check-command.js";
 import { checkPlainPut } from "./check-put.js";
-import { checkScans } from "./check-scans.js";
 import { refuse } from "./check-sizes.js";
 import { decodeProposed } from "./decode-command.js";
 import { type CommandDemands, demandsOf, NO_DEMANDS } from "./demands.js";
@@ -82,18 +79,20 @@ export class CommandAdmission {
     const known = bytes === this.#checked ? this.#decoded : undefined;
     this.#checked = undefined;
     const command = known ?? decodeProposed(bytes, this.#limits);
-    checkCommand(command, this.#limits);
-    if (command.kind === "txn") checkScans(command, store);
-    if (command.kind === "leaseGrant") {
-      checkLeaseLimit(store.leases, this.#limits.leasesMax, originOf(this.#limits, "leasesMax"));
+    const rules = rulesOf(command);
+    if (command.mark !== undefined) checkSessionMark(command.mark);
+    rules.check(command, this.#limits);
+    if (command.stampMs === undefined && rules.needsStamp(command)) {
+      refuse(`this ${command.kind} command needs the leader's timestamp`);
     }
+    rules.checkState(command, store, this.#limits);
     if (hasRoom && !this.#hasAllKeys(store)) return;
     const reserve = reserveFor(command, store);
     const extraKeys = typeof reserve === "number" ? reserve * reserveKeys : jobReserveKeys;
     if (this.#hasAllKeys(store, extraKeys)) {
-      for (const key of keysCreated(command)) this.#checkKeys(store, key);
+      for (const key of rules.keysCreated(command)) this.#checkKeys(store, key);
     }
-    if (!hasRoom && mayGrow(command, store) && !room?.hasReserve(store, reserve))
+    if (!hasRoom && rules.mayGrow(command, store) && !room?.hasReserve(store, reserve))
       room?.refuse(store);
   }
 
@@ -119,8 +118,9 @@ function checkClientCommand(command: WriteCommand): void {
     refuse("only the leader may set the user of a command; send a token with the request");
   }
   if (stampMs !== undefined) refuse("only the leader may set the timestamp of a command; omit it");
-  if (kind === "auth") refuse("users and roles must be changed through the AuthService");
-  if (raisesRevision(command)) refuse("only the leader may raise the revision");
-  if (kind !== "expire" && kind !== "time") return;
+  const proposer = rulesOf(command).proposer(command);
+  if (proposer === "client") return;
+  if (proposer === "authService") refuse("users and roles must be changed through the AuthService");
+  if (kind === "begin") refuse("only the leader may raise the revision");
   refuse(`a command of kind ${kind} can only be proposed by the leader`);
 }

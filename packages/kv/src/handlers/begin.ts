@@ -1,4 +1,4 @@
-import type { BeginCommand, WriteCommand } from "@d-engine/codec";
+import type { BeginCommand } from "@d-engine/codec";
 import type { KvStore } from "../kv-store.js";
 import type { WriteOutcome } from "../write-outcome.js";
 
@@ -14,6 +14,6 @@ export function applyBegin(store: KvStore, command: BeginCommand): WriteOutcome 
 }
 
 /** Whether this is the form of `begin` that only the leader of a restored cluster proposes. */
-export function raisesRevision(command: WriteCommand): boolean {
-  return command.kind === "begin" && (command.fromRevision ?? command.toRevision) !== undefined;
+export function raisesRevision(command: BeginCommand): boolean {
+  return (command.fromRevision ?? command.toRevision) !== undefined;
 }

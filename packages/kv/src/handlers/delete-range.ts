@@ -79,3 +79,8 @@ export const TOO_MANY_DELETES: WriteRefusal = Object.freeze({
     `the command would delete more than ${DELETE_KEYS_MAX} keys, which would block all other calls; ` +
     "delete several smaller ranges instead",
 });
+
+/** Returns how many keys a delete removes at most. */
+export function keysInSpan(store: KvStore, span: KeySpan): number {
+  return span.rangeEnd === undefined ? 1 : store.records.count(spanRange(span));
+}

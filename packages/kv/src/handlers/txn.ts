@@ -2,6 +2,7 @@ import type {
   PutCommand,
   RangeQuery,
   TxnCommand,
+  TxnOperation,
   TxnOperationResult,
   TxnResult,
 } from "@d-engine/codec";
@@ -14,7 +15,7 @@ import { entryBytes, readRange } from "../query/read-range.js";
 import { planInParts, planRefusal, type TxnPlan } from "../txn/txn-plan.js";
 import type { WriteOutcome } from "../write-outcome.js";
 import { removeKey } from "./delete.js";
-import { removeSpan } from "./delete-range.js";
+import { keysInSpan, removeSpan } from "./delete-range.js";
 import { setKey } from "./put.js";
 
 /**
@@ -30,6 +31,37 @@ export function* txnInParts(store: KvStore, txn: TxnCommand): InParts<WriteOutco
   store.commit();
   const { succeeded } = plan;
   return { succeeded, revision: store.revision, existed: execution.existed, detail };
+}
+
+/** Whether a transaction may change or compare so many keys that it should be applied in steps. */
+export function isLargeTxn(txn: TxnCommand, store: KvStore): boolean {
+  if (changesOf(store, txn, PART_KEYS) >= PART_KEYS) return true;
+  return comparesRanges(txn) && !planInParts(store, txn).next().done;
+}
+
+function comparesRanges({ compares, success, failure }: TxnCommand): boolean {
+  const isInner = (operation: TxnOperation): boolean =>
+    operation.kind === "txn" && comparesRanges(operation);
+  return (
+    compares.some(({ rangeEnd }) => rangeEnd !== undefined) ||
+    success.some(isInner) ||
+    failure.some(isInner)
+  );
+}
+
+/** Estimates how many keys a transaction changes. Stops counting at `max`. */
+function changesOf(store: KvStore, { success, failure }: TxnCommand, max: number): number {
+  let keys = 0;
+  for (const branch of [success, failure]) {
+    for (const operation of branch) {
+      if (keys >= max) return keys;
+      if (operation.kind === "range" && countsHistory(operation)) return max;
+      if (operation.kind === "put" || operation.kind === "range") keys += 1;
+      else if (operation.kind === "deleteRange") keys += keysInSpan(store, operation);
+      else keys += changesOf(store, operation, max - keys);
+    }
+  }
+  return keys;
 }
 
 /**

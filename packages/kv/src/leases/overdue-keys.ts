@@ -1,5 +1,5 @@
-import type { KeySpan, LeaseDeadline, TxnOperation, WriteCommand } from "@d-engine/codec";
-import { type KeyRange, spanRange } from "../prefix-range.js";
+import type { LeaseDeadline } from "@d-engine/codec";
+import type { KeyRange } from "../prefix-range.js";
 import type { RecordReader } from "../records/ordered-index.js";
 import type { KvRecord } from "../records/record.js";
 import { type Lease, OWN_LEASE_IDS_FROM } from "./lease.js";
@@ -59,15 +59,4 @@ function backlogOf({ table }: OverdueSource, wallMs: number): Backlog {
     keys.push([table.keysOf(due.id)[0]!, due]);
   }
   return { keys, isComplete: true };
-}
-
-/** Yields every key range that a command may read or change. */
-export function* rangesOf(command: WriteCommand | TxnOperation): Generator<KeyRange> {
-  if (command.kind === "txn") {
-    for (const compare of command.compares) yield spanRange(compare);
-    for (const part of [...command.success, ...command.failure]) yield* rangesOf(part);
-  } else if (command.kind !== "auth" && "key" in command) {
-    const { key, rangeEnd }: Partial<KeySpan> & Pick<KeySpan, "key"> = command;
-    yield spanRange({ key, rangeEnd });
-  }
 }

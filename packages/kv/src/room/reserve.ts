@@ -8,7 +8,7 @@ import {
 } from "@d-engine/codec";
 import type { KvStore } from "../kv-store.js";
 import { spanRange } from "../prefix-range.js";
-import { hasLease, mayGrow } from "./growth.js";
+import { hasLease, putMayGrow } from "./growth.js";
 import { KEY_OVERHEAD_BYTES } from "./store-memory.js";
 
 /** A fraction of the general reserve. */
@@ -92,7 +92,7 @@ function shareOf(put: PutCommand): Share {
 function isOnlyLocks({ success, failure }: Branches, store: KvStore): boolean {
   return [...success, ...failure].every((part) => {
     if (part.kind === "txn") return isOnlyLocks(part, store);
-    return part.kind !== "put" || shareOf(part) === 1 || !mayGrow(part, store);
+    return part.kind !== "put" || shareOf(part) === 1 || !putMayGrow(part, store);
   });
 }
 

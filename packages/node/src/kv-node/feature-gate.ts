@@ -14,17 +14,16 @@ import type { EngineError } from "@d-engine/core";
  * - 9: the record of a replaced voter that is expected back
  * - 10: the command that raises a restored cluster's revision. The restore records this level.
  */
-export const KV_COMMANDS_LEVEL = 2;
-export const AUTH_LEVEL = 3;
-export const KEEP_LEASE_LEVEL = 4;
-export const PLACES_LEVEL = 5;
-export const ETCD_LEVEL = 6;
-export const EXPIRY_LEVEL = 7;
-export const ETCD_PARITY_LEVEL = 8;
-export const EXPECTED_MEMBER_LEVEL = 9;
-export const RESTORED_CLUSTER_LEVEL = 10;
-
 export const FEATURE_LEVEL = 10;
+
+export const PLACES_LEVEL = 5;
+export const EXPECTED_MEMBER_LEVEL = 9;
+export {
+  AUTH_LEVEL,
+  ETCD_PARITY_LEVEL,
+  KV_COMMANDS_LEVEL,
+  RESTORED_CLUSTER_LEVEL,
+} from "@d-engine/kv/internal";
 
 /** Checks whether all members support a feature level. */
 export interface FeatureGate {

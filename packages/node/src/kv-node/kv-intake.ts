@@ -4,15 +4,7 @@ import type { CommandDemands, KvStateMachine } from "@d-engine/kv";
 import type { ClusterTime } from "../driver/cluster-time.js";
 import type { Admission } from "../driver/writes/admission-control.js";
 import { accessOf, type Caller, identityOf, throwDenial } from "./caller.js";
-import {
-  AUTH_LEVEL,
-  ETCD_LEVEL,
-  ETCD_PARITY_LEVEL,
-  EXPIRY_LEVEL,
-  type FeatureGate,
-  KEEP_LEASE_LEVEL,
-  KV_COMMANDS_LEVEL,
-} from "./feature-gate.js";
+import { AUTH_LEVEL, type FeatureGate, KV_COMMANDS_LEVEL } from "./feature-gate.js";
 
 export interface KvIntakeDriver {
   readonly time: ClusterTime;
@@ -67,7 +59,7 @@ export class KvIntake {
     const demands = this.#store.admitClient(command);
     if (isPlain && !demands.stamp) return undefined;
     this.checkLeads();
-    this.#checkLevel(levelOf(demands) ?? KV_COMMANDS_LEVEL);
+    this.#checkLevel(Math.max(demands.level, KV_COMMANDS_LEVEL));
     return this.#stampedIf(demands, command);
   }
 
@@ -82,7 +74,7 @@ export class KvIntake {
   /** Adds the caller's identity, so that permissions are checked again at apply time. */
   #admitAs(command: Uint8Array, caller: Caller | undefined, demands: CommandDemands): KvProposal {
     // A restored backup may have auth enabled before the auth feature level is recorded.
-    this.#checkLevel(levelOf(demands) ?? AUTH_LEVEL);
+    this.#checkLevel(Math.max(demands.level, AUTH_LEVEL));
     const { auth } = this.#store;
     if (!auth.enabled) return this.#stampedIf(demands, command);
     const named = withIdentity(this.#stamped, command, identityOf(auth, caller));
@@ -121,15 +113,6 @@ export class KvIntake {
     const leader = driver.leaderHint();
     throw new EngineError("NOT_LEADER", "this node is not the leader", { leader });
   }
-}
-
-/** Returns the feature level that the command's newer options require, if it uses any. */
-function levelOf(demands: CommandDemands): number | undefined {
-  const { unlimited, expiryOrCount, etcd, keepLease } = demands;
-  if (unlimited) return ETCD_PARITY_LEVEL;
-  if (expiryOrCount) return EXPIRY_LEVEL;
-  if (etcd) return ETCD_LEVEL;
-  return keepLease ? KEEP_LEASE_LEVEL : undefined;
 }
 
 const insertTag = 0x0a;

@@ -1,0 +1,355 @@
+import {
+  type KeySpan,
+  keyToString,
+  type PutCommand,
+  type TxnCommand,
+  type TxnOperation,
+  type WriteCommand,
+} from "@d-engine/codec";
+import type { LogIndex } from "@d-engine/core";
+import type { Access } from "./auth/access.js";
+import { changedAuth, problemOf } from "./auth/apply-auth.js";
+import { leaseDenialOf, operationDenialOf, readDenialOf, writeDenialOf } from "./auth/authorize.js";
+import { deniedRoot } from "./auth/denials.js";
+import { checkPut } from "./check/check-put.js";
+import { checkScans } from "./check/check-scans.js";
+import { checkKey, checkSpan, checkValue, refuse } from "./check/check-sizes.js";
+import { checkTxn } from "./check/check-txn.js";
+import { applyBegin, raisesRevision } from "./handlers/begin.js";
+import { applyCompact } from "./handlers/compact.js";
+import { applyCompareAndSwap } from "./handlers/compare-and-swap.js";
+import { applyDelete } from "./handlers/delete.js";
+import { deleteRangeInParts, keysInSpan } from "./handlers/delete-range.js";
+import { applyPut } from "./handlers/put.js";
+import { isLargeTxn, txnInParts } from "./handlers/txn.js";
+import type { KvStore } from "./kv-store.js";
+import { EXPIRE_LEASES_MAX } from "./leases/bounds.js";
+import { checkLeaseGrant, checkLeaseLimit, checkNamedLease } from "./leases/check-lease.js";
+import { expireInParts } from "./leases/expire.js";
+import { applyLeaseGrant } from "./leases/lease-grant.js";
+import { applyLeaseKeepAlive } from "./leases/lease-keep-alive.js";
+import { leaseRevokeInParts } from "./leases/lease-revoke.js";
+import { refused } from "./leases/lease-store.js";
+import { applyTime } from "./leases/time.js";
+import { type KvLimits, originOf } from "./limits.js";
+import { type InParts, PART_KEYS } from "./parts.js";
+import { type KeyRange, spanRange } from "./prefix-range.js";
+import { hasLease, putGrows, putMayGrow } from "./room/growth.js";
+import type { WriteOutcome, WriteRefusal } from "./write-outcome.js";
+
+/** The feature levels that commands need. `node/kv-node/feature-gate.ts` describes all levels. */
+export const BASIC_LEVEL = 1;
+export const KV_COMMANDS_LEVEL = 2;
+export const AUTH_LEVEL = 3;
+export const KEEP_LEASE_LEVEL = 4;
+export const ETCD_LEVEL = 6;
+export const EXPIRY_LEVEL = 7;
+export const ETCD_PARITY_LEVEL = 8;
+export const RESTORED_CLUSTER_LEVEL = 10;
+
+/** The rules for one kind of log entry. None is optional, so a new kind must state them all. */
+interface CommandRules<C extends WriteCommand> {
+  /** Who may propose the command. The leader's own commands have no user and are not authorized. */
+  proposer(command: C): "client" | "authService" | "leader";
+  /** The feature level that all members need for the operation (rule: feature-levels). */
+  level(command: C): number;
+  /** Whether it uses cluster time and needs the leader's timestamp (rule: cluster-time). */
+  needsStamp(command: C): boolean;
+  /** Throws `INVALID_REQUEST` for sizes or numbers out of range, naming the field and its limit. */
+  check(command: C, limits: KvLimits): void;
+  /** Throws if the command would exceed a limit in the store's current state. */
+  checkState(command: C, store: KvStore, limits: KvLimits): void;
+  /** The keys that it may create, one character per byte. They count against `keysMax`. */
+  keysCreated(command: C): readonly string[];
+  /** Whether it may grow the store, and is therefore subject to the memory quota. */
+  mayGrow(command: C, store: KvStore): boolean;
+  /** The spans that it may read or change. Their overdue keys are expired before it runs. */
+  spans(command: C): Iterable<KeySpan>;
+  /** Returns why a user without the root role may not run it, or `undefined` if they may. */
+  authorize(command: C, store: KvStore, access: Access): WriteRefusal | undefined;
+  /** Whether it may change or compare so many keys that it should be applied in steps. */
+  isLarge(command: C, store: KvStore): boolean;
+  /** Applies it, or returns the steps that do. `owner` is the user's name, or empty. */
+  execute(
+    store: KvStore,
+    command: C,
+    index: LogIndex,
+    owner: string,
+  ): WriteOutcome | InParts<WriteOutcome>;
+}
+
+const client = () => "client" as const;
+const leader = () => "leader" as const;
+const always = () => true;
+const never = () => false;
+const nothing = () => undefined;
+const none = () => [];
+const ownKey = ({ key }: { key: Uint8Array }): [KeySpan] => [{ key, rangeEnd: undefined }];
+
+const commands: {
+  readonly [Kind in WriteCommand["kind"]]: CommandRules<WriteCommand & { readonly kind: Kind }>;
+} = {
+  put: {
+    proposer: client,
+    level: putLevel,
+    needsStamp: ({ ttlMs }) => ttlMs !== 0,
+    check: checkPut,
+    checkState: nothing,
+    // A put that keeps the existing lease or value never creates a key.
+    keysCreated: ({ key, keepLease, keepValue }) =>
+      keepLease || keepValue ? [] : [keyToString(key)],
+    mayGrow: putMayGrow,
+    spans: ownKey,
+    authorize: operationDenialOf,
+    isLarge: never,
+    execute: applyPut,
+  },
+  delete: {
+    proposer: client,
+    level: () => BASIC_LEVEL,
+    needsStamp: never,
+    check: ({ key }, limits) => checkKey(key.length, limits),
+    checkState: nothing,
+    keysCreated: none,
+    mayGrow: never,
+    spans: ownKey,
+    authorize: (command, _, access) => writeDenialOf(access, spanRange(...ownKey(command))),
+    isLarge: never,
+    execute: applyDelete,
+  },
+  compareAndSwap: {
+    proposer: client,
+    level: () => BASIC_LEVEL,
+    needsStamp: never,
+    check({ key, expected, value }, limits) {
+      checkKey(key.length, limits);
+      checkValue("expected value", expected?.length ?? 0, limits);
+      checkValue("new value", value.length, limits);
+    },
+    checkState: nothing,
+    keysCreated: ({ key }) => [keyToString(key)],
+    mayGrow: ({ key, value }, store) => putGrows(store, keyToString(key), value.length, false),
+    spans: ownKey,
+    authorize(command, _, access) {
+      const range = spanRange(...ownKey(command));
+      return readDenialOf(access, range) ?? writeDenialOf(access, range);
+    },
+    isLarge: never,
+    execute: applyCompareAndSwap,
+  },
+  deleteRange: {
+    proposer: client,
+    // Older builds cannot decode the field, whatever its value.
+    level: ({ unlimited }) => (unlimited === undefined ? KV_COMMANDS_LEVEL : ETCD_PARITY_LEVEL),
+    needsStamp: never,
+    check: checkSpan,
+    checkState: nothing,
+    keysCreated: none,
+    mayGrow: never,
+    spans: (command) => [command],
+    authorize: operationDenialOf,
+    isLarge: (command, store) => keysInSpan(store, command) >= PART_KEYS,
+    execute: deleteRangeInParts,
+  },
+  txn: {
+    proposer: client,
+    level: txnLevel,
+    needsStamp: ({ success, failure }) =>
+      success.some(stepNeedsStamp) || failure.some(stepNeedsStamp),
+    check: checkTxn,
+    checkState: (txn, store) => checkScans(txn, store),
+    keysCreated: (txn) => writesOf(txn).flatMap((write) => rulesOf(write).keysCreated(write)),
+    mayGrow: (txn, store) => writesOf(txn).some((write) => rulesOf(write).mayGrow(write, store)),
+    *spans({ compares, success, failure }) {
+      yield* compares;
+      for (const step of [...success, ...failure]) yield* spansOf(step);
+    },
+    authorize: operationDenialOf,
+    isLarge: isLargeTxn,
+    execute: txnInParts,
+  },
+  leaseGrant: {
+    proposer: client,
+    level: ({ alias, keysMax }) => etcdLevelWith(alias ?? keysMax),
+    needsStamp: always,
+    check: checkLeaseGrant,
+    checkState: (_, { leases }, limits) =>
+      checkLeaseLimit(leases, limits.leasesMax, originOf(limits, "leasesMax")),
+    keysCreated: none,
+    mayGrow: always,
+    spans: none,
+    authorize: nothing,
+    isLarge: never,
+    execute: applyLeaseGrant,
+  },
+  leaseKeepAlive: {
+    proposer: client,
+    level: ({ alias }) => etcdLevelWith(alias),
+    needsStamp: always,
+    check: ({ id, alias }) => checkNamedLease(id, alias),
+    checkState: nothing,
+    keysCreated: none,
+    mayGrow: never,
+    spans: none,
+    authorize: ({ id, alias }, store, access) =>
+      leaseDenialOf(store, store.leases.idOf(id, alias), access),
+    isLarge: never,
+    execute: applyLeaseKeepAlive,
+  },
+  leaseRevoke: {
+    proposer: client,
+    level: ({ alias }) => etcdLevelWith(alias),
+    needsStamp: never,
+    check: ({ id, alias }) => checkNamedLease(id, alias),
+    checkState: nothing,
+    keysCreated: none,
+    mayGrow: never,
+    spans: none,
+    authorize: ({ id, alias }, store, access) =>
+      leaseDenialOf(store, store.leases.idOf(id, alias), access),
+    isLarge: ({ id, alias }, { leases }) => leases.keyCount(leases.idOf(id, alias)) >= PART_KEYS,
+    execute: leaseRevokeInParts,
+  },
+  compact: {
+    proposer: client,
+    level: () => KV_COMMANDS_LEVEL,
+    needsStamp: never,
+    check({ revision }) {
+      if (revision === 0) refuse("cannot compact revision 0; use 1 or higher");
+    },
+    checkState: nothing,
+    keysCreated: none,
+    mayGrow: never,
+    spans: none,
+    authorize: (_, _store, access) => deniedRoot(access, "compact the history"),
+    isLarge: never,
+    execute: applyCompact,
+  },
+  expire: {
+    proposer: leader,
+    level: () => KV_COMMANDS_LEVEL,
+    needsStamp: always,
+    check({ leases }) {
+      if (leases.length <= EXPIRE_LEASES_MAX) return;
+      refuse(`the expire command has ${leases.length} leases; the limit is ${EXPIRE_LEASES_MAX}`);
+    },
+    checkState: nothing,
+    keysCreated: none,
+    mayGrow: never,
+    spans: none,
+    authorize: nothing,
+    isLarge: ({ leases }, store) =>
+      leases.reduce((keys, { id }) => keys + store.leases.keyCount(id), 0) >= PART_KEYS,
+    execute: expireInParts,
+  },
+  time: {
+    proposer: leader,
+    level: () => KV_COMMANDS_LEVEL,
+    needsStamp: always,
+    check: nothing,
+    checkState: nothing,
+    keysCreated: none,
+    mayGrow: never,
+    spans: none,
+    authorize: nothing,
+    isLarge: never,
+    execute: applyTime,
+  },
+  auth: {
+    proposer: () => "authService",
+    level: ({ etcd }) => (etcd ? ETCD_LEVEL : AUTH_LEVEL),
+    needsStamp: never,
+    check(command) {
+      const problem = problemOf(command);
+      if (problem !== undefined) refuse(problem);
+    },
+    checkState: nothing,
+    keysCreated: none,
+    mayGrow: never,
+    spans: none,
+    authorize({ change, user }, _, access) {
+      if (change === "setPassword" && user === access.name) return undefined;
+      return deniedRoot(access, "change users and roles");
+    },
+    isLarge: never,
+    execute(store, command) {
+      const changed = changedAuth(store.auth, command);
+      if ("code" in changed) return refused(store, changed);
+      store.auth = changed;
+      // No key changes, so the revision does not advance.
+      return { succeeded: true, revision: store.revision, existed: false };
+    },
+  },
+  begin: {
+    proposer: (command) => (raisesRevision(command) ? "leader" : "client"),
+    level: (command) => (raisesRevision(command) ? RESTORED_CLUSTER_LEVEL : ETCD_LEVEL),
+    needsStamp: never,
+    check: nothing,
+    checkState: nothing,
+    keysCreated: none,
+    mayGrow: never,
+    spans: none,
+    // The command changes no data that a client can read.
+    authorize: nothing,
+    isLarge: never,
+    execute: applyBegin,
+  },
+};
+
+/** Returns the rules for a command's kind. Plain puts bypass them (`PlainPut`). */
+export function rulesOf(command: WriteCommand): CommandRules<WriteCommand> {
+  return commands[command.kind];
+}
+
+/** Returns why `access` does not allow a command, or `undefined` if it does. */
+export function denialOf(
+  store: KvStore,
+  command: WriteCommand,
+  access: Access,
+): WriteRefusal | undefined {
+  return access.root ? undefined : rulesOf(command).authorize(command, store, access);
+}
+
+/** Yields every key range that a command may read or change. */
+export function* rangesOf(command: WriteCommand | TxnOperation): Generator<KeyRange> {
+  for (const span of spansOf(command)) yield spanRange(span);
+}
+
+function spansOf(step: WriteCommand | TxnOperation): Iterable<KeySpan> {
+  return step.kind === "range" ? [step] : rulesOf(step).spans(step);
+}
+
+function writesOf({ success, failure }: TxnCommand): WriteCommand[] {
+  return [...success, ...failure].filter((step) => step.kind !== "range");
+}
+
+function stepNeedsStamp(step: TxnOperation): boolean {
+  return step.kind !== "range" && rulesOf(step).needsStamp(step);
+}
+
+function putLevel(put: PutCommand): number {
+  if (put.expiresAtMs !== undefined) return EXPIRY_LEVEL;
+  if (put.keepValue || put.leaseAlias !== undefined) return ETCD_LEVEL;
+  if (put.keepLease) return KEEP_LEASE_LEVEL;
+  return put.ttlMs !== 0 || hasLease(put) ? KV_COMMANDS_LEVEL : BASIC_LEVEL;
+}
+
+function txnLevel({ compares, success, failure, unlimited }: TxnCommand): number {
+  let level = unlimited === undefined ? KV_COMMANDS_LEVEL : ETCD_PARITY_LEVEL;
+  for (const { target, alias } of compares) {
+    level = Math.max(level, target === "count" ? EXPIRY_LEVEL : etcdLevelWith(alias));
+  }
+  for (const step of success) level = Math.max(level, stepLevel(step));
+  for (const step of failure) level = Math.max(level, stepLevel(step));
+  return level;
+}
+
+function stepLevel(step: TxnOperation): number {
+  if (step.kind !== "range") return rulesOf(step).level(step);
+  return step.revision === 0 ? KV_COMMANDS_LEVEL : ETCD_LEVEL;
+}
+
+/** The level of a command with an optional field that was added for the etcd API. */
+function etcdLevelWith(field: bigint | number | undefined): number {
+  return field === undefined ? KV_COMMANDS_LEVEL : ETCD_LEVEL;
+}

@@ -1,0 +1,7 @@
+/** Internals for this repository's packages, tests and tools. Applications must not use them. */
+export {
+  AUTH_LEVEL,
+  ETCD_PARITY_LEVEL,
+  KV_COMMANDS_LEVEL,
+  RESTORED_CLUSTER_LEVEL,
+} from "./commands.js";
