@@ -56,7 +56,7 @@ describe("KvStateMachine.apply", () => {
 
   it("resets the create revision and version when a key is recreated", () => {
     const machine = machineWith(put("k", "1"), put("o", ""), put("k", "2"));
-    const k = { key: "k", value: "2", createRevision: 1, modRevision: 3, version: 2 };
+    const k = { key: "k", value: "2", createRevision: 1, modRevision: 3, version: 2, lease: 0 };
     expect(recordsOf(machine.view())[0]).toEqual(k);
     applyNext(machine, cas("k", "2", "3"));
     expect(recordsOf(machine.view())[0]).toEqual({ ...k, value: "3", modRevision: 4, version: 3 });
@@ -65,6 +65,7 @@ describe("KvStateMachine.apply", () => {
     expect(recordsOf(machine.view())[0]).toEqual({
       key: "k",
       value: "4",
+      lease: 0,
       createRevision: 6,
       modRevision: 6,
       version: 1,

@@ -1,25 +1,14 @@
-import type {
-  KvPair,
-  KvQueryResult,
-  RangeQuery,
-  RangeResult,
-  RangeSelection,
-} from "@d-engine/codec";
+import type { KvQueryResult, RangeQuery, RangeSelection } from "@d-engine/codec";
 import { isEngineError, type LogIndex } from "@d-engine/core";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { repeats } from "../../../tools/checks/thorough.js";
-import {
-  type KvEvent,
-  KvStateMachine,
-  type KvView,
-  visibleLease,
-  type WriteOutcome,
-} from "../src/index.js";
-import { type KvRecord, recordValue } from "../src/records/record.js";
+import type { TwinEvent } from "../../simulator/src/twin/twin-record.js";
+import { TwinStore } from "../../simulator/src/twin/twin-store.js";
+import { type KvEvent, KvStateMachine, type KvView } from "../src/index.js";
 import { bytes, text } from "./commands.js";
 import { encoded, type FullStep, spans, steps } from "./full-operations.js";
-import { type FullOutcome, type FullRecord, FullTwin } from "./full-twin.js";
+import { type ShownRecord, seenOutcome, seenRecord, shownRecord, shownRecords } from "./seen.js";
 
 describe("KvStateMachine against the full reference model", () => {
   it("matches the model's outcomes and history, including after a restore", () => {
@@ -40,7 +29,7 @@ describe("KvStateMachine against the full reference model", () => {
 /** A machine, its reference model, and the views taken along the way. */
 class Pair {
   machine = listening(new KvStateMachine(), this);
-  readonly twin = new FullTwin();
+  readonly twin = new TwinStore();
   readonly views: { view: KvView; revision: number; oldest: number; hash: string }[] = [];
   /** The events that the machine emitted for the last command. */
   told: KvEvent[][] = [];
@@ -64,7 +53,7 @@ class Pair {
       case "restore":
         return this.restore();
       case "view": {
-        const { revision, oldest } = this.twin;
+        const { revision, oldestRevision: oldest } = this.twin;
         const view = this.machine.view();
         this.views.push({ view, revision, oldest, hash: this.machine.stateHash() });
         return;
@@ -92,9 +81,9 @@ class Pair {
     const before = twin.revision;
     this.told = [];
     const outcome = machine.apply(index as LogIndex, bytesOfCommand);
-    expect(seen(outcome)).toEqual(twin.run(index, command, stampMs, mark));
+    expect(seenOutcome(outcome)).toEqual(twin.apply(index, bytesOfCommand));
     expect([machine.revision, machine.lastStampMs]).toEqual([twin.revision, twin.nowMs]);
-    const made = twin.events.filter(({ revision }) => revision > before);
+    const made = twin.events.filter(({ revision }) => revision > before).map(shownEvent);
     expect(this.told.map((events) => events.map(seenEvent))).toEqual(made.length > 0 ? [made] : []);
   }
 
@@ -113,15 +102,19 @@ class Pair {
 
   look(): void {
     const { machine, twin } = this;
-    expect([machine.oldestRevision, machine.leaseCount]).toEqual([twin.oldest, twin.leases.size]);
+    expect([machine.oldestRevision, machine.leaseCount]).toEqual([
+      twin.oldestRevision,
+      twin.leases.size,
+    ]);
     this.compareRanges({ key: bytes(""), rangeEnd: bytes("") });
     // The revision created by `begin` has no events.
-    const first = twin.hasBegun && twin.oldest === 1 ? 2 : Math.max(1, twin.oldest);
+    const hasBegun = twin.events[0]?.revision !== 1;
+    const first = hasBegun && twin.oldestRevision === 1 ? 2 : Math.max(1, twin.oldestRevision);
     expect(machine.oldestEventRevision).toBe(first);
     const events: unknown[] = [];
     machine.events(first, undefined, (event) => events.push(seenEvent(event)) > 0);
     const made = twin.events.filter(({ revision }) => revision >= first);
-    expect(events).toEqual(made);
+    expect(events).toEqual(made.map(shownEvent));
     const { leases } = machine.readSource;
     const aliases: bigint[] = [];
     machine.events(first, undefined, ({ record, previous }) => {
@@ -129,15 +122,17 @@ class Pair {
       return true;
     });
     const versions = made.flatMap(({ record, previous }) => [record, previous]);
-    expect(aliases).toEqual(versions.flatMap((one) => (one ? [twin.aliases.get(one)] : [])));
+    expect(aliases).toEqual(versions.flatMap((one) => (one ? [twin.aliasOf(one.lease)] : [])));
     for (const id of [1, 2, 3]) {
-      const lease = twin.leases.get(`${id}`);
+      const lease = twin.leases.get(id);
       expect(machine.query({ kind: "leaseTimeToLive", id, keys: true }, 1e6)).toEqual({
         kind: "lease",
         id,
         ttlMs: lease?.ttlMs ?? 0,
         remainingMs: Math.max(0, (lease?.deadlineMs ?? 0) - twin.nowMs),
-        keys: twin.keysOf(`${id}`).map(bytes),
+        keys: shownRecords(twin.records).flatMap(({ key, lease }) =>
+          lease === id ? [bytes(key)] : [],
+        ),
       });
     }
   }
@@ -146,9 +141,8 @@ class Pair {
   compareRanges({ key, rangeEnd }: Pick<RangeQuery, "key" | "rangeEnd">): void {
     const { machine, twin } = this;
     if (key.length === 0 && rangeEnd === undefined) return;
-    const to = rangeEnd === undefined ? undefined : text(rangeEnd);
-    for (let revision = Math.max(1, twin.oldest); revision <= twin.revision; revision++) {
-      const expected = twin.range(revision, text(key), to);
+    for (let revision = Math.max(1, twin.oldestRevision); revision <= twin.revision; revision++) {
+      const expected = shownRecords(twin.recordsAt(revision), { key, rangeEnd });
       for (const descending of [false, true]) {
         const query = { ...wholeRange, key, rangeEnd, revision, descending };
         const records = descending ? [...expected].reverse() : expected;
@@ -179,9 +173,11 @@ class Pair {
         }
       }
     }
-    if (twin.oldest > 1) {
-      const query = { ...wholeRange, key, rangeEnd, revision: twin.oldest - 1 };
-      expect(() => machine.query(query, 1e6)).toThrow(`the oldest one left is ${twin.oldest}`);
+    if (twin.oldestRevision > 1) {
+      const query = { ...wholeRange, key, rangeEnd, revision: twin.oldestRevision - 1 };
+      expect(() => machine.query(query, 1e6)).toThrow(
+        `the oldest one left is ${twin.oldestRevision}`,
+      );
     }
     const future = { ...wholeRange, key, rangeEnd, revision: twin.revision + 1 };
     expect(() => machine.query(future, 1e6)).toThrow(`the newest one is ${twin.revision}`);
@@ -196,7 +192,7 @@ class Pair {
       view.state.history.visit(from, revision + 1, (event) => events.push(seenEvent(event)) > 0);
       const { twin } = this;
       const within = twin.events.filter((event) => event.revision >= from);
-      expect(events).toEqual(within.filter((event) => event.revision <= revision));
+      expect(events).toEqual(within.filter((event) => event.revision <= revision).map(shownEvent));
     }
   }
 }
@@ -217,7 +213,12 @@ const wholeRange = {
 function rangeOf(result: KvQueryResult) {
   if (result.kind !== "range") throw new Error(`expected a range result, got ${result.kind}`);
   const { count, more, revision, entries } = result;
-  return { count, more, revision, records: entries.map(seenPair) };
+  const records = entries.map((pair) => ({
+    ...pair,
+    key: text(pair.key),
+    value: text(pair.value),
+  }));
+  return { count, more, revision, records };
 }
 
 /** Pages through a range like a client. */
@@ -247,10 +248,10 @@ function selectionAt(revision: number): RangeSelection {
 }
 
 function selectedRecords(
-  all: readonly FullRecord[],
+  all: readonly ShownRecord[],
   { sortTarget, ...bounds }: RangeSelection,
   descending: boolean,
-): FullRecord[] {
+): ShownRecord[] {
   const { minModRevision = 0, maxModRevision = 1e9 } = bounds;
   const { minCreateRevision = 0, maxCreateRevision = 1e9 } = bounds;
   const selected = all
@@ -261,35 +262,10 @@ function selectedRecords(
   return descending ? selected.reverse() : selected;
 }
 
-/** Converts an outcome to the model's format. */
-function seen({ refusal, detail, ...outcome }: WriteOutcome): FullOutcome {
-  return {
-    ...outcome,
-    ...(refusal !== undefined && { refused: refusal.code }),
-    ...(detail !== undefined && { detail: seenDetail(detail) }),
-  };
-}
-
-function seenDetail(detail: object): unknown {
-  if ("entries" in detail) {
-    const { revision, entries } = detail as RangeResult;
-    return { kind: "range", revision, found: entries.map(seenPair) };
-  }
-  if (!("results" in detail)) return detail;
-  return { ...detail, results: (detail.results as object[]).map(seenDetail) };
-}
-
-function seenPair({ key, value, ...numbers }: KvPair): FullRecord {
-  return { key: text(key), value: text(value), ...numbers };
-}
-
 function seenEvent({ revision, key, record, previous }: KvEvent) {
-  return { revision, key, record: seenRecord(key, record), previous: seenRecord(key, previous) };
+  return { revision, key, versions: [record, previous].map((one) => one && seenRecord(key, one)) };
 }
 
-function seenRecord(key: string, record: KvRecord | undefined): FullRecord | undefined {
-  if (record === undefined) return undefined;
-  const { createRevision, modRevision, version, lease } = record;
-  const value = text(recordValue(record));
-  return { key, value, createRevision, modRevision, version, lease: visibleLease(lease) };
+function shownEvent({ revision, key, record, previous }: TwinEvent) {
+  return { revision, key, versions: [record, previous].map((one) => one && shownRecord(key, one)) };
 }

@@ -6,17 +6,17 @@ import {
   Slab,
   type TxnCommand,
   type TxnOperation,
+  type WriteCommand,
   withSession,
 } from "@d-engine/codec";
 import * as fc from "fast-check";
 import { bytes } from "./commands.js";
-import type { FullCommand } from "./full-twin.js";
 
 /** One step of a property test: a command, or an action on the machine between commands. */
 export type FullStep =
   | {
       readonly kind: "command";
-      readonly command: FullCommand;
+      readonly command: WriteCommand;
       /** Cluster time elapsed since the previous command. */
       readonly passedMs: number;
       readonly mark: SessionMark | undefined;
@@ -147,7 +147,7 @@ const leaseCommands = fc.oneof(
   fc.constant({ kind: "begin" as const }),
 );
 
-const commands: fc.Arbitrary<FullCommand> = fc.oneof(
+const commands: fc.Arbitrary<WriteCommand> = fc.oneof(
   { weight: 7, arbitrary: puts },
   { weight: 2, arbitrary: fc.record({ kind: fc.constant("delete" as const), key: keys }) },
   {
@@ -192,7 +192,7 @@ export const steps: fc.Arbitrary<FullStep> = fc.oneof(
 
 /** Encodes a command as it appears in the log. */
 export function encoded(
-  command: FullCommand,
+  command: WriteCommand,
   stampMs: number | undefined,
   mark: SessionMark | undefined,
 ): Uint8Array {
@@ -200,7 +200,7 @@ export function encoded(
   return stampMs === undefined ? write : appendStamp(slab, write, stampMs);
 }
 
-function encodeUnstamped(command: FullCommand, mark: SessionMark | undefined): Uint8Array {
+function encodeUnstamped(command: WriteCommand, mark: SessionMark | undefined): Uint8Array {
   switch (command.kind) {
     case "put":
       // Exercise both encodings of a put; the value's length picks one.

@@ -1,9 +1,27 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { TwinStore } from "../../simulator/src/twin/twin-store.js";
 import { KvStateMachine, type KvView } from "../src/index.js";
 import { bytes, scanned } from "./commands.js";
-import { keys, operations, perform, prefixes, recordsOf } from "./operations.js";
-import { type Operation, twinState } from "./twin.js";
+import {
+  commandOf,
+  keys,
+  type Operation,
+  operations,
+  perform,
+  prefixes,
+  recordsOf,
+} from "./operations.js";
+import { seenOutcome, shownRecords } from "./seen.js";
+
+/** Applies the operations to a new model. `outcome` belongs to the last one. */
+function twinState(sequence: readonly Operation[]) {
+  const twin = new TwinStore();
+  const outcomes = sequence
+    .map(commandOf)
+    .map((command, at) => command && twin.apply(at + 1, command));
+  return { revision: twin.revision, records: shownRecords(twin.records), outcome: outcomes.at(-1) };
+}
 
 describe("KvStateMachine against the reference model", () => {
   it("returns the same outcome for each command", () => {
@@ -12,7 +30,8 @@ describe("KvStateMachine against the reference model", () => {
         const machine = new KvStateMachine();
         sequence.forEach((operation, i) => {
           const { outcome, revision } = twinState(sequence.slice(0, i + 1));
-          expect(perform(machine, operation)).toEqual(outcome);
+          const actual = perform(machine, operation);
+          expect(actual && seenOutcome(actual)).toEqual(outcome);
           expect([machine.lastApplied, machine.revision]).toEqual([i + 1, revision]);
         });
       }),

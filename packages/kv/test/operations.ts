@@ -1,8 +1,19 @@
 import type { LogIndex } from "@d-engine/core";
 import * as fc from "fast-check";
-import { type KvStateMachine, recordValue, type WriteOutcome } from "../src/index.js";
-import { applyNext, cas, del, put, text } from "./commands.js";
-import type { Operation, TwinRecord } from "./twin.js";
+import type { KvStateMachine, WriteOutcome } from "../src/index.js";
+import { applyNext, cas, del, put } from "./commands.js";
+import { type ShownRecord, seenRecord } from "./seen.js";
+
+export type Operation =
+  | { readonly kind: "put"; readonly key: string; readonly value: string }
+  | { readonly kind: "delete"; readonly key: string }
+  | {
+      readonly kind: "cas";
+      readonly key: string;
+      readonly expected: string | undefined;
+      readonly value: string;
+    }
+  | { readonly kind: "skip" };
 
 /** Keys that share prefixes, including some that end in 0x00 or 0xff. */
 export const keys = fc
@@ -29,29 +40,31 @@ export const operations: fc.Arbitrary<Operation> = fc.oneof(
   { weight: 1, arbitrary: fc.constant({ kind: "skip" }) },
 ) as fc.Arbitrary<Operation>;
 
-/** Applies `operation` to a machine. */
-export function perform(machine: KvStateMachine, operation: Operation): WriteOutcome | undefined {
+/** Returns the operation's command, or `undefined` for a skipped entry. */
+export function commandOf(operation: Operation): Uint8Array | undefined {
   switch (operation.kind) {
     case "put":
-      return applyNext(machine, put(operation.key, operation.value));
+      return put(operation.key, operation.value);
     case "delete":
-      return applyNext(machine, del(operation.key));
+      return del(operation.key);
     case "cas":
-      return applyNext(machine, cas(operation.key, operation.expected, operation.value));
+      return cas(operation.key, operation.expected, operation.value);
     case "skip":
-      machine.skip((machine.lastApplied + 1) as LogIndex);
       return undefined;
   }
 }
 
+/** Applies `operation` to a machine. */
+export function perform(machine: KvStateMachine, operation: Operation): WriteOutcome | undefined {
+  const command = commandOf(operation);
+  if (command !== undefined) return applyNext(machine, command);
+  machine.skip((machine.lastApplied + 1) as LogIndex);
+  return undefined;
+}
+
 /** Returns all records of a view in the model's format. */
-export function recordsOf(view: Pick<ReturnType<KvStateMachine["view"]>, "walk">): TwinRecord[] {
-  const records: TwinRecord[] = [];
-  view.walk((key, record) => {
-    const { createRevision, modRevision, version } = record;
-    const value = text(recordValue(record));
-    records.push({ key, value, createRevision, modRevision, version });
-    return true;
-  });
+export function recordsOf(view: Pick<ReturnType<KvStateMachine["view"]>, "walk">): ShownRecord[] {
+  const records: ShownRecord[] = [];
+  view.walk((key, record) => records.push(seenRecord(key, record)) > 0);
   return records;
 }

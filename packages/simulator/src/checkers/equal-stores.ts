@@ -66,10 +66,11 @@ export class EqualStores implements Checker {
 
 function difference(entry: JournalEntry, stored: StoredCommand): string | undefined {
   const { index, outcome, events } = entry;
-  const { succeeded, revision, refusal, detail } = stored.outcome;
+  const { succeeded, revision, existed, refusal, detail } = stored.outcome;
   const found: TwinOutcome = {
     succeeded,
     revision,
+    existed,
     refusal: refusal?.code,
     detail: describeResult(detail),
   };
@@ -85,7 +86,13 @@ function difference(entry: JournalEntry, stored: StoredCommand): string | undefi
   return `entry ${index} produced ${describe(stored.events[at]!)}, expected ${JSON.stringify(events[at])}`;
 }
 
-const outcomeFields: (keyof TwinOutcome)[] = ["succeeded", "revision", "refusal", "detail"];
+const outcomeFields: (keyof TwinOutcome)[] = [
+  "succeeded",
+  "revision",
+  "existed",
+  "refusal",
+  "detail",
+];
 
 function isEqual(event: TwinEvent, found: KvEvent): boolean {
   return (

@@ -25,6 +25,8 @@ export interface TwinEvent {
 export interface TwinOutcome {
   readonly succeeded: boolean;
   readonly revision: number;
+  /** Whether the command found a key or lease that it names. */
+  readonly existed: boolean;
   /** The error code, if the command was refused. */
   readonly refusal: string | undefined;
   /** The rest of the result, formatted by `describeResult`. */

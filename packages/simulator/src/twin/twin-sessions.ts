@@ -25,7 +25,7 @@ export class TwinSessions {
     execute: () => TwinOutcome,
   ): TwinOutcome {
     const session = this.#sessions.get(id);
-    const refused = { succeeded: false, revision, detail: "" };
+    const refused = { succeeded: false, revision, existed: false, detail: "" };
     if (session === undefined) return { ...refused, refusal: "SESSION_EXPIRED" };
     session.acknowledged = Math.max(session.acknowledged, acknowledged);
     if (sequence <= session.acknowledged) return { ...refused, refusal: "INVALID_REQUEST" };

@@ -29,7 +29,8 @@ interface TwinLease {
   readonly keysMax?: number | undefined;
 }
 
-type Done = Omit<TwinOutcome, "revision">;
+/** `existed` defaults to whether the command changed an existing key. */
+type Done = Omit<TwinOutcome, "revision" | "existed"> & { readonly existed?: boolean };
 
 /**
  * The reference model of the key-value store: simple, slow, and written from the specification
@@ -46,6 +47,8 @@ export class TwinStore {
   /** The state machine's current time. */
   nowMs = 0;
   readonly #sessions = new TwinSessions();
+  /** The alias of each lease that had one. Past revisions show it after the lease has ended. */
+  readonly #aliases = new Map<number, bigint>();
   #ownLeases = 0;
   #isChanged = false;
 
@@ -64,10 +67,12 @@ export class TwinStore {
   }
 
   #once(command: WriteCommand, index: number): TwinOutcome {
+    const before = this.events.length;
     const done = this.#execute(command, index);
+    const existed = done.existed ?? this.events.slice(before).some(({ previous }) => previous);
     if (this.#isChanged) this.revision += 1;
     this.#isChanged = false;
-    return { ...done, revision: this.revision };
+    return { ...done, existed, revision: this.revision };
   }
 
   #execute(command: WriteCommand, index: number): Done {
@@ -95,19 +100,19 @@ export class TwinStore {
         const lease = this.leases.get(id);
         if (lease === undefined || id >= implicitLeaseIdsFrom) return refused("LEASE_NOT_FOUND");
         this.leases.set(id, { ...lease, deadlineMs: this.nowMs + lease.ttlMs });
-        return { ...succeeded, detail: `lease ${id} of ${lease.ttlMs} ms` };
+        return { ...succeeded, existed: true, detail: `lease ${id} of ${lease.ttlMs} ms` };
       }
       case "leaseRevoke": {
         const id = this.#idOf(command.id, command.alias);
         if (!this.leases.has(id)) return refused("LEASE_NOT_FOUND");
-        return { ...succeeded, detail: `${this.#end([id])} deleted` };
+        return { ...succeeded, existed: true, detail: `${this.#end([id])} deleted` };
       }
       case "expire": {
         const due = command.leases.filter(({ id, deadlineMs }) => {
           return this.leases.get(id)?.deadlineMs === deadlineMs && deadlineMs <= this.nowMs;
         });
         this.#end(due.map(({ id }) => id));
-        return succeeded;
+        return { ...succeeded, existed: due.length > 0 };
       }
       case "compact":
         if (command.revision > this.revision) return refused("INVALID_REQUEST");
@@ -153,9 +158,10 @@ export class TwinStore {
   #swap(command: Extract<WriteCommand, { readonly kind: "compareAndSwap" }>): Done {
     const key = toName(command.key);
     const expected = command.expected === undefined ? undefined : toName(command.expected);
+    const existed = this.records.has(key);
     const matches = this.records.get(key)?.value === expected;
     if (matches) this.#put(key, toName(command.value), 0);
-    return { ...succeeded, succeeded: matches };
+    return { ...succeeded, succeeded: matches, existed };
   }
 
   #grant(command: Extract<WriteCommand, { readonly kind: "leaseGrant" }>, index: number): Done {
@@ -165,6 +171,7 @@ export class TwinStore {
     let id = alias === undefined ? command.id || index : implicitLeaseIdsFrom - index;
     while (this.leases.has(id)) id += alias === undefined ? 1 : -1;
     this.leases.set(id, { ttlMs, deadlineMs: this.nowMs + ttlMs, alias, keysMax });
+    if (alias !== undefined) this.#aliases.set(id, alias);
     if (command.session) this.#sessions.begin(id);
     return { ...succeeded, detail: `lease ${id} of ${ttlMs} ms` };
   }
@@ -176,7 +183,7 @@ export class TwinStore {
   }
 
   aliasOf(lease: number): bigint {
-    return this.leases.get(lease)?.alias ?? BigInt(shownLease(lease));
+    return this.#aliases.get(lease) ?? BigInt(shownLease(lease));
   }
 
   #runTxn(plan: TwinTxnPlan): { succeeded: boolean; results: TxnOperationResult[] } {
@@ -190,7 +197,7 @@ export class TwinStore {
         case "range": {
           const present = this.#isChanged ? this.revision + 1 : this.revision;
           const { revision } = operation;
-          const records = revision === 0 ? this.records : this.#recordsAt(revision);
+          const records = revision === 0 ? this.records : this.recordsAt(revision);
           return { kind: "range", ...readTwinRange(records, revision || present, operation) };
         }
         case "plan":
@@ -202,7 +209,7 @@ export class TwinStore {
     return { succeeded: plan.succeeded, results };
   }
 
-  #recordsAt(revision: number): ReadonlyMap<string, TwinRecord> {
+  recordsAt(revision: number): ReadonlyMap<string, TwinRecord> {
     const records = new Map<string, TwinRecord>();
     for (const event of this.events) {
       if (event.revision > revision) break;
