@@ -1,4 +1,5 @@
 import { DIVERGENCE_RULE } from "./checkers/no-silent-divergence.js";
+import { isQuorumOf } from "./checkers/roster.js";
 import type { Cluster } from "./cluster/cluster.js";
 import type { SimulatedNode } from "./cluster/simulated-node.js";
 import type { FaultInjector } from "./swarm/inject-faults.js";
@@ -7,22 +8,33 @@ import type { FaultInjector } from "./swarm/inject-faults.js";
 const settleTimeouts = 30;
 const settleMs = 10_000;
 
+/** The rules that a directory breaks directly by forgetting its votes and entries. */
+const lossRules = ["I1", "I3", "I4", "I5", "I7", "I8", "I13", "C1 violation"];
+/** The rules that assume a single history. They fail after a loss, but alone show another bug. */
+const historyRules = ["I12", "T3", "C2", "false alarm"];
+
+/** Whether an unsafe copy was used, and a rule has failed that shows the loss. */
+export function hasLostWrites({ mayLoseWrites, witness }: Cluster): boolean {
+  return mayLoseWrites && lossRules.some((rule) => witness.isBroken(rule));
+}
+
+/** Stops checking the rules that a lost write breaks. All others still apply. */
+export function excuseLoss({ witness }: Cluster): void {
+  witness.excuse((rule) => lossRules.includes(rule) || historyRules.includes(rule));
+}
+
 /**
- * Continues a run in which a rollback that no member could prevent has broken an invariant. The loss
- * is excused, but no two members may go on serving different data.
+ * Heals a cluster that has lost writes. Members may then refuse to serve, but no two may serve
+ * different data, and a quorum of the others must have a leader.
  */
-export async function checkLossIsDetected(
-  cluster: Cluster,
-  injector: FaultInjector,
-): Promise<void> {
-  const { world, witness, coverage, nodes, plan } = cluster;
-  coverage.add("loss after an undetectable rollback");
-  witness.keepOnly(DIVERGENCE_RULE);
+export async function healAfterLoss(cluster: Cluster, injector: FaultInjector): Promise<void> {
+  const { world, witness, nodes, plan } = cluster;
   injector.heal([]);
   const pausedUntilMs = Math.max(world.nowMs, ...nodes.map(({ process }) => process?.nowMs ?? 0));
   await world.run(pausedUntilMs + settleMs + settleTimeouts * plan.raft.electionTimeoutMs);
-  const serving = nodes.filter(({ driver }) => driver?.serving && driver.waitsFor === undefined);
-  for (const leader of serving.filter(({ takesWrites }) => takesWrites)) {
+  const serving = servingNodes(cluster);
+  const leaders = serving.filter(({ takesWrites }) => takesWrites);
+  for (const leader of leaders) {
     for (const node of serving.filter((other) => areMembers(leader, other))) {
       const index = cluster.divergence.firstDifference(leader.mirror, node.mirror);
       if (index === undefined) continue;
@@ -30,6 +42,35 @@ export async function checkLossIsDetected(
       witness.report(DIVERGENCE_RULE, message);
     }
   }
+  const voter = serving.find((node) => hasQuorum(node, serving));
+  if (leaders.length === 0 && voter !== undefined) {
+    witness.report("L1", `node ${voter.id} has a quorum after a lost write, but no leader`);
+  }
+}
+
+/** Describes a serving member that has not applied its leader's whole log, if there is one. */
+export function findLagAfterLoss(cluster: Cluster): string | undefined {
+  const serving = servingNodes(cluster);
+  for (const leader of serving.filter(({ takesWrites }) => takesWrites)) {
+    const { index } = leader.driver!.status().last;
+    const lags = (node: SimulatedNode) =>
+      areMembers(leader, node) && node.machine?.lastApplied !== index;
+    const node = serving.find(lags);
+    if (node === undefined) continue;
+    return `node ${node.id} applied up to ${node.machine?.lastApplied}, but the leader's log ends at ${index}`;
+  }
+  return undefined;
+}
+
+/** The nodes that run, and neither wait for their peers nor dispute their data. */
+export function servingNodes({ nodes }: Cluster): SimulatedNode[] {
+  return nodes.filter(({ driver }) => driver?.serving && driver.waitsFor === undefined);
+}
+
+/** Judges by the node's own configuration, because the members may have committed different ones. */
+function hasQuorum(node: SimulatedNode, serving: readonly SimulatedNode[]): boolean {
+  const peers = serving.filter((other) => other.hasEntries && areMembers(node, other));
+  return isQuorumOf(node.driver!.configuration, (id) => peers.some((peer) => peer.id === id));
 }
 
 /** A node that one side has removed belongs to another cluster, which is a documented limit. */

@@ -1,4 +1,3 @@
-import { checkLossIsDetected } from "./after-loss.js";
 import type { HistoryCounts } from "./checkers/linearizability.js";
 import type { Violation } from "./checkers/witness.js";
 import { Run } from "./run.js";
@@ -31,10 +30,6 @@ export async function runPlan(plan: Plan, options: RunOptions = {}): Promise<Run
   await run.cluster.world.run(plan.faultyMs);
   const counts = await run.finish();
   const { world, witness, coverage, network } = run.cluster;
-  if (witness.violation !== undefined && run.cluster.mayLoseWrites) {
-    world.note("excused", 0, 0, () => JSON.stringify(witness.violation));
-    await checkLossIsDetected(run.cluster, run.injector);
-  }
   coverage.add("message duplicated", network.counters.duplicated);
   coverage.add("message strayed", network.counters.strayed);
   coverage.add("another node called by mistake", network.counters.misdirected);

@@ -1,4 +1,11 @@
 import { allVoters, type NodeId, voterSetsOf } from "@d-engine/core";
+import {
+  excuseLoss,
+  findLagAfterLoss,
+  hasLostWrites,
+  healAfterLoss,
+  servingNodes,
+} from "./after-loss.js";
 import { findLeftovers, findTimerLeak } from "./checkers/bounded-resources.js";
 import type { HistoryOperation } from "./checkers/history.js";
 import { checkHistory, type HistoryCounts } from "./checkers/linearizability.js";
@@ -57,7 +64,12 @@ export class Run {
 
   /** Heals the faults, waits for progress and agreement, and checks the history. */
   async finish(): Promise<HistoryCounts | undefined> {
-    if (isStranded(this.cluster)) return await this.#finishStranded();
+    const counts = await (isStranded(this.cluster) ? this.#finishStranded() : this.#recover());
+    if (hasLostWrites(this.cluster)) await this.#finishAfterLoss();
+    return counts;
+  }
+
+  async #recover(): Promise<HistoryCounts | undefined> {
     const { nodes, witness } = this.cluster;
     await this.#phase(() => this.#healAndElect());
     await this.#phase(() => replacedVotersReturn(this.cluster, this.#transferMs));
@@ -80,6 +92,39 @@ export class Run {
     await world.run(world.nowMs + 2 * workload.timeoutMs);
     const needed = { ...answersNeeded, answeredMin: 0, writesMin: 0 };
     return witness.violation === undefined ? this.#judge(needed) : undefined;
+  }
+
+  /** Excuses a loss that no member could prevent. The cluster must still neither stall nor leak. */
+  async #finishAfterLoss(): Promise<void> {
+    const { cluster } = this;
+    const { world, witness, coverage } = cluster;
+    const { raft, workload } = this.#plan;
+    coverage.add("loss after an undetectable rollback");
+    const { violation } = witness;
+    world.note("excused", 0, 0, () => JSON.stringify(violation));
+    excuseLoss(cluster);
+    this.#broken = [];
+    await this.#phase(() => healAfterLoss(cluster, this.injector));
+    await this.#phase(async () => {
+      for (const client of this.#clients) client.stop();
+      this.#coordination.stopWriting();
+      await world.run(world.nowMs + 6 * raft.electionTimeoutMs + 2 * workload.timeoutMs);
+      this.#checkCallsEnded();
+      this.#coordination.end();
+    });
+    await this.#phase(async () => {
+      const catchUpMs = 6 * raft.electionTimeoutMs + this.#backlogMs + this.#transferMs;
+      await world.run(world.nowMs + catchUpMs, () => findLagAfterLoss(cluster) === undefined);
+      const lag = findLagAfterLoss(cluster);
+      if (lag !== undefined) witness.report("L3", lag);
+    });
+    await this.#phase(() => this.#idle(() => servingNodes(cluster)));
+  }
+
+  #checkCallsEnded(): void {
+    if (this.#clients.some(({ busy }) => busy) || this.#coordination.isBusy) {
+      this.cluster.witness.report("L2", "a call did not finish within its timeout");
+    }
   }
 
   async #phase(phase: () => Promise<void>): Promise<void> {
@@ -106,7 +151,7 @@ export class Run {
     // Outlast any call that was lost just as the faults ended.
     const quietMs = this.#pausedMs + 6 * raft.electionTimeoutMs + 2 * workload.timeoutMs;
     const answeredBefore = this.#answeredWrites;
-    const term = this.#highestTerm;
+    const term = highestTerm(this.#healthy);
     await world.run(world.nowMs + quietMs);
     // A few slow clients may have completed almost nothing so far (seed 513886).
     await world.run(world.nowMs + this.#answersMs, () => this.#isAnsweredEnough);
@@ -123,9 +168,7 @@ export class Run {
     }
     await world.run(world.nowMs + quietMs);
     if (witness.violation !== undefined) return;
-    if (this.#clients.some(({ busy }) => busy) || this.#coordination.isBusy) {
-      witness.report("L2", "a call did not finish within its timeout");
-    }
+    this.#checkCallsEnded();
     const hearMs = quietMs + silentMs;
     // A mute node cannot acknowledge entries, so it stops receiving them and its watchers starve
     // (seed 236).
@@ -142,11 +185,14 @@ export class Run {
     await world.run(world.nowMs + catchUpMs, () => this.#isCaughtUp);
     if (witness.violation !== undefined) return;
     // Allow one leftover election per healthy voter, and one for a removed leader's transfer.
-    if (this.#highestTerm > term + this.#healthy.length + 1) {
-      witness.report("L4", `the term rose from ${term} to ${this.#highestTerm} without faults`);
+    if (highestTerm(this.#healthy) > term + this.#healthy.length + 1) {
+      witness.report(
+        "L4",
+        `the term rose from ${term} to ${highestTerm(this.#healthy)} without faults`,
+      );
     }
     this.#checkAgreement();
-    if (witness.violation === undefined) await this.#idle();
+    if (witness.violation === undefined) await this.#idle(() => this.#healthy);
   }
 
   /** Checks that leases expire promptly once keep-alives stop. */
@@ -201,22 +247,22 @@ export class Run {
   }
 
   /** Checks that an idle, healthy cluster sends little and leaks nothing. */
-  async #idle(): Promise<void> {
+  async #idle(healthy: () => readonly SimulatedNode[]): Promise<void> {
     const { world, witness, network, nodes } = this.cluster;
     const { raft, voters, disk, limits } = this.#plan;
     const { electionTimeoutMs, heartbeatIntervalMs, logCacheBytes, inflightMessagesMax } = raft;
     const durationMs = idleElectionTimeouts * electionTimeoutMs;
-    const term = this.#highestTerm;
+    const term = highestTerm(healthy());
     const { sent } = network.counters;
     await world.run(world.nowMs + durationMs);
     const storm = findStorm({
       durationMs,
       nodes: nodes.length,
-      voters: Math.max(voters, this.#healthy.length),
-      broken: nodes.length - this.#healthy.length,
+      voters: Math.max(voters, healthy().length),
+      broken: nodes.length - healthy().length,
       electionTimeoutMs,
       heartbeatIntervalMs,
-      terms: this.#highestTerm - term,
+      terms: highestTerm(healthy()) - term,
       messages: network.counters.sent - sent,
     });
     if (storm !== undefined) witness.report("L4", storm);
@@ -224,7 +270,7 @@ export class Run {
     const callers = this.#clients.length + (this.#plan.coordination?.programs ?? 0);
     const timers = findTimerLeak(world.planned - network.straysUnderWay, nodes.length, callers);
     if (timers !== undefined) witness.report("L6", timers);
-    for (const { id, driver, disk: files } of this.#healthy) {
+    for (const { id, driver, disk: files } of healthy()) {
       if (driver === undefined) continue;
       const leftovers = findLeftovers({
         id,
@@ -235,7 +281,7 @@ export class Run {
         logCacheBytes,
         inflightMessagesMax,
         snapshotsKept: disk.snapshotsKept ?? 2,
-        broken: nodes.length - this.#healthy.length,
+        broken: nodes.length - healthy().length,
       });
       if (leftovers !== undefined) witness.report("L6", leftovers);
     }
@@ -343,10 +389,6 @@ export class Run {
     return this.#standing.some((node) => node.kv?.driver.status().leaderReady === true);
   }
 
-  get #highestTerm(): number {
-    return Math.max(...this.#healthy.map((node) => node.kv?.driver.status().term ?? 0));
-  }
-
   get #answeredWrites(): number {
     return this.#history.filter(({ op, status }) => op !== "get" && status === "ok").length;
   }
@@ -378,6 +420,10 @@ const electionTimeoutsMax = 30;
 const silentMs = 40_000;
 /** How long to observe the idle cluster. */
 const idleElectionTimeouts = 10;
+
+function highestTerm(nodes: readonly SimulatedNode[]): number {
+  return Math.max(...nodes.map((node) => node.kv?.driver.status().term ?? 0));
+}
 
 /** Whether so many directories are lost that only an operator can restore service. */
 function isStranded({ nodes, roster, isFounded }: Cluster): boolean {

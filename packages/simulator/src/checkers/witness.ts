@@ -49,18 +49,30 @@ export class Witness {
   /** The checkers, grouped by the hooks that they implement. */
   #checkers: Readonly<Record<Occasion, readonly Checker[]>>;
   readonly #all: readonly Checker[];
-  #onlyRule: string | undefined;
+  /** The first violation of each rule, in order. One event may break several. */
+  readonly #reported = new Map<string, Violation>();
+  #isExcused: (rule: string) => boolean = () => false;
 
   constructor(checkers: readonly Checker[]) {
     this.#all = checkers;
     this.#checkers = byOccasion(checkers);
   }
 
-  /** Forgives any violation of another rule, and checks only this one from now on. */
+  /** Whether a violation of the rule was reported, even if it was not the first. */
+  isBroken(rule: string): boolean {
+    return this.#reported.has(rule);
+  }
+
+  /** Forgives past violations of these rules, and stops checking them. */
+  excuse(isExcused: (rule: string) => boolean): void {
+    this.#isExcused = isExcused;
+    this.violation = [...this.#reported.values()].find(({ rule }) => !isExcused(rule));
+    this.#checkers = byOccasion(this.#all.filter(({ rule }) => !isExcused(rule)));
+  }
+
+  /** Excuses all rules but this one. */
   keepOnly(rule: string): void {
-    if (this.violation?.rule !== rule) this.violation = undefined;
-    this.#onlyRule = rule;
-    this.#checkers = byOccasion(this.#all.filter((checker) => checker.rule === rule));
+    this.excuse((other) => other !== rule);
   }
 
   writing(mirror: NodeMirror, write: LogWrite): void {
@@ -108,7 +120,9 @@ export class Witness {
 
   /** Reports a violation found outside the checkers, such as an unexpected node exit. */
   report(rule: string, message: string): void {
-    if (rule === (this.#onlyRule ?? rule)) this.violation ??= { rule, message };
+    if (this.#isExcused(rule) || this.#reported.has(rule)) return;
+    this.#reported.set(rule, { rule, message });
+    this.violation ??= { rule, message };
   }
 
   #note(checker: Checker, mirror: NodeMirror, verdict: Verdict): void {

@@ -3,6 +3,7 @@ import {
   type Entry,
   type HardState,
   InvariantViolation,
+  isEngineError,
   LOG_ORIGIN,
   type LogIndex,
   type LogStore,
@@ -396,6 +397,12 @@ export class SimulatedNode {
       else if (explained === "damaged log refused") this.#damaged = "refused";
       else if (explained === "started again to join") this.wantsStart = true;
       else this.#isReplaced = true;
+      return;
+    }
+    // An outvoted member gives up its directory. That is correct only after a loss.
+    if (isEngineError(failure) && failure.message.startsWith("data divergence")) {
+      this.#isReplaced = true;
+      witness.report("false alarm", `node ${this.id}: ${failure.message}`);
       return;
     }
     const rule = failure instanceof InvariantViolation ? "assertion" : "unexpected stop";

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { DIVERGENCE_RULE } from "../checkers/no-silent-divergence.js";
+import { excuseLoss } from "../after-loss.js";
 import type { SimulatedNode } from "../cluster/simulated-node.js";
 import type { Plan } from "../swarm/plan.js";
 import { Script, snapshotPlan } from "../testing/script.js";
@@ -17,10 +17,10 @@ async function read(script: Script, node: SimulatedNode, level: "linearizable" |
   return call;
 }
 
-/** Starts a cluster in which losses are expected, so only silent divergence is a violation. */
+/** Starts a cluster in which lost writes are expected. */
 async function start(plan: Partial<Plan> = {}): Promise<Script> {
   const script = await Script.startCalm(plan);
-  script.cluster.witness.keepOnly(DIVERGENCE_RULE);
+  excuseLoss(script.cluster);
   return script;
 }
 
