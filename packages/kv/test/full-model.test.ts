@@ -130,9 +130,7 @@ class Pair {
         id,
         ttlMs: lease?.ttlMs ?? 0,
         remainingMs: Math.max(0, (lease?.deadlineMs ?? 0) - twin.nowMs),
-        keys: shownRecords(twin.records).flatMap(({ key, lease }) =>
-          lease === id ? [bytes(key)] : [],
-        ),
+        keys: twin.keysOf(id).map(bytes),
       });
     }
   }

@@ -1,6 +1,6 @@
 /** Brings the state machine and the simulator's reference model into one format. */
 import type { KeySpan } from "@d-engine/codec";
-import { inSpan } from "../../simulator/src/twin/twin-range.js";
+import { keysIn } from "../../simulator/src/twin/twin-range.js";
 import {
   describeResult,
   shownLease,
@@ -32,6 +32,5 @@ export function shownRecords(
   records: ReadonlyMap<string, TwinRecord>,
   span: KeySpan = { key: bytes(""), rangeEnd: bytes("") },
 ): ShownRecord[] {
-  const keys = [...records.keys()].filter((key) => inSpan(key, span)).sort();
-  return keys.map((key) => shownRecord(key, records.get(key)!));
+  return keysIn(records, span).map((key) => shownRecord(key, records.get(key)!));
 }

@@ -2,20 +2,26 @@ import type { KeySpan, RangeQuery, RangeResult } from "@d-engine/codec";
 import { toName } from "../workload/call.js";
 import { pairOf, type TwinRecord } from "./twin-record.js";
 
-/** Whether the key is in the span. Simulated keys are ASCII, so string order is byte order. */
-export function inSpan(key: string, { key: from, rangeEnd }: KeySpan): boolean {
-  const first = toName(from);
-  if (rangeEnd === undefined) return key === first;
-  return key >= first && (rangeEnd.length === 0 || key < toName(rangeEnd));
+/**
+ * Returns a span's keys in order. Simulated keys are ASCII, so string order is byte order. Only a
+ * range scans all keys; most spans are single keys, and scanning for those would dominate a run.
+ */
+export function keysIn(
+  records: ReadonlyMap<string, unknown>,
+  { key, rangeEnd }: KeySpan,
+): string[] {
+  const from = toName(key);
+  if (rangeEnd === undefined) return records.has(from) ? [from] : [];
+  const to = rangeEnd.length === 0 ? undefined : toName(rangeEnd);
+  return [...records.keys()].filter((one) => one >= from && (to === undefined || one < to)).sort();
 }
 
-/** Performs a range read by scanning every key. */
 export function readTwinRange(
   records: ReadonlyMap<string, TwinRecord>,
   revision: number,
   query: RangeQuery,
 ): RangeResult {
-  const keys = [...records.keys()].filter((key) => inSpan(key, query)).sort();
+  const keys = keysIn(records, query);
   if (query.descending) keys.reverse();
   const limit = query.limit === 0 ? keys.length : query.limit;
   const shown = query.countOnly ? [] : keys.slice(0, limit);

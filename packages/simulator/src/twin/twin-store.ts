@@ -9,7 +9,7 @@ import {
 } from "@d-engine/codec";
 import { assertNever } from "@d-engine/core";
 import { toName } from "../workload/call.js";
-import { inSpan, readTwinRange } from "./twin-range.js";
+import { keysIn, readTwinRange } from "./twin-range.js";
 import {
   describeResult,
   implicitLeaseIdsFrom,
@@ -64,6 +64,15 @@ export class TwinStore {
   /** The ids of explicitly granted leases. */
   get granted(): readonly number[] {
     return [...this.leases.keys()].filter((id) => id < implicitLeaseIdsFrom);
+  }
+
+  /** Returns the keys that are attached to a lease, in order. */
+  keysOf(id: number): string[] {
+    const keys: string[] = [];
+    this.records.forEach(({ lease }, key) => {
+      if (lease === id) keys.push(key);
+    });
+    return keys.sort();
   }
 
   #once(command: WriteCommand, index: number): TwinOutcome {
@@ -236,12 +245,11 @@ export class TwinStore {
   /** Returns an error code if a lease is missing or would exceed its key limit. */
   #leaseProblem(puts: readonly PutCommand[]): string | undefined {
     const leaseOf = ({ lease = 0, leaseAlias }: PutCommand) => this.#idOf(lease, leaseAlias);
-    for (const id of puts.map(leaseOf).filter((lease) => lease !== 0)) {
+    for (const id of new Set(puts.map(leaseOf).filter((lease) => lease !== 0))) {
       const lease = id >= implicitLeaseIdsFrom ? undefined : this.leases.get(id);
       if (lease === undefined) return "LEASE_NOT_FOUND";
-      const held = [...this.records].filter(([, record]) => record.lease === id);
       const added = puts.filter((put) => leaseOf(put) === id).map(({ key }) => toName(key));
-      const keys = new Set([...held.map(([key]) => key), ...added]);
+      const keys = new Set([...this.keysOf(id), ...added]);
       if (keys.size > (lease.keysMax ?? 1_000)) return "INVALID_REQUEST";
     }
     return undefined;
@@ -278,7 +286,7 @@ export class TwinStore {
   }
 
   #removeSpan(span: KeySpan): number {
-    const keys = [...this.records.keys()].filter((key) => inSpan(key, span)).sort();
+    const keys = keysIn(this.records, span);
     for (const key of keys) this.#remove(key);
     return keys.length;
   }
@@ -287,8 +295,7 @@ export class TwinStore {
   #end(ids: readonly number[]): number {
     let keys = 0;
     for (const id of ids) {
-      const bound = [...this.records].filter(([, { lease }]) => lease === id);
-      for (const key of bound.map(([key]) => key).sort()) {
+      for (const key of this.keysOf(id)) {
         this.#remove(key);
         keys += 1;
       }

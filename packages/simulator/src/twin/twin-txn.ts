@@ -6,7 +6,7 @@ import type {
   TxnCommand,
 } from "@d-engine/codec";
 import { toName } from "../workload/call.js";
-import { inSpan } from "./twin-range.js";
+import { keysIn } from "./twin-range.js";
 import { shownLease, type TwinRecord } from "./twin-record.js";
 
 /** The branches that a transaction and its nested ones take, decided before any writes. */
@@ -32,10 +32,10 @@ export function planTwinTxn(state: TwinState, txn: TxnCommand): TwinTxnPlan {
 
 /** Whether the compare holds for every key in the span. An empty span acts as a missing key. */
 function holds(state: TwinState, compare: Compare): boolean {
-  const found = [...state.records].filter(([key]) => inSpan(key, compare));
+  const found = keysIn(state.records, compare);
   if (compare.target === "count") return fits(found.length - compare.number, compare.result);
   if (found.length === 0) return holdsOf(state, undefined, compare);
-  return found.every(([, record]) => holdsOf(state, record, compare));
+  return found.every((key) => holdsOf(state, state.records.get(key), compare));
 }
 
 function holdsOf(state: TwinState, record: TwinRecord | undefined, compare: Compare): boolean {
