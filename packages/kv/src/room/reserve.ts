@@ -92,7 +92,8 @@ function shareOf(put: PutCommand): Share {
 function isOnlyLocks({ success, failure }: Branches, store: KvStore): boolean {
   return [...success, ...failure].every((part) => {
     if (part.kind === "txn") return isOnlyLocks(part, store);
-    return part.kind !== "put" || shareOf(part) === 1 || !putMayGrow(part, store);
+    if (part.kind === "range" || part.kind === "deleteRange") return true;
+    return shareOf(part) === 1 || !putMayGrow(part, store);
   });
 }
 
@@ -110,8 +111,8 @@ function netGrowth(txn: Branches, store: KvStore, budget: Budget): number {
     let bytes = 0;
     for (const part of branch) {
       if (part.kind === "txn") bytes += netGrowth(part, store, budget);
-      else if (part.kind === "put" && budget.isCounted(part)) bytes += putGrowth(part, store);
       else if (part.kind === "deleteRange") bytes -= bytesFreed(part, store, freed, budget);
+      else if (part.kind !== "range" && budget.isCounted(part)) bytes += putGrowth(part, store);
     }
     return bytes;
   };
