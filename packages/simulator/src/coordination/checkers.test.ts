@@ -181,7 +181,7 @@ const entry: JournalEntry = {
   atMs: 50,
   attempt: "a",
   bytes: new Uint8Array(0),
-  outcome: { succeeded: true, revision: 3, refusal: undefined, detail: "" },
+  outcome: { succeeded: true, existed: false, revision: 3, refusal: undefined, detail: "" },
   events: [],
 };
 
