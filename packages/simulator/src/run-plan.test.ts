@@ -1,29 +1,34 @@
 import { describe, expect, it } from "vitest";
-import { runPlan } from "./run-plan.js";
+import { type RunResult, runPlan } from "./run-plan.js";
 import { drawDirectoryPlan } from "./swarm/directory-plan.js";
 import { drawPlan } from "./swarm/draw-plan.js";
+import type { Plan } from "./swarm/plan.js";
 
-const short = { faultyMs: 3_000 };
+const planOf = (seed: number) => drawPlan(seed, { faultyMs: 3_000 });
+const results = new Map<number, Promise<RunResult>>();
+
+/** Runs each seed once for all the tests that need it. */
+function resultOf(seed: number): Promise<RunResult> {
+  if (!results.has(seed)) results.set(seed, runPlan(planOf(seed), { tailLines: 40 }));
+  return results.get(seed)!;
+}
 
 describe("runPlan", () => {
   it("is deterministic for a given seed", async () => {
-    const plan = drawPlan(11, short);
-    const [first, second] = [await runPlan(plan), await runPlan(plan)];
+    const [first, second] = [await resultOf(11), await runPlan(planOf(11))];
     expect(second.eventHash).toBe(first.eventHash);
     expect(second.events).toBe(first.events);
-    const other = await runPlan(drawPlan(12, short));
-    expect(other.eventHash).not.toBe(first.eventHash);
+    expect((await resultOf(12)).eventHash).not.toBe(first.eventHash);
   });
 
   it("gives the same run after a JSON round trip of the plan", async () => {
-    const plan = drawPlan(13, short);
-    const copy = JSON.parse(JSON.stringify(plan)) as typeof plan;
-    expect((await runPlan(copy)).eventHash).toBe((await runPlan(plan)).eventHash);
+    const copy = JSON.parse(JSON.stringify(planOf(12))) as Plan;
+    expect((await runPlan(copy)).eventHash).toBe((await resultOf(12)).eventHash);
   });
 
-  // CI runs a hundred more seeds per change with `npm run simulate`.
-  it.each([1, 2, 3])("maintains all invariants under the faults of seed %i", async (seed) => {
-    const result = await runPlan(drawPlan(seed, short), { tailLines: 40 });
+  // CI runs fresh seeds for each change with `npm run simulate`.
+  it.each([11, 12, 14])("maintains all invariants under the faults of seed %i", async (seed) => {
+    const result = await resultOf(seed);
     expect(result.violation, result.tail.join("\n")).toBeUndefined();
   });
 
