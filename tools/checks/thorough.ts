@@ -1,7 +1,12 @@
-/** True under `npm run test:thorough`, which runs every test that imports this module. */
+import { isBeforeRelease } from "./before-release.js";
+
+/** True in CI, and under `npm run test:thorough`, which runs every test that imports this module. */
 export const isThorough = process.env.THOROUGH !== undefined;
 
-/** Returns how often a test should repeat: `all` in a thorough run, and otherwise a fifth of it. */
+/**
+ * Returns how often a test should repeat: `all` before a release, half of it in a thorough run, and
+ * otherwise a fifth.
+ */
 export function repeats(all: number): number {
-  return isThorough ? all : Math.ceil(all / 5);
+  return isBeforeRelease ? all : Math.ceil(all / (isThorough ? 2 : 5));
 }

@@ -73,7 +73,7 @@ function crashAfter(turns: number, crashed: readonly number[], removed: readonly
 
 const subsets = Array.from({ length: 31 }, (_, bits) =>
   [1, 2, 3, 4, 5].filter((n) => ((bits + 1) >> (n - 1)) & 1),
-).filter((_, at) => at % (5 / repeats(5)) === 0);
+).filter((_, at) => at % 5 < repeats(5));
 
 /** The cluster checker verifies quorum overlap and all other invariants after every step. */
 describe("a cluster that crashes at each step of a joint configuration change", () => {
