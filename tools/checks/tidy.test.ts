@@ -20,6 +20,7 @@ import {
   deprecatedExports,
   findDeprecatedImports,
   findLayerViolations,
+  findLegacyLeaks,
   findMapMismatches,
   findNetworkImports,
 } from "./tidy/layers.js";
@@ -111,8 +112,13 @@ describe("the sources of this checkout", () => {
     expectNone(findMapMismatches(readText("ARCHITECTURE.md"), files));
   });
 
+  it("keep names for old programs in a legacy file that only the entry point imports", () => {
+    const paths = new Set(byPath.keys());
+    expectNone(files.flatMap((file) => findLegacyLeaks(file, paths)));
+  });
+
   it("neither use nor add to the client's deprecated exports", () => {
-    const deprecated = deprecatedExports(byPath.get("packages/client/src/index.ts")!);
+    const deprecated = deprecatedExports(byPath.get("packages/client/src/legacy/index.ts")!);
     expectNone(files.flatMap((file) => findDeprecatedImports(file, deprecated)));
     expect(deprecated.size).toBe(156);
   });
@@ -128,7 +134,7 @@ describe("the sources of this checkout", () => {
   });
 
   const offered =
-    /^packages\/(?:(?:d-engine|client|coordination|testing)\/src|adapters\/src\/[\w-]+)\/index\.ts$/;
+    /^packages\/(?:(?:d-engine|client|coordination|testing)\/src(?:\/legacy)?|adapters\/src\/[\w-]+)\/index\.ts$/;
   it.each([...byPath.keys()].filter((path) => offered.test(path)))(
     "document every public name of %s",
     (path) => expectNone(findUndocumented(byPath.get(path)!, byPath, readPackageIndexes())),

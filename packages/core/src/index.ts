@@ -90,7 +90,6 @@ export type {
   RecoveryProgress,
   StartRecords,
   StorageEngine,
-  StoreOrigin,
 } from "./ports/storage-engine.js";
 export type { Transport, TransportListener } from "./ports/transport.js";
 export type { ReplicationState } from "./progress/progress.js";

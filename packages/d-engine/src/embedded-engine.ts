@@ -242,6 +242,7 @@ export class EmbeddedEngine extends EngineHandle implements Engine {
    * Starts an engine with your own storage or state machine, as a cluster of one node.
    *
    * @example
+   * const storage = nodeFileStorage("./data"); // or new MemoryStorage()
    * const engine = await EmbeddedEngine.startCustom({ storage, stateMachine: new Counter() });
    * await engine.waitReady();
    * const total = await engine.propose(Uint8Array.of(1));

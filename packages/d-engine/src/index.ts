@@ -56,6 +56,8 @@ export type {
   LeaderHint,
   LogIndex,
   NodeId,
+  OpenedStorage,
+  OpenStorageOptions,
   Outcome,
   RecoveryProgress,
   StateMachine,
@@ -64,8 +66,6 @@ export type {
 } from "@d-engine/core";
 export { ENGINE_ERRORS, EngineError, isEngineError } from "@d-engine/core";
 export type {
-  BackupCredentials,
-  BackupCredentialsProvider,
   DiagnosticsEvents,
   DiagnosticsMessage,
   DiagnosticsSource,
@@ -77,6 +77,16 @@ export type {
   ThreadClient,
 } from "@d-engine/server";
 export { ENGINE_DEFAULTS, inspectSnapshot, restoreDirectory, verifyBackup } from "@d-engine/server";
+export type { BackupCredentials, BackupCredentialsProvider } from "@d-engine/server/internal";
+export {
+  FileStorage,
+  type FileStorageOptions,
+  MemoryStorage,
+  type MemoryStorageOptions,
+  type NodeFileStorageOptions,
+  nodeFileStorage,
+  openFileStorage,
+} from "@d-engine/server/internal";
 export type { ConfigOrigin, ConfigProblem } from "./config/config-error.js";
 export { ConfigError } from "./config/config-error.js";
 export type { ConfigOverrides, LoadConfigOptions, LoadedConfig } from "./config/load-config.js";

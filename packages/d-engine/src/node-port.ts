@@ -17,11 +17,11 @@ import {
   parseInitialCluster,
   type StartedKvNode,
   silentLogger,
-  startGrpcServer,
 } from "@d-engine/server";
 import {
   type Listener,
   type StartSurroundings,
+  startGrpcServer,
   usableListenAddress,
 } from "@d-engine/server/internal";
 import { loadEtcd } from "./load-etcd.js";

@@ -18,13 +18,12 @@ export { KvStateMachine } from "./kv-state-machine.js";
 export { KvView } from "./kv-view.js";
 export { EXPIRE_LEASES_MAX, LEASE_KEYS_MOST } from "./leases/bounds.js";
 export { isAlias, type Lease, visibleLease } from "./leases/lease.js";
+export * from "./legacy.js";
 export type { KvBounds, KvLimits, LoweredLimits } from "./limits.js";
 export { KV_LIMIT_BOUNDS, KV_LIMITS_DEFAULTS, resolveKvLimits } from "./limits.js";
 export {
   type InParts,
   runToCompletion,
-  /** @deprecated Use `runToCompletion`. */
-  runToCompletion as wholeOf,
 } from "./parts.js";
 export { PlainPut } from "./plain-put.js";
 export type { KeyRange } from "./prefix-range.js";
@@ -38,16 +37,11 @@ export type { KvRecord } from "./records/record.js";
 export { recordValue } from "./records/record.js";
 export { RecordsWithin } from "./records/records-within.js";
 export type { RoomLevel, RoomReading } from "./room/memory-quota.js";
-export {
-  MemoryQuota,
-  /** @deprecated Use `MemoryQuota`. */
-  MemoryQuota as StoreRoom,
-} from "./room/memory-quota.js";
+export { MemoryQuota } from "./room/memory-quota.js";
 export type { MemorySize } from "./room/store-memory.js";
 export type { ForeignLease, ForeignRecord, ForeignState } from "./snapshot/foreign-state.js";
 export { foreignStateRecords } from "./snapshot/foreign-state.js";
 export { KV_NAMESPACE } from "./snapshot/namespaces.js";
-export type { KvBackupTransformOptions } from "./snapshot/restore-backup.js";
 export { KvBackupTransform, RESTORED_REVISION_GAP } from "./snapshot/restore-backup.js";
 export type { StoredRecord } from "./snapshot/store-codec.js";
 export type { StorePart } from "./snapshot/store-reader.js";

@@ -5,3 +5,4 @@ export {
   KV_COMMANDS_LEVEL,
   RESTORED_CLUSTER_LEVEL,
 } from "./commands.js";
+export type { KvBackupTransformOptions } from "./snapshot/restore-backup.js";

@@ -9,11 +9,7 @@ export { EmbeddedClient } from "./clients/embedded-client.js";
 export { ForwardingClient } from "./clients/forwarding-client.js";
 export { ForwardingNode } from "./clients/forwarding-node.js";
 export { mayBeForwarded } from "./clients/leader-link.js";
-export {
-  ProcessRef,
-  /** @deprecated Use `ProcessRef`. */
-  ProcessRef as KeepAlive,
-} from "./clients/process-ref.js";
+export { ProcessRef } from "./clients/process-ref.js";
 export { applyEntry } from "./driver/apply-pipeline.js";
 export type { StampSource } from "./driver/cluster-time.js";
 export type { Health } from "./driver/condition/health.js";
@@ -33,11 +29,7 @@ export type { DriverObserver } from "./driver/observer.js";
 export type { DriverOptions } from "./driver/options.js";
 export { DRIVER_DEFAULTS } from "./driver/options.js";
 export { LeaseFeed } from "./driver/reads/lease-feed.js";
-export {
-  ReadYielder,
-  /** @deprecated Use `ReadYielder`. */
-  ReadYielder as TurnPace,
-} from "./driver/reads/read-yielder.js";
+export { ReadYielder } from "./driver/reads/read-yielder.js";
 export { StoredDamage } from "./driver/recovery/stored-damage.js";
 export type { TrialStart } from "./driver/recovery/trial-start.js";
 export { trialStart } from "./driver/recovery/trial-start.js";
@@ -46,13 +38,7 @@ export { loadNewestSnapshot } from "./driver/snapshots/load-newest-snapshot.js";
 export { TurnBudget } from "./driver/turn-budget.js";
 export { commandBytesWithin, REQUEST_OVERHEAD_BYTES } from "./driver/writes/command-size.js";
 export type { MemberSlotSetup, PendingInstance } from "./joining/claim-member-slot.js";
-export {
-  claimMemberSlot,
-  /** @deprecated Use `claimMemberSlot`. */
-  claimMemberSlot as findPlace,
-  /** @deprecated Use `MemberSlotSetup`. */
-  type MemberSlotSetup as PlaceSetup,
-} from "./joining/claim-member-slot.js";
+export { claimMemberSlot } from "./joining/claim-member-slot.js";
 export type { FindMemberOptions } from "./joining/find-added-member.js";
 export { findAddedMember } from "./joining/find-added-member.js";
 export type { Connect } from "./joining/join-caller.js";
@@ -86,13 +72,10 @@ export type {
 } from "./kv-node/local-node.js";
 export { membershipSnapshotOf, membershipSource } from "./kv-node/membership-source.js";
 export type { AuthOptions } from "./kv-node/node-auth.js";
+export * from "./legacy.js";
 export { addNextMember } from "./members/add-next-member.js";
 export type { AnnouncedLimits } from "./members/announced-limits.js";
-export {
-  ClusterBootstrap,
-  /** @deprecated Use `ClusterBootstrap`. */
-  ClusterBootstrap as Founding,
-} from "./members/cluster-bootstrap.js";
+export { ClusterBootstrap } from "./members/cluster-bootstrap.js";
 export { FeatureLevels } from "./members/feature-levels.js";
 export { greeter } from "./members/greeter.js";
 export type { InstanceDirectory, PeerIdentity } from "./members/handshake.js";
@@ -108,11 +91,7 @@ export { PeerAdmission } from "./members/peer-admission.js";
 export { PeerLinks } from "./members/peer-links.js";
 export type { PeerProof, Proven } from "./members/peer-proof.js";
 export { PeerWarnings } from "./members/peer-warnings.js";
-export {
-  QuotaSync,
-  /** @deprecated Use `QuotaSync`. */
-  QuotaSync as RoomKeeper,
-} from "./members/quota-sync.js";
+export { QuotaSync } from "./members/quota-sync.js";
 export { RejoinRequired, TRUST_ADVICE } from "./members/rejoin-required.js";
 export { snapshotMetadata } from "./members/snapshot-metadata.js";
 export type { Member, MemberSetup, PeerWay, PeerWayParts } from "./members/start-member.js";

@@ -1,10 +1,26 @@
-export type { SettingRule } from "@d-engine/core";
-export { demandOf, problemOf } from "@d-engine/core";
-export type { AdminNode, Caller, LocalWatch, WatchMessage, WatchSpec } from "@d-engine/node";
+export type { LogFields, Logger, SettingRule } from "@d-engine/core";
+export { demandOf, problemOf, silentLogger } from "@d-engine/core";
+export type {
+  AdminNode,
+  Caller,
+  DeadlineOptions,
+  DriverMetrics,
+  LocalNode,
+  LocalNodeStatus,
+  LocalWatch,
+  NodeState,
+  ReadRequestOptions,
+  WatchMessage,
+  WatchSpec,
+  WriteOutcome,
+} from "@d-engine/node";
 export {
   ANONYMOUS,
+  Driver,
   EmbeddedClient,
   ForwardingClient,
+  KvNode,
+  kvStamps,
   mayBeForwarded,
   membershipSource,
   wrapOpaque,
@@ -18,10 +34,6 @@ export { Callers } from "./auth/callers.js";
 export { embeddedAuth } from "./auth/embedded-auth.js";
 export type { Authentication, GivenToken } from "./auth/log-in.js";
 export { logIn, TOKEN_LIFETIME_MS } from "./auth/log-in.js";
-export type {
-  BackupCredentials,
-  BackupCredentialsProvider,
-} from "./backups/s3/backup-credentials.js";
 export {
   addressInPattern,
   INITIAL_MEMBERS_MAX,
@@ -31,18 +43,7 @@ export type { InitialCluster } from "./bootstrap/initial-cluster.js";
 export { parseInitialCluster } from "./bootstrap/initial-cluster.js";
 export type { OwnMember } from "./bootstrap/own-member.js";
 export { ownNodeId } from "./bootstrap/own-member.js";
-export type {
-  DeadlineOptions,
-  DriverMetrics,
-  LocalNode,
-  LocalNodeStatus,
-  LogFields,
-  Logger,
-  NodeState,
-  ReadRequestOptions,
-  WriteOutcome,
-} from "./driver.js";
-export { Driver, KvNode, kvStamps, silentLogger } from "./driver.js";
+export * from "./legacy/index.js";
 export type { GuestLink } from "./local/guest-link.js";
 export { openGuestLink } from "./local/guest-link.js";
 export type { OpenLocalPort } from "./local/open-local-port.js";
@@ -66,11 +67,7 @@ export type { EngineSettings, EngineSettingsInput, ResolvedSettings } from "./op
 export { ENGINE_DEFAULTS, resolveSettings } from "./options.js";
 export type { PullSnapshotOptions } from "./peers/snapshot-puller.js";
 export { pullSnapshot } from "./peers/snapshot-puller.js";
-export {
-  ProcessRef,
-  /** @deprecated Use `ProcessRef`. */
-  ProcessRef as KeepAlive,
-} from "./process-ref.js";
+export { ProcessRef } from "./process-ref.js";
 export type { Repaired } from "./repair/data-repair.js";
 export { DataRepair } from "./repair/data-repair.js";
 export type {
@@ -113,7 +110,6 @@ export { ThreadLink } from "./thread/thread-link.js";
 export type { SentError, ThreadWelcome } from "./thread/thread-messages.js";
 export type { ThreadServerSetup } from "./thread/thread-server.js";
 export { ThreadServer } from "./thread/thread-server.js";
-export type { GrpcServer, GrpcServerOptions } from "./wire/grpc-server.js";
-export { startGrpcServer } from "./wire/grpc-server.js";
+export type { GrpcServer } from "./wire/grpc-server.js";
 export type { GrpcLimits } from "./wire/limits.js";
 export { GRPC_LIMITS } from "./wire/limits.js";

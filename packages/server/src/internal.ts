@@ -7,7 +7,16 @@ export {
   RejoinRequired,
   readIdentity,
 } from "@d-engine/node";
-export { nodeFileSystem } from "@d-engine/storage";
+export {
+  FileStorage,
+  type FileStorageOptions,
+  MemoryStorage,
+  type MemoryStorageOptions,
+  type NodeFileStorageOptions,
+  nodeFileStorage,
+  nodeFileSystem,
+  openFileStorage,
+} from "@d-engine/storage";
 export type { DirectoryClaim, DirectoryRef, HolderExit } from "@d-engine/storage/internal";
 export {
   atExit,
@@ -38,6 +47,8 @@ export { type RestorableSpan, restorableSpans } from "./backups/restorable-spans
 export { restoreLatestInto } from "./backups/restore-latest.js";
 export {
   askSource,
+  type BackupCredentials,
+  type BackupCredentialsProvider,
   CredentialsError,
   checkedCredentials,
   functionSource,
@@ -97,6 +108,7 @@ export { restoreSource } from "./snapshots/restore-directory.js";
 export { restoreForeignState } from "./snapshots/restore-foreign-state.js";
 export { startMemoryNode } from "./start-kv-node.js";
 export type { StartSurroundings } from "./start-node.js";
+export { startGrpcServer } from "./wire/grpc-server.js";
 export { usableListenAddress } from "./wire/listen-address.js";
 export type { Listener } from "./wire/listeners.js";
 export { REQUEST_OVERHEAD_BYTES } from "./wire/message-sizes.js";

@@ -1,8 +1,4 @@
-import {
-  type GrpcServer,
-  type GrpcServerOptions,
-  startGrpcServer,
-} from "../src/wire/grpc-server.js";
+import { type GrpcServer, type GrpcServerOptions, startGrpcServer } from "../src/index.js";
 import { freePort } from "./free-port.js";
 import { MapNode, type SharedState, sharedState } from "./map-node.js";
 import { RawClient } from "./raw-client.js";

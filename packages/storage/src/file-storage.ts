@@ -25,7 +25,7 @@ import { type FileStorageOptions, resolveOptions } from "./storage-options.js";
 
 /**
  * A data directory on a file system, containing `identity.json`, `lock/`, `log/` and `snapshots/`.
- * The constructor does no I/O.
+ * The constructor does no I/O. `nodeFileStorage` creates one on the real file system.
  *
  * A crash at any point in the first `open` leaves a directory that opens next time. The identity is
  * written last, and without it everything else is recreated.

@@ -9,7 +9,7 @@ import { SEGMENT_BYTES_MAX, SEGMENT_BYTES_MIN } from "./log/segment-sizes.js";
 import type { NewSha256 } from "./sha256.js";
 import { type SnapshotContext, SYNC_BYTES } from "./snapshots/snapshot-context.js";
 
-/** The dependencies of a `FileStorage`. `openFileStorage` supplies them for Node.js. */
+/** The dependencies of a `FileStorage`. `nodeFileStorage` supplies them for Node.js. */
 export interface FileStorageOptions extends FileStorageTuning {
   /** Absolute path of the data directory. It is created if missing. */
   readonly directory: string;

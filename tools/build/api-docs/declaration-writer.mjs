@@ -77,7 +77,7 @@ export class DeclarationWriter {
   /** Leaves out members that a base type with a heading of its own, or a library, describes. */
   #membersOf(/** @type {DeclarationReflection} */ owner) {
     return (owner.children ?? []).filter((member) => {
-      const base = member.inheritedFrom?.reflection?.parent;
+      const base = baseOf(member);
       if (member.flags.isExternal || (base !== undefined && this.#urlOf(base))) return false;
       // An undocumented constructor is one that only the library calls.
       if (member.kindOf(ReflectionKind.Constructor)) return member.signatures?.some(hasComment);
@@ -219,4 +219,14 @@ function signatureText(signature) {
   const line = parameters.join(", ");
   const list = line.length > 80 ? `\n  ${parameters.join(",\n  ")},\n` : line;
   return `${typeParameters(signature)}(${list}): ${typeText(signature.type)}`;
+}
+
+/** Returns the exported type that a member is inherited from. @param {DeclarationReflection} member */
+function baseOf({ inheritedFrom }) {
+  const source = inheritedFrom?.reflection;
+  if (!source?.isDeclaration()) return source?.parent;
+  // If two types inherit from one that is not exported, TypeDoc links the second to the first.
+  const hasHiddenBase = source.inheritedFrom !== undefined && !source.inheritedFrom.reflection;
+  const isSibling = hasHiddenBase && !inheritedFrom?.name.startsWith(`${source.parent?.name}.`);
+  return isSibling ? undefined : source.parent;
 }

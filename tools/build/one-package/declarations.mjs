@@ -69,7 +69,7 @@ export class Declarations {
    * @returns {Map<string, { target: Target, typeOnly: boolean, comment?: string | undefined }>}
    */
   exportsOf(path) {
-    return new Map([...this.#namesOf(path)].map((name) => [name, this.#exportedBy(path, name)]));
+    return new Map([...this.namesOf(path)].map((name) => [name, this.#exportedBy(path, name)]));
   }
 
   /**
@@ -139,12 +139,12 @@ export class Declarations {
     return { ...found, typeOnly: typeOnly || found.typeOnly };
   }
 
-  /** @param {string} path @returns {Set<string>} */
-  #namesOf(path) {
+  /** Lists the names that a file exports. @param {string} path @returns {Set<string>} */
+  namesOf(path) {
     const { exported, stars } = this.#file(path);
     return new Set([
       ...exported.keys(),
-      ...stars.flatMap((star) => [...this.#namesOf(this.#own(path, star))]),
+      ...stars.flatMap((star) => [...this.namesOf(this.#own(path, star))]),
     ]);
   }
 
@@ -157,7 +157,7 @@ export class Declarations {
     const { exported, stars } = this.#file(path);
     const link = exported.get(name);
     if (link !== undefined) return { ...this.#follow(path, link), comment: link.comment };
-    const star = stars.find((other) => this.#namesOf(this.#own(path, other)).has(name));
+    const star = stars.find((other) => this.namesOf(this.#own(path, other)).has(name));
     if (star === undefined) throw new Error(`${path} does not export ${name}`);
     return this.#exportedBy(this.#own(path, star), name);
   }

@@ -180,6 +180,29 @@ describe("a project that installed the archive", () => {
     timeoutMs,
   );
 
+  it.each(['nodeFileStorage("./data")', "new MemoryStorage()"])(
+    "runs the reference's example of startCustom on %s",
+    async (storage) => {
+      const page = readInstalled("docs/api/engines.md");
+      const [, example = ""] = /^#### EmbeddedEngine.startCustom$.*?^```ts\n(.*?)^```/ms.exec(
+        page,
+      )!;
+      expect(example).toContain(storage);
+      const compilerOptions = {
+        ...{ target: "es2022", module: "nodenext", lib: ["es2022", "esnext.disposable"] },
+        ...{ strict: true, types: ["node"], typeRoots: [join(root, "node_modules", "@types")] },
+      };
+      const cwd = makeProject(storage.replace(/\W+/g, "-"), {
+        "main.mts": withCounter(example.replace(/(?<=const storage = ).*/, `${storage};`)),
+        "tsconfig.json": JSON.stringify({ compilerOptions, files: ["main.mts"] }),
+      });
+      symlinkSync(join(project, "node_modules"), join(cwd, "node_modules"));
+      await run(cwd, process.execPath, join(root, "node_modules/typescript/bin/tsc"), "-p", ".");
+      expect(await run(cwd, process.execPath, "main.mjs")).toBe("1 2\n");
+    },
+    timeoutMs,
+  );
+
   it(
     "runs two copies of the README's first example under nodemon",
     async () => {
@@ -297,4 +320,28 @@ export async function main(): Promise<void> {
   await client.put(7, "b").catch((error: unknown) => isEngineError(error, "INVALID_REQUEST"));
   console.log(rate, token, connect, simulate, runCoordinator(client));
 }
+`;
+
+/** Completes the example of `startCustom`, and then restarts the engine on the same storage. */
+const withCounter = (example: string) => `
+import { EmbeddedEngine, type LogIndex, MemoryStorage, nodeFileStorage, type StateMachine } from "d-engine";
+
+class Counter implements StateMachine<number> {
+  lastApplied = 0 as LogIndex;
+  total = 0;
+  validate(): void {}
+  skip(index: LogIndex): void {
+    this.lastApplied = index;
+  }
+  apply(index: LogIndex, command: Uint8Array): number {
+    this.lastApplied = index;
+    return (this.total += command[0]);
+  }
+}
+
+${example}
+await engine.close();
+const restarted = await EmbeddedEngine.startCustom({ storage, stateMachine: new Counter() });
+console.log(total, await restarted.propose(Uint8Array.of(1)));
+await restarted.close();
 `;

@@ -3,6 +3,7 @@ import {
   deprecatedExports,
   findDeprecatedImports,
   findLayerViolations,
+  findLegacyLeaks,
   findMapMismatches,
   findNetworkImports,
 } from "./layers.js";
@@ -24,6 +25,20 @@ describe("findLayerViolations", () => {
   ])("reports $found violations when $from imports a type from $to", ({ from, to, found }) => {
     const file = sourceFile(`${client}/${from}/b.ts`, `import type { A } from "../${to}.js";`);
     expect(findLayerViolations(file, paths)).toHaveLength(found);
+  });
+});
+
+describe("findLegacyLeaks", () => {
+  const paths = new Set([`${client}/legacy/a.ts`, `${client}/legacy.ts`]);
+  it.each([
+    { path: "index", text: 'export * from "./legacy.js";', found: 0 },
+    { path: "legacy/b", text: 'import { a } from "./a.js";', found: 0 },
+    { path: "a.test", text: 'import { a } from "./legacy.js";', found: 0 },
+    { path: "internal", text: 'export { a } from "./legacy.js";', found: 1 },
+    { path: "remote/b", text: 'import type { A } from "../legacy/a.js";', found: 1 },
+    { path: "index", text: 'export { /** @deprecated */ a } from "./a.js";', found: 1 },
+  ])("reports $found violations for $text in $path", ({ path, text, found }) => {
+    expect(findLegacyLeaks(sourceFile(`${client}/${path}.ts`, text), paths)).toHaveLength(found);
   });
 });
 

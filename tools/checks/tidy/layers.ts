@@ -1,5 +1,5 @@
 import { ARROWS, resolveImport } from "./import-rules.js";
-import { lineAt, type SourceFile, type Violation } from "./source.js";
+import { lineAt, matches, type SourceFile, type Violation } from "./source.js";
 
 /**
  * The folders of a package, lowest layer first. A file may import, even as a type, only from its
@@ -7,7 +7,7 @@ import { lineAt, type SourceFile, type Violation } from "./source.js";
  */
 export const LAYERS: Readonly<Record<string, readonly (readonly string[])[]>> = {
   rpc: [[""], ["http2"], ["client", "server"]],
-  client: [["api"], ["protocol"], ["connections"], ["routing"], ["remote", "legacy"]],
+  client: [["api"], ["protocol"], ["connections"], ["routing"], ["remote"], ["legacy"]],
   node: [
     ["driver"],
     ["watch"],
@@ -18,7 +18,7 @@ export const LAYERS: Readonly<Record<string, readonly (readonly string[])[]>> = 
   ],
 };
 
-const entryPoint = /^packages\/[\w-]+\/src\/(?:index|internal|http2)\.ts$/;
+const entryPoint = /^packages\/[\w-]+\/src\/(?:index|internal|legacy|http2)\.ts$/;
 const testCode = /\.test\.ts$|\/testing\//;
 
 function locate(path: string): { readonly name: string; readonly folder: string } | undefined {
@@ -40,7 +40,7 @@ export function findLayerViolations(file: SourceFile, paths: ReadonlySet<string>
     const target = resolveImport(path, specifier, paths);
     const folder = target && locate(target)?.folder;
     if (target === undefined || folder === undefined) return [];
-    const isLower = layerOf(folder) < layerOf(own.folder) && folder !== "legacy";
+    const isLower = layerOf(folder) < layerOf(own.folder);
     if (!entryPoint.test(target) && (folder === own.folder || isLower)) return [];
     return [{ path, line, message: `imports ${specifier}, which is not in a lower layer` }];
   });
@@ -60,6 +60,28 @@ export function findNetworkImports({ path, imports }: SourceFile): Violation[] {
         : offline.test(path) && network.test(specifier),
     )
     .map(({ specifier, line }) => ({ path, line, message: `may not import ${specifier}` }));
+}
+
+const legacy = /^packages\/[\w-]+\/src\/legacy(?:\.ts$|\/)/;
+const mainEntry = /^packages\/[\w-]+\/src\/index\.ts$/;
+
+/**
+ * Keeps what exists only for old programs in a package's `legacy` file or folder. Only the main entry
+ * point and tests may import that, and the entry point has no deprecated names of its own.
+ */
+export function findLegacyLeaks(file: SourceFile, paths: ReadonlySet<string>): Violation[] {
+  const { path, imports } = file;
+  if (mainEntry.test(path)) {
+    return matches(file, "comments", /@deprecated/g, () => "move the deprecated name to legacy");
+  }
+  if (legacy.test(path) || /\.test\.ts$|^packages\/[\w-]+\/test\//.test(path)) return [];
+  return imports
+    .filter(({ specifier }) => legacy.test(resolveImport(path, specifier, paths) ?? ""))
+    .map(({ specifier, line }) => ({
+      path,
+      line,
+      message: `imports ${specifier}, which is only for programs of earlier releases`,
+    }));
 }
 
 /** Returns the names that an index exports as `@deprecated`. */

@@ -27,10 +27,19 @@ export function findDefaultExports(file: SourceFile): Violation[] {
   return matches(file, "code", pattern, () => "has a default export; use a named export");
 }
 
-/** Finds `export *` in an index, which must list its public names explicitly. */
+/** Finds `export *` in an index, which must list its names. Only its `legacy` file is exempt. */
 export function findStarExports(file: SourceFile): Violation[] {
   if (!file.path.endsWith("/index.ts") || file.path.startsWith("packages/proto/")) return [];
-  return matches(file, "code", /\bexport\s+(?:type\s+)?\*/g, () => "export *: list the names");
+  const legacyLines = file.imports
+    .filter(({ specifier }) => /^\.\/legacy(?:\/index)?\.js$/.test(specifier))
+    .map(({ line }) => line);
+  const stars = matches(
+    file,
+    "code",
+    /\bexport\s+(?:type\s+)?\*/g,
+    () => "export *: list the names",
+  );
+  return stars.filter(({ line }) => !legacyLines.includes(line));
 }
 
 /** Finds registry hosts in a lock file, which would tie every checkout to that host. */

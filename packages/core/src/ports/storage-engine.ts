@@ -47,6 +47,7 @@ export interface RecoveryProgress {
   readonly unit: "bytes" | "entries";
 }
 
+/** What an engine passes to `StorageEngine.open`. */
 export interface OpenStorageOptions {
   /**
    * Creates the identity of new storage; existing storage keeps its own. It may be slow, as when a
@@ -58,6 +59,7 @@ export interface OpenStorageOptions {
   readonly onNotice?: (notice: string) => void;
 }
 
+/** The identity, log and snapshots of an open storage. The caller must close it. */
 export interface OpenedStorage {
   readonly identity: NodeIdentity;
   readonly log: LogStore;

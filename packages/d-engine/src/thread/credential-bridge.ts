@@ -1,6 +1,11 @@
 import type { MessagePort } from "node:worker_threads";
-import { type BackupCredentialsProvider, nodeClock } from "@d-engine/server";
-import { askSource, CredentialsError, functionSource } from "@d-engine/server/internal";
+import { nodeClock } from "@d-engine/server";
+import {
+  askSource,
+  type BackupCredentialsProvider,
+  CredentialsError,
+  functionSource,
+} from "@d-engine/server/internal";
 import type { CredentialsReply, WorkerMessage } from "./worker-messages.js";
 
 /*

@@ -1,4 +1,5 @@
-import type { Entry, StoreOrigin } from "@d-engine/core";
+import type { Entry } from "@d-engine/core";
+import type { StoreOrigin } from "@d-engine/core/internal";
 import type { Progress } from "./backup-name.js";
 
 /** The node whose store is backed up. */

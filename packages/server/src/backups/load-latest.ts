@@ -1,4 +1,5 @@
-import { type Clock, EngineError, isEngineError, type StoreOrigin } from "@d-engine/core";
+import { type Clock, EngineError, isEngineError } from "@d-engine/core";
+import type { StoreOrigin } from "@d-engine/core/internal";
 import type { BackupKey } from "./backup-key.js";
 import { compareProgress, type StoredBackup, type StoredPiece } from "./backup-name.js";
 import type { BackupTarget } from "./backup-target.js";

@@ -41,26 +41,6 @@ export class ServerTls implements ListenerTls {
   }
 }
 
-/** The shape of grpc-js's `ServerCredentials`, accepted by `startGrpcServer` since 0.1.0. */
-export interface LibraryCredentials {
-  _isSecure(): boolean;
-  _getConstructorOptions(): TlsOptions | null;
-  _getSecureContextOptions(): SecureContextOptions | null;
-  _addWatcher(watcher: (context: SecureContextOptions | null) => void): void;
-}
-
-/** Accepts either kind of configuration. Returns `undefined` for plaintext. */
-export function listenerTls(
-  given: ListenerTls | LibraryCredentials | undefined,
-): ListenerTls | undefined {
-  if (given === undefined || !("_isSecure" in given)) return given;
-  if (!given._isSecure()) return undefined;
-  return {
-    options: () => ({ ...given._getConstructorOptions(), ...given._getSecureContextOptions() }),
-    onRenewal: (listener) => given._addWatcher((context) => context && listener(context)),
-  };
-}
-
 function contextOptions(
   { tlsMinVersion }: Policy,
   { cert, key, ca }: TlsMaterial,

@@ -9,10 +9,11 @@ import {
   type NodeIdentity,
   nodeId,
   type OpenedStorage,
-  type StoreOrigin,
   type Term,
 } from "@d-engine/core";
-import { KvBackupTransform, type KvBackupTransformOptions } from "@d-engine/kv";
+import type { StoreOrigin } from "@d-engine/core/internal";
+import { KvBackupTransform } from "@d-engine/kv";
+import type { KvBackupTransformOptions } from "@d-engine/kv/internal";
 import { levelRecords, RESTORED_CLUSTER_LEVEL } from "@d-engine/node/internal";
 import {
   type FileStorageTuning,

@@ -1,5 +1,5 @@
 import { encodeKvWrite, Slab } from "@d-engine/codec";
-import type { StoreOrigin } from "@d-engine/core";
+import type { StoreOrigin } from "@d-engine/core/internal";
 import { RESTORED_REVISION_GAP } from "@d-engine/kv";
 
 /** Revisions from here on come from a clock. As microseconds, this is a time in 1978. */

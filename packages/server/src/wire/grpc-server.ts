@@ -1,4 +1,4 @@
-import { realTime } from "@d-engine/core";
+import { realTime, silentLogger } from "@d-engine/core";
 import type {
   AdminNode,
   BugListener,
@@ -27,14 +27,14 @@ import { peerServices } from "../peers/peer-services.js";
 import type { PeerTransport } from "../peers/peer-transport.js";
 import type { SnapshotSource } from "../peers/snapshot-source.js";
 import type { NodeSecurity } from "../security/node-security.js";
-import { type LibraryCredentials, type ListenerTls, listenerTls } from "../security/server-tls.js";
+import type { ListenerTls } from "../security/server-tls.js";
 import { adminService, authService } from "../services/operator-services.js";
 import { bind, bindListener } from "./bind.js";
 import type { Http2Port } from "./http2/http2-port.js";
 import { GRPC_LIMITS, type GrpcLimits } from "./limits.js";
 import type { Listener } from "./listeners.js";
 import { memberRelay } from "./member-relay.js";
-import { completePorts, type LegacyPorts, type NodePorts } from "./node-ports.js";
+import { type NodePorts, nodePorts } from "./node-ports.js";
 import { portServers } from "./port-servers.js";
 
 export interface ServingOptions {
@@ -56,14 +56,14 @@ export interface ServingOptions {
   /** @defaultValue plaintext, with no cluster secret required to join */
   readonly security?: Pick<NodeSecurity, "secret"> &
     Partial<Pick<NodeSecurity, "clientTls">> & {
-      readonly server: ListenerTls | LibraryCredentials | undefined;
+      readonly server: ListenerTls | undefined;
     };
   readonly limits?: Partial<GrpcLimits>;
   /**
    * The limits and counters shared by the node's ports.
    * @defaultValue built from `limits`, with counters that are not exported
    */
-  readonly ports?: NodePorts | LegacyPorts;
+  readonly ports?: NodePorts;
   /**
    * Identifies the caller of each request.
    * @defaultValue identifies callers by their token
@@ -159,7 +159,7 @@ export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcS
     }
     return { address: options.listen, drainClients, close, [Symbol.asyncDispose]: close };
   }
-  const bound = await bind(server, options.listen, listenerTls(options.security?.server));
+  const bound = await bind(server, options.listen, options.security?.server);
   const known = advertised ?? (WILDCARDS.has(bound.host) ? undefined : bound.text);
   ownAddress = (authority) => known ?? authority;
   return { address: bound.text, drainClients, close, [Symbol.asyncDispose]: close };
@@ -176,7 +176,7 @@ interface ServedNode extends Pick<GrpcServer, "drainClients" | "close"> {
 export function serveNode(options: ServingOptions, ownAddress: OwnAddress): ServedNode {
   const limits: GrpcLimits = { ...GRPC_LIMITS, ...options.ports?.settings, ...options.limits };
   const nowMs = (): number => realTime.nowMs();
-  const ports = completePorts(options.ports, limits, nowMs);
+  const ports = options.ports ?? nodePorts(limits, silentLogger, nowMs);
   const { metrics, answers } = ports;
   const onBug = options.onBug ?? warnOfBug;
   const { clusterId } = options.node.identity;

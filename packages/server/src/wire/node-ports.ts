@@ -1,4 +1,4 @@
-import { type Logger, silentLogger } from "@d-engine/core";
+import type { Logger } from "@d-engine/core";
 import { UnreadAnswers } from "@d-engine/node";
 import { ConnectionGate, type GateSetup } from "./connection-gate.js";
 import { type PortEvents, portEvents } from "./port-events.js";
@@ -22,28 +22,10 @@ export interface NodePorts {
   readonly requests: RequestMemory;
 }
 
-/** The shape of `NodePorts` in version 0.2.0, which a program may have built itself. */
-export interface LegacyPorts extends Pick<NodePorts, "settings" | "clients" | "operators"> {
-  readonly metrics: Partial<PortMetrics>;
-  /** Reports calls that were aborted because their clients had read nothing for `stillMs`. */
-  readonly onStillReaders?: (calls: number, stillMs: number) => void;
-}
-
-/** Fills in the fields that `given` lacks. Counters are still written to `given.metrics`. */
-export function completePorts(
-  given: NodePorts | LegacyPorts | undefined,
-  settings: PortSettings,
-  nowMs: () => number,
-): NodePorts {
-  if (given === undefined) return nodePorts(settings, silentLogger, nowMs);
-  if ("requests" in given) return given;
-  const metrics = Object.assign(given.metrics, { ...newPortMetrics(), ...given.metrics });
-  return { ...nodePorts(settings, silentLogger, nowMs, { ...given, metrics }), ...given, metrics };
-}
-
 export interface NodePortsOptions {
   readonly metrics?: PortMetrics;
-  readonly onStillReaders?: LegacyPorts["onStillReaders"];
+  /** Reports calls that were aborted because their clients had read nothing for `stillMs`. */
+  readonly onStillReaders?: (calls: number, stillMs: number) => void;
   readonly onRefused?: GateSetup["onRefused"];
   /** Memory limit for unfinished requests. @defaultValue `requestMemoryBytes` */
   readonly requestMemoryBytesMax?: number;

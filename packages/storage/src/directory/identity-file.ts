@@ -1,5 +1,6 @@
 import { CodecError, encodeConfigurationRecord } from "@d-engine/codec";
-import { EngineError, type LogIndex, type NodeIdentity, type StoreOrigin } from "@d-engine/core";
+import { EngineError, type LogIndex, type NodeIdentity } from "@d-engine/core";
+import type { StoreOrigin } from "@d-engine/core/internal";
 import type { Crc32 } from "../crc32.js";
 import type { FileSystem } from "../file-system.js";
 import { readSmallFile, replaceSmallFile } from "../small-file.js";

@@ -7,6 +7,7 @@ import {
   type OpenStorageOptions,
   type StorageEngine,
 } from "@d-engine/core";
+import { nodeClock } from "../node/node-clock.js";
 import { nodeSha256 } from "../node/node-sha256.js";
 import type { NewSha256 } from "../sha256.js";
 import {
@@ -21,6 +22,7 @@ import {
   newMemorySnapshotContent,
 } from "./memory-snapshot-store.js";
 
+/** Options for `MemoryStorage`. */
 export interface MemoryStorageOptions {
   /** @defaultValue Node's implementation */
   readonly sha256?: NewSha256;
@@ -45,7 +47,8 @@ export class MemoryStorage implements StorageEngine {
   #log: MemoryLogStore | undefined;
   #snapshots: MemorySnapshotStore | undefined;
 
-  constructor(clock: Clock, options: MemoryStorageOptions = {}) {
+  /** The default `clock` is the real one. */
+  constructor(clock: Clock = nodeClock, options: MemoryStorageOptions = {}) {
     this.#clock = clock;
     this.#options = { sha256: nodeSha256, snapshotsKept: 2, ...options };
   }

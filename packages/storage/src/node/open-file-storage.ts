@@ -11,6 +11,7 @@ import { nodeClock } from "./node-clock.js";
 import { nodeSha256 } from "./node-sha256.js";
 import { OwnedDirectory } from "./owned-directory.js";
 
+/** Options for `nodeFileStorage` and `openFileStorage`. */
 export interface NodeFileStorageOptions extends FileStorageTuning {
   /** @defaultValue the real clock */
   readonly clock?: Clock;
@@ -18,7 +19,10 @@ export interface NodeFileStorageOptions extends FileStorageTuning {
   readonly fileSystem?: FileSystem;
 }
 
-/** Creates a `FileStorage` on the real file system, without I/O. `directory` may be relative. */
+/**
+ * Creates a `FileStorage` on the real file system, without I/O. `directory` may be relative. Pass
+ * the result to `EmbeddedEngine.startCustom`, which opens and closes it.
+ */
 export function nodeFileStorage(
   directory: string,
   options: NodeFileStorageOptions = {},
@@ -67,7 +71,8 @@ function storageOptions(directory: string, options: NodeFileStorageOptions): Fil
 }
 
 /**
- * Opens a data directory, creating it if needed. Rejects like `FileStorage.open`.
+ * Opens a data directory, creating it if needed. Rejects like `FileStorage.open`. An engine opens
+ * its storage itself, so give it `nodeFileStorage(directory)` instead.
  *
  * @example
  * const storage = await openFileStorage("./data", { createIdentity });

@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { isBeforeRelease } from "../../before-release.js";
 import { isWindows } from "../../platforms/skips.js";
 import { type Block, blocksOf } from "../../readme/blocks.js";
 import { listPages, readBlocks } from "../../readme/pages.js";
@@ -13,8 +14,8 @@ import { changedExamples, goneFrom } from "./standing.js";
 const lanes = 2;
 /** Generous, for a busy machine. A program normally takes a few seconds. */
 const timeoutMs = 600_000;
-/** `ALL_RELEASED=1` also runs unchanged programs, to show that a new record works. */
-const runsAll = process.env.ALL_RELEASED === "1";
+/** A release also runs unchanged programs, to show that each record works. */
+const runsAll = isBeforeRelease;
 
 /**
  * Defines a test for each of a release's programs. A program is skipped if an identical one is run

@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { beforeAll, beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import { buildOf, commitOf } from "../../../faults/chaos/versions/old-build.js";
+import { isBeforeRelease } from "../../before-release.js";
 import { runTool } from "../../packages/run-tool.js";
 import { RELEASES } from "../releases.mjs";
 import { AppProcess } from "./app-process.js";
@@ -17,7 +18,7 @@ const locked = { code: "DATA_DIR_LOCKED" };
 /** Locks have a one-hour TTL, so only the holder's death can free one this quickly. */
 const lockPassesWithinMs = 5_000;
 /** Each release must be built and takes minutes, so only `.ci/run --release` tests the older ones. */
-const releases = process.env.ALL_RELEASED === "1" ? RELEASES : RELEASES.slice(-1);
+const releases = isBeforeRelease ? RELEASES : RELEASES.slice(-1);
 
 describe.each(releases)(
   "a data directory shared by version $version and this checkout",

@@ -1,7 +1,8 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { sealedBackup } from "@d-engine/client/internal";
 import { appendStamp, encodeKvWrite, Slab } from "@d-engine/codec";
-import { type Entry, type LogIndex, nodeId, type StoreOrigin, type Term } from "@d-engine/core";
+import { type Entry, type LogIndex, nodeId, type Term } from "@d-engine/core";
+import type { StoreOrigin } from "@d-engine/core/internal";
 import { KvBackupTransform, KvStateMachine } from "@d-engine/kv";
 import { nodeClock } from "@d-engine/storage";
 import { bootstrapIdentity } from "../../bootstrap/initial-cluster.js";

@@ -53,7 +53,14 @@ export class Programs {
     }
     const hidden = [HELPERS, ...this.#types.hidden.declarations].join("\n");
     files.set("Hidden.mts", this.#headed("Types that users meet but cannot import", `${hidden}\n`));
-    return files.set("values.txt", this.#values());
+    files.set(
+      "names.txt",
+      this.#list(({ names }) => names.keys()),
+    );
+    return files.set(
+      "values.txt",
+      this.#list(({ values }) => values),
+    );
   }
 
   #ask(symbol: ts.Symbol, direction: Direction): void {
@@ -125,10 +132,10 @@ export class Programs {
     }
   }
 
-  /** Lists the runtime exports, one per line: `@d-engine/client connect`. */
-  #values(): string {
-    const lines = this.#release.entries.flatMap(({ specifier, values }) =>
-      [...values].sort().map((name) => `${specifier} ${name}\n`),
+  /** Lists exports, one per line: `@d-engine/client connect`. */
+  #list(namesOf: (entry: Entry) => Iterable<string>): string {
+    const lines = this.#release.entries.flatMap((entry) =>
+      [...namesOf(entry)].sort().map((name) => `${entry.specifier} ${name}\n`),
     );
     return lines.join("");
   }

@@ -1,3 +1,5 @@
+/** The entry point `@d-engine/server/driver`, from before `@d-engine/node` was a package. */
+
 export type { LogFields, Logger } from "@d-engine/core";
 export { silentLogger } from "@d-engine/core";
 export type {

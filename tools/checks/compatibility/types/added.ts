@@ -1,0 +1,20 @@
+/**
+ * The names that users get with the next release, by the entry point of the published package. Each
+ * will be supported for good. A name that only our own packages need belongs in `./internal`.
+ */
+export const ADDED: Readonly<Record<string, readonly string[]>> = {
+  "d-engine": [
+    "BackupCredentials",
+    "BackupCredentialsProvider",
+    "FileStorage",
+    "FileStorageOptions",
+    "MemoryStorage",
+    "MemoryStorageOptions",
+    "NodeFileStorageOptions",
+    "nodeFileStorage",
+    "OpenedStorage",
+    "openFileStorage",
+    "OpenStorageOptions",
+  ],
+  "d-engine/client": ["BackedUp", "BackUpOptions"],
+};
