@@ -227,6 +227,7 @@ function baseOf({ inheritedFrom }) {
   if (!source?.isDeclaration()) return source?.parent;
   // If two types inherit from one that is not exported, TypeDoc links the second to the first.
   const hasHiddenBase = source.inheritedFrom !== undefined && !source.inheritedFrom.reflection;
-  const isSibling = hasHiddenBase && !inheritedFrom?.name.startsWith(`${source.parent?.name}.`);
+  const [named] = (inheritedFrom?.name ?? "").split(".");
+  const isSibling = hasHiddenBase && named !== source.parent?.name && named !== "Omit";
   return isSibling ? undefined : source.parent;
 }
