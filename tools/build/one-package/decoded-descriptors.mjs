@@ -20,9 +20,7 @@ export const decodedDescriptors = {
   transform(code, id) {
     const [call, base64] = fileDescCall.exec(code) ?? [];
     if (call === undefined || base64 === undefined || id.includes("node_modules")) return undefined;
-    // A template literal is shorter, because it needs no escaped quotes.
-    const literal = `\`${jsonOf(base64).replace(/[\\`$]/g, "\\$&")}\``;
-    const decoded = code.replace(call, () => `decodedFile(${literal}`);
+    const decoded = code.replace(call, () => `decodedFile(${JSON.stringify(jsonOf(base64))}`);
     return `import { decodedFile } from ${JSON.stringify(runtime)};\n${decoded}`;
   },
 };
@@ -32,12 +30,8 @@ export function jsonOf(base64) {
   const file = fromBinary(FileDescriptorProtoSchema, Buffer.from(base64, "base64"));
   return JSON.stringify(file, (key, value) => {
     if (unusedKeys.test(key)) return undefined;
-    if (key !== "field" || !Array.isArray(value)) return value;
-    // A field is stored as an array, since its keys would take a third of the space.
-    return value.map((field) => {
-      const { name, number, label, type, jsonName, ...rest } = field;
-      // The generator leaves out JSON names that follow from the field's name.
-      return [name, number, label, type, jsonName || protoCamelCase(name), rest];
-    });
+    const isField = value?.$typeName === "google.protobuf.FieldDescriptorProto";
+    // The generator leaves out JSON names that follow from the field's name.
+    return isField ? { ...value, jsonName: value.jsonName || protoCamelCase(value.name) } : value;
   });
 }

@@ -6,10 +6,8 @@ import { createFileRegistry } from "@bufbuild/protobuf";
  * @param {readonly import("@bufbuild/protobuf").DescFile[]} [imports]
  */
 export function decodedFile(json, imports = []) {
-  const file = JSON.parse(json);
-  file.messageType.forEach(expandFields);
   const root = {
-    ...file,
+    ...JSON.parse(json),
     $typeName: "google.protobuf.FileDescriptorProto",
     dependency: imports.map(({ proto }) => proto.name),
   };
@@ -17,14 +15,4 @@ export function decodedFile(json, imports = []) {
     return imports.find(({ proto }) => proto.name === name);
   });
   return registry.getFile(root.name);
-}
-
-/** Turns the arrays that stand for a message's fields back into objects. @param {any} message */
-function expandFields(message) {
-  /** @param {any[]} field */
-  const expanded = ([name, number, label, type, jsonName, rest]) => {
-    return { name, number, label, type, jsonName, ...rest };
-  };
-  message.field = message.field.map(expanded);
-  message.nestedType.forEach(expandFields);
 }

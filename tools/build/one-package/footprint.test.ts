@@ -73,6 +73,28 @@ describe("the all-in-one package", () => {
     expect(await guest.next()).toBe(3);
   });
 
+  // An import keeps these bytes in memory, outside the heap, until their modules are needed.
+  it.each([
+    { entry: "index", megabytesMax: 3.6 },
+    { entry: "client", megabytesMax: 0.75 },
+    { entry: "coordination", megabytesMax: 0.4 },
+  ])("reads at most $megabytesMax MB when $entry is imported", ({ entry, megabytesMax }) => {
+    const code = `
+      const { readFileSync } = fs;
+      let bytes = 0;
+      fs.readFileSync = (...args) => {
+        const content = readFileSync(...args);
+        bytes += content.length;
+        return content;
+      };
+      require(process.argv[1]);
+      process.stdout.write(String(bytes));`;
+    const args = ["--eval", code, join(lib, `${entry}.cjs`)];
+    const bytes = Number(execFileSync(process.execPath, args, { encoding: "utf8" }));
+    expect(bytes).toBeGreaterThan(0.1 * megabyte);
+    expect(bytes).toBeLessThan(megabytesMax * megabyte);
+  });
+
   it("keeps an idle schedule and its record in less than 5 KB", async () => {
     const { next } = start(`
       const client = (await EmbeddedEngine.startInMemory()).client();

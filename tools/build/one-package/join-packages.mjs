@@ -39,15 +39,14 @@ export async function joinPackages() {
   const modules = await joinModules(isForeign);
   // Imported lazily: loading the bundler takes longer than the staleness check.
   const { joinTypes } = await import("./join-types.mjs");
-  const { withTabs } = await import("./shrink.mjs");
   const types = joinTypes(entriesOf(main, "types"), (specifier) =>
     isForeign(specifier) ? undefined : typesOf(root, specifier),
   );
   for (const [entry, text] of types) {
     mkdirSync(dirname(join(lib, entry)), { recursive: true });
-    writeFileSync(join(lib, `${entry}.d.cts`), withTabs(text));
+    writeFileSync(join(lib, `${entry}.d.cts`), text);
   }
-  copyConsole(withTabs);
+  copyConsole();
   const { noticesOf } = await import("./notices.mjs");
   writeFileSync(notices, noticesOf([...modules, join(root, "node_modules/uplot/dist")]));
 }
@@ -113,20 +112,14 @@ const withEtcd = {
       : undefined,
 };
 
-/**
- * Copies the web console's files to where the manifest's `imports` expects them.
- * @param {(script: string) => string} shrink
- */
-function copyConsole(shrink) {
+/** Copies the web console's files to where the manifest's `imports` expects them. */
+function copyConsole() {
   const web = join(packages, "console", "web");
   const page = readdirSync(web).filter((name) => /\.(?:html|css|svg)$/.test(name));
   copy(web, page, "console");
   const scripts = join(packages, "console", "dist", "web");
-  mkdirSync(join(lib, "console/scripts"));
-  for (const name of readdirSync(scripts).filter((name) => name.endsWith(".js"))) {
-    const script = readFileSync(join(scripts, name), "utf8");
-    writeFileSync(join(lib, "console/scripts", name), shrink(script));
-  }
+  const compiled = readdirSync(scripts).filter((name) => name.endsWith(".js"));
+  copy(scripts, compiled, "console/scripts");
   const charts = join(root, "node_modules", "uplot", "dist");
   copy(charts, ["uPlot.iife.min.js", "uPlot.min.css"], "console/charts");
 }

@@ -10,7 +10,7 @@ import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { posix } from "node:path";
 import { withLazyImports } from "./lazy-imports.mjs";
-import { minified, withJoinedExports, withShortObjects } from "./shrink.mjs";
+import { minified } from "./shrink.mjs";
 
 /**
  * @typedef {object} Module
@@ -93,7 +93,6 @@ function link(modules, renamed) {
       return `_$(${imported.id})`;
     });
     if (module.path.startsWith("node_modules/")) module.code = minified(module.path, module.code);
-    else if (!module.isEntry) module.code = withShortObjects(withJoinedExports(module.code));
   }
   return linked;
 }

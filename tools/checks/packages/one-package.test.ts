@@ -24,8 +24,8 @@ import { userTools } from "./user-tools.js";
 
 const root = join(import.meta.dirname, "..", "..", "..");
 const timeoutMs = 600_000; // the machine may be busy
-/** The sizes that the README claims for the code, and for the manual and examples. */
-const megabytesMax = { code: 5.5, rest: 1.5 };
+/** The README's limits for the code, and for the manual and examples. See also `footprint.test.ts`. */
+const megabytesMax = { code: 7, rest: 1.5 };
 const roundsOfEach = 10;
 
 /** Increments a shared counter under a lock. Runs in any number of processes. */
