@@ -1,8 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { findBadCommands } from "./readme/command-lines.js";
-import { checkData } from "./readme/data.js";
 import { tryOwnProject } from "./readme/own-project.js";
 import { listPages, readBlocks } from "./readme/pages.js";
+import { findRefused, type Refused } from "./readme/refused.js";
 import { Rehearsal } from "./readme/rehearsal.js";
 import { listPaths, readText } from "./tidy/checkout.js";
 
@@ -16,8 +15,11 @@ const timeoutMs = 600_000;
 
 const rehearsal = new Rehearsal(blocks);
 let compilerErrors: string[];
+let refused: Refused;
 
 beforeAll(async () => {
+  const { scripts } = JSON.parse(readText("package.json")) as { scripts: object };
+  refused = await findRefused(blocks, Object.keys(scripts));
   compilerErrors = await rehearsal.compile();
   rehearsal.start(lanes);
 }, timeoutMs);
@@ -45,19 +47,9 @@ describe("the docs", () => {
 
   it("have programs that type-check as written", () => expect(compilerErrors).toEqual([]));
 
-  it("have valid TOML, JSON and YAML", () => {
-    for (const block of blocks) {
-      expect(() => checkData(block), `${block.page}:${block.line}`).not.toThrow();
-    }
-  });
+  it("have valid TOML, JSON and YAML", () => expect(refused.data).toEqual([]));
 
-  it("have command lines that the CLI accepts", async () => {
-    const { scripts } = JSON.parse(readText("package.json")) as { scripts: object };
-    const names = new Set(Object.keys(scripts));
-    for (const { page, line, code } of blocks.filter(({ language }) => language === "sh")) {
-      expect(await findBadCommands(code, names), `${page}:${line}`).toEqual([]);
-    }
-  });
+  it("have command lines that the CLI accepts", () => expect(refused.commands).toEqual([]));
 
   it.each(blocks.filter(({ mark }) => mark === "run"))(
     "have a working $language example in $page at line $line",

@@ -1,8 +1,19 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { build } from "rolldown";
 import { isPackage } from "../../build/bundle.mjs";
+
+/** Imports the modules of `packages/d-engine/src` from its build, where their `#imports` resolve. */
+const builtCli = {
+  name: "built-cli",
+  /** @param {string} specifier @param {string} [importer] */
+  resolveId(specifier, importer = "") {
+    if (!specifier.includes("packages/d-engine/src/")) return undefined;
+    const path = join(dirname(importer), specifier.replace("/src/", "/dist/"));
+    return { id: pathToFileURL(path).href, external: true };
+  },
+};
 
 /**
  * Imports a TypeScript module of these tools by bundling it first. Node.js 20 cannot load TypeScript,
@@ -23,6 +34,7 @@ export async function importBundled(input) {
     await build({
       input,
       external: isPackage,
+      plugins: [builtCli],
       platform: "node",
       logLevel: "warn",
       resolve: { extensionAlias: { ".js": [".ts", ".js"] } },

@@ -1,5 +1,5 @@
 import { spawnSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { copyFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { freePort } from "../../../packages/server/test/free-port.js";
 import { type Block, type Scene, scenesOf } from "./blocks.js";
@@ -8,7 +8,7 @@ import { installCommands, Shell } from "./shell.js";
 
 /** Examples run inside the checkout, so they resolve packages as a user's program would. */
 const root = join(import.meta.dirname, "..", "..", "..");
-const cli = join(root, "packages/d-engine/bin/d-engine.js");
+const cli = join(root, "lib/cli.cjs");
 /** The node address shown in the docs. */
 const shownAddress = "127.0.0.1:9081";
 
@@ -19,8 +19,10 @@ const extensions: Readonly<Record<string, string>> = { ts: "ts", js: "mjs" };
  * blocks) at a time. Addresses in the examples are replaced with free ones.
  */
 export class Rehearsal {
-  /** Temporary folder, removed by `end`. */
+  /** Temporary folder, removed by `end`. In it, "d-engine" is the root package: `lib`. */
   readonly folder: string;
+  /** A subfolder with a manifest of its own, in which "d-engine" is the workspace. */
+  readonly #workspaces: string;
   readonly #outcomes = new Map<Block, PromiseWithResolver>();
   readonly #scenes: readonly Scene[];
   /** For each block, maps the addresses shown in the docs to the free ones that it runs with. */
@@ -29,10 +31,12 @@ export class Rehearsal {
   readonly #files: ReadonlyMap<string, string>;
   #running: Promise<unknown> = Promise.resolve();
 
-  /** `files` are extra programs, by path in `folder`. They are type-checked but not run. */
+  /** `files` are extra programs, by relative path. They are type-checked but not run. */
   constructor(blocks: readonly Block[], files: ReadonlyMap<string, string> = new Map()) {
     mkdirSync(join(root, ".tmp"), { recursive: true });
     this.folder = mkdtempSync(join(root, ".tmp", "readme-"));
+    this.#workspaces = join(this.folder, "workspaces");
+    mkdirSync(this.#workspaces);
     this.#blocks = blocks;
     this.#files = files;
     this.#scenes = scenesOf(blocks);
@@ -44,15 +48,14 @@ export class Rehearsal {
     for (const scene of this.#scenes) await this.#chooseAddresses(scene);
     const programs = this.#blocks.filter(({ language }) => extensions[language] !== undefined);
     for (const block of programs) {
-      writeFileSync(join(this.folder, fileOf(block)), this.#withAddresses(block, block.code));
+      writeFileSync(join(this.#workspaces, fileOf(block)), this.#withAddresses(block, block.code));
     }
     for (const [path, text] of this.#files) {
-      mkdirSync(dirname(join(this.folder, path)), { recursive: true });
-      writeFileSync(join(this.folder, path), text);
+      mkdirSync(dirname(join(this.#workspaces, path)), { recursive: true });
+      writeFileSync(join(this.#workspaces, path), text);
     }
-    writeFileSync(join(this.folder, "given.d.ts"), given);
-    // Without a separate manifest, "d-engine" would resolve to the root package.
-    writeFileSync(join(this.folder, "package.json"), JSON.stringify({ type: "module" }));
+    writeFileSync(join(this.#workspaces, "given.d.ts"), given);
+    writeFileSync(join(this.#workspaces, "package.json"), JSON.stringify({ type: "module" }));
     const compilerOptions = {
       ...{ composite: false, declaration: false, declarationMap: false, sourceMap: false },
       ...{ allowJs: true, checkJs: true, noImplicitAny: false, outDir: "out", rootDir: "." },
@@ -63,13 +66,18 @@ export class Rehearsal {
       compilerOptions,
       include: ["**/*"],
     };
-    writeFileSync(join(this.folder, "tsconfig.json"), JSON.stringify(config));
+    writeFileSync(join(this.#workspaces, "tsconfig.json"), JSON.stringify(config));
     // Check against the compiled packages, as an installed example would.
     const compiler = join(root, "node_modules/typescript/bin/tsc");
-    const { stdout } = spawnSync(process.execPath, [compiler, "-p", this.folder], {
+    const { stdout } = spawnSync(process.execPath, [compiler, "-p", this.#workspaces], {
       encoding: "utf8",
     });
     return stdout.split("\n").filter((line) => line !== "");
+  }
+
+  /** Returns where these programs run: on `lib`, unless one of them imports a workspace by name. */
+  folderFor(programs: readonly string[]): string {
+    return programs.some((text) => text.includes('"@d-engine/')) ? this.#workspaces : this.folder;
   }
 
   /** Starts running all scenes. */
@@ -108,7 +116,8 @@ export class Rehearsal {
   }
 
   async #play(scene: Scene, host: ExampleHost): Promise<void> {
-    const folder = join(this.folder, `scene-${this.#scenes.indexOf(scene)}`);
+    const parent = this.folderFor(scene.map(({ code }) => code));
+    const folder = join(parent, `scene-${this.#scenes.indexOf(scene)}`);
     mkdirSync(folder);
     const address = this.#addresses.get(scene[0]!)?.get(shownAddress) ?? shownAddress;
     const shell = new Shell({
@@ -140,7 +149,9 @@ export class Rehearsal {
     }
     if (block.language === "sh") return await shell.run(code);
     const compiled = fileOf(block).replace(/\.ts$/, ".js");
-    return await host.run(join(this.folder, "out", compiled), folder);
+    const program = join(dirname(folder), `run-${compiled}`);
+    copyFileSync(join(this.#workspaces, "out", compiled), program);
+    return await host.run(program, folder);
   }
 
   async #chooseAddresses(scene: Scene): Promise<void> {

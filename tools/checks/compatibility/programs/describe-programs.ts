@@ -4,6 +4,7 @@ import { isBeforeRelease } from "../../before-release.js";
 import { isWindows } from "../../platforms/skips.js";
 import { type Block, blocksOf } from "../../readme/blocks.js";
 import { listPages, readBlocks } from "../../readme/pages.js";
+import { findRefused } from "../../readme/refused.js";
 import { Rehearsal } from "../../readme/rehearsal.js";
 import { exists, readText } from "../../tidy/checkout.js";
 import { corrections } from "./corrections.js";
@@ -18,7 +19,7 @@ const timeoutMs = 600_000;
 const runsAll = isBeforeRelease;
 
 /**
- * Defines a test for each of a release's programs. A program is skipped if an identical one is run
+ * Defines a test for each of a release's programs. A program is skipped if the same code is run
  * by `tools/checks/readme.test.ts`, `examples/*.test.ts` or an earlier release's tests.
  */
 export function describePrograms(version: string): void {
@@ -32,6 +33,7 @@ export function describePrograms(version: string): void {
     () => {
       let rehearsal: Rehearsal | undefined;
       let compilerErrors: string[] = [];
+      let examplesFolder: string;
 
       beforeAll(async () => {
         if (blocks.length + examples.length === 0) return;
@@ -41,7 +43,11 @@ export function describePrograms(version: string): void {
           new Map(files.map(([path, text]) => [`${version}/${path}`, text])),
         );
         compilerErrors = await rehearsal.compile();
-        writeExamples(release, join(rehearsal.folder, version));
+        examplesFolder = join(
+          rehearsal.folderFor(files.map(([, text]) => text)),
+          `examples-${version}`,
+        );
+        writeExamples(release, examplesFolder);
         rehearsal.start(lanes);
       }, timeoutMs);
       // Also fails when a program leaves a handle open.
@@ -54,10 +60,9 @@ export function describePrograms(version: string): void {
 
       it("type-check against today's packages", () => expect(compilerErrors).toEqual([]));
 
-      // Skipped when there is nothing to check, because loading the CLI is slow.
       it.runIf(blocks.length > 0)(
         "have settings, data and command lines that are still accepted",
-        () => expectUnderstood(blocks),
+        async () => expect(await findRefused(blocks)).toEqual({ data: [], commands: [] }),
         timeoutMs,
       );
 
@@ -75,7 +80,7 @@ export function describePrograms(version: string): void {
       it.each(examples)(
         "pass their released tests: examples/%s",
         async (example) => {
-          expect(await runExample(release, example, join(rehearsal!.folder, version))).toEqual([]);
+          expect(await runExample(release, example, examplesFolder)).toEqual([]);
         },
         timeoutMs,
       );
@@ -98,14 +103,4 @@ function blocksIn({ name, files }: Release): Block[] {
   return [...files]
     .filter(([path]) => path.endsWith(".md"))
     .flatMap(([path, text]) => blocksOf(`${name}/${path}`, text));
-}
-
-async function expectUnderstood(blocks: readonly Block[]): Promise<void> {
-  const { checkData } = await import("../../readme/data.js");
-  const { findBadCommands } = await import("../../readme/command-lines.js");
-  for (const block of blocks) {
-    const place = `${block.page}:${block.line}`;
-    expect(() => checkData(block), place).not.toThrow();
-    if (block.language === "sh") expect(await findBadCommands(block.code), place).toEqual([]);
-  }
 }

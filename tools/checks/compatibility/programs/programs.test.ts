@@ -1,5 +1,5 @@
 import { VERSIONS } from "../releases.mjs";
 import { describePrograms } from "./describe-programs.js";
 
-// `npm test` has time for one release; later-releases.test.ts covers the others.
-describePrograms(VERSIONS[0]!);
+// `npm test` has time for one release; earlier-releases.test.ts covers the others.
+describePrograms(VERSIONS.at(-1)!);

@@ -12,6 +12,7 @@ const settings = `export default {
   test: {
     include: ["examples/**/*.test.ts"],
     pool: "forks",
+    server: { deps: { external: [/\\.cjs$/] } },
     testTimeout: 60_000,
     expect: { poll: { timeout: 15_000 } },
   },

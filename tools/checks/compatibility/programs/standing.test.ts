@@ -47,6 +47,20 @@ describe("changedExamples", () => {
     ]);
     expect(changedExamples(earlier, (path) => present.get(path))).toEqual(["a", "c"]);
   });
+
+  const program =
+    'import { a } from "@d-engine/client";\nimport { b } from "b";\na("// 1"); // 2\n';
+  it.each([
+    { change: "a comment", present: program.replace("// 2", "\n/* 3 */"), changed: [] },
+    { change: "the import's route", present: program.replace("@", ""), changed: [] },
+    { change: "the import order", present: program.replace(/(.*\n)(.*\n)/, "$2$1"), changed: [] },
+    { change: "a string", present: program.replace("// 1", "// 3"), changed: ["a"] },
+    { change: "the package", present: program.replace("client", "core"), changed: ["a"] },
+    { change: "a name", present: program.replace("{ b }", "{ c }"), changed: ["a"] },
+  ])("finds $changed after a change of $change", ({ present, changed }) => {
+    const earlier = new Map([["examples/a/main.mjs", program]]);
+    expect(changedExamples(earlier, () => present)).toEqual(changed);
+  });
 });
 
 describe("correct", () => {

@@ -1,4 +1,5 @@
 import { type Block, type Scene, scenesOf } from "../../readme/blocks.js";
+import { sourceFile } from "../../tidy/source.js";
 
 /**
  * Returns the released blocks that no current page has, together with the rest of their scenes.
@@ -24,7 +25,28 @@ function unitsOf(blocks: readonly Block[]): Scene[] {
 }
 
 const wordsOf = (unit: Scene): string =>
-  JSON.stringify(unit.map(({ page: _page, line: _line, ...words }) => words));
+  JSON.stringify(
+    unit.map(({ page: _page, line: _line, code, ...words }) => {
+      return { ...words, code: essenceOf(code, words.language) };
+    }),
+  );
+
+/**
+ * Drops what cannot change how a program runs: comments, empty lines, the order of imports, and
+ * whether a package is imported directly or through `d-engine`, which re-exports all of it.
+ */
+function essenceOf(text: string, language: string): string {
+  if (!/^m?[jt]s$/.test(language)) return text;
+  const { comments } = sourceFile("", text);
+  const lines = text
+    .replace(/\S/g, (char, at) => (comments[at] === char ? " " : char))
+    .replace(/ from "@(?=d-engine\/(?:client|coordination|testing)")/g, ' from "')
+    .split("\n")
+    .map((line) => line.trimEnd())
+    .filter((line) => line !== "");
+  const isImport = (line: string) => /^import .* from ".*";$/.test(line);
+  return [...lines.filter(isImport).sort(), ...lines.filter((line) => !isImport(line))].join("\n");
+}
 
 /** Returns the folder names of the examples that have a changed or missing file. */
 export function changedExamples(
@@ -33,7 +55,10 @@ export function changedExamples(
 ): string[] {
   const changed = [...earlier].flatMap(([path, text]) => {
     const name = /^examples\/([^/]+)\//.exec(path)?.[1];
-    return name === undefined || presentText(path) === text ? [] : [name];
+    const [present, language] = [presentText(path), path.slice(path.lastIndexOf(".") + 1)];
+    const isSame =
+      present !== undefined && essenceOf(present, language) === essenceOf(text, language);
+    return name === undefined || isSame ? [] : [name];
   });
   return [...new Set(changed)];
 }

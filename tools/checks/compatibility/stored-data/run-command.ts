@@ -2,7 +2,7 @@ import { join } from "node:path";
 import { runTool } from "../../packages/run-tool.js";
 
 const root = join(import.meta.dirname, "..", "..", "..", "..");
-const program = join(root, "packages", "d-engine", "bin", "d-engine.js");
+const program = join(root, "lib", "cli.cjs");
 
 /** Runs `d-engine` of the current build and returns its output. Rejects if it fails. */
 export function runCommand(args: readonly string[], variables = {}): Promise<string> {

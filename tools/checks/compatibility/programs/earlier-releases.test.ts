@@ -1,4 +1,4 @@
 import { VERSIONS } from "../releases.mjs";
 import { describePrograms } from "./describe-programs.js";
 
-for (const version of VERSIONS.slice(1)) describePrograms(version);
+for (const version of VERSIONS.slice(0, -1)) describePrograms(version);
