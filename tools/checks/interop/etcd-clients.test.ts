@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { skipUntilRelease } from "../release-only.js";
 import { reportSkipped, runClient } from "./foreign-client.js";
 import { ThreeNodes } from "./three-nodes.js";
 
@@ -15,18 +16,6 @@ const python = ["python3", "/usr/bin/python3"].find(
 if (python === undefined) {
   reportSkipped("python-etcd3", "no python3 with the etcd3 module (Debian: python3-etcd3)");
 }
-/** Also downloads etcd's client, unless it is cached. */
-const hasGo = spawnSync("go", ["mod", "download"], { cwd: sources, timeout: 120_000 }).status === 0;
-if (!hasGo) reportSkipped("etcd's Go client", "needs Go 1.24 or later that can download modules");
-
-/** Where the Node.js etcd client is installed, as it is not one of our dependencies. */
-const nodeClient = join(root, ".tmp", "interop-etcd3");
-const flags = ["--no-audit", "--no-fund", "--ignore-scripts", "--prefer-offline"];
-const hasNodeClient =
-  spawnSync("npm", ["install", "--prefix", nodeClient, ...flags, "etcd3@1.1.2"], {
-    timeout: 60_000,
-  }).status === 0;
-if (!hasNodeClient) reportSkipped("the etcd3 package", "npm cannot install it");
 
 describe("the etcd API with third-party client libraries", () => {
   let folder: string;
@@ -42,24 +31,27 @@ describe("the etcd API with third-party client libraries", () => {
     rmSync(folder, { recursive: true, force: true });
   });
 
-  it.runIf(hasGo)(
-    "serves the Go client, including its locks and elections",
-    { timeout: 400_000 },
-    async () => {
-      const program = join(folder, "client");
-      const built = spawnSync("go", ["build", "-o", program, "."], {
-        cwd: sources,
-        timeout: 300_000,
-      });
-      expect(`${built.stderr}`).toBe("");
-      const endpoints = (await cluster.followersFirst()).join(",");
-      expect(runClient(program, [endpoints], { timeoutMs: 90_000 })).toHaveLength(7);
-    },
-  );
+  it("serves the Go client, including its locks and elections", { timeout: 400_000 }, async ({
+    skip,
+  }) => {
+    skipUntilRelease(skip);
+    if (spawnSync("go", ["mod", "download"], { cwd: sources, timeout: 120_000 }).status !== 0) {
+      reportSkipped("etcd's Go client", "needs Go 1.24 or later that can download modules");
+      skip();
+    }
+    const program = join(folder, "client");
+    const built = spawnSync("go", ["build", "-o", program, "."], {
+      cwd: sources,
+      timeout: 300_000,
+    });
+    expect(`${built.stderr}`).toBe("");
+    const endpoints = (await cluster.followersFirst()).join(",");
+    expect(runClient(program, [endpoints], { timeoutMs: 90_000 })).toHaveLength(7);
+  });
 
-  it.runIf(hasNodeClient)("serves the etcd3 npm package through a follower", async () => {
+  it("serves the etcd3 npm package through a follower", async () => {
     const [follower = ""] = await cluster.followersFirst();
-    const args = [join(sources, "node-main.mjs"), nodeClient, follower];
+    const args = [join(sources, "node-main.mjs"), follower];
     expect(runClient(process.execPath, args, { timeoutMs: 50_000 })).toHaveLength(5);
   });
 

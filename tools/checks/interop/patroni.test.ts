@@ -12,6 +12,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { freePort } from "../../../packages/server/test/free-port.js";
+import { skipUntilRelease } from "../release-only.js";
 import { isOnPath, reportSkipped } from "./foreign-client.js";
 import { ThreeNodes } from "./three-nodes.js";
 
@@ -115,7 +116,8 @@ class Database implements Disposable {
 
 it.skipIf(missing !== undefined)(
   "lets Patroni elect one of two PostgreSQL servers as primary, across leader and primary failures",
-  async () => {
+  async ({ skip }) => {
+    skipUntilRelease(skip);
     const folder = mkdtempSync(join(tmpdir(), "patroni-"));
     if (user !== undefined) chownSync(folder, user.uid, user.gid);
     await using cluster = await ThreeNodes.start(root, join(folder, "nodes"), ["--etcd", "true"]);

@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { describe, expect, it, type TestContext } from "vitest";
+import { skipUntilRelease } from "../release-only.js";
 import { NODE_MAJORS, nodeBinary } from "./node-binary.mjs";
 
 const MIB = 2 ** 20;
@@ -33,6 +34,7 @@ interface Start {
 
 describe.each(NODE_MAJORS)("the memory limit on Node.js %i", (major) => {
   async function run(context: TestContext, start: Start): Promise<unknown> {
+    if (major !== Number.parseInt(process.versions.node, 10)) skipUntilRelease(context.skip);
     const node = await nodeBinary(root, major).catch((error: unknown) =>
       skip(context, `no Node.js ${major}: ${String(error)}`),
     );

@@ -2,15 +2,16 @@ import { type ChildProcessByStdio, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { delimiter, join } from "node:path";
+import { delimiter, dirname, join } from "node:path";
 import { createInterface } from "node:readline";
 import type { Readable } from "node:stream";
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import { blocksOf } from "../readme/blocks.js";
+import { skipUntilRelease } from "../release-only.js";
 import { readText } from "../tidy/checkout.js";
 import { runTool } from "./run-tool.js";
 import { userEnvironment } from "./user-environment.js";
-import { userTools } from "./user-tools.js";
+import { userTool } from "./user-tools.js";
 
 /* Simulates a new user who pastes the README's code blocks into a terminal, in order. */
 
@@ -101,12 +102,13 @@ describe("a newcomer", () => {
     "installs from a $source with $shell and $manager, kills a process and sees another one take over",
     { timeout: timeoutMs },
     async ({ shell, manager, source }, { skip }) => {
+      if (source === "git URL") skipUntilRelease(skip);
       if (spawnSync(shell, ["--version"]).error !== undefined) {
         process.stderr.write(`newcomer test skipped: ${shell} is not installed\n`);
         skip();
       }
       const terminal = userEnvironment();
-      terminal.PATH = [join(await userTools(root), ".bin"), terminal.PATH].join(delimiter);
+      terminal.PATH = [dirname(await userTool("pnpm")), terminal.PATH].join(delimiter);
       // The partial clone is already built, and lacks the build scripts.
       if (source === "file") terminal.npm_config_ignore_scripts = "true";
       const code = installationWith(manager, source);

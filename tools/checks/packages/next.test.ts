@@ -6,6 +6,7 @@ import { createInterface } from "node:readline";
 import { expect, it, onTestFinished } from "vitest";
 import { ended } from "../../../packages/d-engine/test/shared-processes.js";
 import { freePort } from "../../../packages/server/test/free-port.js";
+import { skipUntilRelease } from "../release-only.js";
 import { runTool } from "./run-tool.js";
 import { userEnvironment } from "./user-environment.js";
 
@@ -40,7 +41,8 @@ async function serve(cwd: string) {
   };
 }
 
-it("examples/next shares its data and its job between two Next.js servers", async () => {
+it("examples/next shares its data and its job between two Next.js servers", async ({ skip }) => {
+  skipUntilRelease(skip);
   const project = await buildExample();
   const host = await serve(project);
   expect(await host.visit()).toEqual({ visits: 1 });

@@ -12,15 +12,16 @@ import {
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
-import { basename, delimiter, join } from "node:path";
+import { basename, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { blocksOf } from "../readme/blocks.js";
+import { skipUntilRelease } from "../release-only.js";
 import { readText } from "../tidy/checkout.js";
 import { findDeadLinks } from "../tidy/links.js";
 import { nodeBinary } from "./node-binary.mjs";
 import { runTool } from "./run-tool.js";
 import { userEnvironment } from "./user-environment.js";
-import { userTools } from "./user-tools.js";
+import { userTool } from "./user-tools.js";
 
 const root = join(import.meta.dirname, "..", "..", "..");
 const timeoutMs = 600_000; // the machine may be busy
@@ -35,27 +36,27 @@ import { withLock } from "d-engine/coordination";
 
 const engine = await SharedEngine.start("./data");
 const client = engine.client();
+// On a busy machine, a takeover can outlast the default timeout.
+const patience = { timeoutMs: 60_000 };
 for (let round = 0; round < ${roundsOfEach}; round++) {
   await withLock(client, "count", async () => {
-    const count = Number((await client.getString("count")) ?? 0);
-    await client.put("count", String(count + 1));
+    const count = Number((await client.getString("count", patience)) ?? 0);
+    await client.put("count", String(count + 1), patience);
   });
 }
 await engine.close();
 `;
 
 let folder: string;
-let tools: string;
 let archive: string;
 /** A project in which npm has installed the package. */
 let project: string;
 
 const env = userEnvironment();
-/** Runs a command with the user tools on PATH. */
 function run(cwd: string, ...[command = "", ...args]: readonly string[]): Promise<string> {
-  const path = [join(tools, ".bin"), env.PATH].join(delimiter);
-  return runTool(command, args, { cwd, env: { ...env, PATH: path } });
+  return runTool(command, args, { cwd, env });
 }
+
 function makeProject(name: string, files: Readonly<Record<string, string>> = {}): string {
   const path = join(folder, name);
   mkdirSync(path);
@@ -75,7 +76,6 @@ beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), "one-package-"));
   const packing = ["pack", "--silent", "--pack-destination", folder];
   archive = join(folder, (await runTool("npm", packing, { cwd: root })).trim());
-  tools = await userTools(root);
   project = makeProject("npm");
   await run(project, "npm", "install", "--offline", archive);
 }, timeoutMs);
@@ -92,14 +92,22 @@ describe("the archive built by npm pack", () => {
   });
 
   it(
-    "passes publint and Are the Types Wrong, and overrides no dependencies",
+    "passes publint and overrides no dependencies",
     async () => {
-      await run(project, "publint", "run", "--strict", archive);
+      await run(project, await userTool("publint"), "run", "--strict", archive);
+      expect(JSON.parse(readInstalled("package.json"))).not.toHaveProperty("overrides");
+    },
+    timeoutMs,
+  );
+
+  it(
+    "passes Are the Types Wrong",
+    async ({ skip }) => {
+      skipUntilRelease(skip);
       const adapters = readdirSync(installed("lib/adapters"))
         .filter((name) => name.endsWith(".cjs"))
         .map((name) => `adapters/${basename(name, ".cjs")}`);
-      await run(project, "attw", archive, "--include-entrypoints", ...adapters);
-      expect(JSON.parse(readInstalled("package.json"))).not.toHaveProperty("overrides");
+      await run(project, await userTool("attw"), archive, "--include-entrypoints", ...adapters);
     },
     timeoutMs,
   );
@@ -119,30 +127,33 @@ describe("the archive built by npm pack", () => {
     expect(manual.filter((page) => readInstalled(page).includes("@d-engine/"))).toEqual([]);
   });
 
-  it.each([
-    { add: "npm install --offline FILE", execute: "npx" },
-    { add: "pnpm add --offline FILE", execute: "pnpm exec" },
-    { add: "yarn add FILE", execute: "yarn" },
-    { add: "npm install --offline CLONE", execute: "npx" },
-    { add: "pnpm add --offline CLONE", execute: "pnpm exec" },
-    { add: "yarn add d-engine@portal:CLONE", execute: "yarn" },
-  ])(
-    "works after `$add`: two processes share a lock, and the CLI reads their result",
-    async ({ add, execute }) => {
-      const cwd = makeProject(add.replace(/\W+/g, "-"), { "yarn.lock": "" });
-      await run(cwd, ...add.replace("FILE", archive).replace("CLONE", root).split(" "));
-      const execution = (...args: readonly string[]) => run(cwd, ...execute.split(" "), ...args);
+  it.for([
+    { manager: "npm", add: "install --offline FILE", execute: ["exec", "--"] },
+    { manager: "pnpm", add: "add --offline FILE", execute: ["exec"] },
+    { manager: "yarn", add: "add FILE", execute: [] },
+    { manager: "npm", add: "install --offline CLONE", execute: ["exec", "--"] },
+    { manager: "pnpm", add: "add --offline CLONE", execute: ["exec"] },
+    { manager: "yarn", add: "add d-engine@portal:CLONE", execute: [] },
+  ] as const)(
+    "works after $manager $add: two processes share a lock, and the CLI reads their result",
+    { timeout: timeoutMs },
+    async ({ manager, add, execute }, { skip }) => {
+      // `newcomer.test.ts` installs with pnpm in every run.
+      if (manager !== "npm" || add.includes("CLONE")) skipUntilRelease(skip);
+      const command = manager === "npm" ? manager : await userTool(manager);
+      const cwd = makeProject(`${manager} ${add}`.replace(/\W+/g, "-"), { "yarn.lock": "" });
+      await run(cwd, command, ...add.replace("FILE", archive).replace("CLONE", root).split(" "));
+      const execution = (...args: readonly string[]) => run(cwd, command, ...execute, ...args);
       await Promise.all([1, 2].map(() => execution("node", "count.mjs")));
       const printed = await execution("d-engine", "get", "count", "--data-dir", "data");
       expect(printed.trim()).toBe(String(2 * roundsOfEach));
     },
-    timeoutMs,
   );
 });
 
 /** Runs `app.mjs` under nodemon with its default settings, until the test ends. */
-function underNodemon(cwd: string): { text: string } {
-  const nodemon = spawn(join(tools, ".bin", "nodemon"), ["app.mjs"], {
+function underNodemon(command: string, cwd: string): { text: string } {
+  const nodemon = spawn(command, ["app.mjs"], {
     cwd,
     env: { ...env, NO_UPDATE_NOTIFIER: "1" },
     detached: true,
@@ -211,8 +222,9 @@ describe("a project that installed the archive", () => {
       )!;
       // Inside a dot folder, nodemon also watches hidden files.
       const cwd = makeProject(".nodemon", { "app.mjs": example });
-      await run(cwd, "npm", "install", "--offline", archive);
-      const outputs = [1, 2].map(() => underNodemon(cwd));
+      symlinkSync(join(project, "node_modules"), join(cwd, "node_modules"));
+      const nodemon = await userTool("nodemon");
+      const outputs = [1, 2].map(() => underNodemon(nodemon, cwd));
       const mails = () =>
         outputs.flatMap(({ text }) => text.match(/\d+(?= sends the mail)/g) ?? []);
       const restarts = () =>
@@ -235,15 +247,25 @@ describe("a project that installed the archive", () => {
     timeoutMs,
   );
 
+  const test = `test("locks", async () => {
+    const shared = await engine.SharedEngine.start("./tested");
+    await withLock(shared.client(), "a", async () => undefined);
+    await shared.close();
+  }, 60_000);`;
+
   it(
-    "can be tested with Jest and Vitest without configuration",
-    async () => {
-      const body = `
-        const shared = await engine.SharedEngine.start("./tested");
-        await withLock(shared.client(), "a", async () => undefined);
-        await shared.close();`;
-      const test = `test("locks", async () => {${body}}, 60_000);`;
+    "can be tested with Jest without configuration",
+    async ({ skip }) => {
+      skipUntilRelease(skip);
       writeFileSync(join(project, "jest.test.js"), requiring(test));
+      await run(project, await userTool("jest"), "jest.test.js");
+    },
+    timeoutMs,
+  );
+
+  it(
+    "can be tested with Vitest without configuration",
+    async () => {
       writeFileSync(
         join(project, "vitest.spec.mjs"),
         `import * as engine from "d-engine";
@@ -251,7 +273,6 @@ describe("a project that installed the archive", () => {
         import { test } from "vitest";
         ${test}`,
       );
-      await run(project, "jest", "jest.test.js");
       symlinkSync(join(root, "node_modules", "vitest"), join(project, "node_modules", "vitest"));
       const vitest = join(root, "node_modules", "vitest", "vitest.mjs");
       await run(project, process.execPath, vitest, "run", "vitest.spec.mjs");
@@ -265,10 +286,7 @@ describe("a project that installed the archive", () => {
       const page = "docs/embedding.md";
       const command = blocksOf(page, readText(page)).find(({ code }) => code.includes("esbuild"))!;
       writeFileSync(join(project, "main.mjs"), counting);
-      const [from, to] = [tools, join(project, "node_modules")].map((path) =>
-        join(path, ".bin/esbuild"),
-      );
-      symlinkSync(from!, to!);
+      symlinkSync(await userTool("esbuild"), join(project, "node_modules/.bin/esbuild"));
       await run(project, "sh", "-ec", command.code);
       const elsewhere = makeProject("one-file");
       await run(elsewhere, process.execPath, join(project, "dist", "main.mjs"));
@@ -277,14 +295,16 @@ describe("a project that installed the archive", () => {
     timeoutMs,
   );
 
-  it.each([
+  it.for([
     { typescript: "5.4", modules: "nodenext", resolution: "nodenext" },
     { typescript: "5.4", modules: "commonjs", resolution: "node10" },
     { typescript: "newest", modules: "esnext", resolution: "bundler" },
     { typescript: "newest", modules: "nodenext", resolution: "nodenext" },
   ])(
     "type-checks with TypeScript $typescript and moduleResolution $resolution",
-    async ({ typescript, modules, resolution }) => {
+    { timeout: timeoutMs },
+    async ({ typescript, modules, resolution }, { skip }) => {
+      if (typescript === "5.4" && resolution === "nodenext") skipUntilRelease(skip);
       const name = `typed-${typescript}-${resolution}`;
       const compilerOptions = {
         ...{ target: "es2022", lib: ["es2022", "esnext.disposable"], strict: true, noEmit: true },
@@ -297,10 +317,9 @@ describe("a project that installed the archive", () => {
       });
       symlinkSync(join(project, "node_modules"), join(cwd, "node_modules"));
       const newest = join(root, "node_modules", "typescript", "bin", "tsc");
-      const oldest = join(tools, "typescript-5.4", "bin", "tsc");
-      await run(cwd, process.execPath, typescript === "newest" ? newest : oldest, "-p", ".");
+      const compiler = typescript === "newest" ? newest : await userTool("tsc");
+      await run(cwd, process.execPath, compiler, "-p", ".");
     },
-    timeoutMs,
   );
 });
 

@@ -50,7 +50,8 @@ export async function packPackages(root: string, folder: string): Promise<Packed
   });
 }
 
-function publicManifests(root: string): PackageManifest[] {
+/** Reads the manifests of the workspaces that can be packed. */
+export function publicManifests(root: string): PackageManifest[] {
   const packages = join(root, "packages");
   return readdirSync(packages)
     .map((name) => readFileSync(join(packages, name, "package.json"), "utf8"))

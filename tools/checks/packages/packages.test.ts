@@ -1,14 +1,16 @@
-import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { build } from "rolldown";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { freePort } from "../../../packages/server/test/free-port.js";
 import { NodeProcess } from "../../faults/crash-test/node-process.js";
+import { isBeforeRelease } from "../before-release.js";
 import { type Block, blocksOf } from "../readme/blocks.js";
+import { releaseOnly, skipUntilRelease } from "../release-only.js";
 import { readText } from "../tidy/checkout.js";
 import { nodeBinary } from "./node-binary.mjs";
-import { type PackedPackage, packPackages } from "./pack-packages.js";
+import { type PackedPackage, packPackages, publicManifests } from "./pack-packages.js";
 import { PackageRegistry } from "./package-registry.js";
 import { runTool } from "./run-tool.js";
 import { UserProject } from "./user-project.js";
@@ -37,8 +39,11 @@ function isAmong(files: readonly string[], path: string): boolean {
   return files.some((file) => file.startsWith(before) && file.endsWith(after));
 }
 
+// The workspaces are not published, so only a release packs and installs them. `readme.test.ts`
+// links them into a project in every run.
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), "packages-"));
+  if (!isBeforeRelease) return;
   address = `127.0.0.1:${await freePort()}`;
   packages = await packPackages(root, join(folder, "archives"));
   registry = await PackageRegistry.serve(packages);
@@ -57,7 +62,8 @@ afterAll(async () => {
 });
 
 describe("the package archives", () => {
-  it("contain their entry points, a README and the license, and no tests", () => {
+  it("contain their entry points, a README and the license, and no tests", ({ skip }) => {
+    skipUntilRelease(skip);
     const problems = packages.flatMap(({ manifest: { name, ...manifest }, files }) => {
       const { exports = {}, bin = {} } = manifest;
       const targets = [...Object.values(exports).flatMap(Object.values), ...Object.values(bin)];
@@ -73,9 +79,10 @@ describe("the package archives", () => {
   });
 
   it("pin each other to the exact same version", () => {
-    const versions = new Map(packages.map(({ manifest }) => [manifest.name, manifest.version]));
+    const manifests = publicManifests(root);
+    const versions = new Map(manifests.map((manifest) => [manifest.name, manifest.version]));
     expect(new Set(versions.values()).size).toBe(1);
-    for (const { manifest } of packages) {
+    for (const manifest of manifests) {
       for (const [name, range] of Object.entries(manifest.dependencies ?? {})) {
         if (versions.has(name))
           expect(range, `${manifest.name} on ${name}`).toBe(versions.get(name));
@@ -84,7 +91,7 @@ describe("the package archives", () => {
   });
 });
 
-describe("an installation", () => {
+describe.runIf(isBeforeRelease)(`an installation (${releaseOnly})`, () => {
   it(
     "pulls in no server code when only the client is installed",
     async () => {
@@ -128,8 +135,14 @@ describe("a program bundled into one file", () => {
   it(
     "runs an embedded engine, and explains why the console and ThreadedEngine are unavailable",
     async () => {
-      const main = project.write(
-        "one-file.js",
+      // Inside the checkout and below a manifest of its own, "d-engine" is the workspace.
+      mkdirSync(join(root, ".tmp"), { recursive: true });
+      const sources = mkdtempSync(join(root, ".tmp", "one-file-"));
+      onTestFinished(() => rmSync(sources, { recursive: true, force: true }));
+      writeFileSync(join(sources, "package.json"), '{ "type": "module" }');
+      const main = join(sources, "main.js");
+      writeFileSync(
+        main,
         `import { EmbeddedEngine, ThreadedEngine } from "d-engine";
         const engine = await EmbeddedEngine.start("./embedded");
         await engine.client().put("k", "v");
@@ -159,7 +172,7 @@ describe("a program bundled into one file", () => {
   );
 });
 
-describe.each([22, 24])("an installation on Node.js %i", (major) => {
+describe.runIf(isBeforeRelease).each([22, 24])(`on Node.js %i (${releaseOnly})`, (major) => {
   it(
     "runs the examples in the packages' READMEs and can be loaded with require()",
     async (context) => {

@@ -1,4 +1,4 @@
-import { writeFileSync } from "node:fs";
+import { cpSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { ExpectStatic } from "vitest";
 import { blocksOf } from "../readme/blocks.js";
@@ -11,6 +11,15 @@ export interface Program {
   readonly output: string;
   readonly ended: Promise<unknown>;
   readonly child: { kill(signal: NodeJS.Signals): unknown };
+}
+
+/** Installs the built package into a project, without a package manager. */
+export function copyPackageTo(project: string): void {
+  const root = join(import.meta.dirname, "..", "..", "..");
+  for (const name of ["package.json", "lib"]) {
+    cpSync(join(root, name), join(project, "node_modules/d-engine", name), { recursive: true });
+  }
+  writeFileSync(join(project, "package.json"), '{ "dependencies": { "d-engine": "*" } }');
 }
 
 /** Ignores the layout of printed objects, which differs in Bun. */

@@ -1,11 +1,11 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { chmodSync, cpSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { chmodSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { it, onTestFinished } from "vitest";
 import { binaryOf } from "../packages/node-binary.mjs";
-import { expectReadmeToWork } from "./readme-programs.js";
+import { copyPackageTo, expectReadmeToWork } from "./readme-programs.js";
 import { isLinux } from "./skips.js";
 
 const root = join(import.meta.dirname, "..", "..", "..");
@@ -22,10 +22,7 @@ it.for([
     chmodSync(binary, 0o755);
     const project = mkdtempSync(join(tmpdir(), "runtime-"));
     onTestFinished(() => rmSync(project, { recursive: true }));
-    writeFileSync(join(project, "package.json"), '{ "dependencies": { "d-engine": "*" } }');
-    for (const name of ["package.json", "lib"]) {
-      cpSync(join(root, name), join(project, "node_modules/d-engine", name), { recursive: true });
-    }
+    copyPackageTo(project);
     const env = { ...process.env, NO_COLOR: "1", DENO_NO_UPDATE_CHECK: "1", DO_NOT_TRACK: "1" };
     await expectReadmeToWork(expect, project, (file) => {
       const child = spawn(binary, [...runtime.args, file], { cwd: project, env });

@@ -1,11 +1,21 @@
 import { spawn } from "node:child_process";
-import { readFileSync, writeFileSync } from "node:fs";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { freePort } from "../../../packages/server/test/free-port.js";
+import { isBeforeRelease } from "../before-release.js";
+import { skipUntilRelease } from "../release-only.js";
 import { readText } from "../tidy/checkout.js";
-import { expectReadmeToWork, installation } from "./readme-programs.js";
-import { startWine, stopWine, WindowsProcess, whyNoWine, windowsClone, wineEnv } from "./wine.mjs";
+import { copyPackageTo, expectReadmeToWork, installation } from "./readme-programs.js";
+import {
+  onDriveC,
+  startWine,
+  stopWine,
+  WindowsProcess,
+  whyNoWine,
+  windowsClone,
+  wineEnv,
+} from "./wine.mjs";
 
 const timeout = 600_000;
 const obstacle = whyNoWine();
@@ -29,8 +39,14 @@ describe.skipIf(obstacle)(`Windows (${obstacle ?? "under Wine"})`, { timeout }, 
 
   beforeAll(async () => {
     await startWine();
+    project = onDriveC("My Projects/my-app");
+    if (!isBeforeRelease) {
+      // Building and packing on Windows takes minutes, so use the build from Linux.
+      rmSync(project, { recursive: true, force: true });
+      copyPackageTo(project);
+      return;
+    }
     clone = await windowsClone();
-    project = join(clone, "..", "my-app");
     // A batch file needs `call` to continue after npm, which is a batch file too.
     const lines = installation.trim().split("\n");
     const script = lines.map((line) => `${line.replace(/^npm/, "call npm")}\r\n`).join("");
@@ -39,18 +55,20 @@ describe.skipIf(obstacle)(`Windows (${obstacle ?? "under Wine"})`, { timeout }, 
   }, timeout);
   afterAll(stopWine);
 
-  it("builds the same licence notices as Linux", () => {
+  it("builds the same licence notices as Linux", ({ skip }) => {
+    skipUntilRelease(skip);
     const notices = "lib/licences-of-others.txt";
     const installed = join(project, "node_modules/d-engine", notices);
     expect(readFileSync(installed, "utf8")).toBe(readText(notices));
   });
 
-  it.concurrent("passes the tests of locks, files and takeovers", async () => {
+  it.concurrent("passes the tests of locks, files and takeovers", async ({ skip }) => {
+    skipUntilRelease(skip);
     const vitest = ["node_modules/vitest/vitest.mjs", "run", ...underWine];
     expect(await expectSuccess(clone, "node", ...vitest)).toMatch(/Tests +\d+ passed/);
   });
 
-  it.concurrent("runs the README's programs from the packed file", ({ expect }) =>
+  it.concurrent("runs the README's programs, including a takeover", ({ expect }) =>
     expectReadmeToWork(expect, project, (file) => new WindowsProcess(project, ["node", file])));
 
   it.concurrent("closes a node cleanly on Ctrl-C", async ({ expect, onTestFinished }) => {

@@ -59,6 +59,8 @@ export async function startWine() {
   await installNode(await node);
   fs.mkdirSync(onDriveC("pipes"), { recursive: true });
   fs.copyFileSync(join(import.meta.dirname, "wine-preload.cjs"), onDriveC("wine-preload.cjs"));
+  // A new prefix is 800 MB. Written back later, it would stall the syncs of the engine under test.
+  await run("sync", ["--file-system", prefix]);
 }
 
 /** Ends every process of this Wine, and no others. */

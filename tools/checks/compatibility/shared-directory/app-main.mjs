@@ -2,19 +2,22 @@
  * An application process that uses the public API of the checkout given as its argument. It runs
  * the commands that its parent sends; see `app-process.ts`.
  */
+import { existsSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { openQueues } from "./app-queues.mjs";
 
-// Resolve from `tools`: at the root, "d-engine" is the root package, not importable in 0.1.0.
-const require = createRequire(join(process.argv[2] ?? "", "tools", "package.json"));
+const [checkout = ""] = process.argv.slice(2);
+// At the root, "d-engine" is the published package. 0.1.0 had only workspaces, which `tools` sees.
+const hasLib = existsSync(join(checkout, "lib", "index.cjs"));
+const require = createRequire(join(checkout, hasLib ? "." : "tools", "package.json"));
 /** @param {string} name */
-const load = (name) => import(pathToFileURL(require.resolve(name)).href);
+const load = (name) => (hasLib ? require(name) : import(pathToFileURL(require.resolve(name)).href));
 /** @type {typeof import("d-engine")} */
 const { EmbeddedEngine, SharedEngine } = await load("d-engine");
 /** @type {typeof import("@d-engine/coordination")} */
-const { acquireLock, tryLock } = await load("@d-engine/coordination");
+const { acquireLock, tryLock } = await load(`${hasLib ? "" : "@"}d-engine/coordination`);
 
 /** @typedef {keyof ReturnType<typeof openQueues>} Library */
 

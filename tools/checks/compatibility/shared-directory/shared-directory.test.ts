@@ -1,10 +1,11 @@
-import { mkdtempSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { beforeAll, beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import { buildOf, commitOf } from "../../../faults/chaos/versions/old-build.js";
 import { isBeforeRelease } from "../../before-release.js";
 import { runTool } from "../../packages/run-tool.js";
+import { skipUntilRelease } from "../../release-only.js";
 import { RELEASES } from "../releases.mjs";
 import { AppProcess } from "./app-process.js";
 
@@ -56,7 +57,9 @@ describe.each(releases)(
       return app;
     };
     const cli = (version: Version, ...args: string[]) => {
-      const program = join(checkouts[version], "packages", "d-engine", "bin", "d-engine.js");
+      const program = ["lib/cli.cjs", "packages/d-engine/bin/d-engine.js"]
+        .map((path) => join(checkouts[version], path))
+        .find(existsSync)!;
       const [command, ...rest] = args;
       const line = [program, ...command!.split(" "), "--data-dir", dataDir, ...rest];
       return runTool(process.execPath, line, { env: { PATH: process.env.PATH } });
@@ -200,34 +203,39 @@ describe.each(releases)(
 
     if (!release.sharesDirectories) return;
 
-    it.each([
+    it.for([
       ["a short path", ""],
       ["a path too long for a socket", "-".repeat(120)],
-    ])("has one host at a time while both versions compete for %s", async (_, suffix) => {
-      dataDir += suffix;
-      const versions = ["old", "new", "old", "new"] as const;
-      let alive = await Promise.all(versions.map(spawn));
-      await Promise.all(alive.map((app) => app.call("startShared", dataDir)));
-      await Promise.all(alive.map((app) => app.call("startWriting")));
-      const all = [...alive];
-      for (const leave of ["kill", "close", "kill", "kill", "close", "kill"] as const) {
-        const host = await agreedHost(alive);
+    ])(
+      "has one host at a time while both versions compete for %s",
+      async ([, suffix], { skip }) => {
+        // The long path is the harder case. The tests above use a short one.
+        if (suffix === "") skipUntilRelease(skip);
+        dataDir += suffix;
+        const versions = ["old", "new", "old", "new"] as const;
+        let alive = await Promise.all(versions.map(spawn));
+        await Promise.all(alive.map((app) => app.call("startShared", dataDir)));
+        await Promise.all(alive.map((app) => app.call("startWriting")));
+        const all = [...alive];
+        for (const leave of ["kill", "close", "kill", "kill", "close", "kill"] as const) {
+          const host = await agreedHost(alive);
+          await moreWrites(alive);
+          // Replace the host with the same version, so that both versions keep competing.
+          const replacement = await share(host.checkout === root ? "new" : "old");
+          await replacement.call("startWriting");
+          all.push(replacement);
+          await host[leave]();
+          alive = [...alive.filter((app) => app !== host), replacement];
+        }
+        await agreedHost(alive);
         await moreWrites(alive);
-        // Replace the host with the same version, so that both versions keep competing.
-        const replacement = await share(host.checkout === root ? "new" : "old");
-        await replacement.call("startWriting");
-        all.push(replacement);
-        await host[leave]();
-        alive = [...alive.filter((app) => app !== host), replacement];
-      }
-      await agreedHost(alive);
-      await moreWrites(alive);
-      await expectAllWrites(
-        alive,
-        all.filter((app) => !alive.includes(app)),
-      );
-      expectOneHostAtATime(all, 7);
-    });
+        await expectAllWrites(
+          alive,
+          all.filter((app) => !alive.includes(app)),
+        );
+        expectOneHostAtATime(all, 7);
+      },
+    );
   },
 );
 

@@ -1,15 +1,14 @@
 /**
  * Tests a node with the etcd3 npm package, and prints the result of each check:
  *
- *     node node-main.mjs FOLDER HOST:PORT    the package is installed in FOLDER
+ *     node node-main.mjs HOST:PORT
  */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createRequire } from "node:module";
-import { join } from "node:path";
 
-const [folder = "", endpoint = ""] = process.argv.slice(2);
-const { Etcd3 } = createRequire(join(folder, "client.js"))("etcd3");
+const [endpoint = ""] = process.argv.slice(2);
+const { Etcd3 } = createRequire(import.meta.url)("etcd3");
 const client = new Etcd3({ hosts: `http://${endpoint}` });
 
 const rules = {
