@@ -53,7 +53,13 @@ function generate(output) {
   const template = {
     version: "v2",
     plugins: [
-      { local: [process.execPath, plugin], out: output, opt: ["target=ts", "import_extension=js"] },
+      {
+        local: [process.execPath, plugin],
+        // By default, buf starts the plugin once for each folder.
+        strategy: "all",
+        out: output,
+        opt: ["target=ts", "import_extension=js"],
+      },
     ],
   };
   const args = [buf, "generate", sources, "--template", JSON.stringify(template)];
