@@ -11,14 +11,14 @@ const fromSource = {
 const exclude = ["**/node_modules/**", "**/dist/**", ".tmp/**", ".chaos/**"];
 
 /**
- * Groups that run only one or two files at a time, because a node starved of CPU for an election
+ * Groups that run only a few files at a time, because a node starved of CPU for an election
  * timeout loses leadership. All other files, including new ones, belong to `in-process`. `npm test`
  * runs `in-process` and `walk`; each other group has a script, such as `test:nodes`.
  */
 const oneByOne = {
   /** Compatibility with released data, programs and output, plus one multi-process cluster. */
   walk: [
-    "tools/checks/compatibility/{stored-data,programs}/!(later-releases).test.ts",
+    "tools/checks/compatibility/{stored-data,programs}/!(later-releases|earlier-releases).test.ts",
     "tools/checks/compatibility/surface/nodes.test.ts",
     "examples/three-nodes.test.ts",
   ],
@@ -35,7 +35,8 @@ const oneByOne = {
   docs: [
     "tools/checks/{interop,packages}/**/*.test.ts",
     "tools/checks/readme.test.ts",
-    "tools/checks/compatibility/programs/later-releases.test.ts",
+    "tools/checks/compatibility/programs/earlier-releases.test.ts",
+    "tools/checks/compatibility/shared-directory/*.test.ts",
     "tools/checks/compatibility/surface/single-node.test.ts",
     "tools/checks/compatibility/types/all-releases.test.ts",
     "examples/!(three-nodes).test.ts",
@@ -48,7 +49,6 @@ const oneByOne = {
     "tools/faults/{fuzz/hostile,fuzz/live,chaos/directories,chaos/disks,chaos/jobs,chaos/ownership,chaos/pods,chaos/scenarios,chaos/versions}/**/*.test.ts",
     "tools/faults/{chaos,chaos/failover,chaos/soak,crash-test}/{chaos,failover,soak,crash-test}.test.ts",
     "tools/checks/compatibility/stored-data/later-releases.test.ts",
-    "tools/checks/compatibility/shared-directory/*.test.ts",
     "tools/faults/model/model.test.ts",
     "bench/bench.test.ts",
     "packages/kv/src/room/store-memory.test.ts",
@@ -90,9 +90,9 @@ export default defineConfig({
           name,
           include,
           exclude,
-          // Run two files at once in groups that mostly wait on processes, responses and installs.
+          // Run several files at once in groups that mostly wait on processes, responses and installs.
           // Setting up Wine can stall the disk for longer than a call's timeout.
-          maxWorkers: name === "faults" || name === "platforms" ? 1 : 2,
+          maxWorkers: name === "faults" || name === "platforms" ? 1 : name === "docs" ? 3 : 2,
           // Concurrent tests each have their own cluster and mostly wait for elections.
           maxConcurrency: name === "faults" ? 2 : 3,
           sequence: { groupOrder: at + 1 },
