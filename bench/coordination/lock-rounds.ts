@@ -1,5 +1,5 @@
-import { withLock } from "@d-engine/coordination";
 import type { EngineClient } from "d-engine";
+import { withLock } from "d-engine/coordination";
 import type { LockRounds } from "./node-requests.js";
 
 const warmUpRounds = 200;

@@ -1,7 +1,7 @@
 /** The child process that runs a node for the watch and lease benchmarks. */
 import { setTimeout as pause } from "node:timers/promises";
-import { connect } from "@d-engine/client";
 import { EmbeddedEngine, type EngineClient } from "d-engine";
+import { connect } from "d-engine/client";
 import { answerRequests } from "../asked-process.js";
 import { nthKey, ScratchKeys } from "../load/keys.js";
 import { memoryInUse } from "../load/memory.js";

@@ -1,7 +1,7 @@
 /** A store, producer or worker of the job benchmark. */
 import { setTimeout as delay } from "node:timers/promises";
-import { connect, type EngineClient } from "@d-engine/client";
 import { EmbeddedEngine, type Engine, SharedEngine } from "d-engine";
+import { connect, type EngineClient } from "d-engine/client";
 import type { QueueSettings } from "d-engine/jobs";
 import type { Redis } from "ioredis";
 import { answerRequests } from "../asked-process.js";

@@ -1,6 +1,6 @@
-import type { EngineClient } from "@d-engine/client";
 import { type BackendFactory, createRedisBackend, Queue, Worker } from "bullmq";
 import { bullmqBackend } from "d-engine/adapters/bullmq";
+import type { EngineClient } from "d-engine/client";
 import type { BenchQueue } from "./open-queue.js";
 
 /** How many completed jobs every subject keeps. This is the default of `queue()`. */

@@ -1,5 +1,5 @@
-import type { EngineClient } from "@d-engine/client";
 import { isEngineError } from "d-engine";
+import type { EngineClient } from "d-engine/client";
 import { type QueueSettings, queue } from "d-engine/jobs";
 
 export interface Payload {

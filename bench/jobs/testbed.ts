@@ -1,8 +1,8 @@
 import { mkdtempSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
+import { freeAddresses } from "@d-engine/harness";
 import { startValkey, type ValkeyServer } from "../peers/valkey-server.js";
-import { freeAddresses } from "../systems/free-addresses.js";
 import type { Store, Subject } from "./job-calls.js";
 import { JobChild } from "./job-child.js";
 import type { JobContext } from "./job-rows.js";

@@ -2,7 +2,7 @@ import { spawn, spawnSync } from "node:child_process";
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { freeAddresses } from "../systems/free-addresses.js";
+import { freeAddresses } from "@d-engine/harness";
 import { killOnExit } from "./kill-on-exit.js";
 
 export interface MinioServer extends AsyncDisposable {

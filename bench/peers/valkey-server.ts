@@ -1,7 +1,7 @@
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
-import { freeAddresses } from "../systems/free-addresses.js";
+import { freeAddresses } from "@d-engine/harness";
 import { killOnExit } from "./kill-on-exit.js";
 
 export interface ValkeyServer extends AsyncDisposable {

@@ -2,8 +2,8 @@ import { once } from "node:events";
 import { rmSync } from "node:fs";
 import { connect as connectHttp2 } from "node:http2";
 import { connect, type EngineClient, type Watch } from "@d-engine/client";
-import { EmbeddedEngine } from "d-engine";
-import { freeAddresses } from "../systems/free-addresses.js";
+import { freeAddresses } from "@d-engine/harness";
+import { EmbeddedEngine } from "@d-engine/harness/workspace";
 
 /** An action to perform over the network on the node at `address`. */
 export type RemoteRequest =

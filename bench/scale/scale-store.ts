@@ -1,6 +1,7 @@
 import { workDone, workSince } from "@d-engine/core";
-import { EmbeddedEngine, type EngineClient } from "d-engine";
-import { freeAddresses } from "../systems/free-addresses.js";
+import { freeAddresses } from "@d-engine/harness";
+import { EmbeddedEngine } from "@d-engine/harness/workspace";
+import type { EngineClient } from "d-engine";
 import type { Remote, RemoteRequest } from "./remote-callers.js";
 
 /** The watch limit of the measured node. */

@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
+import { freeAddresses } from "@d-engine/harness";
 import type { Measurement } from "../judge/figures.js";
 import { cpuMicros } from "../machine/cpu-time.js";
 import {
@@ -10,7 +11,6 @@ import {
   withProcess,
 } from "../snapshot/node-requests.js";
 import { measureReferences } from "../snapshot/references.js";
-import { freeAddresses } from "../systems/free-addresses.js";
 import type { Scenario, ScenarioContext } from "./scenario.js";
 
 const catchUpValueBytes = 1024;

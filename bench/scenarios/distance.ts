@@ -1,11 +1,11 @@
 import { once } from "node:events";
 import { connect as connectSocket, createServer } from "node:net";
 import { join } from "node:path";
-import { connect } from "@d-engine/client";
+import { freeAddresses } from "@d-engine/harness";
+import { connect } from "d-engine/client";
 import { delayProxy } from "../distance/delay-proxy.js";
 import type { Figures, Measurement } from "../judge/figures.js";
 import { nodeProcess } from "../snapshot/node-requests.js";
-import { freeAddresses } from "../systems/free-addresses.js";
 import type { Scenario } from "./scenario.js";
 
 const TCP = "TCP";

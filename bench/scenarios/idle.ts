@@ -1,12 +1,12 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
+import { freeAddresses } from "@d-engine/harness";
 import { type IdleProcess, idleProcess } from "../idle/idle-requests.js";
 import type { Figures } from "../judge/figures.js";
 import { cpuMicros } from "../machine/cpu-time.js";
 import { type CountedProcess, countsPer, kernelCounts } from "../machine/kernel-counts.js";
 import { EtcdNodes, etcdVersion } from "../systems/etcd-nodes.js";
-import { freeAddresses } from "../systems/free-addresses.js";
 import type { Scenario } from "./scenario.js";
 
 const TIMER = "a timer of 100 ms";

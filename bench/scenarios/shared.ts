@@ -1,7 +1,7 @@
 import { join } from "node:path";
+import { freeAddresses } from "@d-engine/harness";
 import type { Measurement } from "../judge/figures.js";
 import { type SharedProcess, sharedProcess } from "../shared/shared-requests.js";
-import { freeAddresses } from "../systems/free-addresses.js";
 import type { Scenario, ScenarioContext } from "./scenario.js";
 
 const NETWORK = "over loopback TCP";

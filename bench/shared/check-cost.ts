@@ -1,5 +1,5 @@
-import type { EngineClient } from "@d-engine/client";
 import { FileLink } from "@d-engine/storage/internal";
+import type { EngineClient } from "d-engine/client";
 import { median } from "../judge/statistics.js";
 
 /** Median put durations, with and without the log file check. */

@@ -1,7 +1,8 @@
 /** One of the processes that share a data directory. */
-import { connect, type EngineClient } from "@d-engine/client";
-import { runAsLeader } from "@d-engine/coordination";
+
 import { SharedEngine } from "d-engine";
+import { connect, type EngineClient } from "d-engine/client";
+import { runAsLeader } from "d-engine/coordination";
 import { answerRequests } from "../asked-process.js";
 import { median } from "../judge/statistics.js";
 import { measureCheckCost } from "./check-cost.js";

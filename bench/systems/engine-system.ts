@@ -1,8 +1,8 @@
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
+import { freeAddresses } from "@d-engine/harness";
 import type { Load } from "../load/load.js";
 import type { CountedProcess } from "../machine/kernel-counts.js";
-import { freeAddresses } from "./free-addresses.js";
 import { GoCallers } from "./go-callers.js";
 import type { Target } from "./load-requests.js";
 import {

@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { join } from "node:path";
+import { freeAddresses } from "@d-engine/harness";
 import { Etcd3 } from "etcd3";
-import { freeAddresses } from "./free-addresses.js";
 import type { SystemOptions } from "./system.js";
 
 const readyTimeoutMs = 30_000;

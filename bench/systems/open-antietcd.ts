@@ -1,5 +1,5 @@
 import { createRequire } from "node:module";
-import { freeAddresses } from "./free-addresses.js";
+import { freeAddresses } from "@d-engine/harness";
 import type { Opened } from "./open-target.js";
 
 /** The subset of antietcd that we use. Its own type declarations refer to a missing export. */

@@ -1,7 +1,9 @@
 import { join } from "node:path";
-import { connect } from "@d-engine/client";
-import { tuneRuntime } from "@d-engine/server";
-import { EmbeddedEngine, type EngineClient } from "d-engine";
+import { pathToFileURL } from "node:url";
+import { ROOT } from "@d-engine/harness";
+import type * as Server from "@d-engine/server";
+import type { EngineClient } from "d-engine";
+import { connect } from "d-engine/client";
 import { Etcd3 } from "etcd3";
 import { keyBytes, type Put } from "../load/keys.js";
 import type { Operation } from "../load/load.js";
@@ -9,6 +11,11 @@ import { oneByteString, RawLimit } from "../raw/raw-limit.js";
 import { RawLog } from "../raw/raw-log.js";
 import type { Target } from "./load-requests.js";
 import { openAntietcd } from "./open-antietcd.js";
+
+/** A profile by module needs the workspace build; see `startLoadProcess`. */
+const { EmbeddedEngine } = process.execArgv.includes("--conditions=d-engine-modules")
+  ? await import("@d-engine/harness/workspace")
+  : await import("d-engine");
 
 const readyTimeoutMs = 60_000;
 /** Generous, so that calls do not time out on a busy machine. */
@@ -66,7 +73,7 @@ async function openMember({
   ...member
 }: Extract<Target, { kind: "member" }>): Promise<Opened> {
   const engine = await EmbeddedEngine.start({ ...member, requestTimeoutMs: callTimeoutMs });
-  if (isServer) tuneRuntime();
+  if (isServer) await tuneRuntime();
   const client = engine.client();
   return {
     ...operationsOf(client),
@@ -121,4 +128,10 @@ async function openEtcd(endpoint: string): Promise<Opened> {
     leaderId: async () => undefined,
     close: async () => client.close(),
   };
+}
+
+/** Sets V8's flags as `d-engine start` does. `lib/` does not export this, so load its one module. */
+async function tuneRuntime(): Promise<void> {
+  const module = pathToFileURL(join(ROOT, "packages/server/dist/runtime-tuning.js"));
+  ((await import(module.href)) as Pick<typeof Server, "tuneRuntime">).tuneRuntime();
 }

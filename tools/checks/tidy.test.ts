@@ -10,6 +10,7 @@ import {
 } from "./tidy/checkout.js";
 import { findBadCitations, findUnguardedRules, ruleNames } from "./tidy/citations.js";
 import { findUndocumented } from "./tidy/doc-rules.js";
+import { findStrayLaunchers, findWorkspaceImports, SHADOWING_MANIFESTS } from "./tidy/harness.js";
 import {
   findCycles,
   findForbiddenDependencies,
@@ -81,6 +82,11 @@ describe("the sources of this checkout", () => {
     expectNone(files.flatMap(findPlatformChecks));
     const check = sourceFile("packages/rpc/src/a.ts", "const name = process.platform;");
     expect(findPlatformChecks(check)).toHaveLength(1);
+  });
+
+  it("start nodes only through tools/harness, and test and measure the build in lib/", () => {
+    expectNone([...files.flatMap(findStrayLaunchers), ...files.flatMap(findWorkspaceImports)]);
+    expect(SHADOWING_MANIFESTS.filter(exists)).toEqual([]);
   });
 
   it("have no import cycles", () => expectNone(findCycles(files)));

@@ -1,4 +1,5 @@
 import type { StorageEngine } from "@d-engine/core";
+import { freePort } from "@d-engine/harness";
 import { KvStateMachine } from "@d-engine/kv";
 import { KvNode, kvStamps, resolveSettings, startNode } from "@d-engine/server";
 import { MemoryStorage, nodeClock } from "@d-engine/storage";
@@ -7,7 +8,6 @@ import {
   type GrpcServerOptions,
   startGrpcServer,
 } from "../../server/src/wire/grpc-server.js";
-import { freePort } from "../../server/test/free-port.js";
 
 /** A real node with in-memory storage, served over gRPC on a local port. */
 export interface KvServer extends AsyncDisposable {

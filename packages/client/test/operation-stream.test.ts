@@ -1,4 +1,5 @@
 import { ENGINE_ERRORS, EngineError, type EngineErrorCode, isEngineError } from "@d-engine/core";
+import { freePort } from "@d-engine/harness";
 import { client, cluster } from "@d-engine/proto";
 import { nodeClock } from "@d-engine/storage";
 import fc from "fast-check";
@@ -6,7 +7,6 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { MemberServices } from "../../node/src/services/member-services.js";
 import { GRPC_LIMITS } from "../../server/src/wire/limits.js";
 import { newPortMetrics } from "../../server/src/wire/port-metrics.js";
-import { freePort } from "../../server/test/free-port.js";
 import { startLibraryServer } from "../../server/test/library-server.js";
 import { startTestServer, type TestServer } from "../../server/test/test-server.js";
 import { grpcPorts } from "../src/connections/default-ports.js";

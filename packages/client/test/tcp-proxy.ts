@@ -1,5 +1,5 @@
 import { createServer, connect as dial, type Server, type Socket } from "node:net";
-import { freePort } from "../../server/test/free-port.js";
+import { freePort } from "@d-engine/harness";
 
 /** A TCP proxy that injects network faults between a client and a node. */
 export class TcpProxy implements AsyncDisposable {

@@ -5,7 +5,7 @@ import { expect, it } from "vitest";
 import { readyEngine, temporaryDirectory } from "./engine-in.js";
 
 // This test runs the build output, so build first.
-const program = join(import.meta.dirname, "../../../tools/checks/awaited-calls-main.mjs");
+const program = join(import.meta.dirname, "../../../tools/faults/awaited-calls-main.mjs");
 
 it.each([
   { name: "an engine", kind: "embedded", place: () => join(temporaryDirectory(), "data") },

@@ -1,9 +1,9 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { freePort } from "@d-engine/harness";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { loopbackService, refuse } from "../../server/test/backups/loopback-service.js";
-import { freePort } from "../../server/test/free-port.js";
 import {
   EmbeddedEngine,
   type Engine,

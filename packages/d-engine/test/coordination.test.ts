@@ -19,12 +19,12 @@ import {
   tryLock,
   withLock,
 } from "@d-engine/coordination";
+import { freePort } from "@d-engine/harness";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { resolveConnectOptions } from "../../client/src/connections/connect-options.js";
 import { grpcPorts } from "../../client/src/connections/default-ports.js";
 import { NodeConnections } from "../../client/src/connections/node-connections.js";
 import { connectOver } from "../../client/src/remote/connect.js";
-import { freePort } from "../../server/test/free-port.js";
 import { EmbeddedEngine } from "../src/index.js";
 
 /** Tests the coordination recipes against a real node, both embedded and over the network. */

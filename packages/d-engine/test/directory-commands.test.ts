@@ -1,9 +1,9 @@
 import { existsSync, readFileSync, rmSync } from "node:fs";
 import { Socket } from "node:net";
 import { join } from "node:path";
+import { freePort } from "@d-engine/harness";
 import type { Command } from "commander";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { freePort } from "../../server/test/free-port.js";
 import { buildProgram, runCli } from "../src/cli/run-cli.js";
 import { EmbeddedEngine, SharedEngine } from "../src/index.js";
 import { capture } from "./captured-io.js";
@@ -71,7 +71,7 @@ describe.skipIf(process.platform === "win32")(
         "--",
         "true",
       );
-      expect(await second.ended).toMatchObject({ status: 1 });
+      expect(await second.exited).toMatchObject({ status: 1 });
       expect(await lock.kill("SIGTERM")).toMatchObject({ status: 143 });
     });
 
@@ -93,8 +93,8 @@ describe.skipIf(process.platform === "win32")(
       );
       rmSync(dataDir, { recursive: true, maxRetries: 5 });
       const stderr = expect.stringContaining("was deleted");
-      expect(await lock.ended).toMatchObject({ status: 5, stderr });
-      expect(await watch.ended).toMatchObject({ status: 1, stderr });
+      expect(await lock.exited).toMatchObject({ status: 5, stderr });
+      expect(await watch.exited).toMatchObject({ status: 1, stderr });
     });
 
     it("does not act as the cluster member whose directory it opens", async () => {

@@ -1,22 +1,21 @@
 import { rmSync } from "node:fs";
 import { get } from "node:http";
 import { join } from "node:path";
+import { freePort, NodeProcess } from "@d-engine/harness";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { ensureBuilt } from "../../../tools/build/ensure-built.mjs";
-import { freePort } from "../../server/test/free-port.js";
 import { buildProgram, runCli } from "../src/cli/run-cli.js";
 import { EmbeddedEngine, SharedEngine } from "../src/index.js";
 import { capture } from "./captured-io.js";
 import { type Browser, hasChromium, openBrowser } from "./chromium.js";
 import { base64, consoleCall } from "./console-call.js";
 import { command, scratchFolder, small } from "./engine-processes.js";
-import { CommandProcess } from "./node-processes.js";
 import { ended } from "./shared-processes.js";
 import { TRICKY, troubledQueue } from "./troubled-queue.js";
 import { startWatchedApp, type WatchedApp } from "./watched-app.js";
 
 /** Waits for the URL that a console prints. */
-async function served(running: CommandProcess) {
+async function served(running: NodeProcess) {
   const pattern = /http:\/\/([\d.:]+)\/#token=([\w-]{32})\s/;
   const [url = "", address = "", token = ""] =
     pattern.exec((await running.says(pattern)).stdout) ?? [];
@@ -56,7 +55,7 @@ describe("d-engine console", () => {
     expect(result().err).toContain("the port is in use; choose another address with --listen");
 
     rmSync(dataDir, { recursive: true, maxRetries: 5 });
-    expect(await running.ended).toMatchObject({
+    expect(await running.exited).toMatchObject({
       status: 1,
       stderr: expect.stringContaining("was deleted"),
     });
@@ -65,12 +64,12 @@ describe("d-engine console", () => {
 
 describe("d-engine console next to an application", () => {
   let app: WatchedApp;
-  let running: CommandProcess;
+  let running: NodeProcess;
   let site: Awaited<ReturnType<typeof served>>;
 
   beforeAll(async () => {
     app = await startWatchedApp();
-    running = new CommandProcess(await consoleArgs(app.dataDir));
+    running = new NodeProcess(await consoleArgs(app.dataDir));
     site = await served(running);
   });
 

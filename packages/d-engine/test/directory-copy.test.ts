@@ -1,9 +1,9 @@
 import { execFileSync } from "node:child_process";
 import { readdirSync, renameSync } from "node:fs";
 import { join } from "node:path";
+import { freePort } from "@d-engine/harness";
 import { describe, expect, it } from "vitest";
 import type { EngineProcess } from "../../../tools/faults/chaos/ownership/engine-process.js";
-import { freePort } from "../../server/test/free-port.js";
 import { EmbeddedEngine } from "../src/index.js";
 import { scratchFolder, small, startedProcess } from "./engine-processes.js";
 

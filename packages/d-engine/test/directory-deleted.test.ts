@@ -8,8 +8,8 @@ import {
   symlinkSync,
 } from "node:fs";
 import { join } from "node:path";
+import { freePort } from "@d-engine/harness";
 import { describe, expect, it } from "vitest";
-import { freePort } from "../../server/test/free-port.js";
 import { EmbeddedEngine, SharedEngine } from "../src/index.js";
 import { command, filesIn, scratchFolder, small, startedProcess } from "./engine-processes.js";
 
@@ -63,7 +63,7 @@ describe.skipIf(process.platform !== "linux")(
           `127.0.0.1:${await freePort()}`,
         ).ready();
         lose(dataDir);
-        expect(await node.ended).toMatchObject({
+        expect(await node.exited).toMatchObject({
           status: 6,
           stderr: expect.stringContaining(says),
         });

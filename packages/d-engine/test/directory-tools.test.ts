@@ -5,12 +5,14 @@ import {
   chownSync,
   cpSync,
   lstatSync,
+  mkdirSync,
   readdirSync,
   readFileSync,
   symlinkSync,
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
+import { ROOT } from "@d-engine/harness";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { EmbeddedEngine } from "../src/index.js";
 import {
@@ -27,7 +29,8 @@ import { anotherUser } from "./shared-processes.js";
 /** Creates a project folder with d-engine installed and `program` in `app.mjs`. */
 function project(program: string): string {
   const folder = scratchFolder();
-  symlinkSync(join(import.meta.dirname, "../../../node_modules"), join(folder, "node_modules"));
+  mkdirSync(join(folder, "node_modules"));
+  symlinkSync(ROOT, join(folder, "node_modules", "d-engine"));
   writeFileSync(join(folder, "app.mjs"), `import { SharedEngine } from "d-engine";\n${program}`);
   return folder;
 }
@@ -71,7 +74,7 @@ describe.skipIf(process.platform !== "linux")(
       await using engine = await EmbeddedEngine.start(dataDir, small);
       await engine.client().put("key", "value");
       const backup = join(scratchFolder(), "backup");
-      await command("snapshot", "save", backup, "--data-dir", dataDir).ended;
+      await command("snapshot", "save", backup, "--data-dir", dataDir).exited;
       const restore = command(
         "snapshot",
         "restore",
@@ -79,7 +82,7 @@ describe.skipIf(process.platform !== "linux")(
         "--data-dir",
         join(folder, "restored"),
       );
-      expect(await restore.ended).toMatchObject({ status: 0 });
+      expect(await restore.exited).toMatchObject({ status: 0 });
       writeFileSync(join(dataDir, "notes.txt"), "");
       const git = (...args: string[]) =>
         execFileSync("git", args, { cwd: folder, encoding: "utf8" });
@@ -203,10 +206,10 @@ describe.skipIf(user === undefined)("a script that runs as root (requires root p
   it("leaves no root-owned files, whether it is a CLI command or a guest process that is killed", async () => {
     const dataDir = serviceFolder();
     await (await startedProcess(dataDir, { user: user! })).end("kill");
-    expect(await command("put", "key", "value", "--data-dir", dataDir).ended).toMatchObject({
+    expect(await command("put", "key", "value", "--data-dir", dataDir).exited).toMatchObject({
       status: 0,
     });
-    expect(await command("repair", "--data-dir", dataDir).ended).toMatchObject({ status: 0 });
+    expect(await command("repair", "--data-dir", dataDir).exited).toMatchObject({ status: 0 });
     expect(ownedByRoot(dataDir)).toEqual([]);
     const service = await startedProcess(dataDir, { user: user! });
     const script = await startedProcess(dataDir);

@@ -1,7 +1,7 @@
 import { cpSync, readdirSync, rmSync } from "node:fs";
+import { freePort } from "@d-engine/harness";
 import { RejoinRequired } from "@d-engine/server/internal";
 import { describe, expect, it } from "vitest";
-import { freePort } from "../../server/test/free-port.js";
 import { rejoining } from "../src/cli/node-lifetime.js";
 import { runCli } from "../src/cli/run-cli.js";
 import type { EmbeddedEngine, EngineConfig } from "../src/index.js";

@@ -2,12 +2,12 @@ import { spawnSync } from "node:child_process";
 import { lstatSync, mkdtempSync, readdirSync, realpathSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { NodeProcess } from "@d-engine/harness";
 import { onTestFinished } from "vitest";
 import {
   type EngineOptions,
   EngineProcess,
 } from "../../../tools/faults/chaos/ownership/engine-process.js";
-import { CommandProcess } from "./node-processes.js";
 
 /** Settings for small log files, which are quick to create and fill. */
 export const small = { segmentBytes: 64 * 1024, valueBytesMax: 8 * 1024 };
@@ -43,8 +43,8 @@ export async function startedProcess(
 }
 
 /** Spawns the CLI. The process is killed when the test ends. */
-export function command(...args: readonly string[]): CommandProcess {
-  const running = new CommandProcess(args);
+export function command(...args: readonly string[]): NodeProcess {
+  const running = new NodeProcess(args);
   onTestFinished(async () => void (await running.kill("SIGKILL")));
   return running;
 }

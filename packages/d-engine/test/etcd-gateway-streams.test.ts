@@ -6,9 +6,9 @@ import type { Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Readable, Writable } from "node:stream";
+import { freePort } from "@d-engine/harness";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { encodeFrame, OPCODE } from "../../server/src/wire/http1/web-socket-frames.js";
-import { freePort } from "../../server/test/free-port.js";
 import { maskedFrame } from "../../server/test/web-socket-frame.js";
 import { EmbeddedEngine } from "../src/index.js";
 

@@ -1,17 +1,15 @@
-import { spawn } from "node:child_process";
-import { once } from "node:events";
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { nodeChannel, systemClock } from "@d-engine/client/internal";
 import { EtcdClient, RevisionFeed } from "@d-engine/etcd";
+import { freePort, NodeProcess } from "@d-engine/harness";
 import { Auth, KV, Lease } from "@d-engine/proto/etcd";
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import type { EtcdLike } from "../../etcd/test/bed.js";
 import { plain } from "../../etcd/test/comparable.js";
 import { EtcdChannel } from "../../etcd/test/etcd-channel.js";
 import { EtcdProcess, hasEtcd, hasReference } from "../../etcd/test/etcd-process.js";
-import { freePort } from "../../server/test/free-port.js";
 import { runCli } from "../src/cli/run-cli.js";
 import { EmbeddedEngine } from "../src/index.js";
 import { type Captured, capture } from "./captured-io.js";
@@ -218,11 +216,7 @@ describe("d-engine etcd import", () => {
         ...["--data-dir", join(directory, "it's $new"), "--initial-cluster", `2=${listen}`],
       );
       const [, flags] = /start it with: d-engine (.*)/.exec(out) ?? [];
-      const program = join(import.meta.dirname, "../bin/d-engine.js");
-      const node = spawn("sh", ["-c", `exec "$0" "$1" ${flags}`, process.execPath, program], {
-        stdio: "ignore",
-      });
-      const exited = once(node, "exit");
+      const node = new NodeProcess([], { prefix: ["sh", "-c", `exec "$0" "$1" ${flags}`] });
       const channel = new EtcdChannel(nodeChannel(listen, { answerBytesMax: -1 }));
       try {
         const rewritten = async () => "answer" in (await channel.ask(KV.method.put, large));
@@ -231,8 +225,7 @@ describe("d-engine etcd import", () => {
         expect(found).toMatchObject({ answer: { kvs: [{ createRevision: 2n, version: 2n }] } });
       } finally {
         channel.close();
-        node.kill("SIGKILL");
-        await exited;
+        await node.kill("SIGKILL");
       }
     },
   );

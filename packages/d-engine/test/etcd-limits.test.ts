@@ -1,4 +1,5 @@
 import { nodeChannel } from "@d-engine/client/internal";
+import { freePort } from "@d-engine/harness";
 import { create, fromBinary, type MessageInitShape, toBinary } from "@d-engine/proto";
 import {
   KV,
@@ -12,7 +13,6 @@ import {
 import { type CallEnd, callStatusName } from "@d-engine/rpc";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { EtcdChannel } from "../../etcd/test/etcd-channel.js";
-import { freePort } from "../../server/test/free-port.js";
 import { EmbeddedEngine, type EngineConfig } from "../src/index.js";
 
 type Txn = MessageInitShape<typeof TxnRequestSchema>;

@@ -2,10 +2,10 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { nodeChannel } from "@d-engine/client/internal";
+import { freePort } from "@d-engine/harness";
 import { KV, Maintenance, Watch } from "@d-engine/proto/etcd";
 import { expect, it, onTestFinished } from "vitest";
 import { EtcdChannel } from "../../etcd/test/etcd-channel.js";
-import { freePort } from "../../server/test/free-port.js";
 import { EmbeddedEngine } from "../src/index.js";
 import { threeEngines } from "./three-engines.js";
 

@@ -7,12 +7,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { nodeChannel } from "@d-engine/client/internal";
+import { freePort } from "@d-engine/harness";
 import { Cluster } from "@d-engine/proto/etcd";
 import { tlsSourceOf } from "@d-engine/rpc/http2";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { EtcdChannel } from "../../etcd/test/etcd-channel.js";
 import { Authority, hasOpenssl } from "../../server/test/certificates.js";
-import { freePort } from "../../server/test/free-port.js";
 import { EmbeddedEngine, type EngineConfig } from "../src/index.js";
 
 const run = promisify(execFile);

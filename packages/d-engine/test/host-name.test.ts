@@ -1,7 +1,7 @@
+import { freePort } from "@d-engine/harness";
 import { silentLogger } from "@d-engine/server";
 import { thisHost } from "@d-engine/server/internal";
 import { afterEach, expect, it, vi } from "vitest";
-import { freePort } from "../../server/test/free-port.js";
 import { engineIn, temporaryDirectory } from "./engine-in.js";
 
 afterEach(() => vi.restoreAllMocks());

@@ -1,7 +1,7 @@
 import { mkdir, readdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { freePort } from "@d-engine/harness";
 import { describe, expect, it } from "vitest";
-import { freePort } from "../../server/test/free-port.js";
 import type { EmbeddedEngine, EngineConfig } from "../src/embedded-engine.js";
 import { engineIn, temporaryDirectory } from "./engine-in.js";
 

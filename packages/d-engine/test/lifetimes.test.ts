@@ -1,7 +1,7 @@
 import { join } from "node:path";
+import { freePort } from "@d-engine/harness";
 import { describe, expect, it } from "vitest";
 import { encodePut, Slab } from "../../codec/src/index.js";
-import { freePort } from "../../server/test/free-port.js";
 import { engineIn, readyEngine, temporaryDirectory } from "./engine-in.js";
 
 describe("a TTL", () => {

@@ -1,7 +1,7 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
+import { freePort } from "@d-engine/harness";
 import { describe, expect, it } from "vitest";
-import { freePort } from "../../server/test/free-port.js";
 import { EmbeddedEngine, type EngineConfig } from "../src/index.js";
 import { temporaryDirectory } from "./engine-in.js";
 

@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto";
+import { freePort } from "@d-engine/harness";
 import { describe, expect, it } from "vitest";
-import { freePort } from "../../server/test/free-port.js";
 import { runCli } from "../src/cli/run-cli.js";
 import type { EmbeddedEngine, EngineConfig } from "../src/index.js";
 import { capture } from "./captured-io.js";

@@ -26,7 +26,7 @@ describe("a node that was wiped", () => {
     await nodes.crash([3]);
     rmSync(nodes.dataDir(3), { recursive: true });
     const join = ["--join", nodes.addresses([1, 2]).join(",")];
-    const refused = await nodes.start(3, ...join).ended;
+    const refused = await nodes.start(3, ...join).exited;
     expect(refused.status).toBe(6);
     expect(refused.stderr).toMatch(
       /^d-engine: .*"d-engine member replace 3", then start it again/m,
@@ -61,7 +61,7 @@ describe("a node that was removed", () => {
     const learner = await nodes.start(2, ...joining).ready();
     const endpoints = ["--endpoints", nodes.addresses([1]).join(",")];
     expect((await nodes.run("member", "remove", "2", ...endpoints)).status).toBe(0);
-    for (const { status, stderr } of [await learner.ended, await nodes.start(2).ended]) {
+    for (const { status, stderr } of [await learner.exited, await nodes.start(2).exited]) {
       expect(status).toBe(6);
       expect(stderr).toMatch(/^d-engine: node 2 was removed .*delete its data directory/m);
     }
@@ -78,7 +78,7 @@ describe("a node that was removed", () => {
       await nodes.crash([3]);
       const endpoints = ["--endpoints", nodes.addresses([1]).join(",")];
       expect(await nodes.run("member", "remove", "3", ...endpoints)).toMatchObject({ status: 0 });
-      const { status, stderr } = await nodes.start(3).ended;
+      const { status, stderr } = await nodes.start(3).exited;
       expect(status).toBe(6);
       // The node finds out from another member, or from a snapshot sent while the leader still
       // tracks it.
@@ -109,7 +109,7 @@ describe("a cluster whose nodes all restart during a joint configuration change"
     const restarted = all.map((id) => nodes.start(id));
     await settled(() => admin.removeMember([one, two]));
     for (const id of [one, two]) {
-      const { stderr } = await restarted[id - 1]!.ended;
+      const { stderr } = await restarted[id - 1]!.exited;
       expect(stderr).toMatch(/was removed .*delete its data directory/);
     }
     await load.until(load.acknowledged + 20);

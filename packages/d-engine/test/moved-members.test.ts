@@ -1,9 +1,9 @@
 import { cp } from "node:fs/promises";
 import { join } from "node:path";
 import { connect } from "@d-engine/client";
+import { freeAddresses, freePort } from "@d-engine/harness";
 import { describe, expect, it } from "vitest";
 import { Authority, hasOpenssl } from "../../server/test/certificates.js";
-import { freePort } from "../../server/test/free-port.js";
 import type { EmbeddedEngine, EngineConfig } from "../src/embedded-engine.js";
 import { engineIn, temporaryDirectory } from "./engine-in.js";
 
@@ -11,16 +11,10 @@ const ids = [1, 2, 3];
 const listOf = (addresses: readonly string[]) =>
   addresses.map((address, at) => `${at + 1}=${address}`).join(",");
 
-async function freeAddresses(): Promise<string[]> {
-  const addresses: string[] = [];
-  for (const _ of ids) addresses.push(`127.0.0.1:${await freePort()}`);
-  return addresses;
-}
-
 /** Starts a three-member cluster with fast elections and captures its log lines. */
 async function cluster(config: Partial<EngineConfig> = {}) {
   const base = temporaryDirectory();
-  const addresses = await freeAddresses();
+  const addresses = await freeAddresses(ids.length);
   const lines: string[] = [];
   const say = (line: string) => void lines.push(line);
   const logger = { debug: say, info: say, warn: say, error: say };
@@ -65,7 +59,7 @@ describe("a cluster whose members change address", () => {
 
   it("records the new address of its only member", async () => {
     const dataDir = temporaryDirectory();
-    const [before, after] = await freeAddresses();
+    const [before, after] = await freeAddresses(ids.length);
     const first = await engineIn(dataDir, { listen: before });
     await first.close();
     const moved = await engineIn(dataDir, { listen: after });
@@ -79,7 +73,7 @@ describe("a cluster whose members change address", () => {
   it("elects a leader after all members have moved at the same time", async () => {
     const { engines, startAll } = await cluster();
     await Promise.all(engines.map((engine) => engine.close()));
-    const addresses = await freeAddresses();
+    const addresses = await freeAddresses(ids.length);
     const moved = await startAll(addresses);
     await moved[0]!.waitReady({ timeoutMs: 10_000 });
     expect(await moved[2]!.client().getString("before")).toBe("1");

@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { connect, connectAdmin, connectAuth } from "@d-engine/client";
+import { freePort } from "@d-engine/harness";
 import { describe, expect, it } from "vitest";
-import { freePort } from "../../server/test/free-port.js";
 import { engineIn, temporaryDirectory } from "./engine-in.js";
 
 describe("an address that now belongs to another cluster", () => {

@@ -1,8 +1,8 @@
 import { readFileSync } from "node:fs";
 import { connect } from "@d-engine/client";
+import { freePort } from "@d-engine/harness";
 import { describe, expect, it } from "vitest";
 import { Authority, hasOpenssl } from "../../server/test/certificates.js";
-import { freePort } from "../../server/test/free-port.js";
 import { RawSocket } from "../../server/test/raw-socket.js";
 import { readyEngine, temporaryDirectory } from "./engine-in.js";
 

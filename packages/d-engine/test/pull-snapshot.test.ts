@@ -1,9 +1,9 @@
 import { crc32 } from "node:zlib";
 import { nodeId } from "@d-engine/core";
+import { freePort } from "@d-engine/harness";
 import { inspectSnapshot, pullSnapshot, silentLogger } from "@d-engine/server";
 import { MemoryStorage, nodeClock } from "@d-engine/storage";
 import { expect, it } from "vitest";
-import { freePort } from "../../server/test/free-port.js";
 import { readyEngine } from "./engine-in.js";
 
 it("pullSnapshot downloads a real leader's state into a joining node's storage", async () => {

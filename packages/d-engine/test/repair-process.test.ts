@@ -10,11 +10,11 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { CLI, NodeProcess } from "@d-engine/harness";
 import { expect, it, onTestFinished } from "vitest";
 import { runCli } from "../src/cli/run-cli.js";
 import { EmbeddedEngine } from "../src/index.js";
 import { capture } from "./captured-io.js";
-import { CommandProcess } from "./node-processes.js";
 import { threeEngines } from "./three-engines.js";
 
 async function run(...args: readonly string[]) {
@@ -50,7 +50,7 @@ it("recovers a damaged member with the commands that d-engine repair prints", as
   const [remove, reset, start] = commandsIn(examined.out);
   expect(await run(...remove!, "--timeout", "30000")).toMatchObject({ code: 0, err: "" });
   expect(await run(...reset!)).toMatchObject({ code: 0, err: "" });
-  const node = new CommandProcess(start!);
+  const node = new NodeProcess(start!);
   try {
     await node.ready();
     const members = async () => {
@@ -87,7 +87,7 @@ it("recovers a removed node with the commands that d-engine repair prints", asyn
   expect(salvaged).toMatchObject({ code: 0, err: "" });
   const [reset, start] = commandsIn(examined.out.replace("HOST:PORT", cluster.addresses[at]!));
   expect(await run(...reset!)).toMatchObject({ code: 0, err: "" });
-  const node = new CommandProcess(start!);
+  const node = new NodeProcess(start!);
   try {
     await node.ready();
     const members = async () => (await leader.client().listMembers()).map(({ id }) => id);
@@ -109,9 +109,8 @@ it.skipIf(process.platform === "win32")(
     if (user !== undefined)
       for (const path of paths) chownSync(join(dataDir, path), user.uid, user.gid);
     chmodSync(join(dataDir, "log", "0000000000000001.log"), 0o400);
-    const launcher = join(import.meta.dirname, "../bin/d-engine.js");
     const repair = (...args: readonly string[]) =>
-      spawnSync(process.execPath, [launcher, "repair", "-d", dataDir, ...args], {
+      spawnSync(process.execPath, [CLI, "repair", "-d", dataDir, ...args], {
         ...user,
         encoding: "utf8",
       });

@@ -1,6 +1,6 @@
 import { connect, connectLazily } from "@d-engine/client";
+import { freePort } from "@d-engine/harness";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { freePort } from "../../server/test/free-port.js";
 import { engineIn, temporaryDirectory } from "./engine-in.js";
 
 it("idle and watching clients follow a cluster whose members have all been replaced", async () => {

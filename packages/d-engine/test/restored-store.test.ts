@@ -3,9 +3,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { withLock } from "@d-engine/coordination";
+import { freePort } from "@d-engine/harness";
 import { queue } from "@d-engine/jobs";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
-import { freePort } from "../../server/test/free-port.js";
 import {
   EmbeddedEngine,
   type EngineClient,

@@ -11,8 +11,8 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { freePort } from "@d-engine/harness";
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
-import { freePort } from "../../server/test/free-port.js";
 import { EmbeddedEngine, loadConfig, SharedEngine } from "../src/index.js";
 import { command, keptLines, restoredKeys } from "./backup-tools.js";
 import { ended, SharedProcesses } from "./shared-processes.js";

@@ -13,6 +13,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { schedule } from "@d-engine/coordination";
+import { CLI } from "@d-engine/harness";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { EmbeddedEngine, SharedEngine } from "../src/index.js";
 import { engineIn, temporaryDirectory } from "./engine-in.js";
@@ -254,8 +255,7 @@ describe("SharedEngine", () => {
   it("serves CLI commands without a TCP port", async () => {
     await using engine = await SharedEngine.start(directory);
     await engine.client().put("key", "value");
-    const launcher = join(import.meta.dirname, "../bin/d-engine.js");
-    const given = [launcher, "get", "key", "--data-dir", directory];
+    const given = [CLI, "get", "key", "--data-dir", directory];
     // --data-dir must override endpoints from the environment.
     const env = { ...process.env, D_ENGINE_ENDPOINTS: "127.0.0.1:1" };
     const { stdout } = await promisify(execFile)(process.execPath, given, { env });
@@ -266,9 +266,8 @@ describe("SharedEngine", () => {
     await using engine = await SharedEngine.start(directory);
     await engine.client().put("key", "value");
     await engine.close();
-    const launcher = join(import.meta.dirname, "../bin/d-engine.js");
     const run = (...given: readonly string[]) =>
-      promisify(execFile)(process.execPath, [launcher, ...given]);
+      promisify(execFile)(process.execPath, [CLI, ...given]);
     expect(await run("get", "key", "--data-dir", directory)).toMatchObject({ stdout: "value\n" });
     const wrong = join(root, "dta");
     await expect(run("get", "key", "--data-dir", wrong)).rejects.toMatchObject({

@@ -3,8 +3,8 @@
 import cluster from "node:cluster";
 import { randomUUID } from "node:crypto";
 import { setTimeout as pause } from "node:timers/promises";
-import { runAsLeader } from "@d-engine/coordination";
-import { isEngineError, SharedEngine } from "d-engine";
+import { runAsLeader } from "../../../lib/coordination.cjs";
+import { isEngineError, SharedEngine } from "../../../lib/index.cjs";
 
 const [directory, ...tasks] = process.argv.slice(2);
 const say = (line) => process.stdout.write(`${JSON.stringify({ pid: process.pid, ...line })}\n`);

@@ -3,8 +3,8 @@ import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect, type EngineClient } from "@d-engine/client";
+import { freePort } from "@d-engine/harness";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { freePort } from "../../server/test/free-port.js";
 import { StandaloneEngine } from "../src/standalone-engine.js";
 
 // Small, because each start zero-fills a segment, but still big enough for the largest value.

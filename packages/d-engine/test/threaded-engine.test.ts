@@ -4,9 +4,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Worker } from "node:worker_threads";
 import { withLock } from "@d-engine/coordination";
+import { freePort } from "@d-engine/harness";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { ensureBuilt } from "../../../tools/build/ensure-built.mjs";
-import { freePort } from "../../server/test/free-port.js";
 import { ThreadedEngine } from "../src/index.js";
 
 /** Tests engines in real threads. The client contract tests cover their clients. */

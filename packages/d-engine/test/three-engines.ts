@@ -1,4 +1,4 @@
-import { freePort } from "../../server/test/free-port.js";
+import { freePort } from "@d-engine/harness";
 import { EmbeddedEngine, type EngineConfig } from "../src/index.js";
 
 /** A cluster of three engines in this process, each with a port and a directory. */

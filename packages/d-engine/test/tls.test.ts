@@ -1,10 +1,10 @@
 import { join } from "node:path";
 import { connectAdmin, connect as connectClient } from "@d-engine/client";
 import { silentLogger } from "@d-engine/core";
+import { freePort } from "@d-engine/harness";
 import { Client, credentials, Metadata } from "@grpc/grpc-js";
 import { describe, expect, it } from "vitest";
 import { Authority, hasOpenssl, type Issued } from "../../server/test/certificates.js";
-import { freePort } from "../../server/test/free-port.js";
 import type { EmbeddedEngine, EngineConfig } from "../src/embedded-engine.js";
 import { engineIn, temporaryDirectory } from "./engine-in.js";
 

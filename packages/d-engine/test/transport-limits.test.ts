@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto";
+import { freePort } from "@d-engine/harness";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { freePort } from "../../server/test/free-port.js";
 import { RawSocket } from "../../server/test/raw-socket.js";
 import type { EngineConfig } from "../src/embedded-engine.js";
 import { engineIn, temporaryDirectory } from "./engine-in.js";

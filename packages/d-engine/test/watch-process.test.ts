@@ -1,18 +1,16 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { join } from "node:path";
 import { connect } from "@d-engine/client";
+import { CLI, NodeProcess } from "@d-engine/harness";
 import { describe, expect, it } from "vitest";
-import { CommandProcess, NodeProcesses } from "./node-processes.js";
-
-const launcher = join(import.meta.dirname, "../bin/d-engine.js");
+import { NodeProcesses } from "./node-processes.js";
 
 describe("d-engine watch", () => {
   it.each(["SIGINT", "SIGTERM"] as const)("runs until %s and exits with 0", async (signal) => {
     await using nodes = await NodeProcesses.of(1);
     await nodes.found([1]);
     const endpoints = nodes.addresses().join(",");
-    const watch = new CommandProcess(["watch", "w", "--progress", "--endpoints", endpoints]);
+    const watch = new NodeProcess(["watch", "w", "--progress", "--endpoints", endpoints]);
     await watch.says(/^progress\t0\n/);
     await using client = await connect(nodes.addresses());
     await client.put("w", "1");
@@ -25,7 +23,7 @@ describe("d-engine watch", () => {
     await nodes.found([1]);
     await using client = await connect(nodes.addresses());
     await client.put("w", "1");
-    const script = `"${launcher}" watch w --rev 1 -e ${nodes.addresses()} | head -n 1`;
+    const script = `"${process.execPath}" "${CLI}" watch w --rev 1 -e ${nodes.addresses()} | head -n 1`;
     const piped = spawn("sh", ["-c", script], { stdio: ["ignore", "pipe", "pipe"] });
     let written = "";
     for (const stream of [piped.stdout, piped.stderr]) {
@@ -44,7 +42,7 @@ describe("d-engine watch", () => {
     await nodes.found([1]);
     const endpoints = nodes.addresses().join(",");
     const args = ["--prefix", "--count", "4", "--timeout", "30000", "--endpoints", endpoints];
-    const watch = new CommandProcess(["watch", "w/", "--progress", ...args]);
+    const watch = new NodeProcess(["watch", "w/", "--progress", ...args]);
     await watch.says(/^progress\t0\n/);
     for (const round of [0, 1]) {
       await using client = await connect(nodes.addresses(), { readyTimeoutMs: 20_000 });
@@ -54,7 +52,7 @@ describe("d-engine watch", () => {
         await nodes.start(1, "--initial-cluster", nodes.initialCluster([1])).ready();
       }
     }
-    const { status, stdout } = await watch.ended;
+    const { status, stdout } = await watch.exited;
     const changes = stdout.split("\n").filter((line) => line.startsWith("put"));
     expect(status).toBe(0);
     expect(changes).toEqual([
@@ -74,14 +72,14 @@ describe("d-engine lease keep-alive", () => {
     const client = await connect(nodes.addresses());
     const lease = await client.grantLease(2_000, { id: 7 });
     await client.put("k", "v", { lease });
-    const watch = new CommandProcess(["watch", "k", "--rev", "1", "--count", "2", ...endpoints]);
-    const keeper = new CommandProcess(["lease", "keep-alive", "7", ...endpoints]);
+    const watch = new NodeProcess(["watch", "k", "--rev", "1", "--count", "2", ...endpoints]);
+    const keeper = new NodeProcess(["lease", "keep-alive", "7", ...endpoints]);
     await keeper.says(/kept lease 7 alive for 2000 ms\n/);
     await client.close();
     // Renewals are a third of the TTL apart.
     await keeper.says(/(?:kept lease 7 alive for 2000 ms\n){6}/);
     expect(watch.stdout).toBe("put\t1\tk\tv\n");
     expect(await keeper.kill("SIGTERM")).toMatchObject({ status: 0, stderr: "" });
-    expect((await watch.ended).stdout).toBe("put\t1\tk\tv\ndelete\t2\tk\n");
+    expect((await watch.exited).stdout).toBe("put\t1\tk\tv\ndelete\t2\tk\n");
   });
 });

@@ -4,8 +4,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { nodeChannel } from "@d-engine/client/internal";
+import { freePort } from "@d-engine/harness";
 import type { NodeChannel } from "@d-engine/rpc";
-import { freePort } from "../../server/test/free-port.js";
 import { EtcdChannel } from "./etcd-channel.js";
 
 /** Whether any version of etcd is installed. */

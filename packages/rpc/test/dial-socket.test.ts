@@ -1,8 +1,8 @@
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { createServer } from "node:net";
+import { freePort } from "@d-engine/harness";
 import { expect, it, onTestFinished } from "vitest";
-import { freePort } from "../../server/test/free-port.js";
 import { dialSocket } from "../src/client/dial-socket.js";
 
 /** Collects the chunks without copying, and joins them only at the end. */

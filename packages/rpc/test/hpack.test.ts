@@ -1,5 +1,6 @@
 import { connect } from "node:http2";
 import { type AddressInfo, createServer } from "node:net";
+import { Prng } from "@d-engine/harness";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { HeaderEncoder, type HeaderFields } from "../src/http2/header-encoder.js";
@@ -163,12 +164,11 @@ describe("response headers", () => {
   it("round-trip when changing values overflow the dynamic table many times", () => {
     const encoder = new HeaderEncoder(() => true);
     const decoder = decoderOf(16_384);
-    let chance = 1;
+    const random = new Prng(1);
     for (let at = 0; at < 2_000; at++) {
-      chance = (Math.imul(chance, 1_103_515_245) + 12_345) >>> 0;
       // Forty fields do not all fit in the table, so repeats hit entries near eviction or just
       // evicted.
-      const which = (chance >>> 16) % 40;
+      const which = random.below(40);
       const name = `name-${which}`;
       const value = "v".repeat(20 * which);
       expect(decoder.decode(encoder.encode([[name, value]])).get(name)).toEqual([value]);

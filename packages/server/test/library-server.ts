@@ -1,3 +1,4 @@
+import { freePort } from "@d-engine/harness";
 import type { BugListener, ServedService, ServeStream, ServeUnary } from "@d-engine/node";
 import { CarriedCall, endOf, isAnswer, leaderTrailers } from "@d-engine/node";
 import type { CallHeaders } from "@d-engine/rpc";
@@ -6,7 +7,6 @@ import type { ServerDuplexStream, ServerUnaryCall, sendUnaryData } from "@grpc/g
 import { Metadata, Server, ServerCredentials } from "@grpc/grpc-js";
 import { Callers } from "../src/auth/callers.js";
 import { callerGone } from "../src/wire/response-budget.js";
-import { freePort } from "./free-port.js";
 
 type Stream = ServerDuplexStream<Buffer, Uint8Array>;
 type ToStatus = (error: unknown, path: string) => Error;

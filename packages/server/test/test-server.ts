@@ -1,5 +1,5 @@
+import { freePort } from "@d-engine/harness";
 import { type GrpcServer, type GrpcServerOptions, startGrpcServer } from "../src/index.js";
-import { freePort } from "./free-port.js";
 import { MapNode, type SharedState, sharedState } from "./map-node.js";
 import { RawClient } from "./raw-client.js";
 

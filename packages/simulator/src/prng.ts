@@ -46,6 +46,15 @@ export class Prng implements Random {
     return min + Math.floor(this.next() * (max - min + 1));
   }
 
+  /** An integer from 0 to `bound` - 1. */
+  below(bound: number): number {
+    return Math.floor(this.next() * bound);
+  }
+
+  bytes(length: number): Uint8Array {
+    return new Uint8Array(length).map(() => this.uint32());
+  }
+
   /** A number in `[min, max)`. */
   uniform(min: number, max: number): number {
     return min + this.next() * (max - min);

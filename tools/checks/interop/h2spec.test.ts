@@ -2,10 +2,10 @@ import { execFile, spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { freePort } from "@d-engine/harness";
 import { EmbeddedEngine } from "d-engine";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { Authority, hasOpenssl } from "../../../packages/server/test/certificates.js";
-import { freePort } from "../../../packages/server/test/free-port.js";
 import { reportSkipped, runTool } from "./foreign-client.js";
 
 const module = join(import.meta.dirname, "h2spec");

@@ -10,8 +10,8 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { freePort } from "@d-engine/harness";
 import { expect, it } from "vitest";
-import { freePort } from "../../../packages/server/test/free-port.js";
 import { skipUntilRelease } from "../release-only.js";
 import { isOnPath, reportSkipped } from "./foreign-client.js";
 import { ThreeNodes } from "./three-nodes.js";

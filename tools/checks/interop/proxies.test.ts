@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connectOver, NodeConnections, resolveConnectOptions } from "@d-engine/client/internal";
 import { isEngineError } from "@d-engine/core";
+import { freePort } from "@d-engine/harness";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { grpcPorts, nodeChannel } from "../../../packages/client/src/connections/default-ports.js";
 import { withinCluster } from "../../../packages/client/src/connections/known-cluster.js";
@@ -13,7 +14,6 @@ import {
   connectLazily,
   type RemoteClient,
 } from "../../../packages/client/src/index.js";
-import { freePort } from "../../../packages/server/test/free-port.js";
 import { isBeforeRelease } from "../before-release.js";
 import { releaseOnly } from "../release-only.js";
 import { reportSkipped } from "./foreign-client.js";

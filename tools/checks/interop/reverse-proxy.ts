@@ -4,7 +4,7 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { delimiter, join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { freePort } from "../../../packages/server/test/free-port.js";
+import { freePort } from "@d-engine/harness";
 
 export type ProxyProgram = "nginx" | "haproxy";
 

@@ -1,10 +1,7 @@
-import { type ChildProcess, spawn } from "node:child_process";
 import { join } from "node:path";
-import { createInterface } from "node:readline";
 import { connect } from "@d-engine/client";
-import { freePort } from "../../../packages/server/test/free-port.js";
+import { cliOf, freeAddresses, NodeProcess } from "@d-engine/harness";
 
-const outputLinesMax = 1_000;
 const readyTimeoutMs = 60_000;
 const stopTimeoutMs = 15_000;
 /** Long, so that leadership stays stable while other tests load the machine. */
@@ -12,20 +9,15 @@ const electionTimeoutMs = 3_000;
 
 interface RunningNode {
   readonly address: string;
-  readonly child: ChildProcess;
-  readonly exited: Promise<void>;
-  /** Resolves when the node reports a leader; rejects if it exits first. */
-  readonly ready: Promise<void>;
+  readonly process: NodeProcess;
 }
 
 /** A three-node cluster, each node a process started through the CLI. */
 export class ThreeNodes implements AsyncDisposable {
   readonly #nodes: readonly RunningNode[];
-  readonly #output: string[];
 
-  private constructor(nodes: readonly RunningNode[], output: string[]) {
+  private constructor(nodes: readonly RunningNode[]) {
     this.#nodes = nodes;
-    this.#output = output;
   }
 
   /**
@@ -40,38 +32,26 @@ export class ThreeNodes implements AsyncDisposable {
     folder: string,
     flags: readonly string[] = [],
   ): Promise<ThreeNodes> {
-    const ports = [await freePort(), await freePort(), await freePort()];
-    const addresses = ports.map((port) => `127.0.0.1:${port}`);
+    const addresses = await freeAddresses(3);
     const cluster = addresses.map((address, at) => `${at + 1}=${address}`).join(",");
-    const output: string[] = [];
     const nodes = addresses.map((address, at) => {
-      const args = ["start", "--json", "--log-level", "info", "--initial-cluster", cluster];
-      args.push("--election-timeout-ms", String(electionTimeoutMs));
+      const args = ["--initial-cluster", cluster, "--election-timeout-ms", `${electionTimeoutMs}`];
       args.push("--node-id", String(at + 1), "--data-dir", join(folder, String(at + 1)), ...flags);
-      return run(root, address, args, output);
+      return { address, process: NodeProcess.start(args, { cli: cliOf(root) }) };
     });
-    const started = new ThreeNodes(nodes, output);
-    const deadline = new AbortController();
-    const timer = setTimeout(() => deadline.abort(), readyTimeoutMs);
-    const late = new Promise<never>((_, reject) => {
-      deadline.signal.addEventListener("abort", () =>
-        reject(new Error(`no leader within ${readyTimeoutMs} ms`)),
-      );
-    });
+    const started = new ThreeNodes(nodes);
     try {
-      await Promise.race([late, Promise.all(nodes.map(({ ready }) => ready))]);
+      await Promise.all(nodes.map(({ process }) => process.ready(readyTimeoutMs)));
     } catch (cause) {
       await started.stop();
       throw new Error(`the cluster did not start:\n${started.output}`, { cause });
-    } finally {
-      clearTimeout(timer);
     }
     return started;
   }
 
   /** The most recent lines that the nodes printed. */
   get output(): string {
-    return this.#output.join("\n");
+    return this.#nodes.map(({ address, process }) => `${address}:\n${process.output}`).join("\n");
   }
 
   /** `host:port` of each running node. */
@@ -89,19 +69,14 @@ export class ThreeNodes implements AsyncDisposable {
   async killLeader(): Promise<void> {
     const leader = await this.#leaderAddress();
     const node = this.#running.find(({ address }) => address === leader);
-    node?.child.kill("SIGKILL");
-    await node?.exited;
+    await node?.process.kill("SIGKILL");
   }
 
   /** Stops all running nodes. */
   async stop(): Promise<void> {
     const running = this.#running;
-    for (const { child } of running) child.kill("SIGTERM");
-    const force = setTimeout(() => {
-      for (const { child } of running) child.kill("SIGKILL");
-    }, stopTimeoutMs);
-    await Promise.all(running.map(({ exited }) => exited));
-    clearTimeout(force);
+    for (const { process } of running) process.signal("SIGTERM");
+    await Promise.all(running.map(({ process }) => process.exitWithin(stopTimeoutMs)));
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -109,7 +84,7 @@ export class ThreeNodes implements AsyncDisposable {
   }
 
   get #running(): readonly RunningNode[] {
-    return this.#nodes.filter(({ child }) => child.exitCode === null && child.signalCode === null);
+    return this.#nodes.filter(({ process }) => !process.hasEnded);
   }
 
   /** `connect` waits until a leader is ready to serve. */
@@ -120,29 +95,4 @@ export class ThreeNodes implements AsyncDisposable {
     if (leader === undefined) throw new Error(`leader ${leaderId} is not in the member list`);
     return leader.address;
   }
-}
-
-function run(root: string, address: string, args: string[], output: string[]): RunningNode {
-  const main = join(root, "packages", "d-engine", "bin", "d-engine.js");
-  const child = spawn(process.execPath, [main, ...args], { stdio: ["ignore", "pipe", "pipe"] });
-  const exited = new Promise<void>((resolve, reject) => {
-    child.once("error", reject);
-    child.once("close", () => resolve());
-  });
-  const ready = new Promise<void>((resolve, reject) => {
-    const note = (line: string): void => {
-      output.push(`${address} ${line}`);
-      if (output.length > outputLinesMax) output.shift();
-      if (line.startsWith('{"event":"ready"')) resolve();
-    };
-    for (const stream of [child.stdout, child.stderr]) {
-      createInterface({ input: stream }).on("line", note);
-    }
-    exited.then(
-      () => reject(new Error(`the node at ${address} exited before it was ready`)),
-      reject,
-    );
-  });
-  ready.catch(() => undefined); // avoid an unhandled rejection if no caller is waiting
-  return { address, child, exited, ready };
 }

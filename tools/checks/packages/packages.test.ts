@@ -1,10 +1,9 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
+import { freePort, NodeProcess } from "@d-engine/harness";
 import { build } from "rolldown";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
-import { freePort } from "../../../packages/server/test/free-port.js";
-import { NodeProcess } from "../../faults/crash-test/node-process.js";
 import { isBeforeRelease } from "../before-release.js";
 import { type Block, blocksOf } from "../readme/blocks.js";
 import { releaseOnly, skipUntilRelease } from "../release-only.js";
@@ -185,15 +184,10 @@ describe.runIf(isBeforeRelease).each([22, 24])(`on Node.js %i (${releaseOnly})`,
       const main = "node_modules/d-engine/bin/d-engine.js";
       const dataDir = join(cwd, "server");
       const operators = `127.0.0.1:${await freePort()}`;
-      const server = new NodeProcess({
-        root: project.folder,
-        main,
-        node,
-        dataDir,
-        listen: address,
-        flags: ["--admin-listen", operators],
-      });
-      onTestFinished(async () => void (await server.end("SIGTERM")));
+      const flags = ["--data-dir", dataDir, "--listen", address, "--admin-listen", operators];
+      const cli = join(project.folder, main);
+      const server = new NodeProcess(["start", ...flags], { cli, node });
+      onTestFinished(async () => void (await server.kill("SIGTERM")));
       await server.ready();
       for (const example of examples) {
         const { page, language, code, prints } = example;

@@ -1,8 +1,8 @@
 import { spawn } from "node:child_process";
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { freePort } from "@d-engine/harness";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { freePort } from "../../../packages/server/test/free-port.js";
 import { isBeforeRelease } from "../before-release.js";
 import { skipUntilRelease } from "../release-only.js";
 import { readText } from "../tidy/checkout.js";

@@ -1,7 +1,7 @@
 import { spawnSync } from "node:child_process";
 import { copyFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { freePort } from "../../../packages/server/test/free-port.js";
+import { freePort } from "@d-engine/harness";
 import { type Block, type Scene, scenesOf } from "./blocks.js";
 import { ExampleHost, type Outcome } from "./example-host.js";
 import { installCommands, Shell } from "./shell.js";

@@ -76,6 +76,8 @@ export function readEntryPoints(): Set<string> {
     "vitest.config.ts",
     "tools/checks/equal-bytes.ts",
     "tools/checks/seed-properties.ts",
+    "tools/harness/src/index.ts",
+    "tools/harness/src/workspace.ts",
   ]);
   for (const folder of packageFolders()) {
     const manifest = readPackageJson(`packages/${folder}/package.json`);

@@ -1,14 +1,16 @@
 import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
+import { cliOf, type NodeExit, NodeProcess } from "@d-engine/harness";
 import type { Host } from "./network/host.js";
 import type { NodeLocations } from "./network/network.js";
-import { type NodeExit, NodeProcess } from "./node-process.js";
 
 /** The build that a node runs. */
 export interface NodeBuild {
   /** The root of a built checkout. */
   readonly root: string;
+  /** Runs the workspace build instead of `lib/`. */
+  readonly isWorkspace?: boolean;
   /** Options for the Node.js runtime. */
   readonly execArgs?: readonly string[];
 }
@@ -132,9 +134,7 @@ export class ChaosCluster {
   async startRefused(node: Host, timeoutMs: number): Promise<string> {
     const started = this.#launch(node, []);
     this.#ending.add(started);
-    const late = setTimeout(() => started.signal("SIGKILL"), timeoutMs);
-    const { code } = await started.exited;
-    clearTimeout(late);
+    const { status: code } = await started.exitWithin(timeoutMs);
     if (code !== null && code !== 0) return started.output;
     throw new Error(
       `node ${node} did not refuse to run within ${timeoutMs} ms:\n${started.output}`,
@@ -195,9 +195,7 @@ export class ChaosCluster {
     if (running === undefined) return false;
     this.#ending.add(running);
     running.signal("SIGTERM");
-    const late = setTimeout(() => running.signal("SIGKILL"), closeTimeoutMs);
-    const { code, signal } = await running.exited;
-    clearTimeout(late);
+    const { status: code, signal } = await running.exitWithin(closeTimeoutMs);
     if (code === 0) return true;
     // The signal arrived before the program installed its handler.
     if (signal === "SIGTERM" && !running.output.includes('"event":"starting"')) return false;
@@ -222,14 +220,13 @@ export class ChaosCluster {
 
   #launch(node: Host, moreArgs: readonly string[]): NodeProcess {
     const { folder, network } = this.#options;
-    const { root, execArgs = [] } = this.#builds.get(node) ?? this.#options;
+    const { root, isWorkspace, execArgs = [] } = this.#builds.get(node) ?? this.#options;
     mkdirSync(folder, { recursive: true });
     this.lives.push({ node, startedNs: process.hrtime.bigint() });
-    const started = new NodeProcess({
-      root,
+    const started = NodeProcess.start([...this.#args(node), ...moreArgs], {
+      cli: cliOf(root, isWorkspace),
       prefix: network.commandPrefix(node),
       execArgs,
-      args: [...this.#args(node), ...moreArgs],
       logFile: join(folder, `node-${node}.log`),
       onLog: (message) => this.#onLog(node, message),
       onEvent: (event) => this.#options.onEvent?.(node, event),
@@ -266,7 +263,7 @@ export class ChaosCluster {
     for (const listener of this.#leaderListeners.splice(0)) listener();
   }
 
-  #onExit(node: Host, ended: NodeProcess, { code, signal }: NodeExit): void {
+  #onExit(node: Host, ended: NodeProcess, { status: code, signal }: NodeExit): void {
     this.#options.network.left(ended.pid);
     if (this.#endedAsRemoved(node, ended, code) || this.#ending.has(ended)) return;
     this.#options.onUnexpectedEnd(

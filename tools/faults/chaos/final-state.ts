@@ -1,5 +1,5 @@
 import { setTimeout as pause } from "node:timers/promises";
-import { connect, connectLazily, type EngineClient, type ScanResult } from "@d-engine/client";
+import { connect, connectLazily, type EngineClient, type ScanResult } from "d-engine/client";
 import type { RecordedOperation } from "./clients/recorded-operation.js";
 
 export interface FinalStateOptions {

@@ -1,5 +1,4 @@
-import { connectAdmin } from "@d-engine/client";
-import { isEngineError } from "@d-engine/core";
+import { connectAdmin, isEngineError } from "d-engine/client";
 import type { ChaosCluster } from "./chaos-cluster.js";
 import type { Host } from "./network/host.js";
 import type { NodeLocations } from "./network/network.js";

@@ -1,7 +1,7 @@
 import { mkdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
-import { Prng } from "@d-engine/simulator";
+import { Prng } from "@d-engine/harness";
 import { ChaosCluster } from "./chaos-cluster.js";
 import { JudgedLoad } from "./clients/judged-load.js";
 import type { RecordedOperation } from "./clients/recorded-operation.js";

@@ -3,20 +3,19 @@
  * authentication off, anonymously and as a user. Fails if one blocks the event loop for over 100 ms
  * of CPU time, or raises resident memory by over 20 times `request_bytes_max`. Linux only.
  *
- *   npm run costly-requests -- --only "Txn|txn" --repo ../older-checkout --port 23480
+ *   npm run costly-requests -- --only "Txn|txn" --repo ../older-checkout
  */
-import { spawn } from "node:child_process";
+
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { connect } from "node:http2";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
-import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
+import { ROUTES } from "@d-engine/etcd";
+import { cliOf, freePort, NodeProcess, ROOT } from "@d-engine/harness";
 import * as own from "@d-engine/proto";
 import * as etcd from "@d-engine/proto/etcd";
-import { ROUTES } from "../../../packages/etcd/dist/json/routes.js";
 import { largestRequests, storedKeys } from "./largest.mjs";
 import { binaryShapes, jsonShapes } from "./shapes.mjs";
 
@@ -25,11 +24,10 @@ const [turnMsMax, mibMax] = [100, 80];
 const { values: options } = parseArgs({
   options: {
     only: { type: "string", default: "" },
-    repo: { type: "string", default: fileURLToPath(new URL("../../..", import.meta.url)) },
-    port: { type: "string", default: "23480" },
+    repo: { type: "string", default: ROOT },
   },
 });
-const address = `127.0.0.1:${options.port}`;
+const address = `127.0.0.1:${await freePort()}`;
 
 /** @returns {Generator<import("./largest.mjs").Request>} */
 function* requests() {
@@ -110,17 +108,14 @@ async function enableUsers() {
 }
 
 const directory = mkdtempSync(join(tmpdir(), "costly-requests-"));
-const node = spawn(
-  process.execPath,
-  [
-    ...["--expose-gc", "--import", new URL("probe-main.mjs", import.meta.url).href],
-    ...[join(options.repo, "packages/d-engine/bin/d-engine.js"), "start", "--etcd", "true"],
-    ...["--listen", address, "--data-dir", directory],
-  ],
-  { stdio: ["ignore", "ignore", "ignore", "ipc"] },
-);
+const flags = ["--etcd", "true", "--listen", address, "--data-dir", directory];
+const started = new NodeProcess(["start", ...flags], {
+  cli: cliOf(options.repo),
+  execArgs: ["--expose-gc", "--import", new URL("probe-main.mjs", import.meta.url).href],
+  hasIpc: true,
+});
+const node = started.child;
 process.on("exit", () => {
-  node.kill("SIGKILL");
   rmSync(directory, { recursive: true, force: true, maxRetries: 5 });
 });
 process.on("SIGTERM", () => process.exit(2));
@@ -164,8 +159,7 @@ async function measureAll(mode, token = "") {
   return failures;
 }
 
-const isUp = () => post("/v3/kv/put", '{"key":"YQ=="}').then(Boolean, () => false);
-while (!(await isUp())) await sleep(100);
+await started.ready();
 let failures = await measureAll("open");
 const token = await enableUsers();
 failures += await measureAll("anonymous");

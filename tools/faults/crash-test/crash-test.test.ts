@@ -5,8 +5,6 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { seed } from "../../checks/seed.js";
 import { runCrashTest } from "./run.js";
 
-const root = join(import.meta.dirname, "..", "..", "..");
-
 let folder: string;
 
 beforeAll(() => {
@@ -17,7 +15,6 @@ afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 const run = (name: string, rounds: number, sabotage: boolean) =>
   runCrashTest({
-    root,
     folder: join(folder, name),
     rounds,
     // Keep the two directories from getting the same kills.

@@ -1,6 +1,5 @@
 import { randomInt } from "node:crypto";
-import { dirname, join, resolve } from "node:path";
-import { fileURLToPath } from "node:url";
+import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { type CrashTestReport, runCrashTest } from "./run.js";
 
@@ -72,7 +71,6 @@ async function main({ json, dir, ...settings }: Settings): Promise<number> {
   console.error(`seed ${settings.seed}`);
   const report = await runCrashTest({
     ...settings,
-    root: join(dirname(fileURLToPath(import.meta.url)), "..", "..", "..", ".."),
     folder: join(resolve(dir), `seed-${settings.seed}-pid-${process.pid}`),
     progress: (line) => console.error(line),
   });

@@ -2,17 +2,14 @@ import { setMaxListeners } from "node:events";
 import { mkdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
-import { connect, type EngineClient } from "@d-engine/client";
+import { freePort, NodeProcess, Prng } from "@d-engine/harness";
+import { connect, type EngineClient } from "d-engine/client";
 import { findViolations } from "./check.js";
 import { EMPTY_STORE, Journal, type StoreView } from "./journal.js";
-import { freePort, NodeProcess } from "./node-process.js";
-import { Prng } from "./prng.js";
 import { forgetLogTail } from "./sabotage.js";
 import { runWorkload } from "./workload.js";
 
 export interface CrashTestOptions {
-  /** The root of the checkout. */
-  readonly root: string;
   /** Holds data and journals. Removed if the run passes. */
   readonly folder: string;
   readonly rounds: number;
@@ -121,7 +118,7 @@ class Run {
       journal: this.#journal,
       base: this.#base,
       callers: this.#options.callers,
-      random: this.#random.fork(),
+      random: this.#random.split(`life ${life}`),
       life,
       stop: stop.signal,
       abandon: abandon.signal,
@@ -141,7 +138,7 @@ class Run {
   async #closeAndCompare(): Promise<void> {
     for (let time = 0; time < 2 && this.#violations.length === 0; time++) {
       await this.#life(async (node) => {
-        const { code, signal } = await node.end("SIGTERM");
+        const { status: code, signal } = await node.kill("SIGTERM");
         if (code === 0) return;
         this.#violations.push(`the node exited with ${signal ?? `code ${code}`} after SIGTERM`);
       });
@@ -161,7 +158,7 @@ class Run {
     } catch (error) {
       this.#violations.push(`the node or its client failed: ${String(error)}\n${node.output}`);
     } finally {
-      await node.end("SIGKILL");
+      await node.kill("SIGKILL");
     }
   }
 
@@ -180,12 +177,11 @@ class Run {
   }
 
   #start(): NodeProcess {
-    const { root } = this.#options;
-    return new NodeProcess({ root, dataDir: this.#dataDir, listen: this.#listen });
+    return new NodeProcess(["start", "--data-dir", this.#dataDir, "--listen", this.#listen]);
   }
 
   async #kill(node: NodeProcess): Promise<void> {
-    const { signal, code } = await node.end("SIGKILL");
+    const { status: code, signal } = await node.kill("SIGKILL");
     if (signal === "SIGKILL") this.#kills += 1;
     else this.#violations.push(`the node exited unexpectedly with code ${code}:\n${node.output}`);
   }

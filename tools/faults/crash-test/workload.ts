@@ -1,6 +1,6 @@
-import type { CallOptions, EngineClient } from "@d-engine/client";
+import type { Prng } from "@d-engine/harness";
+import type { CallOptions, EngineClient } from "d-engine/client";
 import type { Journal, State, StoreView, Verdict, Write } from "./journal.js";
-import type { Prng } from "./prng.js";
 
 export interface WorkloadOptions {
   readonly client: EngineClient;
@@ -33,7 +33,7 @@ const keyBytesMax = 4096;
 export async function runWorkload(options: WorkloadOptions): Promise<string[]> {
   const callers = Array.from(
     { length: options.callers },
-    (_, number) => new Caller(number, options, options.random.fork()),
+    (_, number) => new Caller(number, options, options.random.split(`caller ${number}`)),
   );
   await Promise.all(callers.map((caller) => caller.run()));
   return callers.flatMap(({ contradictions }) => contradictions);

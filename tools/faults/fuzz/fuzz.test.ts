@@ -1,7 +1,7 @@
+import { Prng } from "@d-engine/harness";
 import { describe, expect, it } from "vitest";
 import { repeats } from "../../checks/thorough.js";
 import { EVERY_TARGET } from "./every-target.js";
-import { Prng } from "./prng.js";
 import { REGRESSIONS, regressionsOf } from "./regressions.js";
 import { fuzz } from "./run-target.js";
 import { checkRoundTrip, type FuzzTarget } from "./target.js";

@@ -1,4 +1,4 @@
-import type { Prng } from "./prng.js";
+import type { Prng } from "@d-engine/harness";
 
 /** The maximum size of a mutated input. */
 const bytesMax = 64 * 1024;

@@ -1,6 +1,6 @@
 import { create, type DescField, type DescMessage, ScalarType } from "@bufbuild/protobuf";
 import { reflect } from "@bufbuild/protobuf/reflect";
-import type { Prng } from "./prng.js";
+import type { Prng } from "@d-engine/harness";
 
 const depthMax = 3;
 

@@ -1,5 +1,5 @@
+import { Prng } from "@d-engine/harness";
 import { mutated } from "./mutate.js";
-import { Prng } from "./prng.js";
 import { type FuzzTarget, RoundTripError } from "./target.js";
 
 /** An input that a decoder mishandled. */

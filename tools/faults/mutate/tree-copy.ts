@@ -13,7 +13,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
+import { dirname, join, relative } from "node:path";
 import { applyMutation, type Mutation } from "./mutation.js";
 
 /**
@@ -82,10 +82,8 @@ export class TreeCopy {
 
   #linkTarget(installed: string): string {
     const target = realpathSync(installed);
-    const packages = join(realpathSync(this.#from), "packages");
-    return target.startsWith(packages)
-      ? join(this.root, "packages", target.slice(packages.length))
-      : target;
+    const path = relative(realpathSync(this.#from), target);
+    return /^(?:packages|tools)\b/.test(path) ? join(this.root, path) : target;
   }
 
   /** Links the console's built assets, which exist only in `dist` and are never mutated. */

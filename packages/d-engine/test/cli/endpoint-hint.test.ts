@@ -1,6 +1,6 @@
+import { freePort } from "@d-engine/harness";
 import type { Command } from "commander";
 import { expect, it } from "vitest";
-import { freePort } from "../../../server/test/free-port.js";
 import { reportError } from "../../src/cli/report-error.js";
 import { buildProgram } from "../../src/cli/run-cli.js";
 import { capture } from "../captured-io.js";

@@ -2,11 +2,9 @@ import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { constants, tmpdir } from "node:os";
 import { join } from "node:path";
+import { CLI } from "@d-engine/harness";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { StandaloneEngine } from "../../src/standalone-engine.js";
-
-// These tests run the build output, so build first.
-const launcher = join(import.meta.dirname, "../../bin/d-engine.js");
 
 let folder: string;
 let server: StandaloneEngine;
@@ -38,7 +36,7 @@ function run(...args: string[]): { child: ChildProcess; ended: Promise<Ended>; o
   const [command = "", name = "", ...rest] = args;
   const endpoints = ["--endpoints", server.address];
   // Use a separate process group, as an interactive shell does.
-  const child = spawn(process.execPath, [launcher, command, name, ...endpoints, ...rest], {
+  const child = spawn(process.execPath, [CLI, command, name, ...endpoints, ...rest], {
     detached: true,
   });
   started.push(child);
@@ -219,7 +217,7 @@ it("delivers a single Ctrl-C to the command only once, even if npm forwards it t
 
 it("prints help for lock and elect", () => {
   for (const kind of ["lock", "elect"]) {
-    const { stdout, status } = spawnSync(process.execPath, [launcher, kind, "--help"], {
+    const { stdout, status } = spawnSync(process.execPath, [CLI, kind, "--help"], {
       encoding: "utf8",
     });
     expect([status, stdout]).toEqual([0, expect.stringContaining("--wait")]);

@@ -60,25 +60,25 @@ describe("d-engine lock on Windows", () => {
       "console.log(JSON.stringify(process.argv.slice(2))); process.exitCode = 7;",
     );
     const args = ["two words", "a&b", "c|d", "<e>", "(f)", "", "g\\", "h;i,j=k", "*"];
-    const ended = await (await underLock(job, ...args)).lock.ended;
+    const ended = await (await underLock(job, ...args)).lock.exited;
     expect(ended).toMatchObject({ status: 7, stderr: "" });
     expect(JSON.parse(ended.stdout)).toEqual(args);
   });
 
   it("runs npm", async () => {
-    const ended = await (await underLock("npm", "--version")).lock.ended;
+    const ended = await (await underLock("npm", "--version")).lock.exited;
     expect(ended).toMatchObject({ status: 0, stdout: expect.stringMatching(/^\d+\.\d+\.\d+$/m) });
   });
 
   it("reports a command that does not exist", async () => {
-    const { stderr } = await (await underLock("absent")).lock.ended;
+    const { stderr } = await (await underLock("absent")).lock.exited;
     expect(stderr).toContain("cannot run absent: command not found");
   });
 
   it("ends the whole process tree when the lock is lost", async () => {
     const { server, lock, pids } = await startTree();
     await server.close();
-    expect(await lock.ended).toMatchObject({ status: 5 });
+    expect(await lock.exited).toMatchObject({ status: 5 });
     await expect.poll(() => pids.filter(isRunning)).toEqual([]);
   });
 

@@ -1,9 +1,9 @@
 import { hostname } from "node:os";
 import { join } from "node:path";
 import { tryLock } from "@d-engine/coordination";
+import { freePort } from "@d-engine/harness";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { isWindows } from "../../../../tools/checks/platforms/skips.js";
-import { freePort } from "../../../server/test/free-port.js";
 import { runCli } from "../../src/cli/run-cli.js";
 import { EmbeddedEngine } from "../../src/index.js";
 import { capture } from "../captured-io.js";
@@ -41,7 +41,7 @@ describe("locks and schedules with --data-dir", () => {
     const worker = { machine, pid: app.host.pid, name: "shared-worker.mjs" };
     // A separate process, because the command leaves itself out.
     const listed = async () =>
-      JSON.parse((await command("locks", "--json", "--data-dir", app.dataDir).ended).stdout);
+      JSON.parse((await command("locks", "--json", "--data-dir", app.dataDir).exited).stdout);
     await expect.poll(listed).toMatchObject({
       locks: [
         {

@@ -1,30 +1,27 @@
-import { type ChildProcess, spawn, spawnSync } from "node:child_process";
+import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { CLI, freePort, NodeProcess } from "@d-engine/harness";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { freePort } from "../../../server/test/free-port.js";
-
-// These tests run the build output, so build first.
-const launcher = join(import.meta.dirname, "../../bin/d-engine.js");
 
 let folder: string;
 let listen: string;
-const started: ChildProcess[] = [];
+const started: NodeProcess[] = [];
 beforeEach(async () => {
   folder = mkdtempSync(join(tmpdir(), "cli-process-"));
   listen = `127.0.0.1:${await freePort()}`;
 });
 afterEach(async () => {
-  for (const child of started.splice(0)) await ended(child, "SIGKILL");
+  for (const node of started.splice(0)) await node.kill("SIGKILL");
   rmSync(folder, { recursive: true, force: true });
 });
 
 describe("d-engine start", () => {
   it("prints its address, data directory and example commands when ready", async () => {
     const node = await startNode();
-    expect(node.out()).toMatch(
+    expect(node.stdout).toMatch(
       new RegExp(
         `^starting from ${folder}/data …\\n` +
           "(?:re(?:ad|play)ing the log: .*\\n)*" + // said when a start takes long
@@ -42,9 +39,9 @@ describe("d-engine start", () => {
     "shuts down cleanly on %s and exits with 0",
     async (signal) => {
       const node = await startNode();
-      expect(await ended(node.child, signal)).toBe(0);
-      expect(node.out()).toMatch(new RegExp(`${signal}: closing …\\nclosed cleanly\\n$`));
-      expect(node.err()).toBe("");
+      expect((await node.kill(signal)).status).toBe(0);
+      expect(node.stdout).toMatch(new RegExp(`${signal}: closing …\\nclosed cleanly\\n$`));
+      expect(node.stderr).toBe("");
     },
   );
 
@@ -57,9 +54,9 @@ describe("d-engine start", () => {
     node.child.kill("SIGUSR2");
     await node.says(/collects/);
     // V8 may buffer its trace output until the process exits.
-    await ended(node.child, "SIGTERM");
+    await node.kill("SIGTERM");
     const pattern = /\[HeapController\] Limit: old size: (\d+) KB, new limit: (\d+) KB/g;
-    const [, live, limit] = [...node.out().matchAll(pattern)].at(-1)!.map(Number);
+    const [, live, limit] = [...node.stdout.matchAll(pattern)].at(-1)!.map(Number);
     // The limit includes the young generation.
     const youngKib = limit! - 3 * live!;
     expect(youngKib).toBeGreaterThanOrEqual(0);
@@ -70,7 +67,7 @@ describe("d-engine start", () => {
     let node = await startNode();
     for (const value of ["1", "2"]) {
       expect(cli("put", "k", value).status).toBe(0);
-      await ended(node.child, "SIGKILL");
+      await node.kill("SIGKILL");
       node = await startNode();
       expect(cli("get", "k").stdout).toBe(`${value}\n`);
     }
@@ -78,8 +75,8 @@ describe("d-engine start", () => {
 
   it("prints JSON lines with --json", async () => {
     const node = await startNode("--json");
-    await ended(node.child, "SIGTERM");
-    const lines = node.out().trimEnd().split("\n");
+    await node.kill("SIGTERM");
+    const lines = node.stdout.trimEnd().split("\n");
     const dataDir = join(folder, "data");
     expect(lines.map((line) => JSON.parse(line))).toEqual([
       { event: "starting", dataDir },
@@ -91,8 +88,8 @@ describe("d-engine start", () => {
 
   it("writes structured logs to stderr with --log-level", async () => {
     const node = await startNode("--log-level", "info");
-    await ended(node.child, "SIGTERM");
-    const [first = ""] = node.err().split("\n");
+    await node.kill("SIGTERM");
+    const [first = ""] = node.stderr.split("\n");
     expect(JSON.parse(first)).toMatchObject({ name: "d-engine", level: 30 });
   });
 
@@ -125,9 +122,9 @@ describe("put and get in a real process", () => {
   it("pass binary data through stdin and stdout unchanged", async () => {
     await startNode();
     const bytes = Buffer.from(Array.from({ length: 100_000 }, (_, at) => at % 256));
-    const put = spawnSync(launcher, ["put", "k", "-", "-e", listen], { input: bytes });
+    const put = spawnSync(process.execPath, [CLI, "put", "k", "-", "-e", listen], { input: bytes });
     expect(put.status).toBe(0);
-    const get = spawnSync(launcher, ["get", "k", "--raw", "-e", listen]);
+    const get = spawnSync(process.execPath, [CLI, "get", "k", "--raw", "-e", listen]);
     expect(get.stdout).toEqual(bytes);
   });
 });
@@ -138,10 +135,10 @@ describe("backup and join commands", () => {
     expect(cli("put", "k", "kept").status).toBe(0);
     const file = join(folder, "backup");
     expect(cli("snapshot", "save", file).status).toBe(0);
-    await ended(node.child, "SIGKILL");
+    await node.kill("SIGKILL");
     rmSync(join(folder, "data"), { recursive: true });
     const data = ["--data-dir", join(folder, "data")];
-    const restored = spawnSync(launcher, ["snapshot", "restore", file, ...data]);
+    const restored = spawnSync(process.execPath, [CLI, "snapshot", "restore", file, ...data]);
     expect(restored.status).toBe(0);
     await startNode();
     expect(cli("get", "k").stdout).toBe("kept\n");
@@ -167,52 +164,21 @@ describe("backup and join commands", () => {
   });
 });
 
-interface Node {
-  readonly child: ChildProcess;
-  out(): string;
-  err(): string;
-  /** Resolves once the output matches `what`. Rejects if the process exits first. */
-  says(what: RegExp): Promise<void>;
-}
-
 /** Starts a node and waits until it reports that it is ready. */
-async function startNode(...more: readonly string[]): Promise<Node> {
-  const node = spawnNode(...more);
-  await node.says(/npx d-engine status|"ready"/);
-  return node;
+async function startNode(...more: readonly string[]): Promise<NodeProcess> {
+  return await spawnNode(...more).ready();
 }
 
-function spawnNode(...more: readonly string[]): Node {
+function spawnNode(...more: readonly string[]): NodeProcess {
   return spawnWith([], more);
 }
 
 /** `flags` are passed to Node.js itself. */
-function spawnWith(flags: readonly string[], more: readonly string[]): Node {
+function spawnWith(flags: readonly string[], more: readonly string[]): NodeProcess {
   const args = ["start", "--data-dir", join(folder, "data"), "--listen", listen, ...more];
-  const program = flags.length === 0 ? launcher : process.execPath;
-  const before = flags.length === 0 ? [] : [...flags, launcher];
-  const child = spawn(program, [...before, ...args], { stdio: ["ignore", "pipe", "pipe"] });
-  started.push(child);
-  let out = "";
-  let err = "";
-  child.stdout.setEncoding("utf8").on("data", (text: string) => {
-    out += text;
-  });
-  child.stderr.setEncoding("utf8").on("data", (text: string) => {
-    err += text;
-  });
-  const says = (what: RegExp): Promise<void> =>
-    new Promise((resolve, reject) => {
-      const look = () => {
-        if (what.test(out) || what.test(err)) resolve();
-      };
-      for (const stream of [child.stdout, child.stderr]) stream.on("data", look);
-      const end = () => reject(new Error(`ended with ${child.exitCode}: ${out}${err}`));
-      child.once("close", end);
-      look();
-      if (child.exitCode !== null) end();
-    });
-  return { child, out: () => out, err: () => err, says };
+  const node = new NodeProcess(args, { execArgs: flags });
+  started.push(node);
+  return node;
 }
 
 /** Runs a command to completion. All commands but `start` connect to this test's node. */
@@ -222,14 +188,8 @@ function cli(...args: readonly string[]): {
   stderr: string;
 } {
   const endpoint = args[0] === "start" ? [] : ["--endpoints", listen];
-  return spawnSync(launcher, [...args, ...endpoint], { encoding: "utf8", timeout: 20_000 });
-}
-
-/** Sends a signal, unless the process has already exited, and resolves to its exit code. */
-function ended(child: ChildProcess, signal: NodeJS.Signals): Promise<number | null> {
-  if (child.exitCode !== null || child.signalCode !== null) return Promise.resolve(child.exitCode);
-  return new Promise((resolve) => {
-    child.once("close", resolve);
-    child.kill(signal);
+  return spawnSync(process.execPath, [CLI, ...args, ...endpoint], {
+    encoding: "utf8",
+    timeout: 20_000,
   });
 }

@@ -104,7 +104,7 @@ describe("queue retry, remove, pause and resume", () => {
     await addFailed(jobs, ["c", "a", "d", "b"]);
     const startedMs = performance.now();
     const one = command("queue", "retry", "retried", "d", "--data-dir", folder);
-    expect(await one.ended).toMatchObject({ status: 0, stdout: "retried 1 job\n" });
+    expect(await one.exited).toMatchObject({ status: 0, stdout: "retried 1 job\n" });
     // The process must not wait for its idle session to be closed, which takes 20 seconds.
     expect(performance.now() - startedMs).toBeLessThan(19_000);
     expect(await json("retry", "retried", "--all")).toEqual({ retried: 3 });

@@ -1,8 +1,8 @@
 import { mkdtempSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { freePort } from "@d-engine/harness";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { freePort } from "../../../server/test/free-port.js";
 import { EmbeddedEngine, restoreDirectory } from "../../src/index.js";
 import { command } from "../backup-tools.js";
 

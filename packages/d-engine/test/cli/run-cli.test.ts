@@ -1,9 +1,9 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { freePort } from "@d-engine/harness";
 import { ENGINE_DEFAULTS } from "@d-engine/server";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { freePort } from "../../../server/test/free-port.js";
 import { runCli } from "../../src/cli/run-cli.js";
 import { StandaloneEngine } from "../../src/standalone-engine.js";
 import { type Captured, capture } from "../captured-io.js";

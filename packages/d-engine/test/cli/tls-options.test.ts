@@ -1,7 +1,7 @@
 import { join } from "node:path";
+import { freePort } from "@d-engine/harness";
 import { describe, expect, it } from "vitest";
 import { Authority, hasOpenssl } from "../../../server/test/certificates.js";
-import { freePort } from "../../../server/test/free-port.js";
 import { runCli } from "../../src/cli/run-cli.js";
 import { capture } from "../captured-io.js";
 import { engineIn, temporaryDirectory } from "../engine-in.js";

@@ -11,25 +11,19 @@ import {
 import { hostname } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
+import { CLI, freePort } from "@d-engine/harness";
 import { Cluster, KV } from "@d-engine/proto/etcd";
 import { describe, expect, it } from "vitest";
 import { BoltFile } from "../../../etcd/src/bolt/bolt-file.js";
 import { leafElement } from "../../../etcd/src/bolt/pages.js";
 import { Authority, hasOpenssl } from "../../../server/test/certificates.js";
-import { freePort } from "../../../server/test/free-port.js";
 import { notifySystemd } from "../../src/cli/etcd/serve/notify-systemd.js";
 import { runCli } from "../../src/cli/run-cli.js";
 import type { Environment } from "../../src/config/environment.js";
 import { capture } from "../captured-io.js";
 import { bytes, http, memberLines, ServeBed } from "./serve-bed.js";
 
-// This runs the build output, so build first.
-const ourProgram = [
-  process.execPath,
-  join(import.meta.dirname, "../../bin/d-engine.js"),
-  "etcd",
-  "serve",
-];
+const ourProgram = [process.execPath, CLI, "etcd", "serve"];
 const ready = "ready to serve client requests";
 
 /** Runs a command until the bed closes. */

@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { silentLogger } from "@d-engine/core";
+import { freePort } from "@d-engine/harness";
 import type { KvNode } from "@d-engine/node";
 import { vi } from "vitest";
 import { etcdLimitsOf } from "../../../d-engine/src/etcd-limits.js";
@@ -10,7 +11,6 @@ import { signToken } from "../../src/auth/token.js";
 import { resolveSettings } from "../../src/options.js";
 import { type StartedKvNode, startKvNode } from "../../src/start-kv-node.js";
 import { addUsers, authChange } from "../auth-changes.js";
-import { freePort } from "../free-port.js";
 
 /** A complete node: data directory, all services, etcd's API and the console. */
 export interface FullNode extends AsyncDisposable {

@@ -3,10 +3,10 @@ import { once } from "node:events";
 import { createServer, type IncomingHttpHeaders, type ServerResponse } from "node:http";
 import { Readable } from "node:stream";
 import { buffer } from "node:stream/consumers";
+import { freePort } from "@d-engine/harness";
 import { nodeClock } from "@d-engine/storage";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { openTarget } from "../../src/backups/open-target.js";
-import { freePort } from "../free-port.js";
 
 type Reply = (response: ServerResponse) => void;
 

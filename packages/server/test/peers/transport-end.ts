@@ -1,5 +1,6 @@
 import { createServer } from "node:net";
 import { type LogIndex, type Message, type NodeId, nodeId } from "@d-engine/core";
+import { freePort } from "@d-engine/harness";
 import { onTestFinished } from "vitest";
 import { silentLogger } from "../../../core/src/ports/logger.js";
 import { FEATURE_LEVEL } from "../../../node/src/kv-node/feature-gate.js";
@@ -8,7 +9,6 @@ import { peerServices } from "../../src/peers/peer-services.js";
 import { PeerTransport, type PeerTransportOptions } from "../../src/peers/peer-transport.js";
 import type { SnapshotSource } from "../../src/peers/snapshot-source.js";
 import { dialer } from "../../src/wire/dial.js";
-import { freePort } from "../free-port.js";
 import { startLibraryServer } from "../library-server.js";
 
 interface Received {

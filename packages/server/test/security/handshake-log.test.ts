@@ -4,12 +4,12 @@ import { createSecureServer } from "node:http2";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { silentLogger } from "@d-engine/core";
+import { freePort } from "@d-engine/harness";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { resolveSettings } from "../../src/options.js";
 import { NodeSecurity } from "../../src/security/node-security.js";
 import { joinTransport } from "../../src/start-node.js";
 import { Authority, hasOpenssl, type Issued } from "../certificates.js";
-import { freePort } from "../free-port.js";
 
 describe.skipIf(!hasOpenssl)("the log of outgoing TLS handshakes", () => {
   let directory: string;

@@ -1,7 +1,7 @@
 import { nodeId } from "@d-engine/core";
+import { freePort } from "@d-engine/harness";
 import { cluster, common, fromBinary } from "@d-engine/proto";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { freePort } from "../free-port.js";
 import { RawClient } from "../raw-client.js";
 import { startTestServer, type TestServer } from "../test-server.js";
 

@@ -1,11 +1,11 @@
 import { once } from "node:events";
 import { createServer } from "node:net";
 import type { EngineError } from "@d-engine/core";
+import { freePort } from "@d-engine/harness";
 import type { ServedCall, ServedStream } from "@d-engine/node";
 import { client, fromBinary, replication } from "@d-engine/proto";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { startGrpcServer } from "../../src/wire/grpc-server.js";
-import { freePort } from "../free-port.js";
 import { MapNode, sharedState } from "../map-node.js";
 import { RawClient } from "../raw-client.js";
 import { RawStream } from "../raw-stream.js";

@@ -1,13 +1,13 @@
 import { once } from "node:events";
 import { createServer } from "node:net";
 import { silentLogger } from "@d-engine/core";
+import { freePort } from "@d-engine/harness";
 import { nodeClock } from "@d-engine/storage";
 import { expect, it, onTestFinished } from "vitest";
 import { Http1Server } from "../../src/wire/http1/http1-server.js";
 import { nodePorts } from "../../src/wire/node-ports.js";
 import { PORT_DEFAULTS } from "../../src/wire/port-settings.js";
 import { RequestTurns } from "../../src/wire/request-turns.js";
-import { freePort } from "../free-port.js";
 import { RawSocket } from "../raw-socket.js";
 
 it("yields to the event loop partway through a batch of pipelined requests, then serves the rest", async () => {

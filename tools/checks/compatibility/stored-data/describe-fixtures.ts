@@ -2,9 +2,9 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect } from "@d-engine/client";
+import { freePort } from "@d-engine/harness";
 import * as packages from "d-engine";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { freePort } from "../../../../packages/server/test/free-port.js";
 import { readBackupKeys } from "./backup-keys.js";
 import { readEtcdContent } from "./etcd-content.js";
 import { runCommand } from "./run-command.js";

@@ -5,7 +5,7 @@ import { createInterface } from "node:readline";
 import { setTimeout as pause } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
 import type { EngineClient } from "@d-engine/client";
-import { freePort } from "../../../../packages/server/test/free-port.js";
+import { freePort } from "@d-engine/harness";
 import { loadJobPackages } from "../stored-data/released.js";
 import type { SurfaceList } from "./frozen-list.js";
 import { shapeOf } from "./json-shape.js";

@@ -1,19 +1,17 @@
-import { type ChildProcess, spawn } from "node:child_process";
-import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { freePort } from "../../../../packages/server/test/free-port.js";
+import { cliOf, freeAddresses, NodeProcess } from "@d-engine/harness";
 
 interface RunningNode {
-  readonly child: ChildProcess;
+  readonly process: NodeProcess;
   readonly listen: string;
   /** Address of the admin port. */
   readonly admin: string;
   readonly dataDir: string;
   /** Everything that the node printed on stdout. */
-  out: string;
-  log: string;
+  readonly out: string;
+  readonly log: string;
 }
 
 const pollMs = 50;
@@ -35,8 +33,7 @@ export class RunningNodes {
     flags: readonly string[] = [],
   ): Promise<RunningNodes> {
     const running = new RunningNodes();
-    const addresses: string[] = [];
-    while (addresses.length < 2 * count) addresses.push(`127.0.0.1:${await freePort()}`);
+    const addresses = await freeAddresses(2 * count);
     const listens = addresses.slice(0, count);
     const members = listens.map((listen, at) => `${at + 1}=${listen}`).join(",");
     for (const [at, listen] of listens.entries()) {
@@ -77,44 +74,32 @@ export class RunningNodes {
 
   /** Stops the nodes with SIGTERM. Their output stays readable. Idempotent. */
   async close(): Promise<void> {
-    const ended = this.#nodes.map(async ({ child }) => {
-      if (child.exitCode !== null || child.signalCode !== null) return;
-      child.kill("SIGTERM");
-      await once(child, "close");
-    });
-    await Promise.all(ended);
+    await Promise.all(this.#nodes.map(({ process }) => process.kill("SIGTERM")));
     rmSync(this.folder, { recursive: true, force: true });
   }
 
   #start(root: string, id: number, listen: string, admin: string, flags: readonly string[]): void {
-    const program = join(root, "packages", "d-engine", "bin", "d-engine.js");
-    const args = ["start", "--json", "--log-level", "info", "--node-id", String(id)];
     const dataDir = join(this.folder, String(id));
-    args.push("--data-dir", dataDir, ...flags);
+    const args = ["--node-id", String(id), "--data-dir", dataDir, ...flags];
     args.push("--admin-listen", admin, "--console", "full", "--segment-bytes", "4194304");
-    const child = spawn(process.execPath, [program, ...args], {
-      stdio: ["ignore", "pipe", "pipe"],
-      env: { PATH: process.env.PATH },
+    const node = NodeProcess.start(args, { cli: cliOf(root), env: { PATH: process.env.PATH } });
+    this.#nodes.push({
+      ...{ process: node, listen, admin, dataDir },
+      get out() {
+        return node.stdout;
+      },
+      get log() {
+        return node.stderr;
+      },
     });
-    const node: RunningNode = { child, listen, admin, dataDir, out: "", log: "" };
-    child.stdout.on("data", (piece) => {
-      node.out += String(piece);
-    });
-    child.stderr.on("data", (piece) => {
-      node.log += String(piece);
-    });
-    this.#nodes.push(node);
   }
 
   async #waitForLeader(): Promise<void> {
     const deadline = performance.now() + startMs;
+    await Promise.all(this.#nodes.map(({ process }) => process.ready(startMs)));
     while (performance.now() < deadline) {
-      const ended = this.#nodes.find(({ child }) => child.exitCode !== null);
-      if (ended !== undefined) throw new Error(`a node exited during startup:\n${ended.log}`);
-      if (this.#nodes.every(({ out }) => out.includes('"ready"'))) {
-        this.#leader = await this.#findLeader();
-        if (this.#leader !== undefined) return;
-      }
+      this.#leader = await this.#findLeader();
+      if (this.#leader !== undefined) return;
       await new Promise((resolve) => setTimeout(resolve, pollMs));
     }
     throw new Error(

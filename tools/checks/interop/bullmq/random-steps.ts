@@ -1,5 +1,5 @@
+import { Prng } from "@d-engine/harness";
 import type { FlowJob, JobsOptions } from "bullmq";
-import { Prng } from "../../../../packages/simulator/src/prng.js";
 import {
   HOUR_MS,
   type Observation,

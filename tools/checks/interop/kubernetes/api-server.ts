@@ -6,7 +6,7 @@ import { Agent, request } from "node:https";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
-import { freePort } from "../../../../packages/server/test/free-port.js";
+import { freePort } from "@d-engine/harness";
 
 const outputLinesMax = 200;
 const readyMs = 60_000;

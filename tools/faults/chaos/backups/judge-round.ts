@@ -1,4 +1,4 @@
-import { Prng } from "@d-engine/simulator";
+import { Prng } from "@d-engine/harness";
 import {
   checkKeys,
   checkLags,

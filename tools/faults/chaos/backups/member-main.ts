@@ -1,25 +1,18 @@
 // Runs an engine under load, and prints a `Report` per line. It reads commands from its input.
-import { join } from "node:path";
+
 import { setTimeout as sleep } from "node:timers/promises";
-import { pathToFileURL } from "node:url";
-import type * as Simulator from "@d-engine/simulator";
-import type * as Engines from "d-engine";
-import { eachLine } from "../lines.js";
+import { eachLine, Prng } from "@d-engine/harness";
+import { type EngineClient, SharedEngine } from "d-engine";
 import { machineMs } from "../ownership/engine-process.js";
-import { load, root } from "./checkout.js";
 import type { Report } from "./history.js";
 import type { MemberSetup } from "./member-process.js";
 import { retried } from "./until.js";
 import { Workload } from "./workload.js";
 
 const { config, workload: wanted } = JSON.parse(process.argv[2]!) as MemberSetup;
-const { SharedEngine } = load("d-engine") as typeof Engines;
-// Loading the whole simulator would add half to the time that a start takes.
-const prngUrl = pathToFileURL(join(root, "packages/simulator/dist/prng.js"));
-const { Prng } = (await import(prngUrl.href)) as Pick<typeof Simulator, "Prng">;
 const report = (line: Report) => console.log(JSON.stringify(line));
 
-async function sample(engine: Engines.SharedEngine, client: Engines.EngineClient): Promise<void> {
+async function sample(engine: SharedEngine, client: EngineClient): Promise<void> {
   if (!engine.host?.isSelf) return;
   const askedMs = machineMs();
   const { role, term, backups, peers } = await engine.admin.status();

@@ -1,10 +1,9 @@
 import type { ChildProcess } from "node:child_process";
 import { appendFileSync } from "node:fs";
 import { join } from "node:path";
+import { eachLine, parseObject, spawnScript } from "@d-engine/harness";
 import type { SharedConfig } from "d-engine";
-import { spawnScript } from "../child-processes.js";
 import { compiled } from "../clients/site.js";
-import { eachLine, parseObject } from "../lines.js";
 import type { History, Report } from "./history.js";
 import { until } from "./until.js";
 

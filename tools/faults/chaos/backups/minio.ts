@@ -2,12 +2,12 @@ import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { root } from "./checkout.js";
+import { ROOT } from "@d-engine/harness";
 import { OutageProxy } from "./outage-proxy.js";
 import { until } from "./until.js";
 
 /** Where `.ci/run` installs MinIO. */
-const installed = join(root, ".tmp/minio/bin/minio");
+const installed = join(ROOT, ".tmp/minio/bin/minio");
 const program = existsSync(installed) ? installed : "minio";
 
 export const hasMinio = spawnSync(program, ["--version"]).status === 0;

@@ -1,4 +1,4 @@
-import { Prng } from "@d-engine/simulator";
+import { Prng } from "@d-engine/harness";
 import type { SharedConfig } from "d-engine";
 import { OUTAGES, type Outage } from "./outage-proxy.js";
 

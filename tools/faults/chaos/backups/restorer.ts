@@ -2,9 +2,9 @@ import { execFile } from "node:child_process";
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import type * as Engines from "d-engine";
+import { CLI } from "@d-engine/harness";
+import { EmbeddedEngine } from "d-engine";
 import { machineMs } from "../ownership/engine-process.js";
-import { load, root } from "./checkout.js";
 import { LOCATION } from "./fleet.js";
 import { variablesFor } from "./minio.js";
 import { readState, type State } from "./oracle.js";
@@ -67,7 +67,7 @@ export class Restorer {
 
   async #snapshot<Output>(command: string, options: readonly string[]): Promise<Output> {
     const { endpoint, backupKey = "" } = this.#setup;
-    const args = [join(root, "lib/cli.cjs"), "snapshot", command, LOCATION, "--json", ...options];
+    const args = [CLI, "snapshot", command, LOCATION, "--json", ...options];
     const env = { ...variablesFor(endpoint), D_ENGINE__BACKUP__KEY: backupKey };
     const run = promisify(execFile)(process.execPath, args, { env, timeout: PATIENCE_MS });
     const { stdout } = await run.catch((error) => {
@@ -78,7 +78,6 @@ export class Restorer {
 }
 
 async function stateIn(dataDir: string, address: string): Promise<State> {
-  const { EmbeddedEngine } = load("d-engine") as typeof Engines;
   await using engine = await EmbeddedEngine.start({ dataDir, listen: address });
   return await retried("the restored keys", () => readState(engine.client()));
 }

@@ -1,10 +1,7 @@
-import { randomInt } from "node:crypto";
 import { appendFileSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { Prng } from "@d-engine/simulator";
-import type * as Clients from "d-engine/client";
-import { freePorts } from "../network/ports.js";
-import { load } from "./checkout.js";
+import { freePorts } from "@d-engine/harness";
+import { connect, connectAdmin } from "d-engine/client";
 import { Fleet } from "./fleet.js";
 import { inflictFaults } from "./inflict-faults.js";
 import { judgeRound, type Verdict } from "./judge-round.js";
@@ -25,13 +22,12 @@ export async function runRound(options: PlanOptions, folder: string): Promise<Ve
 }
 
 async function play(plan: Plan, folder: string): Promise<Verdict> {
-  const { connect, connectAdmin } = load("d-engine/client") as typeof Clients;
   const log = (message: string) =>
     appendFileSync(join(folder, "log.txt"), `${new Date().toISOString()} ${message}\n`);
   log(JSON.stringify(plan));
   const nodes = plan.layout === "cluster" ? 3 : 1;
   // Ports do not follow the seed, so that two runs of one seed can share a machine.
-  const ports = await freePorts(3 + 2 * nodes, new Prng(randomInt(2 ** 31)));
+  const ports = await freePorts(3 + 2 * nodes);
   const nextAddress = () => `127.0.0.1:${ports.pop()}`;
   const addresses = Array.from({ length: nodes }, nextAddress);
   const adminAddresses = Array.from({ length: nodes }, nextAddress);

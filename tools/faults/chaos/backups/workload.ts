@@ -1,17 +1,13 @@
 import { randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { assertNever } from "@d-engine/core";
-import type { Prng } from "@d-engine/simulator";
+import type { Prng } from "@d-engine/harness";
 import type { EngineClient } from "d-engine";
-import type * as Coordination from "d-engine/coordination";
-import type * as Jobs from "d-engine/jobs";
+import { acquireLock } from "d-engine/coordination";
+import { queue } from "d-engine/jobs";
 import { machineMs } from "../ownership/engine-process.js";
-import { load } from "./checkout.js";
 import { EXPIRING } from "./expected-back.js";
 import type { Moment, Report } from "./history.js";
-
-const { acquireLock } = load("d-engine/coordination") as typeof Coordination;
-const { queue } = load("d-engine/jobs") as typeof Jobs;
 
 const WEIGHTS = {
   put: 10,

@@ -1,6 +1,6 @@
-import type { CallOptions, EngineClient } from "@d-engine/client";
-import { isEngineError } from "@d-engine/core";
-import type { Prng } from "@d-engine/simulator";
+import type { Prng } from "@d-engine/harness";
+import type { CallOptions, EngineClient } from "d-engine/client";
+import { isEngineError } from "d-engine/client";
 import { drawKey } from "./key-space.js";
 import type { RecordedOperation } from "./recorded-operation.js";
 

@@ -1,4 +1,4 @@
-import type { Prng } from "@d-engine/simulator";
+import type { Prng } from "@d-engine/harness";
 
 /** Few keys are active at a time, so that clients contend. */
 const keysPerEpoch = 8;

@@ -1,4 +1,4 @@
-import type { Consistency } from "@d-engine/client";
+import type { Consistency } from "d-engine/client";
 
 /**
  * An operation as a client saw it: one line of a history file. Times are monotonic nanoseconds

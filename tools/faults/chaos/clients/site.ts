@@ -1,7 +1,6 @@
 import type { ChildProcess } from "node:child_process";
 import { basename, dirname, join, relative } from "node:path";
-import { spawnScript } from "../child-processes.js";
-import { eachLine } from "../lines.js";
+import { eachLine, spawnScript } from "@d-engine/harness";
 import type { Host } from "../network/host.js";
 import type { NodeLocations } from "../network/network.js";
 

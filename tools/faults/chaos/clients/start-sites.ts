@@ -1,5 +1,5 @@
 import { fileURLToPath } from "node:url";
-import type { Prng } from "@d-engine/simulator";
+import type { Prng } from "@d-engine/harness";
 import type { ChaosCluster } from "../chaos-cluster.js";
 import type { NodeLocations } from "../network/network.js";
 import type { RecordedOperation } from "./recorded-operation.js";

@@ -1,7 +1,7 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
-import { connect } from "@d-engine/client";
-import type { Prng } from "@d-engine/simulator";
+import type { Prng } from "@d-engine/harness";
+import { connect } from "d-engine/client";
 import type { ChaosCluster } from "../chaos-cluster.js";
 import { Site } from "../clients/site.js";
 import type { Demand } from "../membership/membership-run.js";

@@ -1,8 +1,8 @@
 import { setTimeout as pause } from "node:timers/promises";
-import type { EngineClient } from "@d-engine/client";
-import { type Lock, withLock } from "@d-engine/coordination";
-import { EngineError, isEngineError } from "@d-engine/core";
-import type { Prng } from "@d-engine/simulator";
+import type { Prng } from "@d-engine/harness";
+import type { EngineClient } from "d-engine/client";
+import { EngineError, isEngineError } from "d-engine/client";
+import { type Lock, withLock } from "d-engine/coordination";
 import type { HeldLock, Sighting } from "./sighting.js";
 
 export interface HolderOptions {

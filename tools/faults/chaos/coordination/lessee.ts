@@ -1,7 +1,7 @@
 import { setTimeout as pause } from "node:timers/promises";
-import type { EngineClient, Lease } from "@d-engine/client";
-import { EngineError } from "@d-engine/core";
-import type { Prng } from "@d-engine/simulator";
+import type { Prng } from "@d-engine/harness";
+import type { EngineClient, Lease } from "d-engine/client";
+import { EngineError } from "d-engine/client";
 import type { Sighting } from "./sighting.js";
 
 export interface LesseeOptions {

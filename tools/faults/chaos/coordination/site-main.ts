@@ -2,9 +2,9 @@
  * Runs lock holders, lease holders and watchers until stdin closes, and prints their observations
  * as JSON lines.
  */
-import { connect, type EngineClient } from "@d-engine/client";
-import { isEngineError } from "@d-engine/core";
-import { Prng } from "@d-engine/simulator";
+
+import { Prng } from "@d-engine/harness";
+import { connect, type EngineClient, isEngineError } from "d-engine/client";
 import { runHolder } from "./holder.js";
 import { runLessee } from "./lessee.js";
 import type { Sighting } from "./sighting.js";

@@ -1,5 +1,5 @@
-import type { EngineClient, Watch, WatchEvent } from "@d-engine/client";
-import { isEngineError } from "@d-engine/core";
+import type { EngineClient, Watch, WatchEvent } from "d-engine/client";
+import { isEngineError } from "d-engine/client";
 import type { SeenEvent, Sighting } from "./sighting.js";
 
 export interface WatcherOptions {

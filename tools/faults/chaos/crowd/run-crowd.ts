@@ -1,8 +1,7 @@
 import { mkdir, rm } from "node:fs/promises";
 import { setTimeout as pause } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
-import { connect } from "@d-engine/client";
-import { Prng } from "@d-engine/simulator";
+import { connect } from "d-engine/client";
 import { ChaosCluster } from "../chaos-cluster.js";
 import { Site } from "../clients/site.js";
 import { DirectNetwork } from "../network/direct-network.js";
@@ -42,7 +41,7 @@ const busy: readonly CrowdRole[] = ["put", "read", "delete", "watch"];
 export async function runCrowd(options: CrowdOptions): Promise<CrowdReport> {
   const { root, folder, keys, minutes, progress } = options;
   await mkdir(folder, { recursive: true });
-  const network = await DirectNetwork.open(nodeCount, new Prng(1));
+  const network = await DirectNetwork.open(nodeCount);
   const problems: string[] = [];
   const cluster = new ChaosCluster({
     ...{ root, folder, nodeCount, network, electionTimeoutMs: 1_000 },

@@ -1,7 +1,7 @@
 /** Runs the clients of one role until stdin closes. */
 import { createHistogram } from "node:perf_hooks";
 import { setTimeout as pause } from "node:timers/promises";
-import { connect, type RemoteClient } from "@d-engine/client";
+import { connect, type RemoteClient } from "d-engine/client";
 import { type CrowdLine, type CrowdSiteOptions, keyAt } from "./site-options.js";
 
 const options = JSON.parse(process.argv[2]!) as CrowdSiteOptions;

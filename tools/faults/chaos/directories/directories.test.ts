@@ -9,7 +9,6 @@ it("keeps every acknowledged write when directories are wiped, rolled back or cl
   onTestFinished(() => rmSync(folder, { recursive: true }));
   mkdirSync(join(folder, "other"));
   const report = await runLostDirectories({
-    root: join(import.meta.dirname, "../../../.."),
     folder,
     seed: 1,
     strikes: 4,

@@ -1,12 +1,10 @@
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
-import { connect, connectAdmin, type RemoteClient } from "@d-engine/client";
-import { Prng } from "@d-engine/simulator";
-import { freePorts } from "../network/ports.js";
+import { freeAddresses, Prng } from "@d-engine/harness";
+import { connect, connectAdmin, type RemoteClient } from "d-engine/client";
 import { MemberFleet } from "./member-fleet.js";
 
 export interface LostDirectoriesOptions {
-  readonly root: string;
   readonly folder: string;
   readonly seed: number;
   /** The number of faults to inject. Each hits one member and waits for the cluster to recover. */
@@ -34,11 +32,11 @@ const exitReplaced = 6;
 export async function runLostDirectories(
   options: LostDirectoriesOptions,
 ): Promise<LostDirectoriesReport> {
-  const { root, folder, seed, progress } = options;
+  const { folder, seed, progress } = options;
   const random = new Prng(seed);
-  const addresses = (await freePorts(4, random)).map((port) => `127.0.0.1:${port}`);
+  const addresses = await freeAddresses(4);
   const ours = new MemberFleet({
-    ...{ root, folder, electionTimeoutMs: 500 },
+    ...{ folder, electionTimeoutMs: 500 },
     addresses: addresses.slice(0, 3),
   });
   await ours.startAll();
@@ -79,7 +77,7 @@ const strikeOf: Readonly<Record<Strike, (struck: Struck) => Promise<string | und
   async wipe({ ours, id }) {
     await ours.kill(id);
     await rm(ours.directoryOf(id), { recursive: true });
-    const { code } = await ours.start(id).exited;
+    const { status: code } = await ours.start(id).exited;
     if (code !== exitReplaced) return `the node exited with code ${code} on an empty directory`;
     const others = ours.addresses.filter((address) => address !== ours.addressOf(id));
     await using admin = connectAdmin(others, { timeoutMs: 20_000 });
@@ -116,11 +114,11 @@ const strikeOf: Readonly<Record<Strike, (struck: Struck) => Promise<string | und
     return isIn ? "its clone was admitted alongside it" : undefined;
   },
 
-  async swapPorts({ ours, id, load, options: { root, folder } }) {
+  async swapPorts({ ours, id, load, options: { folder } }) {
     await ours.kill(id);
     const address = ours.addressOf(id);
     const theirs = new MemberFleet({
-      ...{ root, folder: join(folder, "other"), electionTimeoutMs: 500 },
+      ...{ folder: join(folder, "other"), electionTimeoutMs: 500 },
       addresses: [address],
     });
     await theirs.startAll();

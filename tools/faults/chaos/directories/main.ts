@@ -1,7 +1,6 @@
 import { randomInt } from "node:crypto";
 import { mkdir } from "node:fs/promises";
-import { dirname, join, resolve } from "node:path";
-import { fileURLToPath } from "node:url";
+import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { runProgram } from "../run-program.js";
 import { runLostDirectories } from "./lost-directories.js";
@@ -44,7 +43,6 @@ async function main({
   const folder = join(resolve(dir), `directories-${seed}-pid-${process.pid}`);
   await mkdir(join(folder, "other"), { recursive: true });
   const report = await runLostDirectories({
-    root: join(dirname(fileURLToPath(import.meta.url)), "..", "..", "..", "..", ".."),
     folder,
     seed,
     strikes,

@@ -1,11 +1,9 @@
 import { lstatSync } from "node:fs";
 import { cp, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { NodeProcess } from "../node-process.js";
+import { NodeProcess } from "@d-engine/harness";
 
 export interface FleetOptions {
-  /** The root of a built checkout. */
-  readonly root: string;
   /** Holds the data directories, their copies and the logs. */
   readonly folder: string;
   /** `host:port` of each member, starting with node 1. */
@@ -64,9 +62,7 @@ export class MemberFleet {
   }
 
   async kill(id: number): Promise<void> {
-    const node = this.#running.get(id);
-    node?.signal("SIGKILL");
-    await node?.exited;
+    await this.#running.get(id)?.kill("SIGKILL");
   }
 
   /** Copies the directory of a stopped member. */
@@ -98,17 +94,10 @@ export class MemberFleet {
     args: readonly string[],
     name = `node-${id}`,
   ): NodeProcess {
-    const { root, folder, electionTimeoutMs } = this.#options;
+    const { folder, electionTimeoutMs } = this.#options;
     const always = ["--node-id", `${id}`, "--data-dir", directory, "--segment-bytes", "4194304"];
-    return new NodeProcess({
-      root,
-      prefix: [],
-      execArgs: [],
-      args: [...always, "--election-timeout-ms", `${electionTimeoutMs}`, ...args],
-      logFile: join(folder, `${name}.log`),
-      onLog: () => undefined,
-      onEvent: () => undefined,
-    });
+    const flags = [...always, "--election-timeout-ms", `${electionTimeoutMs}`, ...args];
+    return NodeProcess.start(flags, { logFile: join(folder, `${name}.log`) });
   }
 }
 

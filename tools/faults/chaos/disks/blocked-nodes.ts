@@ -2,8 +2,8 @@ import { execFileSync } from "node:child_process";
 import { closeSync, constants, openSync, readSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
-import { NodeProcess } from "../node-process.js";
-import { DiskBed, rootOfCheckout, until } from "./disk-bed.js";
+import { NodeProcess } from "@d-engine/harness";
+import { DiskBed, until } from "./disk-bed.js";
 import { GrpcHealth } from "./grpc-health.js";
 import { type DiskScenario, demand } from "./scenario.js";
 
@@ -72,15 +72,8 @@ async function unreadLog(): Promise<string> {
   execFileSync("mkfifo", [fifo]);
   const pipe = openSync(fifo, constants.O_RDWR | constants.O_NONBLOCK);
   const filler = fill(pipe);
-  const node = new NodeProcess({
-    root: rootOfCheckout(),
-    prefix: ["sh", "-c", 'exec "$@" 2> "$0"', fifo],
-    args: ["--data-dir", bed.cluster.dataDir(1), "--listen", bed.address(1)],
-    logFile: join(bed.folder, "node.log"),
-    execArgs: [],
-    onLog: () => undefined,
-    onEvent: () => undefined,
-  });
+  const flags = ["--data-dir", bed.cluster.dataDir(1), "--listen", bed.address(1)];
+  const node = NodeProcess.start(flags, { prefix: ["sh", "-c", 'exec "$@" 2> "$0"', fifo] });
   try {
     await node.waitForEvent("ready", 30_000);
     await using client = await bed.connect();
@@ -93,7 +86,7 @@ async function unreadLog(): Promise<string> {
     });
     fill(pipe);
     node.signal("SIGTERM");
-    const { code } = await node.exited;
+    const { status: code } = await node.exited;
     demand(code === 0, () => `the node exited with ${code}`);
   } finally {
     node.signal("SIGKILL");

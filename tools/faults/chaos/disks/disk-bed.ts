@@ -1,15 +1,12 @@
-import { randomInt } from "node:crypto";
-import { existsSync, mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
-import { fileURLToPath } from "node:url";
-import { connect } from "@d-engine/client";
-import { Prng } from "@d-engine/simulator";
+import { freePorts, ROOT } from "@d-engine/harness";
+import { connect } from "d-engine/client";
 import { ChaosCluster } from "../chaos-cluster.js";
 import { DirectNetwork } from "../network/direct-network.js";
 import type { Host } from "../network/host.js";
-import { freePorts } from "../network/ports.js";
 import { SmallDisk } from "./small-disk.js";
 import { Tampering } from "./tampering.js";
 
@@ -46,9 +43,8 @@ export class DiskBed implements AsyncDisposable {
 
   /** Resolves when every node knows a leader. */
   static async start(options: DiskBedOptions): Promise<DiskBed> {
-    const random = new Prng(randomInt(2 ** 31));
-    const network = await DirectNetwork.open(options.nodes, random);
-    const bed = new DiskBed(options, network, await freePorts(options.nodes, random));
+    const network = await DirectNetwork.open(options.nodes);
+    const bed = new DiskBed(options, network, await freePorts(options.nodes));
     try {
       await Promise.all(bed.cluster.nodes.map((node) => bed.startNode(node)));
       return bed;
@@ -67,7 +63,7 @@ export class DiskBed implements AsyncDisposable {
     this.#adminPorts = adminPorts;
     this.folder = mkdtempSync(join(tmpdir(), "d-engine-disks-"));
     this.cluster = new ChaosCluster({
-      root: rootOfCheckout(),
+      root: ROOT,
       folder: this.folder,
       nodeCount: nodes,
       network,
@@ -151,11 +147,4 @@ export async function until(
     await pause(pollMs);
   }
   return performance.now() - startedMs;
-}
-
-/** Finds the checkout's root, whether this file runs from source or from `dist`. */
-export function rootOfCheckout(): string {
-  let folder = dirname(fileURLToPath(import.meta.url));
-  while (!existsSync(join(folder, "package-lock.json"))) folder = dirname(folder);
-  return folder;
 }

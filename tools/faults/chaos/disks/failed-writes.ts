@@ -26,8 +26,8 @@ async function failsOnce(nodes: 1 | 3, calls: string): Promise<string> {
   const exit = await process.exited;
   await tampering[Symbol.asyncDispose]();
   demand(
-    exit.code === 1,
-    () => `the node exited with ${exit.signal ?? exit.code}, expected code 1`,
+    exit.status === 1,
+    () => `the node exited with ${exit.signal ?? exit.status}, expected code 1`,
   );
   const last = process.output.split("\n").at(-1) ?? "";
   demand(/"code":"STORAGE_IO_ERROR".* failed: EIO; the node stops/.test(last), () => {

@@ -1,5 +1,4 @@
-import { connectAdmin } from "@d-engine/client";
-import { isEngineError } from "@d-engine/core";
+import { connectAdmin, isEngineError } from "d-engine/client";
 import { DiskBed, until } from "./disk-bed.js";
 import { type DiskScenario, demand } from "./scenario.js";
 

@@ -1,4 +1,4 @@
-import type { EngineClient } from "@d-engine/client";
+import type { EngineClient } from "d-engine/client";
 import { WriteLoad } from "../failover/write-load.js";
 import { demand } from "./scenario.js";
 

@@ -1,18 +1,16 @@
-import { spawnSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
-import { DiskBed, rootOfCheckout } from "./disk-bed.js";
+import { NodeProcess } from "@d-engine/harness";
+import { DiskBed } from "./disk-bed.js";
 import { type DiskScenario, demand } from "./scenario.js";
 
 const startTimeoutMs = 30_000;
 
 /** Expects startup to fail with one matching line, and an exit code that says whether to retry. */
-function refused(dataDir: string, code: 1 | 6, line: RegExp): void {
-  const script = join(rootOfCheckout(), "packages", "d-engine", "bin", "d-engine.js");
-  const args = [script, "start", "--data-dir", dataDir, "--listen", "127.0.0.1:0"];
-  const options = { encoding: "utf8", timeout: startTimeoutMs } as const;
-  const { status, stderr } = spawnSync(process.execPath, args, options);
+async function refused(dataDir: string, code: 1 | 6, line: RegExp): Promise<void> {
+  const node = new NodeProcess(["start", "--data-dir", dataDir, "--listen", "127.0.0.1:0"]);
+  const { status, stderr } = await node.exitWithin(startTimeoutMs);
   const printed = stderr.trimEnd();
   demand(status === code && !printed.includes("\n") && line.test(printed), () => {
     return `the start exited with ${status} and printed: ${stderr}`;
@@ -21,7 +19,7 @@ function refused(dataDir: string, code: 1 | 6, line: RegExp): void {
 
 async function inUse(): Promise<string> {
   await using bed = await DiskBed.start({ nodes: 1 });
-  refused(bed.cluster.dataDir(1), 1, /^d-engine: .* is in use by .*: stop that process/);
+  await refused(bed.cluster.dataDir(1), 1, /^d-engine: .* is in use by .*: stop that process/);
   demand(bed.ends.length === 0, () => bed.ends.join("\n"));
   return "refused in one line; the first node kept running";
 }
@@ -34,7 +32,7 @@ async function newerFormat(): Promise<string> {
   const newer = rest.join("\n").replace('"format": 1', '"format": 2');
   const checksum = crc32(newer).toString(16).padStart(8, "0");
   writeFileSync(identity, `{"crc32":"${checksum}",\n${newer}`);
-  refused(bed.cluster.dataDir(1), 6, /^d-engine: .*format 2.*unharmed/);
+  await refused(bed.cluster.dataDir(1), 6, /^d-engine: .*format 2.*unharmed/);
   return "refused in one line";
 }
 
@@ -47,8 +45,8 @@ async function readOnly(): Promise<string> {
   await bed.cluster.closeGracefully(1);
   bed.disks.get(1)?.protect();
   const line = /^d-engine: .* failed: EROFS; give this user write access or choose another/;
-  refused(bed.cluster.dataDir(1), 6, line);
-  refused(join(bed.cluster.dataDir(1), "new"), 6, line);
+  await refused(bed.cluster.dataDir(1), 6, line);
+  await refused(join(bed.cluster.dataDir(1), "new"), 6, line);
   return "an old and a new directory are refused in one line";
 }
 

@@ -1,6 +1,6 @@
+import type { Prng } from "@d-engine/harness";
 import type { DescMessage, MessageInitShape, MessageShape } from "@d-engine/proto";
 import { KV } from "@d-engine/proto/etcd";
-import type { Prng } from "@d-engine/simulator";
 import { drawKey } from "../clients/key-space.js";
 import type { RecordedOperation } from "../clients/recorded-operation.js";
 import type { MemberCalls, Method } from "./member-calls.js";

@@ -1,5 +1,5 @@
 import { setTimeout as pause } from "node:timers/promises";
-import type { Prng } from "@d-engine/simulator";
+import type { Prng } from "@d-engine/harness";
 import type { ChaosCluster } from "../chaos-cluster.js";
 import type { RecordedOperation } from "../clients/recorded-operation.js";
 import { WatchChecker } from "../coordination/check-watches.js";

@@ -1,7 +1,7 @@
 import { mkdir, rm } from "node:fs/promises";
 import { setTimeout as pause } from "node:timers/promises";
-import { connect } from "@d-engine/client";
-import { Prng } from "@d-engine/simulator";
+import { Prng } from "@d-engine/harness";
+import { connect } from "d-engine/client";
 import { ChaosCluster } from "../chaos-cluster.js";
 import { DirectNetwork } from "../network/direct-network.js";
 import type { Host } from "../network/host.js";
@@ -75,7 +75,7 @@ class FailoverRun {
 
   async run(): Promise<FailoverReport> {
     const { root, folder, electionTimeoutMs, clients, writersPerClient } = this.#options;
-    const network = await DirectNetwork.open(3, this.#random.split("network"));
+    const network = await DirectNetwork.open(3);
     const cluster = new ChaosCluster({
       root,
       folder,

@@ -1,6 +1,6 @@
 import { setTimeout as pause } from "node:timers/promises";
-import type { EngineClient } from "@d-engine/client";
-import { isEngineError } from "@d-engine/core";
+import type { EngineClient } from "d-engine/client";
+import { isEngineError } from "d-engine/client";
 
 /** The timing of an acknowledged write, in `performance.now` milliseconds. */
 export interface Acknowledged {

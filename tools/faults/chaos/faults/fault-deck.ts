@@ -1,4 +1,4 @@
-import type { Prng } from "@d-engine/simulator";
+import type { Prng } from "@d-engine/harness";
 import type { Network } from "../network/network.js";
 import {
   killAll,

@@ -1,4 +1,4 @@
-import type { Prng } from "@d-engine/simulator";
+import type { Prng } from "@d-engine/harness";
 import type { ChaosCluster } from "../chaos-cluster.js";
 import { type Host, OUTSIDE } from "../network/host.js";
 import type { Network } from "../network/network.js";

@@ -1,5 +1,5 @@
 import { closeSync, fstatSync, openSync, readSync, writeSync } from "node:fs";
-import { parseObject } from "../lines.js";
+import { parseObject } from "@d-engine/harness";
 import { machineMs } from "../ownership/engine-process.js";
 
 /** The stored form of a finished job, compared with the plan by the process that has read it. */

@@ -2,8 +2,8 @@
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { eachLine } from "@d-engine/harness";
 import type * as Engines from "d-engine";
-import { eachLine } from "../lines.js";
 import { bullmqApi } from "./bullmq-api.js";
 import { Journal } from "./journal.js";
 import { HandlerError, Participant } from "./participant.js";

@@ -1,8 +1,7 @@
 import type { ChildProcess } from "node:child_process";
 import { join } from "node:path";
-import { spawnScript } from "../child-processes.js";
+import { eachLine, parseObject, spawnScript } from "@d-engine/harness";
 import { compiled } from "../clients/site.js";
-import { eachLine, parseObject } from "../lines.js";
 import type { Participant } from "./participant.js";
 import type { PlanOptions } from "./plan.js";
 

@@ -1,4 +1,4 @@
-import { Prng } from "@d-engine/simulator";
+import { Prng } from "@d-engine/harness";
 
 export const APIS = ["queue", "bullmq"] as const;
 export type Api = (typeof APIS)[number];

@@ -1,6 +1,5 @@
 import { setTimeout as pause } from "node:timers/promises";
-import { connectLazily } from "@d-engine/client";
-import { isEngineError } from "@d-engine/core";
+import { connectLazily, isEngineError } from "d-engine/client";
 
 /** Enough data for a snapshot of more than one chunk. */
 const keys = 256;

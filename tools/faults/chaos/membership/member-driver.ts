@@ -1,13 +1,13 @@
 import { setTimeout as pause } from "node:timers/promises";
+import type { Prng } from "@d-engine/harness";
 import {
   type ClusterAdmin,
   type ClusterMembers,
   connectAdmin,
   connectLazily,
+  isEngineError,
   type MemberInfo,
-} from "@d-engine/client";
-import { isEngineError } from "@d-engine/core";
-import type { Prng } from "@d-engine/simulator";
+} from "d-engine/client";
 import type { ChaosCluster, JoinAs } from "../chaos-cluster.js";
 import type { Host } from "../network/host.js";
 import type { NodeLocations } from "../network/network.js";

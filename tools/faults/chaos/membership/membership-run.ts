@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import { connectAdmin } from "@d-engine/client";
+import { connectAdmin } from "d-engine/client";
 import { runBallast } from "./ballast.js";
 import { MemberDriver, type MemberDriverOptions } from "./member-driver.js";
 import { changesOf, type MembershipCounts } from "./membership-counts.js";

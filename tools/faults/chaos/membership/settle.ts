@@ -1,5 +1,5 @@
 import { setTimeout as pause } from "node:timers/promises";
-import { type EngineErrorCode, isEngineError } from "@d-engine/core";
+import { type EngineErrorCode, isEngineError } from "d-engine/client";
 
 export type Settled =
   | { readonly kind: "done" }

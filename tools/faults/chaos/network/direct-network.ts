@@ -1,7 +1,6 @@
-import type { Prng } from "@d-engine/simulator";
+import { freePorts } from "@d-engine/harness";
 import type { Host } from "./host.js";
 import type { NodeLocations } from "./network.js";
-import { freePorts } from "./ports.js";
 
 /** Nodes on local ports, with no proxy in between. */
 export class DirectNetwork implements NodeLocations {
@@ -11,8 +10,8 @@ export class DirectNetwork implements NodeLocations {
     this.#ports = ports;
   }
 
-  static async open(nodeCount: number, random: Prng): Promise<DirectNetwork> {
-    return new DirectNetwork(await freePorts(nodeCount, random));
+  static async open(nodeCount: number): Promise<DirectNetwork> {
+    return new DirectNetwork(await freePorts(nodeCount));
   }
 
   addressOf(node: Host): string {

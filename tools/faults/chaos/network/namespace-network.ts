@@ -1,6 +1,6 @@
 import { execFile, execFileSync } from "node:child_process";
 import { promisify } from "node:util";
-import type { Prng } from "@d-engine/simulator";
+import type { Prng } from "@d-engine/harness";
 import { type Host, OUTSIDE } from "./host.js";
 import type { Network } from "./network.js";
 

@@ -1,4 +1,4 @@
-import type { Prng } from "@d-engine/simulator";
+import type { Prng } from "@d-engine/harness";
 import { NamespaceNetwork } from "./namespace-network.js";
 import type { Network } from "./network.js";
 import { ProxyNetwork } from "./proxy-network.js";
@@ -11,7 +11,7 @@ export async function openNetwork(
 ): Promise<Network> {
   switch (kind) {
     case "proxy":
-      return await ProxyNetwork.open(nodeCount, random);
+      return await ProxyNetwork.open(nodeCount);
     case "namespaces":
       return await openNamespaces(nodeCount, random);
   }

@@ -1,9 +1,8 @@
 import { createServer, type Server, type Socket } from "node:net";
-import type { Prng } from "@d-engine/simulator";
+import { freePorts } from "@d-engine/harness";
 import { Gate } from "./gate.js";
 import type { Host } from "./host.js";
 import type { Network } from "./network.js";
-import { freePorts } from "./ports.js";
 import { ProxiedConnection } from "./proxied-connection.js";
 import { SocketOwners } from "./socket-owner.js";
 
@@ -38,9 +37,9 @@ export class ProxyNetwork implements Network {
     this.#hostOfPid.set(process.pid, 0);
   }
 
-  static async open(nodeCount: number, random: Prng): Promise<ProxyNetwork> {
+  static async open(nodeCount: number): Promise<ProxyNetwork> {
     const network = new ProxyNetwork();
-    const ports = await freePorts(nodeCount * 2, random);
+    const ports = await freePorts(nodeCount * 2);
     for (let node = 1; node <= nodeCount; node++) {
       await network.#listen(node, ports[node * 2 - 2]!, ports[node * 2 - 1]!);
     }

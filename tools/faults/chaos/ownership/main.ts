@@ -45,9 +45,8 @@ async function main({ dir, ...options }: NonNullable<ReturnType<typeof parse>>):
   console.error(`seed ${options.seed}`);
   const folder = join(resolve(dir), `ownership-${options.seed}-pid-${process.pid}`);
   await mkdir(folder, { recursive: true });
-  const root = join(import.meta.dirname, "..", "..", "..", "..", "..");
   const progress = (line: string): void => console.error(line);
-  console.log(JSON.stringify(await runOwnership({ ...options, root, folder, progress })));
+  console.log(JSON.stringify(await runOwnership({ ...options, folder, progress })));
   await rm(folder, { recursive: true });
   return 0;
 }

@@ -13,8 +13,7 @@ it.skipIf(process.platform !== "linux").concurrent.for([
   async (options, { expect, onTestFinished }) => {
     const folder = mkdtempSync(join(tmpdir(), "d-engine-ownership-"));
     onTestFinished(() => rmSync(folder, { recursive: true }));
-    const root = join(import.meta.dirname, "../../../..");
-    const given = { ...options, root, folder, faults: FAULTS.length, progress: () => undefined };
+    const given = { ...options, folder, faults: FAULTS.length, progress: () => undefined };
     const report = await runOwnership(given);
     expect(Object.keys(report.faults).sort()).toEqual([...FAULTS].sort());
     expect(report.acknowledged).toBeGreaterThan(500);

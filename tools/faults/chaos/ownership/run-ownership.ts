@@ -3,13 +3,11 @@ import { mkdirSync, readdirSync, renameSync, rmSync, symlinkSync } from "node:fs
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
-import { Prng } from "@d-engine/simulator";
+import { CLI, Prng } from "@d-engine/harness";
 import { EngineProcess, machineMs } from "./engine-process.js";
 import { type Acknowledged, SETTINGS, SharedStore, until } from "./shared-store.js";
 
 export interface OwnershipOptions {
-  /** A built checkout. */
-  readonly root: string;
   readonly folder: string;
   readonly seed: number;
   readonly faults: number;
@@ -186,8 +184,7 @@ class OwnershipRun implements AsyncDisposable {
   /** Races a CLI command against processes that are starting on the directory. */
   async command(): Promise<void> {
     await Promise.all(this.#store.running.map((each) => each.end("kill")));
-    const cli = join(this.#options.root, "packages/d-engine/bin/d-engine.js");
-    const args = [cli, "get", this.#store.acknowledged().at(-1)!.key, "--data-dir", this.#dataDir];
+    const args = [CLI, "get", this.#store.acknowledged().at(-1)!.key, "--data-dir", this.#dataDir];
     const started = sleep(this.#below(300)).then(() => this.#refill());
     await Promise.all([run(process.execPath, [...args, "--timeout", "30000"]), started]);
   }

@@ -2,16 +2,16 @@
  * Runs three pods in an IPv4-only or IPv6-only network, and writes a key through each. Must run
  * inside `isolated`, which also cleans up the pods. Takes an `IpVersionRun` as a JSON argument.
  */
-import { execFileSync, spawn } from "node:child_process";
+
+import { execFileSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { connect } from "@d-engine/client";
+import { NodeProcess } from "@d-engine/harness";
+import { connect } from "d-engine/client";
 
 export interface IpVersionRun {
   readonly version: 4 | 6;
-  /** The root of a built checkout. */
-  readonly root: string;
   readonly folder: string;
   readonly pods: readonly { readonly name: string; readonly env: Record<string, string> }[];
   /** A command that must succeed inside each pod. */
@@ -19,10 +19,11 @@ export interface IpVersionRun {
 }
 
 const readyTimeoutMs = 60_000;
-const { version, root, folder, pods, healthCheck } = JSON.parse(process.argv[2]!) as IpVersionRun;
+const { version, folder, pods, healthCheck } = JSON.parse(process.argv[2]!) as IpVersionRun;
 const ipOf = (host: number): string => (version === 6 ? `fd00::${host}` : `10.0.0.${host}`);
 const network = version === 6 ? "/64 nodad" : "/24";
 const disableIpv6 = `echo ${version === 6 ? 0 : 1} > /proc/sys/net/ipv6/conf/all/disable_ipv6`;
+const started: NodeProcess[] = [];
 
 function shell(script: string): void {
   execFileSync("sh", ["-ec", script]);
@@ -35,14 +36,14 @@ function startPod(host: number, { name, env }: IpVersionRun["pods"][number]): vo
     ip link set veth${host} master pods up
     ip netns exec pod${host} sh -ec '${disableIpv6}
       ip link set lo up; ip link set eth0 up; ip address add ${ipOf(host)}${network} dev eth0'`);
-  const enter = ["netns", "exec", `pod${host}`, "unshare", "--uts", "sh", "-ec"];
+  const enter = ["ip", "netns", "exec", `pod${host}`, "unshare", "--uts", "sh", "-ec"];
   const named = ['echo "$0" > /proc/sys/kernel/hostname; exec "$@"', name.split(".")[0]!];
-  const main = join(root, "packages", "d-engine", "bin", "d-engine.js");
-  const start = [process.execPath, main, "start", "--data-dir", join(folder, name)];
-  spawn("ip", [...enter, ...named, ...start], {
+  const pod = new NodeProcess(["start", "--data-dir", join(folder, name)], {
+    prefix: [...enter, ...named],
     env: { PATH: process.env.PATH, ...env },
-    stdio: ["ignore", "ignore", "inherit"],
-  }).unref();
+  });
+  pod.child.stderr?.pipe(process.stderr);
+  started.push(pod);
 }
 
 /** Probes the pod at its own address, as the kubelet does. */
@@ -71,3 +72,4 @@ for (const [at, { name }] of pods.entries()) {
   console.log((await client.put("pod", name)).revision);
   await client.close();
 }
+await Promise.all(started.map((pod) => pod.kill("SIGKILL")));

@@ -53,7 +53,6 @@ it.for([
     ];
     const run: IpVersionRun = {
       version,
-      root,
       folder,
       pods: environments.map((env, at) => ({
         name: `d-engine-${at + 1}.d-engine.d-engine.svc`,

@@ -2,11 +2,11 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
+import { cliOf, type NodeExit, NodeProcess } from "@d-engine/harness";
 import type { Life } from "../chaos-cluster.js";
 import { type Host, OUTSIDE } from "../network/host.js";
 import type { NamespaceNetwork } from "../network/namespace-network.js";
 import type { NodeLocations } from "../network/network.js";
-import { type NodeExit, NodeProcess } from "../node-process.js";
 import type { DnsServer } from "./dns-server.js";
 
 /** The build and environment variables that pods run with. */
@@ -147,7 +147,7 @@ export class PodSet implements NodeLocations {
   async delete(pod: number): Promise<void> {
     const { network, dns, onUnexpectedEnd } = this.#options;
     const { host, process } = this.#pod(pod);
-    const { code, signal } = await this.#end(process, "SIGTERM");
+    const { status: code, signal } = await this.#end(process, "SIGTERM");
     if (code !== 0) {
       onUnexpectedEnd(`pod ${pod} exited with ${signal ?? code} after SIGTERM:\n${process.output}`);
     }
@@ -210,17 +210,14 @@ export class PodSet implements NodeLocations {
     );
     const place = [`d-engine-${pod}`, volume, this.#mountPoint];
     const enter = ["unshare", "--uts", "sh", "-c", enterPod, "pod", ...place, "env", ...variables];
-    const started = new NodeProcess({
-      root,
+    const started = NodeProcess.start([], {
+      cli: cliOf(root),
       prefix: [...network.commandPrefix(host), ...enter],
-      execArgs: [],
-      args: [],
       logFile: join(folder, `d-engine-${pod}.log`),
       onLog: (message) => this.#onLog(pod, message),
-      onEvent: () => undefined,
     });
     this.#pods.set(pod, { host, process: started });
-    void started.exited.then(({ code, signal }) => {
+    void started.exited.then(({ status: code, signal }) => {
       if (this.#ending.has(started)) return;
       onUnexpectedEnd(
         `pod ${pod} exited unexpectedly with ${signal ?? `code ${code}`}:\n${started.output}`,

@@ -1,7 +1,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { connect } from "@d-engine/client";
-import { Prng } from "@d-engine/simulator";
+import { Prng } from "@d-engine/harness";
+import { connect } from "d-engine/client";
 import { JudgedLoad } from "../clients/judged-load.js";
 import { WriteLoad } from "../failover/write-load.js";
 import { OUTSIDE } from "../network/host.js";

@@ -1,9 +1,8 @@
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { spawnScript } from "../child-processes.js";
+import { eachLine, spawnScript } from "@d-engine/harness";
 import { compiled } from "../clients/site.js";
-import { eachLine } from "../lines.js";
 import { isolated } from "./enter.js";
 import type { InsideOptions, PodsReport } from "./run-inside.js";
 

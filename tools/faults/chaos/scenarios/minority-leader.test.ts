@@ -1,6 +1,12 @@
 import { setTimeout as pause } from "node:timers/promises";
-import { type Consistency, connect, connectLazily, type EngineClient } from "@d-engine/client";
-import { EngineError, isEngineError } from "@d-engine/core";
+import {
+  type Consistency,
+  connect,
+  connectLazily,
+  type EngineClient,
+  EngineError,
+  isEngineError,
+} from "d-engine/client";
 import { describe, expect, it } from "vitest";
 import { TestCluster } from "./test-cluster.js";
 

@@ -1,5 +1,5 @@
 import { rmSync } from "node:fs";
-import { connectLazily } from "@d-engine/client";
+import { connectLazily } from "d-engine/client";
 import { describe, expect, it } from "vitest";
 import { TestCluster } from "./test-cluster.js";
 

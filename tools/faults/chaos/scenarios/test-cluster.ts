@@ -1,9 +1,8 @@
-import { randomInt } from "node:crypto";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
-import { Prng } from "@d-engine/simulator";
+import { Prng } from "@d-engine/harness";
 import { ChaosCluster } from "../chaos-cluster.js";
 import { JudgedLoad } from "../clients/judged-load.js";
 import type { Host } from "../network/host.js";
@@ -37,7 +36,7 @@ export class TestCluster implements AsyncDisposable {
 
   /** Starts all nodes and waits until each knows a leader. */
   static async start(nodeCount = 3, electionTimeoutMs = 1000): Promise<TestCluster> {
-    const network = await ProxyNetwork.open(nodeCount, new Prng(randomInt(2 ** 31)));
+    const network = await ProxyNetwork.open(nodeCount);
     const started = new TestCluster(network, nodeCount, electionTimeoutMs);
     try {
       await Promise.all(started.cluster.nodes.map((node) => started.cluster.start(node)));

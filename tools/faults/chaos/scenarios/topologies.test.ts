@@ -1,5 +1,5 @@
 import { setTimeout as pause } from "node:timers/promises";
-import { connect } from "@d-engine/client";
+import { connect } from "d-engine/client";
 import { describe, expect, it } from "vitest";
 import { TestCluster } from "./test-cluster.js";
 

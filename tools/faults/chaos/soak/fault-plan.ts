@@ -1,5 +1,5 @@
 import { setTimeout as pause } from "node:timers/promises";
-import type { Prng } from "@d-engine/simulator";
+import type { Prng } from "@d-engine/harness";
 import type { ChaosCluster } from "../chaos-cluster.js";
 import { FAULTS, FaultDeck, type FaultName } from "../faults/fault-deck.js";
 import { handOver } from "../hand-over.js";

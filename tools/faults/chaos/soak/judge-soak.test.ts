@@ -1,4 +1,4 @@
-import { Prng } from "@d-engine/simulator";
+import { Prng } from "@d-engine/harness";
 import { describe, expect, it } from "vitest";
 import { judgeSoak } from "./judge-soak.js";
 import type { LoadLine, NodeLine, SoakLine } from "./soak-lines.js";

@@ -2,7 +2,7 @@
  * The load generator. Measures the cluster's capacity, then offers a fraction of it at a fixed rate
  * until stdin closes, and prints its samples as JSON lines.
  */
-import { Prng } from "@d-engine/simulator";
+import { Prng } from "@d-engine/harness";
 import { Load } from "./load.js";
 import type { LoadOptions } from "./load-options.js";
 import { OpenLoop } from "./open-loop.js";

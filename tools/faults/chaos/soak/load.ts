@@ -1,13 +1,13 @@
 import { setTimeout as pause } from "node:timers/promises";
+import type { Prng } from "@d-engine/harness";
 import {
   type CallOptions,
   type ClientSession,
   type Consistency,
   connect,
   type EngineClient,
-} from "@d-engine/client";
-import { isEngineError } from "@d-engine/core";
-import type { Prng } from "@d-engine/simulator";
+  isEngineError,
+} from "d-engine/client";
 import { LatencyWindow } from "./latency-window.js";
 import { loadPrefix } from "./load-options.js";
 import type { LoadLine } from "./soak-lines.js";

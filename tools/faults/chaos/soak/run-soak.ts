@@ -4,7 +4,7 @@ import { cpus } from "node:os";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
-import { Prng } from "@d-engine/simulator";
+import { Prng } from "@d-engine/harness";
 import { ChaosCluster } from "../chaos-cluster.js";
 import { JudgedLoad } from "../clients/judged-load.js";
 import { Site } from "../clients/site.js";
@@ -82,7 +82,7 @@ class SoakRun {
 
   async run(): Promise<readonly SoakLine[]> {
     const { root, folder, electionTimeoutMs, everyMs, collectEvery } = this.#options;
-    const network = await ProxyNetwork.open(nodeCount, this.#random.split("network"));
+    const network = await ProxyNetwork.open(nodeCount);
     const cluster: ChaosCluster = new ChaosCluster({
       root,
       folder,

@@ -1,4 +1,4 @@
-import { Prng } from "@d-engine/simulator";
+import { Prng } from "@d-engine/harness";
 import { describe, expect, it } from "vitest";
 import { growthOf, type Point, thinned } from "./trend.js";
 

@@ -1,9 +1,8 @@
 import { mkdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
-import { connect } from "@d-engine/client";
-import { isEngineError } from "@d-engine/core";
-import { Prng } from "@d-engine/simulator";
+import { Prng } from "@d-engine/harness";
+import { connect, isEngineError } from "d-engine/client";
 import { ChaosCluster, type NodeBuild } from "../chaos-cluster.js";
 import { JudgedLoad } from "../clients/judged-load.js";
 import { handOver } from "../hand-over.js";
@@ -98,7 +97,7 @@ class VersionsRun {
 
   async run(): Promise<VersionsReport> {
     const { older, folder, electionTimeoutMs } = this.#options;
-    const network = await ProxyNetwork.open(nodeCount, this.#random.split("network"));
+    const network = await ProxyNetwork.open(nodeCount);
     const cluster = new ChaosCluster({
       ...older,
       folder,

@@ -18,7 +18,7 @@ it("a cluster serves with mixed feature levels, and refuses a downgrade once the
   const folder = mkdtempSync(join(tmpdir(), "d-engine-versions-"));
   try {
     const report = await runVersions({
-      older: { root, execArgs: lowerLevel },
+      older: { root, isWorkspace: true, execArgs: lowerLevel },
       present: { root },
       folder: join(folder, "data"),
       seed: Date.now() % 2 ** 31,

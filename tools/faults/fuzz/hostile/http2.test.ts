@@ -4,9 +4,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { connect } from "@d-engine/client";
+import { freePort, Prng } from "@d-engine/harness";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { EmbeddedEngine } from "../../../../packages/d-engine/src/embedded-engine.js";
-import { freePort } from "../../../../packages/server/test/free-port.js";
 import {
   callHeaders,
   FRAME,
@@ -15,7 +15,6 @@ import {
   PREFACE,
   RawSocket,
 } from "../../../../packages/server/test/raw-socket.js";
-import { Prng } from "../prng.js";
 import { bytesInUse, openSockets } from "./footprint.js";
 import { GoodClient } from "./good-client.js";
 

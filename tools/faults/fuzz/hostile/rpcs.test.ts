@@ -6,6 +6,7 @@ import { inspect } from "node:util";
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { encodeAppendEntriesRequest } from "@d-engine/codec";
 import { type AppendEntries, type LogIndex, nodeId, type Term } from "@d-engine/core";
+import { freePort, Prng } from "@d-engine/harness";
 import { cluster, kvService, peer } from "@d-engine/proto";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { EmbeddedEngine } from "../../../../packages/d-engine/src/embedded-engine.js";
@@ -18,11 +19,9 @@ import {
 } from "../../../../packages/server/src/peers/peer-codec.js";
 import { PEER_PATHS } from "../../../../packages/server/src/peers/peer-methods.js";
 import { PeerSecret } from "../../../../packages/server/src/security/peer-secret.js";
-import { freePort } from "../../../../packages/server/test/free-port.js";
 import { grpcFrame } from "../../../../packages/server/test/raw-socket.js";
 import { EVERY_RPC, pathOf } from "../every-rpc.js";
 import { mutated } from "../mutate.js";
-import { Prng } from "../prng.js";
 import { randomMessage } from "../random-message.js";
 import { GoodClient } from "./good-client.js";
 

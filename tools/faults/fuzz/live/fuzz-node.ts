@@ -1,5 +1,5 @@
 import { connect } from "node:net";
-import { Prng } from "../prng.js";
+import { Prng } from "@d-engine/harness";
 import { FuzzedNode } from "./fuzzed-node.js";
 import { type Input, randomInput } from "./traffic.js";
 
@@ -36,7 +36,7 @@ export async function fuzzNode({ seed, from, inputs, seconds }: LiveRun): Promis
   let served = 0;
   const endMs = performance.now() + seconds * 1_000;
   for (let number = from; number < from + inputs && performance.now() < endMs; number++) {
-    const input = randomInput(new Prng(new Prng(seed).next() ^ new Prng(number).next()), node);
+    const input = randomInput(new Prng(seed, number), node);
     counts.set(input.kind, (counts.get(input.kind) ?? 0) + 1);
     try {
       if (isSuccess(await send(input))) served += 1;

@@ -1,11 +1,7 @@
-import { type ChildProcess, spawn } from "node:child_process";
-import { randomInt } from "node:crypto";
-import { once } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";
-import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
+import { freeAddresses, NodeProcess } from "@d-engine/harness";
 
 /** V8 aborts the node above `heapMiB`. The resident limit also covers buffers. */
 const heapMiB = 192;
@@ -20,30 +16,24 @@ export class FuzzedNode implements AsyncDisposable {
   tokens = { root: "", writer: "" };
   residentMiBPeak = 0;
   readonly #directory: string;
-  readonly #child: ChildProcess;
-  readonly #exited: Promise<unknown>;
-  #log = "";
+  readonly #process: NodeProcess;
 
   private constructor(directory: string, address: string, adminAddress: string) {
     this.address = address;
     this.adminAddress = adminAddress;
     this.#directory = directory;
-    const launcher = new URL("bin/d-engine.js", packageRoot());
     const ports = ["--listen", address, "--admin-listen", adminAddress];
     const flags = [...ports, "--data-dir", directory, "--etcd", "true", "--console", "full"];
-    const args = [`--max-old-space-size=${heapMiB}`, fileURLToPath(launcher), "start", ...flags];
-    this.#child = spawn(process.execPath, args, { stdio: ["ignore", "pipe", "pipe"] });
-    this.#child.stderr?.on("data", (text: Buffer) => {
-      this.#log = (this.#log + text.toString()).slice(-16_384);
-    });
-    this.#exited = once(this.#child, "close");
+    const execArgs = [`--max-old-space-size=${heapMiB}`];
+    this.#process = new NodeProcess(["start", ...flags], { execArgs });
   }
 
   static async start(): Promise<FuzzedNode> {
     const directory = await mkdtemp(join(tmpdir(), "fuzz-node-"));
-    const node = new FuzzedNode(directory, await freeAddress(20_000), await freeAddress(26_000));
+    const [address, adminAddress] = await freeAddresses(2);
+    const node = new FuzzedNode(directory, address!, adminAddress!);
     try {
-      await node.#ready();
+      await node.#process.ready();
       await node.#addUsers();
       return node;
     } catch (error) {
@@ -62,9 +52,10 @@ export class FuzzedNode implements AsyncDisposable {
       () => undefined,
       (error: unknown) => error,
     );
-    if (failure === undefined && !/because of a bug|D_ENGINE_BUG/.test(this.#log)) return;
+    const log = this.#process.stderr;
+    if (failure === undefined && !/because of a bug|D_ENGINE_BUG/.test(log)) return;
     const what = failure === undefined ? "the node logged a bug" : `a put failed: ${failure}`;
-    throw new Error(`${what}\n${this.#log.slice(-3_000)}`);
+    throw new Error(`${what}\n${log.slice(-3_000)}`);
   }
 
   /**
@@ -87,18 +78,8 @@ export class FuzzedNode implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    this.#child.kill("SIGKILL");
-    await this.#exited;
+    await this.#process.kill("SIGKILL");
     await rm(this.#directory, { recursive: true });
-  }
-
-  async #ready(): Promise<void> {
-    let output = "";
-    for await (const text of this.#child.stdout!.iterator({ destroyOnReturn: false })) {
-      output += text;
-      if (output.includes("ready:")) return;
-    }
-    throw new Error(`the node did not start: ${this.#log}`);
   }
 
   async #addUsers(): Promise<void> {
@@ -132,25 +113,4 @@ export class FuzzedNode implements AsyncDisposable {
     if (!response.ok) throw new Error(`${path}: ${response.status} ${await response.text()}`);
     return (await response.json()) as Record<string, unknown>;
   }
-}
-
-/** This module runs from its source in tests, and from `dist` as a command. */
-function packageRoot(): URL {
-  return new URL(
-    "packages/d-engine/",
-    import.meta.url.replace(/tools\/faults\/fuzz\/(dist\/)?live\/[^/]*$/, ""),
-  );
-}
-
-/** Finds a free loopback port among the 6,000 from `first`, below the ephemeral range. */
-async function freeAddress(first: number): Promise<string> {
-  for (let tries = 0; tries < 100; tries++) {
-    const port = first + randomInt(6_000);
-    const probe = createServer().listen(port, "127.0.0.1");
-    const [listening] = await Promise.allSettled([once(probe, "listening")]);
-    if (listening.status === "rejected") continue;
-    await once(probe.close(), "close");
-    return `127.0.0.1:${port}`;
-  }
-  throw new Error(`no free port from ${first} up`);
 }

@@ -1,11 +1,11 @@
 import { deflateSync, gzipSync } from "node:zlib";
 import { type DescMethod, type DescService, toBinary, toJsonString } from "@bufbuild/protobuf";
 import { ROUTES } from "@d-engine/etcd";
+import type { Prng } from "@d-engine/harness";
 import * as etcd from "@d-engine/proto/etcd";
 import { EVERY_RPC, pathOf } from "../every-rpc.js";
 import { grpcMessage } from "../frames.js";
 import { mutated } from "../mutate.js";
-import type { Prng } from "../prng.js";
 import { randomMessage } from "../random-message.js";
 import type { FuzzedNode } from "./fuzzed-node.js";
 

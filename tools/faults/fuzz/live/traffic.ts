@@ -1,6 +1,6 @@
+import type { Prng } from "@d-engine/harness";
 import { FRAME, HeaderEncoder } from "@d-engine/rpc/http2";
 import { END_HEADERS, END_STREAM, frame, PREFACE } from "../frames.js";
-import type { Prng } from "../prng.js";
 import type { FuzzedNode } from "./fuzzed-node.js";
 import {
   consoleRequest,

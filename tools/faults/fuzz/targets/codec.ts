@@ -24,6 +24,7 @@ import {
   UnknownChangeError,
 } from "@d-engine/codec";
 import { EngineError } from "@d-engine/core";
+import type { Prng } from "@d-engine/harness";
 import {
   client,
   common,
@@ -34,7 +35,6 @@ import {
   session,
   toBinary,
 } from "@d-engine/proto";
-import type { Prng } from "../prng.js";
 import { randomMessage } from "../random-message.js";
 import { checkRoundTrip, type FuzzTarget } from "../target.js";
 

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
+import type { Prng } from "@d-engine/harness";
 import {
   ConnectionFault,
   FrameReader,
@@ -8,7 +9,6 @@ import {
   HpackDecoder,
   MessageReader,
 } from "@d-engine/rpc/http2";
-import type { Prng } from "../prng.js";
 import { checkRoundTrip, type FuzzTarget, RoundTripError } from "../target.js";
 
 const isFault = (error: unknown): boolean => error instanceof ConnectionFault;

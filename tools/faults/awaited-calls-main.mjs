@@ -3,12 +3,13 @@
  * Awaits each public API call in turn, with nothing else keeping the process alive. On exit, prints
  * the call that was still pending, if any, and the functions that the lists here do not cover.
  *
- *     node tools/checks/awaited-calls-main.mjs embedded|threaded DIRECTORY
- *     node tools/checks/awaited-calls-main.mjs remote ADDRESS
+ *     node tools/faults/awaited-calls-main.mjs embedded|threaded DIRECTORY
+ *     node tools/faults/awaited-calls-main.mjs remote ADDRESS
  */
-import * as clients from "@d-engine/client";
-import * as recipes from "@d-engine/coordination";
+
 import * as engines from "d-engine";
+import * as clients from "d-engine/client";
+import * as recipes from "d-engine/coordination";
 
 /** @typedef {Record<string, (of: any) => unknown>} Calls */
 

@@ -1,8 +1,8 @@
 import { createServer, type Server } from "node:net";
 
-const first = 20_000;
+const first = 12_000;
 const blockSize = 400;
-const blockCount = 30;
+const blockCount = 50;
 
 let block: Promise<number> | undefined;
 let offset = 0;
@@ -21,6 +21,18 @@ export async function freePort(): Promise<number> {
     if (probe) return new Promise((resolve) => probe.close(() => resolve(port)));
   }
   throw new Error(`no free port in ${start + 1}-${start + blockSize - 1}`);
+}
+
+/** Finds `count` different free ports. */
+export async function freePorts(count: number): Promise<number[]> {
+  const ports: number[] = [];
+  while (ports.length < count) ports.push(await freePort());
+  return ports;
+}
+
+/** Finds `count` different free addresses, as `127.0.0.1:port`. */
+export async function freeAddresses(count: number): Promise<string[]> {
+  return (await freePorts(count)).map((port) => `127.0.0.1:${port}`);
 }
 
 /** Claims a block by listening on its first port until the process exits, and returns that port. */
