@@ -6,18 +6,24 @@ import { readBenchResult } from "./bench-result.js";
 import { findValkey } from "./peers/valkey-server.js";
 
 const root = join(import.meta.dirname, "..");
+/** `npm run test:faults` builds it. */
+const main = join(root, "bench", "dist", "main.js");
 
 it("npm run bench with --quick runs the single-node and events scenarios in full, and cleans up", () => {
   mkdirSync(join(root, ".tmp"), { recursive: true });
   const folder = mkdtempSync(join(root, ".tmp", "bench-"));
   try {
     const [dir, json] = [join(folder, "data"), join(folder, "result.json")];
-    const args = ["run", "-s", "bench", "--", "single-node", "events", "--quick"];
-    const { status, stderr } = spawnSync("npm", [...args, "--dir", dir, "--json", json], {
-      cwd: root,
-      encoding: "utf8",
-      timeout: 110_000,
-    });
+    const args = [main, "single-node", "events", "--quick"];
+    const { status, stderr } = spawnSync(
+      process.execPath,
+      [...args, "--dir", dir, "--json", json],
+      {
+        cwd: root,
+        encoding: "utf8",
+        timeout: 110_000,
+      },
+    );
     expect({ status, stderr: status === 0 ? "" : stderr }).toEqual({ status: 0, stderr: "" });
     const { scenarios } = readBenchResult(json);
     const { measurements = [] } = scenarios["single-node"] ?? {};
@@ -46,9 +52,9 @@ it("npm run bench -- jobs with --quick prints a figure for every subject, and cl
     const hasValkey = findValkey() !== undefined;
     if (!hasValkey) process.stderr.write("BullMQ on Valkey skipped: no valkey- or redis-server\n");
     const subjects = hasValkey ? ["queue", "backend", "valkey"] : ["queue", "backend"];
-    const args = ["run", "-s", "bench", "--", "jobs", "throughput", "--quick", "--shapes", "1x4"];
+    const args = [main, "jobs", "throughput", "--quick", "--shapes", "1x4"];
     const { status, stdout, stderr } = spawnSync(
-      "npm",
+      process.execPath,
       [...args, "--subjects", subjects.join(","), "--dir", dir],
       { cwd: root, encoding: "utf8", timeout: 110_000 },
     );

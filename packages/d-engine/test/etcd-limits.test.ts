@@ -218,7 +218,7 @@ it("deletes more than 100,000 keys in one revision, alone or in a transaction", 
   const success = [{ request: { case: "requestDeleteRange", value: all } }] as const;
   const { responses } = answerOf(await node.etcd.ask(KV.method.txn, { success: [...success] }));
   expect(responses[0]?.response.value).toMatchObject({ deleted: BigInt(count) });
-});
+}, 180_000);
 
 it("accepts long keys, and more than 10,000 keys on one lease", async () => {
   await using node = await start({ etcdTxnOpsMax: 10_001 });

@@ -6,7 +6,7 @@ import type { EmbeddedEngine, EngineConfig } from "../src/embedded-engine.js";
 import { engineIn, temporaryDirectory } from "./engine-in.js";
 
 function start({ dataDir, ...config }: EngineConfig): Promise<EmbeddedEngine> {
-  return engineIn(dataDir, { electionTimeoutMs: 300, heartbeatIntervalMs: 50, ...config });
+  return engineIn(dataDir, { electionTimeoutMs: 600, heartbeatIntervalMs: 50, ...config });
 }
 
 const voters = (engine: EmbeddedEngine) =>

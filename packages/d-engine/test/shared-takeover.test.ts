@@ -1,3 +1,4 @@
+import { once } from "node:events";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
@@ -5,7 +6,8 @@ import { join } from "node:path";
 import { crc32 } from "node:zlib";
 import { RemoteClient } from "@d-engine/client";
 import { acquireLock } from "@d-engine/coordination";
-import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
+import { EngineProcess } from "../../../tools/faults/chaos/ownership/engine-process.js";
 import { smallDisk } from "../../server/test/small-disk.js";
 import { formatCheckedJson } from "../../storage/src/directory/checked-json.js";
 import { EmbeddedEngine, SharedEngine } from "../src/index.js";
@@ -30,6 +32,23 @@ async function expectProgress(processes: SharedProcesses): Promise<void> {
   const before = processes.added;
   await expect.poll(() => processes.added, { timeout: 40_000 }).toBeGreaterThan(before + 10);
 }
+
+/** A guest waits 30 s before it gives up on an old host, so it waits beside the other tests. */
+let refusedByOldHost: Promise<unknown>;
+beforeAll(async () => {
+  const dataDir = mkdtempSync(join(tmpdir(), "d-engine-old-"));
+  mkdirSync(join(dataDir, "lock"));
+  // Imitate the lock socket, which is all that version 0.1.0 exposes.
+  const old = createServer((socket) => socket.on("error", () => undefined).write("4242\nheld\n"));
+  await once(old.listen(join(dataDir, "lock", "0".repeat(16))), "listening");
+  const guest = new EngineProcess({ dataDir });
+  refusedByOldHost = guest.call("start").catch((error: unknown) => error);
+  return async () => {
+    await guest.end("kill");
+    old.close();
+    rmSync(dataDir, { recursive: true, force: true });
+  };
+});
 
 describe("the process that takes over as host of a shared directory", () => {
   it("takes over on a full disk, identifies itself, and resumes writing when space is freed", async ({
@@ -165,15 +184,7 @@ describe("processes of different versions that share a directory", () => {
   });
 
   it("report a host that is too old to accept guest processes", async () => {
-    const dataDir = newDirectory();
-    mkdirSync(join(dataDir, "lock"), { recursive: true });
-    // Imitate the lock socket, which is all that version 0.1.0 exposes.
-    const old = createServer((socket) => socket.on("error", () => undefined).write("4242\nheld\n"));
-    await new Promise<void>((resolve) =>
-      old.listen(join(dataDir, "lock", "0".repeat(16)), resolve),
-    );
-    onTestFinished(() => void old.close());
-    await expect(SharedEngine.start(dataDir)).rejects.toMatchObject({
+    expect(await refusedByOldHost).toMatchObject({
       code: "DATA_DIR_LOCKED",
       message: expect.stringMatching(
         /^process 4242 .*cannot share it: stop that process, or upgrade it/,

@@ -9,7 +9,6 @@ import type { EmbeddedEngine, EngineConfig } from "../src/embedded-engine.js";
 import { engineIn, temporaryDirectory } from "./engine-in.js";
 
 const clusterSecret = "a secret of the cluster";
-const times = { electionTimeoutMs: 300, heartbeatIntervalMs: 50 };
 
 describe.skipIf(!hasOpenssl)("a cluster with TLS", () => {
   it("supports joins, forwarding, watches and admin calls with mutual TLS", async () => {
@@ -22,7 +21,6 @@ describe.skipIf(!hasOpenssl)("a cluster with TLS", () => {
       const files = settingsOf(authority, own(id));
       const place = { nodeId: id, listen: at[id - 1]!, tlsClientAuth: "require" as const };
       return engineIn(join(base, `${id}`), {
-        ...times,
         ...files,
         ...place,
         clusterSecret,
@@ -95,7 +93,7 @@ describe("the cluster secret", () => {
     const lines: string[] = [];
     const say = (line: string, fields?: object) => void lines.push(line, JSON.stringify(fields));
     const logger = { debug: say, info: say, warn: say, error: say };
-    const engine = await engineIn(join(base, "1"), { ...times, listen, clusterSecret, logger });
+    const engine = await engineIn(join(base, "1"), { listen, clusterSecret, logger });
     await engine.waitReady();
     // Send all of a member's identity headers, but no proof of the secret.
     const metadata = new Metadata();
@@ -118,7 +116,7 @@ describe("the cluster secret", () => {
     client.close();
     expect(details).toMatchObject({ code: 7, details: expect.stringContaining("no proof") });
     expect(engine.localNode.status().term).toBe(term);
-    const place = { ...times, nodeId: 2, listen: `127.0.0.1:${await freePort()}`, join: listen };
+    const place = { nodeId: 2, listen: `127.0.0.1:${await freePort()}`, join: listen };
     for (const secret of ["", "another secret of a cluster"]) {
       const joining = engineIn(join(base, "2"), { ...place, clusterSecret: secret });
       await expect(joining).rejects.toMatchObject({
@@ -143,7 +141,7 @@ describe("a member that the others refuse", () => {
     const members: string[] = [];
     for (const id of [1, 2, 3]) members.push(`${id}=127.0.0.1:${await freePort()}`);
     const start = (nodeId: number, more: Partial<EngineConfig> = {}) => {
-      const config = { ...times, nodeId, initialCluster: members.join(), ...right(nodeId) };
+      const config = { nodeId, initialCluster: members.join(), ...right(nodeId) };
       return engineIn(join(base, `${nodeId}`), { ...config, ...more });
     };
     const engines = await Promise.all([1, 2, 3].map((id) => start(id)));
@@ -155,11 +153,9 @@ describe("a member that the others refuse", () => {
     const refused = await start(3, { ...wrong, logger });
     const health = () => refused.localNode.health();
     const reasons = expect.arrayContaining([expect.stringMatching(reason)]);
-    await expect.poll(health, patience).toMatchObject({ live: true, ready: false, reasons });
+    await expect.poll(health).toMatchObject({ live: true, ready: false, reasons });
     return { refused, warnings, others: engines.slice(0, 2), start };
   }
-
-  const patience = { timeout: 10_000 };
 
   it.each([
     { name: "no secret", secret: "", own: "node 3 has no cluster_secret", theirs: "no proof" },
@@ -172,13 +168,13 @@ describe("a member that the others refuse", () => {
       reason,
     );
     const refusal = expect.stringMatching(`^refused a peer: .*${own}`);
-    await expect.poll(() => warnings, patience).toContainEqual(refusal);
+    await expect.poll(() => warnings).toContainEqual(refusal);
     expect(warnings).toContainEqual(expect.stringMatching(reason));
     expect(refused.localNode.status().leaderId).toBeUndefined();
     // It becomes ready without a restart once the others have the same setting.
     await Promise.all(others.map((engine) => engine.close()));
     await Promise.all([1, 2].map((id) => start(id, { clusterSecret: secret })));
-    await expect.poll(() => refused.localNode.health().ready, patience).toBe(true);
+    await expect.poll(() => refused.localNode.health().ready).toBe(true);
   });
 
   it.skipIf(!hasOpenssl)("is not ready if it hears the leader but cannot call it", async () => {
@@ -189,7 +185,7 @@ describe("a member that the others refuse", () => {
       { tlsCa: new Authority(base, "other-ca").caFile },
       /^the TLS handshake with node [12] failed/,
     );
-    await expect.poll(() => refused.localNode.status().leaderId, patience).toBeDefined();
+    await expect.poll(() => refused.localNode.status().leaderId).toBeDefined();
     expect(refused.localNode.health().ready).toBe(false);
   });
 });

@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { isBeforeRelease } from "../../checks/before-release.js";
 import { seed } from "../../checks/seed.js";
 import { runCrashTest } from "./run.js";
 
@@ -26,8 +27,8 @@ const run = (name: string, rounds: number, sabotage: boolean) =>
 
 // A short version of `npm run crash-test`, which kills the node a hundred times or more.
 describe.concurrent("a node killed with SIGKILL under load", () => {
-  // Two directories run concurrently, because a node spends half its time starting.
-  it.each(["one", "other"])(
+  // The directories run concurrently, because a node spends half its time starting.
+  it.each(isBeforeRelease ? ["one", "other"] : ["one"])(
     "keeps every acknowledged write, and applies no refused write, across 10 restarts (directory %s)",
     async (name) => {
       const report = await run(name, 10, false);

@@ -1,6 +1,14 @@
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { isBeforeRelease } from "../../checks/before-release.js";
 import { CHECKS } from "./checks.js";
 import { HAS_SPIN, Verifier } from "./verifier.js";
+
+/**
+ * The model depends on neither the product nor the seed, so `test:faults` only shows that it still
+ * compiles and finds violations. `npm run model` runs every check.
+ */
+const isComplete = isBeforeRelease || process.env.npm_lifecycle_event === "model";
+const checks = CHECKS.filter(({ name }) => isComplete || name === "file copy");
 
 const title = `the model of data directories${HAS_SPIN ? "" : " (skipped: needs spin and gcc)"}`;
 
@@ -12,7 +20,7 @@ describe.skipIf(!HAS_SPIN).concurrent(title, () => {
   });
   afterAll(() => verifier.remove());
 
-  for (const { name, settings, properties, variants } of CHECKS) {
+  for (const { name, settings, properties, variants } of checks) {
     it(`${name}: keeps ${properties.join(", ")}`, async ({ annotate }) => {
       const { violated, states, trace } = await verifier.search(settings, properties);
       expect(violated, trace).toBeUndefined();

@@ -2,11 +2,12 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { it } from "vitest";
+import { isBeforeRelease } from "../../../checks/before-release.js";
 import { FAULTS, runOwnership } from "./run-ownership.js";
 
 it.skipIf(process.platform !== "linux").concurrent.for([
   { seed: 1, processes: 2, platform: "darwin" },
-  { seed: 2, processes: 8, platform: "linux" },
+  { seed: 2, processes: isBeforeRelease ? 8 : 4, platform: "linux" },
 ])(
   "keeps a single writer and every acknowledged write through all faults ($processes processes, $platform)",
   { timeout: 300_000 },

@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { expect, it } from "vitest";
+import { it } from "vitest";
 import { parseAllDocuments } from "yaml";
 import { compiled } from "../clients/site.js";
 import { isolated, whyNoPods } from "./enter.js";
@@ -24,7 +24,7 @@ function manifestAddresses(): Record<string, string> {
   return Object.fromEntries(addresses.map(({ name, value }) => [name, value]));
 }
 
-it.for([
+it.concurrent.for([
   { version: 6, name: "with IPv6 only" },
   { version: 4, name: "with IPv6 disabled" },
 ] as const)(
@@ -69,6 +69,6 @@ it.for([
     ];
     const options = { signal: context.signal, killSignal: "SIGKILL" } as const;
     const { stdout } = await promisify(execFile)(command!, args, options);
-    expect(stdout).toBe("1\n2\n3\n");
+    context.expect(stdout).toBe("1\n2\n3\n");
   },
 );

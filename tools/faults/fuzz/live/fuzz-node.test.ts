@@ -1,13 +1,16 @@
 import { expect, it } from "vitest";
+import { isBeforeRelease } from "../../../checks/before-release.js";
 import { fuzzNode } from "./fuzz-node.js";
 
-it("a node serves a put after each of 2,000 corrupted connections", {
+const inputs = isBeforeRelease ? 2_000 : 600;
+
+it(`a node serves a put after each of ${inputs} corrupted connections`, {
   timeout: 180_000,
 }, async () => {
-  const run = { seed: 1, from: 0, inputs: 2_000, seconds: Number.POSITIVE_INFINITY };
+  const run = { seed: 1, from: 0, inputs, seconds: Number.POSITIVE_INFINITY };
   const { counts, served } = await fuzzNode(run);
   // Six layers on each of three HTTP/2 transports, and four on each of two HTTP/1.1 transports.
   expect(counts.size).toBe(26);
   // Inputs that all failed at the first parser would prove little.
-  expect(served).toBeGreaterThan(50);
+  expect(served).toBeGreaterThan(inputs / 40);
 });
