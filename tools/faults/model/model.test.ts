@@ -16,7 +16,7 @@ describe.skipIf(!HAS_SPIN).concurrent(title, () => {
   let verifier: Verifier;
   beforeAll(async () => {
     verifier = new Verifier();
-    await verifier.build();
+    await verifier.build(isComplete);
   });
   afterAll(() => verifier.remove());
 

@@ -23,13 +23,16 @@ export interface Verdict {
 export class Verifier {
   readonly #folder = mkdtempSync(join(tmpdir(), "d-engine-model-"));
 
-  async build(): Promise<void> {
+  /** Optimizing takes longer than a few searches do. */
+  async build(isOptimized: boolean): Promise<void> {
     const cwd = this.#folder;
     cpSync(import.meta.dirname, cwd, { recursive: true });
     await run("spin", ["-a", "directories.pml"], { cwd });
     // Every step touches global state, so partial order reduction would gain nothing.
     const options = ["-DSAFETY", "-DNOREDUCE", "-DNOFAIR", "-DMEMLIM=4096"];
-    await run("gcc", ["-w", "-O2", ...options, "-o", "pan", "pan.c"], { cwd });
+    await run("gcc", ["-w", isOptimized ? "-O2" : "-O0", ...options, "-o", "pan", "pan.c"], {
+      cwd,
+    });
   }
 
   /** Throws if a setting is unknown, or if the search was cut short. */

@@ -5,9 +5,7 @@ import { type ChildProcess, spawn } from "node:child_process";
  * unless this process gets SIGKILL.
  */
 const running = new Set<ChildProcess>();
-process.once("exit", () => {
-  for (const child of running) child.kill("SIGKILL");
-});
+let isWatching = false;
 
 export interface SpawnOptions {
   readonly script: string;
@@ -30,11 +28,30 @@ export function spawnScript(options: SpawnOptions): ChildProcess {
   const [command, ...rest] = [...prefix, node, ...execArgs, script, ...args];
   const child = spawn(command!, rest, {
     env,
-    // A program that handles Ctrl-C stops its children in order, so the signal must not reach them.
-    detached: process.listenerCount("SIGINT") > 0,
+    // In a session of its own, the child gets no Ctrl-C, so this process can stop it in order. Linux
+    // also shares the CPU between sessions first, so a busy test does not starve its nodes.
+    detached: process.platform !== "win32",
     stdio: options.hasIpc ? ["pipe", "pipe", "pipe", "ipc"] : "pipe",
   });
+  killChildrenOnExit();
   running.add(child);
   child.once("close", () => running.delete(child));
   return child;
+}
+
+function killChildrenOnExit(): void {
+  if (isWatching) return;
+  isWatching = true;
+  const killAll = (): void => {
+    for (const child of running) child.kill("SIGKILL");
+  };
+  process.once("exit", killAll);
+  // A signal that has no handler ends the process without an "exit" event.
+  for (const signal of ["SIGINT", "SIGTERM"] as const) {
+    process.prependOnceListener(signal, () => {
+      if (process.listenerCount(signal) > 0) return;
+      killAll();
+      process.kill(process.pid, signal);
+    });
+  }
 }

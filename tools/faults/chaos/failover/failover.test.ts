@@ -25,8 +25,7 @@ const run = (how: "kill" | "stop", times: number): Promise<FailoverReport> =>
     electionTimeoutMs,
     clients: 2,
     writersPerClient: 2,
-    // The seed also picks the ports, so concurrent runs need different ones.
-    seed: how === "kill" ? seed : seed + 1,
+    seed,
     progress: () => undefined,
   });
 

@@ -87,6 +87,7 @@ class FailoverRun {
     const loads: WriteLoad[] = [];
     try {
       await Promise.all(cluster.nodes.map((node) => cluster.start(node)));
+      await Promise.all(cluster.nodes.map((node) => cluster.process(node)?.ready(readyTimeoutMs)));
       const endpoints = cluster.nodes.map((node) => network.addressOf(node));
       for (let client = 0; client < clients; client++) {
         loads.push(new WriteLoad(`client-${client}`, await connect(endpoints), thinkMs));
