@@ -104,7 +104,7 @@ describe.skipIf(process.platform !== "linux")(
       vi.spyOn(process, "platform", "get").mockReturnValue("darwin");
       const calls = [vi.spyOn(Server.prototype, "listen"), vi.spyOn(Socket.prototype, "connect")];
       onTestFinished(() => void vi.restoreAllMocks());
-      const shareAt = async (bytes: number): Promise<void> => {
+      for (let bytes = 60; bytes <= 140; bytes++) {
         const dataDir = `${folder}/`.padEnd(bytes, "x");
         const host = await EmbeddedEngine.start(dataDir, small);
         await expect(EmbeddedEngine.start(dataDir), dataDir).rejects.toMatchObject(locked);
@@ -113,10 +113,6 @@ describe.skipIf(process.platform !== "linux")(
         await host.close();
         await expect.poll(() => guest.host?.isSelf, { interval: 5 }).toBe(true);
         expect(await guest.client().getString("key")).toBe("value");
-      };
-      // Nine at a time, because each refusal takes a while.
-      for (let from = 60; from <= 140; from += 9) {
-        await Promise.all(Array.from({ length: 9 }, (_, at) => shareAt(from + at)));
       }
       const paths = calls.flatMap(({ mock }) =>
         mock.calls.map((call) => call.flat()[0]?.path ?? ""),

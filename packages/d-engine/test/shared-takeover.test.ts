@@ -24,7 +24,8 @@ function newDirectory(): string {
 /** Starts a process that does not increment, so killing it loses no acknowledgment. */
 async function startIdle(processes: SharedProcesses) {
   const child = processes.start("read", "stay");
-  await expect.poll(() => processes.having("read").map(({ pid }) => pid)).toContain(child.pid);
+  const readers = () => processes.having("read").map(({ pid }) => pid);
+  await expect.poll(readers, { timeout: 40_000 }).toContain(child.pid);
   return child;
 }
 

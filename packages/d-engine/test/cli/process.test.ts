@@ -41,7 +41,8 @@ describe("d-engine start", () => {
       const node = await startNode();
       expect((await node.kill(signal)).status).toBe(0);
       expect(node.stdout).toMatch(new RegExp(`${signal}: closing …\\nclosed cleanly\\n$`));
-      expect(node.stderr).toBe("");
+      // On a busy machine, the node notes that its event loop was slow.
+      expect(node.stderr.replace(/^d-engine: note: an event-loop iteration .*\n/gm, "")).toBe("");
     },
   );
 
@@ -78,7 +79,11 @@ describe("d-engine start", () => {
     await node.kill("SIGTERM");
     const lines = node.stdout.trimEnd().split("\n");
     const dataDir = join(folder, "data");
-    expect(lines.map((line) => JSON.parse(line))).toEqual([
+    // A start that takes long also reports its progress.
+    const events = lines
+      .map((line) => JSON.parse(line))
+      .filter(({ event }) => event !== "progress");
+    expect(events).toEqual([
       { event: "starting", dataDir },
       { event: "ready", address: listen, dataDir, nodeId: 1, leaderId: 1, term: 1 },
       { event: "closing", signal: "SIGTERM" },
