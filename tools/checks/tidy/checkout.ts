@@ -77,6 +77,7 @@ export function readEntryPoints(): Set<string> {
     "tools/checks/equal-bytes.ts",
     "tools/checks/seed-properties.ts",
     "tools/harness/src/index.ts",
+    "tools/harness/src/test-environment.ts",
     "tools/harness/src/workspace.ts",
   ]);
   for (const folder of packageFolders()) {

@@ -1,0 +1,34 @@
+/** Runs before each test file of the groups that start nodes, and sets what those inherit. */
+import { readFileSync, statfsSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { expect } from "vitest";
+
+const memoryFolder = "/dev/shm";
+const freeBytesMin = 4 * 2 ** 30;
+
+/** Files that install or build packages, and need the environment as it was. */
+const installs = /\/tools\/(?:build|checks)\//;
+/** Files about disks, or about recognizing a directory by its inode, which a tmpfs never reuses. */
+const needsDisk =
+  /\/(?:crash-test|disks|directories|ownership)\/|\/(?:lost-)?directory[\w-]*\.test/;
+
+function hasRoomInMemory(): boolean {
+  if (process.platform !== "linux") return false;
+  const mounts = readFileSync("/proc/mounts", "utf8").split("\n");
+  const mount = mounts.filter((line) => line.includes(` ${memoryFolder} tmpfs rw`)).at(-1);
+  if (mount === undefined || mount.includes("noexec")) return false;
+  const { bavail, bsize } = statfsSync(memoryFolder);
+  return bavail * bsize >= freeBytesMin;
+}
+
+// A worker runs many files, so the first one saves the original values.
+const { env } = process;
+env.ORIGINAL_TMPDIR ??= tmpdir();
+env.ORIGINAL_CA_CERTS ??= env.NODE_EXTRA_CA_CERTS ?? "";
+
+const path = expect.getState().testPath ?? "";
+// A shared disk can stall for longer than an election timeout.
+const isInMemory = !installs.test(path) && !needsDisk.test(path) && hasRoomInMemory();
+env.TMPDIR = isInMemory ? memoryFolder : env.ORIGINAL_TMPDIR;
+// With extra certificates, Node.js 20 parses its whole root store at each start, in about 150 ms.
+env.NODE_EXTRA_CA_CERTS = installs.test(path) ? env.ORIGINAL_CA_CERTS : "";
