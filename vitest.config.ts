@@ -11,14 +11,14 @@ const fromSource = {
 const exclude = ["**/node_modules/**", "**/dist/**", ".tmp/**", ".chaos/**"];
 
 /**
- * Groups that run only a few files at a time, because a node starved of CPU for an election
+ * Groups that run only one or two files at a time, because a node starved of CPU for an election
  * timeout loses leadership. All other files, including new ones, belong to `in-process`. `npm test`
  * runs `in-process` and `walk`; each other group has a script, such as `test:nodes`.
  */
 const oneByOne = {
   /** Compatibility with released data, programs and output, plus one multi-process cluster. */
   walk: [
-    "tools/checks/compatibility/{stored-data,programs}/!(later-releases|earlier-releases).test.ts",
+    "tools/checks/compatibility/{stored-data,programs}/!(later-releases).test.ts",
     "tools/checks/compatibility/surface/nodes.test.ts",
     "examples/three-nodes.test.ts",
   ],
@@ -35,8 +35,7 @@ const oneByOne = {
   docs: [
     "tools/checks/{interop,packages}/**/*.test.ts",
     "tools/checks/readme.test.ts",
-    "tools/checks/compatibility/programs/earlier-releases.test.ts",
-    "tools/checks/compatibility/shared-directory/*.test.ts",
+    "tools/checks/compatibility/programs/later-releases.test.ts",
     "tools/checks/compatibility/surface/single-node.test.ts",
     "tools/checks/compatibility/types/all-releases.test.ts",
     "examples/!(three-nodes).test.ts",
@@ -44,18 +43,32 @@ const oneByOne = {
   ],
   /** The packed product on Windows under Wine, on Bun and on Deno. */
   platforms: ["tools/checks/platforms/*.test.ts"],
-  /** Tests that inject faults, measure or load nodes, or wait to see that no election happens. */
-  faults: [
-    "tools/faults/{fuzz/hostile,fuzz/live,chaos/directories,chaos/disks,chaos/jobs,chaos/ownership,chaos/pods,chaos/scenarios,chaos/versions}/**/*.test.ts",
-    "tools/faults/{chaos,chaos/failover,chaos/soak,crash-test}/{chaos,failover,soak,crash-test}.test.ts",
-    "tools/checks/compatibility/stored-data/later-releases.test.ts",
+  /** Clusters under faults that mostly wait, for example to see that no election happens. */
+  "faults-waiting": [
+    "tools/faults/chaos/scenarios/!(backups).test.ts",
+    "tools/faults/chaos/{directories,disks,pods}/*.test.ts",
+  ],
+  /** Faults and measurements that keep a core busy, but assume nothing about timing. */
+  "faults-busy": [
+    "tools/faults/{fuzz/hostile,fuzz/live,chaos/ownership,chaos/versions}/**/*.test.ts",
+    "tools/faults/chaos/scenarios/backups.test.ts",
+    "tools/faults/crash-test/crash-test.test.ts",
     "tools/faults/model/model.test.ts",
     "bench/bench.test.ts",
     "packages/kv/src/room/store-memory.test.ts",
   ],
+  /** Tests that load nodes with short election timeouts, or that run earlier releases. */
+  faults: [
+    "tools/faults/{chaos,chaos/failover,chaos/soak}/{chaos,failover,soak}.test.ts",
+    "tools/faults/chaos/jobs/*.test.ts",
+    "tools/checks/compatibility/stored-data/later-releases.test.ts",
+    "tools/checks/compatibility/shared-directory/*.test.ts",
+  ],
 };
 
 const setupFiles = ["tools/checks/equal-bytes.ts", "tools/checks/seed-properties.ts"];
+const nodeEnvironment = "tools/harness/src/test-environment.ts";
+const workers: Record<string, number> = { nodes: 3, "faults-waiting": 3, faults: 1, platforms: 1 };
 const shared = {
   setupFiles,
   pool: "forks",
@@ -65,6 +78,8 @@ const shared = {
   hookTimeout: 120_000,
   // Tests keep no state in modules, so each worker can load them once.
   isolate: false,
+  // Load the shipped build as Node.js does, without transforming it.
+  server: { deps: { external: [/\/lib\/.*\.cjs$/] as RegExp[] } },
 } as const;
 
 export default defineConfig({
@@ -90,11 +105,14 @@ export default defineConfig({
           name,
           include,
           exclude,
-          // Run several files at once in groups that mostly wait on processes, responses and installs.
+          // Run two files at once in groups that mostly wait on processes, responses and installs.
           // Setting up Wine can stall the disk for longer than a call's timeout.
-          maxWorkers: name === "faults" || name === "platforms" ? 1 : name === "docs" ? 3 : 2,
+          maxWorkers: workers[name] ?? 2,
           // Concurrent tests each have their own cluster and mostly wait for elections.
-          maxConcurrency: name === "faults" ? 2 : 3,
+          maxConcurrency: name === "faults" || name === "faults-busy" ? 2 : 3,
+          setupFiles: /^(?:nodes|faults)/.test(name)
+            ? [...setupFiles, nodeEnvironment]
+            : setupFiles,
           sequence: { groupOrder: at + 1 },
         },
       })),
