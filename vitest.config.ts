@@ -1,4 +1,5 @@
 import { defineConfig } from "vitest/config";
+import { compiledModules, fromCompiled } from "./tools/checks/compiled-sources.js";
 import { failedTests } from "./tools/checks/failed-tests.js";
 
 // Tests import workspace packages from source, so a stale build is never tested.
@@ -11,14 +12,14 @@ const fromSource = {
 const exclude = ["**/node_modules/**", "**/dist/**", ".tmp/**", ".chaos/**"];
 
 /**
- * Groups that run only one or two files at a time, because a node starved of CPU for an election
+ * Groups that run only a few files at a time, because a node starved of CPU for an election
  * timeout loses leadership. All other files, including new ones, belong to `in-process`. `npm test`
  * runs `in-process` and `walk`; each other group has a script, such as `test:nodes`.
  */
 const oneByOne = {
   /** Compatibility with released data, programs and output, plus one multi-process cluster. */
   walk: [
-    "tools/checks/compatibility/{stored-data,programs}/!(later-releases).test.ts",
+    "tools/checks/compatibility/{stored-data,programs}/!(later-releases|earlier-releases).test.ts",
     "tools/checks/compatibility/surface/nodes.test.ts",
     "examples/three-nodes.test.ts",
   ],
@@ -35,7 +36,9 @@ const oneByOne = {
   docs: [
     "tools/checks/{interop,packages}/**/*.test.ts",
     "tools/checks/readme.test.ts",
-    "tools/checks/compatibility/programs/later-releases.test.ts",
+    "tools/checks/compatibility/programs/earlier-releases.test.ts",
+    "tools/checks/compatibility/stored-data/later-releases.test.ts",
+    "tools/checks/compatibility/shared-directory/*.test.ts",
     "tools/checks/compatibility/surface/single-node.test.ts",
     "tools/checks/compatibility/types/all-releases.test.ts",
     "examples/!(three-nodes).test.ts",
@@ -57,18 +60,25 @@ const oneByOne = {
     "bench/bench.test.ts",
     "packages/kv/src/room/store-memory.test.ts",
   ],
-  /** Tests that load nodes with short election timeouts, or that run earlier releases. */
+  /** Tests that load nodes with short election timeouts. */
   faults: [
     "tools/faults/{chaos,chaos/failover,chaos/soak}/{chaos,failover,soak}.test.ts",
     "tools/faults/chaos/jobs/*.test.ts",
-    "tools/checks/compatibility/stored-data/later-releases.test.ts",
-    "tools/checks/compatibility/shared-directory/*.test.ts",
   ],
 };
 
 const setupFiles = ["tools/checks/equal-bytes.ts", "tools/checks/seed-properties.ts"];
 const nodeEnvironment = "tools/harness/src/test-environment.ts";
-const workers: Record<string, number> = { nodes: 3, "faults-waiting": 3, faults: 1, platforms: 1 };
+/** Groups that mostly wait run more files at once. Setting up Wine can stall the disk for seconds. */
+const workers: Record<string, number> = {
+  nodes: 3,
+  docs: 3,
+  "faults-waiting": 3,
+  faults: 1,
+  platforms: 1,
+};
+/** Node.js loads the shipped build itself, without a transform. */
+const shipped = /\/lib\/.*\.cjs$/;
 const shared = {
   setupFiles,
   pool: "forks",
@@ -78,16 +88,24 @@ const shared = {
   hookTimeout: 120_000,
   // Tests keep no state in modules, so each worker can load them once.
   isolate: false,
-  // Load the shipped build as Node.js does, without transforming it.
-  server: { deps: { external: [/\/lib\/.*\.cjs$/] as RegExp[] } },
+  server: { deps: { external: [shipped, compiledModules] as RegExp[] } },
 } as const;
 
-export default defineConfig({
+/** With every core busy, V8's background threads only take time from the other workers. */
+const busyCoreFlags = [
+  "--max-semi-space-size=64",
+  "--single-threaded-gc",
+  "--max-inlined-bytecode-size-cumulative=200",
+];
+
+// `npm test` builds first, and passes `--mode compiled` to run in half the time.
+export default defineConfig(({ mode }) => ({
   test: {
     reporters: ["default", failedTests],
     projects: [
       {
         ...fromSource,
+        ...(mode === "compiled" && fromCompiled),
         test: {
           ...shared,
           name: "in-process",
@@ -95,6 +113,7 @@ export default defineConfig({
           exclude: [...exclude, ...Object.values(oneByOne).flat()],
           // The default is one less than the CPU count, which wastes half of a two-core machine.
           maxWorkers: "100%",
+          execArgv: busyCoreFlags,
           sequence: { groupOrder: 0 },
         },
       },
@@ -105,8 +124,6 @@ export default defineConfig({
           name,
           include,
           exclude,
-          // Run two files at once in groups that mostly wait on processes, responses and installs.
-          // Setting up Wine can stall the disk for longer than a call's timeout.
           maxWorkers: workers[name] ?? 2,
           // Concurrent tests each have their own cluster and mostly wait for elections.
           maxConcurrency: name === "faults" || name === "faults-busy" ? 2 : 3,
@@ -118,4 +135,4 @@ export default defineConfig({
       })),
     ],
   },
-});
+}));

@@ -42,6 +42,7 @@ it("every test file belongs to exactly one group, and every group to exactly one
 
 it("CI runs every test command", () => {
   const steps = readText(".ci/run").matchAll(/^step "[^"]*" npm (?:run )?(test\S*)$/gm);
-  const tests = Object.keys(scripts).filter((name) => /^test\b/.test(name));
+  // CI sets THOROUGH for every step, so that no file runs twice.
+  const tests = Object.keys(scripts).filter((name) => /^test\b(?!:thorough)/.test(name));
   expect([...steps].map(([, name]) => name)).toEqual(tests);
 });

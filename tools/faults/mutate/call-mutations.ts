@@ -207,7 +207,7 @@ const made: readonly Mutation[] = [
   {
     name: "forwarded-although-it-may-be-done",
     breaks: "a forwarded write is applied at most once",
-    file: `${node}/clients/forwarding-client.ts`,
+    file: `${node}/clients/leader-link.ts`,
     find: '!isEngineError(error) || error.outcome !== "rejected"',
     replace: "!isEngineError(error)",
     tests: [`${node}/clients/forwarding-client.test.ts`],
@@ -215,8 +215,8 @@ const made: readonly Mutation[] = [
   {
     name: "forwarded-call-restarts-its-deadline",
     breaks: "a forwarded call keeps its original deadline",
-    file: `${node}/clients/forwarding-client.ts`,
-    find: "timeoutMs: remainingMs",
+    file: `${node}/clients/leader-link.ts`,
+    find: "timeoutMs: leftMs",
     replace: "timeoutMs: options?.timeoutMs ?? timeoutMs",
     tests: [`${node}/clients/forwarding-client.test.ts`],
   },

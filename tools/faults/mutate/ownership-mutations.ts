@@ -20,7 +20,7 @@ export const ownershipMutations: readonly Mutation[] = [
   {
     name: "host-repeats-an-unknown-write",
     breaks: "a host's write is retried on the next host only if it had no effect",
-    file: `${local}/shared-client.ts`,
+    file: `${local}/shared-backend.ts`,
     find: 'isEngineError(error, "CLOSED") && error.outcome === "rejected"',
     replace: 'isEngineError(error, "CLOSED")',
     tests: writes,

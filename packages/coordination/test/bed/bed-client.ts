@@ -47,7 +47,8 @@ export class BedClient extends PrimaryClient {
   constructor(bed: StoreBed, id: number) {
     super({
       clock: new ClientClock(bed.clock),
-      write: (command, finish, options) => this.#write(command, options).then(finish),
+      write: (command, finish, options) =>
+        this.#write(command, options).then((outcome) => finish({ detail: undefined, ...outcome })),
       query: (query, options) => this.#query(query, options),
       read: async (keys, options) => {
         const found = await Promise.all(keys.map((key) => this.range(key, options)));

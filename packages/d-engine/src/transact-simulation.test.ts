@@ -1,8 +1,8 @@
 import { isEngineError } from "@d-engine/core";
 import { expect, it } from "vitest";
 import { repeats } from "../../../tools/checks/thorough.js";
-import { records, transact } from "../src/coordination.js";
-import { type SimulatedCluster, simulate } from "../src/testing.js";
+import { records, transact } from "./coordination.js";
+import { type SimulatedCluster, simulate } from "./testing.js";
 
 const total = 400;
 const accountsMax = 6;
