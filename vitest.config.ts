@@ -98,7 +98,7 @@ const busyCoreFlags = [
   "--max-inlined-bytecode-size-cumulative=200",
 ];
 
-// `npm test` builds first, and passes `--mode compiled` to run in half the time.
+// The npm scripts build first, and pass `--mode compiled`, which saves much of the CPU time.
 export default defineConfig(({ mode }) => ({
   test: {
     reporters: ["default", failedTests],
@@ -119,6 +119,7 @@ export default defineConfig(({ mode }) => ({
       },
       ...Object.entries(oneByOne).map(([name, include], at) => ({
         ...fromSource,
+        ...(mode === "compiled" && fromCompiled),
         test: {
           ...shared,
           name,
@@ -127,9 +128,7 @@ export default defineConfig(({ mode }) => ({
           maxWorkers: workers[name] ?? 2,
           // Concurrent tests each have their own cluster and mostly wait for elections.
           maxConcurrency: name === "faults" || name === "faults-busy" ? 2 : 3,
-          setupFiles: /^(?:nodes|faults)/.test(name)
-            ? [...setupFiles, nodeEnvironment]
-            : setupFiles,
+          setupFiles: [...setupFiles, nodeEnvironment],
           sequence: { groupOrder: at + 1 },
         },
       })),

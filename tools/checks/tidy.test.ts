@@ -15,6 +15,7 @@ import {
   findCycles,
   findForbiddenDependencies,
   findForbiddenImports,
+  findSecondClients,
   findUnusedFiles,
 } from "./tidy/import-rules.js";
 import {
@@ -87,6 +88,12 @@ describe("the sources of this checkout", () => {
   it("start nodes only through tools/harness, and test and measure the build in lib/", () => {
     expectNone([...files.flatMap(findStrayLaunchers), ...files.flatMap(findWorkspaceImports)]);
     expect(SHADOWING_MANIFESTS.filter(exists)).toEqual([]);
+  });
+
+  it("implement the client only once", () => {
+    expectNone(files.flatMap(findSecondClients));
+    const second = sourceFile("packages/node/src/a.ts", "class A extends EncodingClient {}");
+    expect(findSecondClients(second)).toHaveLength(1);
   });
 
   it("have no import cycles", () => expectNone(findCycles(files)));
@@ -162,7 +169,7 @@ describe("the sources of this checkout", () => {
     const pages = listPaths().filter(
       (path) => path.endsWith(".md") && path !== "CHANGELOG.md" && !generated.test(path),
     );
-    expect(Buffer.byteLength(pages.map(readText).join(""))).toBeLessThan(257_000);
+    expect(Buffer.byteLength(pages.map(readText).join(""))).toBeLessThan(255_000);
     expect(Buffer.byteLength(readText("ARCHITECTURE.md"))).toBeLessThan(15_000);
   });
 });

@@ -42,7 +42,7 @@ async function wait(name, call) {
 
 /** Methods that are synchronous, or only called by other methods. */
 const skipped = new Set(
-  "constructor client txn metrics serveThread getLocal getAtOnce assertHeld end endLeases elected abandon has keys entries write query execute carry putWithLease stop endpointsFrom retryNow expectRetry joinScope withoutLeaseLimit onClose extendByPause outlastBlocks control watchFor endWatchesOf watchMembershipUntil".split(
+  "constructor client txn metrics serveThread getLocal getAtOnce assertHeld end endLeases checkOpen abandon has keys entries write query execute carry putWithLease stop endpointsFrom retryNow expectRetry joinScope withoutLeaseLimit onClose extendByPause outlastBlocks control watchFor endWatchesOf watchMembershipUntil".split(
     " ",
   ),
 );
@@ -211,7 +211,7 @@ function listFunctions() {
     if (/^[a-z]/.test(name) && typeof value === "function" && !known.has(name)) unlisted.push(name);
   }
   const started =
-    "asText isEngineError loadConfig connectAdmin connectAuth inspectSnapshot restoreDirectory verifyBackup";
+    "asText isEngineError loadConfig connectAdmin connectAuth inspectSnapshot restoreDirectory verifyBackup nodeFileStorage openFileStorage";
   for (const [name, value] of Object.entries(engines)) {
     const isListed = started.split(" ").includes(name) || /^[A-Z]/.test(name);
     if (typeof value === "function" && !isListed) unlisted.push(name);

@@ -108,7 +108,7 @@ describe("joining a cluster", () => {
     const engines = await Promise.all(
       [1, 2, 3].map((nodeId) => {
         const dataDir = join(base, String(nodeId));
-        return start({ dataDir, nodeId, initialCluster, replaceAfterMs: 1_000 });
+        return start({ dataDir, nodeId, initialCluster, replaceAfterMs: 1_200 });
       }),
     );
     await Promise.all(engines.map((engine) => engine.waitReady()));

@@ -1,7 +1,13 @@
-import { connect, connectLazily } from "@d-engine/client";
+import { connect, connectLazily, type RemoteClient } from "@d-engine/client";
+import { BackendClient } from "@d-engine/client/internal";
 import { freePort } from "@d-engine/harness";
 import { expect, it, onTestFinished, vi } from "vitest";
+import type { RemoteBackend } from "../../client/src/remote/remote-backend.js";
 import { engineIn, temporaryDirectory } from "./engine-in.js";
+
+function spyOnViews(client: RemoteClient) {
+  return vi.spyOn(BackendClient.backendOf(client) as RemoteBackend, "clusterView");
+}
 
 it("idle and watching clients follow a cluster whose members have all been replaced", async () => {
   const [first, second] = [`127.0.0.1:${await freePort()}`, `127.0.0.1:${await freePort()}`];
@@ -15,8 +21,8 @@ it("idle and watching clients follow a cluster whose members have all been repla
   await lazy.get("key");
   await using pinned = connectLazily([first]);
   await pinned.get("key", { consistency: "eventual" });
-  const pinnedView = vi.spyOn(pinned, "clusterView");
-  const views = clients.map((client) => vi.spyOn(client, "clusterView"));
+  const pinnedView = spyOnViews(pinned);
+  const views = clients.map(spyOnViews);
 
   const next = await engineIn(temporaryDirectory(), { nodeId: 2, listen: second, join: [first] });
   await next.waitReady();

@@ -6,11 +6,11 @@ import { expect } from "vitest";
 const memoryFolder = "/dev/shm";
 const freeBytesMin = 4 * 2 ** 30;
 
-/** Files that install or build packages, and need the environment as it was. */
-const installs = /\/tools\/(?:build|checks)\//;
-/** Files about disks, or about recognizing a directory by its inode, which a tmpfs never reuses. */
+/** Files that download packages, and need the certificates that the machine has set. */
+const downloads = /\/tools\/(?:build|checks\/(?:packages|platforms))\//;
+/** Files that install packages, or are about disks or inode numbers, which a tmpfs never reuses. */
 const needsDisk =
-  /\/(?:crash-test|disks|directories|ownership)\/|\/(?:lost-)?directory[\w-]*\.test/;
+  /\/(?:build|checks|crash-test|disks|directories|ownership)\/|\/(?:lost-)?directory[\w-]*\.test/;
 
 function hasRoomInMemory(): boolean {
   if (process.platform !== "linux") return false;
@@ -28,7 +28,10 @@ env.ORIGINAL_CA_CERTS ??= env.NODE_EXTRA_CA_CERTS ?? "";
 
 const path = expect.getState().testPath ?? "";
 // A shared disk can stall for longer than an election timeout.
-const isInMemory = !installs.test(path) && !needsDisk.test(path) && hasRoomInMemory();
+const isInMemory = !needsDisk.test(path) && hasRoomInMemory();
 env.TMPDIR = isInMemory ? memoryFolder : env.ORIGINAL_TMPDIR;
 // With extra certificates, Node.js 20 parses its whole root store at each start, in about 150 ms.
-env.NODE_EXTRA_CA_CERTS = installs.test(path) ? env.ORIGINAL_CA_CERTS : "";
+env.NODE_EXTRA_CA_CERTS = downloads.test(path) ? env.ORIGINAL_CA_CERTS : "";
+if (env.ORIGINAL_CA_CERTS !== "") env.npm_config_cafile ??= env.ORIGINAL_CA_CERTS;
+// A forked program must resolve packages as a user's does, without the conditions of this worker.
+process.execArgv = [];

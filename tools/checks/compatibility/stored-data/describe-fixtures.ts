@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { connect } from "@d-engine/client";
 import { freePort } from "@d-engine/harness";
 import * as packages from "d-engine";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { readBackupKeys } from "./backup-keys.js";
 import { readEtcdContent } from "./etcd-content.js";
 import { runCommand } from "./run-command.js";
@@ -110,6 +110,10 @@ export class Fixture {
   async open(): Promise<void> {
     this.engines = await startNodes(packages, this.configs);
     if (this.expected.opening?.hasDeadHolders) await locksReleased(this.engines[0]!.client());
+    // An unpacked member is a copy, and refuses reads until its peers have confirmed it.
+    const isConfirmed = ({ localNode }: packages.EmbeddedEngine) =>
+      !localNode.health().reasons.some((reason) => reason.includes("is a copy"));
+    await vi.waitUntil(() => this.engines.every(isConfirmed), { timeout: 20_000 });
     this.ownKeys = await Promise.all(this.engines.map(readOwnKeys));
     await nodesReady(this.engines);
     this.contents = await Promise.all(this.engines.map(readContent));

@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it } from "vitest";
+import { skipUntilRelease } from "../../../checks/release-only.js";
 import { preload } from "../preload.js";
 import { runVersions } from "./run-versions.js";
 
@@ -14,7 +15,11 @@ const lowerLevel = [
 ];
 
 // A short version of `npm run versions -- --old REVISION`, which uses a real older build.
-it("a cluster serves with mixed feature levels, and refuses a downgrade once the higher level is in use", async () => {
+it("a cluster serves with mixed feature levels, and refuses a downgrade once the higher level is in use", async ({
+  skip,
+}) => {
+  // Every CI run already upgrades from the newest release, which has a lower level too.
+  skipUntilRelease(skip);
   const folder = mkdtempSync(join(tmpdir(), "d-engine-versions-"));
   try {
     const report = await runVersions({
