@@ -46,11 +46,8 @@ const oneByOne = {
   ],
   /** The packed product on Windows under Wine, on Bun and on Deno. */
   platforms: ["tools/checks/platforms/*.test.ts"],
-  /** Clusters under faults that mostly wait, for example to see that no election happens. */
-  "faults-waiting": [
-    "tools/faults/chaos/scenarios/!(backups).test.ts",
-    "tools/faults/chaos/{directories,disks,pods}/*.test.ts",
-  ],
+  /** Clusters under faults that mostly wait. */
+  "faults-waiting": ["tools/faults/chaos/{directories,disks,pods}/*.test.ts"],
   /** Faults and measurements that keep a core busy, but assume nothing about timing. */
   "faults-busy": [
     "tools/faults/{fuzz/hostile,fuzz/live,chaos/ownership,chaos/versions}/**/*.test.ts",
@@ -60,8 +57,9 @@ const oneByOne = {
     "bench/bench.test.ts",
     "packages/kv/src/room/store-memory.test.ts",
   ],
-  /** Tests that load nodes with short election timeouts. */
+  /** Tests that load nodes with short election timeouts, or wait to see that no election happens. */
   faults: [
+    "tools/faults/chaos/scenarios/!(backups).test.ts",
     "tools/faults/{chaos,chaos/failover,chaos/soak}/{chaos,failover,soak}.test.ts",
     "tools/faults/chaos/jobs/*.test.ts",
   ],
@@ -127,7 +125,7 @@ export default defineConfig(({ mode }) => ({
           exclude,
           maxWorkers: workers[name] ?? 2,
           // Concurrent tests each have their own cluster and mostly wait for elections.
-          maxConcurrency: name === "faults" || name === "faults-busy" ? 2 : 3,
+          maxConcurrency: name.startsWith("faults") ? 2 : 3,
           setupFiles: [...setupFiles, nodeEnvironment],
           sequence: { groupOrder: at + 1 },
         },

@@ -2,6 +2,7 @@ import { spawnSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
+import { skipUntilRelease } from "../tools/checks/release-only.js";
 import { readBenchResult } from "./bench-result.js";
 import { findValkey } from "./peers/valkey-server.js";
 
@@ -45,7 +46,10 @@ it("npm run bench with --quick runs the single-node and events scenarios in full
   }
 }, 120_000);
 
-it("npm run bench -- jobs with --quick prints a figure for every subject, and cleans up", () => {
+it("npm run bench -- jobs with --quick prints a figure for every subject, and cleans up", ({
+  skip,
+}) => {
+  skipUntilRelease(skip);
   mkdirSync(join(root, ".tmp"), { recursive: true });
   const dir = mkdtempSync(join(root, ".tmp", "bench-"));
   try {
