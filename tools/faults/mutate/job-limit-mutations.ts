@@ -14,7 +14,7 @@ export const jobLimitMutations: readonly Mutation[] = [
     name: "cut-off-step-sees-later-write",
     breaks: "a step that is read again shows what it saw",
     file: "packages/client/src/api/kv/cut-off-ranges.ts",
-    find: "isChangedLater ? cut.revision - 1 : revision",
+    find: "isChangedLater ? revision - 1 : revision",
     replace: "revision",
     tests: ["packages/client/src/api/kv/cut-off-ranges.test.ts"],
   },

@@ -62,6 +62,13 @@ it("returns what each step saw, however much the steps return together", async (
   });
 });
 
+it("returns the last write before the transaction, which a later step deletes", async () => {
+  const large = await budgetEater();
+  await client.put("last", "v");
+  const [, last] = await commit(large, range("last"), { kind: "delete", keys: "last" });
+  expect(shown(last!)).toEqual(["v1"]);
+});
+
 it("completes ranges in the nested branch that ran, up to their limit", async () => {
   for (const name of ["a", "b", "c"]) await client.put(`p/${name}`, name);
   const { results } = await client

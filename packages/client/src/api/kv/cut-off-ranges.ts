@@ -52,7 +52,7 @@ export async function rereadCutOffRanges(
   options: CallOptions | undefined,
 ): Promise<Rereads> {
   const steps = executedSteps(txn, result);
-  const writes = [...steps.entries()].filter(([, { query }]) => query === undefined);
+  const writes = [...steps.entries()].filter(([, step]) => hasChanged(step.result));
   const pending = steps.entries();
   const rereads = new Map<RangeResult, RangeResult | EngineError>();
   let bytes = 0;
@@ -64,8 +64,8 @@ export async function rereadCutOffRanges(
     const isChangedLater = changes.some(([index]) => index > at);
     if (isChangedLater && changes.some(([index]) => index < at))
       throw new Error("it changes this range both before and after the step");
-    // A step's revision is the one that the transaction's changes get, if it makes any.
-    const seen = isChangedLater ? cut.revision - 1 : revision;
+    // All changes of a transaction share one revision, which is the one that it reports.
+    const seen = isChangedLater ? revision - 1 : revision;
     const whole = await readAt(port, query, seen, options).catch((error: unknown) => {
       if (!isEngineError(error, "COMPACTED")) failure = error;
       throw error;
@@ -81,6 +81,10 @@ export async function rereadCutOffRanges(
   });
   await Promise.all(readers);
   return rereads;
+}
+
+function hasChanged(result: TxnOperationResult): boolean {
+  return result.kind === "put" || (result.kind === "deleted" && result.deleted > 0);
 }
 
 function isCutOff({ limit }: RangeQuery, result: TxnOperationResult): boolean {
