@@ -49,7 +49,7 @@ export const RESTORED_CLUSTER_LEVEL = 10;
 
 /** The rules for one kind of log entry. None is optional, so a new kind must state them all. */
 interface CommandRules<C extends WriteCommand> {
-  /** Who may propose the command. The leader's own commands have no user and are not authorized. */
+  /** The allowed proposer. The leader's own commands have no user and are not authorized. */
   proposer(command: C): "client" | "authService" | "leader";
   /** The feature level that all members need for the operation (rule: feature-levels). */
   level(command: C): number;

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import type { Block } from "./blocks.js";
 
-/** What the build refuses in some blocks. Each line starts with the page and line of its block. */
+/** The build's objections to some blocks. Each line starts with the page and line of its block. */
 export interface Refused {
   readonly data: readonly string[];
   readonly commands: readonly string[];

@@ -47,7 +47,7 @@ export interface RecoveryProgress {
   readonly unit: "bytes" | "entries";
 }
 
-/** What an engine passes to `StorageEngine.open`. */
+/** The options that an engine passes to `StorageEngine.open`. */
 export interface OpenStorageOptions {
   /**
    * Creates the identity of new storage; existing storage keeps its own. It may be slow, as when a

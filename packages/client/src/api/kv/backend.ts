@@ -32,8 +32,8 @@ export interface Backend {
     options: CallOptions | undefined,
   ): Promise<T>;
   /**
-   * A faster `read` for one key, or `undefined` if there is none for this call. It gets the caller's
-   * own key, and adds the caller's stack to its errors itself.
+   * Reads one key faster than `read`, or returns `undefined` if it cannot. The key is not a copy.
+   * The backend adds the caller's stack to errors.
    */
   get?(key: Bytes, options: ReadOptions | undefined): Promise<Values[number]> | undefined;
   read(keys: readonly Uint8Array[], options: ReadOptions | undefined): Promise<Values>;
