@@ -62,6 +62,13 @@ export function findLagAfterLoss(cluster: Cluster): string | undefined {
   return undefined;
 }
 
+/** Whether the node is a leader, or it and a leader count each other as members. */
+export function isLed(cluster: Cluster, id: number): boolean {
+  const serving = servingNodes(cluster);
+  const node = serving.find((one) => one.id === id);
+  return node !== undefined && serving.some((one) => one.takesWrites && areMembers(one, node));
+}
+
 /** The nodes that run, and neither wait for their peers nor dispute their data. */
 export function servingNodes({ nodes }: Cluster): SimulatedNode[] {
   return nodes.filter(({ driver }) => driver?.serving && driver.waitsFor === undefined);

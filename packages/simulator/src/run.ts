@@ -4,6 +4,7 @@ import {
   findLagAfterLoss,
   hasLostWrites,
   healAfterLoss,
+  isLed,
   servingNodes,
 } from "./after-loss.js";
 import { findLeftovers, findTimerLeak } from "./checkers/bounded-resources.js";
@@ -272,6 +273,9 @@ export class Run {
     if (timers !== undefined) witness.report("L6", timers);
     for (const { id, driver, disk: files } of healthy()) {
       if (driver === undefined) continue;
+      // After a loss, a node may have no leader that could commit its last entries, and must keep
+      // them (seed 53635700036000).
+      if (hasLostWrites(this.cluster) && !isLed(this.cluster, id)) continue;
       const leftovers = findLeftovers({
         id,
         status: driver.status(),
