@@ -19,7 +19,7 @@ beforeEach(() => {
   [a, b] = [bed.client(), bed.client()];
 });
 
-const queue = () => bed.keys("_coordination/election/x/");
+const queue = () => bed.keys("_coordination/election/x/queue/");
 const codeOf = (error: unknown) => (error as EngineError).code;
 const text = ({ value }: { readonly value: Uint8Array }) => Buffer.from(value).toString();
 

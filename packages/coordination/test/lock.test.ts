@@ -26,7 +26,7 @@ function holding(client: BedClient, options = {}) {
   return { holder, outcome };
 }
 
-const queue = () => bed.keys("_coordination/lock/x/");
+const queue = () => bed.keys("_coordination/lock/x/queue/");
 const codeOf = (error: unknown) => (error as EngineError).code;
 
 describe("withLock", () => {

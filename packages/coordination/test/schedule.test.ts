@@ -101,6 +101,14 @@ describe("schedule", () => {
     expect([begun.length, ended]).toEqual([2, [1]]);
   });
 
+  it("aborts a run whose key an operator has deleted", async () => {
+    start(clients[0]!, {}, 10_000);
+    await until(1, 5_000);
+    const deleted = follow(clients[1]!.delete("_coordination/schedule/job/run"));
+    await until(1, 20_000);
+    expect([deleted.value, begun.length, ended]).toEqual([true, 1, []]);
+  });
+
   it("rejects a claim on an occurrence that another process has already run", async () => {
     start(clients[0]!);
     start(clients[1]!);

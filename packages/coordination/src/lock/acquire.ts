@@ -100,13 +100,15 @@ export async function whileHeld<T>(
   scope?.enter();
   try {
     const hold = await acquire(acquisition);
+    let result: T;
     try {
-      const result = await work(hold);
+      result = await work(hold);
       if (!hold.isReleased) hold.assertHeld();
-      return result;
     } finally {
       await hold.release();
     }
+    hold.assertUnbroken();
+    return result;
   } finally {
     scope?.leave();
   }

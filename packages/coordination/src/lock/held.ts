@@ -10,6 +10,9 @@ import type { HeldTxn } from "./held-txn.js";
  * aborts in time. A frozen process finds out as soon as it resumes: `signal` aborts, `assertHeld`
  * throws, and writes through this object fail without being sent.
  *
+ * An operator can also break a hold, with `d-engine locks release` or by deleting its key. The next
+ * process then starts at once, and `signal` aborts within two seconds.
+ *
  * Timeouts cannot recall requests that were already sent to other systems. Send `token` with each
  * request, and have the receiver reject any token lower than the highest it has seen. `put`,
  * `delete` and `txn` do this for you when writing to the store.
@@ -20,7 +23,7 @@ export interface Held {
   readonly token: number;
   /** Aborts when the hold ends, with `LOCK_LOST` or with the reason of the caller's signal. */
   readonly signal: AbortSignal;
-  /** Whether the hold is guaranteed to be valid right now. */
+  /** Whether the hold is guaranteed to be valid right now, unless an operator has just broken it. */
   readonly isHeld: boolean;
   /**
    * Throws `LOCK_LOST` unless the hold is guaranteed to be valid right now. Works even before

@@ -3,6 +3,7 @@ import { checkPut, restacked, type TxnParts, txnParts } from "@d-engine/client/i
 import { EngineError, isEngineError } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
 import { LazySignal } from "../internal/lazy-signal.js";
+import type { MonitoredHold } from "../ownership/hold-monitor.js";
 import type { QueueEntry } from "../queue/queue-entry.js";
 import type { QueueKeys } from "../queue/queue-keys.js";
 import { scopeOf } from "../recipe-ports.js";
@@ -41,13 +42,19 @@ export class Hold implements Lock, TxnGuard {
     const { ownership } = place;
     const forgetLost = ownership.onLost(() => {
       const { reason } = ownership.lease.lost;
-      const isClosed = isEngineError(reason, "CLOSED");
-      this.#end(isClosed ? "ended with its client or engine" : "was not renewed in time", reason);
+      this.#end(whyLeaseEnded(reason), reason);
     });
+    const monitored: MonitoredHold = {
+      key: place.key,
+      onGone: () => this.#end(deletedByOther),
+      onLasting: () => void place.recordSince(),
+    };
+    ownership.monitor.add(monitored);
     const forgetStop = scopeOf(client)?.onStop((reason) => this.#signal.abort(() => reason));
     this.#forget = () => {
       forgetStop?.();
       forgetLost();
+      ownership.monitor.remove(monitored);
       signal?.removeEventListener("abort", onAbort);
     };
   }
@@ -130,6 +137,11 @@ export class Hold implements Lock, TxnGuard {
     return this.#released;
   }
 
+  /** Throws `LOCK_LOST` if the release found that the hold had been broken, but not yet noticed. */
+  assertUnbroken(): void {
+    if (this.#setup.place.wasDeleted) throw this.#lost(deletedByOther, undefined);
+  }
+
   [Symbol.asyncDispose](): Promise<void> {
     return this.release();
   }
@@ -150,4 +162,11 @@ export class Hold implements Lock, TxnGuard {
     const message = `${this.#setup.keys.what}, token ${this.token}, ${why}; another process may have it by now`;
     return new EngineError("LOCK_LOST", message, cause === undefined ? {} : { cause });
   }
+}
+
+const deletedByOther = "was released or deleted by someone else";
+
+function whyLeaseEnded(reason: unknown): string {
+  if (isEngineError(reason, "CLOSED")) return "ended with its client or engine";
+  return "was not renewed in time, or its lease was revoked";
 }

@@ -4,11 +4,12 @@ import { type Clock, EngineError, type Timer } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
 import type { Handover } from "../queue/handover.js";
 import { internalsOf } from "../recipe-ports.js";
+import { HoldMonitor } from "./hold-monitor.js";
 import { processLabel } from "./process-label.js";
 
-/** Maximum locks and withdrawal markers per lease, well below the limit on keys per lease. */
+/** Maximum locks and withdrawal markers per lease. With two keys per lock, that is a full lease. */
 const usesMax = 400;
-const marksMax = 400;
+const marksMax = 200;
 
 export interface SharedLeaseSetup {
   readonly lease: Lease;
@@ -28,6 +29,7 @@ export class SharedLease {
   readonly lease: Lease;
   /** The queue entries that this lease holds, by key. */
   readonly entries = new Map<string, Handover>();
+  readonly monitor: HoldMonitor;
   readonly #setup: SharedLeaseSetup;
   readonly #idPrefix: string;
   readonly #lostListeners = new Set<() => void>();
@@ -42,6 +44,7 @@ export class SharedLease {
   constructor(setup: SharedLeaseSetup) {
     this.#setup = setup;
     this.lease = setup.lease;
+    this.monitor = new HoldMonitor({ ...setup, onRevoked: (reason) => this.end(reason) });
     this.#idPrefix = `${this.lease.id.toString(16).padStart(14, "0")}-`;
     // Use a single abort listener, because there can be hundreds of holders.
     // Each of the lease's locks may listen while it retries its release.
@@ -83,10 +86,13 @@ export class SharedLease {
     else this.#awaitUse();
   }
 
-  /** Returns a cluster-wide unique ID that names this process. Lease IDs are never reused. */
+  /**
+   * Returns a cluster-wide unique ID that names the current time and this process. Lease IDs are
+   * never reused.
+   */
   newId(): string {
     this.#issued += 1;
-    const id = this.#idPrefix + this.#issued.toString(36);
+    const id = `${this.#idPrefix}${this.#issued.toString(36)}-${Math.floor(this.#setup.clock.wallMs())}`;
     // Only real clocks have a date shift. A simulation must not depend on where it runs.
     return this.#setup.clock.dateShiftMs === undefined ? id : id + processLabel();
   }
@@ -130,6 +136,7 @@ export class SharedLease {
   }
 
   #onLost(): void {
+    this.monitor.close();
     this.#idleTimer?.cancel();
     this.#isRetired = true;
     this.#setup.onRetired(this);
@@ -147,4 +154,10 @@ export class SharedLease {
     // Even if the revoke never reaches the cluster, renewals stop and the lease expires.
     this.lease.revoke().catch(() => undefined);
   }
+}
+
+/** Reads the time from an ID or a key that ends in one. IDs before version 0.4.0 have none. */
+export function timeOfId(id: string): number | undefined {
+  const digits = /(?:^|\/)[0-9a-f]+-[0-9a-z]+-(\d{1,15})(?:@[^/]*)?$/.exec(id)?.[1];
+  return digits === undefined ? undefined : Number(digits);
 }

@@ -62,6 +62,10 @@ export class QueueEntry {
   #inDoubt = 0;
   readonly #handover: Handover;
   #isHolder = false;
+  /** When this entry got its turn after waiting, until that time has been written. */
+  #unrecordedSinceMs: number | undefined;
+  #mayHaveSinceKey = false;
+  #wasDeleted = false;
   /** The successor that was still in the queue when this holder's key was deleted. */
   #heir: Successor | undefined;
   #left: Promise<void> | undefined;
@@ -81,6 +85,11 @@ export class QueueEntry {
     return this.#token;
   }
 
+  /** Whether leaving showed that someone else had already deleted the key. */
+  get wasDeleted(): boolean {
+    return this.#wasDeleted;
+  }
+
   /**
    * Joins the queue and waits to reach the front. The caller must call `leave` whatever the
    * outcome. Rejects with `signal.reason` or with the cluster's error.
@@ -97,6 +106,7 @@ export class QueueEntry {
       const isFirst = joined !== undefined && joined.count <= this.#setup.keys.limit;
       const turn = isFirst ? "held" : await this.#waitBehind(joined, over);
       this.#isHolder = turn === "held";
+      if (!isFirst) this.#unrecordedSinceMs = Math.floor(this.#clock.wallMs());
       this.#handover.stopWaiting();
       // The response may have been delayed, so check the lease against our own clock
       // (rule: lock-fencing).
@@ -119,6 +129,28 @@ export class QueueEntry {
   leave(): Promise<void> {
     this.#left ??= this.#leave();
     return this.#left;
+  }
+
+  /**
+   * Records when the hold began, for operators. An entry that did not wait needs no record, because
+   * its key names the time at which it joined.
+   */
+  async recordSince(): Promise<void> {
+    const sinceMs = this.#unrecordedSinceMs;
+    if (sinceMs === undefined) return;
+    this.#unrecordedSinceMs = undefined;
+    this.#mayHaveSinceKey = true;
+    const { client, keys } = this.#setup;
+    const { id: lease, lost: signal } = this.ownership.lease;
+    // The condition keeps a late write from outliving the entry.
+    const isThere = { key: this.key, createRevision: this.#token };
+    const put = { kind: "put", key: keys.since(this.#token), value: `${sinceMs}`, lease } as const;
+    try {
+      await client.txn().if(isThere).then(put).commit({ signal, timeoutMs: recordTimeoutMs });
+    } catch (error) {
+      // The hold does not depend on the record, so a store that refuses it only costs the listing.
+      if (isPassing(error)) this.#unrecordedSinceMs = sinceMs;
+    }
   }
 
   /** Continues after a join that did not make this entry a holder right away. */
@@ -270,7 +302,9 @@ export class QueueEntry {
           ? { timeoutMs }
           : { signal: lost, timeoutMs: Math.min(timeoutMs, removalMsMax) };
       try {
-        await this.#removal(isUncertain, bounds);
+        const wasThere = await this.#removal(isUncertain, bounds);
+        // An earlier attempt may have deleted the key, and so may the end of the lease.
+        this.#wasDeleted = !wasThere && timeoutMs === removalFirstMs && this.ownership.lease.isHeld;
         return;
       } catch (error) {
         // If the entry cannot be deleted, end the lease for all locks that share it.
@@ -280,25 +314,27 @@ export class QueueEntry {
     }
   }
 
-  #removal(isUncertain: boolean, bounds: CallOptions): Promise<unknown> {
-    const { client } = this.#setup;
+  /** Resolves to whether the key existed. */
+  #removal(isUncertain: boolean, bounds: CallOptions): Promise<boolean> {
+    const { client, keys } = this.#setup;
     const successor = this.#isHolder ? this.#handover.successor : undefined;
-    const removal = { kind: "delete", keys: this.key } as const;
-    if (isUncertain) {
-      const { id } = this.ownership.lease;
-      const mark = { kind: "put", key: this.#withdrawal, value: "", lease: id } as const;
-      return client
-        .txn()
-        .of(txnParts([], [mark, removal]))
-        .commit(bounds);
-    }
-    if (successor === undefined) return client.delete(this.key, bounds);
-    const isThere = { key: successor.key, createRevision: successor.token };
-    const handingOver = client.txn().of(txnParts([isThere], [removal], [removal]));
-    return handingOver.commit(bounds).then(({ succeeded, revision }) => {
-      if (!succeeded) return;
-      this.#heir = successor;
-      successor.handover.seenRevision = revision;
+    if (successor === undefined && !isUncertain && !this.#mayHaveSinceKey)
+      return client.delete(this.key, bounds);
+    const steps: TxnStep[] = [{ kind: "delete", keys: this.key }];
+    if (this.#mayHaveSinceKey) steps.push({ kind: "delete", keys: keys.since(this.#token) });
+    if (isUncertain)
+      steps.push({ kind: "put", key: this.#withdrawal, value: "", lease: this.ownership.lease.id });
+    const parts =
+      successor === undefined
+        ? txnParts([], steps)
+        : txnParts([{ key: successor.key, createRevision: successor.token }], steps, steps);
+    const committed = client.txn().of(parts).commit(bounds);
+    return committed.then(({ succeeded, revision, results: [removal] }) => {
+      if (succeeded && successor !== undefined) {
+        this.#heir = successor;
+        successor.handover.seenRevision = revision;
+      }
+      return removal?.kind === "delete" && removal.deleted > 0;
     });
   }
 }
@@ -319,5 +355,6 @@ interface Joined {
 const removalFirstMs = 500;
 /** Maximum timeout of a delete attempt. */
 const removalMsMax = 5_000;
+const recordTimeoutMs = 2_000;
 
 const text = new TextDecoder();

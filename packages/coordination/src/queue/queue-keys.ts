@@ -8,6 +8,7 @@ const placesMax = 1_000_000;
  * The key layout of one queue, under its recipe's prefix:
  * - `queue/LIMIT/ID`: one key per holder or waiter, ordered by create revision.
  * - `withdrawn/ID`: a marker for each caller that left while its key might still be created.
+ * - `since/TOKEN`: when a holder that had to wait got its turn, in milliseconds since the epoch.
  *
  * The limit is part of the key, so a single transaction can detect callers that use a different
  * limit.
@@ -56,6 +57,10 @@ export class QueueKeys {
     return `${this.#prefix}withdrawn/${id}`;
   }
 
+  since(token: number): string {
+    return `${this.#prefix}since/${token}`;
+  }
+
   /** Key ranges of entries that use a different limit, which only a semaphore can have. */
   get others(): readonly KeySelection[] {
     if (this.#kind !== "semaphore") return [];
@@ -79,6 +84,11 @@ export interface QueuePlaceKey {
   readonly name: string;
   /** Number of concurrent holders: the first `limit` entries by create revision are the holders. */
   readonly limit: number;
+}
+
+/** Returns the key that `QueueKeys.since` gives the entry with the key `place`. */
+export function sinceKeyOf(place: string, token: number): string {
+  return place.replace(/queue\/\d+\/[^/]+$/, `since/${token}`);
 }
 
 /** Parses a key made by `QueueKeys.place`. Returns `undefined` for any other key. */

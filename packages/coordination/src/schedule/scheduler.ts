@@ -64,6 +64,8 @@ export class Scheduler implements Schedule {
   #timer: Timer | undefined;
   /** Ends the current wait. */
   #wake: (() => void) | undefined;
+  /** The run in progress, which ends if its key is deleted. */
+  #running: { readonly token: number; readonly over: AbortController } | undefined;
   /** Set while writes fail. Changes of the keys do not shorten its delays. */
   #backoff: Backoff | undefined;
   /** The latest record and when this process first saw it. */
@@ -84,6 +86,7 @@ export class Scheduler implements Schedule {
       client,
       prefix,
       onChange: () => {
+        this.#abortIfRunIsGone();
         if (this.#backoff === undefined) this.#wake?.();
       },
       onFailure: (error) => this.#fail(error),
@@ -246,6 +249,8 @@ export class Scheduler implements Schedule {
     const { state, token, ownership } = claim;
     const over = new AbortController();
     const forget = ownership.onLost(() => over.abort(ownership.lease.lost.reason));
+    this.#running = { token, over };
+    this.#abortIfRunIsGone();
     const nowMs = dateMsOf(ports.clock);
     const { outcome, error, isInterrupted } = await runWork(
       { at: new Date(state.slotMs), isLate, token },
@@ -259,6 +264,7 @@ export class Scheduler implements Schedule {
       },
     );
     forget();
+    this.#running = undefined;
     // A run that `close` has cut short does not count as finished.
     const isDone = !(isInterrupted && ended.aborted);
     try {
@@ -266,6 +272,17 @@ export class Scheduler implements Schedule {
     } catch (failure) {
       reports.failed("recording the end of a run", failure);
     }
+  }
+
+  #abortIfRunIsGone(): void {
+    if (this.#running === undefined) return;
+    const { token, over } = this.#running;
+    const { ports, what } = this.#setup;
+    const keys = followersOf(ports.client).keysOf(this.#followed);
+    if (keys?.revision === undefined || keys.revision < token) return;
+    if (keys.records.get(this.#keys.run)?.createRevision === token) return;
+    const message = `the run of ${what} has lost its key; another process may start the next run`;
+    over.abort(new EngineError("LOCK_LOST", message));
   }
 
   #fail(error: unknown): void {
