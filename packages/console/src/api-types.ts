@@ -131,6 +131,11 @@ export interface PlaceEntry {
   /** The fencing token. */
   readonly token: number;
   readonly holds: boolean;
+  /**
+   * When the process began to hold or to wait, by its own clock. For up to 1.5 s, a new holder still
+   * shows when it began to wait. `null` for a client before version 0.4.0.
+   */
+  readonly since: number | null;
   readonly lease: number;
   /** Time until the lease expires unless renewed; `null` if it has expired or there is no lease. */
   readonly remainingMs: number | null;

@@ -9,7 +9,7 @@ export type {
 export { DirectoryConsole } from "./directory-console.js";
 export { QUEUE_METRICS, queueGauges } from "./queue-metrics.js";
 export { clientStore } from "./store/client-store.js";
-export { readLocks } from "./store/read-locks.js";
+export { QUEUE_KINDS, readLocks } from "./store/read-locks.js";
 export { readProcesses } from "./store/read-processes.js";
 export { readScheduleList } from "./store/read-schedule-list.js";
 export type { Store } from "./store/store.js";

@@ -3,7 +3,7 @@ import { call } from "./api.js";
 import { previewOf } from "./bytes.js";
 import { element, emptyState, table, update } from "./element.js";
 import { nameLabel } from "./escapes.js";
-import { count, counted, duration } from "./format.js";
+import { count, counted, duration, time } from "./format.js";
 import type { Page, View } from "./page.js";
 import { pollingView } from "./polling.js";
 import { processLabel } from "./process-label.js";
@@ -32,7 +32,7 @@ function queueCard({ kind, name, limit, places, hidden }: QueueEntry): HTMLEleme
   const waiting = places.length + hidden - holders;
   const held = limit === 1 ? "held" : `${count(holders)} of ${count(limit)} held`;
   const waits = waiting === 0 ? "no waiters" : `${count(waiting)} waiting`;
-  const names = ["", "Process", "Known as", "Token", "Lease", "Expires unless renewed"];
+  const names = ["", "Process", "Since", "Known as", "Token", "Lease", "Expires unless renewed"];
   const rows = places.map((place) => placeRow(place, kind === "election" ? "leads" : "holds"));
   return element(
     "section",
@@ -51,12 +51,13 @@ function queueCard({ kind, name, limit, places, hidden }: QueueEntry): HTMLEleme
 }
 
 function placeRow(place: PlaceEntry, holding: string): HTMLElement {
-  const { token, holds, lease, remainingMs, value, valueBytes, process } = place;
+  const { token, holds, since, lease, remainingMs, value, valueBytes, process } = place;
   return element(
     "tr",
     { class: holds ? "holds" : undefined },
     element("td", {}, element("span", { class: "state" }, holds ? holding : "waits")),
     element("td", {}, processLabel(process)),
+    element("td", { "data-label": "since" }, time(since)),
     element("td", { class: "value" }, previewOf(value, valueBytes)),
     element("td", { class: "number", "data-label": "token" }, count(token)),
     element("td", { class: "number", "data-label": "lease" }, String(lease)),

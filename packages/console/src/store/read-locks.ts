@@ -5,12 +5,14 @@ import {
   type QueuePlaceKey,
   readPlaceKey,
   recipesRoot,
+  sinceKeyOf,
+  timeOfId,
 } from "@d-engine/coordination/internal";
 import type { LocksAnswer, PlaceEntry, QueueEntry } from "../api-types.js";
 import { rangeOf, type Store } from "./store.js";
 
 /** The recipes that have queues. Each is read alone, so that other keys cannot crowd it out. */
-const QUEUE_KINDS = ["election", "lock", "once", "semaphore"];
+export const QUEUE_KINDS = ["election", "lock", "once", "semaphore"];
 /** Limits on the number and total size of the keys read per kind. */
 const kindKeysMax = 10_000;
 const kindBytesMax = 4 * 1024 * 1024;
@@ -20,6 +22,8 @@ const leaseReadsAtOnce = 64;
 export interface LockSelection {
   /** Lists only the names that start with this text. */
   readonly prefix: string;
+  /** Lists only the name that equals `prefix`. */
+  readonly isExact?: boolean;
   readonly queuesMax: number;
   /** Maximum number of holders and waiters listed per queue. */
   readonly placesMax: number;
@@ -32,9 +36,11 @@ interface Queue extends QueuePlaceKey {
 /** Lists the queues of locks, semaphores and elections, with holders and waiters in order. */
 export async function readLocks(
   store: Pick<Store, "query">,
-  { prefix, queuesMax, placesMax }: LockSelection,
+  { prefix, isExact, queuesMax, placesMax }: LockSelection,
 ): Promise<LocksAnswer> {
-  const kinds = await Promise.all(QUEUE_KINDS.map((kind) => readKind(store, kind, prefix)));
+  const start = encodeURIComponent(prefix) + (isExact ? "/" : "");
+  const kinds = await Promise.all(QUEUE_KINDS.map((kind) => readKind(store, `${kind}/${start}`)));
+  const otherKeys = new Map(kinds.flatMap((kind) => kind.otherKeys));
   const queues = kinds.flatMap((kind) => kind.queues);
   const shown = queues.slice(0, queuesMax).map(({ pairs, ...queue }) => ({
     ...queue,
@@ -47,20 +53,26 @@ export async function readLocks(
     queues: shown.map(
       ({ pairs, ...queue }): QueueEntry => ({
         ...queue,
-        places: pairs.map((pair, at) => placeOf(pair, at < queue.limit, remaining)),
+        places: pairs.map((pair, at) => ({
+          ...placeOf(pair, at < queue.limit, remaining),
+          since: sinceOf(pair, otherKeys),
+        })),
       }),
     ),
     more: queues.length > queuesMax || kinds.some(({ more }) => more),
   };
 }
 
-async function readKind(store: Pick<Store, "query">, kind: string, prefix: string) {
-  const span = spanOf({ prefix: `${recipesRoot}${kind}/${encodeURIComponent(prefix)}` });
+async function readKind(store: Pick<Store, "query">, start: string) {
+  const span = spanOf({ prefix: recipesRoot + start });
   const { entries, more } = await store.query(rangeOf(span, kindKeysMax), kindBytesMax);
   const queues = new Map<string, Queue>();
+  const otherKeys: [string, Uint8Array][] = [];
   let last: string | undefined;
   for (const pair of entries) {
-    const place = readPlaceKey(keyToString(pair.key));
+    const key = keyToString(pair.key);
+    const place = readPlaceKey(key);
+    if (place === undefined) otherKeys.push([key, pair.value]);
     last = place && `${place.limit}/${place.name}`;
     if (place === undefined || last === undefined) continue;
     const queue = queues.get(last) ?? { ...place, pairs: [] };
@@ -69,7 +81,7 @@ async function readKind(store: Pick<Store, "query">, kind: string, prefix: strin
   }
   // Keys are sorted by random ID, so a truncated queue may be missing its holder.
   if (more && last !== undefined) queues.delete(last);
-  return { queues: [...queues.values()], more };
+  return { queues: [...queues.values()], otherKeys, more };
 }
 
 /** Maps each lease that still exists to the time until it expires. */
@@ -85,7 +97,20 @@ async function readRemaining(store: Pick<Store, "query">, ids: readonly number[]
   return remaining;
 }
 
-function placeOf(pair: KvPair, holds: boolean, remaining: ReadonlyMap<number, number>): PlaceEntry {
+function sinceOf(pair: KvPair, otherKeys: ReadonlyMap<string, Uint8Array>): number | null {
+  const key = keyToString(pair.key);
+  const recorded = otherKeys.get(sinceKeyOf(key, pair.createRevision));
+  if (recorded === undefined) return timeOfId(key) ?? null;
+  const digits = keyToString(recorded);
+  // Any client can write keys that look like ours.
+  return /^\d{1,15}$/.test(digits) ? Number(digits) : null;
+}
+
+function placeOf(
+  pair: KvPair,
+  holds: boolean,
+  remaining: ReadonlyMap<number, number>,
+): Omit<PlaceEntry, "since"> {
   const { key, value, createRevision: token, lease } = pair;
   return {
     key: Buffer.from(key).toString("base64"),

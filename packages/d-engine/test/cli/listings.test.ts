@@ -1,6 +1,6 @@
 import { hostname } from "node:os";
 import { join } from "node:path";
-import { tryLock } from "@d-engine/coordination";
+import { acquireLock, elect, semaphore, tryLock } from "@d-engine/coordination";
 import { freePort } from "@d-engine/harness";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { isWindows } from "../../../../tools/checks/platforms/skips.js";
@@ -104,9 +104,50 @@ describe("locks and schedules with --endpoints", () => {
       client: engine.client(),
       putAll,
       list: (name: string) => run(name, "--json", "-e", listen),
-      print: (name: string) => run(name, "-e", listen),
+      print: (...args: readonly string[]) => run(...args, "-e", listen),
     };
   }
+
+  it("releases one lock, and shows since when its next holder has it", async () => {
+    const { client, list, print } = await node();
+    const sinceMs = async () =>
+      Date.parse(JSON.parse((await list("locks")).out).locks[1].holders[0].since);
+    const askedMs = Date.now();
+    const [first, other] = [await acquireLock(client, "a"), await acquireLock(client, "a-b")];
+    const waiting = acquireLock(client, "a");
+    await expect.poll(async () => (await print("locks")).out).toMatch(/ waits .* 20\d\d-.*Z$/m);
+    expect(await sinceMs()).toBeGreaterThanOrEqual(askedMs - 1);
+
+    const releasedMs = Date.now();
+    const { code, out } = await print("locks", "release", "a");
+    expect(code).toBe(0);
+    expect(out).toMatch(
+      new RegExp(`^released lock "a" of process ${process.pid} .*token \\d+\\n$`),
+    );
+    const second = await waiting;
+    await expect.poll(() => first.signal.reason).toMatchObject({ code: "LOCK_LOST" });
+    await expect.poll(sinceMs).toBeGreaterThanOrEqual(releasedMs);
+    expect([second.isHeld, other.isHeld]).toEqual([true, true]);
+  });
+
+  it("releases nothing unless exactly one holder matches", async () => {
+    const { client, list, print } = await node();
+    const permits = semaphore(client, "release", 2);
+    const [permit] = [await permits.tryAcquire(), await permits.tryAcquire()];
+    await elect(client, "release");
+    const release = (...args: readonly string[]) => print("locks", "release", "release", ...args);
+    expect(await release()).toMatchObject({ code: 1, err: expect.stringContaining("3 holders") });
+    expect(await release("--kind", "lock")).toMatchObject({ code: 3, out: "" });
+    // Without a name, the word is a prefix, as in 0.3.0.
+    expect((await print("locks", "release")).out.match(/holds|leads/g)).toHaveLength(3);
+
+    const released = await release("--fencing-token", `${permit!.token}`, "--json");
+    expect(JSON.parse(released.out)).toMatchObject({ holder: { token: permit!.token } });
+    expect((await release("--kind", "election")).code).toBe(0);
+    expect(JSON.parse((await list("locks")).out).locks).toMatchObject([
+      { kind: "semaphore", holders: [{ token: permit!.token + 1 }] },
+    ]);
+  });
 
   it("omits a queue that it could not read completely, and still lists the other kinds", async () => {
     const { client, putAll, list } = await node();

@@ -16,7 +16,7 @@ export function readCommands(product: Product): SurfaceList {
     for (const alias of command.aliases()) {
       found[["d-engine", ...path.slice(0, -1), alias].join(" ")] = `the same as ${name}`;
     }
-    if (command.commands.length === 0) {
+    if (command.commands.length === 0 || command.registeredArguments.length > 0) {
       found[`${name}, arguments`] = countsTaken(command);
     }
     Object.assign(found, optionsOf(name, command));

@@ -1,8 +1,11 @@
-import type { Command } from "commander";
+import { QUEUE_KINDS } from "@d-engine/console/internal";
+import { type Command, Option } from "commander";
 import type { CliIo } from "../cli-io.js";
 import type { Finish } from "../finish.js";
 import { listLocks } from "../listings/list-locks.js";
 import { listSchedules } from "../listings/list-schedules.js";
+import { readCount } from "../numbers.js";
+import { type ReleaseOptions, releaseLock } from "../release-lock.js";
 import { addRemoteOptions, type RemoteOptions } from "../remote-options.js";
 
 const LOCKS_HELP = `
@@ -10,9 +13,17 @@ Examples:
   d-engine locks --data-dir ./data
   d-engine locks invoice/ --endpoints 10.0.0.1:9081 --json
 
-Prints one line per holder and waiter, in the order in which they get the lock. With --data-dir, it also
-lists the host and its guests. It reads up to 10,000 keys for each kind of lock, and says if there
-are more.`;
+Prints one line per holder and waiter, in the order in which they get the lock. SINCE is when the process
+began to hold or to wait, in UTC. With --data-dir, it also lists the host and its guests. It reads up to
+10,000 keys for each kind of lock, and says if there are more.`;
+
+const RELEASE_HELP = `
+Examples:
+  d-engine locks release invoices --data-dir ./data
+  d-engine locks release uploads --fencing-token 4711
+
+The next waiter gets the lock at once. The former holder's signal aborts within two seconds, so both may
+run until then. The former holder keeps its other locks. The exit code is 3 if the lock is not held.`;
 
 const SCHEDULES_HELP = `
 Examples:
@@ -24,10 +35,29 @@ says if there are more.`;
 
 export function addLocksCommand(program: Command, io: CliIo, finish: Finish): void {
   const description = "show which processes hold and wait for locks, semaphores and elections";
-  addListing(program, "locks", description, LOCKS_HELP).action(
-    (prefix: string, options: RemoteOptions) =>
-      finish("reads", options, () => listLocks(prefix, options, io)),
-  );
+  const list = (prefix: string, options: RemoteOptions): Promise<void> =>
+    finish("reads", options, () => listLocks(prefix, options, io));
+  const locks = addListing(program, "locks", description, LOCKS_HELP).action(list);
+  const release = locks
+    .command("release")
+    .description("take a lock, permit or leadership away from its holder")
+    .usage("[options] <name>")
+    .argument("[name]", "name of the lock, semaphore or election")
+    .addOption(new Option("--kind <kind>", "release only this kind").choices(QUEUE_KINDS))
+    .addOption(
+      new Option("--fencing-token <token>", "release only the holder with this token").argParser(
+        readCount,
+      ),
+    );
+  addRemoteOptions(release)
+    .addHelpText("after", RELEASE_HELP)
+    .action((name: string | undefined) => {
+      // The parent command parses the connection flags, wherever they stand.
+      const options = release.optsWithGlobals<ReleaseOptions>();
+      // Without a name, "release" is the prefix of a listing, as it was before 0.4.0.
+      if (name === undefined) return list("release", options);
+      return finish("writes", options, () => releaseLock(name, options, io));
+    });
 }
 
 export function addSchedulesCommand(program: Command, io: CliIo, finish: Finish): void {

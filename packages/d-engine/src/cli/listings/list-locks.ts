@@ -4,11 +4,17 @@ import type { ExitCode } from "../exit-codes.js";
 import { jsonBytes, textOf } from "../printable.js";
 import type { RemoteOptions } from "../remote-options.js";
 import { PROCESS_TITLES, printListing, processCells } from "./print-listing.js";
-import { table } from "./table.js";
+import { table, timeCell } from "./table.js";
 
-const TITLES = ["KIND", "NAME", "STATE", ...PROCESS_TITLES, "TOKEN", "LEASE", "EXPIRES", "VALUE"];
+const TITLES = [
+  ...["KIND", "NAME", "STATE", ...PROCESS_TITLES],
+  ...["TOKEN", "LEASE", "EXPIRES", "SINCE", "VALUE"],
+];
 /** `readLocks` already limits the keys that it reads. */
-const everything = { queuesMax: Number.POSITIVE_INFINITY, placesMax: Number.POSITIVE_INFINITY };
+export const everything = {
+  queuesMax: Number.POSITIVE_INFINITY,
+  placesMax: Number.POSITIVE_INFINITY,
+};
 
 export function listLocks(prefix: string, options: RemoteOptions, io: CliIo): Promise<ExitCode> {
   return printListing(options, io, async (store) => {
@@ -21,7 +27,7 @@ export function listLocks(prefix: string, options: RemoteOptions, io: CliIo): Pr
 }
 
 function rowOf({ kind, name, limit }: QueueEntry, place: PlaceEntry): readonly string[] {
-  const { holds, process, token, lease, remainingMs, valueBytes } = place;
+  const { holds, since, process, token, lease, remainingMs, valueBytes } = place;
   const value = Buffer.from(place.value, "base64");
   const isWhole = value.length === valueBytes;
   return [
@@ -32,6 +38,7 @@ function rowOf({ kind, name, limit }: QueueEntry, place: PlaceEntry): readonly s
     String(token),
     String(lease),
     remainingMs === null ? "" : `in ${Math.ceil(remainingMs / 1_000)}s`,
+    timeCell(since),
     (isWhole ? textOf(value) : undefined) ?? `(${valueBytes} bytes)`,
   ];
 }
@@ -41,9 +48,18 @@ function jsonQueue({ kind, name, limit, places }: QueueEntry): object {
   return { kind, name, limit, holders, waiters: places.slice(holders.length).map(jsonPlace) };
 }
 
-function jsonPlace({ process, token, lease, remainingMs, value, valueBytes }: PlaceEntry): object {
+export function jsonPlace(place: PlaceEntry): object {
+  const { process, since, token, lease, remainingMs, value, valueBytes } = place;
   const bytes = Buffer.from(value, "base64");
   // Omit a long value rather than give a script a part of it.
   const whole = bytes.length === valueBytes ? jsonBytes("value", bytes) : {};
-  return { process, token, lease, remainingMs, valueBytes, ...whole };
+  return {
+    process,
+    since: since === null ? null : new Date(since).toISOString(),
+    token,
+    lease,
+    remainingMs,
+    valueBytes,
+    ...whole,
+  };
 }
