@@ -84,6 +84,16 @@ describe("LeaderSearch", () => {
     expect(ended).toEqual(["first"]);
   });
 
+  it("lets only a few of many calls keep probing a local socket", async () => {
+    const { clock, search, ended } = arrange();
+    for (let count = 0; count < 1_000; count++)
+      void search.wait(100, undefined, true, 5_000).then(() => ended.push("call"));
+    await clock.advance(1_999);
+    expect(ended).toHaveLength(32);
+    await clock.advance(1);
+    expect(ended).toHaveLength(1_000);
+  });
+
   it("wakes all calls when one succeeds, and leaves no timers", async () => {
     const { clock, search, ended, wait } = arrange();
     wait("first", 500);

@@ -6,6 +6,12 @@ const scoutShare = 0.2;
 const scoutPauseMinMs = 20;
 /** Fallback delay for calls that are waiting for `found`, in case it is never called. */
 const expectingMs = 250;
+/**
+ * Calls beyond this number leave it to the others to probe a local socket, and wait up to `crowdMs`.
+ * Their retries would take CPU time from the process that they are waiting for.
+ */
+const crowdCalls = 32;
+const crowdMs = 2_000;
 
 /**
  * Coordinates a client's calls that are waiting for a leader. One call, the scout, retries often.
@@ -34,6 +40,13 @@ export class LeaderSearch {
     isCheap = false,
     remainingMs = Number.POSITIVE_INFINITY,
   ): Promise<void> {
+    if (
+      isCheap &&
+      (this.#hasScout || this.#expectsNotification) &&
+      this.#waiting.size >= crowdCalls
+    ) {
+      return await this.#pause(Math.max(delayMs, Math.min(crowdMs, remainingMs / 2)), signal);
+    }
     if (this.#expectsNotification) {
       return await this.#pause(Math.max(delayMs, Math.min(expectingMs, remainingMs / 2)), signal);
     }

@@ -59,6 +59,8 @@ export class ConnectAttempt {
 
   /** Sets whether the attempt keeps the process alive. */
   hold(isAwaited: boolean): void {
+    // A failed socket would answer each call with another listener for its `connect` event.
+    if (this.#plain.destroyed) return;
     if (isAwaited) this.#plain.ref();
     else this.#plain.unref();
   }
