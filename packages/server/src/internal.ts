@@ -28,6 +28,7 @@ export {
   IDENTITY_NAME,
   isMissing,
   LOCK_NAME,
+  livingHolder,
   removeHolderSync,
   storageError,
 } from "@d-engine/storage/internal";
@@ -57,12 +58,14 @@ export { backupLogger } from "./backups/start-backups.js";
 export { readCatalog } from "./backups/stored-store.js";
 export { thisHost } from "./bootstrap/own-member.js";
 export type { ControlPort, ControlRequest, EngineStatus } from "./control/control-calls.js";
+export { optionsOf } from "./control/control-calls.js";
 export { adminOver, authOver } from "./control/control-client.js";
 export { ControlServer } from "./control/control-server.js";
 export { callHost } from "./control/control-service.js";
 export { statusPart } from "./control/status-part.js";
 export { EngineFailure } from "./engine-failure.js";
 export { lookUpMember } from "./join/look-up-member.js";
+export { acrossTakeover } from "./local/across-takeover.js";
 export { DeadGuests } from "./local/dead-guests.js";
 export type { GuestDirectory } from "./local/guest-directory.js";
 export { openGuestDirectory } from "./local/guest-directory.js";

@@ -15,7 +15,7 @@ export { FileLink } from "./node/file-link.js";
 export { HOST_SOCKET_NAME, removeHolderSync } from "./node/held-lock.js";
 export { platformOf, processExists } from "./node/local-system.js";
 export type { HolderExit } from "./node/lock-holder.js";
-export { awaitHolderExit } from "./node/lock-holder.js";
+export { awaitHolderExit, livingHolder } from "./node/lock-holder.js";
 export { removeSocketSync } from "./node/lock-pointer.js";
 export { fillEmptyDataDirectory } from "./node/open-file-storage.js";
 export type { DirectoryClaim } from "./node/owned-directory.js";

@@ -1,4 +1,4 @@
-import { SingleReader } from "./single-reader.js";
+import { SingleReader, type StreamOwner } from "./single-reader.js";
 
 /** The observable value behind a `Changes` stream. @internal */
 export interface ChangeSource<Value> {
@@ -21,6 +21,7 @@ export interface ChangesOptions {
   readonly closing?: AbortSignal | undefined;
   /** Keeps the process alive while the consumer waits for a change. */
   readonly keepAlive?: { during<T>(promise: Promise<T>): Promise<T> } | undefined;
+  readonly explain?: StreamOwner["explain"];
 }
 
 /**
@@ -39,7 +40,7 @@ export class Changes<Value> extends SingleReader<Value> {
   #unsubscribe: (() => void) | undefined;
 
   constructor(source: ChangeSource<Value>, options: ChangesOptions = {}) {
-    super("change stream", options.signal);
+    super("change stream", options.signal, { explain: options.explain });
     this.#source = source;
     this.#options = options;
   }

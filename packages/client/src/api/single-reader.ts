@@ -127,17 +127,21 @@ export abstract class SingleReader<Item> implements AsyncIterableIterator<Item, 
     if (this.#reader !== undefined) void Promise.resolve().then(() => this.wake());
   }
 
+  /** Lets the owner replace an error, unless it is the reason of the signal. */
+  protected explained(error: unknown): unknown {
+    const isAborted = this.#signal?.aborted === true && error === this.#signal.reason;
+    const { explain } = this.#owner;
+    return explain === undefined || isAborted ? error : explain(error);
+  }
+
   #poll(): Answer<Item> | undefined {
     const item = this.#isDropped ? undefined : this.take();
     if (item !== undefined || !this.#isOver) return item;
     if (this.#isEndReported) return done;
     this.#isEndReported = true;
     this.#isDropped = true;
-    const signal = this.#signal;
-    const isAborted = signal?.aborted === true && this.#error === signal.reason;
-    const { explain } = this.#owner;
-    const error = explain === undefined || isAborted ? this.#error : explain(this.#error);
-    return error === undefined ? done : tracedFailure(error, signal);
+    const error = this.explained(this.#error);
+    return error === undefined ? done : tracedFailure(error, this.#signal);
   }
 
   #secondConsumer(): EngineError {

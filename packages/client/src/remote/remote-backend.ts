@@ -42,6 +42,8 @@ export interface ClientPorts {
   readonly random: Random;
   /** Overrides the limit on the client's open watches. */
   readonly watchesMax?: number;
+  /** Returns a time before which the default timeouts of streams do not begin to count. */
+  readonly pausedUntilMs?: (() => number) | undefined;
   /** Lets the client follow membership changes while idle. @defaultValue only while in use */
   readonly following?: FollowerPorts;
 }
@@ -171,18 +173,21 @@ export class RemoteBackend implements Backend {
     options: WatchMembershipOptions,
     closing: AbortSignal,
     keepAlive?: ChangesOptions["keepAlive"],
+    explain?: ChangesOptions["explain"],
   ): MembershipStream {
     const timeoutMs = checkTimeout(options.timeoutMs ?? this.#options.timeoutMs);
     const source = new RemoteMembership({
       ...this.#ports,
       cache: this.#cache,
       timeoutMs,
+      pausedUntilMs: options.timeoutMs === undefined ? this.#ports.pausedUntilMs : undefined,
       onChange: () => void this.#refreshQuietly(),
     });
     return new Changes(source, {
       signal: options.signal,
       closing: AbortSignal.any([closing, this.#closing.signal]),
       keepAlive,
+      explain,
     }) as MembershipStream;
   }
 

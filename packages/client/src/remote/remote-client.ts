@@ -80,9 +80,10 @@ export class RemoteClient extends PrimaryClient implements EngineClient {
     closing: AbortSignal,
     options: WatchMembershipOptions = {},
     keepAlive?: ChangesOptions["keepAlive"],
+    explain?: ChangesOptions["explain"],
   ): AsyncIterableIterator<MembershipSnapshot, undefined> {
     this.checkOpen();
-    return this.#backend.membership(options, closing, keepAlive);
+    return this.#backend.membership(options, closing, keepAlive, explain);
   }
 
   /** Like `watch`, but `endWatchesOf(owner)` ends the watch. @deprecated @internal */

@@ -16,6 +16,8 @@ export interface RemoteMembershipSetup {
   readonly cache: LeaderCache;
   /** The stream fails once no node has responded for this long. */
   readonly timeoutMs: number;
+  /** See `ClientPorts.pausedUntilMs`. */
+  readonly pausedUntilMs?: (() => number) | undefined;
   /** Called when the membership changes. */
   readonly onChange: () => void;
 }

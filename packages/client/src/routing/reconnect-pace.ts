@@ -9,6 +9,8 @@ export interface ReconnectPaceOptions {
   readonly random: Random;
   /** Attempts stop after this long without a stream. */
   readonly timeoutMs: number;
+  /** Returns a time before which the timeout does not begin to count. */
+  readonly pausedUntilMs?: (() => number) | undefined;
 }
 
 /** The backoff is reset if a stream lasted this long. */
@@ -95,8 +97,9 @@ export class ReconnectPace {
   }
 
   get #remainingMs(): number {
-    const { clock, timeoutMs } = this.#options;
+    const { clock, timeoutMs, pausedUntilMs } = this.#options;
     if (this.#lostSinceMs === undefined) return timeoutMs;
-    return this.#lostSinceMs + timeoutMs - clock.nowMs();
+    const sinceMs = Math.max(this.#lostSinceMs, pausedUntilMs?.() ?? this.#lostSinceMs);
+    return sinceMs + timeoutMs - clock.nowMs();
   }
 }

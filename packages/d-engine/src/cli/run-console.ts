@@ -22,14 +22,14 @@ export function runConsole(options: ConsoleCommandOptions, io: CliIo): Promise<E
   const { dataDir, listen, readOnly, timeout, json } = options;
   const path = resolve(dataDir);
   return untilStopped(io, (signal) =>
-    withDirectory(dataDir, async (endpoint, lost, directory) => {
+    withDirectory(dataDir, async (endpoint, lost, { directory, explain }) => {
       const bounds = { timeoutMs: timeout, readyTimeoutMs: timeout, signal };
       await using client = await connect([endpoint], bounds);
       await using served = await DirectoryConsole.start({
         ...{ path, directory, listen },
         // `withDirectory` has found the store.
         identity: (await directory.identity())!,
-        store: clientStore(client),
+        store: clientStore(client, explain),
         level: readOnly ? "readOnly" : "full",
         logger: loggerOf(io),
       });

@@ -11,6 +11,12 @@ import {
 import { HostElection } from "../shared/host-election.js";
 import { RESCUE_ADVICE } from "./rescue-advice.js";
 
+export interface OpenedDirectory {
+  readonly directory: GuestDirectory;
+  /** Makes an error name the host instead of its socket. Errors that `use` throws are explained too. */
+  readonly explain: (error: unknown) => unknown;
+}
+
 /**
  * Runs `use` with the endpoint of the engine that has the data directory open. If there is none,
  * this process hosts a temporary engine, which yields as soon as another one starts. `lost` aborts
@@ -18,18 +24,23 @@ import { RESCUE_ADVICE } from "./rescue-advice.js";
  */
 export async function withDirectory<Result>(
   dataDir: string,
-  use: (endpoint: string, lost: AbortSignal, directory: GuestDirectory) => Promise<Result>,
+  use: (endpoint: string, lost: AbortSignal, opened: OpenedDirectory) => Promise<Result>,
 ): Promise<Result> {
   // Use a separate handle, because the client may outlive the `HostElection`.
   const directory = await openStoreDirectory(dataDir);
   const lost = new AbortController();
+  const { endpoint } = directory.link;
   let election: HostElection | undefined;
+  const explain = (error: unknown): unknown =>
+    election !== undefined && isEngineError(error)
+      ? withRootCause(election.explain(error, endpoint), election, dataDir)
+      : error;
   try {
     election = await HostElection.open({ dataDir, isTemporary: true });
     void election.closed.then((error) => error && lost.abort(error));
-    return await use(directory.link.endpoint, lost.signal, directory);
+    return await use(endpoint, lost.signal, { directory, explain });
   } catch (error) {
-    throw election === undefined ? error : withRootCause(error, election, dataDir);
+    throw explain(error);
   } finally {
     await election?.close();
     directory.close();
@@ -49,8 +60,7 @@ export async function openStoreDirectory(dataDir: string): Promise<GuestDirector
 }
 
 /** Replaces a timeout with its underlying cause, if the directory's state reveals one. */
-function withRootCause(error: unknown, election: HostElection, dataDir: string): unknown {
-  if (!isEngineError(error)) return error;
+function withRootCause(error: EngineError, election: HostElection, dataDir: string): EngineError {
   const { code, outcome } = error;
   if (election.isLost() || election.failure !== undefined) {
     const failure = election.failure ?? error;

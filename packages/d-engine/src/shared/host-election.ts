@@ -23,6 +23,7 @@ import {
 import type { EmbeddedEngine } from "../embedded-engine.js";
 import type { ThreadedEngine } from "../thread/threaded-engine.js";
 import { type ElectionDeps, nodeElectionDeps } from "./election-deps.js";
+import { explainHost, type HostState, type NamedProcess } from "./host-errors.js";
 import { HostSource } from "./host-source.js";
 import { JoinedDirectory } from "./joined-directory.js";
 import {
@@ -34,6 +35,7 @@ import {
 } from "./reach-host.js";
 import type { SharedConfig } from "./shared-engine.js";
 import { SilentHost } from "./silent-host.js";
+import type { Takeover } from "./takeover.js";
 
 export interface HostElectionConfig extends SharedConfig {
   /**
@@ -71,12 +73,13 @@ export class HostElection implements SharedSurroundings {
   /** Resolves on close, to the error that caused it, if any. */
   readonly closed: Promise<Error | undefined>;
   readonly exactlyOnce: boolean;
-  /** Set once the host's status is known, before the first client is made. */
+  readonly logger: Logger;
+  /** Both are set once the host's status is known, before the first client is made. */
   standby: DirectoryStandby | undefined;
+  takeover: Takeover | undefined;
   readonly #config: HostElectionConfig;
   readonly #deps: ElectionDeps;
   readonly #joined: JoinedDirectory;
-  readonly #logger: Logger;
   readonly #closing = new AbortController();
   readonly #failure = new EngineFailure();
   readonly #keepAlive: ProcessRef;
@@ -90,6 +93,10 @@ export class HostElection implements SharedSurroundings {
   #engine: EmbeddedEngine | ThreadedEngine | undefined;
   #hosted: AbstractKvClient | undefined;
   #silent: SilentHost | undefined;
+  /** The process that served last. */
+  #lastHost: NamedProcess | undefined;
+  /** Why this process's last attempt to host or to join failed, unless a host has served since. */
+  #lastError: unknown;
   /** When this process first found the directory locked by an unreachable process. */
   #hiddenSinceMs: number | undefined;
   /** The connection that all clients share, opened for the first one. */
@@ -109,7 +116,7 @@ export class HostElection implements SharedSurroundings {
     this.closed = new Promise((resolve) => {
       this.#onClosed = resolve;
     });
-    this.#logger = config.logger === undefined ? silentLogger : guardedLogger(config.logger);
+    this.logger = config.logger === undefined ? silentLogger : guardedLogger(config.logger);
     this.#left = this.#run()
       .then(
         () => this.#stop(undefined),
@@ -160,11 +167,32 @@ export class HostElection implements SharedSurroundings {
     return this.#joined.current;
   }
 
+  get dataDir(): string {
+    return this.#config.dataDir;
+  }
+
+  /** Returns the latest time at which a host was starting or busy. */
+  readonly pausedUntilMs = (): number => this.standby?.pausedUntilMs ?? Number.NEGATIVE_INFINITY;
+
+  get hostState(): HostState {
+    const successor = this.takeover?.successor;
+    if (successor !== undefined) return { kind: "takingOver", successor };
+    if (this.host.isPresent) return { kind: "present", host: this.#lastHost };
+    return { kind: "absent", last: this.#lastHost, failure: this.#lastError };
+  }
+
+  /** Names the host instead of its socket, which the caller knows as `endpoint`. */
+  explain(error: EngineError, endpoint = this.directory?.link.endpoint): EngineError {
+    if (endpoint === undefined) return error;
+    return explainHost(error, { dataDir: this.dataDir, endpoint }, this.hostState);
+  }
+
   /** Returns a new client. `explain` adds context to the errors of its calls. */
   client(explain?: (error: EngineError) => EngineError): SharedClient {
     if (this.#connection === undefined) {
       const timeoutMs = this.#config.requestTimeoutMs ?? 5_000;
-      this.#connection = new HostConnection(this.link.client(timeoutMs), timeoutMs);
+      const client = this.link.client(timeoutMs, this.pausedUntilMs);
+      this.#connection = new HostConnection(client, timeoutMs, this.pausedUntilMs);
     }
     return this.#failure.bind(new SharedClient(this, this.#connection, undefined, explain));
   }
@@ -175,13 +203,8 @@ export class HostElection implements SharedSurroundings {
     lease.lost.addEventListener("abort", () => this.#leases.delete(lease), { once: true });
   }
 
-  /**
-   * Gives calls more time, because a new host was loading the store from `fromMs` to `toMs`. Leases
-   * get it too if `isTimeStopped`.
-   */
-  paused(fromMs: number, toMs: number, isTimeStopped: boolean): void {
-    this.standby?.paused(toMs - fromMs);
-    if (!isTimeStopped) return;
+  /** Gives leases more time, because cluster time stood still from `fromMs` to `toMs`. */
+  extendLeases(fromMs: number, toMs: number): void {
     const nowMs = this.#deps.clock.nowMs();
     for (const lease of this.#leases) lease.extendByPause(nowMs - fromMs, nowMs - toMs);
   }
@@ -193,6 +216,7 @@ export class HostElection implements SharedSurroundings {
   doubt(): void {
     this.#silent?.doubt();
     this.standby?.doubt();
+    void this.takeover?.doubt();
   }
 
   /** Checks now whether the directory or its store is gone, and stops if so. */
@@ -220,13 +244,15 @@ export class HostElection implements SharedSurroundings {
   }
 
   async #retryAfter(error: unknown): Promise<void> {
-    this.#logger.error("this process cannot host the engine right now; retrying", { error });
+    this.logger.error("this process cannot host the engine right now; retrying", { error });
+    this.#lastError = error;
+    this.#joined.introduce(false);
     await this.#pause(retryMs);
   }
 
   async #hostOrVisit(): Promise<void> {
     const found = await this.#joined.find();
-    if (this.#config.mayHost === false) return await this.#visitOnly(found);
+    if (!this.#mayHost) return await this.#visitOnly(found);
     let failure: Error | undefined;
     try {
       failure = await this.#serve();
@@ -273,10 +299,11 @@ export class HostElection implements SharedSurroundings {
   ): Promise<Error | undefined> {
     try {
       const directory = await this.#joined.require();
-      await this.#joined.showPresence(directory);
+      await this.#joined.showPresence(directory, true);
       const { lockDirectory, system } = directory;
-      const machine = (await lockHolder(lockDirectory, system))?.machine ?? "";
-      this.#startServing(directory);
+      const holder = await lockHolder(lockDirectory, system);
+      const machine = holder?.machine ?? "";
+      this.#startServing(directory, holder);
       this.#engine = engine;
       this.#hosted = engine.client();
       this.host.become({ pid: system.pid, machine, sinceMs: system.clock.wallMs(), isSelf: true });
@@ -322,15 +349,17 @@ export class HostElection implements SharedSurroundings {
 
   async #follow(directory: GuestDirectory): Promise<HolderExit> {
     const { dataDir } = this.#config;
-    await this.#joined.showPresence(directory);
+    await this.#joined.showPresence(directory, this.#mayHost && this.#lastError === undefined);
     const visit = new AbortController();
     const end = (): void => visit.abort(this.#closing.signal.reason);
     this.#closing.signal.addEventListener("abort", end);
     if (this.isClosed) end();
     const exit = awaitHolderExit(directory.lockDirectory, visit.signal, directory.system);
-    const reached = reachHost(directory, dataDir, visit.signal).then((holder) => {
+    // A process that has been served keeps waiting for a successor that is frozen.
+    const onFrozen = this.#hasServed ? (line: string) => this.logger.warn(line) : undefined;
+    const reached = reachHost(directory, dataDir, visit.signal, onFrozen).then((holder) => {
       if (visit.signal.aborted) return;
-      this.#startServing(directory);
+      this.#startServing(directory, holder);
       const { pid, machine, sinceMs } = holder ?? {};
       this.host.become(
         holder && { pid: pid!, machine: machine!, sinceMs: sinceMs!, isSelf: false },
@@ -339,7 +368,7 @@ export class HostElection implements SharedSurroundings {
     });
     try {
       if (!this.#hasServed) await Promise.race([exit, reached]);
-      reached.catch((error: Error) => visit.signal.aborted || this.#logger.warn(error.message));
+      reached.catch((error: Error) => visit.signal.aborted || this.logger.warn(error.message));
       return await exit;
     } catch (error) {
       if (errnoOf(error) !== "EACCES") throw error;
@@ -369,8 +398,15 @@ export class HostElection implements SharedSurroundings {
     await this.#pause(hiddenHostRetryMs);
   }
 
-  #startServing(directory: GuestDirectory): void {
+  get #mayHost(): boolean {
+    return this.#config.mayHost !== false;
+  }
+
+  #startServing(directory: GuestDirectory, host: NamedProcess | undefined): void {
     this.#joined.watchStore(directory);
+    this.#joined.introduce(this.#mayHost);
+    this.#lastHost = host;
+    this.#lastError = undefined;
     this.#hiddenSinceMs = undefined;
     if (!this.#hasServed) {
       const [{ dataDir }, { signal }] = [this.#config, this.#closing];
@@ -378,7 +414,7 @@ export class HostElection implements SharedSurroundings {
         host: this.host,
         dataDir,
         directory,
-        logger: this.#logger,
+        logger: this.logger,
         signal,
       });
     }

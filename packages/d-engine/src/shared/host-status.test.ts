@@ -22,7 +22,8 @@ async function handleOf(reported: object) {
     leaderInfo: leader,
     leaderChanges: { subscribe: () => () => undefined },
   };
-  return Handle.over(await HostStatus.open({ host, engine } as unknown as HostElection, 1_000));
+  const election = { host, engine, hostState: { kind: "present" }, pausedUntilMs: () => 0 };
+  return Handle.over(await HostStatus.open(election as unknown as HostElection, 1_000));
 }
 
 it("is not ready until the host's node can vote, although there is a leader", async () => {

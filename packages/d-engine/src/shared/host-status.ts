@@ -3,14 +3,17 @@ import type { AdminCaller, ChangeSource } from "@d-engine/client/internal";
 import { isEngineError, type LogIndex, sleep, type Term } from "@d-engine/core";
 import { type NodeState, nodeClock, ProcessRef } from "@d-engine/server";
 import {
+  acrossTakeover,
   type ControlPort,
   callHost,
   type EngineStatus,
+  optionsOf,
   statusPart,
 } from "@d-engine/server/internal";
 import type { DistantNode } from "../engine-proxy.js";
 import type { Readiness } from "../node-view.js";
 import type { HostElection } from "./host-election.js";
+import { describeSilence } from "./host-errors.js";
 
 /** How often a guest asks for the leader of a cluster. */
 const clusterPollMs = 500;
@@ -105,7 +108,8 @@ export class HostStatus implements DistantNode, ChangeSource<EngineStatus> {
 
   /** Asks the host again and again, because the copy may stem from a host that has since died. */
   readiness(): ChangeSource<Readiness> {
-    let fresh: Readiness = { leader: undefined, waitsFor: "the host has not responded" };
+    const { dataDir, hostState } = this.#election;
+    let fresh: Readiness = { leader: undefined, waitsFor: describeSilence(dataDir, hostState) };
     const poll = async (listener: () => void, signal: AbortSignal): Promise<void> => {
       while (!signal.aborted) {
         fresh = await this.#fetch(signal).catch((error: Error) => ({
@@ -138,7 +142,9 @@ export class HostStatus implements DistantNode, ChangeSource<EngineStatus> {
 
   /** Sends a control request to the host, and waits for the next host if there is none. */
   readonly control: ControlPort = (request, signal) => {
-    return this.#keepAlive.during(this.#call(request, signal));
+    const call = (): Promise<unknown> => this.#call(request, signal);
+    const { pausedUntilMs } = this.#election;
+    return this.#keepAlive.during(acrossTakeover(call, optionsOf(request.args), pausedUntilMs));
   };
 
   async #call(...[request, signal]: Parameters<ControlPort>): Promise<unknown> {
@@ -148,6 +154,10 @@ export class HostStatus implements DistantNode, ChangeSource<EngineStatus> {
     const release = this.#useCaller();
     try {
       return await callHost(this.#caller!, request, { signal, timeoutMs: this.#timeoutMs });
+    } catch (error) {
+      throw isEngineError(error) && error !== signal?.reason
+        ? this.#election.explain(error)
+        : error;
     } finally {
       release();
     }

@@ -45,9 +45,14 @@ export class JoinedDirectory {
     throw new EngineError("DATA_DIR_LOST", message);
   }
 
-  async showPresence({ lockDirectory, system }: GuestDirectory): Promise<void> {
-    this.#presence ??= await Presence.show(lockDirectory, system);
-    this.#presence.introduce(processLabel);
+  async showPresence(directory: GuestDirectory, isCandidate: boolean): Promise<void> {
+    this.#presence ??= await Presence.show(directory.lockDirectory, directory.system);
+    this.introduce(isCandidate);
+  }
+
+  /** Lets the other processes know whether they can count on this process to take over. */
+  introduce(isCandidate: boolean): void {
+    this.#presence?.introduce(processLabel, isCandidate);
   }
 
   /** The number of processes that should try to take over before this one. */

@@ -1,7 +1,8 @@
 import { realpath } from "node:fs/promises";
 import { resolve } from "node:path";
 import { ENGINE_DEFAULTS, guardedHooks } from "@d-engine/server";
-import { backupLogger, DirectoryStandby, followStartup } from "@d-engine/server/internal";
+import { backupLogger, DirectoryStandby } from "@d-engine/server/internal";
+import { followTakeovers } from "./follow-takeovers.js";
 import { HostElection } from "./host-election.js";
 import { HostStatus, isAlone, isIsolated } from "./host-status.js";
 import type { SharedConfig } from "./shared-engine.js";
@@ -80,28 +81,18 @@ async function open(config: SharedConfig): Promise<OpenDirectory> {
   const election = await HostElection.open(config);
   const { requestTimeoutMs = ENGINE_DEFAULTS.requestTimeoutMs } = config;
   const status = await HostStatus.open(election, requestTimeoutMs);
+  // If the node has peers, or can get any, they might end a lease while it has no process.
+  const cannotLoseLeases = (): boolean => isIsolated(status.current);
+  const takeover = followTakeovers(election, cannotLoseLeases);
+  election.takeover = takeover;
   election.standby = new DirectoryStandby({
     lockDirectory: election.directory!.lockDirectory,
     isHonored: () => status.current.readsRenewalFiles === true && isAlone(status.current),
     isLoneHost: () => election.engine !== undefined && isIsolated(status.current),
+    takeover,
+    renewsForTakeover: () => takeover.allowsRenewalFiles && cannotLoseLeases(),
   });
-  followTakeovers(election, status);
   return { election, status };
-}
-
-/** While there is no host, passes the progress of the next one on to calls and leases. */
-function followTakeovers(election: HostElection, status: HostStatus): void {
-  let takeover: AbortController | undefined;
-  election.host.subscribe(() => {
-    const { host, directory } = election;
-    takeover?.abort();
-    if (host.isPresent || host.ended || directory === undefined) return;
-    takeover = new AbortController();
-    const isTimeStopped = isIsolated(status.current);
-    void followStartup(directory.lockDirectory, directory.system, takeover.signal, (fromMs, toMs) =>
-      election.paused(fromMs, toMs, isTimeStopped),
-    );
-  });
 }
 
 /**

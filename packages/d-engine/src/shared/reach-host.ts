@@ -12,20 +12,21 @@ const askMs = 1_000;
 
 /**
  * Waits until the host responds, and returns its holder record, if any. `dataDir` is only for
- * messages.
+ * messages. If the host is frozen or too old to accept guests, `onFrozen` is called once.
  *
- * @throws EngineError `DATA_DIR_LOCKED` if the host is frozen or too old to accept guests
+ * @throws EngineError `DATA_DIR_LOCKED` in that case if there is no `onFrozen`
  */
 export async function reachHost(
   directory: GuestDirectory,
   dataDir: string,
   signal: AbortSignal,
+  onFrozen?: (message: string) => void,
 ): Promise<LockHolder | undefined> {
   const { lockDirectory, system, link } = directory;
   const client = link.client(askMs);
   const sinceMs = system.clock.nowMs();
   try {
-    for (;;) {
+    for (let isReported = false; ; ) {
       const hasAnswered = await client.refresh({ timeoutMs: askMs, signal }).then(
         () => true,
         () => false,
@@ -37,16 +38,22 @@ export async function reachHost(
       // overwrite it.
       const waitedMs = system.clock.nowMs() - sinceMs;
       const silentMs = Math.min(waitedMs, holder?.silentMs ?? waitedMs - unknownMs + frozenMs);
-      if (silentMs < frozenMs) continue;
-      if (holder !== undefined)
-        throw new EngineError("DATA_DIR_LOCKED", unresponsiveHostMessage(holder, dataDir));
-      const who = (await askLockHolder(lockDirectory, system)) ?? "another process";
-      const message = `${who} has ${dataDir} open and cannot share it: stop that process, or upgrade it if it runs d-engine 0.1.0`;
-      throw new EngineError("DATA_DIR_LOCKED", message);
+      if (silentMs < frozenMs || isReported) continue;
+      const message = holder
+        ? unresponsiveHostMessage(holder, dataDir)
+        : await oldHostMessage(directory, dataDir);
+      if (onFrozen === undefined) throw new EngineError("DATA_DIR_LOCKED", message);
+      onFrozen(message);
+      isReported = true;
     }
   } finally {
     await client.close();
   }
+}
+
+async function oldHostMessage(directory: GuestDirectory, dataDir: string): Promise<string> {
+  const who = (await askLockHolder(directory.lockDirectory, directory.system)) ?? "another process";
+  return `${who} has ${dataDir} open and cannot share it: stop that process, or upgrade it if it runs d-engine 0.1.0`;
 }
 
 /**

@@ -102,7 +102,8 @@ export class SharedEngine extends EngineProxy implements Engine {
     return this.#election.client(this.#explain);
   }
 
-  readonly #explain = (error: EngineError): EngineError => {
+  readonly #explain = (given: EngineError): EngineError => {
+    const error = this.#election.explain(given);
     const { host } = this;
     if (host === undefined) return error;
     const whose = host.isSelf

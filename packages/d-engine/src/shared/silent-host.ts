@@ -2,6 +2,7 @@ import { type Logger, sleep } from "@d-engine/core";
 import { thisPlatform } from "@d-engine/platform";
 import { type LockHolder, lockHolder } from "@d-engine/server";
 import type { GuestDirectory } from "@d-engine/server/internal";
+import { nameOf } from "./host-errors.js";
 import type { HostInfo, HostSource } from "./host-source.js";
 
 export interface SilentHostSetup {
@@ -77,6 +78,5 @@ export class SilentHost {
 
 /** Builds the message that reports an unresponsive host and says how to fix it. */
 export function unresponsiveHostMessage(holder: LockHolder, dataDir: string): string {
-  const who = `process ${holder.pid} (${holder.program})`;
-  return `${who} has ${dataDir} open but is not responding: ${thisPlatform().stalledAdvice}`;
+  return `${nameOf(holder)} has ${dataDir} open but is not responding: ${thisPlatform().stalledAdvice}`;
 }

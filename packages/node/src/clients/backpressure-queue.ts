@@ -22,6 +22,8 @@ export interface BackpressureQueueSetup {
   readonly isOverloaded: () => boolean;
   /** Timeout for calls that do not set their own. */
   readonly timeoutMs: number;
+  /** Returns a time before which that timeout does not begin to count. */
+  readonly pausedUntilMs?: (() => number) | undefined;
   /** Maximum delay between two checks for free capacity. */
   readonly retryAfterMs: number;
   /** Limits on queued calls and their bytes. Further calls bypass the queue. */
@@ -42,7 +44,8 @@ const sampleEveryCalls = 1_024;
 
 interface Call {
   readonly bytes: number;
-  readonly deadlineMs: number;
+  deadlineMs: number;
+  readonly hasOwnTimeout: boolean;
   readonly signal: CancelSignal | undefined;
   readonly attempt: (timeoutMs: number) => Promise<unknown>;
   readonly resolve: (value: unknown) => void;
@@ -107,6 +110,7 @@ export class BackpressureQueue {
       const call: Call = {
         bytes,
         deadlineMs,
+        hasOwnTimeout: options?.timeoutMs !== undefined,
         signal: options?.signal,
         attempt: (timeoutMs) => attempt({ ...options, timeoutMs } as Options),
         resolve: resolve as (value: unknown) => void,
@@ -219,13 +223,15 @@ export class BackpressureQueue {
   }
 
   #expire(): void {
-    const { clock, retryAfterMs } = this.#setup;
+    const { clock, retryAfterMs, timeoutMs, pausedUntilMs } = this.#setup;
     const nowMs = clock.nowMs();
     if (this.#earliestMs > nowMs) return;
+    const resumedMs = pausedUntilMs?.() ?? Number.NEGATIVE_INFINITY;
     this.#earliestMs = Number.POSITIVE_INFINITY;
     const due: WaitingCall[] = [];
     for (const call of this.#calls) {
       if (call.isOver) continue;
+      if (!call.hasOwnTimeout) call.deadlineMs = Math.max(call.deadlineMs, resumedMs + timeoutMs);
       if (call.deadlineMs <= nowMs) due.push(call);
       else this.#earliestMs = Math.min(this.#earliestMs, call.deadlineMs);
     }

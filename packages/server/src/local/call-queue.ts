@@ -11,7 +11,7 @@ export class CallQueue {
   #inFlight = 0;
   #rejected = 0;
 
-  constructor(max: number, timeoutMs: number) {
+  constructor(max: number, timeoutMs: number, pausedUntilMs?: () => number) {
     this.#max = max;
     this.#queue = new BackpressureQueue({
       clock: nodeClock,
@@ -20,6 +20,7 @@ export class CallQueue {
       appendFailureCount: () => 0,
       isOverloaded: () => false,
       timeoutMs,
+      pausedUntilMs,
       retryAfterMs,
       ...QUEUE_LIMITS,
     });

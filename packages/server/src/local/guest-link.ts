@@ -20,7 +20,8 @@ const int32Max = 2 ** 31 - 1;
 export interface GuestLink {
   /** `unix:PATH`, valid while the link is open. */
   readonly endpoint: string;
-  client(timeoutMs: number): RemoteClient;
+  /** The default timeout of streams starts over after the time that `pausedUntilMs` returns. */
+  client(timeoutMs: number, pausedUntilMs?: () => number): RemoteClient;
   admin(): ClusterAdmin;
   /** Opens a connection for control requests. The caller must close it. @internal */
   controlCaller?(): AdminCaller;
@@ -60,7 +61,7 @@ export function guestLink(lockDirectory: string, assertUnchanged: () => void): G
       const resolved = resolveConnectOptions([endpoint]);
       return new AdminCaller(resolved, portsOf(resolved));
     },
-    client: (timeoutMs) => {
+    client: (timeoutMs, pausedUntilMs) => {
       // `HostConnection` and the node limit the calls, watches and responses, as in the host itself.
       const options = { timeoutMs, callsInFlightMax: 1_000_000, answerBytesMax: int32Max };
       const resolved = resolveConnectOptions([endpoint], options);
@@ -69,6 +70,7 @@ export function guestLink(lockDirectory: string, assertUnchanged: () => void): G
       const surroundings: ClientPorts = {
         ...ports,
         transport,
+        pausedUntilMs,
         watchesMax: Number.POSITIVE_INFINITY,
       };
       return connectLazilyOver(surroundings, [endpoint], options);

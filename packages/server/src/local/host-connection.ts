@@ -1,7 +1,7 @@
 import type { CallOptions, ClientSession, RemoteClient } from "@d-engine/client";
 import { type Backend, BackendClient, type KvWriteOutcome } from "@d-engine/client/internal";
-import { type EngineError, isEngineError } from "@d-engine/core";
 import { nodeClock } from "@d-engine/storage";
+import { acrossTakeover } from "./across-takeover.js";
 import { CallQueue } from "./call-queue.js";
 import { HostSession } from "./host-session.js";
 import { SlowCalls } from "./slow-calls.js";
@@ -22,30 +22,34 @@ export class HostConnection {
   readonly slowCalls = new SlowCalls(nodeClock);
   /** Called with each session that must end with this process. */
   onSession: ((session: ClientSession) => void) | undefined;
+  readonly #pausedUntilMs: () => number;
   readonly #writes: CallQueue;
   readonly #reads: CallQueue;
   readonly #session: HostSession;
   #closed: Promise<void> | undefined;
 
-  /** Takes ownership of `client`. `timeoutMs` is its default timeout. */
-  constructor(client: RemoteClient, timeoutMs = 5_000) {
+  /**
+   * Takes ownership of `client`. `timeoutMs` is its default timeout, which starts over after the latest
+   * time at which a host was starting or busy.
+   */
+  constructor(
+    client: RemoteClient,
+    timeoutMs = 5_000,
+    pausedUntilMs = () => Number.NEGATIVE_INFINITY,
+  ) {
     this.client = client;
     this.backend = BackendClient.backendOf(client);
     this.timeoutMs = timeoutMs;
-    this.#writes = new CallQueue(inFlightMax.writes, timeoutMs);
-    this.#reads = new CallQueue(inFlightMax.reads, timeoutMs);
+    this.#pausedUntilMs = pausedUntilMs;
+    this.#writes = new CallQueue(inFlightMax.writes, timeoutMs, pausedUntilMs);
+    this.#reads = new CallQueue(inFlightMax.reads, timeoutMs, pausedUntilMs);
     this.#session = new HostSession({
       client,
       clock: nodeClock,
-      pausedMs: () => this.#pausedMs,
+      pausedMs: () => client.standby?.pausedMs ?? 0,
       acrossTakeover: (open) => this.#acrossTakeover(open, undefined),
       onLasting: (session) => this.onSession?.(session),
     });
-  }
-
-  /** The time for which hosts were starting or busy. Default timeouts do not count it. */
-  get #pausedMs(): number {
-    return this.client.standby?.pausedMs ?? 0;
   }
 
   read<T, Options extends CallOptions>(
@@ -93,18 +97,7 @@ export class HostConnection {
     await this.client.close();
   }
 
-  /** Repeats a call that had no effect and timed out while the host was starting or busy. */
   #acrossTakeover<T>(call: () => Promise<T>, options: CallOptions | undefined): Promise<T> {
-    const pausedMs = this.#pausedMs;
-    return call().catch((error: unknown) => {
-      const isRefused = isEngineError(error) && error.outcome === "rejected";
-      const mayWait = options?.timeoutMs === undefined && this.#pausedMs > pausedMs;
-      if (!isRefused || !mayWait || !isUnreachable(error)) throw error;
-      return this.#acrossTakeover(call, options);
-    });
+    return acrossTakeover(call, options, this.#pausedUntilMs);
   }
-}
-
-function isUnreachable({ code }: EngineError): boolean {
-  return code === "CLUSTER_UNAVAILABLE" || code === "CONNECTION_TIMEOUT";
 }

@@ -24,6 +24,8 @@ export interface ListHeader {
   readonly origin: string;
   /** Names the process for operators. */
   readonly label?: string;
+  /** Whether the process takes over when the host exits. Versions before 0.4.0 do not say. */
+  readonly isCandidate?: boolean;
 }
 
 export interface LeaseList extends Partial<ListHeader> {

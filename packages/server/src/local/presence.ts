@@ -37,6 +37,7 @@ export class Presence {
   #isClosed = false;
   #label: (() => string) | undefined;
   #writtenLabel: string | undefined;
+  #isCandidate = false;
 
   private constructor(guest: string, system: LocalSystem, header: ListHeader, socket: NamedSocket) {
     this.#guest = guest;
@@ -55,10 +56,14 @@ export class Presence {
     return new Presence(join(lockDirectory, id), system, header, socket);
   }
 
-  /** Names this process in its lease list, even while it has no leases. See `listSharers`. */
-  introduce(label: () => string): void {
-    this.#label = label;
-    if (label() !== this.#writtenLabel) this.#rewrite();
+  /**
+   * Names this process in its lease list, even while it has no leases, and says whether it will take
+   * over when the host exits. See `listSharers`.
+   */
+  introduce(label: () => string, isCandidate = false): void {
+    const isKnown = label() === this.#writtenLabel && isCandidate === this.#isCandidate;
+    [this.#label, this.#isCandidate] = [label, isCandidate];
+    if (!isKnown) this.#rewrite();
   }
 
   /** Counts the live processes whose names sort before this process's name. */
@@ -123,7 +128,8 @@ export class Presence {
   #rewrite(): void {
     const label = this.#label?.();
     this.#writtenLabel = label;
-    const text = formatLeaseList({ ...this.#header, ...(label && { label }) }, this.#leases);
+    const about = label && { label, isCandidate: this.#isCandidate };
+    const text = formatLeaseList({ ...this.#header, ...about }, this.#leases);
     this.#write(this.#leases.size, () =>
       replaceFileSync(this.#guest + leasesEnding, text, this.#system.pinned),
     );

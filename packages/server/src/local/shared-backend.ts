@@ -143,7 +143,8 @@ export class SharedBackend implements Backend {
 
   membership(options: WatchMembershipOptions, closing: AbortSignal): MembershipStream {
     this.checkOpen();
-    return this.#connection.client.watchMembershipUntil(closing, options, this.calls);
+    const explain = (error: unknown): unknown => error && this.#explained(error);
+    return this.#connection.client.watchMembershipUntil(closing, options, this.calls, explain);
   }
 
   close(): Promise<void> {

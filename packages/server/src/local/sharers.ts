@@ -7,6 +7,8 @@ import { guestEnding, leasesEnding, readLeaseList } from "./lease-list.js";
 export interface Sharer {
   /** The text that the process gave to `Presence.introduce`. Version 0.2.0 records none. */
   readonly label: string | undefined;
+  /** Whether the process has said that it takes over when the host exits. */
+  readonly isCandidate: boolean;
 }
 
 /**
@@ -17,16 +19,18 @@ export async function listSharers(
   lockDirectory: string,
   system: LocalSystem,
   limit: number,
+  isWanted: (sharer: Sharer) => boolean = () => true,
 ): Promise<Sharer[]> {
   const sharers: Sharer[] = [];
   for (const name of await system.files.readdir(lockDirectory)) {
     if (sharers.length === limit) break;
     if (!name.endsWith(guestEnding)) continue;
     const guest = join(lockDirectory, name.slice(0, -guestEnding.length));
+    const { label, isCandidate } = await readLeaseList(guest + leasesEnding, system);
+    const sharer = { label, isCandidate: isCandidate === true };
+    if (!isWanted(sharer)) continue;
     const state = await probeSocket(guest + guestEnding, system);
-    if (state === "dead" || state === "unreachable") continue;
-    const { label } = await readLeaseList(guest + leasesEnding, system);
-    sharers.push({ label });
+    if (state === "alive" || state === "unknown") sharers.push(sharer);
   }
   return sharers;
 }

@@ -32,6 +32,8 @@ export interface HolderFields {
   readonly directory: string | undefined;
   /** Whether the holder has a `flock(2)` on the data directory. */
   readonly flock: boolean;
+  /** Whether the holder's node honors renewal files. Versions before 0.4.0 lack this field. */
+  readonly readsRenewalFiles: boolean;
 }
 
 /** A record as read from disk. Any field may be missing, for example after a power loss. */

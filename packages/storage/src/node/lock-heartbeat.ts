@@ -42,6 +42,7 @@ export class LockHeartbeat {
       sinceMs: system.clock.wallMs(),
       machine: machine.id,
       directory: system.pinned?.id,
+      readsRenewalFiles: true,
       ...setup,
     };
   }

@@ -1,11 +1,12 @@
 import type { Socket } from "node:net";
 import { sleep } from "@d-engine/core";
 import { errnoOf } from "../storage-errors.js";
-import { isCopied, isFromMachine, readRecords } from "./holder-record.js";
+import { type HolderRecord, isCopied, isFromMachine, readRecords } from "./holder-record.js";
 import { type LocalSystem, localSystem } from "./local-system.js";
 import { askOwner } from "./lock-inquiry.js";
 import { socketBehind } from "./lock-pointer.js";
 import { listContenders } from "./lock-socket.js";
+import { probeSocket } from "./probe-socket.js";
 import { isRefusal, talkTo } from "./socket-path.js";
 import { thisMachine } from "./this-machine.js";
 
@@ -31,11 +32,47 @@ export async function lockHolder(
   lockDirectory: string,
   system: LocalSystem = localSystem,
 ): Promise<LockHolder | undefined> {
+  return await describeHolder((await currentRecord(lockDirectory, system))?.record, system);
+}
+
+/** A lock holder that is known to be alive. */
+export interface LivingHolder extends LockHolder {
+  readonly readsRenewalFiles: boolean;
+}
+
+/**
+ * Like `lockHolder`, but returns `undefined` if the holder has died. The kernel accepts connections
+ * for a holder that is suspended or starved, so this needs no response from it.
+ */
+export async function livingHolder(
+  lockDirectory: string,
+  system: LocalSystem,
+): Promise<LivingHolder | undefined> {
+  const { record, sockets = [] } = (await currentRecord(lockDirectory, system)) ?? {};
+  const holder = await describeHolder(record, system);
+  if (holder === undefined || holder.isOfOriginal) return undefined;
+  for (const name of sockets) {
+    const state = await probeSocket(`${lockDirectory}/${name}`, system);
+    if (state === "alive" || state === "unknown")
+      return { ...holder, readsRenewalFiles: record?.readsRenewalFiles === true };
+  }
+  return undefined;
+}
+
+/** Returns the holder's record, and the names of the lock sockets that it may belong to. */
+async function currentRecord(lockDirectory: string, system: LocalSystem) {
   const records = await readRecords(lockDirectory, system);
   if (records.length === 0) return undefined;
   // An older version that takes over removes the dead holder's socket, but not its record.
   const names = await listContenders(lockDirectory, system);
   const record = records.find(({ lock }) => lock === undefined || names.includes(lock));
+  return { record, sockets: record?.lock === undefined ? names : [record.lock] };
+}
+
+async function describeHolder(
+  record: HolderRecord | undefined,
+  system: LocalSystem,
+): Promise<LockHolder | undefined> {
   if (typeof record?.pid !== "number" || typeof record.sinceMs !== "number") return undefined;
   const machine = await thisMachine(system);
   return {

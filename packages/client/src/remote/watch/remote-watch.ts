@@ -95,25 +95,26 @@ export class RemoteWatch extends SingleReader<WatchBatch> implements Watch {
   }
 
   get refusal(): EngineError | undefined {
-    return this.isOver ? undefined : (this.#refusals ?? this.#unserved)?.error;
+    const error = this.isOver ? undefined : (this.#refusals ?? this.#unserved)?.error;
+    return error && (this.explained(error) as EngineError);
   }
 
   /**
    * Returns the time at which the watch started waiting for a node, along with its deadline, or
    * `undefined` if it is not waiting. A pending `ready` call shortens the deadline to
-   * `readyTimeoutMs`.
+   * `readyTimeoutMs`, counted from `resumedMs` if that is later.
    */
   waitPeriod(
     readyTimeoutMs: number,
+    resumedMs = Number.NEGATIVE_INFINITY,
   ): { readonly sinceMs: number; readonly untilMs: number } | undefined {
     if (this.#unserved === undefined || this.#parked) return undefined;
     const { timeoutMs = Number.POSITIVE_INFINITY } = this.#options;
     const isShort = this.#isAwaited && !this.#hasBegun;
     const { sinceMs } = this.#unserved;
-    return {
-      sinceMs,
-      untilMs: sinceMs + (isShort ? Math.min(timeoutMs, readyTimeoutMs) : timeoutMs),
-    };
+    const untilMs = sinceMs + timeoutMs;
+    const readyUntilMs = Math.max(sinceMs, resumedMs) + readyTimeoutMs;
+    return { sinceMs, untilMs: isShort ? Math.min(untilMs, readyUntilMs) : untilMs };
   }
 
   ready(): Promise<number> {
@@ -167,7 +168,7 @@ export class RemoteWatch extends SingleReader<WatchBatch> implements Watch {
 
   protected release(error: unknown): void {
     if (error === undefined) this.#waiting.length = 0;
-    if (!this.#hasBegun) this.#onNotReady?.(neverBegan(error));
+    if (!this.#hasBegun) this.#onNotReady?.(neverBegan(this.explained(error)));
     this.#host.release(this);
   }
 

@@ -19,6 +19,8 @@ export interface WatchStreamSetup {
   readonly cache: LeaderCache;
   /** The client's timeout, which limits how long `ready` waits for a node. */
   readonly timeoutMs: number;
+  /** See `ClientPorts.pausedUntilMs`. */
+  readonly pausedUntilMs?: (() => number) | undefined;
   /** Called after a watch is removed from this stream because the node has no capacity for it. */
   readonly onRefused: (watch: RemoteWatch, error: EngineError, address: string) => void;
   /** See `TransportStreamOptions.revisionNow`. */
@@ -264,10 +266,9 @@ export class WatchStream {
 
   /** Records the failure on each watch, and ends those whose timeout has elapsed. */
   #reportUnserved({ message }: Pick<TransportFailure, "message">): void {
-    const { clock, timeoutMs } = this.#setup;
-    const nowMs = clock.nowMs();
+    const nowMs = this.#setup.clock.nowMs();
     for (const watch of [...this.#watches]) {
-      const { sinceMs, untilMs } = watch.waitPeriod(timeoutMs) ?? { sinceMs: nowMs };
+      const { sinceMs, untilMs } = this.#waitPeriodOf(watch) ?? { sinceMs: nowMs };
       const within = `no node has served this watch for ${Math.round(nowMs - sinceMs)} ms`;
       const error = new EngineError("CLUSTER_UNAVAILABLE", `${within}; last error: ${message}`);
       if (untilMs !== undefined && nowMs >= untilMs) watch.fail(error);
@@ -284,18 +285,22 @@ export class WatchStream {
     const { clock, timeoutMs } = this.#setup;
     let leftMs = 0;
     for (const watch of this.#watches) {
-      const untilMs = watch.waitPeriod(timeoutMs)?.untilMs ?? Number.POSITIVE_INFINITY;
+      const untilMs = this.#waitPeriodOf(watch)?.untilMs ?? Number.POSITIVE_INFINITY;
       leftMs = Math.max(leftMs, untilMs - clock.nowMs());
     }
     return Math.max(1, Math.min(timeoutMs, leftMs) / 2);
   }
 
+  #waitPeriodOf(watch: RemoteWatch): ReturnType<RemoteWatch["waitPeriod"]> {
+    return watch.waitPeriod(this.#setup.timeoutMs, this.#setup.pausedUntilMs?.());
+  }
+
   /** Time until the earliest watch deadline. */
   get #nextExpiryMs(): number {
-    const { clock, timeoutMs } = this.#setup;
+    const { clock } = this.#setup;
     let untilMs = Number.POSITIVE_INFINITY;
     for (const watch of this.#watches) {
-      untilMs = Math.min(untilMs, watch.waitPeriod(timeoutMs)?.untilMs ?? untilMs);
+      untilMs = Math.min(untilMs, this.#waitPeriodOf(watch)?.untilMs ?? untilMs);
     }
     return Math.max(0, untilMs - clock.nowMs());
   }

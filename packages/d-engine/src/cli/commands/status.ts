@@ -1,14 +1,14 @@
 import { type ProbeResult, probeEndpoints } from "@d-engine/client";
 import type { ClusterView } from "@d-engine/client/internal";
-import { fitsSocket, localPortName } from "@d-engine/server/internal";
 import { type Command, Option } from "commander";
 import type { CliIo } from "../cli-io.js";
 import { EXIT, type ExitCode } from "../exit-codes.js";
 import type { Finish } from "../finish.js";
 import { readDurationMs } from "../numbers.js";
-import { addRemoteOptions, ENDPOINT_HINT, type RemoteOptions } from "../remote-options.js";
+import { addRemoteOptions, ENDPOINT_HINT } from "../remote-options.js";
 import { backupLines, jsonBackups, leaderReport } from "../status/backup-status.js";
 import { clusterWarnings, jsonWarnings, nodeReports } from "../status/cluster-warnings.js";
+import { DirectoryHost } from "../status/directory-host.js";
 import { type WatchStatusOptions, watchStatus } from "../status/watch-status.js";
 import { readTls } from "../tls-options.js";
 import { openStoreDirectory } from "../with-directory.js";
@@ -58,18 +58,20 @@ async function withStatusEndpoints(
   if (options.dataDir === undefined) return await use(options);
   const directory = await openStoreDirectory(options.dataDir);
   try {
-    // The endpoint appears in the output, so prefer the path that the user knows.
-    const path = `${directory.lockDirectory}/${localPortName}`;
-    const endpoint = fitsSocket(path) ? `unix:${path}` : directory.link.endpoint;
-    return await use({ ...options, endpoints: [endpoint] });
+    const host = new DirectoryHost(directory, options.dataDir);
+    return await use({ ...options, endpoints: [host.endpoint], host });
   } finally {
     directory.close();
   }
 }
 
-async function status(options: RemoteOptions, io: CliIo): Promise<ExitCode> {
+async function status(options: StatusOptions, io: CliIo): Promise<ExitCode> {
   const connection = { timeoutMs: options.timeout, ...(await readTls(options)) };
-  const probes = await probeEndpoints(options.endpoints, connection);
+  const probed = await probeEndpoints(options.endpoints, connection);
+  const host = await options.host?.report();
+  const probes = probed.map((probe) =>
+    host && probe.kind === "failed" ? { ...probe, reason: host.explain(probe.reason) } : probe,
+  );
   const view = bestView(probes);
   const answered = probes.flatMap((probe) => (probe.kind === "answered" ? [probe.endpoint] : []));
   const reports = [...(await nodeReports(answered, connection))];
@@ -83,11 +85,16 @@ async function status(options: RemoteOptions, io: CliIo): Promise<ExitCode> {
   }
   const warnings = clusterWarnings(reports);
   if (options.json) {
-    const more = { ...jsonBackups(reports), ...jsonWarnings(warnings) };
+    const more = {
+      ...(host && { host: host.json }),
+      ...jsonBackups(reports),
+      ...jsonWarnings(warnings),
+    };
     io.out(`${JSON.stringify({ ...jsonStatus(view, probes), ...more })}\n`);
   } else {
     const lines = [
       ...humanStatus(view, probes),
+      ...(host?.line === undefined ? [] : [`host       ${host.line}`]),
       ...backupLines(reports),
       ...warnings.map((line) => `warning    ${line}`),
     ];

@@ -8,6 +8,7 @@ import { readTls } from "../tls-options.js";
 import { untilStopped } from "../until-stopped.js";
 import { ClusterPoller, type PolledNode } from "./cluster-poller.js";
 import { clusterWarnings, jsonWarnings } from "./cluster-warnings.js";
+import type { DirectoryHost } from "./directory-host.js";
 import { LiveScreen } from "./live-screen.js";
 import { statusTable } from "./status-table.js";
 
@@ -17,6 +18,8 @@ const pollTimeoutMsMin = 1_000;
 export interface WatchStatusOptions extends RemoteOptions {
   /** Refresh interval in milliseconds. */
   readonly interval: number;
+  /** Set with `--data-dir`. */
+  readonly host?: DirectoryHost;
 }
 
 /** Shows the status of all nodes repeatedly until stopped. */
@@ -34,7 +37,8 @@ export async function watchStatus(options: WatchStatusOptions, io: CliIo): Promi
     try {
       for (;;) {
         const sinceMs = performance.now();
-        show(await poller.poll({ timeoutMs, signal }), options, io, screen);
+        const nodes = await poller.poll({ timeoutMs, signal });
+        show(await explained(nodes, options.host), options, io, screen);
         await io.flushed();
         await sleep(systemClock, Math.max(0, interval - (performance.now() - sinceMs)), { signal });
       }
@@ -43,6 +47,16 @@ export async function watchStatus(options: WatchStatusOptions, io: CliIo): Promi
     }
     return EXIT.ok;
   });
+}
+
+async function explained(
+  nodes: readonly PolledNode[],
+  host: DirectoryHost | undefined,
+): Promise<readonly PolledNode[]> {
+  const report = nodes.some(({ kind }) => kind === "silent") ? await host?.report() : undefined;
+  return nodes.map((node) =>
+    report && node.kind === "silent" ? { ...node, reason: report.explain(node.reason) } : node,
+  );
 }
 
 function show(

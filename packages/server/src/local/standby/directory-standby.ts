@@ -15,33 +15,45 @@ import { monotonicMs, StandbyThread, type StandbyThreadSetup } from "./standby-t
 
 export interface DirectoryStandbySetup extends Omit<StandbyThreadSetup, "busyPath"> {
   readonly lockDirectory: string;
+  /** The time in which a process was becoming the host. */
+  readonly takeover?: { readonly pausedMs: number; readonly pausedUntilMs: number };
+  /** Whether a takeover is in progress, and the next host will honor renewal files. */
+  readonly renewsForTakeover?: () => boolean;
 }
 
-/** While the host is busy, a lease is renewed this many times per credit. */
+/** While the host is busy or changing, a lease is renewed this many times per credit. */
 const checksPerCredit = 4;
 
 /**
  * Renews this process's leases through files in the data directory: from the main thread while the
- * host is blocked, and from a thread of its own while this process is (rule: standby-renewals).
+ * host is blocked or changing, and from a thread of its own while this process is (rule: standby-renewals).
  */
 export class DirectoryStandby implements Standby {
-  pausedMs = 0;
   readonly #setup: DirectoryStandbySetup;
   readonly #busyPath: string;
   readonly #host: BusyHost;
   /** The leases that outlast blocks, and for each whether it is secondary. */
   readonly #outlasting = new Map<RenewalFile, boolean>();
   #thread: StandbyThread | undefined;
+  #busyMs = 0;
+  #busyUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(setup: DirectoryStandbySetup) {
     this.#setup = setup;
     this.#busyPath = `${setup.lockDirectory}/${BUSY_NAME}`;
-    this.#host = new BusyHost(this.#busyPath, nodeClock, (durationMs) => this.paused(durationMs));
+    this.#host = new BusyHost(this.#busyPath, nodeClock, (durationMs) => {
+      this.#busyMs += durationMs;
+      this.#busyUntilMs = nodeClock.nowMs();
+    });
   }
 
-  /** Reports time in which the host could not serve calls, although it was alive. */
-  paused(durationMs: number): void {
-    this.pausedMs += durationMs;
+  get pausedMs(): number {
+    return this.#busyMs + (this.#setup.takeover?.pausedMs ?? 0);
+  }
+
+  /** The latest time at which a host was starting or busy. */
+  get pausedUntilMs(): number {
+    return Math.max(this.#busyUntilMs, this.#setup.takeover?.pausedUntilMs ?? this.#busyUntilMs);
   }
 
   get isAvailable(): boolean {
@@ -64,7 +76,8 @@ export class DirectoryStandby implements Standby {
     const checkAfter = (delayMs: number): void => {
       timer?.cancel();
       timer = nodeClock.setTimer(Math.max(0, delayMs), () => {
-        if (this.#host.isBusy) renewInFile(file, writeTime.bind(undefined, fs), monotonicMs);
+        if (this.#setup.renewsForTakeover?.() || this.#host.isBusy)
+          renewInFile(file, writeTime.bind(undefined, fs), monotonicMs);
         checkAfter(file.creditMs / checksPerCredit);
       });
     };

@@ -1,0 +1,44 @@
+import { nodeClock } from "@d-engine/server";
+import { followStartup, isMissing, localPortName } from "@d-engine/server/internal";
+import type { HostElection } from "./host-election.js";
+import { findSuccessor } from "./successor.js";
+import { Takeover } from "./takeover.js";
+
+/**
+ * Follows each takeover of the election's directory. Leases get the time for which the next host
+ * loads the store if `isTimeStopped` (rule: takeover-pause).
+ */
+export function followTakeovers(election: HostElection, isTimeStopped: () => boolean): Takeover {
+  const { host, logger, dataDir } = election;
+  const directory = election.directory!;
+  const { lockDirectory, system } = directory;
+  const isServed = async (): Promise<boolean> => {
+    try {
+      await system.files.lstat(`${lockDirectory}/${localPortName}`);
+    } catch (error) {
+      if (isMissing(error)) return host.ended || election.engine !== undefined;
+    }
+    return host.ended || host.isPresent;
+  };
+  const setup = { clock: nodeClock, logger, dataDir, isServed };
+  const takeover = new Takeover({ ...setup, findSuccessor: () => findSuccessor(directory) });
+  let startup: AbortController | undefined;
+  const onChange = (): void => {
+    // Only the flag has changed, not the host.
+    if (host.current?.isSilent) return;
+    startup?.abort();
+    if (host.isPresent || host.ended) {
+      takeover.end();
+      return;
+    }
+    takeover.begin();
+    startup = new AbortController();
+    void followStartup(lockDirectory, system, startup.signal, (fromMs, toMs) => {
+      takeover.progressed();
+      if (isTimeStopped()) election.extendLeases(fromMs, toMs);
+    });
+  };
+  host.subscribe(onChange);
+  onChange();
+  return takeover;
+}

@@ -1,0 +1,26 @@
+import { processOf } from "@d-engine/coordination/internal";
+import { type GuestDirectory, listSharers, livingHolder } from "@d-engine/server/internal";
+
+/** A living process that is becoming the host. */
+export interface Successor {
+  readonly pid: number;
+  readonly program: string;
+  /** When it locked the directory, if it has. Together with `pid`, this identifies an attempt. */
+  readonly sinceMs?: number;
+  /** Time since its last heartbeat. It has none until it has locked the directory. */
+  readonly silentMs: number;
+  readonly readsRenewalFiles: boolean;
+}
+
+/** Returns the process that has locked the directory, or else one that has promised to try. */
+export async function findSuccessor({
+  lockDirectory,
+  system,
+}: GuestDirectory): Promise<Successor | undefined> {
+  const holder = await livingHolder(lockDirectory, system);
+  if (holder !== undefined) return holder;
+  const [candidate] = await listSharers(lockDirectory, system, 1, (one) => one.isCandidate);
+  const process = processOf(candidate?.label ?? "");
+  const silentMs = Number.POSITIVE_INFINITY;
+  return process && { pid: process.pid, program: process.name, silentMs, readsRenewalFiles: true };
+}
