@@ -83,7 +83,7 @@ export class GrpcCalls implements CallChannel {
       request,
       metadataOf(headers),
       deadlineIn(timeoutMs),
-      (error, answer) => done(error === null ? (answer as Uint8Array) : endOf(error)),
+      (error, answer) => done(error ? endOf(error) : (answer as Uint8Array)),
     );
     if (greeted !== undefined) call.on("metadata", greeted);
     return () => call.cancel();

@@ -231,8 +231,7 @@ export class MessageReader {
     if (error?.code === "ERR_BUFFER_TOO_LARGE") {
       return this.#fail("tooLarge", tooLarge("unpacked", this.#bytesMax));
     }
-    if (error !== null)
-      return this.#fail("garbled", `cannot decompress a message: ${error.message}`);
+    if (error) return this.#fail("garbled", `cannot decompress a message: ${error.message}`);
     this.#isBusy = false;
     if (!this.#isPaused) this.#listener.message(message);
     else {

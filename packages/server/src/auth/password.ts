@@ -51,8 +51,8 @@ function derive(password: Uint8Array, salt: Uint8Array, cost: ScryptOptions): Pr
   const options = { ...cost, maxmem: 512 * 1024 * 1024 };
   return new Promise((resolve, reject) => {
     scrypt(password, salt, hashBytes, options, (error, hash) => {
-      if (error === null) resolve(hash);
-      else reject(error);
+      if (error) reject(error);
+      else resolve(hash);
     });
   });
 }

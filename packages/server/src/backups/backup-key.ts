@@ -67,7 +67,7 @@ export class BackupKey {
 function derive(secret: string, salt: Buffer): Promise<DerivedKey> {
   return new Promise((resolve, reject) => {
     scrypt(secret.normalize("NFC"), salt, masterBytes + checkBytes, scryptCost, (error, bytes) => {
-      if (error !== null) return reject(error);
+      if (error) return reject(error);
       resolve({ salt, master: bytes.subarray(0, masterBytes), check: bytes.subarray(masterBytes) });
     });
   });

@@ -1,6 +1,7 @@
-import { createHash, randomBytes } from "node:crypto";
+import crypto, { createHash, randomBytes } from "node:crypto";
 import { buffer } from "node:stream/consumers";
 import { beforeAll, describe, expect, it } from "vitest";
+import { reportSuccessAsUndefined } from "../../../../tools/checks/undefined-success.js";
 import { BackupKey } from "./backup-key.js";
 import { decrypted, encrypted } from "./encryption.js";
 
@@ -85,4 +86,10 @@ describe("an encrypted backup", () => {
   ])("is damaged with $name", async ({ pieces }) => {
     await expect(decrypt(pieces())).rejects.toMatchObject({ code: "DATA_CORRUPTION" });
   });
+});
+
+it("derives a key if scrypt reports success with undefined", async () => {
+  reportSuccessAsUndefined(crypto, "scrypt");
+  const file = await buffer(encrypted([Buffer.from("a")], new BackupKey(secret), "its-name"));
+  expect(file.length).toBeGreaterThan(header);
 });

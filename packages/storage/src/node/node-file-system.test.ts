@@ -5,6 +5,7 @@ import * as os from "node:os";
 import * as path from "node:path";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { isWindows } from "../../../../tools/checks/platforms/skips.js";
+import { reportSuccessAsUndefined } from "../../../../tools/checks/undefined-success.js";
 import type { FileSystem } from "../file-system.js";
 import { seededRandom } from "../testing/seeded-random.js";
 import { SimulatedDisk } from "../testing/simulated-disk.js";
@@ -182,6 +183,15 @@ describe("durability in nodeFileSystem", () => {
       }
     },
   );
+
+  it("writes, syncs and reads if callbacks report success with undefined", async () => {
+    reportSuccessAsUndefined(nodeFs, "write", "fsync", "read", "close");
+    const file = await nodeFileSystem.open(`${folder}/a`, { access: "create", durable: false });
+    await file.write(Uint8Array.of(7), 0, 1, 0);
+    await file.sync();
+    expect(await file.read(new Uint8Array(1), 0, 1, 0)).toBe(1);
+    await file.close();
+  });
 
   it("calls fsync to sync a file", async () => {
     const fsync = vi.spyOn(nodeFs, "fsync");

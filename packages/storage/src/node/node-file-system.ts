@@ -182,7 +182,7 @@ export class NodeFileHandle implements FileHandle {
     const fd = this.#open();
     return new Promise((resolve, reject) => {
       fs.read(fd, target, targetOffset, length, position, (error, count) => {
-        if (error !== null) reject(error);
+        if (error) reject(error);
         else resolve(count);
       });
     });
@@ -193,7 +193,7 @@ export class NodeFileHandle implements FileHandle {
       const fd = this.#open();
       const writeFrom = (from: number, at: number): void => {
         fs.write(fd, source, from, end - from, at, (error, count) => {
-          if (error !== null) reject(error);
+          if (error) reject(error);
           else if (from + count >= end) resolve();
           else if (count === 0) reject(noProgress());
           else writeFrom(from + count, at + count);
@@ -209,7 +209,7 @@ export class NodeFileHandle implements FileHandle {
     const fd = this.#open();
     return new Promise((resolve, reject) => {
       // Use fsync rather than fdatasync, because only fsync reaches the disk on macOS.
-      fs.fsync(fd, (error) => (error === null ? resolve() : reject(error)));
+      fs.fsync(fd, (error) => (error ? reject(error) : resolve()));
     });
   }
 
@@ -219,7 +219,7 @@ export class NodeFileHandle implements FileHandle {
     if (fd === undefined) return Promise.resolve();
     this.#guard?.onClose();
     return new Promise((resolve, reject) => {
-      fs.close(fd, (error) => (error === null || error === undefined ? resolve() : reject(error)));
+      fs.close(fd, (error) => (error ? reject(error) : resolve()));
     });
   }
 
