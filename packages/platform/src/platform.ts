@@ -18,6 +18,11 @@ export interface Platform {
    * have. Returns `undefined` if the file system has no such value.
    */
   fileOrigin(stats: { readonly ino: number; readonly birthtimeMs: number }): string | undefined;
+  /**
+   * Whether `fileOrigin` is only the change time, which `chown` and `chmod` advance. Node.js reports
+   * that as the birth time where it cannot call `statx`.
+   */
+  originIsChangeTime(stats: FileTimes): boolean;
   /** Opens a directory for `fsync`. Resolves to `undefined` if its file system has no such sync. */
   openForSync(directory: string): Promise<number | undefined>;
   /** Runs one file operation, and retries it for a limited time while the file is busy. */
@@ -44,6 +49,11 @@ export interface Platform {
   readonly stalledAdvice: string;
   /** What to do about an unknown process that has locked `dataDir`. */
   lockedAdvice(dataDir: string): string;
+}
+
+export interface FileTimes {
+  readonly birthtimeMs: number;
+  readonly ctimeMs: number;
 }
 
 export type StopSignal = "SIGINT" | "SIGTERM" | "SIGBREAK" | "SIGHUP";

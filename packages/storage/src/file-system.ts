@@ -72,6 +72,10 @@ export interface FileStatus {
   readonly bytes: number;
   /** A value that survives a rename but not a copy, if the file system has one. */
   readonly origin?: string | undefined;
+  /** Set if `origin` is only the change time, which `chown` and `chmod` advance. */
+  readonly originIsChangeTime?: boolean | undefined;
+  /** Weaker than `origin`: a copy may reuse the number of a deleted file. */
+  readonly inode?: string | undefined;
 }
 
 export type LockOutcome =

@@ -2,6 +2,7 @@ import { constants, open } from "node:fs";
 import * as net from "node:net";
 import { promisify } from "node:util";
 import type { Platform } from "../platform.js";
+import { isBirthTimeSubstituted } from "./birth-time.js";
 import { lockOnBsd, lockOnLinux, lockOnUnix } from "./unix-locks.js";
 
 /** A Unix about which nothing more is known. */
@@ -12,6 +13,7 @@ export const unix: Platform = {
   sharedTemp: "/tmp",
   // Linux and BSD reuse inode numbers at once, and some file systems change them at each mount.
   fileOrigin: ({ birthtimeMs }) => (birthtimeMs > 0 ? String(birthtimeMs) : undefined),
+  originIsChangeTime: isBirthTimeSubstituted,
   openForSync: (directory) => promisify(open)(directory, constants.O_RDONLY),
   whenFree: (operation) => operation(),
   whenFreeSync: (operation) => operation(),
@@ -43,4 +45,5 @@ export const macOs: Platform = {
   ...bsd,
   dataSyncFlag: undefined,
   fileOrigin: ({ ino }) => String(ino),
+  originIsChangeTime: () => false,
 };

@@ -12,6 +12,7 @@ export const windows: Platform = {
   pinsByDescriptor: false,
   // A file inherits the creation time of the one that it replaces.
   fileOrigin: ({ ino }) => String(ino),
+  originIsChangeTime: () => false,
   sharedTemp: undefined,
   openForSync,
   whenFree: (operation) => whenFree(operation),

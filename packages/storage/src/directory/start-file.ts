@@ -13,6 +13,7 @@ import { readSmallFile, replaceSmallFile } from "../small-file.js";
 import { dataCorruption, FileDamage, isNoSpace, naming } from "../storage-errors.js";
 import { formatCheckedJson, parseCheckedJson } from "./checked-json.js";
 import { refuseWrongKind } from "./file-kinds.js";
+import { isCopied, originOf, type RecordedOrigin } from "./file-origin.js";
 
 /**
  * `.starts.json` counts the incarnations (startups) of a data directory and records the latest
@@ -20,7 +21,7 @@ import { refuseWrongKind } from "./file-kinds.js";
  * versions ignore it and so miss some startups, which is harmless because counts only need to
  * increase.
  *
- * The file also records its own origin (`FileStatus.origin`), so it can tell when it has been copied.
+ * The file also records its own origin (`RecordedOrigin`), so it can tell when it has been copied.
  */
 export const STARTS_NAME = ".starts.json";
 
@@ -43,13 +44,12 @@ export interface StartFileContext {
   readonly onNotice: (notice: string) => void;
 }
 
-interface Content {
+interface Content extends RecordedOrigin {
   readonly own: DirectoryStart;
   readonly members: Readonly<Record<string, KnownStart>>;
   /** The directory that the file belongs to. Versions before 0.3.0 do not say. */
   readonly instanceId?: string;
   readonly marks?: DirectoryMarks;
-  readonly origin?: string | undefined;
 }
 
 /** The incarnation file of an open data directory. */
@@ -144,14 +144,13 @@ export class StartFile implements StartRecords {
     const path = `${directory}/${name}`;
     const content = { own: this.own, members: Object.fromEntries(this.#members), instanceId };
     const marks = JSON.stringify(this.#marks) === "{}" ? {} : { marks: this.#marks };
-    const originOf = async (file: string) => (await fileSystem.stat(file))?.origin;
-    let origin: string | undefined;
+    let origin: RecordedOrigin = {};
     const isStable = await naming("writing", path, async () => {
       await replaceSmallFile(fileSystem, directory, name, async (temporary) => {
-        if (!isAlone && this.#keepsOrigin) origin = await originOf(temporary);
-        return formatCheckedJson({ ...content, ...marks, origin }, crc32);
+        if (!isAlone && this.#keepsOrigin) origin = originOf(await fileSystem.stat(temporary));
+        return formatCheckedJson({ ...content, ...marks, ...origin }, crc32);
       });
-      return origin === undefined || origin === (await originOf(path));
+      return Object.keys(origin).length === 0 || !isCopied(origin, await fileSystem.stat(path));
     });
     if (isStable) return;
     // On this file system, every start would look like a copy.
@@ -184,7 +183,7 @@ async function read(context: StartFileContext, name: string): Promise<Content | 
     const content = fields as Content;
     // The file stays when the data is replaced, but what the old directory knew no longer counts.
     if ((content.instanceId ?? instanceId) !== instanceId) return { own: content.own, members: {} };
-    const isCopy = content.origin !== undefined && content.origin !== status.origin;
+    const isCopy = isCopied(content, status);
     return isCopy ? { ...content, marks: { ...content.marks, isCopy } } : content;
   } catch (error) {
     if (!(error instanceof FileDamage)) throw error;

@@ -21,7 +21,14 @@ export const nodeFileSystem: FileSystem = {
     try {
       const stats = await whenFree(() => fs.promises.stat(file));
       const kind = stats.isFile() ? "file" : stats.isDirectory() ? "directory" : "other";
-      return { kind, bytes: stats.size, origin: thisPlatform().fileOrigin(stats) };
+      const platform = thisPlatform();
+      return {
+        kind,
+        bytes: stats.size,
+        origin: platform.fileOrigin(stats),
+        originIsChangeTime: platform.originIsChangeTime(stats),
+        inode: String(stats.ino),
+      };
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === "ENOENT") return undefined;
       throw error;
