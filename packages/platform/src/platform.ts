@@ -47,6 +47,8 @@ export interface Platform {
   readonly hasProcessGroups: boolean;
   /** What to do about an unresponsive process. */
   readonly stalledAdvice: string;
+  /** Why a process may not connect to the socket of another user's process, and what to do. */
+  readonly otherUserAdvice: string;
   /** What to do about an unknown process that has locked `dataDir`. */
   lockedAdvice(dataDir: string): string;
 }

@@ -10,6 +10,7 @@ import {
   GuardedSocket,
   HANDSHAKE_MS_MAX,
   HANDSHAKES_MAX,
+  systemError,
 } from "../src/windows/pipe-handshake.js";
 import { listening } from "./scratch.js";
 
@@ -107,4 +108,11 @@ describe("the handshake on a pipe", () => {
     await expect.poll(() => admitted.length).toBe(1);
     await expect.poll(() => silent.filter(({ closed }) => closed)).toEqual([silent[0]]);
   });
+});
+
+it("reports a pipe that does not admit this account with EACCES", async () => {
+  const { path } = await echoServer("secret");
+  // Wine has no access control, so this ends the attempt as Node.js does on Windows.
+  const socket = guarded(path, "secret").destroy(systemError("EPERM", path));
+  expect(await once(socket, "error")).toMatchObject([{ code: "EACCES" }]);
 });

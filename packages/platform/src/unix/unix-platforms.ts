@@ -27,6 +27,7 @@ export const unix: Platform = {
   stopSignals: ["SIGINT", "SIGTERM"],
   hasProcessGroups: true,
   stalledAdvice: "resume it (kill -CONT) or kill it",
+  otherUserAdvice: "run both processes as the same user",
   lockedAdvice: (dataDir) => `find it with 'fuser ${dataDir}', then resume or kill it`,
 };
 

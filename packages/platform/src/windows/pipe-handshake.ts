@@ -1,6 +1,6 @@
 import { createHmac, randomBytes, timingSafeEqual } from "node:crypto";
 import { Socket } from "node:net";
-import { realTime } from "@d-engine/core";
+import { errnoOf, realTime } from "@d-engine/core";
 
 /*
  * Both ends of a pipe prove that they know a secret, without revealing it:
@@ -80,9 +80,11 @@ type Done = (error?: Error | null) => void;
 /**
  * The client's side. It emits "connect" as soon as the pipe is open, as a Unix socket does even if
  * its listener is suspended. But it sends and delivers nothing until the server has proven itself,
- * and fails with ECONNRESET if the proof is wrong.
+ * and fails with ECONNRESET if the proof is wrong. It fails with EACCES, again like a Unix socket, if
+ * the pipe does not admit this account.
  */
 export class GuardedSocket extends Socket {
+  #path = "";
   #isTrusted = false;
   #received = Buffer.alloc(0);
   #onResponse: ((response: Buffer) => void) | undefined;
@@ -90,6 +92,7 @@ export class GuardedSocket extends Socket {
   #heldWrite: (() => void) | undefined;
 
   open(path: string, secret: string, onTrusted: () => void): void {
+    this.#path = path;
     const own = randomBytes(partBytes);
     this.#onResponse = (response) => {
       const nonces = [own, response.subarray(0, partBytes)];
@@ -104,6 +107,12 @@ export class GuardedSocket extends Socket {
       this.#heldWrite = undefined;
     };
     this.prependOnceListener("connect", () => this.#send(own)).connect(path);
+  }
+
+  override destroy(error?: Error): this {
+    // libuv translates ERROR_ACCESS_DENIED to EPERM.
+    const isDenied = !this.#isTrusted && errnoOf(error) === "EPERM";
+    return super.destroy(isDenied ? systemError("EACCES", this.#path) : error);
   }
 
   override push(chunk: Buffer | null, encoding?: BufferEncoding): boolean {

@@ -14,8 +14,8 @@ import { Admissions, GuardedSocket, systemError } from "./pipe-handshake.js";
  *
  *     pipe NAME SECRET
  *
- * Anyone can list pipes, connect to them, and take the name of one that has closed. So a pipe itself
- * proves nothing:
+ * Only the listener's account and administrators can write to a pipe. But anyone can list pipes, open
+ * them for reading, and take the name of one that has closed. So a pipe itself proves nothing:
  *
  * - Both ends prove that they have read the secret before any data flows (`pipe-handshake.ts`).
  * - The listener keeps the file open. If no process has it open, the listener is dead and connecting

@@ -26,6 +26,9 @@ export const windows: Platform = {
   stopSignals: ["SIGINT", "SIGTERM", "SIGBREAK", "SIGHUP"],
   hasProcessGroups: false,
   stalledAdvice: "resume it (leave the debugger, or press Esc in its console) or end it",
+  otherUserAdvice:
+    "Windows admits only that account and administrators to its pipe; run both processes as the " +
+    "same user, and this one as administrator if the other is",
   lockedAdvice: (dataDir) =>
     `search for ${dataDir} under Associated Handles in Resource Monitor, then end it, or upgrade ` +
     "it if it runs d-engine 0.2.0 or older, which cannot share a directory on Windows",
