@@ -88,6 +88,6 @@ export async function otherUserError(
 ): Promise<EngineError> {
   const holder = await lockHolder(lockDirectory, system).catch(() => undefined);
   const who = holder === undefined ? "a process" : `process ${holder.pid} (${holder.program})`;
-  const message = `${who} has ${dataDir} open as a different user: run both processes as the same user`;
+  const message = `${who} has ${dataDir} open as a different user: ${thisPlatform().otherUserAdvice}`;
   return new EngineError("STORAGE_PERMISSION_DENIED", message, { cause });
 }
