@@ -29,6 +29,7 @@ export {
   isMissing,
   LOCK_NAME,
   livingHolder,
+  refuseGarbledPath,
   removeHolderSync,
   storageError,
 } from "@d-engine/storage/internal";

@@ -12,6 +12,7 @@ export { atExit, bestEffort } from "./node/at-exit.js";
 export { lockDirectory } from "./node/directory-lock.js";
 export { DIRECTORY_CHECK_MS } from "./node/directory-monitor.js";
 export { FileLink } from "./node/file-link.js";
+export { refuseGarbledPath } from "./node/garbled-path.js";
 export { HOST_SOCKET_NAME, removeHolderSync } from "./node/held-lock.js";
 export { platformOf, processExists } from "./node/local-system.js";
 export type { HolderExit } from "./node/lock-holder.js";

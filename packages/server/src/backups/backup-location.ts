@@ -20,7 +20,8 @@ const prefixBytesMax = 850;
 export function parseLocation(text: string, name: string): BackupLocation {
   const [, scheme, rest = ""] = /^([a-z][a-z\d+.-]+):\/\/(.*)$/is.exec(text) ?? [];
   if (text === "" || /[\p{Cc}\p{Cs}]/u.test(text)) {
-    refuse(`${name} is empty or contains a control character`, locationForms);
+    const fix = `${locationForms}, with forward slashes if a backslash has started an escape`;
+    refuse(`${name} is empty or contains a control character`, fix);
   }
   switch (scheme?.toLowerCase()) {
     case "s3":

@@ -3,7 +3,7 @@ import { mkdir, readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { EngineError } from "@d-engine/core";
 import { localSystem } from "@d-engine/storage";
-import { errnoOf, storageError } from "@d-engine/storage/internal";
+import { errnoOf, refuseGarbledPath, storageError } from "@d-engine/storage/internal";
 import { unfinishedFile, writeNewFile } from "../snapshots/new-file.js";
 import { BACKUP_NAME_START } from "./backup-name.js";
 import type { BackupTarget, TargetEntry } from "./backup-target.js";
@@ -35,6 +35,7 @@ export class DirectoryTarget implements BackupTarget {
   }
 
   async write(name: string, pieces: AsyncIterable<Uint8Array>): Promise<void> {
+    refuseGarbledPath(this.#path);
     await naming("creating", this.#path, () => mkdir(this.#path, { recursive: true, mode: 0o700 }));
     // An attempt that failed after its rename has left the same content under this name.
     await this.remove(name);

@@ -129,6 +129,31 @@ describe("nodeFileSystem.mkdir", () => {
   );
 
   it.each([
+    { name: "C:\temp", cause: "a tab" },
+    { name: "a/b\nc/d", cause: "a newline" },
+    { name: "data\r", cause: "a carriage return" },
+    { name: "C:\backups", cause: "a control character" },
+    { name: "b\ufffdro", cause: "bytes that are not UTF-8" },
+  ])("creates nothing if the path contains $cause", async ({ name, cause }) => {
+    const { root, remove } = await realPlace();
+    await expect(nodeFileSystem.mkdir(`${root}/${name}`)).rejects.toMatchObject({
+      code: "INVALID_REQUEST",
+      message: expect.stringContaining(`its path contains ${cause};`),
+    });
+    expect(await fs.readdir(root)).toEqual([]);
+    await remove();
+  });
+
+  it("accepts such a directory if it exists, and creates others in it", async ({ skip }) => {
+    skip(isWindows, "Windows allows no tab in a name");
+    const { root, remove } = await realPlace();
+    await fs.mkdir(`${root}/a\tb`);
+    for (const below of ["", "/log"]) await nodeFileSystem.mkdir(`${root}/a\tb${below}`);
+    expect(await fs.readdir(`${root}/a\tb`)).toEqual(["log"]);
+    await remove();
+  });
+
+  it.each([
     { name: "a file", below: "", code: "EEXIST" },
     { name: "a path under a file", below: "/data", code: isWindows ? "EEXIST" : "ENOTDIR" },
   ])("rejects $name", async ({ below, code }) => {

@@ -5,6 +5,7 @@ import { thisPlatform } from "@d-engine/platform";
 import type { FileHandle, FileStatus, FileSystem, OpenFileOptions } from "../file-system.js";
 import { errnoOf } from "../storage-errors.js";
 import { lockDirectory } from "./directory-lock.js";
+import { refuseGarbledPath } from "./garbled-path.js";
 
 /** The real file system. It is stateless, so one instance serves the whole process. */
 export const nodeFileSystem: FileSystem = {
@@ -83,6 +84,7 @@ const ownerOnly = 0o600;
 
 /** Creates a directory and syncs the parent of each new directory, which makes it durable. */
 async function makeDirectory(directory: string): Promise<void> {
+  refuseGarbledPath(directory);
   const full = path.resolve(directory);
   if (await makeMissing(full)) return;
   try {

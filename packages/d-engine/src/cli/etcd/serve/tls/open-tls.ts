@@ -5,7 +5,12 @@ import {
   type PeerCertificate,
 } from "node:tls";
 import { EngineError, isEngineError, type Logger } from "@d-engine/core";
-import { type ListenerTls, NodeSecurity, type TlsUse } from "@d-engine/server/internal";
+import {
+  type ListenerTls,
+  NodeSecurity,
+  refuseGarbledPath,
+  type TlsUse,
+} from "@d-engine/server/internal";
 import type { EtcdFlags } from "../etcd-flags.js";
 import { callerRefusal, identityRefusal } from "./certificate-rules.js";
 import type { ProtocolLimits } from "./protocol-limits.js";
@@ -110,6 +115,7 @@ function signOwn({ flags, dataDir }: TlsSetup, { side }: SideTls, hosts: readonl
     throw flags.error("self-signed-cert-validity", `is ${years}`, "use 1 to 1000 years");
   }
   const folder = join(dataDir, "fixtures", side);
+  refuseGarbledPath(dataDir);
   try {
     return selfSignedFiles(folder, hosts, years);
   } catch (error) {
