@@ -56,7 +56,6 @@ export { SingleReader, type StreamOwner } from "./api/single-reader.js";
 export { systemClock } from "./api/system-clock.js";
 export { toBytes, toText } from "./api/to-bytes.js";
 export { restacked, traced, tracedFailure, withCaller } from "./api/traced.js";
-export { strangeCharacter, userPem, userSecret, userText } from "./api/user-text.js";
 export { neverBegan, WATCH_CHECKS } from "./api/watch-types.js";
 export {
   type ResolvedConnectOptions,

@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { rootCertificates } from "node:tls";
 import { type ClientTls, Http2Channel, tlsSourceOf } from "@d-engine/rpc/http2";
 import { Server, ServerCredentials } from "@grpc/grpc-js";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
@@ -88,11 +89,16 @@ describe("Http2Channel", () => {
       { tls: { cert: "a" }, told: "tls.cert and tls.key must be set together" },
       { tls: { minVersion: "1.1" as "1.2" }, told: 'must be "1.2" or "1.3"' },
       { tls: { ca: "x", rootCerts: "x" } as ClientTls, told: "tls.rootCerts is not an option" },
-      { tls: { cert: "a", key: "b" }, told: "cannot load the certificate, key or CA as PEM" },
+      { tls: { cert: "a", key: "b" }, told: "cannot load tls.cert as PEM" },
       { tls: "yes" as unknown as boolean, told: "must be true, false" },
     ])("rejects invalid settings: $told", ({ tls, told }) => {
       expect(() => tlsSourceOf(tls)).toThrow(told);
       if (typeof tls === "object") expect(() => tlsSourceOf(() => tls)).toThrow(told);
+    });
+
+    it("takes the bytes of a UTF-16 file", () => {
+      const ca = Buffer.from(`\ufeff${rootCertificates[0]}`, "utf16le");
+      expect(tlsSourceOf({ ca })?.current().caIsNotPem).toBe(false);
     });
 
     it("rejects a function that throws or returns a non-object, without leaking secrets", () => {

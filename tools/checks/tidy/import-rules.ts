@@ -23,7 +23,7 @@ export const ARROWS: Readonly<Record<string, readonly string[]>> = {
   storage: ["core", "codec", "platform"],
   // gRPC over HTTP/2. It knows nothing about Raft or keys.
   rpc: ["core", "proto", "platform"],
-  client: ["core", "codec", "proto", "rpc"],
+  client: ["core", "codec", "platform", "proto", "rpc"],
   // Recipes use core's clock and errors.
   coordination: ["core", "client"],
   jobs: ["core", "client", "coordination"],

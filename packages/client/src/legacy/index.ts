@@ -4,6 +4,12 @@
  */
 
 export {
+  /** @deprecated */ strangeCharacter,
+  /** @deprecated */ userPem,
+  /** @deprecated */ userSecret,
+  /** @deprecated */ userText,
+} from "@d-engine/platform";
+export {
   /** @deprecated */ CALL_STATUS,
   /** @deprecated */ type CallChannel,
   /** @deprecated */ type CallEnd,
@@ -119,12 +125,6 @@ export { /** @deprecated */ endsWhileAnswered } from "../api/sessions/ends-while
 export { /** @deprecated */ openSession } from "../api/sessions/open-session.js";
 export { /** @deprecated */ systemClock } from "../api/system-clock.js";
 export { /** @deprecated */ toBytes, /** @deprecated */ toText } from "../api/to-bytes.js";
-export {
-  /** @deprecated */ strangeCharacter,
-  /** @deprecated */ userPem,
-  /** @deprecated */ userSecret,
-  /** @deprecated */ userText,
-} from "../api/user-text.js";
 export { /** @deprecated */ resolveConnectOptions } from "../connections/connect-options.js";
 export type { /** @deprecated */ ConnectionOptions } from "../connections/connection.js";
 export type { /** @deprecated */ ConnectionPorts } from "../connections/connection-ports.js";

@@ -1,7 +1,6 @@
-import { readFile } from "node:fs/promises";
 import type { CredentialOptions } from "@d-engine/client";
-import { userSecret } from "@d-engine/client/internal";
 import { EngineError } from "@d-engine/core";
+import { type FileFormat, parseUserFile, readUserFile, userSecret } from "@d-engine/platform";
 import { type Command, Option } from "commander";
 import { askSecret, canAsk } from "./ask-secret.js";
 import { accessToken } from "./held/token-variables.js";
@@ -55,28 +54,22 @@ export async function readCredentials(
  * @throws EngineError `INVALID_REQUEST` if the file is unreadable or its first line is empty
  */
 export async function readSecret(path: string): Promise<string> {
-  let bytes: Uint8Array;
-  try {
-    bytes = await readFile(path);
-  } catch (cause) {
-    const { code = "unknown error" } = cause as { code?: string };
-    throw new EngineError("INVALID_REQUEST", `cannot read ${path}: ${code}`, { cause });
-  }
-  const secret = secretOf(bytes, path);
+  const secret = await readUserFile(path, secretFile);
   if (secret !== "") return secret;
-  throw new EngineError("INVALID_REQUEST", `the first line of ${path} is empty`);
+  const message = `the first line of ${path} is empty; put the password or token there`;
+  throw new EngineError("INVALID_REQUEST", message);
 }
 
 /** Returns the first line of `bytes`. `source` names their origin in error messages. */
 export function secretOf(bytes: Uint8Array, source: string): string {
-  try {
-    return userSecret(bytes);
-  } catch (cause) {
-    // This error message is safe to print: it never quotes any part of the secret.
-    const { message } = cause as Error;
-    throw new EngineError("INVALID_REQUEST", `cannot read ${source}: ${message}`, { cause });
-  }
+  return parseUserFile(bytes, secretFile, source);
 }
+
+const secretFile: FileFormat<string> = {
+  what: "a file with the password or token in its first line",
+  bytesMax: 16 * 1024 * 1024,
+  parse: userSecret,
+};
 
 async function passwordOf(user: string, file: string | undefined): Promise<string> {
   if (file !== undefined) return await readSecret(file);

@@ -1,6 +1,5 @@
-import { readFile } from "node:fs/promises";
-import { userText } from "@d-engine/client/internal";
 import { EngineError } from "@d-engine/core";
+import { type FileFormat, parseUserFile, readUserFile, userText } from "@d-engine/platform";
 import type { CliIo } from "./cli-io.js";
 
 /** Far above any node's request size limit. It only stops a stray pipe from exhausting memory. */
@@ -13,14 +12,20 @@ export async function readStdin(io: CliIo): Promise<Uint8Array> {
   throw new EngineError("INVALID_REQUEST", `standard input exceeds ${inputBytesMax} bytes`);
 }
 
+const binaryFile: FileFormat<Uint8Array> = {
+  what: "a file",
+  bytesMax: inputBytesMax,
+  parse: (bytes) => bytes,
+};
+const textFile: FileFormat<string> = {
+  what: "a text file",
+  bytesMax: inputBytesMax,
+  parse: userText,
+};
+
 /** @throws EngineError `INVALID_REQUEST` if the file cannot be read */
-export async function readInputFile(file: string): Promise<Uint8Array> {
-  try {
-    return await readFile(file);
-  } catch (cause) {
-    const why = cause instanceof Error ? cause.message : String(cause);
-    throw new EngineError("INVALID_REQUEST", `cannot read ${file}: ${why}`, { cause });
-  }
+export function readInputFile(file: string): Promise<Uint8Array> {
+  return readUserFile(file, binaryFile);
 }
 
 /**
@@ -29,14 +34,6 @@ export async function readInputFile(file: string): Promise<Uint8Array> {
  * @throws EngineError `INVALID_REQUEST` if the input is unreadable or not text
  */
 export async function readInputText(file: string, what: string, io: CliIo): Promise<string> {
-  const bytes = file === "-" ? await readStdin(io) : await readInputFile(file);
-  try {
-    return userText(bytes);
-  } catch (cause) {
-    const where = file === "-" ? "" : ` ${file}`;
-    const { message } = cause as Error;
-    throw new EngineError("INVALID_REQUEST", `${what}${where} is not valid text: ${message}`, {
-      cause,
-    });
-  }
+  if (file === "-") return parseUserFile(await readStdin(io), textFile, what);
+  return await readUserFile(file, textFile, `${what} ${file}`);
 }

@@ -1,7 +1,6 @@
-import { readFile } from "node:fs/promises";
 import type { ClientTls, ConnectOptions } from "@d-engine/client";
-import { userPem } from "@d-engine/client/internal";
 import { EngineError } from "@d-engine/core";
+import { CERTIFICATE_FILE, type FileFormat, KEY_FILE, readUserFile } from "@d-engine/platform";
 import { type Command, Option } from "commander";
 
 /** TLS flags of a command. Certificates and keys are paths to PEM files. */
@@ -34,27 +33,31 @@ export function addTlsOptions(command: Command): Command {
     );
 }
 
-/** @throws EngineError `INVALID_REQUEST` if a file cannot be read */
-export async function readTls(options: TlsCommandOptions): Promise<Pick<ConnectOptions, "tls">> {
+/** What errors call the files, for a command that does not take them as `--ca` and so on. */
+type FileNames = Readonly<Partial<Record<"ca" | "cert" | "key", string>>>;
+
+/** @throws EngineError `INVALID_REQUEST`, naming a file that is unreadable or malformed */
+export async function readTls(
+  options: TlsCommandOptions,
+  names: FileNames = {},
+): Promise<Pick<ConnectOptions, "tls">> {
   const { tls, serverName } = options;
-  const files = { ca: options.ca, cert: options.cert, key: options.key };
-  const isAsked = [tls, serverName, ...Object.values(files)].some(
+  const isAsked = [tls, serverName, options.ca, options.cert, options.key].some(
     (value) => value !== undefined && value !== false,
   );
   if (!isAsked) return {};
-  const read: { -readonly [K in "ca" | "cert" | "key"]?: Buffer } = {};
-  for (const [name, path] of Object.entries(files)) {
-    if (path !== undefined) read[name as "ca" | "cert" | "key"] = await readPem(name, path);
+  const nameOf = (file: keyof FileNames) => `${names[file] ?? `--${file}`} ${options[file]}`;
+  const read = async <T>(file: keyof FileNames, format: FileFormat<T>) => {
+    const path = options[file];
+    return path === undefined ? undefined : await readUserFile(path, format, nameOf(file));
+  };
+  const ca = await read("ca", CERTIFICATE_FILE);
+  const cert = await read("cert", CERTIFICATE_FILE);
+  const key = await read("key", KEY_FILE);
+  if (cert && key && !cert.first.checkPrivateKey(key.key)) {
+    const message = `${nameOf("key")} does not match ${nameOf("cert")}; use a matching certificate and key`;
+    throw new EngineError("INVALID_REQUEST", message);
   }
-  const given: ClientTls = { ...read, ...(serverName === undefined ? {} : { serverName }) };
+  const given: ClientTls = { ca: ca?.pem, cert: cert?.pem, key: key?.pem, serverName };
   return { tls: given };
-}
-
-async function readPem(name: string, path: string): Promise<Buffer> {
-  try {
-    return Buffer.from(userPem(await readFile(path)));
-  } catch (cause) {
-    const { code = "unknown error" } = cause as NodeJS.ErrnoException;
-    throw new EngineError("INVALID_REQUEST", `cannot read --${name} ${path}: ${code}`, { cause });
-  }
 }

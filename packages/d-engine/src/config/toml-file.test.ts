@@ -26,7 +26,7 @@ describe("reading an invalid configuration file", () => {
     {
       name: "too large",
       make: (path: string) => writeFileSync(path, "#".repeat(1024 * 1024 + 1)),
-      what: "is too large (1048577 bytes, limit 1048576)",
+      what: "is too large (limit 1048576 bytes)",
     },
     {
       name: "not TOML",

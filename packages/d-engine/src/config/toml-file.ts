@@ -1,13 +1,11 @@
-import { readFileSync, statSync } from "node:fs";
-import { strangeCharacter, userText } from "@d-engine/client/internal";
+import { strangeCharacter } from "@d-engine/platform";
 import { parse, type TomlError } from "smol-toml";
 import { ConfigError, type ConfigProblem } from "./config-error.js";
+import { readConfigText } from "./config-text.js";
 import { findKey, type KeyMeaning } from "./find-key.js";
 import type { Given } from "./given.js";
 import { type KeyLines, keyLines, keyText } from "./toml-lines.js";
 
-/** Maximum file size, several hundred times that of a file containing every setting. */
-const fileBytesMax = 1024 * 1024;
 /** Maximum table nesting depth, which exceeds that of any setting. */
 const depthMax = 6;
 
@@ -17,7 +15,7 @@ const depthMax = 6;
  * @throws ConfigError with a single problem if the file is unreadable or not valid TOML
  */
 export function readTomlFile(file: string): Given[] {
-  return readToml(readText(file), file);
+  return readToml(readConfigText(file, "TOML", "the file"), file);
 }
 
 /** Like `readTomlFile`, but parses `text`. `file` is used only in messages. */
@@ -80,38 +78,6 @@ function parseToml(text: string, file: string): object {
     const fix = "replace it with a plain space or quote, or remove it";
     throw badFile(`${file}${at}`, `is not valid TOML (${why}); it contains ${strange}`, fix);
   }
-}
-
-function readText(file: string): string {
-  let bytes: Buffer;
-  try {
-    const stat = statSync(file);
-    if (!stat.isFile()) {
-      const what = stat.isDirectory() ? "is a directory" : "is not a regular file";
-      throw badFile(file, what, "specify a TOML configuration file");
-    }
-    if (stat.size > fileBytesMax) {
-      const what = `is too large (${stat.size} bytes, limit ${fileBytesMax})`;
-      throw badFile(file, what, "specify a TOML configuration file");
-    }
-    bytes = readFileSync(file);
-  } catch (error) {
-    if (error instanceof ConfigError) throw error;
-    throw badFile(file, `cannot be read (${systemReason(error)})`, "specify a readable file");
-  }
-  try {
-    return userText(bytes);
-  } catch (error) {
-    const [why = "", fix = ""] = (error as Error).message.split(": ");
-    throw badFile(file, `is not valid TOML (${why})`, fix);
-  }
-}
-
-function systemReason(error: unknown): string {
-  const { code } = error as NodeJS.ErrnoException;
-  if (code === "ENOENT") return "no such file";
-  if (code === "EACCES" || code === "EPERM") return "permission denied";
-  return code ?? (error as Error).message;
 }
 
 function badFile(source: string, problem: string, fix: string): ConfigError {

@@ -62,7 +62,7 @@ describe("d-engine config check", () => {
 
   it("warns of a missing certificate, but exits with 0", async () => {
     const args = ["config", "check", "--tls-cert", file, "--tls-key", file];
-    const warning = `a node would not start here: tls_cert (${file}) cannot be read (ENOENT)`;
+    const warning = `a node would not start here: tls_cert (${file}) cannot be read (no such file)`;
     expect(await run(args)).toMatchObject({
       code: 0,
       out: "ok: 2 settings given\n",

@@ -349,7 +349,7 @@ describe("txn", () => {
   it("reports a missing script file in one line", async () => {
     const { code, err } = await run("txn", join(folder, "absent"));
     expect(code).toBe(1);
-    expect(err).toMatch(/^d-engine: cannot read [^\n]*absent[^\n]*\n$/);
+    expect(err).toMatch(/^d-engine: [^\n]*absent[^\n]* cannot be read [^\n]*\n$/);
   });
 });
 

@@ -1,3 +1,4 @@
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { freePort } from "@d-engine/harness";
 import { describe, expect, it } from "vitest";
@@ -55,7 +56,17 @@ describe.skipIf(!hasOpenssl)("commands over TLS", () => {
     expect(elsewhere.code).not.toBe(0);
     expect(elsewhere.err).toMatch(/^d-engine: [^\n]*--server-name[^\n]*\n$/);
     const missing = await run(["get", "a"], ["--ca", join(base, "nowhere.pem")]);
-    expect(missing.err).toMatch(/^d-engine: cannot read --ca \S+nowhere\.pem: ENOENT\n$/);
+    expect(missing.err).toMatch(/^d-engine: --ca \S+nowhere\.pem cannot be read \(no such file/);
+    const empty = join(base, "empty.pem");
+    writeFileSync(empty, "");
+    for (const [flags, told] of [
+      [["--ca", empty], `--ca ${empty} is empty`],
+      [["--ca", own.keyFile], `--ca ${own.keyFile} is not a PEM certificate`],
+      [["--key", empty], `--key ${empty} is empty`],
+      [["--key", keyFile], `--key ${keyFile} does not match --cert ${own.certFile}`],
+    ] as const) {
+      expect((await run(["get", "a"], [...named, ...flags])).err).toContain(told);
+    }
     const half = await run(["get", "a"], ["--cert", own.certFile]);
     expect(half.err).toMatch(
       /^d-engine: [^\n]*tls\.cert and tls\.key must be set together[^\n]*\n$/,

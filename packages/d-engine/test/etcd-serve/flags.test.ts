@@ -91,8 +91,19 @@ describe("etcd's flags", () => {
     expect(() => flagsOf(`--config-file=${file} --client-cert-auth`)).toThrow(/no effect/);
   });
 
+  it("are read from a file in UTF-16, but not from one in Windows-1252", async () => {
+    await using bed = new ServeBed();
+    const file = join(bed.folder, "etcd.yml");
+    const read = () => flagsOf("--name=x", { ETCD_CONFIG_FILE: file }).values;
+    writeFileSync(file, "\ufeffdata-dir: büro\r\n", "utf16le");
+    expect(read()).toEqual({ "data-dir": "büro" });
+    writeFileSync(file, "data-dir: büro\r\n", "latin1");
+    expect(read).toThrow(`(${file}) is not valid text: invalid UTF-8 (line 1, column 12)`);
+  });
+
   it.each([
-    ["name: [", /cannot be read/],
+    ["name: [", /is not valid YAML/],
+    ["name:\u00a0a", /not a YAML mapping; it contains a no-break space/],
     ["- a", /not a YAML mapping/],
     ["name: {a: b}", /name \(.*wrong type/],
     ["client-transport-security: on", /is not a mapping/],
@@ -196,7 +207,7 @@ describe("the node that etcd's flags describe", () => {
     [https, /--cert-file .* is required for https/],
     [`${https} --cert-file=none.pem --key-file=b`, /^--cert-file \(none\.pem\) cannot be read/],
     [`${https} --auto-tls --client-crl-file=a`, /not asked for a certificate/],
-    [`${https} --auto-tls --client-cert-auth --client-crl-file=/`, /crl-file .* cannot be used/],
+    [`${https} --auto-tls --client-cert-auth --client-crl-file=/`, /crl-file .* is a directory/],
     [`${peers} --peer-auto-tls --peer-client-cert-auth`, /would refuse the self-signed/],
     ["--tls-min-version=TLS1.1", /unknown version/],
     ["--tls-min-version=TLS1.3 --tls-max-version=TLS1.2", /is above --tls-max-version/],

@@ -138,6 +138,8 @@ describe.runIf(hasOpenssl)("the TLS flags of etcd serve (needs openssl)", () => 
       Promise.all(shown.map((one) => status(url, ca, one)));
     expect(await at(clientUrl, clients)).toEqual([200, 0, 0]);
     expect(await at(peerUrl, peers)).toEqual([0, 200, 0]);
+    writeFileSync(crl, `\ufeff${readFileSync(crl, "utf8")}`, "utf16le");
+    expect(await status(clientUrl, clients, app)).toBe(200);
     revoke(bed.folder, "c", [app], crl, "DER");
     expect(await status(clientUrl, clients, app)).toBe(0);
     expect(await status(clientUrl, clients, issue(clients, "other"))).toBe(200);

@@ -5,6 +5,7 @@ import {
   type SecureContextOptions,
 } from "node:tls";
 import { EngineError, kindOfGiven, nameOfThrown } from "@d-engine/core";
+import { userPem } from "@d-engine/platform";
 
 /** TLS settings for a client. Certificates and keys are in PEM format. */
 export interface ClientTls {
@@ -147,7 +148,7 @@ function contextOfClient(given: ClientTls): TlsContext {
     throw invalidTls(`tls.minVersion must be "1.2" or "1.3", got ${JSON.stringify(minVersion)}`);
   }
   const policy = policies.get(given);
-  const context = contextOf("tls", {
+  const context = contextOf({
     ...policy?.options,
     ...(ca === undefined ? {} : { ca: pem(ca) }),
     ...(cert === undefined || key === undefined ? {} : { cert: pem(cert), key: pem(key) }),
@@ -157,20 +158,31 @@ function contextOfClient(given: ClientTls): TlsContext {
   return { context, serverName, verification: policy?.verification, caIsNotPem };
 }
 
-function contextOf(
-  what: string,
-  options: Parameters<typeof createSecureContext>[0],
-): SecureContext {
+function contextOf(options: SecureContextOptions): SecureContext {
   try {
     return createSecureContext(options);
   } catch (cause) {
     const reason = cause instanceof Error ? cause.message : String(cause);
-    throw invalidTls(`${what}: cannot load the certificate, key or CA as PEM: ${reason}`);
+    const name = (["cert", "key"] as const).find((one) => !isLoadable({ [one]: options[one] }));
+    throw invalidTls(
+      name === undefined
+        ? `tls: cannot load the certificate, key or CA as PEM: ${reason}`
+        : `cannot load tls.${name} as PEM: ${reason}; pass the contents of an unencrypted PEM file`,
+    );
+  }
+}
+
+function isLoadable(options: SecureContextOptions): boolean {
+  try {
+    createSecureContext(options);
+    return true;
+  } catch {
+    return false;
   }
 }
 
 function pem(given: string | Uint8Array): string | Buffer {
-  return typeof given === "string" ? given : Buffer.from(given);
+  return typeof given === "string" ? given : Buffer.from(userPem(Buffer.from(given)));
 }
 
 function invalidTls(message: string): EngineError {

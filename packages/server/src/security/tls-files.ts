@@ -1,8 +1,7 @@
-import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
-import { readFile } from "node:fs/promises";
+import type { X509Certificate } from "node:crypto";
 import { createSecureContext } from "node:tls";
-import { userPem } from "@d-engine/client/internal";
 import { EngineError } from "@d-engine/core";
+import { CERTIFICATE_FILE, type FileFormat, KEY_FILE, readUserFile } from "@d-engine/platform";
 import type { SecuritySettings } from "./security-settings.js";
 
 /** The validated contents of a node's TLS files. */
@@ -22,56 +21,29 @@ type Files = Pick<SecuritySettings, "tlsCert" | "tlsKey" | "tlsCa" | "tlsMinVers
  * @throws EngineError `INVALID_REQUEST` with the setting, the file and a suggested fix
  */
 export async function readTlsFiles(files: Files, wallMs: number): Promise<TlsMaterial> {
-  const cert = await read("tls_cert", files.tlsCert);
-  const key = await read("tls_key", files.tlsKey);
-  const ca = files.tlsCa === "" ? undefined : await read("tls_ca", files.tlsCa);
-  const certificate = parseCertificate("tls_cert", files.tlsCert, cert);
-  const expiresMs = checkDates(files.tlsCert, certificate, wallMs);
-  if (!certificate.checkPrivateKey(parseKey(files.tlsKey, key))) {
+  const { tlsCert, tlsKey, tlsCa } = files;
+  const { pem: cert, first: certificate } = await read("tls_cert", tlsCert, CERTIFICATE_FILE);
+  const { pem: key, key: privateKey } = await read("tls_key", tlsKey, KEY_FILE);
+  const ca = tlsCa === "" ? undefined : (await read("tls_ca", tlsCa, CERTIFICATE_FILE)).pem;
+  const expiresMs = checkDates(tlsCert, certificate, wallMs);
+  if (!certificate.checkPrivateKey(privateKey)) {
     throw bad(
       "tls_key",
-      files.tlsKey,
-      `does not match the certificate ${files.tlsCert}; use a matching certificate and key`,
+      tlsKey,
+      `does not match the certificate ${tlsCert}; use a matching certificate and key`,
     );
   }
-  if (ca !== undefined) parseCertificate("tls_ca", files.tlsCa, ca);
   try {
     const minVersion = `TLSv${files.tlsMinVersion}` as const;
     createSecureContext({ cert, key, minVersion, ...(ca === undefined ? {} : { ca }) });
   } catch (cause) {
-    throw bad("tls_cert", files.tlsCert, `cannot be used: ${messageOf(cause)}`, cause);
+    throw bad("tls_cert", tlsCert, `cannot be used: ${messageOf(cause)}`, cause);
   }
   return { cert, key, ca, expiresMs };
 }
 
-async function read(setting: string, path: string): Promise<Buffer> {
-  try {
-    return Buffer.from(userPem(await readFile(path)));
-  } catch (cause) {
-    const { code = "unknown error" } = cause as NodeJS.ErrnoException;
-    throw bad(
-      setting,
-      path,
-      `cannot be read (${code}); specify a PEM file that the node can read`,
-      cause,
-    );
-  }
-}
-
-function parseCertificate(setting: string, path: string, bytes: Buffer): X509Certificate {
-  try {
-    return new X509Certificate(bytes);
-  } catch (cause) {
-    throw bad(setting, path, `is not a PEM certificate: ${messageOf(cause)}`, cause);
-  }
-}
-
-function parseKey(path: string, bytes: Buffer): KeyObject {
-  try {
-    return createPrivateKey(bytes);
-  } catch (cause) {
-    throw bad("tls_key", path, "is not an unencrypted PEM private key", cause);
-  }
+function read<T>(setting: string, path: string, format: FileFormat<T>): Promise<T> {
+  return readUserFile(path, format, `${setting} (${path})`);
 }
 
 function checkDates(path: string, certificate: X509Certificate, wallMs: number): number {

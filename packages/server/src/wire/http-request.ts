@@ -52,7 +52,7 @@ export function sendRequest(
   });
 }
 
-/** Reads a response or a file to its end. Rejects, and destroys it, if it exceeds `bytesMax`. */
+/** Reads a response to its end. Rejects, and destroys it, if it exceeds `bytesMax`. */
 export async function readText(source: AsyncIterable<Buffer>, bytesMax: number): Promise<string> {
   const pieces: Buffer[] = [];
   let bytes = 0;

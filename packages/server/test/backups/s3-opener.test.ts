@@ -187,7 +187,7 @@ describe("a role's credentials", () => {
     const more = { AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE: file };
     const { write, requests, time } = await inContainer(granted, more);
     await write();
-    writeFileSync(file, "2");
+    writeFileSync(file, "\ufeff2\r\n", "utf16le");
     time.aheadMs = hourMs;
     await write();
     expect(requests.map(tokenOf)).toEqual(["for-1", "for-2"]);
@@ -195,7 +195,7 @@ describe("a role's credentials", () => {
     time.aheadMs = 2 * hourMs;
     await expect(write()).rejects.toThrow("TOKEN_FILE is not one line");
     rmSync(file);
-    await expect(write()).rejects.toThrow("TOKEN_FILE cannot be read (ENOENT)");
+    await expect(write()).rejects.toThrow("TOKEN_FILE cannot be read (no such file)");
   });
 
   it.each<[string, number, Respond]>([

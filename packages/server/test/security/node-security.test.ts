@@ -94,7 +94,7 @@ describe.skipIf(!hasOpenssl)("a node's TLS certificate loader", () => {
       );
     };
     expect(await refusal({})).toBe("taken");
-    expect(await refusal({ tlsCert: "/nowhere" })).toMatch(/tls_cert \(\/nowhere\) .*ENOENT/);
+    expect(await refusal({ tlsCert: "/nowhere" })).toMatch(/tls_cert \(\/nowhere\) .*no such file/);
     expect(await refusal({ tlsKey: other.keyFile })).toContain("does not match the certificate");
     expect(await refusal({ tlsCert: garbage })).toContain("is not a PEM certificate");
     expect(await refusal({ tlsKey: garbage })).toContain("is not an unencrypted PEM private key");

@@ -63,7 +63,8 @@ async function follow(
   stop: AbortController,
 ): Promise<ExitCode> {
   const to = options.to ?? [ownAddress(options)];
-  const { tls } = await readTls(tlsOfNode(options, io.environment));
+  const names = { ca: "--to-ca", cert: "D_ENGINE_CERT", key: "D_ENGINE_KEY" };
+  const { tls } = await readTls(tlsOfNode(options, io.environment), names);
   const target = new EtcdClient({
     ...{ name: "d-engine", endpoints: to, openChannel: opener(tls), clock: systemClock },
   });

@@ -42,7 +42,7 @@ export async function sourceOf(options: SourceOptions): Promise<Source> {
     throw new EngineError("INVALID_REQUEST", message, { cause });
   }
   const files = { ...(cacert && { ca: cacert }), ...(cert && { cert }), ...(key && { key }) };
-  const { tls } = await readTls({ tls: isSecure, ...files });
+  const { tls } = await readTls({ tls: isSecure, ...files }, { ca: "--cacert" });
   return { kind: "etcd", endpoints, openChannel: opener(tls), user: await userOf(options) };
 }
 

@@ -1,5 +1,5 @@
-import { strangeCharacter } from "@d-engine/client/internal";
 import { EngineError, isEngineError } from "@d-engine/core";
+import { strangeCharacter } from "@d-engine/platform";
 import { compareOfLine } from "./compare-line.js";
 import { readJsonScript } from "./json-script.js";
 import { type ScriptPart, scriptError } from "./script.js";

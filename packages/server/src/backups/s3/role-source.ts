@@ -1,6 +1,6 @@
-import { createReadStream } from "node:fs";
 import { isIPv4 } from "node:net";
 import { backoffMs, type Clock, sleep } from "@d-engine/core";
+import { type FileFormat, readUserFile, UserFileError, userText } from "@d-engine/platform";
 import { type OutgoingRequest, readText, sendRequest } from "../../wire/http-request.js";
 import { type CredentialSource, CredentialsError, withoutSecrets } from "./backup-credentials.js";
 import { amazonHost, readRegion, readVariable, type Variables } from "./s3-account.js";
@@ -166,20 +166,24 @@ async function callService(
   }
 }
 
+const tokenFile: FileFormat<string> = {
+  what: "the path of a token file",
+  bytesMax: roleTextBytesMax,
+  parse(bytes, refuse) {
+    const token = userText(bytes).trim();
+    if (token === "") refuse("is empty");
+    return /^[ -~]+$/.test(token) ? token : refuse("is not one line of printable ASCII");
+  },
+};
+
 /** The platform replaces the file before its token expires, so it is read at every renewal. */
 async function readToken(path: string, variable: string, signal: AbortSignal): Promise<string> {
-  let token: string;
   try {
-    token = (await readText(createReadStream(path, { signal }), roleTextBytesMax)).trim();
+    return await readUserFile(path, tokenFile, `the file in ${variable}`, signal);
   } catch (error) {
-    // Without the path, in case the variable holds the token itself.
-    const { code = `more than ${roleTextBytesMax} bytes` } = error as NodeJS.ErrnoException;
-    throw new CredentialsError(`the file in ${variable} cannot be read (${code}); check the path`);
+    // Without the path and the cause, in case the variable holds the token itself.
+    throw error instanceof UserFileError ? new CredentialsError(error.message) : error;
   }
-  if (/^[ -~]+$/.test(token)) return token;
-  throw new CredentialsError(
-    `the file in ${variable} is not one line of printable ASCII; check the path`,
-  );
 }
 
 function httpUrl(text: string, variable: string): URL {

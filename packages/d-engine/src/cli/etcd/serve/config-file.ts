@@ -1,5 +1,6 @@
-import { readFileSync } from "node:fs";
+import { strangeCharacter } from "@d-engine/platform";
 import { CORE_SCHEMA, load, Type } from "js-yaml";
+import { readConfigText } from "../../../config/config-text.js";
 import { EtcdFlags, flagError } from "./etcd-flags.js";
 import { findFlag, type KnownFlag } from "./flag-table.js";
 import { VALUE_FORMS } from "./flag-values.js";
@@ -52,16 +53,21 @@ export function readConfigFile(path: string): { flags: EtcdFlags; unknown: reado
 
 function readMapping(path: string): Readonly<Record<string, unknown>> {
   const from = { key: "--config-file", origin: "file", source: path } as const;
+  const text = readConfigText(path, "YAML", from.key);
+  const refuse = (problem: string, fix: string): never => {
+    const strange = strangeCharacter(text);
+    throw flagError(from, strange ? `${problem}; it contains ${strange}` : problem, fix);
+  };
   let content: unknown;
   try {
     // With `json`, the last of two equal keys wins, as in etcd.
-    content = load(readFileSync(path, "utf8"), { schema, json: true }) ?? {};
+    content = load(text, { schema, json: true }) ?? {};
   } catch (error) {
     const [reason] = (error as Error).message.split(/:?\n/);
-    throw flagError(from, `cannot be read (${reason})`, "specify a readable YAML file");
+    refuse(`is not valid YAML (${reason})`, "fix the syntax");
   }
   if (isMapping(content)) return content;
-  throw flagError(from, "is not a YAML mapping", 'write lines such as "name: infra1"');
+  return refuse("is not a YAML mapping", 'write lines such as "name: infra1"');
 }
 
 function isMapping(value: unknown): value is Readonly<Record<string, unknown>> {

@@ -5,6 +5,7 @@ import {
   type PeerCertificate,
 } from "node:tls";
 import { EngineError, isEngineError, type Logger } from "@d-engine/core";
+import { UserFileError } from "@d-engine/platform";
 import {
   type ListenerTls,
   NodeSecurity,
@@ -53,6 +54,10 @@ export async function openTls(
   try {
     rules?.revocations?.serials();
   } catch (error) {
+    if (error instanceof UserFileError) {
+      const problem = `names ${rules?.revocations?.path}, which ${error.problem}`;
+      throw flags.error(names.crl, problem, error.fix);
+    }
     const problem = `cannot be used (${(error as Error).message})`;
     throw flags.error(names.crl, problem, "specify a revocation list in DER or PEM");
   }

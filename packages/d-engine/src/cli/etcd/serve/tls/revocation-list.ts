@@ -1,4 +1,5 @@
-import { readFileSync, statSync } from "node:fs";
+import { statSync } from "node:fs";
+import { type FileFormat, pemText, readUserFileSync } from "@d-engine/platform";
 import { type DerElement, decodeDer, TAG } from "./der.js";
 
 /**
@@ -19,15 +20,31 @@ export class RevocationList {
     const { ctimeNs, size, ino } = statSync(this.path, { bigint: true });
     const stamp = `${ctimeNs} ${size} ${ino}`;
     if (this.#read?.stamp !== stamp) {
-      this.#read = { stamp, serials: new Set(listsIn(readFileSync(this.path)).flatMap(revoked)) };
+      this.#read = { stamp, serials: readUserFileSync(this.path, listFile) };
     }
     return this.#read.serials;
   }
 }
 
-function listsIn(file: Buffer): readonly Buffer[] {
-  const blocks = [...file.toString("latin1").matchAll(/-----BEGIN X509 CRL-----([^-]+)-----/g)];
-  return blocks.length === 0 ? [file] : blocks.map(([, base64]) => Buffer.from(base64!, "base64"));
+const listFile: FileFormat<ReadonlySet<bigint>> = {
+  what: "a revocation list in DER or PEM",
+  // Enough for millions of certificates.
+  bytesMax: 256 * 1024 * 1024,
+  parse(bytes, refuse) {
+    const [, ...blocks] = pemText(bytes, refuse).split("-----BEGIN X509 CRL-----");
+    try {
+      return new Set((blocks.length === 0 ? [bytes] : blocks.map(decodeBlock)).flatMap(revoked));
+    } catch (cause) {
+      return refuse("is not a complete certificate revocation list", undefined, cause);
+    }
+  },
+};
+
+/** Skipping a list that is cut off would admit the certificates that it revokes. */
+function decodeBlock(block: string): Buffer {
+  const [, base64] = /^([^-]+)-----/.exec(block) ?? [];
+  if (base64 === undefined) throw malformed();
+  return Buffer.from(base64, "base64");
 }
 
 /** Reads the entries of a list, which follow its dates (RFC 5280, section 5.1). */

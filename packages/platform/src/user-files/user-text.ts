@@ -13,7 +13,7 @@ export function userText(bytes: Uint8Array): string {
   const text = decoded(bytes).replace(/\r\n?/g, "\n");
   const at = text.indexOf("\0");
   if (at === -1) return text;
-  throw notText(
+  throw new NotTextError(
     `a zero byte (${positionOf(text, at)}); if this is UTF-16, its byte order mark is missing`,
   );
 }
@@ -73,10 +73,10 @@ function decoded(bytes: Uint8Array): string {
     return new TextDecoder(encoding, { fatal: true }).decode(bytes);
   } catch {
     if (encoding !== "utf-8")
-      throw notText("invalid UTF-16 (odd byte count or unpaired surrogate)");
+      throw new NotTextError("invalid UTF-16 (odd byte count or unpaired surrogate)");
     // Lenient decoding turns invalid bytes into U+FFFD, which gives us their position.
     const text = new TextDecoder().decode(bytes).replace(/\r\n?/g, "\n");
-    throw notText(`invalid UTF-8 (${positionOf(text, text.indexOf("\ufffd"))})`);
+    throw new NotTextError(`invalid UTF-8 (${positionOf(text, text.indexOf("\ufffd"))})`);
   }
 }
 
@@ -91,6 +91,12 @@ function positionOf(text: string, at: number): string {
   return `line ${lines.length}, column ${[...(lines.at(-1) ?? "")].length + 1}`;
 }
 
-function notText(what: string): EngineError {
-  return new EngineError("INVALID_REQUEST", `${what}: save it as UTF-8`);
+/** Bytes that are not text. The message never quotes them, since they may be a secret. */
+export class NotTextError extends EngineError {
+  readonly what: string;
+
+  constructor(what: string) {
+    super("INVALID_REQUEST", `${what}: save it as UTF-8`);
+    this.what = what;
+  }
 }
