@@ -9,7 +9,8 @@ RUN npm install --prefix /opt/d-engine --no-audit --no-fund /archives/*.tgz
 FROM node:24-slim
 COPY --from=build /opt/d-engine /opt/d-engine
 RUN ln -s /opt/d-engine/node_modules/.bin/d-engine /usr/local/bin/d-engine
-RUN install -d -o node -g node -m 0700 /var/lib/d-engine
+# A new named volume gets the owner of the directory that it is mounted on, and otherwise belongs to root.
+RUN install -d -o node -g node -m 0700 /var/lib/d-engine /var/lib/d-engine-backups
 USER node
 ENV NODE_ENV=production
 ENV D_ENGINE__SERVER__DATA_DIR=/var/lib/d-engine

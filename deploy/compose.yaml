@@ -1,4 +1,6 @@
-# Three d-engine nodes on one machine, for trying things out; docs/deployment.md says how to use them.
+# Three d-engine nodes on one machine, for trying things out. Build the image as docs/deployment.md says, and run:
+#
+#   docker compose -f deploy/compose.yaml up -d
 name: d-engine
 
 # The same for every node, at the first start and at all later ones. A node finds itself by its host name.
@@ -10,8 +12,8 @@ x-node: &node
     D_ENGINE__CLUSTER__REPLACE_AFTER_MS: "60000"
   # At SIGTERM a leader hands over, then finishes what it accepted (close_timeout_ms, 5 s).
   stop_grace_period: 30s
-  # Docker ignores the exit code, so only a limit ends restarts that cannot help.
-  restart: on-failure:10
+  # With on-failure, a node that closed cleanly at a reboot would stay down.
+  restart: unless-stopped
 
 services:
   node-1:

@@ -1,6 +1,6 @@
 # Three d-engine nodes on the Nomad clients nomad-1 to nomad-3. Prepare on each of them the host volumes
-# d-engine, and d-engine-tls with tls.crt, tls.key and ca.crt, readable by user 1000. The certificate must be valid for
-# the name of the machine, as server and as client. Then make up a secret:
+# d-engine, owned by user 1000, and d-engine-tls with tls.crt, tls.key and ca.crt, readable by that user. The
+# certificate must be valid for the name of the machine, as server and as client. Then make up a secret:
 #
 #   nomad var put nomad/jobs/d-engine cluster_secret="$(openssl rand -hex 32)"
 #
@@ -23,12 +23,12 @@ job "d-engine" {
       attempts  = 0
       unlimited = false
     }
-    # Ten failures in ten minutes need a person and not another start.
+    # Nomad cannot tell exit codes apart, and with "fail" a minute of trouble would leave the node down for good.
     restart {
       attempts = 10
       interval = "10m"
       delay    = "5s"
-      mode     = "fail"
+      mode     = "delay"
     }
 
     # One node after the other, each once the one before it is ready. Reading a long log may take half an hour.

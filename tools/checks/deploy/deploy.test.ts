@@ -135,7 +135,9 @@ describe("deploy/d-engine.service", () => {
       args: args.map((arg, place) => (place === at + 1 ? config : arg)),
     });
     expect(settings.get("cluster.node_id")).toBe(2);
-    expect(settings.get("server.data_dir")).toBe(`/var/lib/${entryOf("StateDirectory")}`);
+    const [data, backups] = entryOf("StateDirectory").split(" ");
+    expect(settings.get("server.data_dir")).toBe(`/var/lib/${data}`);
+    expect(readText("docs/deployment.md")).toContain(`\`/var/lib/${backups}\``);
     const never = entryOf("RestartPreventExitStatus").split(" ").map(Number);
     expect(never).toEqual([EXIT.usage, EXIT.final]);
   });
