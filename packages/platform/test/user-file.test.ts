@@ -2,7 +2,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { isWindows } from "../../../tools/checks/platforms/skips.js";
-import { type FileFormat, readUserFile, readUserFileSync, userText } from "../src/index.js";
+import { type FileFormat, readUserFile, readUserFileSync, userText } from "../src/internal.js";
 import { scratch } from "./scratch.js";
 
 const format: FileFormat<string> = { what: "a note", bytesMax: 100_000, parse: userText };

@@ -8,7 +8,7 @@ export {
   /** @deprecated */ userPem,
   /** @deprecated */ userSecret,
   /** @deprecated */ userText,
-} from "@d-engine/platform";
+} from "@d-engine/platform/internal";
 export {
   /** @deprecated */ CALL_STATUS,
   /** @deprecated */ type CallChannel,

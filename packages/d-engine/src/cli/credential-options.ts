@@ -1,6 +1,11 @@
 import type { CredentialOptions } from "@d-engine/client";
 import { EngineError } from "@d-engine/core";
-import { type FileFormat, parseUserFile, readUserFile, userSecret } from "@d-engine/platform";
+import {
+  type FileFormat,
+  parseUserFile,
+  readUserFile,
+  userSecret,
+} from "@d-engine/platform/internal";
 import { type Command, Option } from "commander";
 import { askSecret, canAsk } from "./ask-secret.js";
 import { accessToken } from "./held/token-variables.js";

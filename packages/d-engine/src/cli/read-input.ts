@@ -1,5 +1,10 @@
 import { EngineError } from "@d-engine/core";
-import { type FileFormat, parseUserFile, readUserFile, userText } from "@d-engine/platform";
+import {
+  type FileFormat,
+  parseUserFile,
+  readUserFile,
+  userText,
+} from "@d-engine/platform/internal";
 import type { CliIo } from "./cli-io.js";
 
 /** Far above any node's request size limit. It only stops a stray pipe from exhausting memory. */

@@ -1,6 +1,11 @@
 import type { ClientTls, ConnectOptions } from "@d-engine/client";
 import { EngineError } from "@d-engine/core";
-import { CERTIFICATE_FILE, type FileFormat, KEY_FILE, readUserFile } from "@d-engine/platform";
+import {
+  CERTIFICATE_FILE,
+  type FileFormat,
+  KEY_FILE,
+  readUserFile,
+} from "@d-engine/platform/internal";
 import { type Command, Option } from "commander";
 
 /** TLS flags of a command. Certificates and keys are paths to PEM files. */

@@ -1,4 +1,4 @@
-import { readUserFileSync, UserFileError, userText } from "@d-engine/platform";
+import { readUserFileSync, UserFileError, userText } from "@d-engine/platform/internal";
 import { ConfigError } from "./config-error.js";
 
 /** Several hundred times the size of a file containing every setting. */

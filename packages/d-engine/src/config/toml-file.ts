@@ -1,4 +1,4 @@
-import { strangeCharacter } from "@d-engine/platform";
+import { strangeCharacter } from "@d-engine/platform/internal";
 import { parse, type TomlError } from "smol-toml";
 import { ConfigError, type ConfigProblem } from "./config-error.js";
 import { readConfigText } from "./config-text.js";

@@ -5,7 +5,7 @@ import {
   type SecureContextOptions,
 } from "node:tls";
 import { EngineError, kindOfGiven, nameOfThrown } from "@d-engine/core";
-import { userPem } from "@d-engine/platform";
+import { userPem } from "@d-engine/platform/internal";
 
 /** TLS settings for a client. Certificates and keys are in PEM format. */
 export interface ClientTls {

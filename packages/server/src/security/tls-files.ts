@@ -1,7 +1,12 @@
 import type { X509Certificate } from "node:crypto";
 import { createSecureContext } from "node:tls";
 import { EngineError } from "@d-engine/core";
-import { CERTIFICATE_FILE, type FileFormat, KEY_FILE, readUserFile } from "@d-engine/platform";
+import {
+  CERTIFICATE_FILE,
+  type FileFormat,
+  KEY_FILE,
+  readUserFile,
+} from "@d-engine/platform/internal";
 import type { SecuritySettings } from "./security-settings.js";
 
 /** The validated contents of a node's TLS files. */

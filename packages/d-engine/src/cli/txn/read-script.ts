@@ -1,5 +1,5 @@
 import { EngineError, isEngineError } from "@d-engine/core";
-import { strangeCharacter } from "@d-engine/platform";
+import { strangeCharacter } from "@d-engine/platform/internal";
 import { compareOfLine } from "./compare-line.js";
 import { readJsonScript } from "./json-script.js";
 import { type ScriptPart, scriptError } from "./script.js";

@@ -1,6 +1,11 @@
 import { isIPv4 } from "node:net";
 import { backoffMs, type Clock, sleep } from "@d-engine/core";
-import { type FileFormat, readUserFile, UserFileError, userText } from "@d-engine/platform";
+import {
+  type FileFormat,
+  readUserFile,
+  UserFileError,
+  userText,
+} from "@d-engine/platform/internal";
 import { type OutgoingRequest, readText, sendRequest } from "../../wire/http-request.js";
 import { type CredentialSource, CredentialsError, withoutSecrets } from "./backup-credentials.js";
 import { amazonHost, readRegion, readVariable, type Variables } from "./s3-account.js";

@@ -1,4 +1,4 @@
-import { strangeCharacter } from "@d-engine/platform";
+import { strangeCharacter } from "@d-engine/platform/internal";
 import { CORE_SCHEMA, load, Type } from "js-yaml";
 import { readConfigText } from "../../../config/config-text.js";
 import { EtcdFlags, flagError } from "./etcd-flags.js";

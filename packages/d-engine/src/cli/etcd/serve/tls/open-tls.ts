@@ -5,7 +5,7 @@ import {
   type PeerCertificate,
 } from "node:tls";
 import { EngineError, isEngineError, type Logger } from "@d-engine/core";
-import { UserFileError } from "@d-engine/platform";
+import { UserFileError } from "@d-engine/platform/internal";
 import {
   type ListenerTls,
   NodeSecurity,

@@ -1,5 +1,5 @@
 import { statSync } from "node:fs";
-import { type FileFormat, pemText, readUserFileSync } from "@d-engine/platform";
+import { type FileFormat, pemText, readUserFileSync } from "@d-engine/platform/internal";
 import { type DerElement, decodeDer, TAG } from "./der.js";
 
 /**
