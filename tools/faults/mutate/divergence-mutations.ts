@@ -10,7 +10,7 @@ export const divergenceMutations: readonly Mutation[] = [
     name: "copy-goes-unnoticed",
     breaks: "a node can tell that its files were copied",
     file: "packages/storage/src/directory/start-file.ts",
-    find: "content.origin !== undefined && content.origin !== status.origin",
+    find: "isCopied(content, status)",
     replace: "content.origin === String(status.bytes)",
     tests: copies,
   },
