@@ -19,12 +19,14 @@ export async function readStdin(io: CliIo): Promise<Uint8Array> {
 
 const binaryFile: FileFormat<Uint8Array> = {
   what: "a file",
-  bytesMax: inputBytesMax,
+  // The highest `valueBytesMax` that a node accepts.
+  bytesMax: 2 ** 30,
   parse: (bytes) => bytes,
 };
 const textFile: FileFormat<string> = {
   what: "a text file",
-  bytesMax: inputBytesMax,
+  // V8 cannot make a string of 512 MiB.
+  bytesMax: 500 * 1024 * 1024,
   parse: userText,
 };
 
