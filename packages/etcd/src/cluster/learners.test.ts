@@ -11,7 +11,7 @@ import {
 } from "../../../node/src/driver/testing/start-kv-node.js";
 import { Bed } from "../../test/bed.js";
 
-const { memberAdd, memberRemove, memberPromote } = Cluster.method;
+const { memberAdd, memberRemove, memberPromote, memberList } = Cluster.method;
 const key = Uint8Array.of(1);
 
 describe("members that are added through the etcd API", () => {
@@ -57,6 +57,19 @@ describe("members that are added through the etcd API", () => {
     expect(await add(4, false)).toMatchObject({ isLearner: false });
     await start(4);
     expect(statusOf(4)).toBe("active");
+  });
+
+  it("are listed without a name or client URL until a leader has reached them", async () => {
+    const unstarted = { ID: 4n, name: "", peerURLs: ["http://d:4"], clientURLs: [] };
+    const listed = (member: object) => ({ answer: { members: [{}, {}, {}, member] } });
+    expect(await add(4, true)).toMatchObject({ ...unstarted, isLearner: true });
+    await nodes.clock.advance(500);
+    for (const bed of beds) expect(await bed.ask(memberList, {})).toMatchObject(listed(unstarted));
+    const instance = { nodeId: 4 as NodeId, instanceId: "4".repeat(32) };
+    const contact = encodeSystemCommand({ kind: "registerInstance", ...instance });
+    await resolved(nodes.clock, leader().running.node.driver.proposeSystem(contact));
+    const started = { name: "node-4", clientURLs: ["http://d:4"], isLearner: true };
+    expect(await leader().ask(memberList, {})).toMatchObject(listed(started));
   });
 
   it("stay learners under any leader until they are promoted", async () => {

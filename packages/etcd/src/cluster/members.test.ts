@@ -22,7 +22,7 @@ describe("the etcd Cluster and Maintenance services", () => {
 
   it("adds a member with the next ID and removes it again", async () => {
     const added = plain(await follower().ask(memberAdd, { peerURLs: ["http://10.0.0.4:2380"] }));
-    const member = { ID: "4", clientURLs: ["http://10.0.0.4:2380"] };
+    const member = { ID: "4", peerURLs: ["http://10.0.0.4:2380"] };
     expect(added).toMatchObject({ answer: { member } });
     const again = await follower().ask(memberAdd, { peerURLs: ["http://10.0.0.4:2380"] });
     expect(again).toMatchObject({ text: "etcdserver: Peer URLs already exists" });

@@ -1,4 +1,4 @@
-import type { NodeId } from "@d-engine/core";
+import type { Member } from "@d-engine/core";
 import { addressOf } from "@d-engine/node";
 import type { EtcdNode } from "../etcd-node.js";
 import { isListedAsLearner } from "./learners.js";
@@ -11,10 +11,13 @@ import { decodeProfile } from "./member-profile.js";
 export function membersOf({ setup }: EtcdNode, authority: string) {
   const { node, ownAddress, isSecure, profileOf } = setup;
   const self = node.identity.nodeId;
-  const describe = (id: NodeId, url: string) => {
+  const describe = ({ id, status }: Member, url: string) => {
     const text = profileOf?.(id);
-    // etcd's tools recognize a member that has not started by its empty name.
-    if (text === undefined && profileOf?.(self))
+    const isNewLearner =
+      status !== "active" && id !== self && node.driver.reservations.instanceOf?.(id) === undefined;
+    // etcd's tools recognize a member that has not started by its empty name. If members publish
+    // profiles, it stays empty until the profile has arrived, because the client URLs are unknown.
+    if (text === undefined && (isNewLearner || profileOf?.(self)))
       return { name: "", peerURLs: [url], clientURLs: [] };
     return decodeProfile(text ?? "") ?? { name: `node-${id}`, peerURLs: [url], clientURLs: [url] };
   };
@@ -22,7 +25,7 @@ export function membersOf({ setup }: EtcdNode, authority: string) {
     const address = addressOf(member, self, ownAddress(authority));
     return {
       ID: BigInt(member.id),
-      ...describe(member.id, `${isSecure ? "https" : "http"}://${address}`),
+      ...describe(member, `${isSecure ? "https" : "http"}://${address}`),
       isLearner: isListedAsLearner(setup, member),
     };
   });

@@ -9,6 +9,8 @@ export interface ReservedIds {
   reservedPromotionOf(id: NodeId): ReservedPromotion | undefined;
   /** Whether the node is a member of the applied configuration. */
   isMember(id: NodeId): boolean;
+  /** Returns `undefined` until a leader has recorded its first contact with the member. */
+  instanceOf?(id: NodeId): string | undefined;
 }
 
 /** For a state machine without system records. */
