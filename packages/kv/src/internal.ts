@@ -1,4 +1,5 @@
 /** Internals for this repository's packages, tests and tools. Applications must not use them. */
+export { decodeProposed } from "./check/decode-command.js";
 export {
   AUTH_LEVEL,
   ETCD_PARITY_LEVEL,

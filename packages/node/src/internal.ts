@@ -2,5 +2,7 @@
 
 export { LeaderLink, peerAddresses } from "./clients/leader-link.js";
 export type { LogHold, LogTap } from "./driver/log-tap.js";
+export type { Alarm } from "./driver/membership/system-command.js";
 export { RESTORED_CLUSTER_LEVEL } from "./kv-node/feature-gate.js";
-export { levelRecords } from "./members/system-records.js";
+export { changeAlarm, isSameAlarm } from "./kv-node/raised-alarms.js";
+export { levelRecords, readAlarmRecord } from "./members/system-records.js";

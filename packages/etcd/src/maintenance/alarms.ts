@@ -1,19 +1,94 @@
-import type { NodeId } from "@d-engine/core";
-import type { KvNode } from "@d-engine/node";
+import { isEngineError } from "@d-engine/core";
+import { decodeRequest, type KvNode, type ServeUnary, StatusError } from "@d-engine/node";
+import { type Alarm, changeAlarm, isSameAlarm } from "@d-engine/node/internal";
+import { create, toBinary } from "@d-engine/proto";
+import {
+  AlarmRequest_AlarmAction as Action,
+  type AlarmRequest,
+  AlarmRequestSchema,
+  AlarmResponseSchema,
+  AlarmType,
+} from "@d-engine/proto/etcd";
+import type { EtcdNode } from "../etcd-node.js";
+import { atLeader } from "../leader/at-leader.js";
 import { hasNoSpace } from "./space.js";
 
-export interface Alarm {
-  readonly member: NodeId;
-  readonly type: "NOSPACE" | "CORRUPT";
+/** Lists the alarms that operators have raised, and those whose cause this node knows of. */
+export function alarmsOf(node: KvNode): readonly Alarm[] {
+  const raised = node.driver.alarms.raised;
+  const detected = detectedAlarms(node).filter((a) => !raised.some((b) => isSameAlarm(a, b)));
+  return [...raised, ...detected];
 }
 
-/** Lists the alarms that this node knows of. Without a majority to decide, it counts as corrupt too. */
-export function alarmsOf(node: KvNode): readonly Alarm[] {
+/**
+ * Returns NOSPACE while this node rejects writes for lack of space, and CORRUPT for members whose
+ * data differs. Without a majority to decide, this node counts as corrupt too.
+ */
+export function detectedAlarms(node: KvNode): readonly Alarm[] {
   const self = node.identity.nodeId;
   const { members = [], isUndecided = false } = node.integrity?.monitor.alarm ?? {};
   const corrupt = isUndecided ? [self, ...members] : members;
   return [
-    ...(hasNoSpace(node) ? [{ member: self, type: "NOSPACE" } as const] : []),
-    ...corrupt.map((member) => ({ member, type: "CORRUPT" }) as const),
+    ...(hasNoSpace(node) ? [{ member: BigInt(self), type: "NOSPACE" } as const] : []),
+    ...corrupt.map((member) => ({ member: BigInt(member), type: "CORRUPT" }) as const),
   ];
+}
+
+/**
+ * Lists, raises and disarms alarms. A detected alarm ends only with its cause, so disarming it has
+ * no effect.
+ */
+export function serveAlarm(etcd: EtcdNode): ServeUnary {
+  const { node } = etcd;
+  const respond = (found: readonly Alarm[]) => {
+    const alarms = found.map(({ member, type }) => ({ memberID: member, alarm: AlarmType[type] }));
+    const response = create(AlarmResponseSchema, { header: etcd.headerMessage(), alarms });
+    return { body: toBinary(AlarmResponseSchema, response) };
+  };
+  return async (bytes, call) => {
+    const request = decodeRequest(AlarmRequestSchema, bytes);
+    const { action } = request;
+    if (action === Action.GET) node.auth.checkUser(call.caller);
+    else node.auth.checkRoot(call.caller, "change alarms");
+    const alarm = alarmIn(request);
+    if (action !== Action.ACTIVATE) await catchUp(node, call.timeoutMs);
+    if (action === Action.GET) {
+      return respond(alarmsOf(node).filter(({ type }) => type === (alarm?.type ?? type)));
+    }
+    if (alarm === undefined) return respond([]);
+    const isNamed = (other: Alarm): boolean => isSameAlarm(other, alarm);
+    const isRaised = action === Action.ACTIVATE;
+    if (!isRaised && !node.driver.alarms.raised.some(isNamed)) {
+      return respond(detectedAlarms(node).filter(isNamed));
+    }
+    const change: ServeUnary = async () => {
+      await changeAlarm(node, { ...alarm, isRaised }).catch((error: unknown) => {
+        // The message names a member whose version is unknown. etcd's text would be "no leader".
+        if (!isEngineError(error, "CLUSTER_UNAVAILABLE")) throw error;
+        throw new StatusError("UNAVAILABLE", `etcdserver: ${error.message}`);
+      });
+      return respond([alarm]);
+    };
+    return await atLeader(etcd, change, "hidden")(bytes, call);
+  };
+}
+
+/** Returns `undefined` for the type NONE. */
+function alarmIn({ action, alarm, memberID: member }: AlarmRequest): Alarm | undefined {
+  if (Action[action] === undefined || AlarmType[alarm] === undefined) {
+    const message = `etcdserver: unknown alarm action ${action} or type ${alarm}`;
+    throw new StatusError("INVALID_ARGUMENT", message);
+  }
+  if (alarm === AlarmType.NONE) return undefined;
+  return { member, type: alarm === AlarmType.CORRUPT ? "CORRUPT" : "NOSPACE" };
+}
+
+/**
+ * Waits for the changes that were made through other members. A node that has no leader or refuses
+ * reads reports what it knows, because its alarms may say why.
+ */
+async function catchUp(node: KvNode, timeoutMs: number | undefined): Promise<void> {
+  const { leader, waitsFor } = node.driver;
+  if (leader.current === undefined || waitsFor !== undefined) return;
+  await node.readWith(() => undefined, { consistency: "linearizable", timeoutMs });
 }

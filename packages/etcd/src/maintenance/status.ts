@@ -30,7 +30,10 @@ export function serveStatus(etcd: EtcdNode): ServeUnary {
       raftAppliedIndex: BigInt(store.lastApplied),
       errors: [
         ...(leaderId === undefined ? ["etcdserver: no leader"] : []),
-        ...alarmsOf(etcd.node).map(({ member, type }) => `memberID:${member} alarm:${type} `),
+        ...alarmsOf(etcd.node).map(({ member, type }) => {
+          // This is protobuf's text format, which omits a field that is 0.
+          return `${member === 0n ? "" : `memberID:${member} `}alarm:${type} `;
+        }),
       ],
       isLearner: own === undefined || isListedAsLearner(etcd, own),
     });

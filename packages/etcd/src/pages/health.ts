@@ -1,6 +1,6 @@
 import type { KvNode } from "@d-engine/node";
 import { toEtcdError } from "../errors.js";
-import { alarmsOf } from "../maintenance/alarms.js";
+import { detectedAlarms } from "../maintenance/alarms.js";
 import { jsonPage, type Page, textPage } from "./page.js";
 
 /** Throws or rejects if the check fails. */
@@ -11,8 +11,12 @@ const reads = (consistency: "eventual" | "linearizable"): Check => {
 };
 
 const checks: Readonly<Record<string, Check>> = {
-  // A node that detects corruption stops serving.
-  data_corruption: (node) => node.driver.checkServingData(),
+  data_corruption: ({ driver }) => {
+    // A node that detects corruption stops serving.
+    driver.checkServingData();
+    const isRaised = driver.alarms.raised.some(({ type }) => type === "CORRUPT");
+    if (isRaised) throw new Error("alarm activated: CORRUPT");
+  },
   serializable_read: reads("eventual"),
   linearizable_read: reads("linearizable"),
   non_learner: ({ driver, identity }) => {
@@ -33,10 +37,11 @@ export function healthPages(node: KvNode): Readonly<Record<string, Page>> {
 }
 
 async function health(node: KvNode, query: URLSearchParams) {
-  // Another member's alarm must not make a supervisor restart this one.
-  const alarm = alarmsOf(node).find(({ member, type }) => {
-    return member === node.identity.nodeId && !query.getAll("exclude").includes(type);
-  });
+  // Another member's fault must not make a supervisor restart this one. An operator's alarm stops
+  // writes on all members.
+  const own = detectedAlarms(node).filter(({ member }) => member === BigInt(node.identity.nodeId));
+  const excluded = query.getAll("exclude");
+  const alarm = [...node.driver.alarms.raised, ...own].find(({ type }) => !excluded.includes(type));
   if (alarm !== undefined) return jsonPage({ health: "false", reason: `ALARM ${alarm.type}` }, 503);
   const isLocal = query.get("serializable") === "true";
   if (!isLocal && node.driver.leader.current === undefined) {

@@ -14,6 +14,7 @@ import {
 } from "@d-engine/core";
 import type { StampSource } from "./cluster-time.js";
 import type { LogTap } from "./log-tap.js";
+import type { AlarmState } from "./membership/alarm-log.js";
 import type { BootstrapGate } from "./membership/bootstrap-gate.js";
 import type { AnnouncedPlaces, PlaceRecords } from "./membership/member-addresses.js";
 import { NO_RESERVED_IDS, promotionOf, type ReservedIds } from "./membership/reserved-ids.js";
@@ -37,6 +38,8 @@ export interface DriverSetup<Result> {
   readonly places?: PlaceRecords | undefined;
   /** The node IDs that the cluster has handed out. @defaultValue none */
   readonly reservations?: ReservedIds | undefined;
+  /** The alarms that operators have raised. @defaultValue none @internal */
+  readonly alarms?: AlarmState | undefined;
   /** Addresses that members have announced but that are not recorded yet. @defaultValue none */
   readonly announcedPlaces?: AnnouncedPlaces | undefined;
   /** @defaultValue the node participates in the cluster immediately */

@@ -24,6 +24,7 @@ import { leaderHintOf } from "./leadership/leadership.js";
 import { ReadyLeader } from "./leadership/ready-leader.js";
 import { handOver, successorOf } from "./leadership/successor.js";
 import type { Lifecycle, NodeState } from "./lifecycle.js";
+import { type AlarmState, NO_ALARMS } from "./membership/alarm-log.js";
 import type { MembershipListener } from "./membership/membership-feed.js";
 import { NO_RESERVED_IDS, type ReservedIds } from "./membership/reserved-ids.js";
 import type { Latencies } from "./metrics/latencies.js";
@@ -65,6 +66,8 @@ export class Driver<Result> {
   readonly condition: NodeCondition;
   readonly counters: Counters;
   readonly reservations: ReservedIds;
+  /** @internal */
+  readonly alarms: AlarmState;
   readonly electionTimeoutMs: number;
   /** See `DriverSetup.skipsMaintenance`. */
   readonly skipsMaintenance: boolean;
@@ -120,6 +123,7 @@ export class Driver<Result> {
     this.counters = parts.counters;
     this.reservations = setup.reservations ?? NO_RESERVED_IDS;
     this.electionTimeoutMs = setup.raftOptions.electionTimeoutMs;
+    this.alarms = setup.alarms ?? NO_ALARMS;
     this.#log = storage.log;
     this.#parts = parts;
     this.#requests = parts.requests;

@@ -12,12 +12,14 @@ import type { EngineError } from "@d-engine/core";
  * - 7: wall-clock expiry and count compares
  * - 8: deep transactions and large deletes, and reserved node IDs
  * - 9: the record of a replaced voter that is expected back
- * - 10: the command that raises a restored cluster's revision. The restore records this level.
+ * - 10: the command that raises a restored cluster's revision, and alarms that operators raise.
+ *   The restore records this level.
  */
 export const FEATURE_LEVEL = 10;
 
 export const PLACES_LEVEL = 5;
 export const EXPECTED_MEMBER_LEVEL = 9;
+export const ALARMS_LEVEL = 10;
 export {
   AUTH_LEVEL,
   ETCD_PARITY_LEVEL,

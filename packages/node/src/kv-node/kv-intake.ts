@@ -1,15 +1,19 @@
 import { appendStamp, Slab, withIdentity } from "@d-engine/codec";
 import { EngineError, type LeaderHint } from "@d-engine/core";
 import type { CommandDemands, KvStateMachine } from "@d-engine/kv";
+import { decodeProposed } from "@d-engine/kv/internal";
 import type { ClusterTime } from "../driver/cluster-time.js";
+import type { AlarmState } from "../driver/membership/alarm-log.js";
 import type { Admission } from "../driver/writes/admission-control.js";
 import { accessOf, type Caller, identityOf, throwDenial } from "./caller.js";
 import { AUTH_LEVEL, type FeatureGate, KV_COMMANDS_LEVEL } from "./feature-gate.js";
+import { checkAlarms } from "./raised-alarms.js";
 
 export interface KvIntakeDriver {
   readonly time: ClusterTime;
   /** Whether this node is the leader and has applied its no-op entry. */
   readonly leads: boolean;
+  readonly alarms: AlarmState;
   leaderHint(): LeaderHint | undefined;
   status(): { readonly role: string };
   checkServing(): void;
@@ -43,9 +47,19 @@ export class KvIntake {
    * Never modifies `command`, which may be forwarded to another node later.
    *
    * @throws EngineError `INVALID_REQUEST`, `NOT_LEADER`, `LEADER_CHANGED`, `VERSION_MISMATCH`,
-   *   `CLUSTER_UNAVAILABLE`, `UNAUTHENTICATED` or `PERMISSION_DENIED`; the write had no effect
+   *   `CLUSTER_UNAVAILABLE`, `UNAUTHENTICATED` or `PERMISSION_DENIED`, or `DISK_FULL` or
+   *   `DATA_CORRUPTION` during an operator's alarm; the write had no effect
    */
   admit(command: Uint8Array, caller?: Caller): KvProposal | undefined {
+    const proposal = this.#prepare(command, caller);
+    const { raised, isChanging } = this.#driver.alarms;
+    // Only a leader that has applied its no-op entry knows of every acknowledged change.
+    if (raised.length > 0 || isChanging) this.checkLeads();
+    if (raised.length > 0) checkAlarms(raised, decodeProposed(command, this.#store.limits));
+    return proposal;
+  }
+
+  #prepare(command: Uint8Array, caller: Caller | undefined): KvProposal | undefined {
     const { auth } = this.#store;
     if (auth.enabled) {
       // Check leadership first (a follower may not know the token), then authenticate the caller,

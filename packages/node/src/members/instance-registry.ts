@@ -1,5 +1,5 @@
 import type { LogIndex, MembershipConfiguration, NodeId } from "@d-engine/core";
-import type { ExpectedMember, Place } from "../driver/membership/system-command.js";
+import type { Alarm, ExpectedMember, Place } from "../driver/membership/system-command.js";
 import { ETCD_PARITY_LEVEL } from "../kv-node/feature-gate.js";
 import { MemberReservations } from "./member-reservations.js";
 
@@ -17,12 +17,14 @@ export const REMOVALS_MAX = 256;
 /**
  * Maps each node ID to its current data directory, and to the directory it had when it was last
  * removed, so that a removed node can be notified if it returns (rule: node-identity). Also holds
- * the feature level. This is replicated state and depends only on the log.
+ * the feature level and the alarms. This is replicated state and depends only on the log.
  */
 export class InstanceRegistry {
   readonly reservations = new MemberReservations();
   /** The voter that is being replaced, until it has been added again (rule: voter-replacement). */
   expected: ExpectedMember | undefined;
+  /** The alarms that operators have raised, sorted by member and then by type. */
+  alarms: readonly Alarm[] = [];
   #level = 1;
   readonly #instances = new Map<NodeId, string>();
   readonly #removals = new Map<NodeId, Removal>();

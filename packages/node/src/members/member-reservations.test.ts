@@ -3,7 +3,7 @@ import { KvStateMachine } from "@d-engine/kv";
 import { describe, expect, it } from "vitest";
 import { promotionOf } from "../driver/membership/reserved-ids.js";
 import { encodeSystemCommand, type SystemCommand } from "../driver/membership/system-command.js";
-import { ETCD_PARITY_LEVEL, EXPECTED_MEMBER_LEVEL } from "../kv-node/feature-gate.js";
+import { ALARMS_LEVEL, ETCD_PARITY_LEVEL, EXPECTED_MEMBER_LEVEL } from "../kv-node/feature-gate.js";
 import { SystemStateMachine } from "./system-state-machine.js";
 
 type Machine = SystemStateMachine<unknown>;
@@ -102,5 +102,22 @@ describe("the record of a replaced voter", () => {
     apply(machine, { kind: "expectMember", member });
     apply(machine, { kind: "expectMember", member: undefined });
     expect(restored(machine).expectedMember).toBeUndefined();
+  });
+});
+
+describe("the alarms that operators raise", () => {
+  it("survive a snapshot, in whatever order they were raised", () => {
+    const machine = start(ALARMS_LEVEL);
+    const alarms = [
+      { member: 0n, type: "NOSPACE" },
+      { member: 2n ** 64n - 2n, type: "NOSPACE" },
+      { member: 2n ** 64n - 1n, type: "CORRUPT" },
+      { member: 2n ** 64n - 1n, type: "NOSPACE" },
+    ] as const;
+    for (const alarm of [...alarms].reverse()) {
+      const alarmChange = { ...alarm, isRaised: true };
+      apply(machine, { kind: "raiseLevel", level: ALARMS_LEVEL, alarmChange });
+    }
+    expect(restored(machine).alarms).toEqual(alarms);
   });
 });

@@ -2,10 +2,12 @@ import { type NodeId, silentLogger, type Transport } from "@d-engine/core";
 import type { MemorySize } from "@d-engine/kv";
 import { Driver } from "../driver/driver.js";
 import type { DriverSetup } from "../driver/driver-setup.js";
+import { AlarmLog } from "../driver/membership/alarm-log.js";
 import type { AnnouncedPlaces } from "../driver/membership/member-addresses.js";
 import type { Place } from "../driver/membership/system-command.js";
 import { FEATURE_LEVEL } from "../kv-node/feature-gate.js";
 import type { DataIntegrity } from "../kv-node/local-node.js";
+import { logAlarms } from "../kv-node/raised-alarms.js";
 import { AddressRecorder } from "./address-recorder.js";
 import type { AnnouncedLimits } from "./announced-limits.js";
 import type { BootstrapSetup } from "./bootstrap-setup.js";
@@ -50,6 +52,7 @@ export interface MemberSetup<Result, Way extends PeerWay>
     | "takingPart"
     | "places"
     | "reservations"
+    | "alarms"
     | "announcedPlaces"
     | "onLogged"
     | "commandLimit"
@@ -142,19 +145,20 @@ export async function startMember<Result, Way extends PeerWay>(
     announced: (id) => (id === nodeId ? setup.place : peers.admission.placeOf(id)),
     isReachedAt: (id, address) => peers.isReachedAt?.(id, address) ?? true,
   };
+  const alarms = new AlarmLog(stateMachine);
   const driver = await Driver.start({
     ...setup,
     stateMachine,
     transport: peers,
     places: stateMachine,
     reservations: stateMachine,
+    alarms,
     announcedPlaces,
     commandLimit: () => limits.command,
     takingPart: founding && integrity?.gate(founding),
     firstCommandOf: (noop) => integrity?.firstCommandOf(noop),
     onLogged: (entries) => {
-      directories.logged(entries);
-      registrar?.logged(entries);
+      for (const reader of [directories, alarms, registrar]) reader?.logged(entries);
     },
     onLostLog: (peer) => {
       starts.lost(peer);
@@ -170,6 +174,7 @@ export async function startMember<Result, Way extends PeerWay>(
   const features = featuresOf(setup, stateMachine, { driver, peers });
   replaceSilentVoters(setup, stateMachine, witnessed, { driver, founding, features });
   warnWithoutLeader(setup, stateMachine, driver);
+  logAlarms(driver, setup.logger);
   registrar = instances;
   reviewLimits = followLimits(limits, driver);
   if (founding !== undefined) followBootstrap(founding, { driver, instances, peers });

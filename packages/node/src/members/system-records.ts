@@ -14,7 +14,13 @@ import {
   type SnapshotRecord,
 } from "@d-engine/core";
 import { create, systemSnapshot, toBinary } from "@d-engine/proto";
-import { fromHex, type Place, placeOf, toHex } from "../driver/membership/system-command.js";
+import {
+  type Alarm,
+  fromHex,
+  type Place,
+  placeOf,
+  toHex,
+} from "../driver/membership/system-command.js";
 import type { InstanceRegistry } from "./instance-registry.js";
 import type { Reservation } from "./member-reservations.js";
 
@@ -49,6 +55,10 @@ const kinds = {
 const levelKeyBytes = 2;
 const levelTag = 0x08;
 const keyBytes = 6;
+const alarmKind = 8;
+const alarmKeyBytes = 11;
+/** The last byte of an alarm's key is an index into this list. */
+const alarmTypes = ["CORRUPT", "NOSPACE"] as const;
 const instanceBytes = 16;
 const instanceTag = 0x0a;
 const indexTag = 0x10;
@@ -79,7 +89,16 @@ export function systemRecords(registry: InstanceRegistry): readonly SnapshotReco
     ...places,
     ...reservationRecords(registry),
     ...expectedRecords(registry),
+    ...registry.alarms.map(alarmRecord),
   ];
+}
+
+function alarmRecord({ member, type }: Alarm): SnapshotRecord {
+  const key = new Uint8Array(alarmKeyBytes);
+  key.set([namespace, alarmKind]);
+  new DataView(key.buffer).setBigUint64(2, member);
+  key[alarmKeyBytes - 1] = alarmTypes.indexOf(type);
+  return { key, value: new Uint8Array(0) };
 }
 
 function expectedRecords({ expected }: InstanceRegistry): readonly SnapshotRecord[] {
@@ -152,6 +171,24 @@ function readLevel(key: Uint8Array, value: Uint8Array): SystemRecord {
   });
   if (level < 2) corrupt(`has the invalid level ${level}`);
   return { kind: "level", level };
+}
+
+/**
+ * Returns `undefined` for any other system record, which `readSystemRecord` reads. Alarms are not
+ * among its results, because released programs rely on that list.
+ *
+ * @throws EngineError as `readSystemRecord` does
+ */
+export function readAlarmRecord({ key, value }: SnapshotRecord): Alarm | undefined {
+  if (key[0] !== namespace || key[1] !== alarmKind) return undefined;
+  if (key.length !== alarmKeyBytes) {
+    corrupt(`has a key of ${key.length} bytes instead of ${alarmKeyBytes}`);
+  }
+  const type = alarmTypes[key[alarmKeyBytes - 1]!];
+  if (type === undefined || value.length > 0) {
+    throw newerVersion("the snapshot has an unknown kind of alarm");
+  }
+  return { member: new DataView(key.buffer, key.byteOffset, key.length).getBigUint64(2), type };
 }
 
 function keyOf(kind: number, id: NodeId): Uint8Array {

@@ -10,7 +10,7 @@ import {
 import { placeOf } from "../driver/membership/system-command.js";
 import { checkLevel } from "./feature-levels.js";
 import { InstanceRegistry, REMOVALS_MAX } from "./instance-registry.js";
-import { readSystemRecord, systemRecords } from "./system-records.js";
+import { readAlarmRecord, readSystemRecord, systemRecords } from "./system-records.js";
 
 /** A snapshot of the system records, followed by the inner state machine's records unchanged. */
 export class SystemSnapshot implements StateSnapshot {
@@ -95,11 +95,15 @@ export class SystemRestoration implements StateRestoration {
   }
 
   #addOwn(record: SnapshotRecord): void {
-    const read = readSystemRecord(record);
+    const read = readAlarmRecord(record) ?? readSystemRecord(record);
     if (this.#isInner || !isAfter(record.key, this.#lastKey)) {
       corrupt("are out of order or contain a duplicate");
     }
     this.#lastKey = new Uint8Array(record.key);
+    if (!("kind" in read)) {
+      this.#registry.alarms = [...this.#registry.alarms, read];
+      return;
+    }
     if (read.kind === "level") {
       checkLevel(read.level);
       this.#registry.raiseLevel(read.level);

@@ -9,6 +9,7 @@ import {
   type StateSnapshot,
 } from "@d-engine/core";
 import {
+  type Alarm,
   decodeSystemCommand,
   type ExpectedMember,
   isSystemCommand,
@@ -19,6 +20,7 @@ import {
   type SystemCommand,
   unwrapOpaque,
 } from "../driver/membership/system-command.js";
+import { withAlarmChange } from "../kv-node/raised-alarms.js";
 import { checkLevel } from "./feature-levels.js";
 import { InstanceRegistry } from "./instance-registry.js";
 import { SystemRestoration, SystemSnapshot } from "./system-snapshot.js";
@@ -114,6 +116,11 @@ export class SystemStateMachine<Result> implements StateMachine<Result> {
     return this.#registry.expected;
   }
 
+  /** The alarms that operators have raised. @internal */
+  get alarms(): readonly Alarm[] {
+    return this.#registry.alarms;
+  }
+
   /** The feature level that all members have announced support for. */
   get level(): number {
     return this.#registry.level;
@@ -152,6 +159,9 @@ export class SystemStateMachine<Result> implements StateMachine<Result> {
       case "raiseLevel":
         checkLevel(command.level);
         this.#registry.raiseLevel(command.level);
+        if (command.alarmChange !== undefined) {
+          this.#registry.alarms = withAlarmChange(this.alarms, command.alarmChange);
+        }
         return;
       case "placeMember": {
         const { nodeId, instanceId, address, zone, profile } = command;

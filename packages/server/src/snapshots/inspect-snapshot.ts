@@ -10,6 +10,7 @@ import {
 } from "@d-engine/core";
 import { KvSnapshotReader } from "@d-engine/kv";
 import { readSystemRecord } from "@d-engine/node";
+import { readAlarmRecord } from "@d-engine/node/internal";
 import { decryptedIfNeeded } from "../backups/encryption.js";
 import { type ReadBackupOptions, withoutSeal } from "./backup-file.js";
 import { orCorrupt, readSnapshot, type SnapshotPieces } from "./read-snapshot.js";
@@ -159,6 +160,7 @@ class Findings {
   }
 
   #takeSystem(record: SnapshotRecord): void {
+    if (readAlarmRecord(record) !== undefined) return;
     const read = readSystemRecord(record);
     if (read.kind === "instance") this.#instances.set(read.nodeId, read.instanceId);
   }

@@ -26,6 +26,19 @@ export interface RaiseLevel {
   readonly marker?: { readonly term: Term; readonly nonce: number };
   /** With level 1: asks every member to hash its state as of this entry. */
   readonly checksState?: boolean;
+  /** With `ALARMS_LEVEL`: raises or disarms an alarm. */
+  readonly alarmChange?: AlarmChange;
+}
+
+/** An alarm in etcd's terms. */
+export interface Alarm {
+  /** Any unsigned 64-bit number. As in etcd, it need not be the ID of a member. */
+  readonly member: bigint;
+  readonly type: "NOSPACE" | "CORRUPT";
+}
+
+export interface AlarmChange extends Alarm {
+  readonly isRaised: boolean;
 }
 
 /** Records a member's address. Has no effect unless `instanceId` is registered for `nodeId`. */
@@ -120,9 +133,10 @@ function messageOf(command: SystemCommand) {
       return { case: "registerInstance", value } as const;
     }
     case "raiseLevel": {
-      const { level, marker, checksState = false } = command;
+      const { level, marker, checksState = false, alarmChange } = command;
       const marked = marker && { marker: { term: BigInt(marker.term), nonce: marker.nonce } };
-      return { case: "raiseLevel", value: { level, checksState, ...marked } } as const;
+      const alarmed = alarmChange && { alarmChange: alarmMessage(alarmChange) };
+      return { case: "raiseLevel", value: { level, checksState, ...marked, ...alarmed } } as const;
     }
     case "placeMember": {
       const { nodeId, address, zone, profile = "" } = command;
@@ -138,6 +152,14 @@ function messageOf(command: SystemCommand) {
     default:
       return assertNever(command);
   }
+}
+
+function alarmMessage({ member, type, isRaised }: AlarmChange) {
+  return { memberId: member, isCorrupt: type === "CORRUPT", isRaised };
+}
+
+function alarmChangeOf({ memberId, isCorrupt, isRaised }: system.AlarmChange): AlarmChange {
+  return { member: memberId, type: isCorrupt ? "CORRUPT" : "NOSPACE", isRaised };
 }
 
 /**
@@ -167,9 +189,16 @@ function knownCommand(bytes: Uint8Array): SystemCommand | undefined {
     return { kind: "registerInstance", nodeId: nodeId(value.nodeId), instanceId };
   }
   if (command.case === "raiseLevel") {
-    const { level, marker, checksState } = command.value;
+    const { level, marker, checksState, alarmChange } = command.value;
     const marked = marker && { marker: { term: Number(marker.term) as Term, nonce: marker.nonce } };
-    return { kind: "raiseLevel", level, ...marked, ...(checksState && { checksState }) };
+    const alarmed = alarmChange && { alarmChange: alarmChangeOf(alarmChange) };
+    return {
+      kind: "raiseLevel",
+      level,
+      ...marked,
+      ...(checksState && { checksState }),
+      ...alarmed,
+    };
   }
   if (command.case === "placeMember" && command.value.instanceId.length === instanceBytes) {
     const { address, zone, profile, instanceId, nodeId: id } = command.value;

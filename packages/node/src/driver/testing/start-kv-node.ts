@@ -13,6 +13,7 @@ import { KvNode } from "../../kv-node/kv-node.js";
 import { kvStamps } from "../../kv-node/kv-stamps.js";
 import { SystemStateMachine } from "../../members/system-state-machine.js";
 import { Driver } from "../driver.js";
+import { AlarmLog } from "../membership/alarm-log.js";
 import { NullTransport } from "../null-transport.js";
 import type { DriverObserver } from "../observer.js";
 import { DRIVER_DEFAULTS, type DriverOptions } from "../options.js";
@@ -80,10 +81,13 @@ export async function startKvNode(parts: KvNodeParts = {}): Promise<RunningKvNod
   const system = parts.hasSystemState
     ? new SystemStateMachine(store, opened.identity.bootstrap)
     : undefined;
+  const alarms = system && new AlarmLog(system);
   const driver = await Driver.start({
     storage: opened,
     stateMachine: system ?? store,
     reservations: system,
+    alarms,
+    onLogged: (entries) => alarms?.logged(entries),
     stamps: kvStamps(store),
     openingCommand: parts.openingCommand,
     transport: parts.transport ?? new NullTransport(),

@@ -17,7 +17,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file d_engine/system/v1/system.proto.
  */
 export const file_d_engine_system_v1_system: GenFile = /*@__PURE__*/
-  fileDesc("Ch9kX2VuZ2luZS9zeXN0ZW0vdjEvc3lzdGVtLnByb3RvEhJkX2VuZ2luZS5zeXN0ZW0udjEiwwIKDVN5c3RlbUNvbW1hbmQSQQoRcmVnaXN0ZXJfaW5zdGFuY2UYZCABKAsyJC5kX2VuZ2luZS5zeXN0ZW0udjEuUmVnaXN0ZXJJbnN0YW5jZUgAEjUKC3JhaXNlX2xldmVsGGwgASgLMh4uZF9lbmdpbmUuc3lzdGVtLnYxLlJhaXNlTGV2ZWxIABI3CgxwbGFjZV9tZW1iZXIYbSABKAsyHy5kX2VuZ2luZS5zeXN0ZW0udjEuUGxhY2VNZW1iZXJIABIzCgpyZXNlcnZlX2lkGG4gASgLMh0uZF9lbmdpbmUuc3lzdGVtLnYxLlJlc2VydmVJZEgAEjkKDWV4cGVjdF9tZW1iZXIYbyABKAsyIC5kX2VuZ2luZS5zeXN0ZW0udjEuRXhwZWN0TWVtYmVySABCCQoHY29tbWFuZEoECGUQbCI4ChBSZWdpc3Rlckluc3RhbmNlEg8KB25vZGVfaWQYASABKA0SEwoLaW5zdGFuY2VfaWQYAiABKAwiYwoKUmFpc2VMZXZlbBINCgVsZXZlbBgBIAEoDRIvCgZtYXJrZXIYggEgASgLMh4uZF9lbmdpbmUuc3lzdGVtLnYxLlRlcm1NYXJrZXISFQoMY2hlY2tzX3N0YXRlGIMBIAEoCCIpCgpUZXJtTWFya2VyEgwKBHRlcm0YASABKAQSDQoFbm9uY2UYAiABKAciYwoLUGxhY2VNZW1iZXISDwoHbm9kZV9pZBgBIAEoDRITCgtpbnN0YW5jZV9pZBgCIAEoDBIPCgdhZGRyZXNzGAMgASgJEgwKBHpvbmUYBCABKAkSDwoHcHJvZmlsZRgFIAEoCSIzCglSZXNlcnZlSWQSDwoHbm9kZV9pZBgBIAEoDRIVCg1zdGF5c19sZWFybmVyGAIgASgIIjAKDEV4cGVjdE1lbWJlchIPCgdub2RlX2lkGAEgASgNEg8KB2FkZHJlc3MYAiABKAliBnByb3RvMw");
+  fileDesc("Ch9kX2VuZ2luZS9zeXN0ZW0vdjEvc3lzdGVtLnByb3RvEhJkX2VuZ2luZS5zeXN0ZW0udjEiwwIKDVN5c3RlbUNvbW1hbmQSQQoRcmVnaXN0ZXJfaW5zdGFuY2UYZCABKAsyJC5kX2VuZ2luZS5zeXN0ZW0udjEuUmVnaXN0ZXJJbnN0YW5jZUgAEjUKC3JhaXNlX2xldmVsGGwgASgLMh4uZF9lbmdpbmUuc3lzdGVtLnYxLlJhaXNlTGV2ZWxIABI3CgxwbGFjZV9tZW1iZXIYbSABKAsyHy5kX2VuZ2luZS5zeXN0ZW0udjEuUGxhY2VNZW1iZXJIABIzCgpyZXNlcnZlX2lkGG4gASgLMh0uZF9lbmdpbmUuc3lzdGVtLnYxLlJlc2VydmVJZEgAEjkKDWV4cGVjdF9tZW1iZXIYbyABKAsyIC5kX2VuZ2luZS5zeXN0ZW0udjEuRXhwZWN0TWVtYmVySABCCQoHY29tbWFuZEoECGUQbCI4ChBSZWdpc3Rlckluc3RhbmNlEg8KB25vZGVfaWQYASABKA0SEwoLaW5zdGFuY2VfaWQYAiABKAwimwEKClJhaXNlTGV2ZWwSDQoFbGV2ZWwYASABKA0SLwoGbWFya2VyGIIBIAEoCzIeLmRfZW5naW5lLnN5c3RlbS52MS5UZXJtTWFya2VyEhUKDGNoZWNrc19zdGF0ZRiDASABKAgSNgoMYWxhcm1fY2hhbmdlGIQBIAEoCzIfLmRfZW5naW5lLnN5c3RlbS52MS5BbGFybUNoYW5nZSJHCgtBbGFybUNoYW5nZRIRCgltZW1iZXJfaWQYASABKAQSEgoKaXNfY29ycnVwdBgCIAEoCBIRCglpc19yYWlzZWQYAyABKAgiKQoKVGVybU1hcmtlchIMCgR0ZXJtGAEgASgEEg0KBW5vbmNlGAIgASgHImMKC1BsYWNlTWVtYmVyEg8KB25vZGVfaWQYASABKA0SEwoLaW5zdGFuY2VfaWQYAiABKAwSDwoHYWRkcmVzcxgDIAEoCRIMCgR6b25lGAQgASgJEg8KB3Byb2ZpbGUYBSABKAkiMwoJUmVzZXJ2ZUlkEg8KB25vZGVfaWQYASABKA0SFQoNc3RheXNfbGVhcm5lchgCIAEoCCIwCgxFeHBlY3RNZW1iZXISDwoHbm9kZV9pZBgBIAEoDRIPCgdhZGRyZXNzGAIgASgJYgZwcm90bzM");
 
 /**
  * @generated from message d_engine.system.v1.SystemCommand
@@ -118,6 +118,14 @@ export type RaiseLevel = Message<"d_engine.system.v1.RaiseLevel"> & {
    * @generated from field: bool checks_state = 131;
    */
   checksState: boolean;
+
+  /**
+   * Only with level 10, at which older versions stop. A command of its own would need a new first
+   * tag, which older leaders would accept from clients as an unknown field.
+   *
+   * @generated from field: d_engine.system.v1.AlarmChange alarm_change = 132;
+   */
+  alarmChange?: AlarmChange | undefined;
 };
 
 /**
@@ -126,6 +134,40 @@ export type RaiseLevel = Message<"d_engine.system.v1.RaiseLevel"> & {
  */
 export const RaiseLevelSchema: GenMessage<RaiseLevel> = /*@__PURE__*/
   messageDesc(file_d_engine_system_v1_system, 2);
+
+/**
+ * Raises or disarms an operator's alarm, which applies to the whole cluster. Has no effect if the
+ * alarm is already in that state.
+ *
+ * @generated from message d_engine.system.v1.AlarmChange
+ */
+export type AlarmChange = Message<"d_engine.system.v1.AlarmChange"> & {
+  /**
+   * Only a label: as in etcd, it need not be the id of a member.
+   *
+   * @generated from field: uint64 member_id = 1;
+   */
+  memberId: bigint;
+
+  /**
+   * CORRUPT if set, otherwise NOSPACE.
+   *
+   * @generated from field: bool is_corrupt = 2;
+   */
+  isCorrupt: boolean;
+
+  /**
+   * @generated from field: bool is_raised = 3;
+   */
+  isRaised: boolean;
+};
+
+/**
+ * Describes the message d_engine.system.v1.AlarmChange.
+ * Use `create(AlarmChangeSchema)` to create a new message.
+ */
+export const AlarmChangeSchema: GenMessage<AlarmChange> = /*@__PURE__*/
+  messageDesc(file_d_engine_system_v1_system, 3);
 
 /**
  * A leader logs this right after its noop.
@@ -151,7 +193,7 @@ export type TermMarker = Message<"d_engine.system.v1.TermMarker"> & {
  * Use `create(TermMarkerSchema)` to create a new message.
  */
 export const TermMarkerSchema: GenMessage<TermMarker> = /*@__PURE__*/
-  messageDesc(file_d_engine_system_v1_system, 3);
+  messageDesc(file_d_engine_system_v1_system, 4);
 
 /**
  * Records a member's current address; the configuration keeps the address it was added with. Has no
@@ -199,7 +241,7 @@ export type PlaceMember = Message<"d_engine.system.v1.PlaceMember"> & {
  * Use `create(PlaceMemberSchema)` to create a new message.
  */
 export const PlaceMemberSchema: GenMessage<PlaceMember> = /*@__PURE__*/
-  messageDesc(file_d_engine_system_v1_system, 4);
+  messageDesc(file_d_engine_system_v1_system, 5);
 
 /**
  * Reserves a node id for the member that the next membership change adds. Has no effect unless the
@@ -226,7 +268,7 @@ export type ReserveId = Message<"d_engine.system.v1.ReserveId"> & {
  * Use `create(ReserveIdSchema)` to create a new message.
  */
 export const ReserveIdSchema: GenMessage<ReserveId> = /*@__PURE__*/
-  messageDesc(file_d_engine_system_v1_system, 5);
+  messageDesc(file_d_engine_system_v1_system, 6);
 
 /**
  * Records the silent voter that the leader is about to replace. Once that node is removed, any leader
@@ -256,5 +298,5 @@ export type ExpectMember = Message<"d_engine.system.v1.ExpectMember"> & {
  * Use `create(ExpectMemberSchema)` to create a new message.
  */
 export const ExpectMemberSchema: GenMessage<ExpectMember> = /*@__PURE__*/
-  messageDesc(file_d_engine_system_v1_system, 6);
+  messageDesc(file_d_engine_system_v1_system, 7);
 
