@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { describe, expect, it } from "vitest";
 import { retentionOf } from "../../src/cli/etcd/serve/engine-settings.js";
@@ -160,6 +160,28 @@ describe("the node that etcd's flags describe", () => {
     ]);
   });
 
+  it("accepts the variables of our image, whose volume is the default data directory", async () => {
+    await using bed = new ServeBed();
+    const dockerfile = readFileSync(join(import.meta.dirname, "../../../../deploy/Dockerfile"));
+    const lines = [...`${dockerfile}`.matchAll(/^ENV (\w+)=(\S+)$/gm)];
+    const image = Object.fromEntries(lines.map(([, name, value]) => [name, value]));
+    const volume = join(bed.folder, "volume");
+    expect(image).toHaveProperty("D_ENGINE__SERVER__DATA_DIR");
+    const environment = { ...image, D_ENGINE__SERVER__DATA_DIR: volume };
+    expect(await bed.plan([], environment)).toMatchObject({
+      dataDir: volume,
+      // The image's health check calls this port.
+      adminListen: "[::]:9091",
+      asEtcd: { listeners: [{ listen: "127.0.0.1:2380" }, { listen: "127.0.0.1:2379" }] },
+    });
+    expect(bed.notes).toEqual([expect.stringMatching(/LISTEN_ADDRESS is ignored/)]);
+    const dataDir = join(bed.folder, "other");
+    expect(await bed.plan([`--data-dir=${dataDir}`], environment)).toMatchObject({ dataDir });
+    expect(await bed.plan([], { ...environment, ETCD_DATA_DIR: dataDir })).toMatchObject({
+      dataDir,
+    });
+  });
+
   it("has the same member ids however the list is ordered", async () => {
     await using bed = new ServeBed();
     const cluster =
@@ -223,7 +245,7 @@ describe("the node that etcd's flags describe", () => {
 
   it.each([
     [{ ETCD_NAME: "b" }, /ETCD_NAME \(environment\) conflicts with --name/],
-    [{ D_ENGINE__SERVER__DATA_DIR: "d" }, /does not apply to "etcd serve"/],
+    [{ D_ENGINE__CLUSTER__NODE_ID: "2" }, /does not apply to "etcd serve"/],
   ])("does not start with a flag and %j", async (environment, message) => {
     await using bed = new ServeBed();
     await expect(bed.plan(["--name=a"], environment)).rejects.toThrow(message);

@@ -10,6 +10,9 @@ import { parseDuration } from "./flag-values.js";
 
 type Settings = Omit<EngineConfig, "dataDir">;
 
+/** `dataDir` is the default of `--data-dir`. */
+type OwnSettings = Partial<EngineConfig>;
+
 /** How much history to keep. 0 keeps all that fits in the limits on memory. */
 export interface Retention {
   readonly ms: number;
@@ -36,16 +39,11 @@ export function retentionOf(flags: EtcdFlags): Retention {
 }
 
 /**
- * Translates the flags for timeouts, limits and history. The variables `D_ENGINE__*` supply the
- * settings that etcd has no flag for.
+ * Translates the flags for timeouts, limits and history. They take precedence over `own`.
  *
  * @throws ConfigError
  */
-export function engineSettings(
-  flags: EtcdFlags,
-  environment: Environment,
-  logger: Logger,
-): Settings {
+export function engineSettings(flags: EtcdFlags, own: Settings, logger: Logger): Settings {
   const within = (value: number | undefined, min: number, max: number): number | undefined =>
     value === undefined ? undefined : Math.min(Math.max(Math.ceil(value), min), max);
   const limit = (flag: "max-txn-ops" | "max-request-bytes", rule: SettingRule) => {
@@ -70,7 +68,7 @@ export function engineSettings(
   const given = Object.entries(translated).filter(([, value]) => value !== undefined);
   // etcd keeps all history by default. Here, only the limit on its memory remains.
   const history = { historyRetentionMs: 0, historyEventsMax: 10_000_000 };
-  return { ...history, ...ownSettings(environment), ...Object.fromEntries(given) };
+  return { ...history, ...own, ...Object.fromEntries(given) };
 }
 
 function raftTimes(flags: EtcdFlags): Settings {
@@ -88,9 +86,15 @@ function raftTimes(flags: EtcdFlags): Settings {
 
 /** Settings that follow from etcd's flags even if those are not set. */
 const decidedByFlags =
-  /^(?:dataDir|nodeId|listen|advertise|initialCluster|join|clusterToken|tls.*|etcd|logLevel)$/;
+  /^(?:nodeId|advertise|initialCluster|join|clusterToken|tls.*|etcd|logLevel)$/;
 
-function ownSettings(environment: Environment): Settings {
+/**
+ * Reads the variables `D_ENGINE__*`, which supply the settings that etcd has no flag for. Our image
+ * also sets the data directory and the listen address, so those two must not stop the start.
+ *
+ * @throws ConfigError
+ */
+export function ownSettings(environment: Environment, logger: Logger): OwnSettings {
   const own = Object.entries(environment).filter(([name]) => name.startsWith("D_ENGINE__"));
   const values = [...resolveCommandConfig({ environment: Object.fromEntries(own), flags: {} })];
   const problems = values.flatMap(([name, { key, origin, source }]) => {
@@ -98,5 +102,9 @@ function ownSettings(environment: Environment): Settings {
     return decidedByFlags.test(name) ? { key, value: undefined, origin, source, ...advice } : [];
   });
   if (problems.length > 0) throw new ConfigError(problems);
-  return Object.fromEntries(values.map(([name, { value }]) => [name, value]));
+  const used = values.filter(([name, { key }]) => {
+    if (name === "listen") logger.info(`${key} is ignored; etcd's flags set the URLs to listen on`);
+    return name !== "listen";
+  });
+  return Object.fromEntries(used.map(([name, { value }]) => [name, value]));
 }

@@ -5,7 +5,7 @@ import { PROFILE_CHARS_MAX } from "@d-engine/server/internal";
 import type { Environment } from "../../../config/environment.js";
 import type { ClaimingConfig } from "../../../embedded-engine.js";
 import { etcdDirectoryError, hasNodeData, isEtcdDirectory } from "./data-directory.js";
-import { engineSettings } from "./engine-settings.js";
+import { engineSettings, ownSettings } from "./engine-settings.js";
 import type { EtcdFlags } from "./etcd-flags.js";
 import { forceNewCluster } from "./force-new-cluster.js";
 import { type ListenUrls, listenersOf, listenUrls } from "./listen-urls.js";
@@ -37,14 +37,15 @@ export async function planNode(
   setup: PlanSetup,
 ): Promise<{ readonly config: ClaimingConfig; readonly member: MemberSettings }> {
   const { flags, logger, signal } = setup;
-  const dataDir = resolve(flags.get("data-dir") ?? `${memberName(flags)}.etcd`);
+  const { dataDir: ownDir, ...own } = ownSettings(setup.environment, logger);
+  const dataDir = resolve(flags.get("data-dir") ?? ownDir ?? `${memberName(flags)}.etcd`);
   const isOfEtcd = isEtcdDirectory(dataDir);
   const isNew = !isOfEtcd && !hasNodeData(dataDir);
   const urls = listenUrls(flags);
   const member = await memberSettings(flags, isNew);
   if (isOfEtcd) throw etcdDirectoryError(dataDir, firstMembers(withStoredCluster(dataDir, member)));
   const ignored = refuseUnsupported(flags, isNew);
-  const settings = engineSettings(flags, setup.environment, logger);
+  const settings = engineSettings(flags, own, logger);
   const joins = joinsExisting(flags);
   const profile = profileOf(flags, member);
   const tlsSetup = { flags, limits: protocolLimits(flags), dataDir, logger };

@@ -25,6 +25,7 @@ ${flags.join("\n")}
 
 etcd's tuning flags are accepted and ignored. A flag that asks for something that d-engine does not
 do, such as discovery, stops the start. Variables named D_ENGINE__* set what etcd has no flag for.
+D_ENGINE__SERVER__DATA_DIR, which the Docker image sets, is the default of --data-dir.
 
 Client URLs accept no calls from members. Metrics URLs serve /metrics, /health, /livez and /readyz.
 To add a member, run etcdctl member add, and start it with --initial-cluster-state existing.
