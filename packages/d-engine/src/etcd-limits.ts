@@ -1,7 +1,7 @@
 import { EngineError, integer, problemOf } from "@d-engine/core";
 import type { EtcdLimits } from "@d-engine/etcd";
 import { ENGINE_DEFAULTS, ENGINE_RULES, type EngineSettingsInput } from "@d-engine/server";
-import { REQUEST_OVERHEAD_BYTES } from "@d-engine/server/internal";
+import { callCapacity, REQUEST_OVERHEAD_BYTES } from "@d-engine/server/internal";
 import type { PortConfig } from "./node-port.js";
 
 type Settings = Pick<PortConfig, "etcd" | "etcdTxnOpsMax" | "etcdRequestBytesMax"> &
@@ -58,7 +58,7 @@ export function etcdLimitsOf(settings: Settings): EtcdLimits | undefined {
   };
 }
 
-/** With the etcd API on, fills in unset limits so that the store accepts what etcd would. */
+/** With the etcd API on, fills in unset limits so that the node accepts what etcd would. */
 export function withEtcdDefaults<Given extends Settings>(settings: Given): Given {
   if (!settings.etcd) return settings;
   const { etcdTxnOpsMax = 0, etcdRequestBytesMax = ETCD_DEFAULTS.requestBytesMax } = settings;
@@ -70,6 +70,8 @@ export function withEtcdDefaults<Given extends Settings>(settings: Given): Given
     settings.keyBytesMax ??
     clamp(room - withoutKey, ENGINE_DEFAULTS.keyBytesMax, maxOf("keyBytesMax"));
   const commandBytes = Math.ceil((keyBytesMax + withoutKey) / MIB) * MIB;
+  // A watch without a stream of its own needs less than half the memory of a call.
+  const watches = 2 * callCapacity();
   const defaults = {
     keyBytesMax,
     valueBytesMax,
@@ -80,12 +82,24 @@ export function withEtcdDefaults<Given extends Settings>(settings: Given): Given
     // Kubernetes reads up to ten minutes of history.
     historyEventsMax: 1_000_000,
     historyBytesMax: 512 * MIB,
+    // etcd limits none of these, and its Java client opens a stream for each watch. The node
+    // refuses calls for lack of memory long before a client would have to queue them.
+    callsPerConnectionMax: maxOf("callsPerConnectionMax"),
+    watchesPerConnectionMax: atLeastDefault("watchesPerConnectionMax", watches / 2),
+    watchesMax: atLeastDefault("watchesMax", watches),
   };
   const given = Object.entries(settings).filter(([, value]) => value !== undefined);
   return { ...defaults, ...Object.fromEntries(given) } as unknown as Given;
 }
 
-type Limit = "keyBytesMax" | "txnOperationsMax" | "requestBytesMax" | "segmentBytes";
+type Limit =
+  | "keyBytesMax"
+  | "txnOperationsMax"
+  | "requestBytesMax"
+  | "segmentBytes"
+  | "callsPerConnectionMax"
+  | "watchesPerConnectionMax"
+  | "watchesMax";
 
 function atLeastDefault(name: Limit, wanted: number): number {
   return clamp(wanted, ENGINE_DEFAULTS[name], maxOf(name));

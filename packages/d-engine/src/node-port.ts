@@ -22,6 +22,7 @@ import {
   type Listener,
   type StartSurroundings,
   startGrpcServer,
+  streamLimitsByMemory,
   usableListenAddress,
 } from "@d-engine/server/internal";
 import { loadEtcd } from "./load-etcd.js";
@@ -56,7 +57,8 @@ export interface PortConfig {
   readonly console?: ConsoleLevel | undefined;
   /**
    * Whether the port also serves the etcd v3 API. Use the same value on all members. It raises the
-   * default limits for key size, value size and history.
+   * default limits for key size, value size and history, and those for open calls and watches to
+   * what fits in memory.
    * @defaultValue false
    */
   readonly etcd?: boolean | undefined;
@@ -229,6 +231,8 @@ export async function openPort(
     founding,
     other,
     listen,
+    // etcd has no limit, and each of its clients keeps a stream open to renew its leases.
+    ...(etcd && { limits: streamLimitsByMemory() }),
     ...(asEtcd && { listeners: asEtcd.listeners, tokenLifetimeMs: asEtcd.tokenLifetimeMs }),
     ...(advertise === undefined ? {} : { advertise }),
     onBug: (error, method) =>

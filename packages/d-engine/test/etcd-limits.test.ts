@@ -1,3 +1,5 @@
+import { once } from "node:events";
+import { connect } from "node:http2";
 import { nodeChannel } from "@d-engine/client/internal";
 import { freePort } from "@d-engine/harness";
 import { create, fromBinary, type MessageInitShape, toBinary } from "@d-engine/proto";
@@ -11,8 +13,10 @@ import {
   type TxnRequestSchema,
 } from "@d-engine/proto/etcd";
 import { type CallEnd, callStatusName } from "@d-engine/rpc";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { callCapacity } from "@d-engine/server/internal";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { EtcdChannel } from "../../etcd/test/etcd-channel.js";
+import { withEtcdDefaults } from "../src/etcd-limits.js";
 import { EmbeddedEngine, type EngineConfig } from "../src/index.js";
 
 type Txn = MessageInitShape<typeof TxnRequestSchema>;
@@ -227,4 +231,44 @@ it("accepts long keys, and more than 10,000 keys on one lease", async () => {
   answerOf(await node.etcd.ask(KV.method.txn, puts(keys, "", ID)));
   answerOf(await node.etcd.ask(Lease.method.leaseRevoke, { ID }));
   expect(answerOf(await node.etcd.ask(KV.method.range, all)).count).toBe(0n);
+});
+
+describe("open streams", () => {
+  async function connectTo(config: Partial<EngineConfig>) {
+    const listen = `127.0.0.1:${await freePort()}`;
+    const engine = await EmbeddedEngine.startInMemory({ listen, etcd: true, ...config });
+    const session = connect(`http://${listen}`);
+    onTestFinished(async () => {
+      session.destroy();
+      await engine.close();
+    });
+    await once(session, "remoteSettings");
+    return session;
+  }
+
+  it("are not limited to 1,024 per connection or per node", async () => {
+    const session = await connectTo({});
+    expect(session.remoteSettings.maxConcurrentStreams).toBe(1_000_000);
+    const head = { ":method": "POST", "content-type": "application/grpc" };
+    const keepAlive = async () => {
+      const stream = session.request({ ...head, ":path": "/etcdserverpb.Lease/LeaseKeepAlive" });
+      return (await once(stream, "response"))[0]["grpc-status"];
+    };
+    const statuses = await Promise.all(Array.from({ length: 1_100 }, keepAlive));
+    expect(new Set(statuses)).toEqual(new Set([undefined]));
+  });
+
+  it("are limited by callsPerConnectionMax if that is set", async () => {
+    const session = await connectTo({ callsPerConnectionMax: 8 });
+    expect(session.remoteSettings.maxConcurrentStreams).toBe(8);
+  });
+
+  it("may have as many watches as fit in memory, unless a limit is set", () => {
+    const watches = Math.max(10_000, callCapacity());
+    expect(withEtcdDefaults({ etcd: true })).toMatchObject({
+      watchesPerConnectionMax: watches,
+      watchesMax: 2 * watches,
+    });
+    expect(withEtcdDefaults({ etcd: true, watchesMax: 5 })).toMatchObject({ watchesMax: 5 });
+  });
 });

@@ -33,17 +33,21 @@ const streams: Http2Stream[] = [];
 /** A transcript of each stream's data and how it ended. */
 let received: Map<number, string>;
 const sockets: RawSocket[] = [];
+let streamsMax: number;
+let onClosed: () => void;
 
 beforeEach(async () => {
   received = new Map();
+  streamsMax = 10;
+  onClosed = () => undefined;
   server = createServer((socket) => {
     connection = new ServerConnection(socket, {
-      streamsMax: 10,
+      streamsMax,
       headerBytesMax: 16_384,
       isOpenEnded: () => true,
       receivesMuch: () => undefined,
       lingering: () => 0,
-      closed: () => undefined,
+      closed: () => onClosed(),
       onError: (error) => expect.unreachable(String(error)),
       onFlood: () => undefined,
       opened: (stream, headers) => {
@@ -263,5 +267,21 @@ describe("responses", () => {
     streams[0]?.end([["grpc-status", "0"]]);
     await socket.closed;
     expect(frames.at(-1)).toMatchObject({ type: FRAME.HEADERS, stream: 1, flags: 5 });
+  });
+});
+
+describe("a closed connection with thousands of streams", () => {
+  it("ends them over several event-loop iterations, and then reports that it has closed", async () => {
+    streamsMax = 3_000;
+    const { socket } = await client();
+    const head = callHeaders("/a");
+    const open = (_: unknown, at: number) => frame(FRAME.HEADERS, endHeaders, 2 * at + 1, head);
+    socket.send(...Array.from({ length: streamsMax }, open));
+    await expect.poll(() => streams.length).toBe(streamsMax);
+    const atClose = new Promise((resolve) => (onClosed = () => resolve(received.size)));
+    connection.socket.destroy();
+    await once(connection.socket, "close");
+    expect(received.size).toBe(1_024);
+    expect(await atClose).toBe(streamsMax);
   });
 });

@@ -204,7 +204,7 @@ export const SECTIONS = {
     adminConnectionsPerAddressMax:
       "maximum number of connections to the admin port from one IP address",
     callsPerConnectionMax:
-      "maximum number of concurrent calls per connection; further calls queue in the client",
+      "maximum number of concurrent calls per connection; further calls queue in the client. With etcd, only memory limits them by default",
     watchesPerConnectionMax:
       "maximum number of watches per connection; further watches are rejected with RATE_LIMITED",
     requestBytesMax:

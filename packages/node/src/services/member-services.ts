@@ -42,6 +42,8 @@ export interface MemberServicesSetup {
   readonly onBug: BugListener;
   /** Counts watches rejected by the per-connection limit. */
   readonly watchMetrics: { watchesRefused: number };
+  /** Called for each stream or watch that is rejected because too many are open. @internal */
+  readonly onTooMany?: (what: "stream" | "watch", refusal: Error, connection?: string) => void;
   /** Tracks unread response bytes. @defaultValue a tracker for these services only */
   readonly answers?: UnreadAnswers | undefined;
   /** Instance records, checked and updated when a node joins. @defaultValue `NO_RECORDS` */
@@ -71,15 +73,19 @@ export class MemberServices {
   readonly #open: readonly OpenCalls[];
 
   constructor(setup: MemberServicesSetup) {
-    const { limits } = setup;
+    const { limits, onTooMany } = setup;
     const open = (max: number, what: string, setting: string): OpenCalls =>
-      new OpenCalls({ max, what, setting });
+      new OpenCalls({ max, what, setting, onRefused: (...why) => onTooMany?.("stream", ...why) });
     const streams = open(limits.streamsMax, "streams", "streamsMax");
     const operations = open(limits.sessionsMax, "sessions", "sessionsMax");
     const watches = open(limits.watchStreamsMax, "watch streams", "watchStreamsMax");
     this.#open = [streams, watches, operations];
     const { answers = new UnreadAnswers({ ...setup, bytesMax: limits.unreadBytesMax }) } = setup;
-    const quota = new WatchQuota({ ...limits, metrics: setup.watchMetrics });
+    const quota = new WatchQuota({
+      ...limits,
+      metrics: setup.watchMetrics,
+      onRefused: (...why) => onTooMany?.("watch", ...why),
+    });
     const watch = { ...setup, quota, answers, turns: new StreamTurns(setup.clock) };
     this.shared = {
       watch,

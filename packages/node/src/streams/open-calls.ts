@@ -13,6 +13,8 @@ export interface OpenCallsLimit {
   readonly what: string;
   /** Name of the setting that configures `max`. */
   readonly setting: string;
+  /** Called for each call over `max`, with its connection if that is known. */
+  readonly onRefused?: (refusal: EngineError, connection: string | undefined) => void;
 }
 
 /** Tracks a node's open calls of one kind, and rejects those over `max` with `RATE_LIMITED`. */
@@ -30,7 +32,7 @@ export class OpenCalls {
   /** Wraps a streaming handler so that its calls count against the limit. */
   counted(serve: ServeStream): ServeStream {
     return (call) => {
-      this.#admit();
+      this.#admit(call.connection);
       // Send the headers now, since a client may wait for them before it sends anything.
       call.greet();
       const stream = serve(call);
@@ -77,15 +79,17 @@ export class OpenCalls {
     for (const wait of this.#waits) wait.abort(shuttingDown());
   }
 
-  #admit(): void {
+  #admit(connection?: string): void {
     if (this.#closed) throw shuttingDown();
-    const { max, what, setting } = this.#limit;
+    const { max, what, setting, onRefused } = this.#limit;
     if (this.#calls.size + this.#waits.size < max) return;
-    throw new EngineError(
+    const refusal = new EngineError(
       "RATE_LIMITED",
       `${max} ${what} are open on this node (${setting}); close some`,
       { retryAfterMs: 1_000 },
     );
+    onRefused?.(refusal, connection);
+    throw refusal;
   }
 }
 

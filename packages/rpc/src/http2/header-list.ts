@@ -10,11 +10,14 @@ const none: readonly never[] = [];
 export class HeaderList implements ReceivedHeaders {
   /** Whether the list exceeded our size limit, in which case some fields are missing. */
   readonly isTooLarge: boolean;
+  /** The size of the fields as HTTP/2 counts it (RFC 9113, section 6.5.2). */
+  readonly bytes: number = 0;
   readonly #fields: readonly HeaderField[];
 
   constructor(fields: readonly HeaderField[], isTooLarge: boolean) {
     this.#fields = fields;
     this.isTooLarge = isTooLarge;
+    for (const { name, value } of fields) this.bytes += name.length + value.length + 32;
   }
 
   get areValidTrailers(): boolean {

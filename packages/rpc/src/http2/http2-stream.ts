@@ -77,6 +77,8 @@ export class Http2Stream {
   isReceived = false;
   isSent = false;
   isOver = false;
+  /** The size of the request's headers. Only servers set it. */
+  headerBytes = 0;
   /** Whether the peer has reset the stream. */
   isResetByPeer = false;
   /** When outgoing data last made progress or was first queued. */

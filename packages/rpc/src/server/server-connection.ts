@@ -3,7 +3,7 @@ import { realTime, type Timer, TokenBucket } from "@d-engine/core";
 import { ConnectionFault } from "../http2/connection-fault.js";
 import { FRAME, H2_CODE, type H2Code, MEMBERS_PING_ID, SETTING } from "../http2/frame-types.js";
 import { Http2Connection } from "../http2/http2-connection.js";
-import { Http2Stream, type StreamListener } from "../http2/http2-stream.js";
+import { type BrokenStream, Http2Stream, type StreamListener } from "../http2/http2-stream.js";
 import { quietTimer } from "../http2/timers.js";
 import { WINDOW_BYTES } from "../http2/windows.js";
 import { HTTP1_REFUSAL, Preface, startsHttp1 } from "./preface.js";
@@ -12,6 +12,8 @@ import { RequestHeaders } from "./request-headers.js";
 const idsMax = 256;
 const streamIdMax = 2 ** 31 - 1;
 const drainPingId = 1;
+/** Streams that a closed connection ends per event-loop iteration. */
+const breakSliceStreams = 1_024;
 /** How long a client may take to acknowledge that the connection will be drained. */
 const drainGraceMs = 1_000;
 
@@ -37,6 +39,10 @@ export interface ServerConnectionOptions {
   readonly isOfMember?: (path: string) => boolean;
   /** Handles a new request. */
   readonly opened: (stream: Http2Stream, headers: RequestHeaders) => StreamListener | undefined;
+  /** Called once for each stream that was passed to `opened`, when it has closed. */
+  readonly ended?: (stream: Http2Stream) => void;
+  /** Called when a stream has used up `streamsMax`, so that the client must queue further calls. */
+  readonly onFull?: () => void;
   /** Called when a large message may be arriving, which needs early WINDOW_UPDATE frames. */
   readonly receivesMuch: () => void;
   /** Returns how many requests are still being processed after their streams closed. */
@@ -78,6 +84,9 @@ export class ServerConnection extends Http2Connection<RequestHeaders> {
   #lastStream = 0;
   #newestStream = 0;
   #isDraining = false;
+  /** The calls of `breakStreams` that have not finished. */
+  #breaking = 0;
+  #mustReportClosed = false;
   #grace: Timer | undefined;
   /** The highest stream id received before the current socket read. */
   #newestOfEarlierReads = 0;
@@ -168,6 +177,7 @@ export class ServerConnection extends Http2Connection<RequestHeaders> {
 
   override over(stream: Http2Stream): void {
     super.over(stream);
+    this.#options.ended?.(stream);
     if (!stream.isReceived && !stream.isResetByPeer) this.#abandoned.add(stream.id);
     this.#endIfDrained();
   }
@@ -246,7 +256,9 @@ export class ServerConnection extends Http2Connection<RequestHeaders> {
     const stream = new Http2Stream(this, id, windows, begun);
     stream.isReceived = isLast;
     stream.expectedBytes = headers.contentLength;
+    stream.headerBytes = headers.bytes;
     this.streams.set(id, stream);
+    if (this.streams.size + lingering() === streamsMax) this.#options.onFull?.();
     stream.listener = opened(stream, headers);
     if (isLast) stream.listener?.received(empty, true);
   }
@@ -272,8 +284,30 @@ export class ServerConnection extends Http2Connection<RequestHeaders> {
     throw new ConnectionFault(H2_CODE.streamClosed, `HEADERS on closed stream ${id}`);
   }
 
+  /** Ending tens of thousands of streams in one step could take as long as an election timeout. */
+  protected override breakStreams(how?: BrokenStream): void {
+    const streams = [...this.streams.values()];
+    const breakSlice = (): void => {
+      for (const stream of streams.splice(0, breakSliceStreams))
+        this.guard(() => stream.break(how));
+      if (streams.length > 0) return void realTime.setImmediate(breakSlice);
+      this.#breaking -= 1;
+      this.guard(() => this.#reportClosed());
+    };
+    this.#breaking += 1;
+    breakSlice();
+  }
+
   protected closed(): void {
     this.#grace?.cancel();
+    this.#mustReportClosed = true;
+    this.#reportClosed();
+  }
+
+  /** Reports a closed socket once, after the last of its streams has ended. */
+  #reportClosed(): void {
+    if (!this.#mustReportClosed || this.#breaking > 0) return;
+    this.#mustReportClosed = false;
     this.#options.closed();
   }
 

@@ -378,7 +378,7 @@ export const METRICS: readonly MetricRow[] = [
   },
   {
     name: "limits_reached_total",
-    help: "connections, calls and watches ended, by the limit that was exceeded",
+    help: "connections, calls and watches ended or held up, by limit",
     kind: "counter",
     label: "limit",
     read: ({ ports: { ended } }) => [
@@ -388,6 +388,9 @@ export const METRICS: readonly MetricRow[] = [
       { value: ended.slowReaders, labels: { limit: "slow_reader_ms" } },
       { value: ended.unreadAnswers, labels: { limit: "unsent_bytes_max" } },
       { value: ended.watchesRefused, labels: { limit: "watches_per_connection_max" } },
+      { value: ended.connectionsFull ?? 0, labels: { limit: "calls_per_connection_max" } },
+      { value: ended.callsRefused ?? 0, labels: { limit: "call_memory" } },
+      { value: ended.streamsRefused ?? 0, labels: { limit: "open_streams" } },
     ],
   },
   counter("clock_jumps_total", "system clock jumps detected", (r) => {

@@ -193,6 +193,7 @@ export function serveNode(options: ServingOptions, ownAddress: OwnAddress): Serv
     ownAddress,
     onBug,
     watchMetrics: metrics,
+    onTooMany: ports.events.tooManyOpen,
     answers,
     instances,
     admin,

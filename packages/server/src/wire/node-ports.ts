@@ -1,5 +1,6 @@
 import type { Logger } from "@d-engine/core";
 import { UnreadAnswers } from "@d-engine/node";
+import { CallMemory, callMemoryBytes } from "./call-memory.js";
 import { ConnectionGate, type GateSetup } from "./connection-gate.js";
 import { type PortEvents, portEvents } from "./port-events.js";
 import { newPortMetrics, type PortMetrics } from "./port-metrics.js";
@@ -20,6 +21,8 @@ export interface NodePorts {
   readonly events: PortEvents;
   readonly answers: UnreadAnswers;
   readonly requests: RequestMemory;
+  /** @internal */
+  readonly calls: CallMemory;
 }
 
 export interface NodePortsOptions {
@@ -29,6 +32,8 @@ export interface NodePortsOptions {
   readonly onRefused?: GateSetup["onRefused"];
   /** Memory limit for unfinished requests. @defaultValue `requestMemoryBytes` */
   readonly requestMemoryBytesMax?: number;
+  /** Memory limit for open calls. @defaultValue `callMemoryBytes` @internal */
+  readonly callMemoryBytesMax?: number;
 }
 
 /**
@@ -90,5 +95,6 @@ export function nodePorts(
     events: portEvents(metrics, logger, nowMs),
     answers,
     requests,
+    calls: new CallMemory(options.callMemoryBytesMax ?? callMemoryBytes()),
   };
 }

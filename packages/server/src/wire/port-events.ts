@@ -3,7 +3,7 @@ import { NO_ETCD_API } from "@d-engine/rpc/http2";
 import type { PortMetrics } from "./port-metrics.js";
 import { throttledLog } from "./throttled-log.js";
 
-/** Counts and logs the connections that fail or that a port closes. `peer` is `address:port`. */
+/** Counts and logs the connections that fail or reach a limit. `peer` is `address:port`. */
 export interface PortEvents {
   /** An unexpected exception closed a connection. */
   bug(peer: string, error: unknown): void;
@@ -12,6 +12,12 @@ export interface PortEvents {
   tlsFailure(peer: string, reason: string): void;
   /** A client of etcd has called a node without that API. */
   readonly noEtcdApi: (peer: string) => void;
+  /** A connection has as many calls as it may. @internal */
+  connectionFull(peer: string, callsMax: number): void;
+  /** A call was refused because open calls use too much memory. @internal */
+  readonly noCallMemory: (peer: string, refusal: Error) => void;
+  /** A stream or a watch was refused because too many are open. @internal */
+  readonly tooManyOpen: (what: "stream" | "watch", refusal: Error, peer?: string) => void;
   /** The listening socket could not accept a connection. */
   acceptFailure(error: Error): void;
 }
@@ -20,7 +26,8 @@ export interface PortEvents {
 export function portEvents(metrics: PortMetrics, logger: Logger, nowMs: () => number): PortEvents {
   const warner = () => throttledLog(nowMs, (line) => logger.warn(line));
   const [warnOfFlood, warnOfTls, warnOfAccept] = [warner(), warner(), warner()];
-  const warnOfEtcd = warner();
+  const [warnOfEtcd, warnOfFull, warnOfMemory] = [warner(), warner(), warner()];
+  const warnOfOpen = { stream: warner(), watch: warner() };
   const logBug = throttledLog(nowMs, (line, error: unknown) => logger.error(line, { error }));
   return {
     bug: (peer, error) => {
@@ -36,6 +43,22 @@ export function portEvents(metrics: PortMetrics, logger: Logger, nowMs: () => nu
       warnOfTls(`TLS handshake with ${peer} failed: ${reason}`);
     },
     noEtcdApi: (peer) => warnOfEtcd(`refused a client of etcd at ${peer}: ${NO_ETCD_API}`),
+    connectionFull: (peer, callsMax) => {
+      metrics.connectionsFull = (metrics.connectionsFull ?? 0) + 1;
+      warnOfFull(
+        `the connection from ${peer} has ${callsMax} open calls (callsPerConnectionMax, or ` +
+          "--max-concurrent-streams); its client must queue further calls until one ends",
+      );
+    },
+    noCallMemory: (peer, { message }) => {
+      metrics.callsRefused = (metrics.callsRefused ?? 0) + 1;
+      warnOfMemory(`refused a call from ${peer}: ${message}`);
+    },
+    tooManyOpen: (what, { message }, peer) => {
+      // Refused watches have their own counters.
+      if (what === "stream") metrics.streamsRefused = (metrics.streamsRefused ?? 0) + 1;
+      warnOfOpen[what](`refused a ${what}${peer === undefined ? "" : ` from ${peer}`}: ${message}`);
+    },
     acceptFailure: (error) => warnOfAccept(`cannot accept a connection: ${error.message}`),
   };
 }

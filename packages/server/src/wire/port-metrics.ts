@@ -20,6 +20,12 @@ export interface PortMetrics {
   requestWaits?: number;
   /** Watches rejected by the `watchesPerConnectionMax` limit. */
   watchesRefused: number;
+  /** Times that a connection reached `callsPerConnectionMax`. @internal */
+  connectionsFull?: number;
+  /** Calls rejected because open calls used too much memory. @internal */
+  callsRefused?: number;
+  /** Streams and waiting calls rejected by a limit on their number per node. @internal */
+  streamsRefused?: number;
   /** Connections closed by an unexpected exception. */
   connectionErrors: number;
   /** Connections closed for a flood of resets, pings, streams or other frames. */

@@ -30,12 +30,12 @@ export function portServers(
   { limits, ports, services, http: allRoutes, callers, userNamed, onBug }: PortServersSetup,
   listeners: readonly (Listener | undefined)[],
 ): readonly Http2Port[] {
-  const { metrics, events, requests, answers } = ports;
-  const shared = { ...limits, metrics, events, turns: new RequestTurns(nodeClock, metrics) };
+  const { metrics, events, requests, answers, calls } = ports;
+  const shared = { ...limits, metrics, events, calls, turns: new RequestTurns(nodeClock, metrics) };
   const unsentBytes = (connection: string): number =>
     servers.reduce((bytes, server) => bytes + server.unsentBytes(connection), 0);
   const room = new ResponseBudget({ ...limits, answers, unsentBytes, metrics });
-  const setup = { callers, room, onBug, requestBytesMax: limits.requestBytesMax };
+  const setup = { callers, room, onBug, calls, requestBytesMax: limits.requestBytesMax };
   const servers = listeners.map((listener): Http2Port => {
     const served = servicesFor(listener?.grpc ?? "all", services);
     const callerOf = (socket: TLSSocket): Caller | undefined => {
@@ -50,7 +50,8 @@ export function portServers(
     const handle = http && http1Calls({ ...setup, serve: http }, requests);
     const http1 = handle && new Http1Server({ ...shared, handle });
     const onNoEtcd = allRoutes === undefined ? events.noEtcdApi : undefined;
-    server.serve(new ServedCalls(served, { ...setup, onNoEtcd }, http), http1);
+    const onNoMemory = events.noCallMemory;
+    server.serve(new ServedCalls(served, { ...setup, onNoEtcd, onNoMemory }, http), http1);
     return server;
   });
   return servers;

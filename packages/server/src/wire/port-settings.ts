@@ -2,6 +2,7 @@ import type { SettingConflict } from "@d-engine/core";
 import { choice, integer, type SettingRules } from "@d-engine/core";
 import type { KvLimits } from "@d-engine/kv";
 import { STREAM_DEFAULTS } from "@d-engine/node";
+import { ASSURED_CALLS } from "./call-memory.js";
 import { REQUEST_BYTES_BOUND, REQUEST_OVERHEAD_BYTES } from "./message-sizes.js";
 
 /** Limits on the resources that a connection can use, whether or not it is authenticated. */
@@ -14,7 +15,10 @@ export interface PortSettings {
   readonly adminConnectionsMax: number;
   /** Maximum concurrent connections to the admin port from one IP address. */
   readonly adminConnectionsPerAddressMax: number;
-  /** Maximum concurrent calls per connection. Further calls queue in the client. */
+  /**
+   * Maximum concurrent calls per connection. Further calls queue in the client. Calls beyond
+   * the first 1,024 fail with `RATE_LIMITED` if the node lacks the memory.
+   */
   readonly callsPerConnectionMax: number;
   /** Maximum open watches per connection. Further watches fail with `RATE_LIMITED`. */
   readonly watchesPerConnectionMax: number;
@@ -49,7 +53,7 @@ export const PORT_DEFAULTS: Required<PortSettings> = Object.freeze({
   connectionsPerAddressMax: 2_048,
   adminConnectionsMax: 256,
   adminConnectionsPerAddressMax: 64,
-  callsPerConnectionMax: 1_024,
+  callsPerConnectionMax: ASSURED_CALLS,
   watchesPerConnectionMax: STREAM_DEFAULTS.watchesPerConnectionMax,
   requestBytesMax: STREAM_DEFAULTS.requestBytesMax,
   answerBytesMax: STREAM_DEFAULTS.answerBytesMax,

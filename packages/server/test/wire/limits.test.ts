@@ -1,9 +1,10 @@
+import { once } from "node:events";
 import { connect as connectHttp2 } from "node:http2";
 import { Metadata } from "@grpc/grpc-js";
 import { afterEach, describe, expect, it } from "vitest";
 import { silentLogger } from "../../../core/src/ports/logger.js";
 import type { GrpcLimits } from "../../src/wire/limits.js";
-import { type NodePorts, nodePorts } from "../../src/wire/node-ports.js";
+import { type NodePorts, type NodePortsOptions, nodePorts } from "../../src/wire/node-ports.js";
 import { PORT_DEFAULTS } from "../../src/wire/port-settings.js";
 import { RawClient } from "../raw-client.js";
 import { callHeaders, FRAME, frame, grpcFrame, RawSocket } from "../raw-socket.js";
@@ -26,10 +27,10 @@ afterEach(async () => {
   test = undefined;
 });
 
-async function serve(limits: Partial<GrpcLimits>): Promise<TestServer> {
+async function serve(limits: Partial<GrpcLimits>, options?: NodePortsOptions): Promise<TestServer> {
   lines.length = 0;
   const logger = { ...silentLogger, warn: (line: string) => void lines.push(line) };
-  ports = nodePorts({ ...PORT_DEFAULTS, ...limits }, logger, () => performance.now());
+  ports = nodePorts({ ...PORT_DEFAULTS, ...limits }, logger, () => performance.now(), options);
   test = await startTestServer({ limits, ports });
   return test;
 }
@@ -128,6 +129,8 @@ describe("a server's per-connection call handling", () => {
     // This call must time out first, or it would be sent when one of the four ends.
     expect((await raw.unary(READ, readK, 200)).status).toBe("DEADLINE_EXCEEDED");
     expect(node.seen).toHaveLength(4);
+    expect(ports.metrics.connectionsFull).toBe(1);
+    expect(lines).toEqual([expect.stringContaining("has 4 open calls (callsPerConnectionMax")]);
     expect((await Promise.all(calls)).map(({ status }) => status)).toEqual(
       Array.from({ length: 4 }, () => "DEADLINE_EXCEEDED"),
     );
@@ -139,6 +142,42 @@ describe("a server's per-connection call handling", () => {
     await rude.closed;
     node.hangs = false;
     expect((await raw.unary(READ, readK)).status).toBe("OK");
+  });
+
+  it("refuses a connection's further streams at the memory limit, and keeps room for other calls", async () => {
+    const limits = { callsPerConnectionMax: 1_000_000, streamsMax: 10_000 };
+    const { raw } = await serve(limits, { callMemoryBytesMax: 9 * 2 ** 20 });
+    const session = connectHttp2(`http://${test?.server.address}`);
+    opened.push({ close: () => session.destroy() });
+    /** Resolves to the headers of the response, which include the status of a refusal. */
+    const call = async (path: string, request: Buffer, contentType = "application/grpc") => {
+      const head = { ":method": "POST", ":path": path, "content-type": contentType };
+      const [headers] = await once(session.request(head).end(grpcFrame(request)), "response");
+      return headers as Record<string, unknown>;
+    };
+    const watch = () => call(HEALTH_WATCH, Buffer.alloc(0));
+    const refused = (await Promise.all(Array.from({ length: 1_200 }, watch))).filter(
+      (headers) => headers["grpc-status"] === "8",
+    );
+    expect(refused.length).toSatisfy((count: number) => count > 0 && count < 1_200 - 1_024);
+    expect(decodeURIComponent(`${refused[0]!["grpc-message"]}`)).toMatch(/cancel unused streams/);
+    expect(ports.metrics.callsRefused).toBe(refused.length);
+    expect(lines).toEqual([expect.stringMatching(/^refused a call from .*: open calls use more/)]);
+    expect(await call("/v3/watch", readK, "application/json")).toMatchObject({ ":status": 429 });
+    expect(await call(WRITE, putKV)).not.toHaveProperty("grpc-status");
+    const other = raw.stream(HEALTH_WATCH, Buffer.alloc(0));
+    expect(await other.next()).toBeInstanceOf(Buffer);
+    other.cancel();
+    session.destroy();
+    await expect.poll(() => ports.calls.bytes).toBe(0);
+  });
+
+  it("counts and logs streams beyond streamsMax", async () => {
+    const { raw } = await serve({ streamsMax: 1 });
+    await raw.stream(HEALTH_WATCH, Buffer.alloc(0)).next();
+    expect(await raw.stream(HEALTH_WATCH, Buffer.alloc(0)).next()).toBe("RESOURCE_EXHAUSTED");
+    expect(ports.metrics.streamsRefused).toBe(1);
+    expect(lines).toEqual([expect.stringMatching(/^refused a stream from .*\(streamsMax\)/)]);
   });
 
   it("rejects headers over headerBytesMax and serves the next call", async () => {

@@ -1,8 +1,10 @@
-import { EngineError } from "@d-engine/core";
+import { EngineError, isEngineError } from "@d-engine/core";
 
 export interface WatchQuotaSetup {
   readonly watchesPerConnectionMax: number;
   readonly metrics: { watchesRefused: number };
+  /** Called for each watch over the limit of its connection or of the node. @internal */
+  readonly onRefused?: (refusal: EngineError, connection: string) => void;
 }
 
 /** Counts the watches of each connection, across all its streams. */
@@ -20,6 +22,15 @@ export class WatchQuota {
    * @throws EngineError `RATE_LIMITED` at `watchesPerConnectionMax`, or any error from `make`
    */
   open<Watch>(connection: string, make: () => Watch): Watch {
+    try {
+      return this.#admit(connection, make);
+    } catch (error) {
+      if (isEngineError(error, "RATE_LIMITED")) this.#setup.onRefused?.(error, connection);
+      throw error;
+    }
+  }
+
+  #admit<Watch>(connection: string, make: () => Watch): Watch {
     const { watchesPerConnectionMax, metrics } = this.#setup;
     const count = this.#open.get(connection) ?? 0;
     if (count >= watchesPerConnectionMax) {

@@ -6,6 +6,7 @@ import type { HostPort } from "@d-engine/rpc";
 import { type ConnectionLimits, ConnectionMonitor, ServerConnection } from "@d-engine/rpc/http2";
 import { nodeClock } from "@d-engine/storage";
 import type { ListenerTls } from "../../security/server-tls.js";
+import type { CallMemory } from "../call-memory.js";
 import type { ConnectionGate } from "../connection-gate.js";
 import { detectProtocol } from "../detect-protocol.js";
 import type { CallConnection } from "../http-exchange.js";
@@ -33,6 +34,7 @@ export interface Http2PortSetup extends ConnectionLimits {
   readonly metrics: PortMetrics;
   readonly events: PortEvents;
   readonly requests: RequestMemory;
+  readonly calls: CallMemory;
   readonly turns: RequestTurns;
   readonly handshakeTimeoutMs: number;
   readonly callsPerConnectionMax: number;
@@ -253,14 +255,18 @@ export class Http2Port {
     const certified = socket instanceof TLSSocket ? bounds.callerOf?.(socket) : undefined;
     const counts = { requests: requests.account(), lingering: 0, reservedBytes: 0 };
     const callConnection = { name, certified, ...counts };
-    const connection = new ServerConnection(socket, {
+    const connection: ServerConnection = new ServerConnection(socket, {
       ...bounds,
       streamsMax: callsPerConnectionMax,
       onError: (error) => events.bug(name, error),
       onFlood: (reason) => events.flood(name, reason),
       lingering: () => callConnection.lingering,
+      onFull: () => events.connectionFull(name, callsPerConnectionMax),
+      ended: (stream) => bounds.calls.release(stream.headerBytes),
       opened: (stream, headers) => {
-        const listener = this.#calls?.open(stream, headers, callConnection);
+        bounds.calls.hold(stream.headerBytes);
+        const open = connection.streams.size + callConnection.lingering;
+        const listener = this.#calls?.open(stream, headers, callConnection, open);
         if (stream.deadlineMs !== Number.POSITIVE_INFINITY) this.#scheduleSweep(true);
         return listener;
       },

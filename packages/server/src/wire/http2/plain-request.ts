@@ -12,12 +12,13 @@ export const serveNotGrpc: ServeHttp = (call) => {
   call.answer(status, PLAIN_TEXT, "A gRPC call is a POST with content-type application/grpc.\n");
 };
 
-/** Serves a request that is not gRPC on an HTTP/2 stream. */
+/** Serves a request that is not gRPC on an HTTP/2 stream, or refuses it with `noMemory`. */
 export function openPlainRequest(
   stream: Http2Stream,
   headers: RequestHeaders,
   setup: HttpSetup,
   connection: CallConnection,
+  noMemory: Error | undefined,
 ): StreamListener {
   const { method, path: target, authority } = headers;
   const exchange = new HttpExchange(
@@ -40,6 +41,7 @@ export function openPlainRequest(
   );
   stream.onOver = () => exchange.closed();
   if (headers.isTooLarge) exchange.refuse(431, "the headers are larger than header_bytes_max");
+  else if (noMemory !== undefined) exchange.refuse(429, noMemory.message);
   else exchange.opened();
   return {
     received: (part, isLast) => {

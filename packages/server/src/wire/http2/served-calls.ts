@@ -25,6 +25,7 @@ import {
   type StreamListener,
 } from "@d-engine/rpc/http2";
 import type { Callers } from "../../auth/callers.js";
+import type { CallMemory } from "../call-memory.js";
 import type { CallConnection } from "../http-exchange.js";
 import { type AnsweredCall, callerGone, type ResponseBudget } from "../response-budget.js";
 import { type ExchangeListener, GrpcExchange } from "./grpc-exchange.js";
@@ -39,6 +40,9 @@ export interface CallSetup {
   readonly requestBytesMax: number;
   /** Set on a node without the etcd API, and called for each call to that API. */
   readonly onNoEtcd?: ((peer: string) => void) | undefined;
+  readonly calls: CallMemory;
+  /** Called for each call that `calls` refuses. */
+  readonly onNoMemory: (peer: string, refusal: EngineError) => void;
 }
 
 interface Method {
@@ -69,18 +73,21 @@ export class ServedCalls {
     }
   }
 
-  /** Starts serving the request on a new stream. */
+  /** Starts serving the request on a new stream. `openCalls` of the connection include it. */
   open(
     stream: Http2Stream,
     headers: RequestHeaders,
     callConnection: CallConnection,
+    openCalls: number,
   ): StreamListener {
     const method = this.#methods.get(headers.path);
+    const noMemory = this.#setup.calls.refusal(openCalls, method?.unary !== undefined);
+    if (noMemory !== undefined) this.#setup.onNoMemory(callConnection.name, noMemory);
     if (!headers.isGrpc) {
       const serve = method === undefined ? this.#http : serveNotGrpc;
-      return openPlainRequest(stream, headers, { ...this.#setup, serve }, callConnection);
+      return openPlainRequest(stream, headers, { ...this.#setup, serve }, callConnection, noMemory);
     }
-    const refusal = headers.isTooLarge ? headersTooLarge() : undefined;
+    const refusal = headers.isTooLarge ? headersTooLarge() : noMemory;
     const { requestBytesMax } = this.#setup;
     const setup = {
       requestBytesMax,
@@ -146,6 +153,7 @@ class UnaryCall implements UnaryRequest, ExchangeListener, AnsweredCall {
   #hasStarted = false;
   #reservedBytes = 0;
   #isAtWork = false;
+  #isLingering = false;
   #onOver: (() => void) | undefined;
 
   constructor(
@@ -239,11 +247,21 @@ class UnaryCall implements UnaryRequest, ExchangeListener, AnsweredCall {
 
   broken(): void {
     this.#isBroken = true;
-    if (this.#isAtWork) this.#connection.lingering += 1;
+    this.#setLingering(this.#isAtWork);
     this.#abort?.abort(callerGone());
     this.#cancellation?.cancel(callerGone());
     this.#streamed?.stop();
     this.#onOver?.();
+  }
+
+  /** A call that is still at work after its stream has closed keeps counting against the limits. */
+  #setLingering(isLingering: boolean): void {
+    if (isLingering === this.#isLingering) return;
+    this.#isLingering = isLingering;
+    this.#connection.lingering += isLingering ? 1 : -1;
+    const { bytes } = this.exchange.headers;
+    if (isLingering) this.#setup.calls.hold(bytes);
+    else this.#setup.calls.release(bytes);
   }
 
   async #answer(request: Buffer): Promise<void> {
@@ -268,7 +286,7 @@ class UnaryCall implements UnaryRequest, ExchangeListener, AnsweredCall {
       this.#connection.reservedBytes -= this.#reservedBytes;
       this.#request = undefined;
       this.#isAtWork = false;
-      if (this.#isBroken) this.#connection.lingering -= 1;
+      this.#setLingering(false);
     }
   }
 }
