@@ -18,6 +18,7 @@ import { decodeLogged, decodeProposed } from "./check/decode-command.js";
 import type { CommandDemands } from "./check/demands.js";
 import { CommandInParts } from "./command-in-parts.js";
 import { denialOf, rangesOf, rulesOf } from "./commands.js";
+import { comparableState } from "./comparable-state.js";
 import { execute } from "./execute.js";
 import { applyPlainPut } from "./handlers/put.js";
 import { compactionDue } from "./history/compaction-due.js";
@@ -438,6 +439,12 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
   /** Returns the current state as snapshot records in `KV_NAMESPACE`. */
   snapshot(): StateSnapshot {
     return new KvSnapshot(this.view());
+  }
+
+  /** Like `snapshot`, but only for comparing members: stored refusals have no message. */
+  comparableState(): StateSnapshot {
+    const { state, lastApplied } = this.view();
+    return new KvSnapshot(new KvView(comparableState(state), lastApplied));
   }
 
   /** Estimates a snapshot's record count: one per key and at least one per retained revision. */

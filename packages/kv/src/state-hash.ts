@@ -1,4 +1,5 @@
 import { authSnapshotRecords } from "./auth/auth-snapshot.js";
+import { comparableState } from "./comparable-state.js";
 import { leaseSnapshotRecords } from "./leases/lease-snapshot.js";
 import { prefixRange } from "./prefix-range.js";
 import { type KvRecord, recordValue } from "./records/record.js";
@@ -22,8 +23,8 @@ export function stateHash(state: StoreState): StateHash {
     return true;
   });
   addHistory(hash, state);
-  // The snapshot records capture the full state of leases and sessions.
-  for (const { key, value } of leaseSnapshotRecords(state.leases, state.sessions)) {
+  const { leases, sessions } = comparableState(state);
+  for (const { key, value } of leaseSnapshotRecords(leases, sessions)) {
     hash.bytes(key);
     hash.bytes(value);
   }

@@ -18,9 +18,9 @@ export interface WriteOutcome {
 /**
  * Why a command was rejected. The caller receives it as an `EngineError`.
  *
- * Sessions store the message of an apply-time refusal in the replicated state, where it is hashed
- * and counts toward their size limits. Rewording such a message makes members that run different
- * versions diverge.
+ * Sessions store the message of an apply-time refusal in the replicated state, where its length
+ * counts toward their size limits. After a rewording, members that run different versions could
+ * disagree on whether a session is full (rule: stable-outcomes).
  */
 export interface WriteRefusal {
   readonly code: EngineErrorCode;

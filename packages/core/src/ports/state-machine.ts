@@ -54,6 +54,11 @@ export interface StateMachine<Result = unknown> {
    */
   snapshot?(): StateSnapshot;
   /**
+   * Like `snapshot`, but without the parts in which healthy members may differ. Members compare a
+   * hash of these records, or of a snapshot's if this method is missing.
+   */
+  comparableState?(): StateSnapshot;
+  /**
    * The approximate number of records in a snapshot taken now. It is read often, so keep it cheap.
    * It lets the node skip snapshots that would load no faster than the log they replace.
    */

@@ -63,7 +63,7 @@ export class MemberIntegrity<Result> implements DataIntegrity {
       members: () => configuration().members,
       leads: () => this.#running.leads,
       lastApplied: () => stateMachine.lastApplied,
-      freeze: () => stateMachine.inner.snapshot!(),
+      freeze: () => stateMachine.inner.comparableState?.() ?? stateMachine.inner.snapshot!(),
       propose: (command) => this.#running.proposeSystem(command),
       ask: (address) => this.#ask(address),
       onError: (error) => this.#fail(error),

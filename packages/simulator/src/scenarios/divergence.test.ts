@@ -1,3 +1,4 @@
+import { encodeKvWrite, Slab } from "@d-engine/codec";
 import { describe, expect, it } from "vitest";
 import { excuseLoss } from "../after-loss.js";
 import type { SimulatedNode } from "../cluster/simulated-node.js";
@@ -174,6 +175,24 @@ describe("state checks", () => {
     await script.until("the member to stop", () => hasStopped(bad));
     await script.advance(script.electionTimeoutMs);
     expect(await read(script, leader, "linearizable")).toMatchObject({ value: "value" });
+  });
+
+  it("accept a member that has stored a refusal in the wording of an older version", async () => {
+    const script = await Script.startCalm({ verifyIntervalMs });
+    const leader = await script.leader();
+    const [slab, id] = [new Slab(), 7];
+    const grant = encodeKvWrite(slab, { kind: "leaseGrant", id, ttlMs: 60_000, session: true });
+    const mark = { id, sequence: 1, acknowledged: 0 };
+    const revoke = encodeKvWrite(slab, { kind: "leaseRevoke", id: 99 }, mark);
+    const writes = Promise.allSettled([leader.kv!.write(grant), leader.kv!.write(revoke)]);
+    const outcomes = () => [...leader.kv!.store.view().state.sessions.outcomes(id)];
+    await script.until("the refusal", () => outcomes().length > 0);
+    expect(await writes).toMatchObject([{}, { reason: { code: "LEASE_NOT_FOUND" } }]);
+    Object.assign(outcomes()[0]![1].refusal!, { message: "there is no lease 99" });
+    const before = checksOf(leader)!;
+    await script.advance(2 * verifyIntervalMs);
+    expect(script.cluster.nodes.map(alarmOf)).toEqual([undefined, undefined, undefined]);
+    expect(checksOf(leader)).toBeGreaterThan(before);
   });
 
   it("run once after the last write, and then leave an idle cluster alone", async () => {
