@@ -3,6 +3,7 @@ import type { Mutation } from "./mutation.js";
 const members = "packages/node/src/members";
 const copies = ["packages/simulator/src/scenarios/copies.test.ts"];
 const divergence = ["packages/simulator/src/scenarios/divergence.test.ts"];
+const monitor = [`${members}/divergence/divergence-monitor.test.ts`];
 
 /** Bugs in the handling of copied directories, and in the comparison of the members' data. */
 export const divergenceMutations: readonly Mutation[] = [
@@ -85,6 +86,30 @@ export const divergenceMutations: readonly Mutation[] = [
     find: "digest.add(crc32(key), crc32(value))",
     replace: "digest.add(crc32(key), value.length)",
     tests: divergence,
+  },
+  {
+    name: "wording-is-hashed",
+    breaks: "members may store a refusal in different words",
+    file: `${members}/member-integrity.ts`,
+    find: "stateMachine.inner.comparableState?.() ?? ",
+    replace: "",
+    tests: divergence,
+  },
+  {
+    name: "formats-are-compared",
+    breaks: "hashes of different formats are not compared",
+    file: `${members}/divergence/divergence-monitor.ts`,
+    find: " || other.format !== own.format",
+    replace: "",
+    tests: monitor,
+  },
+  {
+    name: "old-voter-stops-the-service",
+    breaks: "clients are served while the deciding voter cannot be compared",
+    file: `${members}/divergence/divergence-monitor.ts`,
+    find: "if (others.length === 0)",
+    replace: "if (others.length >= 0)",
+    tests: monitor,
   },
   {
     name: "dispute-is-served",

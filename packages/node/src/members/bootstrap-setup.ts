@@ -33,7 +33,7 @@ export interface BootstrapSetup {
 
 /** The part of a handshake that is about the members' data. */
 export interface DataReports {
-  readonly introduction: Pick<Introduction, "log" | "stateHash">;
+  readonly introduction: Pick<Introduction, "featureLevel" | "log" | "stateHash">;
   readonly position: Pick<Greeting, "lastLog" | "voterList">;
   /** Takes the report of a verified peer. Returns a reason if its log conflicts with this node's. */
   heard(peer: Introduction): string | undefined;

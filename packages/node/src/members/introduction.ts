@@ -30,6 +30,8 @@ export interface Introduction {
   readonly address?: string | undefined;
   /** Whether the node knows that its directory is a copy, and is recovering from that. */
   readonly isCopy?: boolean | undefined;
+  /** Sent as the format of the state hash. 0.3.0 omits it until its first check, older ones always. */
+  readonly featureLevel?: number | undefined;
   /** Versions before 0.3.0 send no summary. */
   readonly log?: LogSummary | undefined;
   /** The result of the node's latest state check. */
@@ -175,6 +177,7 @@ export function introductionOf(from: peer.Introduction | undefined): Introductio
     term: Number(from.term) as Term,
     address: hostPortOf(from.address),
     ...(from.isCopy && { isCopy: true }),
+    ...(from.stateHash && { featureLevel: from.stateHash.format }),
     log: parseSummary(from.logSummary),
     stateHash: stateHashOf(from.stateHash),
   };
@@ -190,6 +193,7 @@ function messageOf({
   term,
   address = "",
   isCopy = false,
+  featureLevel,
   log,
   stateHash,
   ...who
@@ -199,10 +203,11 @@ function messageOf({
     startNonce: start?.nonce ?? "",
     startLineage: start?.lineage ?? "",
   };
+  const { index = 0, format = featureLevel, hash = "" } = stateHash ?? {};
   const data = {
     isCopy,
     logSummary: log === undefined ? "" : formatSummary(log),
-    ...(stateHash && { stateHash: { ...stateHash, index: BigInt(stateHash.index) } }),
+    ...(format !== undefined && { stateHash: { index: BigInt(index), format, hash } }),
   };
   return create(peer.IntroductionSchema, {
     ...who,

@@ -3,6 +3,7 @@ import type { Driver } from "../driver/driver.js";
 import type { DriverSetup } from "../driver/driver-setup.js";
 import type { BootstrapGate, WaitingNode } from "../driver/membership/bootstrap-gate.js";
 import type { RaiseLevel } from "../driver/membership/system-command.js";
+import { FEATURE_LEVEL } from "../kv-node/feature-gate.js";
 import type { DataIntegrity } from "../kv-node/local-node.js";
 import { CopyRecovery, type RecoveringNode, voterListOf } from "./copy-recovery.js";
 import { DataChecks } from "./divergence/data-checks.js";
@@ -134,8 +135,8 @@ export class MemberIntegrity<Result> implements DataIntegrity {
   }
 
   /** The fields that this node adds to its side of a bootstrap handshake. */
-  get introduction(): Pick<Introduction, "log" | "stateHash"> {
-    return { log: this.summary, stateHash: this.checks.latest };
+  get introduction(): Pick<Introduction, "featureLevel" | "log" | "stateHash"> {
+    return { featureLevel: FEATURE_LEVEL, log: this.summary, stateHash: this.checks.latest };
   }
 
   /** The fields that this node adds to a handshake response. */

@@ -91,7 +91,7 @@ export interface BackedUp {
 export interface DivergenceReport {
   /** The members whose log or state differs from the node's. */
   readonly members: readonly NodeId[];
-  /** Whether no majority shows which side is right. The node then refuses reads and writes. */
+  /** Whether the node refuses reads and writes, because no majority shows which side is right. */
   readonly isUndecided: boolean;
   /** Describes the problem and the remedy, for an operator. */
   readonly message: string;

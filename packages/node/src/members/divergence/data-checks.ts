@@ -165,13 +165,10 @@ export class DataChecks {
     const responses = await this.#poll();
     return members().map(({ id }): VerifiedMember => {
       const found = monitor.hashOf(id);
-      if (found?.index === this.#checkedIndex) {
-        const isComparable = found.format === (this.latest?.format ?? found.format);
-        return isComparable ? { id, hash: found.hash } : { id, missing: "otherVersion" };
-      }
-      const response = responses.get(id);
-      if (id === self || response?.from.log !== undefined) return { id, missing: "unfinished" };
-      return { id, missing: response === undefined ? "unreachable" : "otherVersion" };
+      const isComparable = !monitor.hasOtherVersion(id);
+      if (isComparable && found?.index === this.#checkedIndex) return { id, hash: found.hash };
+      if (id !== self && !responses.has(id)) return { id, missing: "unreachable" };
+      return { id, missing: isComparable ? "unfinished" : "otherVersion" };
     });
   }
 }

@@ -1,5 +1,6 @@
 import type { DivergenceReport } from "@d-engine/client";
 import {
+  allVoters,
   EngineError,
   type Logger,
   type MembershipConfiguration,
@@ -7,6 +8,7 @@ import {
   quorumVote,
   voterSetsOf,
 } from "@d-engine/core";
+import { FEATURE_LEVEL } from "../../kv-node/feature-gate.js";
 import { conflictingTerm, type LogSummary } from "./log-summary.js";
 import type { StateHash } from "./state-hasher.js";
 import { judge, type Verdict } from "./verdict.js";
@@ -15,6 +17,7 @@ import { judge, type Verdict } from "./verdict.js";
 export interface DataReport {
   readonly nodeId: NodeId;
   readonly instanceId: string;
+  readonly featureLevel?: number | undefined;
   readonly log?: LogSummary | undefined;
   readonly stateHash?: StateHash | undefined;
 }
@@ -68,19 +71,25 @@ export class DivergenceMonitor {
     return this.#reports.get(id)?.log;
   }
 
+  /** Whether the member last ran a version whose hashes cannot be compared with this node's. */
+  hasOtherVersion(id: NodeId): boolean {
+    const report = this.#reports.get(id);
+    return report !== undefined && report.featureLevel !== FEATURE_LEVEL;
+  }
+
   hashOf(id: NodeId): StateHash | undefined {
     return id === this.#setup.self ? this.#setup.ownHash() : this.#reports.get(id)?.stateHash;
   }
 
   /** Takes the report of a verified peer. Returns the reason to refuse it, if its log conflicts. */
-  heard({ nodeId, instanceId, log, stateHash }: DataReport): string | undefined {
-    const isOther = this.#reports.get(nodeId)?.instanceId !== instanceId;
-    if (isOther || log === undefined) this.#forget(nodeId);
-    if (log === undefined) return undefined;
-    const kept = this.#reports.get(nodeId)?.stateHash;
-    this.#reports.set(nodeId, { nodeId, instanceId, log, stateHash: stateHash ?? kept });
+  heard({ nodeId, instanceId, featureLevel, log, stateHash }: DataReport): string | undefined {
+    const before = this.#reports.get(nodeId);
+    const isSame = before?.instanceId === instanceId && before.featureLevel === featureLevel;
+    if (!isSame || log === undefined) this.#forget(nodeId);
+    const latest = stateHash ?? this.#reports.get(nodeId)?.stateHash;
+    this.#reports.set(nodeId, { nodeId, instanceId, featureLevel, log, stateHash: latest });
     this.review();
-    const term = conflictingTerm(this.#setup.ownLog(), log);
+    const term = log && conflictingTerm(this.#setup.ownLog(), log);
     if (term === undefined) return undefined;
     return `the logs of node ${this.#setup.self} and node ${nodeId} differ from term ${term} on`;
   }
@@ -101,7 +110,9 @@ export class DivergenceMonitor {
     const states = this.#judgeStates(isQuorum);
     if (logs.verdict === "outvoted") onOutvoted(outvoted("log", logs.differing));
     else if (states === "outvoted") onOutvoted(outvoted("state", [...this.#otherStates]));
-    else this.#raise(logs.verdict === "undecided" || this.#isStateUndecided);
+    else if (logs.verdict === "undecided") this.#raise(true, (ids) => undecided(self, ids));
+    else if (!this.#isStateUndecided) this.#raise(false, upheld);
+    else this.#raiseUndecidedState(allVoters(voters));
   }
 
   #logs(): ReadonlyMap<NodeId, LogSummary> {
@@ -135,17 +146,28 @@ export class DivergenceMonitor {
     this.#otherStates.delete(id);
   }
 
-  #raise(isUndecided: boolean): void {
-    const { self, logger } = this.#setup;
+  /**
+   * A voter of another version cannot break the tie until an operator finishes the upgrade, so the
+   * members keep serving. This does not extend to logs, whose conflict would spread to that voter.
+   */
+  #raiseUndecidedState(voters: readonly NodeId[]): void {
+    const { self } = this.#setup;
+    const others = voters.filter((id) => this.hasOtherVersion(id));
+    if (others.length === 0) this.#raise(true, (ids) => undecided(self, ids));
+    else this.#raise(false, (ids) => awaitsUpgrade(self, ids, others));
+  }
+
+  #raise(isUndecided: boolean, describe: (differing: readonly NodeId[]) => string): void {
     const members = [...new Set([...this.#otherLogs, ...this.#otherStates])].sort((a, b) => a - b);
-    const before = this.alarm ?? { members: [] as readonly NodeId[], isUndecided: false };
-    if (String(members) === String(before.members) && isUndecided === before.isUndecided) return;
-    this.found += members.filter((id) => !before.members.includes(id)).length;
-    const message = isUndecided ? undecided(self, members) : upheld(members);
-    this.alarm = members.length === 0 ? undefined : { members, isUndecided, message };
-    this.dispute = isUndecided ? new EngineError("CLUSTER_UNAVAILABLE", message) : undefined;
-    if (members.length > 0) logger.error(message);
-    else logger.info("no member differs from this node any more");
+    const message = members.length === 0 ? undefined : describe(members);
+    if (message === this.alarm?.message) return;
+    this.found += members.filter((id) => !this.alarm?.members.includes(id)).length;
+    this.alarm = message === undefined ? undefined : { members, isUndecided, message };
+    this.dispute = this.alarm?.isUndecided
+      ? new EngineError("CLUSTER_UNAVAILABLE", this.alarm.message)
+      : undefined;
+    if (message === undefined) this.#setup.logger.info("no member differs from this node any more");
+    else this.#setup.logger.error(message);
   }
 }
 
@@ -167,6 +189,18 @@ function outvoted(what: "log" | "state", majority: readonly NodeId[]): string {
 
 function upheld(members: readonly NodeId[]): string {
   return `data divergence: the data of ${nodes(members)} differs from that of the majority. Such a member stops, and copies the data from the others when it is started again`;
+}
+
+function awaitsUpgrade(
+  self: NodeId,
+  members: readonly NodeId[],
+  otherVersions: readonly NodeId[],
+): string {
+  return (
+    `data divergence: the data of node ${self} differs from that of ${nodes(members)}, and the ` +
+    `version of ${nodes(otherVersions)} cannot be compared to show which is right. Clients are ` +
+    "still served, possibly with wrong data. Run the same version on all members"
+  );
 }
 
 function undecided(self: NodeId, members: readonly NodeId[]): string {
