@@ -283,4 +283,11 @@ function testWrites(fixture: Fixture): void {
       expect(records).toBeGreaterThanOrEqual(expected.systemRecords);
     }
   });
+
+  it("passes verify", async () => {
+    const { members } = await fixture.engines.find((engine) => engine.isLeader)!.admin.verify();
+    const hashes = members.map(({ hash, missing }) => hash ?? missing);
+    expect(hashes[0]).toMatch(/^[0-9a-f]{16}$/);
+    expect(hashes).toEqual(fixture.engines.map(() => hashes[0]));
+  });
 }

@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { Prng } from "@d-engine/harness";
 import { connect } from "d-engine/client";
 import { JudgedLoad } from "../clients/judged-load.js";
+import { compareMembers } from "../compare-members.js";
 import { WriteLoad } from "../failover/write-load.js";
 import { OUTSIDE } from "../network/host.js";
 import { NamespaceNetwork } from "../network/namespace-network.js";
@@ -84,6 +85,7 @@ export class InsideRun {
       await this.#underLoad(pods, async () => {
         for (const act of acts) await this.#perform(act, pods);
       });
+      this.#violations.push(...(await compareMembers(PODS.map((pod) => pods.addressOf(pod)))));
       this.#judgeService();
     } catch (error) {
       this.#violations.push(error instanceof Error ? error.message : String(error));

@@ -5,6 +5,7 @@ import { Prng } from "@d-engine/harness";
 import { connect, isEngineError } from "d-engine/client";
 import { ChaosCluster, type NodeBuild } from "../chaos-cluster.js";
 import { JudgedLoad } from "../clients/judged-load.js";
+import { compareMembers } from "../compare-members.js";
 import { handOver } from "../hand-over.js";
 import type { HistoryRecorder } from "../history-recorder.js";
 import { runBallast } from "../membership/ballast.js";
@@ -69,7 +70,7 @@ const installedMessage = /^state replaced by the snapshot /;
 
 /**
  * Upgrades three nodes one by one under load, with one downgrade along the way. Then uses a feature
- * that the older version lacks, and checks that a downgrade is now refused.
+ * that the older version lacks, checks that a downgrade is now refused, and compares the members.
  */
 export async function runVersions(options: VersionsOptions): Promise<VersionsReport> {
   await mkdir(options.folder, { recursive: true });
@@ -133,7 +134,7 @@ class VersionsRun {
         await Promise.all(ballast);
         this.#violations.push(...(await load.stop()));
       }
-      this.#violations.push(...(await load.verify()));
+      this.#violations.push(...(await load.verify()), ...(await compareMembers(addresses)));
     } catch (error) {
       this.#violations.push(error instanceof Error ? error.message : String(error));
     } finally {
