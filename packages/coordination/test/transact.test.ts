@@ -1,3 +1,4 @@
+import { sleep } from "@d-engine/core";
 import fc from "fast-check";
 import { beforeEach, describe, expect, it } from "vitest";
 import { repeats } from "../../../tools/checks/thorough.js";
@@ -73,6 +74,45 @@ describe("transact", () => {
       return [x, await tx.getString("y"), asText(await tx.scanPrefix("y")).entries[0]?.value];
     });
     expect(await run(seen)).toEqual(["1", "1", "1"]);
+  });
+
+  describe("after a key has expired during the attempt", () => {
+    const put = (key: string) => () => b.put(key, "new");
+    const get = (tx: Transaction) => tx.getString("p/2");
+    const list = (limit: number) => async (tx: Transaction) =>
+      asText(await tx.range({ prefix: "p/" }, { limit })).entries.map(({ value }) => value);
+
+    it.each<[string, string, () => Promise<unknown>, (tx: Transaction) => unknown, unknown]>([
+      ["a range that gains a key", "x", put("p/3"), list(9), ["lasting", "new"]],
+      ["a range that gets the key again", "x", put("p/2"), list(9), ["lasting", "new"]],
+      ["a page that a new key has filled", "x", put("p/0"), list(2), ["new", "lasting"]],
+      ["a get of the key's next value", "x", put("p/2"), get, "new"],
+      ["a second get", "p/2", put("q"), get, undefined],
+    ])("does not show it in %s", async (_, firstKey, other, read, expected) => {
+      await run(b.put("p/1", "lasting"));
+      await run(b.put("p/2", "expired", { ttlMs: 1_000 }));
+      let attempts = 0;
+      const seen = transact(a, async (tx) => {
+        await tx.get(firstKey);
+        if (++attempts === 1) await sleep(bed.clock, 2_000).then(other);
+        return await read(tx);
+      });
+      expect(await run(seen)).toEqual(expected);
+    });
+  });
+
+  it.each([
+    ["new keys fill the page", () => Promise.all([b.put("p/0", "v"), b.put("p/00", "v")])],
+    ["a key beyond the page is deleted", () => b.delete("p/3")],
+  ])("reads a page at its revision without starting over when %s", async (_, other) => {
+    for (const key of ["p/1", "p/2", "p/3"]) await run(b.put(key, "v"));
+    let attempts = 0;
+    const seen = transact(a, async (tx) => {
+      await tx.get("x");
+      if (++attempts === 1) await other();
+      return asText(await tx.range({ prefix: "p/" }, { limit: 2 })).entries.map(({ key }) => key);
+    });
+    expect([await run(seen), attempts]).toEqual([["p/1", "p/2"], 1]);
   });
 
   it("starts over if its revision is compacted, even if the function catches the error", async () => {

@@ -3,6 +3,7 @@ import type {
   KeyRange,
   KeyRecord,
   KeySelection,
+  RangeOptions,
   TxnCondition,
 } from "@d-engine/client";
 import { EngineError, isEngineError } from "@d-engine/core";
@@ -34,7 +35,9 @@ export class SnapshotReads {
   }
 
   async get(name: string): Promise<KeyRecord | undefined> {
-    if (!this.#keys.has(name)) this.#keys.set(name, (await this.#read(bytesOf(name))).entries[0]);
+    // Only a missing key is remembered. One that existed may have expired since the last read.
+    const isMissing = this.#keys.has(name) && this.#keys.get(name) === undefined;
+    if (!isMissing) this.#keys.set(name, (await this.#read(bytesOf(name))).entries[0]);
     return this.#keys.get(name);
   }
 
@@ -76,8 +79,7 @@ export class SnapshotReads {
 
   async #read(keys: KeySelection, limit?: number): Promise<Page> {
     const shape = limit === undefined ? {} : { limit };
-    const readNow = () =>
-      this.#client.range(keys, { ...shape, ...this.#bounds(), consistency: "linearizable" });
+    const readNow = () => this.#range(keys, shape);
     if (this.#first === undefined) {
       this.#first = readNow();
       try {
@@ -97,13 +99,36 @@ export class SnapshotReads {
       keys instanceof Uint8Array && record !== undefined && record.modRevision <= revision;
     if (now.revision === revision || isOldKey) return now;
     if (revision === 0) return emptyPage;
-    const past = await this.#client
-      .range(keys, { ...shape, ...this.#bounds(), consistency: "linearizable", revision })
-      .catch((error: unknown) => {
-        throw isEngineError(error, "COMPACTED") ? this.#stale(error) : error;
-      });
-    if (past.count > now.count) throw this.#stale(undefined);
+    const past = await this.#range(keys, { ...shape, revision }).catch((error: unknown) => {
+      throw isEngineError(error, "COMPACTED") ? this.#stale(error) : error;
+    });
+    if (await this.#hasLostKey(past, now, revision)) throw this.#stale(undefined);
     return past;
+  }
+
+  /**
+   * Whether a key of `past`, a page at `revision`, is gone or was created anew. It may have expired,
+   * which a client cannot tell from a delete. `now` is the same read without a revision.
+   */
+  async #hasLostKey(past: Page, now: Page, revision: number): Promise<boolean> {
+    const last = past.entries.at(-1);
+    if (last === undefined) return false;
+    const to = after(nameOf(last.key));
+    let kept = 0;
+    for (let page = now; ; ) {
+      const names = page.entries.map(({ key }) => nameOf(key));
+      kept += page.entries.filter(
+        (one, at) => one.createRevision <= revision && names[at]! < to,
+      ).length;
+      const from = after(names.at(-1) ?? to);
+      if (!page.more || from >= to) return kept < past.entries.length;
+      // New keys have pushed the rest out of the page.
+      page = await this.#range(selectionOf({ from, to }), { keysOnly: true });
+    }
+  }
+
+  #range(keys: KeySelection, shape: RangeOptions): Promise<KeyRange> {
+    return this.#client.range(keys, { ...shape, ...this.#bounds(), consistency: "linearizable" });
   }
 
   #stale(cause: unknown): EngineError {
