@@ -69,7 +69,12 @@ export class KvIntake {
       return this.#admitAs(command, caller, this.#store.admitClient(command, access));
     }
     const isPlain = isBasicWrite(command);
-    if (isPlain && command[0] !== insertTag) return undefined;
+    if (isPlain && command[0] !== insertTag) {
+      // A delete or compare-and-swap reads its key. A new leader may not have applied the put that
+      // set the key's `expiresAt` yet (rule: wall-clock-expiry).
+      this.checkLeads();
+      return undefined;
+    }
     const demands = this.#store.admitClient(command);
     if (isPlain && !demands.stamp) return undefined;
     this.checkLeads();

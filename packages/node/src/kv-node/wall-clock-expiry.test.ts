@@ -1,3 +1,5 @@
+import type { Txn } from "@d-engine/client";
+import type { NodeId } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
 import { EmbeddedClient } from "../clients/embedded-client.js";
 import { watchEvents } from "../driver/testing/kv-commands.js";
@@ -43,6 +45,10 @@ describe("a key with expiresAt", () => {
     expect(cluster.leader().node.status().lastLogIndex).toBe(lastLogIndex);
   });
 
+  const fails = { key: "other", exists: false };
+  const rangeStep = { kind: "range", keys: { prefix: "k" } } as const;
+  const noKey = expect.objectContaining({ entries: [], count: 0 });
+  const resultOf = async (txn: Txn) => (await txn.commit()).results[0];
   const calls: Record<string, [(client: EmbeddedClient) => Promise<unknown>, unknown]> = {
     get: [(client) => client.get("k"), undefined],
     "a lease read": [(client) => client.get("k", { consistency: "lease" }), undefined],
@@ -62,6 +68,32 @@ describe("a key with expiresAt", () => {
       async (client) => (await client.txn().if({ key: "k", exists: true }).commit()).succeeded,
       false,
     ],
+    "a count compare": [
+      async (c) =>
+        (
+          await c
+            .txn()
+            .if({ key: { prefix: "" }, count: 1 })
+            .commit()
+        ).succeeded,
+      true,
+    ],
+    "a range in a then branch": [(c) => resultOf(c.txn().then(rangeStep)), noKey],
+    "a range in an else branch": [(c) => resultOf(c.txn().if(fails).else(rangeStep)), noKey],
+    "a delete in an else branch": [
+      (c) => resultOf(c.txn().if(fails).else({ kind: "delete", keys: "k" })),
+      expect.objectContaining({ deleted: 0 }),
+    ],
+    "a nested else branch": [
+      (c) =>
+        resultOf(
+          c
+            .txn()
+            .if(fails)
+            .else({ kind: "txn", if: [fails], else: [rangeStep] }),
+        ),
+      expect.objectContaining({ results: [noKey] }),
+    ],
     "a put that keeps the expiry": [
       (client) => client.put("k", "w", { keepLease: true }).catch(({ code }) => code),
       "KEY_NOT_FOUND",
@@ -74,6 +106,29 @@ describe("a key with expiresAt", () => {
     clock.setWall(hour);
     expect(await resolved(clock, call(client))).toEqual(expected);
   });
+
+  it.each(["delete", "compareAndSwap", "a transaction"])(
+    "is not seen by %s on a new leader that has yet to apply the put",
+    async (name) => {
+      const cluster = await SnapshotCluster.start();
+      const { clock } = cluster;
+      const expiresAt = new Date(clock.wallMs() + hour);
+      await resolved(clock, new EmbeddedClient(cluster.leader().node).put("k", "v", { expiresAt }));
+      const ids = [1, 2, 3] as NodeId[];
+      for (const id of ids) cluster.crash(id);
+      clock.setWall(hour);
+      for (const id of ids) await cluster.startNode(id);
+      const elected = () =>
+        ids.map((id) => cluster.node(id).node).find((node) => node.status().role === "leader");
+      await clock.advanceUntil(() => elected() !== undefined);
+      const client = new EmbeddedClient(elected()!);
+      const [call, expected] = calls[name]!;
+      expect(elected()!.store.keys).toBe(0);
+      await expect(resolved(clock, call(client))).rejects.toMatchObject({ code: "LEADER_CHANGED" });
+      await clock.advanceUntil(() => cluster.leads() !== undefined);
+      expect(await resolved(clock, call(client))).toEqual(expected);
+    },
+  );
 
   it("is hidden from eventual reads on a node without a leader, where a scan fails", async () => {
     const { cluster, clock } = await withExpiringKey();
