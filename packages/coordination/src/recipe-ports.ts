@@ -30,6 +30,11 @@ export function scopeOf(client: CoordinationClient): RecipeScope | undefined {
   return internalsOf(client).recipeScope;
 }
 
+/** Returns the total time for which a host was starting or busy (rule: takeover-wait). */
+export function pausedMsOf(client: CoordinationClient): number {
+  return internalsOf(client).standby?.pausedMs ?? 0;
+}
+
 /** Runs `work`. If the engine of `client` closes meanwhile, it first waits for `work` to end. */
 export function runningOn<T>(client: CoordinationClient, work: () => Promise<T>): Promise<T> {
   return scopeOf(client)?.running(work) ?? work();

@@ -3,7 +3,7 @@ import fc from "fast-check";
 import { beforeEach, describe, expect, it } from "vitest";
 import { repeats } from "../../../tools/checks/thorough.js";
 import { asText } from "../../client/src/index.js";
-import { type Transaction, transact } from "../src/index.js";
+import { records, type Transaction, transact } from "../src/index.js";
 import { type BedClient, follow, StoreBed } from "./bed/index.js";
 
 let bed: StoreBed;
@@ -113,6 +113,21 @@ describe("transact", () => {
       return asText(await tx.range({ prefix: "p/" }, { limit: 2 })).entries.map(({ key }) => key);
     });
     expect([await run(seen), attempts]).toEqual([["p/1", "p/2"], 1]);
+  });
+
+  it("does not count a takeover toward its default timeout, or that of a queued update", async () => {
+    const standby = { pausedMs: 0, isAvailable: false, watch: () => expect.unreachable() };
+    a.standby = standby;
+    const counts = records<number>(a, "counts/");
+    const first = counts.update("n", async (count) => {
+      if (count !== undefined) return count + 1;
+      standby.pausedMs = 50_000;
+      await sleep(bed.clock, 50_000).then(() => b.put("counts/n", "10"));
+      return 1;
+    });
+    const updates = follow(Promise.all([first, counts.update("n", (count) => count! + 1)]));
+    await bed.clock.advance(51_000);
+    expect([updates.error, updates.value]).toEqual([undefined, [11, 12]]);
   });
 
   it("starts over if its revision is compacted, even if the function catches the error", async () => {

@@ -27,7 +27,7 @@ import type { InvalidEntry } from "../map/map-options.js";
 import { isClient } from "../recipe-checks.js";
 import { portsOf, runningOn } from "../recipe-ports.js";
 import { type Attempt, isLimit, LIFETIME_CHECKS } from "../transact/attempt.js";
-import { TRANSACT_TIMEOUT_MS, transact } from "../transact/transact.js";
+import { transact } from "../transact/transact.js";
 import type { Transaction } from "../transact/transaction.js";
 import { RecordCodec } from "./record-codec.js";
 import type {
@@ -216,7 +216,10 @@ class JsonRecords<Output, Input> implements Records<Output, Input> {
         ...(leftMs && { timeoutMs: leftMs }),
       });
     };
-    const wait = { signal, timeoutMs: checkTimeout(timeoutMs ?? TRANSACT_TIMEOUT_MS) };
+    const wait = {
+      signal,
+      timeoutMs: timeoutMs === undefined ? undefined : checkTimeout(timeoutMs),
+    };
     return (await runningOn(client, () => inTurn(client, full, wait, run))) as Output;
   }
 

@@ -1,14 +1,15 @@
-import { abortable } from "@d-engine/core";
+import { abortable, isEngineError } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
 import { WaitBounds, type WaitOptions } from "../internal/waiting.js";
-import { internalsOf, portsOf } from "../recipe-ports.js";
+import { internalsOf, pausedMsOf, portsOf } from "../recipe-ports.js";
+import { TRANSACT_TIMEOUT_MS } from "../transact/transact.js";
 
 /** The end of the last update of each key. A key is listed only while it has updates. */
 const turnsOf = new WeakMap<CoordinationClient, Map<string, Promise<void>>>();
 
 /**
  * Runs this process's updates of one key in order, so that they do not conflict with each other.
- * The wait is bounded by `options`.
+ * The wait is bounded by `options`, or by the default timeout of `transact`.
  */
 export async function inTurn<T>(
   client: CoordinationClient,
@@ -43,12 +44,18 @@ async function awaitTurn(
   options: WaitOptions,
 ): Promise<void> {
   const what = `earlier updates of ${JSON.stringify(key)} in this process did not finish`;
-  const bounds = new WaitBounds(portsOf(client).clock, options, what);
-  try {
-    await abortable(before, bounds.signal);
-  } catch (error) {
-    throw bounds.trace(error);
-  } finally {
-    bounds.release();
+  const { signal, timeoutMs = TRANSACT_TIMEOUT_MS } = options;
+  for (;;) {
+    const pausedMs = pausedMsOf(client);
+    const bounds = new WaitBounds(portsOf(client).clock, { signal, timeoutMs }, what);
+    try {
+      return await abortable(before, bounds.signal);
+    } catch (error) {
+      const wasPaused = options.timeoutMs === undefined && pausedMsOf(client) > pausedMs;
+      if (!wasPaused || signal?.aborted || !isEngineError(error, "WAIT_TIMEOUT"))
+        throw bounds.trace(error);
+    } finally {
+      bounds.release();
+    }
   }
 }

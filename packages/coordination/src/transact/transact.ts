@@ -11,7 +11,7 @@ import { abortable, checkTimeout, EngineError, sleep } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
 import { spread } from "../internal/retry-backoff.js";
 import { isClient } from "../recipe-checks.js";
-import { runningOn } from "../recipe-ports.js";
+import { pausedMsOf, runningOn } from "../recipe-ports.js";
 import { Attempt } from "./attempt.js";
 import type { Transaction } from "./transaction.js";
 
@@ -66,7 +66,8 @@ export async function transact<T>(
   const { signal, timeoutMs: given } = options ?? {};
   const timeoutMs = checkTimeout(given ?? TRANSACT_TIMEOUT_MS);
   const clock = AbstractKvClient.clockOf(client);
-  const deadlineMs = clock.nowMs() + timeoutMs;
+  const nowMs = (): number => clock.nowMs() - (given === undefined ? pausedMsOf(client) : 0);
+  const deadlineMs = nowMs() + timeoutMs;
   // Without an explicit timeout, each call has the client's usual one.
   const bounds = (): CallOptions => ({
     ...(signal && { signal }),
@@ -79,7 +80,7 @@ export async function transact<T>(
       if (done !== undefined) return done.result;
       const ceiling = Math.min(ceilingMs.max, ceilingMs.first * 2 ** (attempts - 1));
       const delayMs = ceiling * spread(clock.nowMs() + conflictsOf(client));
-      if (clock.nowMs() + delayMs >= deadlineMs) throw tooManyConflicts(attempts, timeoutMs);
+      if (nowMs() + delayMs >= deadlineMs) throw tooManyConflicts(attempts, timeoutMs);
       await sleep(clock, delayMs, { signal });
     }
   });
