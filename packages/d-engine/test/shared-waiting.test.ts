@@ -110,6 +110,7 @@ describe("a guest", () => {
     const listen = `127.0.0.1:${await freePort()}`;
     const hosts = {
       alone: await EmbeddedEngine.start(join(root, "alone"), small),
+      old: await EmbeddedEngine.start(join(root, "old"), small),
       listening: await EmbeddedEngine.start(join(root, "listening"), { ...small, listen }),
       1: cluster.engines[0]!,
     };
@@ -117,19 +118,21 @@ describe("a guest", () => {
       const lockDirectory = join(root, name, "lock");
       await using guest = await SharedEngine.start(join(root, name), { mayHost: false });
       const lock = await acquireLock(guest.client(), "l", { ttlMs: 3_000 });
-      // Imitate a successor that loads the store forever.
+      // Imitate a successor that loads the store forever. Version 0.3.0 shows only its marker.
       const presence = await Presence.show(lockDirectory);
       onTestFinished(() => presence.close());
-      presence.introduce(() => "@1@machine@successor", true);
+      presence.introduce(() => "@1@machine@successor", name !== "old");
       const marker = new StartupMarker(lockDirectory);
       const loading = setInterval(() => marker.advance(), 50);
       onTestFinished(() => clearInterval(loading));
 
       await host.close();
-      await expect(guest.client().get("key", { timeoutMs: 3_500 })).rejects.toThrow("taking over");
+      await expect(guest.client().get("key", { timeoutMs: 3_500 })).rejects.toThrow(
+        join(root, name),
+      );
       return [name, lock.isHeld];
     };
     const kept = Object.fromEntries(await Promise.all(Object.entries(hosts).map(isKept)));
-    expect(kept).toEqual({ alone: true, listening: false, 1: false });
+    expect(kept).toEqual({ alone: true, old: true, listening: false, 1: false });
   });
 });
