@@ -110,7 +110,7 @@ describe("a hold that someone else breaks", () => {
   });
 });
 
-describe("a hold that nobody breaks", () => {
+describe("an intact hold", () => {
   const pause = (ms: number) => new Promise<void>((done) => void holder.clock.setTimer(ms, done));
 
   it("costs no request if it is shorter than half a second", async () => {

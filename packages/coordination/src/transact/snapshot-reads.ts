@@ -107,7 +107,7 @@ export class SnapshotReads {
   }
 
   /**
-   * Whether a key of `past`, a page at `revision`, is gone or was created anew. It may have expired,
+   * Whether a key of `past`, a page at `revision`, is gone or was created again. It may have expired,
    * which a client cannot tell from a delete. `now` is the same read without a revision.
    */
   async #hasLostKey(past: Page, now: Page, revision: number): Promise<boolean> {

@@ -38,7 +38,7 @@ export function addTlsOptions(command: Command): Command {
     );
 }
 
-/** What errors call the files, for a command that does not take them as `--ca` and so on. */
+/** The names of the files in errors, for a command that does not take them as `--ca` and so on. */
 type FileNames = Readonly<Partial<Record<"ca" | "cert" | "key", string>>>;
 
 /** @throws EngineError `INVALID_REQUEST`, naming a file that is unreadable or malformed */

@@ -203,7 +203,7 @@ export class HostElection implements SharedSurroundings {
     lease.lost.addEventListener("abort", () => this.#leases.delete(lease), { once: true });
   }
 
-  /** Gives leases more time, because cluster time stood still from `fromMs` to `toMs`. */
+  /** Gives leases more time, because cluster time was paused from `fromMs` to `toMs`. */
   extendLeases(fromMs: number, toMs: number): void {
     const nowMs = this.#deps.clock.nowMs();
     for (const lease of this.#leases) lease.extendByPause(nowMs - fromMs, nowMs - toMs);

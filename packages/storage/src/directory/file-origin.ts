@@ -1,6 +1,6 @@
 import type { FileStatus } from "../file-system.js";
 
-/** What a file records about itself, so that it can tell when it has been copied. */
+/** The facts that a file records about itself, so that a copy can be detected. */
 export interface RecordedOrigin {
   /** The only field that version 0.3.0 writes and compares. */
   readonly origin?: string | undefined;
