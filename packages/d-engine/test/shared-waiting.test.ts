@@ -1,17 +1,13 @@
 import { join } from "node:path";
 import { inspect } from "node:util";
 import { acquireLock } from "@d-engine/coordination";
-import { freePort } from "@d-engine/harness";
-import { Presence } from "@d-engine/server";
-import { describe, expect, it, onTestFinished } from "vitest";
+import { describe, expect, it } from "vitest";
 import { isWindows, skipAllIf } from "../../../tools/checks/platforms/skips.js";
-import { StartupMarker } from "../../server/src/local/startup-marker.js";
 import { runCli } from "../src/cli/run-cli.js";
-import { EmbeddedEngine, SharedEngine } from "../src/index.js";
+import { SharedEngine } from "../src/index.js";
 import { capture } from "./captured-io.js";
 import { scratchFolder } from "./engine-processes.js";
 import { ended, SharedProcesses } from "./shared-processes.js";
-import { threeEngines } from "./three-engines.js";
 
 const small = { segmentBytes: 4 << 20 };
 const failure = (call: Promise<unknown>) => call.then(undefined, (error: Error) => error);
@@ -101,38 +97,5 @@ describe("a guest", () => {
       message: `no process has ${dataDir} open, now that ${who} has left; start a process that may host it`,
     });
     expect(await status(dataDir)).toContain(`no process has ${dataDir} open`);
-  });
-
-  it("extends its locks during a takeover only if no other node can end them", async () => {
-    const root = scratchFolder();
-    await using cluster = await threeEngines(["1", "2", "3"].map((id) => join(root, id)));
-    await cluster.leader();
-    const listen = `127.0.0.1:${await freePort()}`;
-    const hosts = {
-      alone: await EmbeddedEngine.start(join(root, "alone"), small),
-      old: await EmbeddedEngine.start(join(root, "old"), small),
-      listening: await EmbeddedEngine.start(join(root, "listening"), { ...small, listen }),
-      1: cluster.engines[0]!,
-    };
-    const isKept = async ([name, host]: [string, EmbeddedEngine]) => {
-      const lockDirectory = join(root, name, "lock");
-      await using guest = await SharedEngine.start(join(root, name), { mayHost: false });
-      const lock = await acquireLock(guest.client(), "l", { ttlMs: 3_000 });
-      // Imitate a successor that loads the store forever. Version 0.3.0 shows only its marker.
-      const presence = await Presence.show(lockDirectory);
-      onTestFinished(() => presence.close());
-      presence.introduce(() => "@1@machine@successor", name !== "old");
-      const marker = new StartupMarker(lockDirectory);
-      const loading = setInterval(() => marker.advance(), 50);
-      onTestFinished(() => clearInterval(loading));
-
-      await host.close();
-      await expect(guest.client().get("key", { timeoutMs: 3_500 })).rejects.toThrow(
-        join(root, name),
-      );
-      return [name, lock.isHeld];
-    };
-    const kept = Object.fromEntries(await Promise.all(Object.entries(hosts).map(isKept)));
-    expect(kept).toEqual({ alone: true, old: true, listening: false, 1: false });
   });
 });

@@ -53,7 +53,7 @@ export const handoverMutations: readonly Mutation[] = [
     file: "packages/d-engine/src/shared/follow-takeovers.ts",
     find: "if (isTimeStopped()) election",
     replace: "election",
-    tests: ["packages/d-engine/test/shared-waiting.test.ts"],
+    tests: ["packages/d-engine/test/takeover-locks.test.ts"],
   },
   {
     name: "member-guest-extends-by-file",
@@ -61,7 +61,7 @@ export const handoverMutations: readonly Mutation[] = [
     file: "packages/d-engine/src/shared/process-directories.ts",
     find: "takeover.allowsRenewalFiles && cannotLoseLeases()",
     replace: "takeover.allowsRenewalFiles",
-    tests: ["packages/d-engine/test/shared-waiting.test.ts"],
+    tests: ["packages/d-engine/test/takeover-locks.test.ts"],
   },
   {
     name: "starved-successor-costs-locks",
@@ -69,7 +69,7 @@ export const handoverMutations: readonly Mutation[] = [
     file: "packages/d-engine/src/shared/process-directories.ts",
     find: "takeover.allowsRenewalFiles && cannotLoseLeases()",
     replace: "false",
-    tests: ["packages/d-engine/test/shared-waiting.test.ts"],
+    tests: ["packages/d-engine/test/takeover-locks.test.ts"],
   },
   {
     name: "starved-successor-costs-calls",
@@ -77,7 +77,7 @@ export const handoverMutations: readonly Mutation[] = [
     file: "packages/server/src/local/across-takeover.ts",
     find: "pausedUntilMs() <= beforeMs",
     replace: "beforeMs !== 0",
-    tests: ["packages/d-engine/test/shared-waiting.test.ts"],
+    tests: ["packages/d-engine/test/takeover-locks.test.ts"],
   },
   {
     name: "queued-calls-ignore-takeover",
@@ -85,7 +85,7 @@ export const handoverMutations: readonly Mutation[] = [
     file: "packages/node/src/clients/backpressure-queue.ts",
     find: "if (!call.hasOwnTimeout) call",
     replace: "if (false) call",
-    tests: ["packages/d-engine/test/shared-waiting.test.ts"],
+    tests: ["packages/server/src/local/call-queue.test.ts"],
   },
   {
     name: "guest-error-names-socket",
@@ -93,6 +93,6 @@ export const handoverMutations: readonly Mutation[] = [
     file: "packages/d-engine/src/shared/shared-engine.ts",
     find: "this.#election.explain(given)",
     replace: "given",
-    tests: ["packages/d-engine/test/shared-waiting.test.ts"],
+    tests: ["packages/d-engine/test/takeover-locks.test.ts"],
   },
 ];

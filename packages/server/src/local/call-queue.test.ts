@@ -1,3 +1,4 @@
+import { nodeClock } from "@d-engine/storage";
 import { describe, expect, it } from "vitest";
 import { CallQueue } from "./call-queue.js";
 
@@ -29,6 +30,17 @@ describe("CallQueue", () => {
     answer("c");
     answer("d");
     expect(await Promise.all(calls)).toEqual(["a", "b", "c", "d"]);
+  });
+
+  it("does not count a takeover toward the default timeout of a queued call", async () => {
+    const queue = new CallQueue(1, 5, () => nodeClock.nowMs());
+    let answer = (): void => undefined;
+    const run = (options?: { timeoutMs: number }) => queue.run(async () => "sent", 1, options);
+    void queue.run(() => new Promise<void>((resolve) => (answer = resolve)), 1, undefined);
+    const queued = run().catch((error: unknown) => error);
+    await expect(run({ timeoutMs: 20 })).rejects.toMatchObject({ code: "RATE_LIMITED" });
+    answer();
+    expect(await queued).toBe("sent");
   });
 
   it("never sends a call that was aborted while queued", async () => {

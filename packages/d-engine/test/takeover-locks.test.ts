@@ -1,0 +1,59 @@
+import { join } from "node:path";
+import { acquireLock } from "@d-engine/coordination";
+import { freePort } from "@d-engine/harness";
+import { Presence } from "@d-engine/server";
+import { expect, it, onTestFinished } from "vitest";
+import { StartupMarker } from "../../server/src/local/startup-marker.js";
+import { EmbeddedEngine, SharedEngine } from "../src/index.js";
+import { scratchFolder } from "./engine-processes.js";
+import { threeEngines } from "./three-engines.js";
+
+/** A successor may have promised to take over, and may report progress, as version 0.3.0 does. */
+type Sign = "promise" | "progress";
+
+/** Closes `host`, imitates a successor that never finishes, and reports what a guest has left. */
+async function afterSlowTakeover(dataDir: string, host: EmbeddedEngine, signs: readonly Sign[]) {
+  const lockDirectory = join(dataDir, "lock");
+  await using guest = await SharedEngine.start(dataDir, {
+    mayHost: false,
+    requestTimeoutMs: 2_500,
+  });
+  const client = guest.client();
+  const lock = await acquireLock(client, "l", { ttlMs: 3_000 });
+  const presence = await Presence.show(lockDirectory);
+  onTestFinished(() => presence.close());
+  presence.introduce(() => "@1@machine@successor", signs.includes("promise"));
+  const marker = new StartupMarker(lockDirectory);
+  const loading = setInterval(() => signs.includes("progress") && marker.advance(), 50);
+  onTestFinished(() => clearInterval(loading));
+
+  await host.close();
+  const waiting = new AbortController();
+  const call = client.get("key", { signal: waiting.signal }).catch((error: unknown) => error);
+  await expect(client.get("key", { timeoutMs: 3_500 })).rejects.toThrow(`${dataDir} `);
+  waiting.abort();
+  return { hasLock: lock.isHeld, waits: (await call) === waiting.signal.reason };
+}
+
+it("extends a guest's locks during a takeover only if no other node can end them", async () => {
+  const root = scratchFolder();
+  await using cluster = await threeEngines(["1", "2", "3"].map((id) => join(root, id)));
+  await cluster.leader();
+  const single = async (name: string, signs: readonly Sign[], listen?: string) => {
+    const dataDir = join(root, name);
+    const host = await EmbeddedEngine.start(dataDir, { segmentBytes: 4 << 20, listen });
+    return await afterSlowTakeover(dataDir, host, signs);
+  };
+  const [starved, loading, listening, member] = await Promise.all([
+    single("starved", ["promise"]),
+    single("loading", ["progress"]),
+    single("listening", ["promise", "progress"], `127.0.0.1:${await freePort()}`),
+    afterSlowTakeover(join(root, "1"), cluster.engines[0]!, ["promise", "progress"]),
+  ]);
+  expect({ starved, loading, listening, member }).toMatchObject({
+    starved: { hasLock: true, waits: true },
+    loading: { hasLock: true },
+    listening: { hasLock: false, waits: true },
+    member: { hasLock: false, waits: true },
+  });
+});
