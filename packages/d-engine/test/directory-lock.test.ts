@@ -3,6 +3,7 @@ import { mkdirSync, readdirSync, rmSync } from "node:fs";
 import { createServer, Server, Socket } from "node:net";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { isBeforeRelease } from "../../../tools/checks/before-release.js";
 import { EmbeddedEngine, SharedEngine } from "../src/index.js";
 import {
   engineProcess,
@@ -99,12 +100,13 @@ describe.skipIf(process.platform !== "linux")(
         .toMatchObject({ ...locked, message: expect.stringContaining("process 4242 opened") });
     });
 
-    it("works on the macOS code path for every path of 60 to 140 bytes", async () => {
+    it("works on the macOS code path for every path near the limit of a socket", async () => {
       const folder = scratchFolder();
       vi.spyOn(process, "platform", "get").mockReturnValue("darwin");
       const calls = [vi.spyOn(Server.prototype, "listen"), vi.spyOn(Socket.prototype, "connect")];
       onTestFinished(() => void vi.restoreAllMocks());
-      for (let bytes = 60; bytes <= 140; bytes++) {
+      const [from, to] = isBeforeRelease ? [60, 140] : [70, 105];
+      for (let bytes = from; bytes <= to; bytes++) {
         const dataDir = `${folder}/`.padEnd(bytes, "x");
         const host = await EmbeddedEngine.start(dataDir, small);
         await expect(EmbeddedEngine.start(dataDir), dataDir).rejects.toMatchObject(locked);

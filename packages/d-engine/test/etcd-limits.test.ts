@@ -248,7 +248,7 @@ describe("open streams", () => {
 
   it("are not limited to 1,024 per connection or per node", async () => {
     const session = await connectTo({});
-    expect(session.remoteSettings.maxConcurrentStreams).toBe(1_000_000);
+    expect(session.remoteSettings.maxConcurrentStreams).toBe(2 ** 32 - 1);
     const head = { ":method": "POST", "content-type": "application/grpc" };
     const keepAlive = async () => {
       const stream = session.request({ ...head, ":path": "/etcdserverpb.Lease/LeaseKeepAlive" });

@@ -143,11 +143,11 @@ describe("scheduled backups into a directory", () => {
     expect(await status()).toContain("the last backup failed: the node's log has the reason");
 
     rmSync(backupTo);
-    await expect.poll(status).toContain("backup     up to date as of");
-    expect(await status()).not.toContain("warning");
-    expect(await metrics()).toMatch(
-      /backup_timestamp_seconds\{.*\} \d{10}[\s\S]*overdue\{.*\} 0\n/,
-    );
+    // The backup is up to date a moment before its attempt ends and clears the warnings.
+    await expect.poll(status).toMatch(/^(?![\s\S]*warning)[\s\S]*backup {5}up to date as of/);
+    await expect
+      .poll(metrics)
+      .toMatch(/backup_timestamp_seconds\{.*\} \d{10}[\s\S]*overdue\{.*\} 0\n/);
   });
 
   it("are taken once per cluster, across a change of leader", async () => {

@@ -42,6 +42,8 @@ describe.skipIf(!hasGo)("h2spec", () => {
       execFile(program, args, (_error, stdout, stderr) => resolve(stdout + stderr));
     });
     const summary = report.slice(report.search(/^(Failures|Finished)/m));
-    expect(summary).toContain("145 tests, 145 passed, 0 skipped, 0 failed");
+    // As with etcd, there is no limit on streams for h2spec to exceed.
+    const skipped = etcd ? 1 : 0;
+    expect(summary).toContain(`145 tests, ${145 - skipped} passed, ${skipped} skipped, 0 failed`);
   });
 });

@@ -12,6 +12,8 @@ import { RequestHeaders } from "./request-headers.js";
 const idsMax = 256;
 const streamIdMax = 2 ** 31 - 1;
 const drainPingId = 1;
+/** Memory runs out before this many streams. Like etcd, such a connection announces no limit. */
+const unlimitedStreams = 1_000_000;
 /** Streams that a closed connection ends per event-loop iteration. */
 const breakSliceStreams = 1_024;
 /** How long a client may take to acknowledge that the connection will be drained. */
@@ -215,8 +217,11 @@ export class ServerConnection extends Http2Connection<RequestHeaders> {
       return undefined;
     }
     if (rest === undefined) return undefined;
+    const { streamsMax } = this.#options;
     this.tellSettings([
-      [SETTING.maxConcurrentStreams, this.#options.streamsMax],
+      ...(streamsMax < unlimitedStreams
+        ? [[SETTING.maxConcurrentStreams, streamsMax] as const]
+        : []),
       [SETTING.initialWindowSize, WINDOW_BYTES],
       [SETTING.maxHeaderListSize, this.#options.headerBytesMax],
     ]);
