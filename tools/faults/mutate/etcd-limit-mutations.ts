@@ -24,8 +24,8 @@ export const etcdLimitMutations: readonly Mutation[] = [
     name: "etcd-health-ignores-alarm",
     breaks: "/health fails during a NOSPACE alarm",
     file: "packages/etcd/src/pages/health.ts",
-    find: '!excluded.includes(type)',
-    replace: 'excluded.includes(type)',
+    find: "!excluded.includes(type)",
+    replace: "excluded.includes(type)",
     tests: testsOf("etcd-metrics"),
   },
   {
