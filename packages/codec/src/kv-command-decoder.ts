@@ -209,6 +209,9 @@ function readBegin(reader: Reader, begin: Draft<BeginCommand>): void {
     else if (tag === 0x10) begin.toRevision = reader.uint64("Begin.to_revision");
     else refuseUnknownField(reader, "Begin", tag, tag >>> 3 <= 2);
   }
+  // In proto3, a zero that was written means the same as a missing field.
+  if (begin.fromRevision === 0) delete begin.fromRevision;
+  if (begin.toRevision === 0) delete begin.toRevision;
 }
 
 function readExpire(reader: Reader, expire: ExpireDraft): void {

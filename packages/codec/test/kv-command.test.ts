@@ -84,6 +84,11 @@ describe("kv.v1 messages match the generated encoder and round-trip", () => {
 });
 
 describe("kv.v1 decoders agree with the generated code on noncanonical and corrupt input", () => {
+  it("reads the explicit zeros of a begin command as missing fields", () => {
+    const { decode } = messages.find(({ name }) => name === "Command")!;
+    expect(decode(Uint8Array.of(0x5a, 4, 0x08, 0, 0x10, 0))).toStrictEqual({ kind: "begin" });
+  });
+
   it.each(messages)("$name", ({ schema, value, encode, decode, expected }) => {
     let accepted = 0;
     const inputs = fc.oneof(wildBytes(schema), damaged(encodings(value, encode)));
