@@ -142,7 +142,8 @@ describe.skipIf(process.platform !== "linux")(
         .toContain("cannot host the engine right now");
       await guest.call("freeDescriptors");
       await guest.call("put", "key", "value", 30_000);
-      expect([guest.closed, await guest.call("hostPid")]).toEqual([undefined, guest.pid]);
+      await expect.poll(() => guest.call("hostPid")).toBe(guest.pid);
+      expect(guest.closed).toBeUndefined();
     });
 
     it("does not stop an engine that needs its next log file", async () => {

@@ -29,8 +29,9 @@ async function writeUnderKills(dataDir: string, rounds: number): Promise<void> {
   await using observer = await SharedEngine.start({ dataDir, mayHost: false });
   for (let round = 0; round < rounds; round++) {
     await refill();
-    await observer.client().get("anything");
-    const host = writers.find(({ pid }) => pid === observer.host?.pid)!;
+    const findHost = () => writers.find(({ pid }) => pid === observer.host?.pid);
+    await expect.poll(findHost).toBeDefined();
+    const host = findHost()!;
     const guest = writers.find((writer) => writer !== host)!;
     const victims = [[host], [guest], [host, guest]][round % 3]!;
     await Promise.all(victims.map((victim) => ended(victim, "SIGKILL")));

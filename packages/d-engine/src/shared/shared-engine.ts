@@ -135,7 +135,10 @@ export class SharedEngine extends EngineProxy implements Engine {
     return this.#election.engine?.waitReady(options) ?? super.waitReady(options);
   }
 
-  /** The process that currently hosts the engine, or `undefined` if there is none. */
+  /**
+   * The process that currently hosts the engine, or `undefined` if there is none. After a takeover,
+   * the new host may answer calls a moment before it appears here. Use `hostChanges` to wait for it.
+   */
   get host(): HostInfo | undefined {
     return this.#election.host.current;
   }
