@@ -34,7 +34,7 @@ export type { Backend, MembershipStream, Values } from "./api/kv/backend.js";
 export { BackendClient } from "./api/kv/backend-client.js";
 export { checkPut, EncodingClient, writeOutcome } from "./api/kv/encoding-client.js";
 export { type Enqueued, enqueue } from "./api/kv/enqueue.js";
-export type { KvOutcome, KvWriteOutcome } from "./api/kv/kv-port.js";
+export type { KvOutcome, KvWriteOutcome, WriteOptions } from "./api/kv/kv-port.js";
 export { isLease, leaseIdOf } from "./api/kv/lease.js";
 export { LeaseTime } from "./api/kv/lease-time.js";
 export type { RangeShape } from "./api/kv/range.js";

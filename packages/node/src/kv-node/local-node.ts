@@ -81,6 +81,8 @@ export interface DataIntegrity {
 }
 
 export interface WriteRequestOptions extends DeadlineOptions {
+  /** See `WriteOptions.onOrdered`. @internal */
+  readonly onOrdered?: (() => void) | undefined;
   /** @defaultValue the embedding program */
   readonly caller?: Caller | undefined;
 }

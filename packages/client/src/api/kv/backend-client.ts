@@ -17,7 +17,7 @@ import type { AbstractKvClient } from "./abstract-kv-client.js";
 import { type Backend, backendOver } from "./backend.js";
 import { CLIENT_CALLS } from "./client-calls.js";
 import { EncodingClient } from "./encoding-client.js";
-import type { KvWriteOutcome } from "./kv-port.js";
+import type { KvWriteOutcome, WriteOptions } from "./kv-port.js";
 
 /**
  * The one implementation of `EngineClient`. It checks and copies the arguments, adds the caller's
@@ -47,7 +47,7 @@ export abstract class BackendClient extends EncodingClient {
   write<T>(
     command: Uint8Array,
     finish: (outcome: KvWriteOutcome) => T,
-    options?: CallOptions,
+    options?: WriteOptions,
   ): Promise<T> {
     try {
       this.checkOpen();

@@ -13,7 +13,7 @@ import type { KeySelection } from "../key-selection.js";
 import type { StreamOwner } from "../single-reader.js";
 import type { Watch, WatchOptions } from "../watch-types.js";
 import { AbstractKvClient } from "./abstract-kv-client.js";
-import type { KvWriteOutcome } from "./kv-port.js";
+import type { KvWriteOutcome, WriteOptions } from "./kv-port.js";
 
 export type Values = (Uint8Array | undefined)[];
 export type MembershipStream = AsyncIterableIterator<MembershipSnapshot, undefined>;
@@ -29,7 +29,7 @@ export interface Backend {
   write<T>(
     command: Uint8Array,
     finish: (outcome: KvWriteOutcome) => T,
-    options: CallOptions | undefined,
+    options: WriteOptions | undefined,
   ): Promise<T>;
   /**
    * Reads one key faster than `read`, or returns `undefined` if it cannot. The key is not a copy.

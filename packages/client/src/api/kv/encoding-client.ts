@@ -16,7 +16,7 @@ import { type Bytes, CALL_CHECKS, type CallOptions, type PutResult } from "../cl
 import type { PutOptions } from "../engine-client.js";
 import { traced } from "../traced.js";
 import { AbstractKvClient } from "./abstract-kv-client.js";
-import type { KvOutcome, KvWriteOutcome } from "./kv-port.js";
+import type { KvOutcome, KvWriteOutcome, WriteOptions } from "./kv-port.js";
 import { isLease, leaseIdOf } from "./lease.js";
 import { checkKeepLease, checkTtl, expiresAtOf, isTime } from "./ttl.js";
 
@@ -49,7 +49,7 @@ export abstract class EncodingClient extends AbstractKvClient {
   abstract write<T>(
     command: Uint8Array,
     finish: (outcome: KvWriteOutcome) => T,
-    options?: CallOptions,
+    options?: WriteOptions,
   ): Promise<T>;
 
   /** See `EngineClient.put`. */

@@ -16,6 +16,18 @@ export interface KvWriteOutcome extends KvOutcome {
   readonly existed: boolean;
 }
 
+/** What a recipe can tell a backend about a write. A backend may ignore any of it. @internal */
+export interface WriteOptions extends CallOptions {
+  /** The caller repeats the write safely by itself, so it needs no exactly-once session. */
+  readonly isRepeatable?: boolean;
+  /**
+   * Marks the delete that releases a lock. A lone node may call this before the delete is durable, once
+   * the key is known to exist and every later request is behind the delete. The write still settles
+   * only when it is durable.
+   */
+  readonly onOrdered?: () => void;
+}
+
 /** The low-level command and query interface that the typed operations are built on. @internal */
 export interface KvPort {
   /** See `Clock.dateShiftMs`. */
