@@ -1,5 +1,14 @@
 /** Shared with the other d-engine packages. Not a public API: it may change in any release. */
 
+export {
+  EXCHANGE_ENTRIES_MAX,
+  type ExchangeChange,
+  type ExchangeCondition,
+  type ExchangeStep,
+  type ExchangeTake,
+  type ExchangeTrim,
+  type ExchangeWrite,
+} from "@d-engine/codec";
 export { ADMIN_CALLS, BACK_UP_TIMEOUT_MS } from "./api/admin/admin-calls.js";
 export { type AuthPort, type AuthRequest, PortAuthAdmin } from "./api/admin/auth-admin.js";
 export {
@@ -34,6 +43,7 @@ export type { Backend, MembershipStream, Values } from "./api/kv/backend.js";
 export { BackendClient } from "./api/kv/backend-client.js";
 export { checkPut, EncodingClient, writeOutcome } from "./api/kv/encoding-client.js";
 export { type Enqueued, enqueue } from "./api/kv/enqueue.js";
+export { type Exchange, type Exchanged, exchange } from "./api/kv/exchange.js";
 export type { KvOutcome, KvWriteOutcome, WriteOptions } from "./api/kv/kv-port.js";
 export { isLease, leaseIdOf } from "./api/kv/lease.js";
 export { LeaseTime } from "./api/kv/lease-time.js";

@@ -19,6 +19,21 @@ export { decodeConfigurationRecord, encodeConfigurationRecord } from "./configur
 export { type Enqueue, encodeEnqueue } from "./enqueue-encoder.js";
 export { decodeEntry, decodePayload, readEntry } from "./entry-decoder.js";
 export { encodeEntry, encodePayload, entrySize, writeEntry } from "./entry-encoder.js";
+export {
+  EXCHANGE_ENTRIES_MAX,
+  type ExchangeChange,
+  type ExchangeCommand,
+  type ExchangeCondition,
+  type ExchangeResult,
+  type ExchangeStep,
+  type ExchangeStop,
+  type ExchangeTake,
+  type ExchangeTrim,
+  type ExchangeWrite,
+  emptyExchange,
+  type TakenEntry,
+} from "./exchange.js";
+export { encodeExchangeWrite, isWaitingExchange } from "./exchange-encoder.js";
 export { decodeIdentity } from "./identity.js";
 export { JsonScanner } from "./json-scanner.js";
 export { keyToString, stringToKey } from "./key-string.js";

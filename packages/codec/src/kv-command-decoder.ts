@@ -2,6 +2,7 @@ import { assertNever } from "@d-engine/core";
 import { readAlias } from "./alias.js";
 import { type AuthDraft, finishAuthChange, newAuthChange, readAuthChange } from "./auth-change.js";
 import type { Draft } from "./draft.js";
+import { type ExchangeDraft, newExchange, readExchange } from "./exchange-decoder.js";
 import type {
   BeginCommand,
   CompactCommand,
@@ -70,6 +71,7 @@ const commandFields: Readonly<Record<KvCommand["kind"], number>> = {
   time: 9,
   auth: 10,
   begin: 11,
+  exchange: 12,
 };
 /** The kinds by field number. */
 const commandKinds: KvCommand["kind"][] = [];
@@ -92,7 +94,8 @@ type CommandDraft =
   | ExpireDraft
   | TimeCommand
   | AuthDraft
-  | Draft<BeginCommand>;
+  | Draft<BeginCommand>
+  | ExchangeDraft;
 
 function newCommand(kind: KvCommand["kind"]): CommandDraft {
   switch (kind) {
@@ -117,6 +120,8 @@ function newCommand(kind: KvCommand["kind"]): CommandDraft {
       return { kind };
     case "auth":
       return newAuthChange();
+    case "exchange":
+      return newExchange();
     default:
       return assertNever(kind);
   }
@@ -156,6 +161,9 @@ function readMember(reader: Reader, command: CommandDraft, counts?: TxnCounts): 
       return;
     case "auth":
       readAuthChange(reader, command);
+      return;
+    case "exchange":
+      readExchange(reader, command);
       return;
     default:
       assertNever(command);

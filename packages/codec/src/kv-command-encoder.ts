@@ -1,7 +1,9 @@
 import { assertNever } from "@d-engine/core";
 import { aliasSize, writeAlias } from "./alias.js";
 import { authChangeSize, writeAuthChange } from "./auth-change.js";
+import { encodeExchange, exchangeTag } from "./exchange-encoder.js";
 import { flagSize, writeFlag, writeHeader } from "./fields.js";
+import { stringToKey } from "./key-string.js";
 import type { ExpireCommand, KvCommand, LeaseDeadline, LeaseGrantCommand } from "./kv-command.js";
 import { deleteRangeSize, txnSize, writeDeleteRange, writeTxn } from "./kv-txn-encoder.js";
 import { commandPutTag, type LeasePutCommand, putSize, writePut } from "./put-command.js";
@@ -69,6 +71,9 @@ export function writeKvCommand(writer: Writer, command: GivenCommand): void {
     case "auth":
       writeAuthChange(writer, command);
       return;
+    case "exchange":
+      writer.raw(stringToKey(encodeExchange(command)));
+      return;
     default:
       assertNever(command);
   }
@@ -87,6 +92,7 @@ const commandTags: Readonly<Record<GivenCommand["kind"], number>> = {
   time: 0x4a,
   auth: 0x52,
   begin: 0x5a,
+  exchange: exchangeTag,
 };
 
 function memberSize(command: GivenCommand): number {
@@ -113,6 +119,8 @@ function memberSize(command: GivenCommand): number {
       return uintFieldSize(command.fromRevision ?? 0) + uintFieldSize(command.toRevision ?? 0);
     case "auth":
       return authChangeSize(command);
+    case "exchange":
+      return encodeExchange(command).length;
     default:
       return assertNever(command);
   }

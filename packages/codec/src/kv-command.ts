@@ -1,3 +1,4 @@
+import type { ExchangeCommand, ExchangeResult } from "./exchange.js";
 import type { PutCommand } from "./put-command.js";
 
 /**
@@ -23,7 +24,8 @@ export type KvCommand =
   | ExpireCommand
   | TimeCommand
   | AuthCommand
-  | BeginCommand;
+  | BeginCommand
+  | ExchangeCommand;
 
 /** Runs `success` if all compares hold, otherwise `failure`. All changes share one revision. */
 export interface TxnCommand {
@@ -199,7 +201,8 @@ export interface KvPair {
 export type CommandResult =
   | ({ readonly kind: "txn" } & TxnResult)
   | ({ readonly kind: "lease" } & LeaseResult)
-  | { readonly kind: "deleted"; readonly deleted: number };
+  | { readonly kind: "deleted"; readonly deleted: number }
+  | ExchangeResult;
 
 export interface TxnResult {
   readonly succeeded: boolean;

@@ -1,3 +1,5 @@
+import { type ExchangeResult, emptyExchange } from "./exchange.js";
+import { readExchangeResult } from "./exchange-result.js";
 import type { CommandResult, TxnOperationResult } from "./kv-command.js";
 import {
   newRangeResult,
@@ -34,8 +36,15 @@ export function decodeCommandResult(bytes: Uint8Array): CommandResult {
       case 0x18:
         result = { kind: "deleted", deleted: reader.uint64("CommandResult.deleted") };
         break;
+      case 0x22: {
+        const outer = reader.enter("CommandResult.exchange");
+        const first: ExchangeResult = result?.kind === "exchange" ? result : emptyExchange("empty");
+        result = readExchangeResult(reader, first);
+        reader.leave(outer);
+        break;
+      }
       default:
-        reader.skipUnknown("CommandResult", tag, tag >>> 3 <= 3);
+        reader.skipUnknown("CommandResult", tag, tag >>> 3 <= 4);
     }
   }
   return result ?? reader.fail("CommandResult", "no result of a known type");
@@ -58,7 +67,7 @@ interface DeletedResult {
   readonly deleted: number;
 }
 
-type ResultDraft = TxnResultDraft | LeaseResultDraft | DeletedResult;
+type ResultDraft = TxnResultDraft | LeaseResultDraft | DeletedResult | ExchangeResult;
 
 function newTxnResult(): TxnResultDraft {
   return { kind: "txn", succeeded: false, results: [] };

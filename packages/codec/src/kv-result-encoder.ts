@@ -1,5 +1,6 @@
 import { assertNever } from "@d-engine/core";
 import { CodecError } from "./codec-error.js";
+import { exchangeResultSize, writeExchangeResult } from "./exchange-result.js";
 import { flagSize, writeFlag, writeHeader } from "./fields.js";
 import type { CommandResult, TxnOperationResult, TxnResult } from "./kv-command.js";
 import { rangeResultSize, writeRangeResult } from "./kv-range-result-encoder.js";
@@ -26,6 +27,10 @@ export function encodeCommandResult(result: CommandResult): Uint8Array {
     case "deleted":
       writer.presentUint64Field(0x18, result.deleted, "CommandResult.deleted");
       break;
+    case "exchange":
+      writeHeader(writer, 0x22, exchangeResultSize(result));
+      writeExchangeResult(writer, result);
+      break;
     default:
       assertNever(result);
   }
@@ -40,6 +45,8 @@ function resultSize(result: CommandResult): number {
       return delimitedSize(uintFieldSize(result.id) + uintFieldSize(result.ttlMs));
     case "deleted":
       return 1 + varintSize(result.deleted);
+    case "exchange":
+      return delimitedSize(exchangeResultSize(result));
     default:
       return assertNever(result);
   }

@@ -17,6 +17,7 @@ import type {
 } from "../src/index.js";
 import { authChangeKinds } from "../src/index.js";
 import { bytes, uint64 } from "./arbitraries.js";
+import { exchange, exchangeResult } from "./exchange-model.js";
 
 /** Arbitraries for `d_engine.kv.v1`. Transactions nest a few levels deep. */
 
@@ -150,6 +151,7 @@ export const kvCommand: fc.Arbitrary<KvCommand> = fc.oneof(
     toRevision: uint64.filter((revision) => revision > 0),
   }),
   authCommand,
+  exchange,
 );
 
 export const sessionMark: fc.Arbitrary<SessionMark> = fc.record({
@@ -194,6 +196,7 @@ export const commandResult: fc.Arbitrary<CommandResult> = fc.oneof(
   txnResult(2),
   fc.record({ kind: fc.constant("lease" as const), id: uint64, ttlMs: uint64 }),
   deleted,
+  exchangeResult,
 );
 
 export const kvQuery: fc.Arbitrary<KvQuery> = fc.oneof(

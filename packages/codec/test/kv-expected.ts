@@ -20,6 +20,7 @@ import {
   type TxnOperationResult,
   type TxnResult,
 } from "../src/index.js";
+import { fromGenerated } from "./exchange-model.js";
 import {
   authKinds,
   authRights,
@@ -80,6 +81,8 @@ export function expectedKvCommand(bytes: Uint8Array): KvCommand {
     }
     case "auth":
       return expectedAuth(operation.value);
+    case "exchange":
+      return Object.assign(fromGenerated(operation.value), { kind: "exchange" });
     case undefined:
       throw new Error("no operation");
   }
@@ -101,6 +104,8 @@ function namesOf<Name extends string>(numbers: Record<Name, number>, number: num
 
 export function expectedCommandResult(bytes: Uint8Array): CommandResult {
   const message = read(kvCommand.CommandResultSchema, bytes);
+  if (oddities(kvCommand.CommandResultSchema, bytes).unknownNumbers > 0)
+    throw new Error("unknown stop");
   const { result } = fromBinary(kvCommand.CommandResultSchema, message);
   switch (result.case) {
     case "txn":
@@ -109,6 +114,8 @@ export function expectedCommandResult(bytes: Uint8Array): CommandResult {
       return { kind: "lease", id: Number(result.value.id), ttlMs: Number(result.value.ttlMs) };
     case "deleted":
       return { kind: "deleted", deleted: Number(result.value) };
+    case "exchange":
+      return Object.assign(fromGenerated(result.value), { kind: "exchange" });
     case undefined:
       throw new Error("no result");
   }

@@ -16,6 +16,7 @@ import {
   type TxnOperationResult,
   type TxnResult,
 } from "../src/index.js";
+import { toGenerated } from "./exchange-model.js";
 
 /** Encodes values of `d_engine.kv.v1` with the generated code. */
 
@@ -113,6 +114,8 @@ function commandInit(command: KvCommand): Operation {
       return { case: "put", value: wide(command) };
     case "expire":
       return { case: "expire", value: { leases: command.leases.map(wide) } };
+    case "exchange":
+      return { case: "exchange", value: toGenerated(command) } as const;
     case "auth":
       return { case: "auth", value: authInit(command) };
     default:
@@ -168,6 +171,8 @@ function resultInit(result: CommandResult): Result {
   switch (result.kind) {
     case "txn":
       return { case: "txn", value: txnResultInit(result) };
+    case "exchange":
+      return { case: "exchange", value: toGenerated(result) } as const;
     case "lease":
       return { case: "lease", value: wide(result) };
     case "deleted":

@@ -1,7 +1,9 @@
 import {
+  type ExchangeCommand,
   type KeySpan,
   keyToString,
   type PutCommand,
+  stringToKey,
   type TxnCommand,
   type TxnOperation,
   type WriteCommand,
@@ -15,6 +17,8 @@ import { checkPut } from "./check/check-put.js";
 import { checkScans } from "./check/check-scans.js";
 import { checkKey, checkSpan, checkValue, refuse } from "./check/check-sizes.js";
 import { checkTxn } from "./check/check-txn.js";
+import { applyExchange } from "./exchange/apply-exchange.js";
+import { checkExchange, hasTtl, keysPut } from "./exchange/check-exchange.js";
 import { applyBegin, raisesRevision } from "./handlers/begin.js";
 import { applyCompact } from "./handlers/compact.js";
 import { applyCompareAndSwap } from "./handlers/compare-and-swap.js";
@@ -46,6 +50,7 @@ export const ETCD_LEVEL = 6;
 export const EXPIRY_LEVEL = 7;
 export const ETCD_PARITY_LEVEL = 8;
 export const RESTORED_CLUSTER_LEVEL = 10;
+export const EXCHANGE_LEVEL = 11;
 
 /** The rules for one kind of log entry. None is optional, so a new kind must state them all. */
 interface CommandRules<C extends WriteCommand> {
@@ -294,6 +299,23 @@ const commands: {
     isLarge: never,
     execute: applyBegin,
   },
+  exchange: {
+    proposer: client,
+    level: () => EXCHANGE_LEVEL,
+    needsStamp: hasTtl,
+    check: checkExchange,
+    checkState: nothing,
+    keysCreated: keysPut,
+    // A full store refuses it, and workers then use transactions, which can ask for the job reserve.
+    mayGrow: (exchange) => keysPut(exchange).length > 0,
+    spans: (exchange) => [spanOfExchange(exchange)],
+    authorize(exchange, _, access) {
+      const range = spanRange(spanOfExchange(exchange));
+      return readDenialOf(access, range) ?? writeDenialOf(access, range);
+    },
+    isLarge: never,
+    execute: applyExchange,
+  },
 };
 
 /** Returns the rules for a command's kind. Plain puts bypass them (`PlainPut`). */
@@ -317,6 +339,11 @@ export function* rangesOf(command: WriteCommand | TxnOperation): Generator<KeyRa
 
 function spansOf(step: WriteCommand | TxnOperation): Iterable<KeySpan> {
   return step.kind === "range" ? [step] : rulesOf(step).spans(step);
+}
+
+/** All keys of an exchange are under its prefix, which ends with a slash if it is valid. */
+function spanOfExchange({ prefix }: ExchangeCommand): KeySpan {
+  return { key: stringToKey(prefix), rangeEnd: stringToKey(`${prefix.slice(0, -1)}0`) };
 }
 
 function writesOf({ success, failure }: TxnCommand): WriteCommand[] {

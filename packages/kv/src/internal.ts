@@ -3,6 +3,7 @@ export { decodeProposed } from "./check/decode-command.js";
 export {
   AUTH_LEVEL,
   ETCD_PARITY_LEVEL,
+  EXCHANGE_LEVEL,
   KV_COMMANDS_LEVEL,
   RESTORED_CLUSTER_LEVEL,
 } from "./commands.js";

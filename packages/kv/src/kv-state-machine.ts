@@ -1,4 +1,10 @@
-import type { ExpireCommand, KvQuery, KvQueryResult, LeaseDeadline } from "@d-engine/codec";
+import type {
+  ExchangeCommand,
+  ExpireCommand,
+  KvQuery,
+  KvQueryResult,
+  LeaseDeadline,
+} from "@d-engine/codec";
 import {
   APPLY_AGAIN,
   EngineError,
@@ -19,6 +25,7 @@ import type { CommandDemands } from "./check/demands.js";
 import { CommandInParts } from "./command-in-parts.js";
 import { denialOf, rangesOf, rulesOf } from "./commands.js";
 import { comparableState } from "./comparable-state.js";
+import { takeable } from "./exchange/candidates.js";
 import { execute } from "./execute.js";
 import { applyPlainPut } from "./handlers/put.js";
 import { compactionDue } from "./history/compaction-due.js";
@@ -406,6 +413,27 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
   /** Returns the key ranges that a proposed command may read or change. */
   rangesOf(bytes: Uint8Array): Iterable<KeyRange> {
     return rangesOf(decodeProposed(bytes, this.limits));
+  }
+
+  /** Returns the lease of a key, given with one character per byte, or 0 if it has none. @internal */
+  leaseOf(key: string): number {
+    return this.#records.get(key)?.lease ?? 0;
+  }
+
+  /** Returns the keys that a proposed command may create. @internal */
+  keysCreatedBy(bytes: Uint8Array): readonly string[] {
+    const command = decodeProposed(bytes, this.limits);
+    return rulesOf(command).keysCreated(command);
+  }
+
+  /**
+   * Returns how many entries exchanges like this one could take, once `coming` more have been added.
+   * Returns `undefined` if one of its conditions fails.
+   * @internal
+   */
+  takeable(exchange: ExchangeCommand, coming: number): number | undefined {
+    const { records } = this.#inProgress?.view.state ?? this.#store;
+    return exchange.take && takeable(records, exchange, exchange.take, coming);
   }
 
   /** Whether the lease with this ID has a wall-clock deadline, or no longer exists. */

@@ -1,4 +1,5 @@
 import { decodeCommandResult, encodeCommandResult } from "@d-engine/codec";
+import { withoutValues } from "../exchange/apply-exchange.js";
 import type { WriteOutcome, WriteRefusal } from "../write-outcome.js";
 
 /** An outcome stored for retries. `detail` stays encoded, so that its memory use is known. */
@@ -13,7 +14,8 @@ export interface StoredOutcome {
 
 export function storeOutcome(outcome: WriteOutcome): StoredOutcome {
   const { succeeded, revision, existed, detail, refusal } = outcome;
-  const encoded = detail === undefined ? noBytes : encodeCommandResult(detail);
+  const kept = detail?.kind === "exchange" ? withoutValues(detail) : detail;
+  const encoded = kept === undefined ? noBytes : encodeCommandResult(kept);
   return { succeeded, revision, existed, detail: encoded, refusal };
 }
 

@@ -14,8 +14,9 @@ import type { EngineError } from "@d-engine/core";
  * - 9: the record of a replaced voter that is expected back
  * - 10: the command that raises a restored cluster's revision, and alarms that operators raise.
  *   The restore records this level.
+ * - 11: the exchange of a queue's worker
  */
-export const FEATURE_LEVEL = 10;
+export const FEATURE_LEVEL = 11;
 
 export const PLACES_LEVEL = 5;
 export const EXPECTED_MEMBER_LEVEL = 9;
@@ -23,6 +24,7 @@ export const ALARMS_LEVEL = 10;
 export {
   AUTH_LEVEL,
   ETCD_PARITY_LEVEL,
+  EXCHANGE_LEVEL,
   KV_COMMANDS_LEVEL,
   RESTORED_CLUSTER_LEVEL,
 } from "@d-engine/kv/internal";

@@ -6,7 +6,7 @@ import type { ClusterTime } from "../driver/cluster-time.js";
 import type { AlarmState } from "../driver/membership/alarm-log.js";
 import type { Admission } from "../driver/writes/admission-control.js";
 import { accessOf, type Caller, identityOf, throwDenial } from "./caller.js";
-import { AUTH_LEVEL, type FeatureGate, KV_COMMANDS_LEVEL } from "./feature-gate.js";
+import { AUTH_LEVEL, EXCHANGE_LEVEL, type FeatureGate, KV_COMMANDS_LEVEL } from "./feature-gate.js";
 import { checkAlarms } from "./raised-alarms.js";
 
 export interface KvIntakeDriver {
@@ -102,7 +102,9 @@ export class KvIntake {
 
   #checkLevel(level: number): void {
     const refusal = this.#features.refusal(level);
-    if (refusal !== undefined) throw refusal;
+    if (refusal === undefined) return;
+    // A worker can do without this level, so it must not wait for a member that is down.
+    throw level === EXCHANGE_LEVEL ? new EngineError("VERSION_MISMATCH", refusal.message) : refusal;
   }
 
   #stampedIf({ stamp, isRenewal }: CommandDemands, command: Uint8Array): KvProposal {

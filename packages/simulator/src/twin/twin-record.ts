@@ -1,4 +1,4 @@
-import type { CommandResult, KvPair, TxnResult } from "@d-engine/codec";
+import type { CommandResult, ExchangeResult, KvPair, TxnResult } from "@d-engine/codec";
 import { assertNever } from "@d-engine/core";
 import { toBytes, toName } from "../workload/call.js";
 
@@ -65,8 +65,21 @@ export function describeResult(result: CommandResult | undefined): string {
       return `lease ${result.id} of ${result.ttlMs} ms`;
     case "deleted":
       return `${result.deleted} deleted`;
+    case "exchange":
+      return describeExchange(result);
   }
 }
+
+/** The values that were read follow a line break, because the response to a retry lacks them. */
+function describeExchange({ taken, ...rest }: ExchangeResult): string {
+  const entries = taken.map(({ key, value }) => `${key}=${toName(value)}`);
+  const values = taken.flatMap((entry) => entry.values.map(toName));
+  const { applied, isTrimBehind, stop, peeked, timeMs } = rest;
+  const summary = JSON.stringify({ applied, isTrimBehind, entries, stop, peeked, timeMs });
+  return values.length === 0 ? summary : `${summary}${readValuesMark}${values.join(" ")}`;
+}
+
+export const readValuesMark = "\nread: ";
 
 function describeTxn({ succeeded, results }: TxnResult): string {
   const parts = results.map((result) => {

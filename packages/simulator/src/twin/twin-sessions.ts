@@ -1,5 +1,5 @@
 import type { SessionMark } from "@d-engine/codec";
-import type { TwinOutcome } from "./twin-record.js";
+import { readValuesMark, type TwinOutcome } from "./twin-record.js";
 
 interface TwinSession {
   acknowledged: number;
@@ -32,7 +32,10 @@ export class TwinSessions {
     const known = session.outcomes.get(sequence);
     if (known !== undefined) return known;
     const outcome = execute();
-    session.outcomes.set(sequence, outcome);
+    session.outcomes.set(sequence, {
+      ...outcome,
+      detail: outcome.detail.split(readValuesMark)[0]!,
+    });
     return outcome;
   }
 }

@@ -1,5 +1,7 @@
 import {
   decodeWriteCommand,
+  type ExchangeCommand,
+  emptyExchange,
   type KeySpan,
   type PutCommand,
   type TxnCommand,
@@ -9,6 +11,7 @@ import {
 } from "@d-engine/codec";
 import { assertNever } from "@d-engine/core";
 import { toName } from "../workload/call.js";
+import { TwinExchange } from "./twin-exchange.js";
 import { keysIn, readTwinRange } from "./twin-range.js";
 import {
   describeResult,
@@ -102,6 +105,8 @@ export class TwinStore {
         return { ...succeeded, detail: `${this.#removeSpan(command)} deleted` };
       case "txn":
         return this.#transact(command);
+      case "exchange":
+        return this.#exchange(command);
       case "leaseGrant":
         return this.#grant(command, index);
       case "leaseKeepAlive": {
@@ -158,6 +163,16 @@ export class TwinStore {
     if (problem !== undefined) return refused(problem);
     const detail = describeResult({ kind: "txn", ...this.#runTxn(plan) });
     return { succeeded: plan.succeeded, refusal: undefined, detail };
+  }
+
+  #exchange(command: ExchangeCommand): Done {
+    const write = (key: string, value: string | undefined, ttlMs: number): void =>
+      value === undefined
+        ? this.#remove(key)
+        : this.#put(key, value, this.#createImplicitLease(ttlMs));
+    const result = new TwinExchange({ records: this.records, write }, command.prefix).run(command);
+    const detail = describeResult(result ?? emptyExchange("unmet"));
+    return { succeeded: result !== undefined, existed: false, refusal: undefined, detail };
   }
 
   #cannotRead(revision: number): boolean {

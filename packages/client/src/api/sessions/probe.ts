@@ -15,7 +15,10 @@ export const PROBE: TxnCommand = { ...nothing, success: [nothing] };
 
 /** Whether sending the same bytes again would be refused again. */
 export function isRefusedForContent(error: unknown): error is EngineError {
-  return isFull(error) || (isEngineError(error, "INVALID_REQUEST") && error.outcome === "rejected");
+  if (isFull(error)) return true;
+  const isInvalid =
+    isEngineError(error, "INVALID_REQUEST") || isEngineError(error, "VERSION_MISMATCH");
+  return isInvalid && error.outcome === "rejected";
 }
 
 /** Any other write with this outcome has had no effect either. */

@@ -14,7 +14,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file d_engine/kv/v1/command.proto.
  */
 export const file_d_engine_kv_v1_command: GenFile = /*@__PURE__*/
-  fileDesc("ChxkX2VuZ2luZS9rdi92MS9jb21tYW5kLnByb3RvEg5kX2VuZ2luZS5rdi52MSKHBAoHQ29tbWFuZBIiCgN0eG4YASABKAsyEy5kX2VuZ2luZS5rdi52MS5UeG5IABIiCgNwdXQYAiABKAsyEy5kX2VuZ2luZS5rdi52MS5QdXRIABIzCgxkZWxldGVfcmFuZ2UYAyABKAsyGy5kX2VuZ2luZS5rdi52MS5EZWxldGVSYW5nZUgAEjEKC2xlYXNlX2dyYW50GAQgASgLMhouZF9lbmdpbmUua3YudjEuTGVhc2VHcmFudEgAEjoKEGxlYXNlX2tlZXBfYWxpdmUYBSABKAsyHi5kX2VuZ2luZS5rdi52MS5MZWFzZUtlZXBBbGl2ZUgAEjMKDGxlYXNlX3Jldm9rZRgGIAEoCzIbLmRfZW5naW5lLmt2LnYxLkxlYXNlUmV2b2tlSAASKgoHY29tcGFjdBgHIAEoCzIXLmRfZW5naW5lLmt2LnYxLkNvbXBhY3RIABIoCgZleHBpcmUYCCABKAsyFi5kX2VuZ2luZS5rdi52MS5FeHBpcmVIABIkCgR0aW1lGAkgASgLMhQuZF9lbmdpbmUua3YudjEuVGltZUgAEioKBGF1dGgYCiABKAsyGi5kX2VuZ2luZS5rdi52MS5BdXRoQ2hhbmdlSAASJgoFYmVnaW4YCyABKAsyFS5kX2VuZ2luZS5rdi52MS5CZWdpbkgAQgsKCW9wZXJhdGlvbiK0AQoDVHhuEikKCGNvbXBhcmVzGAEgAygLMhcuZF9lbmdpbmUua3YudjEuQ29tcGFyZRItCgdzdWNjZXNzGAIgAygLMhwuZF9lbmdpbmUua3YudjEuVHhuT3BlcmF0aW9uEi0KB2ZhaWx1cmUYAyADKAsyHC5kX2VuZ2luZS5rdi52MS5UeG5PcGVyYXRpb24SFgoJdW5saW1pdGVkGAQgASgISACIAQFCDAoKX3VubGltaXRlZCK6AwoHQ29tcGFyZRIuCgZ0YXJnZXQYASABKA4yHi5kX2VuZ2luZS5rdi52MS5Db21wYXJlLlRhcmdldBIuCgZyZXN1bHQYAiABKA4yHi5kX2VuZ2luZS5rdi52MS5Db21wYXJlLlJlc3VsdBILCgNrZXkYAyABKAwSFgoJcmFuZ2VfZW5kGAQgASgMSACIAQESDgoGbnVtYmVyGAUgASgEEg0KBXZhbHVlGAYgASgMEhIKBWFsaWFzGAcgASgQSAGIAQEihwEKBlRhcmdldBISCg5UQVJHRVRfVkVSU0lPThAAEhoKFlRBUkdFVF9DUkVBVEVfUkVWSVNJT04QARIXChNUQVJHRVRfTU9EX1JFVklTSU9OEAISEAoMVEFSR0VUX1ZBTFVFEAMSEAoMVEFSR0VUX0xFQVNFEAQSEAoMVEFSR0VUX0NPVU5UEAUiVQoGUmVzdWx0EhAKDFJFU1VMVF9FUVVBTBAAEhIKDlJFU1VMVF9HUkVBVEVSEAESDwoLUkVTVUxUX0xFU1MQAhIUChBSRVNVTFRfTk9UX0VRVUFMEANCDAoKX3JhbmdlX2VuZEIICgZfYWxpYXMiwAEKDFR4bk9wZXJhdGlvbhIiCgNwdXQYASABKAsyEy5kX2VuZ2luZS5rdi52MS5QdXRIABIzCgxkZWxldGVfcmFuZ2UYAiABKAsyGy5kX2VuZ2luZS5rdi52MS5EZWxldGVSYW5nZUgAEiYKBXJhbmdlGAMgASgLMhUuZF9lbmdpbmUua3YudjEuUmFuZ2VIABIiCgN0eG4YBCABKAsyEy5kX2VuZ2luZS5rdi52MS5UeG5IAEILCglvcGVyYXRpb24ilAEKA1B1dBILCgNrZXkYASABKAwSDQoFdmFsdWUYAiABKAwSDQoFbGVhc2UYAyABKAQSDgoGdHRsX21zGAQgASgEEhIKCmtlZXBfbGVhc2UYBSABKAgSEgoKa2VlcF92YWx1ZRgGIAEoCBITCgtsZWFzZV9hbGlhcxgHIAEoEBIVCg1leHBpcmVzX2F0X21zGAggASgEImYKC0RlbGV0ZVJhbmdlEgsKA2tleRgBIAEoDBIWCglyYW5nZV9lbmQYAiABKAxIAIgBARIWCgl1bmxpbWl0ZWQYAyABKAhIAYgBAUIMCgpfcmFuZ2VfZW5kQgwKCl91bmxpbWl0ZWQilgEKBVJhbmdlEgsKA2tleRgBIAEoDBIWCglyYW5nZV9lbmQYAiABKAxIAIgBARINCgVsaW1pdBgDIAEoBBIQCghyZXZpc2lvbhgEIAEoBBIRCglrZXlzX29ubHkYBSABKAgSEgoKY291bnRfb25seRgGIAEoCBISCgpkZXNjZW5kaW5nGAcgASgIQgwKCl9yYW5nZV9lbmQiWgoKTGVhc2VHcmFudBIKCgJpZBgBIAEoBBIOCgZ0dGxfbXMYAiABKAQSDwoHc2Vzc2lvbhgDIAEoCBINCgVhbGlhcxgEIAEoEBIQCghrZXlzX21heBgFIAEoBCIrCg5MZWFzZUtlZXBBbGl2ZRIKCgJpZBgBIAEoBBINCgVhbGlhcxgCIAEoECIoCgtMZWFzZVJldm9rZRIKCgJpZBgBIAEoBBINCgVhbGlhcxgCIAEoECIbCgdDb21wYWN0EhAKCHJldmlzaW9uGAEgASgEIjcKBkV4cGlyZRItCgZsZWFzZXMYASADKAsyHS5kX2VuZ2luZS5rdi52MS5MZWFzZURlYWRsaW5lIjAKDUxlYXNlRGVhZGxpbmUSCgoCaWQYASABKAQSEwoLZGVhZGxpbmVfbXMYAiABKAQiBgoEVGltZSIzCgVCZWdpbhIVCg1mcm9tX3JldmlzaW9uGAEgASgEEhMKC3RvX3JldmlzaW9uGAIgASgEIpkECgpBdXRoQ2hhbmdlEi0KBGtpbmQYASABKA4yHy5kX2VuZ2luZS5rdi52MS5BdXRoQ2hhbmdlLktpbmQSDAoEdXNlchgCIAEoDBIMCgRyb2xlGAMgASgMEgsKA2tleRgEIAEoDBIWCglyYW5nZV9lbmQYBSABKAxIAIgBARIoCgVyaWdodBgGIAEoDjIZLmRfZW5naW5lLmt2LnYxLkF1dGhSaWdodBIOCgZzZWNyZXQYByABKAwSDQoFdG9rZW4YCCABKAwSDAoEZXRjZBgJIAEoCCK1AgoES2luZBIUChBLSU5EX1VOU1BFQ0lGSUVEEAASDwoLS0lORF9FTkFCTEUQARIQCgxLSU5EX0RJU0FCTEUQAhIRCg1LSU5EX0FERF9VU0VSEAMSFAoQS0lORF9ERUxFVEVfVVNFUhAEEhUKEUtJTkRfU0VUX1BBU1NXT1JEEAUSEwoPS0lORF9HUkFOVF9ST0xFEAYSFAoQS0lORF9SRVZPS0VfUk9MRRAHEhEKDUtJTkRfQUREX1JPTEUQCBIUChBLSU5EX0RFTEVURV9ST0xFEAkSGQoVS0lORF9HUkFOVF9QRVJNSVNTSU9OEAoSGgoWS0lORF9SRVZPS0VfUEVSTUlTU0lPThALEhIKDktJTkRfQUREX1RPS0VOEAwSFQoRS0lORF9ERUxFVEVfVE9LRU4QDUIMCgpfcmFuZ2VfZW5kIoQBCg1Db21tYW5kUmVzdWx0EigKA3R4bhgBIAEoCzIZLmRfZW5naW5lLmt2LnYxLlR4blJlc3VsdEgAEiwKBWxlYXNlGAIgASgLMhsuZF9lbmdpbmUua3YudjEuTGVhc2VSZXN1bHRIABIRCgdkZWxldGVkGAMgASgESABCCAoGcmVzdWx0IlMKCVR4blJlc3VsdBIRCglzdWNjZWVkZWQYASABKAgSMwoHcmVzdWx0cxgCIAMoCzIiLmRfZW5naW5lLmt2LnYxLlR4bk9wZXJhdGlvblJlc3VsdCKYAQoSVHhuT3BlcmF0aW9uUmVzdWx0Eg0KA3B1dBgBIAEoCEgAEhEKB2RlbGV0ZWQYAiABKARIABIsCgVyYW5nZRgDIAEoCzIbLmRfZW5naW5lLmt2LnYxLlJhbmdlUmVzdWx0SAASKAoDdHhuGAQgASgLMhkuZF9lbmdpbmUua3YudjEuVHhuUmVzdWx0SABCCAoGcmVzdWx0IikKC0xlYXNlUmVzdWx0EgoKAmlkGAEgASgEEg4KBnR0bF9tcxgCIAEoBCJ1CghLZXlWYWx1ZRILCgNrZXkYASABKAwSDQoFdmFsdWUYAiABKAwSFwoPY3JlYXRlX3JldmlzaW9uGAMgASgEEhQKDG1vZF9yZXZpc2lvbhgEIAEoBBIPCgd2ZXJzaW9uGAUgASgEEg0KBWxlYXNlGAYgASgEImcKC1JhbmdlUmVzdWx0EikKB2VudHJpZXMYASADKAsyGC5kX2VuZ2luZS5rdi52MS5LZXlWYWx1ZRINCgVjb3VudBgCIAEoBBIMCgRtb3JlGAMgASgIEhAKCHJldmlzaW9uGAQgASgEItsBCgVRdWVyeRImCgVyYW5nZRgBIAEoCzIVLmRfZW5naW5lLmt2LnYxLlJhbmdlSAASPQoSbGVhc2VfdGltZV90b19saXZlGAIgASgLMh8uZF9lbmdpbmUua3YudjEuTGVhc2VUaW1lVG9MaXZlSAASLwoKbGVhc2VfbGlzdBgDIAEoCzIZLmRfZW5naW5lLmt2LnYxLkxlYXNlTGlzdEgAEjEKCXNlbGVjdGlvbhgEIAEoCzIeLmRfZW5naW5lLmt2LnYxLlJhbmdlU2VsZWN0aW9uQgcKBXF1ZXJ5IqwDCg5SYW5nZVNlbGVjdGlvbhI+Cgtzb3J0X3RhcmdldBgGIAEoDjIpLmRfZW5naW5lLmt2LnYxLlJhbmdlU2VsZWN0aW9uLlNvcnRUYXJnZXQSHQoQbWluX21vZF9yZXZpc2lvbhgKIAEoBEgAiAEBEh0KEG1heF9tb2RfcmV2aXNpb24YCyABKARIAYgBARIgChNtaW5fY3JlYXRlX3JldmlzaW9uGAwgASgESAKIAQESIAoTbWF4X2NyZWF0ZV9yZXZpc2lvbhgNIAEoBEgDiAEBIn4KClNvcnRUYXJnZXQSEwoPU09SVF9UQVJHRVRfS0VZEAASFwoTU09SVF9UQVJHRVRfVkVSU0lPThABEhYKElNPUlRfVEFSR0VUX0NSRUFURRACEhMKD1NPUlRfVEFSR0VUX01PRBADEhUKEVNPUlRfVEFSR0VUX1ZBTFVFEARCEwoRX21pbl9tb2RfcmV2aXNpb25CEwoRX21heF9tb2RfcmV2aXNpb25CFgoUX21pbl9jcmVhdGVfcmV2aXNpb25CFgoUX21heF9jcmVhdGVfcmV2aXNpb24iKwoPTGVhc2VUaW1lVG9MaXZlEgoKAmlkGAEgASgEEgwKBGtleXMYAiABKAgiCwoJTGVhc2VMaXN0IrEBCgtRdWVyeVJlc3VsdBIsCgVyYW5nZRgBIAEoCzIbLmRfZW5naW5lLmt2LnYxLlJhbmdlUmVzdWx0SAASLAoFbGVhc2UYAiABKAsyGy5kX2VuZ2luZS5rdi52MS5MZWFzZVN0YXR1c0gAEioKBmxlYXNlcxgDIAEoCzIYLmRfZW5naW5lLmt2LnYxLkxlYXNlSWRzSAASEAoIc2VsZWN0ZWQYBCABKAhCCAoGcmVzdWx0Ik0KC0xlYXNlU3RhdHVzEgoKAmlkGAEgASgEEg4KBnR0bF9tcxgCIAEoBBIUCgxyZW1haW5pbmdfbXMYAyABKAQSDAoEa2V5cxgEIAMoDCIXCghMZWFzZUlkcxILCgNpZHMYASADKAQqUQoJQXV0aFJpZ2h0EhMKD0FVVEhfUklHSFRfUkVBRBAAEhQKEEFVVEhfUklHSFRfV1JJVEUQARIZChVBVVRIX1JJR0hUX1JFQURfV1JJVEUQAmIGcHJvdG8z");
+  fileDesc("ChxkX2VuZ2luZS9rdi92MS9jb21tYW5kLnByb3RvEg5kX2VuZ2luZS5rdi52MSK1BAoHQ29tbWFuZBIiCgN0eG4YASABKAsyEy5kX2VuZ2luZS5rdi52MS5UeG5IABIiCgNwdXQYAiABKAsyEy5kX2VuZ2luZS5rdi52MS5QdXRIABIzCgxkZWxldGVfcmFuZ2UYAyABKAsyGy5kX2VuZ2luZS5rdi52MS5EZWxldGVSYW5nZUgAEjEKC2xlYXNlX2dyYW50GAQgASgLMhouZF9lbmdpbmUua3YudjEuTGVhc2VHcmFudEgAEjoKEGxlYXNlX2tlZXBfYWxpdmUYBSABKAsyHi5kX2VuZ2luZS5rdi52MS5MZWFzZUtlZXBBbGl2ZUgAEjMKDGxlYXNlX3Jldm9rZRgGIAEoCzIbLmRfZW5naW5lLmt2LnYxLkxlYXNlUmV2b2tlSAASKgoHY29tcGFjdBgHIAEoCzIXLmRfZW5naW5lLmt2LnYxLkNvbXBhY3RIABIoCgZleHBpcmUYCCABKAsyFi5kX2VuZ2luZS5rdi52MS5FeHBpcmVIABIkCgR0aW1lGAkgASgLMhQuZF9lbmdpbmUua3YudjEuVGltZUgAEioKBGF1dGgYCiABKAsyGi5kX2VuZ2luZS5rdi52MS5BdXRoQ2hhbmdlSAASJgoFYmVnaW4YCyABKAsyFS5kX2VuZ2luZS5rdi52MS5CZWdpbkgAEiwKCGV4Y2hhbmdlGAwgASgLMhguZF9lbmdpbmUua3YudjEuRXhjaGFuZ2VIAEILCglvcGVyYXRpb24itAEKA1R4bhIpCghjb21wYXJlcxgBIAMoCzIXLmRfZW5naW5lLmt2LnYxLkNvbXBhcmUSLQoHc3VjY2VzcxgCIAMoCzIcLmRfZW5naW5lLmt2LnYxLlR4bk9wZXJhdGlvbhItCgdmYWlsdXJlGAMgAygLMhwuZF9lbmdpbmUua3YudjEuVHhuT3BlcmF0aW9uEhYKCXVubGltaXRlZBgEIAEoCEgAiAEBQgwKCl91bmxpbWl0ZWQiugMKB0NvbXBhcmUSLgoGdGFyZ2V0GAEgASgOMh4uZF9lbmdpbmUua3YudjEuQ29tcGFyZS5UYXJnZXQSLgoGcmVzdWx0GAIgASgOMh4uZF9lbmdpbmUua3YudjEuQ29tcGFyZS5SZXN1bHQSCwoDa2V5GAMgASgMEhYKCXJhbmdlX2VuZBgEIAEoDEgAiAEBEg4KBm51bWJlchgFIAEoBBINCgV2YWx1ZRgGIAEoDBISCgVhbGlhcxgHIAEoEEgBiAEBIocBCgZUYXJnZXQSEgoOVEFSR0VUX1ZFUlNJT04QABIaChZUQVJHRVRfQ1JFQVRFX1JFVklTSU9OEAESFwoTVEFSR0VUX01PRF9SRVZJU0lPThACEhAKDFRBUkdFVF9WQUxVRRADEhAKDFRBUkdFVF9MRUFTRRAEEhAKDFRBUkdFVF9DT1VOVBAFIlUKBlJlc3VsdBIQCgxSRVNVTFRfRVFVQUwQABISCg5SRVNVTFRfR1JFQVRFUhABEg8KC1JFU1VMVF9MRVNTEAISFAoQUkVTVUxUX05PVF9FUVVBTBADQgwKCl9yYW5nZV9lbmRCCAoGX2FsaWFzIsABCgxUeG5PcGVyYXRpb24SIgoDcHV0GAEgASgLMhMuZF9lbmdpbmUua3YudjEuUHV0SAASMwoMZGVsZXRlX3JhbmdlGAIgASgLMhsuZF9lbmdpbmUua3YudjEuRGVsZXRlUmFuZ2VIABImCgVyYW5nZRgDIAEoCzIVLmRfZW5naW5lLmt2LnYxLlJhbmdlSAASIgoDdHhuGAQgASgLMhMuZF9lbmdpbmUua3YudjEuVHhuSABCCwoJb3BlcmF0aW9uIpQBCgNQdXQSCwoDa2V5GAEgASgMEg0KBXZhbHVlGAIgASgMEg0KBWxlYXNlGAMgASgEEg4KBnR0bF9tcxgEIAEoBBISCgprZWVwX2xlYXNlGAUgASgIEhIKCmtlZXBfdmFsdWUYBiABKAgSEwoLbGVhc2VfYWxpYXMYByABKBASFQoNZXhwaXJlc19hdF9tcxgIIAEoBCJmCgtEZWxldGVSYW5nZRILCgNrZXkYASABKAwSFgoJcmFuZ2VfZW5kGAIgASgMSACIAQESFgoJdW5saW1pdGVkGAMgASgISAGIAQFCDAoKX3JhbmdlX2VuZEIMCgpfdW5saW1pdGVkIpYBCgVSYW5nZRILCgNrZXkYASABKAwSFgoJcmFuZ2VfZW5kGAIgASgMSACIAQESDQoFbGltaXQYAyABKAQSEAoIcmV2aXNpb24YBCABKAQSEQoJa2V5c19vbmx5GAUgASgIEhIKCmNvdW50X29ubHkYBiABKAgSEgoKZGVzY2VuZGluZxgHIAEoCEIMCgpfcmFuZ2VfZW5kIloKCkxlYXNlR3JhbnQSCgoCaWQYASABKAQSDgoGdHRsX21zGAIgASgEEg8KB3Nlc3Npb24YAyABKAgSDQoFYWxpYXMYBCABKBASEAoIa2V5c19tYXgYBSABKAQiKwoOTGVhc2VLZWVwQWxpdmUSCgoCaWQYASABKAQSDQoFYWxpYXMYAiABKBAiKAoLTGVhc2VSZXZva2USCgoCaWQYASABKAQSDQoFYWxpYXMYAiABKBAiGwoHQ29tcGFjdBIQCghyZXZpc2lvbhgBIAEoBCI3CgZFeHBpcmUSLQoGbGVhc2VzGAEgAygLMh0uZF9lbmdpbmUua3YudjEuTGVhc2VEZWFkbGluZSIwCg1MZWFzZURlYWRsaW5lEgoKAmlkGAEgASgEEhMKC2RlYWRsaW5lX21zGAIgASgEIgYKBFRpbWUiMwoFQmVnaW4SFQoNZnJvbV9yZXZpc2lvbhgBIAEoBBITCgt0b19yZXZpc2lvbhgCIAEoBCKZBAoKQXV0aENoYW5nZRItCgRraW5kGAEgASgOMh8uZF9lbmdpbmUua3YudjEuQXV0aENoYW5nZS5LaW5kEgwKBHVzZXIYAiABKAwSDAoEcm9sZRgDIAEoDBILCgNrZXkYBCABKAwSFgoJcmFuZ2VfZW5kGAUgASgMSACIAQESKAoFcmlnaHQYBiABKA4yGS5kX2VuZ2luZS5rdi52MS5BdXRoUmlnaHQSDgoGc2VjcmV0GAcgASgMEg0KBXRva2VuGAggASgMEgwKBGV0Y2QYCSABKAgitQIKBEtpbmQSFAoQS0lORF9VTlNQRUNJRklFRBAAEg8KC0tJTkRfRU5BQkxFEAESEAoMS0lORF9ESVNBQkxFEAISEQoNS0lORF9BRERfVVNFUhADEhQKEEtJTkRfREVMRVRFX1VTRVIQBBIVChFLSU5EX1NFVF9QQVNTV09SRBAFEhMKD0tJTkRfR1JBTlRfUk9MRRAGEhQKEEtJTkRfUkVWT0tFX1JPTEUQBxIRCg1LSU5EX0FERF9ST0xFEAgSFAoQS0lORF9ERUxFVEVfUk9MRRAJEhkKFUtJTkRfR1JBTlRfUEVSTUlTU0lPThAKEhoKFktJTkRfUkVWT0tFX1BFUk1JU1NJT04QCxISCg5LSU5EX0FERF9UT0tFThAMEhUKEUtJTkRfREVMRVRFX1RPS0VOEA1CDAoKX3JhbmdlX2VuZCLaCAoIRXhjaGFuZ2USDwoHd2FpdF9tcxgBIAEoBBIOCgZwcmVmaXgYAiABKAwSNgoKY29uZGl0aW9ucxgDIAMoCzIiLmRfZW5naW5lLmt2LnYxLkV4Y2hhbmdlLkNvbmRpdGlvbhIwCgdjaGFuZ2VzGAQgAygLMh8uZF9lbmdpbmUua3YudjEuRXhjaGFuZ2UuQ2hhbmdlEiwKBXRyaW1zGAUgAygLMh0uZF9lbmdpbmUua3YudjEuRXhjaGFuZ2UuVHJpbRIrCgR0YWtlGAYgASgLMh0uZF9lbmdpbmUua3YudjEuRXhjaGFuZ2UuVGFrZRo7CglDb25kaXRpb24SCwoDa2V5GAEgASgMEhEKCXJhbmdlX2VuZBgCIAEoDBIOCgZudW1iZXIYAyABKAQacAoGQ2hhbmdlEjYKCmNvbmRpdGlvbnMYASADKAsyIi5kX2VuZ2luZS5rdi52MS5FeGNoYW5nZS5Db25kaXRpb24SLgoGd3JpdGVzGAIgAygLMh4uZF9lbmdpbmUua3YudjEuRXhjaGFuZ2UuV3JpdGUaQgoFV3JpdGUSCwoDa2V5GAEgASgMEhIKBXZhbHVlGAIgASgMSACIAQESDgoGdHRsX21zGAMgASgEQggKBl92YWx1ZRphCgRUcmltEg0KBWluZGV4GAEgASgMEiwKBXN0ZXBzGAIgAygLMh0uZF9lbmdpbmUua3YudjEuRXhjaGFuZ2UuU3RlcBIMCgRrZWVwGAMgASgEEg4KBmJlZm9yZRgEIAEoDBqaAgoEVGFrZRINCgVpbmRleBgBIAEoDBIsCgVzdGVwcxgCIAMoCzIdLmRfZW5naW5lLmt2LnYxLkV4Y2hhbmdlLlN0ZXASDQoFY291bnQYAyABKAQSNgoKY29uZGl0aW9ucxgEIAMoCzIiLmRfZW5naW5lLmt2LnYxLkV4Y2hhbmdlLkNvbmRpdGlvbhIyCgZsaW1pdHMYBSADKAsyIi5kX2VuZ2luZS5rdi52MS5FeGNoYW5nZS5Db25kaXRpb24SEQoJYXJndW1lbnRzGAYgAygMEhQKDHNjYXJjZV9maWVsZBgHIAEoDBISCgpzY2FyY2VfbWF4GAggASgEEgwKBHBlZWsYCSABKAwSDwoHdGltZV9tcxgKIAEoBBr0AQoEU3RlcBI0CgZhY3Rpb24YASABKA4yJC5kX2VuZ2luZS5rdi52MS5FeGNoYW5nZS5TdGVwLkFjdGlvbhILCgNrZXkYAiABKAwSDQoFdmFsdWUYAyABKAwSDQoFZmllbGQYBCABKAwSDgoGdHRsX21zGAUgASgEEhMKC2lzX29wdGlvbmFsGAYgASgIImYKBkFjdGlvbhIRCg1BQ1RJT05fREVMRVRFEAASDgoKQUNUSU9OX1BVVBABEhAKDEFDVElPTl9NRVJHRRACEg8KC0FDVElPTl9SRUFEEAMSFgoSQUNUSU9OX1NUT1BfSUZfU0VUEAQi0AIKDkV4Y2hhbmdlUmVzdWx0Eg8KB2FwcGxpZWQYASADKAgSFgoOaXNfdHJpbV9iZWhpbmQYAiABKAgSMwoFdGFrZW4YAyADKAsyJC5kX2VuZ2luZS5rdi52MS5FeGNoYW5nZVJlc3VsdC5FbnRyeRIxCgRzdG9wGAQgASgOMiMuZF9lbmdpbmUua3YudjEuRXhjaGFuZ2VSZXN1bHQuU3RvcBIOCgZwZWVrZWQYBSABKAwSDwoHdGltZV9tcxgGIAEoBBozCgVFbnRyeRILCgNrZXkYASABKAwSDQoFdmFsdWUYAiABKAwSDgoGdmFsdWVzGAMgAygMIlcKBFN0b3ASDgoKU1RPUF9FTVBUWRAAEg0KCVNUT1BfTU9SRRABEg4KClNUT1BfU1RVQ0sQAhIOCgpTVE9QX1VOTUVUEAMSEAoMU1RPUF9FWFBJUkVEEAQiuAEKDUNvbW1hbmRSZXN1bHQSKAoDdHhuGAEgASgLMhkuZF9lbmdpbmUua3YudjEuVHhuUmVzdWx0SAASLAoFbGVhc2UYAiABKAsyGy5kX2VuZ2luZS5rdi52MS5MZWFzZVJlc3VsdEgAEhEKB2RlbGV0ZWQYAyABKARIABIyCghleGNoYW5nZRgEIAEoCzIeLmRfZW5naW5lLmt2LnYxLkV4Y2hhbmdlUmVzdWx0SABCCAoGcmVzdWx0IlMKCVR4blJlc3VsdBIRCglzdWNjZWVkZWQYASABKAgSMwoHcmVzdWx0cxgCIAMoCzIiLmRfZW5naW5lLmt2LnYxLlR4bk9wZXJhdGlvblJlc3VsdCKYAQoSVHhuT3BlcmF0aW9uUmVzdWx0Eg0KA3B1dBgBIAEoCEgAEhEKB2RlbGV0ZWQYAiABKARIABIsCgVyYW5nZRgDIAEoCzIbLmRfZW5naW5lLmt2LnYxLlJhbmdlUmVzdWx0SAASKAoDdHhuGAQgASgLMhkuZF9lbmdpbmUua3YudjEuVHhuUmVzdWx0SABCCAoGcmVzdWx0IikKC0xlYXNlUmVzdWx0EgoKAmlkGAEgASgEEg4KBnR0bF9tcxgCIAEoBCJ1CghLZXlWYWx1ZRILCgNrZXkYASABKAwSDQoFdmFsdWUYAiABKAwSFwoPY3JlYXRlX3JldmlzaW9uGAMgASgEEhQKDG1vZF9yZXZpc2lvbhgEIAEoBBIPCgd2ZXJzaW9uGAUgASgEEg0KBWxlYXNlGAYgASgEImcKC1JhbmdlUmVzdWx0EikKB2VudHJpZXMYASADKAsyGC5kX2VuZ2luZS5rdi52MS5LZXlWYWx1ZRINCgVjb3VudBgCIAEoBBIMCgRtb3JlGAMgASgIEhAKCHJldmlzaW9uGAQgASgEItsBCgVRdWVyeRImCgVyYW5nZRgBIAEoCzIVLmRfZW5naW5lLmt2LnYxLlJhbmdlSAASPQoSbGVhc2VfdGltZV90b19saXZlGAIgASgLMh8uZF9lbmdpbmUua3YudjEuTGVhc2VUaW1lVG9MaXZlSAASLwoKbGVhc2VfbGlzdBgDIAEoCzIZLmRfZW5naW5lLmt2LnYxLkxlYXNlTGlzdEgAEjEKCXNlbGVjdGlvbhgEIAEoCzIeLmRfZW5naW5lLmt2LnYxLlJhbmdlU2VsZWN0aW9uQgcKBXF1ZXJ5IqwDCg5SYW5nZVNlbGVjdGlvbhI+Cgtzb3J0X3RhcmdldBgGIAEoDjIpLmRfZW5naW5lLmt2LnYxLlJhbmdlU2VsZWN0aW9uLlNvcnRUYXJnZXQSHQoQbWluX21vZF9yZXZpc2lvbhgKIAEoBEgAiAEBEh0KEG1heF9tb2RfcmV2aXNpb24YCyABKARIAYgBARIgChNtaW5fY3JlYXRlX3JldmlzaW9uGAwgASgESAKIAQESIAoTbWF4X2NyZWF0ZV9yZXZpc2lvbhgNIAEoBEgDiAEBIn4KClNvcnRUYXJnZXQSEwoPU09SVF9UQVJHRVRfS0VZEAASFwoTU09SVF9UQVJHRVRfVkVSU0lPThABEhYKElNPUlRfVEFSR0VUX0NSRUFURRACEhMKD1NPUlRfVEFSR0VUX01PRBADEhUKEVNPUlRfVEFSR0VUX1ZBTFVFEARCEwoRX21pbl9tb2RfcmV2aXNpb25CEwoRX21heF9tb2RfcmV2aXNpb25CFgoUX21pbl9jcmVhdGVfcmV2aXNpb25CFgoUX21heF9jcmVhdGVfcmV2aXNpb24iKwoPTGVhc2VUaW1lVG9MaXZlEgoKAmlkGAEgASgEEgwKBGtleXMYAiABKAgiCwoJTGVhc2VMaXN0IrEBCgtRdWVyeVJlc3VsdBIsCgVyYW5nZRgBIAEoCzIbLmRfZW5naW5lLmt2LnYxLlJhbmdlUmVzdWx0SAASLAoFbGVhc2UYAiABKAsyGy5kX2VuZ2luZS5rdi52MS5MZWFzZVN0YXR1c0gAEioKBmxlYXNlcxgDIAEoCzIYLmRfZW5naW5lLmt2LnYxLkxlYXNlSWRzSAASEAoIc2VsZWN0ZWQYBCABKAhCCAoGcmVzdWx0Ik0KC0xlYXNlU3RhdHVzEgoKAmlkGAEgASgEEg4KBnR0bF9tcxgCIAEoBBIUCgxyZW1haW5pbmdfbXMYAyABKAQSDAoEa2V5cxgEIAMoDCIXCghMZWFzZUlkcxILCgNpZHMYASADKAQqUQoJQXV0aFJpZ2h0EhMKD0FVVEhfUklHSFRfUkVBRBAAEhQKEEFVVEhfUklHSFRfV1JJVEUQARIZChVBVVRIX1JJR0hUX1JFQURfV1JJVEUQAmIGcHJvdG8z");
 
 /**
  * A replicated command.
@@ -100,6 +100,14 @@ export type Command = Message<"d_engine.kv.v1.Command"> & {
      */
     value: Begin;
     case: "begin";
+  } | {
+    /**
+     * Requires feature level 11.
+     *
+     * @generated from field: d_engine.kv.v1.Exchange exchange = 12;
+     */
+    value: Exchange;
+    case: "exchange";
   } | { case: undefined; value?: undefined };
 };
 
@@ -830,6 +838,472 @@ export const AuthChange_KindSchema: GenEnum<AuthChange_Kind> = /*@__PURE__*/
   enumDesc(file_d_engine_kv_v1_command, 15, 0);
 
 /**
+ * The request of a queue's worker. It applies `changes`, then `trims`, then `take`, in one revision.
+ * An index is a key prefix, and its keys are entries. All keys here are relative to `prefix`.
+ *
+ * @generated from message d_engine.kv.v1.Exchange
+ */
+export type Exchange = Message<"d_engine.kv.v1.Exchange"> & {
+  /**
+   * Lets the leader hold the command for up to this long, until there is something to take. It must be
+   * the first field. The command must then only take, and must not be part of a session.
+   *
+   * @generated from field: uint64 wait_ms = 1;
+   */
+  waitMs: bigint;
+
+  /**
+   * Ends with a slash. The user must be allowed to read and write all keys under it.
+   *
+   * @generated from field: bytes prefix = 2;
+   */
+  prefix: Uint8Array;
+
+  /**
+   * Nothing happens unless all hold.
+   *
+   * @generated from field: repeated d_engine.kv.v1.Exchange.Condition conditions = 3;
+   */
+  conditions: Exchange_Condition[];
+
+  /**
+   * Each sees the changes before it. No key may be written twice.
+   *
+   * @generated from field: repeated d_engine.kv.v1.Exchange.Change changes = 4;
+   */
+  changes: Exchange_Change[];
+
+  /**
+   * @generated from field: repeated d_engine.kv.v1.Exchange.Trim trims = 5;
+   */
+  trims: Exchange_Trim[];
+
+  /**
+   * @generated from field: d_engine.kv.v1.Exchange.Take take = 6;
+   */
+  take?: Exchange_Take | undefined;
+};
+
+/**
+ * Describes the message d_engine.kv.v1.Exchange.
+ * Use `create(ExchangeSchema)` to create a new message.
+ */
+export const ExchangeSchema: GenMessage<Exchange> = /*@__PURE__*/
+  messageDesc(file_d_engine_kv_v1_command, 16);
+
+/**
+ * Without `range_end`, the key's mod revision must be `number`, which is 0 for a missing key.
+ * Otherwise the range must have at most `number` keys.
+ *
+ * @generated from message d_engine.kv.v1.Exchange.Condition
+ */
+export type Exchange_Condition = Message<"d_engine.kv.v1.Exchange.Condition"> & {
+  /**
+   * @generated from field: bytes key = 1;
+   */
+  key: Uint8Array;
+
+  /**
+   * @generated from field: bytes range_end = 2;
+   */
+  rangeEnd: Uint8Array;
+
+  /**
+   * @generated from field: uint64 number = 3;
+   */
+  number: bigint;
+};
+
+/**
+ * Describes the message d_engine.kv.v1.Exchange.Condition.
+ * Use `create(Exchange_ConditionSchema)` to create a new message.
+ */
+export const Exchange_ConditionSchema: GenMessage<Exchange_Condition> = /*@__PURE__*/
+  messageDesc(file_d_engine_kv_v1_command, 16, 0);
+
+/**
+ * Applied only if all its conditions hold.
+ *
+ * @generated from message d_engine.kv.v1.Exchange.Change
+ */
+export type Exchange_Change = Message<"d_engine.kv.v1.Exchange.Change"> & {
+  /**
+   * @generated from field: repeated d_engine.kv.v1.Exchange.Condition conditions = 1;
+   */
+  conditions: Exchange_Condition[];
+
+  /**
+   * @generated from field: repeated d_engine.kv.v1.Exchange.Write writes = 2;
+   */
+  writes: Exchange_Write[];
+};
+
+/**
+ * Describes the message d_engine.kv.v1.Exchange.Change.
+ * Use `create(Exchange_ChangeSchema)` to create a new message.
+ */
+export const Exchange_ChangeSchema: GenMessage<Exchange_Change> = /*@__PURE__*/
+  messageDesc(file_d_engine_kv_v1_command, 16, 1);
+
+/**
+ * @generated from message d_engine.kv.v1.Exchange.Write
+ */
+export type Exchange_Write = Message<"d_engine.kv.v1.Exchange.Write"> & {
+  /**
+   * @generated from field: bytes key = 1;
+   */
+  key: Uint8Array;
+
+  /**
+   * Without a value, the key is deleted.
+   *
+   * @generated from field: optional bytes value = 2;
+   */
+  value?: Uint8Array | undefined;
+
+  /**
+   * @generated from field: uint64 ttl_ms = 3;
+   */
+  ttlMs: bigint;
+};
+
+/**
+ * Describes the message d_engine.kv.v1.Exchange.Write.
+ * Use `create(Exchange_WriteSchema)` to create a new message.
+ */
+export const Exchange_WriteSchema: GenMessage<Exchange_Write> = /*@__PURE__*/
+  messageDesc(file_d_engine_kv_v1_command, 16, 2);
+
+/**
+ * Deletes the first entries, and runs the steps for each, until `keep` are left and none is before
+ * the key `before`. It stops after 128 entries, and for the same reasons as `Take`.
+ *
+ * @generated from message d_engine.kv.v1.Exchange.Trim
+ */
+export type Exchange_Trim = Message<"d_engine.kv.v1.Exchange.Trim"> & {
+  /**
+   * @generated from field: bytes index = 1;
+   */
+  index: Uint8Array;
+
+  /**
+   * @generated from field: repeated d_engine.kv.v1.Exchange.Step steps = 2;
+   */
+  steps: Exchange_Step[];
+
+  /**
+   * @generated from field: uint64 keep = 3;
+   */
+  keep: bigint;
+
+  /**
+   * @generated from field: bytes before = 4;
+   */
+  before: Uint8Array;
+};
+
+/**
+ * Describes the message d_engine.kv.v1.Exchange.Trim.
+ * Use `create(Exchange_TrimSchema)` to create a new message.
+ */
+export const Exchange_TrimSchema: GenMessage<Exchange_Trim> = /*@__PURE__*/
+  messageDesc(file_d_engine_kv_v1_command, 16, 3);
+
+/**
+ * Deletes up to `count` entries from the front, and runs the steps for each. It stops early after
+ * 512 KiB of values, at an entry that involves a key which this command has changed, and at an entry
+ * whose steps cannot be done. Such an entry is left as it was.
+ *
+ * @generated from message d_engine.kv.v1.Exchange.Take
+ */
+export type Exchange_Take = Message<"d_engine.kv.v1.Exchange.Take"> & {
+  /**
+   * @generated from field: bytes index = 1;
+   */
+  index: Uint8Array;
+
+  /**
+   * @generated from field: repeated d_engine.kv.v1.Exchange.Step steps = 2;
+   */
+  steps: Exchange_Step[];
+
+  /**
+   * At most 128.
+   *
+   * @generated from field: uint64 count = 3;
+   */
+  count: bigint;
+
+  /**
+   * @generated from field: repeated d_engine.kv.v1.Exchange.Condition conditions = 4;
+   */
+  conditions: Exchange_Condition[];
+
+  /**
+   * Takes no more entries than each of these ranges has room for.
+   *
+   * @generated from field: repeated d_engine.kv.v1.Exchange.Condition limits = 5;
+   */
+  limits: Exchange_Condition[];
+
+  /**
+   * @generated from field: repeated bytes arguments = 6;
+   */
+  arguments: Uint8Array[];
+
+  /**
+   * Takes at most `scarce_max` entries whose JSON has this field, and passes over up to 256 more.
+   *
+   * @generated from field: bytes scarce_field = 7;
+   */
+  scarceField: Uint8Array;
+
+  /**
+   * @generated from field: uint64 scarce_max = 8;
+   */
+  scarceMax: bigint;
+
+  /**
+   * A prefix whose first key is returned.
+   *
+   * @generated from field: bytes peek = 9;
+   */
+  peek: Uint8Array;
+
+  /**
+   * The leader adds the time for which it has held the command.
+   *
+   * @generated from field: uint64 time_ms = 10;
+   */
+  timeMs: bigint;
+};
+
+/**
+ * Describes the message d_engine.kv.v1.Exchange.Take.
+ * Use `create(Exchange_TakeSchema)` to create a new message.
+ */
+export const Exchange_TakeSchema: GenMessage<Exchange_Take> = /*@__PURE__*/
+  messageDesc(file_d_engine_kv_v1_command, 16, 4);
+
+/**
+ * `key` and `value` are templates with up to 16 variables. A variable is a format and a name between
+ * two zero bytes. The formats are `t` for text, `u` for percent-encoded text and `j` for JSON. The
+ * names are `key` and `value` of the entry, `.NAME` for a string or number in the entry's JSON,
+ * `position` for the entry's number in two hex digits, `argument` for the argument at that position,
+ * and `time`. A step cannot be done if a variable is missing, if the entry or the key exceeds 4 KiB,
+ * or if a value to parse or write exceeds 64 KiB.
+ *
+ * @generated from message d_engine.kv.v1.Exchange.Step
+ */
+export type Exchange_Step = Message<"d_engine.kv.v1.Exchange.Step"> & {
+  /**
+   * @generated from field: d_engine.kv.v1.Exchange.Step.Action action = 1;
+   */
+  action: Exchange_Step_Action;
+
+  /**
+   * @generated from field: bytes key = 2;
+   */
+  key: Uint8Array;
+
+  /**
+   * @generated from field: bytes value = 3;
+   */
+  value: Uint8Array;
+
+  /**
+   * @generated from field: bytes field = 4;
+   */
+  field: Uint8Array;
+
+  /**
+   * @generated from field: uint64 ttl_ms = 5;
+   */
+  ttlMs: bigint;
+
+  /**
+   * Skips the step if a variable of `key` is missing.
+   *
+   * @generated from field: bool is_optional = 6;
+   */
+  isOptional: boolean;
+};
+
+/**
+ * Describes the message d_engine.kv.v1.Exchange.Step.
+ * Use `create(Exchange_StepSchema)` to create a new message.
+ */
+export const Exchange_StepSchema: GenMessage<Exchange_Step> = /*@__PURE__*/
+  messageDesc(file_d_engine_kv_v1_command, 16, 5);
+
+/**
+ * @generated from enum d_engine.kv.v1.Exchange.Step.Action
+ */
+export enum Exchange_Step_Action {
+  /**
+   * @generated from enum value: ACTION_DELETE = 0;
+   */
+  DELETE = 0,
+
+  /**
+   * @generated from enum value: ACTION_PUT = 1;
+   */
+  PUT = 1,
+
+  /**
+   * Sets the fields of the JSON object `value` in the key's JSON object, adds 1 to `field`, and
+   * returns the result. The two may have 256 opening brackets together.
+   *
+   * @generated from enum value: ACTION_MERGE = 2;
+   */
+  MERGE = 2,
+
+  /**
+   * Returns the key's value.
+   *
+   * @generated from enum value: ACTION_READ = 3;
+   */
+  READ = 3,
+
+  /**
+   * Cannot be done if the key's JSON object has `field`.
+   *
+   * @generated from enum value: ACTION_STOP_IF_SET = 4;
+   */
+  STOP_IF_SET = 4,
+}
+
+/**
+ * Describes the enum d_engine.kv.v1.Exchange.Step.Action.
+ */
+export const Exchange_Step_ActionSchema: GenEnum<Exchange_Step_Action> = /*@__PURE__*/
+  enumDesc(file_d_engine_kv_v1_command, 16, 5, 0);
+
+/**
+ * @generated from message d_engine.kv.v1.ExchangeResult
+ */
+export type ExchangeResult = Message<"d_engine.kv.v1.ExchangeResult"> & {
+  /**
+   * For each change, whether it was applied.
+   *
+   * @generated from field: repeated bool applied = 1;
+   */
+  applied: boolean[];
+
+  /**
+   * Whether a trim has stopped early.
+   *
+   * @generated from field: bool is_trim_behind = 2;
+   */
+  isTrimBehind: boolean;
+
+  /**
+   * @generated from field: repeated d_engine.kv.v1.ExchangeResult.Entry taken = 3;
+   */
+  taken: ExchangeResult_Entry[];
+
+  /**
+   * @generated from field: d_engine.kv.v1.ExchangeResult.Stop stop = 4;
+   */
+  stop: ExchangeResult_Stop;
+
+  /**
+   * @generated from field: bytes peeked = 5;
+   */
+  peeked: Uint8Array;
+
+  /**
+   * @generated from field: uint64 time_ms = 6;
+   */
+  timeMs: bigint;
+};
+
+/**
+ * Describes the message d_engine.kv.v1.ExchangeResult.
+ * Use `create(ExchangeResultSchema)` to create a new message.
+ */
+export const ExchangeResultSchema: GenMessage<ExchangeResult> = /*@__PURE__*/
+  messageDesc(file_d_engine_kv_v1_command, 17);
+
+/**
+ * @generated from message d_engine.kv.v1.ExchangeResult.Entry
+ */
+export type ExchangeResult_Entry = Message<"d_engine.kv.v1.ExchangeResult.Entry"> & {
+  /**
+   * @generated from field: bytes key = 1;
+   */
+  key: Uint8Array;
+
+  /**
+   * @generated from field: bytes value = 2;
+   */
+  value: Uint8Array;
+
+  /**
+   * What the steps have returned. Empty if a key was missing, if the values exceed 2 MiB, and in the
+   * response to a retry.
+   *
+   * @generated from field: repeated bytes values = 3;
+   */
+  values: Uint8Array[];
+};
+
+/**
+ * Describes the message d_engine.kv.v1.ExchangeResult.Entry.
+ * Use `create(ExchangeResult_EntrySchema)` to create a new message.
+ */
+export const ExchangeResult_EntrySchema: GenMessage<ExchangeResult_Entry> = /*@__PURE__*/
+  messageDesc(file_d_engine_kv_v1_command, 17, 0);
+
+/**
+ * Why no further entry was taken.
+ *
+ * @generated from enum d_engine.kv.v1.ExchangeResult.Stop
+ */
+export enum ExchangeResult_Stop {
+  /**
+   * The index or its limits allow no more.
+   *
+   * @generated from enum value: STOP_EMPTY = 0;
+   */
+  EMPTY = 0,
+
+  /**
+   * Another exchange may get more.
+   *
+   * @generated from enum value: STOP_MORE = 1;
+   */
+  MORE = 1,
+
+  /**
+   * The steps cannot be done for the next entry.
+   *
+   * @generated from enum value: STOP_STUCK = 2;
+   */
+  STUCK = 2,
+
+  /**
+   * A condition of the exchange or of its take does not hold.
+   *
+   * @generated from enum value: STOP_UNMET = 3;
+   */
+  UNMET = 3,
+
+  /**
+   * The wait has ended, and the command was not proposed.
+   *
+   * @generated from enum value: STOP_EXPIRED = 4;
+   */
+  EXPIRED = 4,
+}
+
+/**
+ * Describes the enum d_engine.kv.v1.ExchangeResult.Stop.
+ */
+export const ExchangeResult_StopSchema: GenEnum<ExchangeResult_Stop> = /*@__PURE__*/
+  enumDesc(file_d_engine_kv_v1_command, 17, 0);
+
+/**
  * The details of a command's outcome that `WriteResult` does not cover.
  *
  * @generated from message d_engine.kv.v1.CommandResult
@@ -858,6 +1332,12 @@ export type CommandResult = Message<"d_engine.kv.v1.CommandResult"> & {
      */
     value: bigint;
     case: "deleted";
+  } | {
+    /**
+     * @generated from field: d_engine.kv.v1.ExchangeResult exchange = 4;
+     */
+    value: ExchangeResult;
+    case: "exchange";
   } | { case: undefined; value?: undefined };
 };
 
@@ -866,7 +1346,7 @@ export type CommandResult = Message<"d_engine.kv.v1.CommandResult"> & {
  * Use `create(CommandResultSchema)` to create a new message.
  */
 export const CommandResultSchema: GenMessage<CommandResult> = /*@__PURE__*/
-  messageDesc(file_d_engine_kv_v1_command, 16);
+  messageDesc(file_d_engine_kv_v1_command, 18);
 
 /**
  * @generated from message d_engine.kv.v1.TxnResult
@@ -890,7 +1370,7 @@ export type TxnResult = Message<"d_engine.kv.v1.TxnResult"> & {
  * Use `create(TxnResultSchema)` to create a new message.
  */
 export const TxnResultSchema: GenMessage<TxnResult> = /*@__PURE__*/
-  messageDesc(file_d_engine_kv_v1_command, 17);
+  messageDesc(file_d_engine_kv_v1_command, 19);
 
 /**
  * @generated from message d_engine.kv.v1.TxnOperationResult
@@ -933,7 +1413,7 @@ export type TxnOperationResult = Message<"d_engine.kv.v1.TxnOperationResult"> & 
  * Use `create(TxnOperationResultSchema)` to create a new message.
  */
 export const TxnOperationResultSchema: GenMessage<TxnOperationResult> = /*@__PURE__*/
-  messageDesc(file_d_engine_kv_v1_command, 18);
+  messageDesc(file_d_engine_kv_v1_command, 20);
 
 /**
  * @generated from message d_engine.kv.v1.LeaseResult
@@ -955,7 +1435,7 @@ export type LeaseResult = Message<"d_engine.kv.v1.LeaseResult"> & {
  * Use `create(LeaseResultSchema)` to create a new message.
  */
 export const LeaseResultSchema: GenMessage<LeaseResult> = /*@__PURE__*/
-  messageDesc(file_d_engine_kv_v1_command, 19);
+  messageDesc(file_d_engine_kv_v1_command, 21);
 
 /**
  * @generated from message d_engine.kv.v1.KeyValue
@@ -997,7 +1477,7 @@ export type KeyValue = Message<"d_engine.kv.v1.KeyValue"> & {
  * Use `create(KeyValueSchema)` to create a new message.
  */
 export const KeyValueSchema: GenMessage<KeyValue> = /*@__PURE__*/
-  messageDesc(file_d_engine_kv_v1_command, 20);
+  messageDesc(file_d_engine_kv_v1_command, 22);
 
 /**
  * @generated from message d_engine.kv.v1.RangeResult
@@ -1035,7 +1515,7 @@ export type RangeResult = Message<"d_engine.kv.v1.RangeResult"> & {
  * Use `create(RangeResultSchema)` to create a new message.
  */
 export const RangeResultSchema: GenMessage<RangeResult> = /*@__PURE__*/
-  messageDesc(file_d_engine_kv_v1_command, 21);
+  messageDesc(file_d_engine_kv_v1_command, 23);
 
 /**
  * A range read or lease query.
@@ -1080,7 +1560,7 @@ export type Query = Message<"d_engine.kv.v1.Query"> & {
  * Use `create(QuerySchema)` to create a new message.
  */
 export const QuerySchema: GenMessage<Query> = /*@__PURE__*/
-  messageDesc(file_d_engine_kv_v1_command, 22);
+  messageDesc(file_d_engine_kv_v1_command, 24);
 
 /**
  * Filters and sorts the keys of a range before the limit is applied. `Range.descending` puts the
@@ -1123,7 +1603,7 @@ export type RangeSelection = Message<"d_engine.kv.v1.RangeSelection"> & {
  * Use `create(RangeSelectionSchema)` to create a new message.
  */
 export const RangeSelectionSchema: GenMessage<RangeSelection> = /*@__PURE__*/
-  messageDesc(file_d_engine_kv_v1_command, 23);
+  messageDesc(file_d_engine_kv_v1_command, 25);
 
 /**
  * @generated from enum d_engine.kv.v1.RangeSelection.SortTarget
@@ -1159,7 +1639,7 @@ export enum RangeSelection_SortTarget {
  * Describes the enum d_engine.kv.v1.RangeSelection.SortTarget.
  */
 export const RangeSelection_SortTargetSchema: GenEnum<RangeSelection_SortTarget> = /*@__PURE__*/
-  enumDesc(file_d_engine_kv_v1_command, 23, 0);
+  enumDesc(file_d_engine_kv_v1_command, 25, 0);
 
 /**
  * @generated from message d_engine.kv.v1.LeaseTimeToLive
@@ -1183,7 +1663,7 @@ export type LeaseTimeToLive = Message<"d_engine.kv.v1.LeaseTimeToLive"> & {
  * Use `create(LeaseTimeToLiveSchema)` to create a new message.
  */
 export const LeaseTimeToLiveSchema: GenMessage<LeaseTimeToLive> = /*@__PURE__*/
-  messageDesc(file_d_engine_kv_v1_command, 24);
+  messageDesc(file_d_engine_kv_v1_command, 26);
 
 /**
  * @generated from message d_engine.kv.v1.LeaseList
@@ -1196,7 +1676,7 @@ export type LeaseList = Message<"d_engine.kv.v1.LeaseList"> & {
  * Use `create(LeaseListSchema)` to create a new message.
  */
 export const LeaseListSchema: GenMessage<LeaseList> = /*@__PURE__*/
-  messageDesc(file_d_engine_kv_v1_command, 25);
+  messageDesc(file_d_engine_kv_v1_command, 27);
 
 /**
  * @generated from message d_engine.kv.v1.QueryResult
@@ -1238,7 +1718,7 @@ export type QueryResult = Message<"d_engine.kv.v1.QueryResult"> & {
  * Use `create(QueryResultSchema)` to create a new message.
  */
 export const QueryResultSchema: GenMessage<QueryResult> = /*@__PURE__*/
-  messageDesc(file_d_engine_kv_v1_command, 26);
+  messageDesc(file_d_engine_kv_v1_command, 28);
 
 /**
  * @generated from message d_engine.kv.v1.LeaseStatus
@@ -1274,7 +1754,7 @@ export type LeaseStatus = Message<"d_engine.kv.v1.LeaseStatus"> & {
  * Use `create(LeaseStatusSchema)` to create a new message.
  */
 export const LeaseStatusSchema: GenMessage<LeaseStatus> = /*@__PURE__*/
-  messageDesc(file_d_engine_kv_v1_command, 27);
+  messageDesc(file_d_engine_kv_v1_command, 29);
 
 /**
  * @generated from message d_engine.kv.v1.LeaseIds
@@ -1291,7 +1771,7 @@ export type LeaseIds = Message<"d_engine.kv.v1.LeaseIds"> & {
  * Use `create(LeaseIdsSchema)` to create a new message.
  */
 export const LeaseIdsSchema: GenMessage<LeaseIds> = /*@__PURE__*/
-  messageDesc(file_d_engine_kv_v1_command, 28);
+  messageDesc(file_d_engine_kv_v1_command, 30);
 
 /**
  * @generated from enum d_engine.kv.v1.AuthRight

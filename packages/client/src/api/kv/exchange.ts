@@ -1,0 +1,40 @@
+import { type ExchangeCommand, type ExchangeResult, encodeExchangeWrite } from "@d-engine/codec";
+import { EngineError } from "@d-engine/core";
+import type { CallOptions } from "../client-types.js";
+import { encodingFailure } from "./encoding-client.js";
+import type { WritePort } from "./kv-port.js";
+
+/** An exchange whose keys and values are ordinary text. @internal */
+export type Exchange = ExchangeCommand<string>;
+
+/** The result of an exchange. If `succeeded` is false, it has done nothing. @internal */
+export interface Exchanged {
+  readonly succeeded: boolean;
+  readonly revision: number;
+  readonly detail: ExchangeResult;
+}
+
+/**
+ * Sends an exchange. It is applied exactly once if `client` is a session, and otherwise sent once. An
+ * older node refuses it with `VERSION_MISMATCH`.
+ * @internal
+ */
+export async function exchange(
+  client: WritePort,
+  command: Exchange,
+  options?: CallOptions,
+): Promise<Exchanged> {
+  let bytes: Buffer;
+  try {
+    bytes = Buffer.from(encodeExchangeWrite(command), "latin1");
+  } catch (error) {
+    throw encodingFailure(error);
+  }
+  const outcome = await client.carry(
+    new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length),
+    options,
+  );
+  if (outcome.detail?.kind === "exchange") return outcome as Exchanged;
+  const message = "the response to an exchange has no result";
+  throw new EngineError("INVALID_RESPONSE", message, { outcome: "unknown" });
+}

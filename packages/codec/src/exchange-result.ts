@@ -1,0 +1,93 @@
+import { type Draft, noBytes } from "./draft.js";
+import { EXCHANGE_STOPS, type ExchangeResult, type TakenEntry } from "./exchange.js";
+import { readText } from "./exchange-decoder.js";
+import {
+  bytesFieldSize,
+  flagSize,
+  writeBytes,
+  writeBytesField,
+  writeFlag,
+  writeHeader,
+} from "./fields.js";
+import type { Reader } from "./reader.js";
+import { delimitedSize, uintFieldSize } from "./wire-type.js";
+import type { Writer } from "./writer.js";
+
+export function exchangeResultSize(result: ExchangeResult): number {
+  const { applied, taken, peeked } = result;
+  let size = applied.length === 0 ? 0 : delimitedSize(applied.length);
+  for (const entry of taken) size += delimitedSize(takenSize(entry));
+  if (peeked !== "") size += delimitedSize(peeked.length);
+  const stop = EXCHANGE_STOPS.indexOf(result.stop);
+  return size + flagSize(result.isTrimBehind) + uintFieldSize(stop) + uintFieldSize(result.timeMs);
+}
+
+export function writeExchangeResult(writer: Writer, result: ExchangeResult): void {
+  if (result.applied.length > 0) writeHeader(writer, 0x0a, result.applied.length);
+  for (const isApplied of result.applied) writer.byte(Number(isApplied));
+  writeFlag(writer, 0x10, result.isTrimBehind);
+  for (const entry of result.taken) {
+    writeHeader(writer, 0x1a, takenSize(entry));
+    writeText(writer, 0x0a, entry.key);
+    writeBytesField(writer, 0x12, entry.value);
+    for (const value of entry.values) writeBytes(writer, 0x1a, value);
+  }
+  writer.uint64Field(0x20, EXCHANGE_STOPS.indexOf(result.stop), "ExchangeResult.stop");
+  writeText(writer, 0x2a, result.peeked);
+  writer.uint64Field(0x30, result.timeMs, "ExchangeResult.time_ms");
+}
+
+function takenSize({ key, value, values }: TakenEntry): number {
+  let size = (key === "" ? 0 : delimitedSize(key.length)) + bytesFieldSize(value);
+  for (const { length } of values) size += delimitedSize(length);
+  return size;
+}
+
+function writeText(writer: Writer, tag: number, text: string): void {
+  if (text === "") return;
+  writeHeader(writer, tag, text.length);
+  for (let at = 0; at < text.length; at++) writer.bytes[writer.position++] = text.charCodeAt(at);
+}
+
+/** A field that occurs twice continues `first`, as in any protobuf message. */
+export function readExchangeResult(reader: Reader, first: ExchangeResult): ExchangeResult {
+  const [applied, taken] = [first.applied as boolean[], first.taken as TakenEntry[]];
+  const result: Draft<ExchangeResult> = first;
+  while (reader.position < reader.limit) {
+    const tag = reader.tag("ExchangeResult");
+    if (tag === 0x08) applied.push(reader.flag("ExchangeResult.applied"));
+    else if (tag === 0x0a) readFlags(reader, applied);
+    else if (tag === 0x10) result.isTrimBehind = reader.flag("ExchangeResult.is_trim_behind");
+    else if (tag === 0x1a) taken.push(readTaken(reader));
+    else if (tag === 0x20) result.stop = readStop(reader);
+    else if (tag === 0x2a) result.peeked = readText(reader, "ExchangeResult.peeked");
+    else if (tag === 0x30) result.timeMs = reader.uint64("ExchangeResult.time_ms");
+    else reader.skipUnknown("ExchangeResult", tag, tag >>> 3 <= 6);
+  }
+  return result;
+}
+
+function readFlags(reader: Reader, flags: boolean[]): void {
+  const outer = reader.enter("ExchangeResult.applied");
+  while (reader.position < reader.limit) flags.push(reader.flag("ExchangeResult.applied"));
+  reader.leave(outer);
+}
+
+function readStop(reader: Reader): ExchangeResult["stop"] {
+  const number = reader.uint64("ExchangeResult.stop");
+  return EXCHANGE_STOPS[number] ?? reader.fail("ExchangeResult.stop", `unknown value ${number}`);
+}
+
+function readTaken(reader: Reader): TakenEntry {
+  const outer = reader.enter("ExchangeResult.taken");
+  const entry = { key: "", value: noBytes, values: [] as Uint8Array[] };
+  while (reader.position < reader.limit) {
+    const tag = reader.tag("ExchangeResult.Entry");
+    if (tag === 0x0a) entry.key = readText(reader, "ExchangeResult.Entry.key");
+    else if (tag === 0x12) entry.value = reader.byteField("ExchangeResult.Entry.value");
+    else if (tag === 0x1a) entry.values.push(reader.byteField("ExchangeResult.Entry.values"));
+    else reader.skipUnknown("ExchangeResult.Entry", tag, tag >>> 3 <= 3);
+  }
+  reader.leave(outer);
+  return entry;
+}

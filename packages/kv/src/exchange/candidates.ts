@@ -1,0 +1,85 @@
+import {
+  type ExchangeCommand,
+  type ExchangeCondition,
+  type ExchangeTake,
+  keyToString,
+} from "@d-engine/codec";
+import { prefixRange } from "../prefix-range.js";
+import type { RecordReader } from "../records/ordered-index.js";
+import { type KvRecord, recordValue } from "../records/record.js";
+import { hasField } from "./template.js";
+
+/** An entry of an index, with its whole key. */
+export interface IndexEntry {
+  readonly key: string;
+  readonly record: KvRecord;
+}
+
+/** A larger value is not treated as an index entry. */
+export const ENTRY_BYTES_MAX = 4_096;
+/** A take gives up after it has passed over this many scarce entries. */
+const passedMax = 256;
+
+export function allHold(
+  records: RecordReader,
+  prefix: string,
+  conditions: readonly ExchangeCondition[],
+): boolean {
+  for (const { key, rangeEnd, number } of conditions) {
+    if (rangeEnd === "") {
+      if ((records.get(prefix + key)?.modRevision ?? 0) !== number) return false;
+    } else if (records.count({ from: prefix + key, to: prefix + rangeEnd }) > number) return false;
+  }
+  return true;
+}
+
+/** Returns how many entries the limits of a take allow. */
+export function roomOf(records: RecordReader, prefix: string, { limits }: ExchangeTake): number {
+  let room = Number.POSITIVE_INFINITY;
+  for (const { key, rangeEnd, number } of limits)
+    room = Math.min(room, number - records.count({ from: prefix + key, to: prefix + rangeEnd }));
+  return Math.max(0, room);
+}
+
+/** Returns the first `count` entries that a take does not pass over. */
+export function candidatesOf(
+  records: RecordReader,
+  prefix: string,
+  { index, scarceField, scarceMax }: ExchangeTake,
+  count: number,
+): IndexEntry[] {
+  const entries: IndexEntry[] = [];
+  if (count === 0) return entries;
+  let scarce = 0;
+  records.walk(prefixRange(prefix + index), (key, record) => {
+    if (scarceField !== "" && isScarce(record, scarceField) && ++scarce > scarceMax)
+      return scarce - scarceMax < passedMax;
+    return entries.push({ key, record }) < count;
+  });
+  return entries;
+}
+
+function isScarce(record: KvRecord, field: string): boolean {
+  if (record.to - record.from > ENTRY_BYTES_MAX) return false;
+  const text = keyToString(recordValue(record));
+  return text.includes(field) && hasField(text, field) === true;
+}
+
+/**
+ * Returns how many entries takes like this one could get in all, once `coming` more have been added to
+ * the index. Returns `undefined` if a condition fails.
+ */
+export function takeable(
+  records: RecordReader,
+  { prefix, conditions }: ExchangeCommand,
+  take: ExchangeTake,
+  coming: number,
+): number | undefined {
+  if (!allHold(records, prefix, conditions) || !allHold(records, prefix, take.conditions))
+    return undefined;
+  const room = roomOf(records, prefix, take);
+  const count = records.count(prefixRange(prefix + take.index));
+  const passesAll =
+    count > 0 && take.scarceMax === 0 && candidatesOf(records, prefix, take, 1).length === 0;
+  return Math.min(room, coming + (passesAll ? 0 : count));
+}

@@ -1,0 +1,106 @@
+import { type ExchangeStep, keyToString, Slab } from "@d-engine/codec";
+import type { KvStore } from "../kv-store.js";
+import { recordValue } from "../records/record.js";
+import { ENTRY_BYTES_MAX, type IndexEntry } from "./candidates.js";
+import { type Given, hasField, merged, Variables } from "./template.js";
+
+/** The longest key that a step may name. Like all limits here, it must be the same on every node. */
+const stepKeyBytesMax = 4_096;
+/** The largest value that a step parses or writes. */
+const stepValueBytesMax = 64 * 1024;
+/** The largest values that are returned for one entry. The caller reads larger ones itself. */
+const readBytesMax = 2 * 1024 * 1024;
+
+const slab = new Slab();
+
+/** What the steps do for one entry. Nothing is written until all steps have succeeded. */
+interface Plan {
+  readonly writes: { key: string; value: Uint8Array | undefined; ttlMs: number }[];
+  readonly values: Uint8Array[];
+  /** The size of `values`, which is infinite if one is missing. */
+  readBytes: number;
+}
+
+/** Makes the changes of one exchange, and ensures that it changes no key twice. */
+export class EntryMover {
+  readonly store: KvStore;
+  readonly prefix: string;
+  /** The size of the values that steps have read, written or deleted. */
+  bytes = 0;
+  readonly #changed = new Set<string>();
+
+  constructor(store: KvStore, prefix: string) {
+    this.store = store;
+    this.prefix = prefix;
+  }
+
+  get changes(): number {
+    return this.#changed.size;
+  }
+
+  /** Puts a key that has not been changed yet, or deletes it if there is no value. */
+  write(key: string, value: Uint8Array | undefined, ttlMs: number): void {
+    const { store } = this;
+    const row = store.find(key);
+    this.#changed.add(key);
+    if (value !== undefined) {
+      const lease = ttlMs === 0 ? 0 : store.leases.grantOwn(ttlMs).id;
+      store.set(key, row, value, 0, value.length, lease);
+    } else if (row !== undefined) store.remove(row);
+  }
+
+  /**
+   * Deletes an entry, runs the steps for it, and returns the values that they have read. It changes
+   * nothing if it returns `more`, because a later exchange must do it, or `stuck`, because none can.
+   */
+  move(
+    { key, record }: IndexEntry,
+    steps: readonly ExchangeStep[],
+    position: number,
+    given: Given,
+  ): Uint8Array[] | "more" | "stuck" {
+    if (this.#changed.has(key)) return "more";
+    if (record.to - record.from > ENTRY_BYTES_MAX) return "stuck";
+    const text = keyToString(recordValue(record));
+    const variables = new Variables(key.slice(this.prefix.length), text, position, given);
+    const plan: Plan = { writes: [{ key, value: undefined, ttlMs: 0 }], values: [], readBytes: 0 };
+    for (const step of steps) {
+      const name = variables.expand(step.key);
+      if (name === undefined && step.isOptional) continue;
+      if (name === undefined || this.prefix.length + name.length > stepKeyBytesMax) return "stuck";
+      const target = this.prefix + name;
+      if (this.#changed.has(target)) return "more";
+      if (!this.#plan(plan, step, target, variables)) return "stuck";
+    }
+    for (const write of plan.writes) this.write(write.key, write.value, write.ttlMs);
+    return plan.readBytes <= readBytesMax ? plan.values : [];
+  }
+
+  /** Adds a step to the plan, or returns `false` if it cannot be done. */
+  #plan(plan: Plan, step: ExchangeStep, key: string, variables: Variables): boolean {
+    const { action, field, ttlMs } = step;
+    const record = this.store.records.get(key);
+    const size = record === undefined ? 0 : record.to - record.from;
+    this.bytes += size;
+    if (action === "read") {
+      if (record !== undefined) plan.values.push(recordValue(record));
+      plan.readBytes += record === undefined ? Number.POSITIVE_INFINITY : size;
+      return true;
+    }
+    const isParsed = action === "merge" || action === "stopIfSet";
+    if (isParsed && (record === undefined || size > stepValueBytesMax)) return false;
+    const stored = isParsed ? keyToString(recordValue(record!)) : "";
+    if (action === "stopIfSet") return hasField(stored, field) === false;
+    for (const write of plan.writes) if (write.key === key) return false;
+    if (action === "delete") return plan.writes.push({ key, value: undefined, ttlMs: 0 }) > 0;
+    let text = variables.expand(step.value);
+    if (text !== undefined && action === "merge") text = merged(stored, text, field);
+    if (text === undefined || text.length > stepValueBytesMax) return false;
+    const value = slab.take(text.length);
+    for (let at = 0; at < text.length; at++) value[at] = text.charCodeAt(at);
+    this.bytes += value.length;
+    plan.writes.push({ key, value, ttlMs });
+    if (action === "merge") plan.values.push(value);
+    return true;
+  }
+}
