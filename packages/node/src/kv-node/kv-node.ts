@@ -4,6 +4,7 @@ import {
   CodecError,
   decodeKvQuery,
   encodeKvWrite,
+  isWaitingExchange,
   type KvQuery,
   type KvQueryResult,
   keyToString,
@@ -23,6 +24,7 @@ import {
   spanRange,
   type WriteOutcome,
 } from "@d-engine/kv";
+import { decodeProposed } from "@d-engine/kv/internal";
 import { type Health, judgeHealth } from "../driver/condition/health.js";
 import type { Driver } from "../driver/driver.js";
 import { notServing } from "../driver/driver-errors.js";
@@ -49,6 +51,7 @@ import { type Scanned, scanAll } from "./long-answers.js";
 import { MaintenanceProposer } from "./maintenance-proposer.js";
 import { type NodeAuth, StoreAuth } from "./node-auth.js";
 import type { MaintenanceCommand } from "./timed-store.js";
+import { WaitingExchanges } from "./waiting-exchanges.js";
 import { type Ranges, WallClockExpiry } from "./wall-clock-expiry.js";
 
 /** The part of `MemberGuard` that tracks whether authentication is enabled. */
@@ -84,6 +87,8 @@ export class KvNode implements LocalNode {
     [];
   /** How often one of `standbyChecks` has kept a lease. @internal */
   standbyRenewals = 0;
+  /** @internal */
+  readonly waiting: WaitingExchanges;
   readonly #historySpan: HistorySpan;
   readonly #intake: KvIntake;
   readonly #wallClock: WallClockExpiry;
@@ -121,6 +126,7 @@ export class KvNode implements LocalNode {
       options: watchBounds,
       keyBytesMax: store.limits.keyBytesMax,
     });
+    this.waiting = this.#startWaiting();
     store.onAuthChanged = () => {
       this.#watches.reviewReaders();
       guard?.review();
@@ -143,6 +149,26 @@ export class KvNode implements LocalNode {
   /** The age of the oldest readable revision, counted from this node's start at most. */
   get historyAgeMs(): number {
     return this.#historySpan.ageMs;
+  }
+
+  #startWaiting(): WaitingExchanges {
+    const { driver, store } = this;
+    const leads = (): boolean => driver.leads && driver.serving;
+    const waiting = new WaitingExchanges({
+      store,
+      clock: driver.time.clock,
+      leads,
+      propose: (exchange, options) =>
+        this.write(encodeKvWrite(this.#maintenanceSlab, exchange), options),
+    });
+    const notifyWatches = store.onEvents;
+    store.onEvents = (events) => {
+      notifyWatches?.(events);
+      if (waiting.size > 0) waiting.applied(events);
+    };
+    driver.ticks.subscribe(() => leads() || waiting.dismissAll());
+    void driver.closed.then(() => waiting.dismissAll());
+    return waiting;
   }
 
   #startMaintenance(features: FeatureGate): WallClockExpiry {
@@ -319,6 +345,8 @@ export class KvNode implements LocalNode {
     let proposal: ReturnType<KvIntake["admit"]>;
     try {
       proposal = this.#intake.admit(command, options?.caller);
+      const waited = proposal && isWaitingExchange(command) && this.#wait(proposal, options);
+      if (waited) return waited.then(finish);
       if (this.store.mayHaveWallDeadlines) this.#wallClock.removeBefore(command);
     } catch (error) {
       return Promise.reject(error);
@@ -330,7 +358,20 @@ export class KvNode implements LocalNode {
       };
       return this.driver.propose(command, finishPlain, options);
     }
-    return this.#propose(proposal, finish, options);
+    const result = this.#propose(proposal, finish, options);
+    if (this.waiting.size > 0) this.waiting.follow(command);
+    return result;
+  }
+
+  #wait(
+    { command }: KvProposal,
+    options: WriteRequestOptions | undefined,
+  ): Promise<WriteOutcome> | undefined {
+    const exchange = decodeProposed(command, this.store.limits);
+    if (exchange.kind !== "exchange" || exchange.waitMs === 0) return undefined;
+    options?.signal?.throwIfAborted();
+    this.store.validate(command);
+    return this.waiting.add(exchange, options);
   }
 
   #propose<T>(

@@ -81,6 +81,8 @@ export interface DataIntegrity {
 }
 
 export interface WriteRequestOptions extends DeadlineOptions {
+  /** Shortens the time for which a waiting exchange is held. @internal */
+  readonly waitMsMax?: number | undefined;
   /** See `WriteOptions.onOrdered`. @internal */
   readonly onOrdered?: (() => void) | undefined;
   /** @defaultValue the embedding program */

@@ -2,6 +2,7 @@ import { encodeCommandResult, encodeWriteSuccess, Slab } from "@d-engine/codec";
 import { EngineError } from "@d-engine/core";
 import type { LocalNode } from "../kv-node/local-node.js";
 import { commandOfWriteRequest } from "../streams/decode-request.js";
+import { REMOTE_WAIT_MS } from "../streams/limits.js";
 import type { ServeUnary } from "../streams/served-call.js";
 import { errorAnswer } from "./client-response.js";
 
@@ -22,7 +23,8 @@ export function handleClientWrite(node: LocalNode): ServeUnary {
       // entry stays in the log.
       const owned = commands.copy(command);
       const { caller, timeoutMs } = call;
-      const options = { caller, timeoutMs, signal: call.cancellation ?? call.signal };
+      const signal = call.cancellation ?? call.signal;
+      const options = { caller, timeoutMs, signal, waitMsMax: REMOTE_WAIT_MS };
       const { succeeded, revision, existed, detail: result } = await node.write(owned, options);
       const detail = result === undefined ? undefined : encodeCommandResult(result);
       return { body: encodeWriteSuccess(answers, { succeeded, revision, existed, detail }) };

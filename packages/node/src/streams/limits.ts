@@ -36,6 +36,12 @@ export interface StreamLimits {
   readonly watchUnsentBytesMax: number;
 }
 
+/**
+ * How long the leader holds the exchange of an idle worker on another machine. A pending call costs
+ * pings, and delays the drain of its connection.
+ */
+export const REMOTE_WAIT_MS = 1_000;
+
 export const STREAM_DEFAULTS: StreamLimits = Object.freeze({
   requestBytesMax: 4 * 1024 * 1024,
   // Matches the client's default limit.

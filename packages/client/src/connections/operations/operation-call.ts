@@ -1,5 +1,6 @@
 import {
   type DecodedSessionResult,
+  isWaitingExchange,
   type SessionFailure,
   type SessionOperation,
   type SessionScanEntry,
@@ -41,6 +42,8 @@ export class OperationCall {
   /** The bytes that this call counts against the stream's flow-control window. */
   readonly bytes: number;
   readonly answer: Promise<TransportAnswer>;
+  /** Whether later writes must stay behind this call. The node holds a waiting exchange back anyway. */
+  readonly isWrite: boolean;
   /** Whether the caller is still waiting. */
   open = true;
   readonly #owner: OperationCallOwner;
@@ -64,6 +67,7 @@ export class OperationCall {
     this.#request = request;
     this.#options = options;
     this.id = id;
+    this.isWrite = request.kind === "write" && !isWaitingExchange(request.command);
     this.deadlineMs = deadlineMs;
     this.bytes = sessionOperationSize(this.operation);
     this.answer = new Promise((resolve) => {
@@ -79,10 +83,6 @@ export class OperationCall {
   /** The wire operation, built on demand because it is needed only briefly. */
   get operation(): SentOperation {
     return operationOf(this.id, this.#request, this.#options.timeoutMs);
-  }
-
-  get isWrite(): boolean {
-    return this.#request.kind === "write";
   }
 
   fail(failure: TransportFailure): void {

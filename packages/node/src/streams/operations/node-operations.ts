@@ -15,7 +15,7 @@ import type { Caller } from "../../kv-node/caller.js";
 import type { LocalNode, ReadRequestOptions } from "../../kv-node/local-node.js";
 import { checkCaller, UNCHECKED_BYTES_MAX } from "../caller-first.js";
 import { consistencyOf, queryOf, tooManyKeys } from "../decode-request.js";
-import type { StreamLimits } from "../limits.js";
+import { REMOTE_WAIT_MS, type StreamLimits } from "../limits.js";
 import type { UnreadAnswers } from "../unread-answers.js";
 import { failureOf } from "./failure.js";
 import { LongReads } from "./long-reads.js";
@@ -125,7 +125,12 @@ export class NodeOperations {
     }
     const signal = this.#cancellable(id);
     const { node, caller } = this.#setup;
-    const options = { caller, timeoutMs: timeoutMs === 0 ? undefined : timeoutMs, signal };
+    const options = {
+      caller,
+      timeoutMs: timeoutMs === 0 ? undefined : timeoutMs,
+      signal,
+      waitMsMax: REMOTE_WAIT_MS,
+    };
     node.write(command, options).then(
       ({ succeeded, revision, existed, detail: result }) => {
         this.#cancellations.delete(id);

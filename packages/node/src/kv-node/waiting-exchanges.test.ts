@@ -1,0 +1,143 @@
+import type { ExchangeCommand, ExchangeResult } from "@d-engine/codec";
+import { describe, expect, it } from "vitest";
+import { put, utf8 } from "../driver/testing/commands.js";
+import { kv } from "../driver/testing/kv-commands.js";
+import { follow, resolved } from "../driver/testing/outcome.js";
+import { startCluster, startLeader } from "../driver/testing/start-kv-node.js";
+import type { KvNode } from "./kv-node.js";
+
+const step = {
+  action: "put",
+  key: "out/\0tvalue\0",
+  value: "",
+  field: "",
+  ttlMs: 0,
+  isOptional: false,
+} as const;
+
+/** Sends a waiting exchange, and returns a function that shows its result. */
+function wait(
+  node: KvNode,
+  { count = 1, limit = 99, waitMs = 60_000, signal = undefined as AbortSignal | undefined } = {},
+) {
+  const exchange: ExchangeCommand = {
+    ...{ kind: "exchange", waitMs, prefix: "q/", changes: [], trims: [] },
+    conditions: [{ key: "gone", rangeEnd: "", number: 0 }],
+    take: {
+      ...{ index: "in/", count, conditions: [], steps: [step], arguments: [] },
+      ...{ scarceField: "", scarceMax: 0, peek: "", timeMs: 1_000 },
+      limits: [{ key: "out/", rangeEnd: "out0", number: limit }],
+    },
+  };
+  const state = follow(node.write(kv(exchange), { signal }));
+  return () => {
+    const now = state();
+    if (now.kind !== "resolved") return now.kind;
+    const { taken, stop, timeMs } = now.value.detail as ExchangeResult;
+    return { keys: taken.map(({ key }) => key), stop, timeMs };
+  };
+}
+
+function add(...ids: string[]): Uint8Array {
+  const success = ids.map(
+    (id) => ({ kind: "put", key: utf8(`q/in/${id}`), value: utf8(id), ttlMs: 0 }) as const,
+  );
+  return kv({ kind: "txn", compares: [], success, failure: [] });
+}
+
+describe("A waiting exchange", () => {
+  it("logs nothing while it waits, and then shares the write of the add", async () => {
+    const { clock, node } = await startLeader();
+    const before = node.driver.metrics();
+    const result = wait(node);
+    await clock.advance(5_000);
+    expect([result(), node.driver.metrics().entriesAppended]).toEqual([
+      "pending",
+      before.entriesAppended,
+    ]);
+    await resolved(clock, node.write(add("a")));
+    await clock.advance(1);
+    expect(result()).toEqual({ keys: ["in/a"], stop: "empty", timeMs: 6_000 });
+    expect(node.driver.metrics().batchesWritten - before.batchesWritten).toBe(1);
+  });
+
+  it("takes an entry that was added before it arrived", async () => {
+    const { clock, node } = await startLeader();
+    await resolved(clock, node.write(add("a")));
+    const result = wait(node);
+    await clock.advance(1);
+    expect(result()).toMatchObject({ keys: ["in/a"] });
+  });
+
+  it("takes an entry that was proposed before it arrived, but applied afterwards", async () => {
+    const { clock, node, storage } = await startLeader();
+    storage.automatic = false;
+    void node.write(put("q/in/a", "a"));
+    await clock.advance(1);
+    const result = wait(node);
+    storage.automatic = true;
+    storage.sync();
+    await clock.advance(1);
+    expect(result()).toMatchObject({ keys: ["in/a"] });
+  });
+
+  it("is proposed only if it gets something, and shares the entries with the others", async () => {
+    const { clock, node } = await startLeader();
+    const results = [1, 2, 3, 4].map(() => wait(node, { count: 8 }));
+    await resolved(clock, node.write(add("a")));
+    await resolved(clock, node.write(add("b", "c", "d", "e", "f", "g")));
+    await clock.advance(1);
+    const keys = [["in/a"], ["in/b", "in/c"], ["in/d", "in/e"], ["in/f", "in/g"]];
+    expect(results.map((result) => result())).toMatchObject(keys.map((keys) => ({ keys })));
+  });
+
+  it("waits for room under its limit", async () => {
+    const { clock, node } = await startLeader();
+    await resolved(clock, node.write(add("a", "b")));
+    const results = [1, 2].map(() => wait(node, { limit: 1 }));
+    await clock.advance(100);
+    expect(results[1]!()).toBe("pending");
+    await resolved(
+      clock,
+      node.write(kv({ kind: "deleteRange", key: utf8("q/out/a"), rangeEnd: undefined })),
+    );
+    await clock.advance(1);
+    expect(results[1]!()).toMatchObject({ keys: ["in/b"] });
+  });
+
+  it("ends when its condition fails, its time is up, or its caller leaves", async () => {
+    const { clock, node } = await startLeader();
+    const leaving = new AbortController();
+    const results = [
+      wait(node),
+      wait(node, { waitMs: 20 }),
+      wait(node, { signal: leaving.signal }),
+    ];
+    leaving.abort();
+    await clock.advance(30);
+    await resolved(clock, node.write(put("q/gone", "")));
+    await resolved(clock, node.write(add("a")));
+    const stops = ["unmet", "expired", "more"];
+    expect(results.map((result) => result())).toMatchObject(
+      stops.map((stop) => ({ stop, keys: [] })),
+    );
+    expect([node.waiting.size, node.store.get(utf8("q/in/a"))]).toEqual([0, utf8("a")]);
+  });
+
+  it("is turned away beyond the limit on waiting exchanges", async () => {
+    const { clock, node } = await startLeader();
+    const results = Array.from({ length: 10_001 }, () => wait(node));
+    await clock.advance(1);
+    expect([results.at(-2)!(), results.at(-1)!()]).toMatchObject(["pending", { stop: "expired" }]);
+    expect(node.waiting).toMatchObject({ size: 10_000, turnedAway: 1 });
+  });
+
+  it("is sent away by a node that stops leading", async () => {
+    const { clock, leader } = await startCluster();
+    const { node } = leader()!;
+    const result = wait(node);
+    await resolved(clock, node.driver.transferLeadership(2 as never));
+    await clock.advance(300);
+    expect(result()).toMatchObject({ stop: "more", keys: [] });
+  });
+});
