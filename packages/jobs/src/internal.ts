@@ -1,8 +1,8 @@
 /** Internals shared with the BullMQ backend, the console and the command line. Not for applications. */
+export { atMost, ExchangeSupport, step, unchanged, variable } from "./core/exchanges.js";
 export { LeaseShare, type LeaseTerms } from "./core/lease-share.js";
 export { LIVE, type Membership, Presence, WORKERS } from "./core/presence.js";
 export { sessionOf } from "./core/queue-session.js";
-export { type Candidate, HEAD_START_MS, type Ranked, ReadyWindow } from "./core/ready-window.js";
 export { LEAN_CHARS_MAX, usingReserve } from "./core/reserve.js";
 export { newOrder, numberAt, sortable } from "./core/sortable.js";
 export { type BullmqSummary, readBullmqQueues } from "./store/read-bullmq-queues.js";

@@ -7,7 +7,8 @@ it(
   withQueue(async (bed) => {
     const { client } = bed.work(({ attempt }) => attempt);
     const race = leaveBeforeCommit(client, "_coordination/jobs/q/live/worker/");
-    await bed.cluster.advance(1_000);
+    // The worker stops waiting at the leader after a second.
+    await bed.cluster.advance(3_000);
     await race.arm();
     const { id } = await bed.jobs.add("mail", { attempts: 1 });
     await bed.drained();

@@ -1,33 +1,44 @@
 import type { EngineClient } from "@d-engine/client";
 import type { AbstractKvClient } from "@d-engine/client/internal";
+import { isWaitingExchange } from "@d-engine/codec";
 import { internalsOf } from "@d-engine/coordination/internal";
 import { onTestFinished, vi } from "vitest";
 
 /**
  * Stages a race. After `arm`, the worker's lease is revoked just ahead of the client's next
- * transaction, too late for the worker to hear of it. `hasLeft` says whether that has happened.
+ * write, too late for the worker to hear of it. `hasLeft` says whether that has happened.
  *
  * @param client a client that has not written to a queue yet
  * @param workers the prefix of the queue's worker keys, of which there must be one when arming
  */
 export function leaveBeforeCommit(
-  client: EngineClient & Pick<AbstractKvClient, "execute">,
+  client: EngineClient & Pick<AbstractKvClient, "execute" | "carry">,
   workers: string,
 ) {
   let armedLease: number | undefined;
   let revoked: Promise<unknown> | undefined;
+  const leave = (): void => {
+    const id = armedLease;
+    armedLease = undefined;
+    if (id !== undefined) revoked = client.execute({ kind: "leaseRevoke", id });
+  };
+  // A waiting exchange is sent outside the session.
+  const carry = client.carry.bind(client);
+  const carrySpy = vi.spyOn(client, "carry").mockImplementation((command, options) => {
+    if (isWaitingExchange(command)) leave();
+    return carry(command, options);
+  });
+  onTestFinished(() => carrySpy.mockRestore());
   // The clients of one engine share their session.
   const owner = internalsOf(client).leaseOwner ?? client;
   const openSession = owner.openSession.bind(owner);
   const spy = vi.spyOn(owner, "openSession").mockImplementation(async (options) => {
     const session = await openSession(options);
-    const txn = session.txn.bind(session);
+    const write = session.write.bind(session);
     return Object.assign(session, {
-      txn() {
-        if (armedLease !== undefined) {
-          revoked ??= client.execute({ kind: "leaseRevoke", id: armedLease });
-        }
-        return txn();
+      write(...args: Parameters<typeof write>) {
+        leave();
+        return write(...args);
       },
     });
   });

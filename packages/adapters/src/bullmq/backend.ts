@@ -15,17 +15,20 @@ import { connectionClosed, dataMissing } from "./errors.js";
 import { EventReader, type StreamEntry } from "./event-reader.js";
 import { emitIfDrained } from "./events.js";
 import { type Failure, failureOf, shortened } from "./jobs/failure.js";
-import { toJobJson } from "./jobs/job-record.js";
+import { type JobRecord, toJobJson } from "./jobs/job-record.js";
 import { countFinished } from "./jobs/metrics.js";
 import { StoredJob } from "./jobs/stored-job.js";
 import * as transitions from "./jobs/transitions.js";
 import { numberOf } from "./numbers.js";
 import { splitLast } from "./queue-keys.js";
 import type { Batcher } from "./store/batcher.js";
-import { readTexts } from "./store/reads.js";
+import type { Draft } from "./store/draft.js";
+import { parsed, readTexts } from "./store/reads.js";
 import { type Claim, promoteDue } from "./worker/claim.js";
 import { Consumer } from "./worker/consumer.js";
+import type { Ending } from "./worker/exchanger.js";
 import { TTL_MS_DEFAULT } from "./worker/lock-terms.js";
+import { trimOf } from "./worker/queue-exchange.js";
 import { type Keep, keepOf, Retention } from "./worker/retention.js";
 
 const { NO_TOKEN } = transitions;
@@ -223,6 +226,20 @@ export class Backend extends BackendCommands implements IQueueBackend {
     return jobIds.filter((_, at) => extended[at] === 0);
   }
 
+  protected override withJob<T>(
+    id: string | undefined,
+    operation: (job: StoredJob) => T,
+  ): Promise<T> {
+    return this.#consumer.about(id, () => super.withJob(id, operation));
+  }
+
+  protected override moveJob<T>(
+    id: string | undefined,
+    operation: (job: StoredJob) => T,
+  ): Promise<T> {
+    return this.#consumer.about(id, () => super.moveJob(id, operation));
+  }
+
   get #reader(): EventReader {
     this.#events ??= new EventReader(this.store, this.queue);
     return this.#events;
@@ -260,26 +277,36 @@ export class Backend extends BackendCommands implements IQueueBackend {
 
   async #finish(
     { id, opts }: JobHandle,
-    ending: Pick<transitions.Finish, "state" | "outcome" | "failure" | "token">,
+    result: Pick<transitions.Finish, "state" | "outcome" | "failure" | "token">,
     keep: Keep,
     fetchNext: boolean,
   ): Promise<Finished> {
     const { queue } = this;
-    const { state, token } = ending;
+    const { state, token } = result;
     const now = Date.now();
-    const how = { ...ending, now, attempts: opts.attempts ?? 0, isKept: keep.count !== 0 };
+    const how = { ...result, now, attempts: opts.attempts ?? 0, isKept: keep.count !== 0 };
     const pointsMax = numberOf(this.#setup.options.metrics?.maxDataPoints);
     const { rank } = this.#consumer;
     const dataChars = this.#consumer.held(id)?.chars ?? 0;
     let stored: transitions.Finish = how;
-    const next = await this.#thenClaim(id, token, fetchNext, (job, claimNext) => {
+    const end = (job: StoredJob): void => {
       stored = transitions.fittedFinish(job, how);
       transitions.finish(job, stored);
       if (pointsMax) countFinished(job.draft, queue.metrics(state), { now, pointsMax, rank });
+    };
+    const ending: Ending = {
+      id: String(id),
+      operation: (draft: Draft) => end(new StoredJob(draft, queue, id ?? "")),
+      trim: how.isKept ? trimOf(state, keep, now) : undefined,
+      isTrimmed: false,
+    };
+    const endAndClaim = (job: StoredJob, claimNext: () => Claim | undefined) => {
+      end(job);
       const claim = claimNext();
       if (!isAnswer(claim)) emitIfDrained(job.draft, queue);
       return claim;
-    });
+    };
+    const next = await this.#thenClaim(id, token, fetchNext, endAndClaim, ending);
     if (state === "completed" && stored.outcome !== how.outcome) {
       const message = `job ${id} has completed, but ${stored.failure.failedReason}`;
       this.emit(
@@ -288,7 +315,8 @@ export class Backend extends BackendCommands implements IQueueBackend {
       );
     }
     const chars = dataChars + stored.outcome.length + (stored.failure.stacktrace?.length ?? 0);
-    if (how.isKept) await this.#retention.apply(state, keep, now, chars);
+    if (how.isKept && !ending.isTrimmed)
+      await this.#retention.apply(state, keep, { now, chars, hasNext: next?.kind === "job" });
     return {
       result: isAnswer(next) || next?.kind === "later" ? await this.#nextJobOf(next) : [],
       finishedOn: now,
@@ -300,11 +328,11 @@ export class Backend extends BackendCommands implements IQueueBackend {
     token: string,
     fetchNext: boolean,
     operation: (job: StoredJob, claimNext: () => Claim | undefined) => Claim | undefined,
+    ending?: Ending,
   ): Promise<Claim | undefined> {
-    const run = () =>
-      this.#consumer.run(token, fetchNext && !this.closing, (draft, claimNext) => {
-        return operation(new StoredJob(draft, this.queue, id ?? ""), claimNext);
-      });
+    const inDraft = (draft: Draft, claimNext: () => Claim | undefined) =>
+      operation(new StoredJob(draft, this.queue, id ?? ""), claimNext);
+    const run = () => this.#consumer.run(token, fetchNext && !this.closing, inDraft, ending);
     try {
       return await this.#consumer.ending(id, run);
     } catch (error) {
@@ -331,15 +359,21 @@ export class Backend extends BackendCommands implements IQueueBackend {
       const dueAt = claim.kind === "idle" && !claim.isBlocked ? claim.dueAt : undefined;
       return [null, 0, claim.kind === "limited" ? claim.forMs : 0, dueAt ?? 0];
     }
-    const { id, record, data } = claim;
+    const { id, data } = claim;
+    let [record, text] = [claim.record, data.text];
     try {
-      const text = data.isRead ? data.text : (await readTexts(this.store, [data.key]))[0];
-      if (text !== undefined) return [toJobJson(id, record, text), id, 0, 0];
+      if (!data.isRead) {
+        const [stored, read] = await readTexts(this.store, [this.queue.of("job", id), data.key]);
+        [record, text] = [record ?? parsed<JobRecord>(stored), read];
+      }
     } catch (error) {
       // The job must not run without its data. It is recovered when its lock expires.
       this.emit("error", error);
       return undefined;
     }
+    // The queue has been obliterated since the claim.
+    if (record === undefined) return undefined;
+    if (text !== undefined) return [toJobJson(id, record, text), id, 0, 0];
     // With a deferred failure, BullMQ fails the job without calling the processor.
     const failed = { ...record, deferredFailure: dataMissing(id).message };
     return [toJobJson(id, failed, "null"), id, 0, 0];

@@ -1,5 +1,5 @@
 import { once } from "node:events";
-import type { EngineClient } from "@d-engine/client";
+import { ClientSession, type EngineClient } from "@d-engine/client";
 import { EngineError } from "@d-engine/core";
 import {
   FlowProducer,
@@ -205,7 +205,7 @@ it("completes a job whose first completion has an unknown outcome", async () => 
   await queue.add("mail", {});
   const lost = new EngineError("OUTCOME_UNKNOWN", "no response");
   const process = async () => {
-    vi.spyOn(Object.getPrototypeOf(client.txn()), "commit").mockRejectedValueOnce(lost);
+    vi.spyOn(ClientSession.prototype, "write").mockRejectedValueOnce(lost);
   };
   const worker = work(process, { runRetryDelay: 1 });
   expect(await once(worker, "error")).toEqual([lost]);

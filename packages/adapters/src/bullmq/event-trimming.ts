@@ -3,6 +3,7 @@ import { isEngineError } from "@d-engine/core";
 import { removeSpan } from "../remove-all.js";
 import { warn } from "../warn.js";
 import type { QueueKeys } from "./queue-keys.js";
+import type { Meta } from "./queue-meta.js";
 import { textOf } from "./store/cache.js";
 import { readCounts, readEntries, readJson, type Store } from "./store/reads.js";
 
@@ -10,6 +11,11 @@ const defaultMaxLength = 10_000;
 const eventsBetweenTrimsMin = 100;
 /** Limits on a queue's events in a full store, and how often a client enforces them. */
 const whenFull = { keys: 1_000, bytes: 256 * 1024, everyMs: 1_000 };
+
+/** Returns how many events a queue with these settings keeps. */
+export function maxEventsOf(meta: Meta | undefined): number {
+  return Number(meta?.["opts.maxLenEvents"] ?? defaultMaxLength);
+}
 
 /** Deletes old events, keeping at least `maxLength`. Resolves to the number that it deleted. */
 export async function trimEvents(
@@ -89,8 +95,8 @@ async function trimInBackground(
   let maxLength = defaultMaxLength;
   state.untilTrim = Number.POSITIVE_INFINITY;
   try {
-    const meta = await readJson<Record<string, string>>(store, queue.meta);
-    maxLength = Number(given ?? meta?.["opts.maxLenEvents"] ?? maxLength);
+    const meta = await readJson<Meta>(store, queue.meta);
+    maxLength = Number(given ?? maxEventsOf(meta));
     // Counting is cheap, so a short-lived client lists the keys only if they exceed the limit.
     const [keys = 0] = state.isFirst ? await readCounts(store, [{ prefix: queue.events }]) : [];
     if (!state.isFirst || keys > maxLength) await trimEvents(store, queue, maxLength);

@@ -26,6 +26,11 @@ export function changeMeta(draft: Draft, queue: QueueKeys, fields: Meta): number
   return changed.filter((name) => meta[name] === undefined || fields[name] === undefined).length;
 }
 
+/** Whether a pause, a global concurrency or a global rate limit restricts claims. */
+export function hasLimits({ paused, concurrency, max }: Meta): boolean {
+  return (paused ?? concurrency ?? max) !== undefined;
+}
+
 /** Whether as many jobs are active as the queue's global concurrency allows. */
 export function isMaxed(draft: Draft, queue: QueueKeys): boolean {
   const { concurrency } = metaOf(draft, queue);

@@ -228,7 +228,7 @@ export interface WorkOptions<Data> {
 /** A worker's counters since it started. */
 export interface WorkerStats {
   readonly claimed: number;
-  /** Claims that failed, because another worker was faster or a limit was reached. */
+  /** Claims that another worker won. This happens only in a full store, or with a node before 0.4.0. */
   readonly lostClaims: number;
   readonly completed: number;
   /** Failed attempts, whether or not the job is retried. */

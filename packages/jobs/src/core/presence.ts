@@ -20,6 +20,8 @@ export interface Membership {
   readonly id: string;
   /** The key that exists for as long as the registration does. Claims must depend on it. */
   readonly key: string;
+  /** The key's mod revision, as far as the worker knows. */
+  revision: number;
   readonly lease: LeaseShare;
 }
 
@@ -130,7 +132,7 @@ export class Presence {
     // Only real clocks have a date shift. A simulation must not depend on where it runs.
     const label = this.#clock.dateShiftMs === undefined ? "" : processLabel();
     const id = lease.id + label;
-    const membership = { id, key: prefix + WORKERS + id, lease };
+    const membership = { id, key: prefix + WORKERS + id, revision: 0, lease };
     const lost = new Promise<void>((resolve) => {
       const end = (): void => {
         const hadJoined = this.#membership === membership;
@@ -153,16 +155,17 @@ export class Presence {
   #onChanges(changes: readonly RecordChange[], revision: number): void {
     const { prefix, onChanges, onDeparture, onJoined } = this.#setup;
     const ofWorkers = changes.filter(({ key }) => key.startsWith(prefix + WORKERS));
+    const own = this.#registered;
+    const change = ofWorkers.find(({ key }) => key === own?.key);
+    if (own !== undefined) own.revision = Math.max(own.revision, change?.after?.modRevision ?? 0);
     for (const { key, after } of ofWorkers) {
       if (after === undefined) this.#workerKeys.delete(key);
       else this.#workerKeys.add(key);
     }
     onChanges(changes, revision);
     if (ofWorkers.length === 0) return;
-    const own = this.#registered;
     this.workers = Math.max(1, this.#workerKeys.size);
     this.rank = Math.max(0, [...this.#workerKeys].sort().indexOf(own?.key ?? ""));
-    const change = ofWorkers.find(({ key }) => key === own?.key);
     if (own !== undefined && change !== undefined) {
       if (change.after === undefined) this.abandon(own, "the worker's lease has ended");
       else if (this.#membership !== own) {

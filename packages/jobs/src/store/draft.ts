@@ -28,10 +28,14 @@ export interface Basis {
   readonly revision: number;
 }
 
+type Write =
+  | { readonly kind: "put"; readonly key: string; readonly value: string; readonly ttlMs?: number }
+  | { readonly kind: "delete"; readonly keys: string };
+
 /** The conditions and writes of a transaction that is being built. A key's last write counts. */
 export class Draft {
   readonly conditions: TxnCondition[] = [];
-  readonly #writes = new Map<string, TxnStep>();
+  readonly writes = new Map<string, Write>();
   readonly #nested: TxnStep[] = [];
 
   require(...conditions: readonly TxnCondition[]): void {
@@ -40,16 +44,11 @@ export class Draft {
 
   put(key: string, value: string, ttlMs?: number): void {
     const step = { kind: "put", key, value } as const;
-    this.#writes.set(key, ttlMs === undefined ? step : { ...step, ttlMs });
-  }
-
-  /** Writes the wake key. If the draft makes only one job ready, the value may announce that job. */
-  wake(key: string, announcement = ""): void {
-    this.put(key, this.#writes.has(key) ? "" : announcement);
+    this.writes.set(key, ttlMs === undefined ? step : { ...step, ttlMs });
   }
 
   delete(key: string): void {
-    this.#writes.set(key, { kind: "delete", keys: key });
+    this.writes.set(key, { kind: "delete", keys: key });
   }
 
   /** Lets the store choose: `first` is applied if its conditions hold, and `otherwise` if not. */
@@ -58,6 +57,6 @@ export class Draft {
   }
 
   get steps(): TxnStep[] {
-    return [...this.#writes.values(), ...this.#nested];
+    return [...this.writes.values(), ...this.#nested];
   }
 }

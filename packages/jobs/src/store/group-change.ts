@@ -71,7 +71,7 @@ export class GroupChange {
     this.#admit(admitted, basis, job.entry);
     held.put(job.key, JSON.stringify(job.entry));
     draft.either(admitted, held);
-    draft.wake(keys.wake);
+    draft.put(keys.wake, "");
   }
 
   /** Requires only the facts that decide the outcome, to conflict as rarely as possible. */
@@ -109,7 +109,7 @@ export class GroupChange {
     draft.require({ key: slots, count: { less: slotsMax } });
     draft.delete(head.key);
     this.#admit(draft, basis, head.entry);
-    draft.wake(keys.wake);
+    draft.put(keys.wake, "");
   }
 
   #admit(draft: Draft, { revision }: Basis, entry: WaitingEntry): void {

@@ -64,13 +64,6 @@ export interface ActiveEntry extends Entry {
   readonly isCanceled?: true;
 }
 
-/** The value of the wake key, if its transaction made exactly one job ready. Otherwise it is empty. */
-export interface Announcement {
-  /** The job's ready key, without the queue's prefix. */
-  readonly key: string;
-  readonly entry: WaitingEntry;
-}
-
 /** The value of `next/GROUP`. */
 export interface NextEntry {
   readonly id: string;
@@ -86,6 +79,14 @@ export interface StoredJob {
 }
 
 export type ClaimedJob = StoredJob & { readonly claim: NonNullable<StoredJob["claim"]> };
+
+/**
+ * A job that kills its process also costs the jobs beside it an attempt. They would be claimed
+ * together again and fail together, so they are kept apart before their attempts run out.
+ */
+export function isSuspect({ crashes = 0, attempts, attemptsMax }: JobRecord): true | undefined {
+  return crashes >= 2 || (crashes === 1 && attempts + 1 >= attemptsMax) ? true : undefined;
+}
 
 const decoder = new TextDecoder();
 

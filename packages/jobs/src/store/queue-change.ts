@@ -13,6 +13,7 @@ import {
   type ActiveEntry,
   type ClaimedJob,
   type Entry,
+  isSuspect,
   type JobRecord,
   type NextEntry,
   parse,
@@ -221,7 +222,7 @@ export class QueueChange implements CommitPart {
 
   /** Tells the waiting workers that an active job has ended, if a limit holds them back. */
   wakeIfLimited(): void {
-    if (this.#known.config.concurrency !== null) this.draft.wake(this.#store.keys.wake);
+    if (this.#known.config.concurrency !== null) this.draft.put(this.#store.keys.wake, "");
   }
 
   /** Removes a job. If a worker runs it, it is only marked, and keeps its slot until its attempt ends. */
@@ -320,9 +321,8 @@ export class QueueChange implements CommitPart {
     const key = readyKey ?? prefix + this.#order();
     this.#write(id, changed(record, { state: "waiting", runAt: undefined }), key);
     if (group !== undefined) return this.group(group).arrive(key, entry);
-    const value = JSON.stringify(entry);
-    this.draft.put(key, value);
-    this.draft.wake(keys.wake, `{"key":"${keys.relative(key)}","entry":${value}}`);
+    this.draft.put(key, JSON.stringify(entry));
+    this.draft.put(keys.wake, "");
   }
 
   #delay(id: string, record: JobRecord, runAt: number): void {
@@ -384,12 +384,4 @@ function retryDelayMs({ backoff, attempts }: JobRecord, claim: ClaimedJob["claim
   // Jobs that were claimed together share a token, so their keys set them apart.
   const seed = [...claim.entry.from].reduce((sum, one) => (sum * 31 + one.charCodeAt(0)) % 1e6, 0);
   return Math.ceil(backoffMs({ firstMs, maxMs }, Math.min(attempts - 1, 64), spread(seed)));
-}
-
-/**
- * A job that kills its process also costs the jobs beside it an attempt. They would be claimed
- * together again and fail together, so they are kept apart before their attempts run out.
- */
-function isSuspect({ crashes = 0, attempts, attemptsMax }: JobRecord): true | undefined {
-  return crashes >= 2 || (crashes === 1 && attempts + 1 >= attemptsMax) ? true : undefined;
 }

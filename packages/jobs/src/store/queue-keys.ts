@@ -51,8 +51,9 @@ export class QueueKeys {
   readonly delay: string;
   readonly cancel: string;
 
-  constructor(name: string) {
-    const prefix = recipePrefix("jobs", name, "queue");
+  /** Without a name, the keys have no prefix. */
+  constructor(name: string | undefined) {
+    const prefix = name === undefined ? "" : recipePrefix("jobs", name, "queue");
     this.prefix = prefix;
     this.open = `${prefix}open/`;
     this.ready = `${this.open}ready/`;

@@ -1,106 +1,79 @@
-import type { KeyRange, TxnBranch, TxnCondition, TxnStep, TxnStepResult } from "@d-engine/client";
-import { hasEntries, isFull, txnParts } from "@d-engine/client/internal";
-import type { RecordChange } from "@d-engine/coordination/internal";
-import { invariant } from "@d-engine/core";
-import type { Membership } from "../core/presence.js";
-import { HEAD_START_MS, type Ranked, ReadyWindow } from "../core/ready-window.js";
-import { newOrder } from "../core/sortable.js";
-import { checkRecord } from "../store/check-record.js";
 import {
-  type ActiveEntry,
-  type Announcement,
-  missingPart,
-  parse,
-  parseRecord,
-  textOf,
-  type WaitingEntry,
-} from "../store/job-record.js";
-import { leanOutcome } from "../store/outcome.js";
-import { QueueChange } from "../store/queue-change.js";
+  type AbstractKvClient,
+  type Exchange,
+  type Exchanged,
+  exchange,
+} from "@d-engine/client/internal";
+import { ExchangeSupport } from "../core/exchanges.js";
+import type { Membership } from "../core/presence.js";
+import { newOrder } from "../core/sortable.js";
+import { parse, type WaitingEntry } from "../store/job-record.js";
 import { parseConfig, type QueueConfig } from "../store/queue-config.js";
 import type { QueueStore } from "../store/queue-store.js";
+import { claimByTxn, type Demand, readCandidates } from "./claim-by-txn.js";
+import { claimOf } from "./claims.js";
+import { exchangeOf, takeOf } from "./queue-exchange.js";
 import type { Claim, RunningJob } from "./running-job.js";
-import { StartWindow } from "./start-window.js";
+import { type Permits, StartWindow } from "./start-window.js";
 
-export interface ReadyJob {
-  readonly key: string;
-  readonly priority: number;
-  readonly modRevision: number;
-  readonly entry: WaitingEntry;
+/** The result of an exchange. */
+export interface Traded {
+  /** For each ended attempt, whether its outcome was recorded. */
+  readonly recorded: readonly boolean[];
+  readonly isTrimBehind: boolean;
+  /** Returns the new claims, or `undefined` if the response lacks some of their values. */
+  readonly claims: () => Claim[] | undefined;
 }
 
-/** The result of one transaction. If `isCommitted` is false, it has done nothing. */
-export interface Exchanged {
-  readonly isCommitted: boolean;
-  readonly claims: readonly Claim[];
-}
-
-/** An attempt to claim one job. */
-interface Bid {
-  readonly job: ReadyJob;
-  readonly entry: ActiveEntry;
-  readonly permit: (NonNullable<Claim["permit"]> & { readonly ttlMs: number }) | undefined;
-}
-
-type RangeStep = Extract<TxnStep, { readonly kind: "range" }>;
-
-/** A transaction claims no more jobs once their data has this size. */
-const claimBytesMax = 512 * 1024;
+/** How long the leader may hold the exchange of a worker that runs no job. */
+const idleWaitMs = 600_000;
+/** A worker that runs a job may block, and would then hold up the jobs that it is given meanwhile. */
+const busyWaitMs = 20;
+const responseTimeoutMs = 30_000;
 
 /**
- * Claims jobs for one worker. A single transaction ends attempts, claims the jobs that take their
- * slots and reads the next candidates, so a busy worker needs one round trip per batch.
+ * Claims jobs for one worker, and knows whether that is worth trying. The store picks the jobs, in the
+ * exchange that also ends the attempts before them (rule: store-picks-job).
  */
 export class Claimer {
   config: QueueConfig = parseConfig(undefined);
   /** Whether the worker runs a job that may crash it. It then leaves other such jobs alone. */
   runsSuspect = false;
+  readonly support: ExchangeSupport;
   readonly #store: QueueStore;
-  readonly #ranked: Ranked;
-  readonly #slots: number;
-  readonly #window = new ReadyWindow<ReadyJob>();
   readonly #startWindow = new StartWindow();
   #configRevision = 0;
   /** The newest revision that this worker has seen, and the newest that made jobs claimable. */
   #revision = 0;
   #wakeRevision = 1;
-  #active = 0;
-  #permits = 0;
+  /** The newest revision at which there was nothing to claim. */
+  #dryRevision = 0;
+  /** Counts the changes on this side that make the responses to earlier requests out of date. */
+  #resets = 0;
+  /** Whether an idle worker should wait at the leader. It does so once after each sign of work. */
+  #mayWait = true;
+  /** Whether the next job is one that only a transaction can claim. */
+  #isStuck = false;
 
-  constructor(store: QueueStore, ranked: Ranked, slots: number) {
+  constructor(store: QueueStore) {
     this.#store = store;
-    this.#ranked = ranked;
-    this.#slots = slots;
+    this.support = new ExchangeSupport(store.client);
   }
 
-  get isLimited(): boolean {
-    return this.config.concurrency !== null || this.config.rate !== null;
+  get needsTxn(): boolean {
+    return this.#isStuck || !this.support.isAvailable;
   }
 
-  /** Whether a new read may find more to claim than the last one did. */
-  get isStale(): boolean {
-    const { size, hasMore, revision } = this.#window;
-    return revision < this.#wakeRevision || (size === 0 && hasMore);
-  }
-
-  /** Whether jobs are claimable that `pick` has left to other workers for now. */
-  get hasLeftovers(): boolean {
-    return this.#window.size > 0 && this.#room(0) > 0;
-  }
-
-  /**
-   * How long to wait before reacting to a wake-up. Under a limit all workers want the same few
-   * permits, so they go one after another, with a different one first each time.
-   */
-  get turnDelayMs(): number {
-    const { rank, workers } = this.#ranked;
-    return this.isLimited ? ((rank + this.#wakeRevision) % workers) * HEAD_START_MS : 0;
+  /** Whether a worker with a free slot should ask for jobs. */
+  shouldAsk(isIdle: boolean): boolean {
+    if (this.config.isPaused) return false;
+    return this.#dryRevision < this.#wakeRevision || (isIdle && this.#mayWait && !this.needsTxn);
   }
 
   setConfig(stored: Uint8Array | undefined, revision: number): void {
     this.config = parseConfig(stored);
     this.#configRevision = revision;
-    this.forget();
+    this.reset();
   }
 
   /** Notes that jobs may have become claimable at `revision`. */
@@ -108,215 +81,114 @@ export class Claimer {
     this.#wakeRevision = Math.max(this.#wakeRevision, revision);
   }
 
-  /**
-   * Saves an idle worker a read. If the queue was empty and the only job since is the one that the
-   * wake key announces, then that job is the whole queue.
-   */
-  onAnnounced({ before, after }: RecordChange): void {
-    const window = this.#window;
-    if (after === undefined || after.value.length === 0 || this.isLimited) return;
-    if (this.isStale || window.size > 0 || window.revision >= after.modRevision) return;
-    if (after.version !== (before?.version ?? 0) + 1) return;
-    const { key, entry } = parse<Announcement>(after.value);
-    const { modRevision } = after;
-    const job = {
-      key: this.#store.keys.prefix + key,
-      priority: entry.priority,
-      modRevision,
-      entry,
+  /** Forgets that there was nothing to claim. */
+  reset(): void {
+    this.#resets += 1;
+    this.#dryRevision = 0;
+  }
+
+  /** Makes the next claim use a transaction. */
+  useTxnOnce(): void {
+    this.#isStuck = true;
+    this.reset();
+  }
+
+  /** Ends the attempts and claims up to `count` jobs, exactly once. */
+  exchange(membership: Membership, ended: readonly RunningJob[], count: number): Promise<Traded> {
+    const options = { signal: membership.lease.lost };
+    return this.#trade(membership, ended, count, 0, (command) =>
+      this.#store.session.use((session) => exchange(session, command, options)),
+    );
+  }
+
+  /** Claims up to `count` jobs as soon as there are any. Its outcome may be unknown. */
+  wait(membership: Membership, count: number, signal: AbortSignal | undefined): Promise<Traded> {
+    const waitMs = signal === undefined ? busyWaitMs : idleWaitMs;
+    const options = {
+      timeoutMs: waitMs + responseTimeoutMs,
+      signal: signal ?? membership.lease.lost,
     };
-    window.fill([job], { revision: modRevision, more: false }, this.#store.clock.nowMs());
-    this.#revision = Math.max(this.#revision, modRevision);
+    return this.#trade(membership, [], count, waitMs, (command) =>
+      exchange(this.#store.client as AbstractKvClient, command, options),
+    );
   }
 
-  /** Discards the candidates, so that they are read again. */
-  forget(): void {
-    this.#window.clear();
-  }
-
-  async read(signal: AbortSignal): Promise<void> {
-    const reads = this.#readSteps().map(({ kind: _, keys, ...shape }) => {
-      return this.#store.read(keys, { ...shape, signal });
-    });
-    const ranges = await Promise.all(reads);
-    this.#fill(ranges, Math.min(...ranges.map(({ revision }) => revision)));
-  }
-
-  /** Chooses up to `count` jobs to claim in a transaction that ends `ending` attempts. */
-  pick(count: number, ending: number): ReadyJob[] {
-    let hasSuspect = this.runsSuspect;
-    let bytes = 0;
-    const wanted = Math.min(count, this.#room(ending));
-    return this.#window.take(wanted, this.#ranked, this.#store.clock.nowMs(), ({ entry }) => {
-      if (bytes >= claimBytesMax || (hasSuspect && entry.isSuspect)) return false;
-      hasSuspect ||= entry.isSuspect === true;
-      bytes += entry.bytes;
-      return true;
-    });
-  }
-
-  /** Ends the attempts and claims the picked jobs. Losing a claim does not undo the rest. */
-  async exchange(
+  /** Reads the first jobs and claims them in a transaction. `lost` counts those it did not get. */
+  async claimByTxn(
     membership: Membership,
-    ended: readonly RunningJob[],
-    picked: readonly ReadyJob[],
-  ): Promise<Exchanged> {
-    try {
-      return await this.#exchange(this.#newChange(), membership, ended, picked);
-    } catch (error) {
-      if (!isFull(error)) throw error;
-      const change = this.#newChange();
-      change.useReserve();
-      const exchanged = await this.#exchange(change, membership, ended, picked);
-      if (exchanged.isCommitted) for (const job of ended) job.outcome = leanOutcome(job.outcome!);
-      return exchanged;
-    }
-  }
-
-  #newChange(): QueueChange {
-    return new QueueChange(this.#store, { config: this.config, revision: this.#revision });
-  }
-
-  async #exchange(
-    change: QueueChange,
-    membership: Membership,
-    ended: readonly RunningJob[],
-    picked: readonly ReadyJob[],
-  ): Promise<Exchanged> {
+    count: number,
+  ): Promise<{ claims: Claim[]; lost: number }> {
     const store = this.#store;
-    change.draft.require({ key: membership.key, exists: true });
-    for (const { claim, outcome } of ended) {
-      const { job } = claim;
-      change.draft.require({ key: store.keys.active(job.id), modRevision: job.claim.token });
-      change.end(job, outcome!);
-    }
-    if (ended.length > picked.length) change.wakeIfLimited();
-    const { rate } = this.config;
-    const sentMs = store.clock.nowMs();
-    const bids = this.#bidsFor(picked, membership, sentMs);
-    const claiming = bids.length === 0 ? [] : [this.#claimStep(bids, ended.length)];
-    const isLow = this.#window.ownCount(this.#ranked) < this.#slots;
-    const reads = isLow || this.isLimited ? this.#readSteps() : [];
-    const { conditions, steps } = change.draft;
-    const parts = txnParts(conditions, [...steps, ...claiming, ...reads]);
-    const { succeeded, results, revision } = await store.session.use((session) =>
-      session.txn().of(parts).commit({ signal: membership.lease.lost }),
-    );
+    const resets = this.#resets;
+    const demand = this.#demand(membership, count);
+    const candidates = await readCandidates(store, demand);
+    const { jobs, revision } = candidates;
     this.#revision = Math.max(this.#revision, revision);
-    if (rate !== null) this.#startWindow.onClaimed(store.clock.nowMs() - sentMs, rate.perMs);
-    const won = succeeded && claiming.length > 0 ? branchOf(results[steps.length]).results : [];
-    const claims = won.flatMap((result, at) =>
-      claimOf(branchOf(result), bids[at]!, { membership, token: revision }),
-    );
-    if (succeeded && reads.length > 0) {
-      const ranges = results.slice(-reads.length) as KeyRange[];
-      if (ranges.every(hasEntries)) this.#fill(ranges, revision);
-      else this.forget();
-    } else if (claims.length < picked.length) this.forget();
-    return { isCommitted: succeeded, claims };
+    this.#isStuck = false;
+    if (jobs.length === 0 && resets === this.#resets) this.#dryRevision = revision;
+    if (jobs.length === 0) return { claims: [], lost: 0 };
+    const permits = this.#permits();
+    const claims = await claimByTxn(store, demand, candidates, permits);
+    permits?.onClaimed(store.clock.nowMs());
+    return { claims, lost: jobs.length - claims.length };
   }
 
-  #bidsFor(picked: readonly ReadyJob[], { id: worker }: Membership, sentMs: number): Bid[] {
+  async #trade(
+    membership: Membership,
+    ended: readonly RunningJob[],
+    count: number,
+    waitMs: number,
+    send: (command: Exchange) => Promise<Exchanged>,
+  ): Promise<Traded> {
+    const store = this.#store;
+    const resets = this.#resets;
+    const permits = count === 0 ? undefined : this.#permits();
+    const take =
+      count === 0 ? undefined : takeOf(this.#demand(membership, count), store.now(), permits);
+    const leavesSlots = ended.length > count || (ended.length > 0 && this.runsSuspect);
+    const wakes = leavesSlots && this.config.concurrency !== null;
+    const basis = { config: this.config, revision: this.#revision };
+    const { revision, detail } = await send(
+      exchangeOf(store, basis, membership, { ended, take, wakes, waitMs }),
+    );
+    const { applied: recorded, isTrimBehind, taken, stop, timeMs: startedAt } = detail;
+    this.#revision = Math.max(this.#revision, revision);
+    if (take !== undefined && resets === this.#resets) this.#noteStop(stop, revision, waitMs);
+    const waitedMs = startedAt - (take?.timeMs ?? 0);
+    if (taken.length > 0) permits?.onClaimed(store.clock.nowMs() - waitedMs);
+    const claims = (): Claim[] | undefined => {
+      const all: Claim[] = [];
+      for (const { key: from, value, values } of taken) {
+        if (values.length === 0) return undefined;
+        const { id, bytes } = parse<WaitingEntry>(value);
+        const entry = { id, bytes, worker: membership.id, from, startedAt };
+        const permit = permits?.at(all.length, waitedMs);
+        all.push(claimOf({ entry, token: revision }, values, membership, permit));
+      }
+      return all;
+    };
+    return { recorded, isTrimBehind, claims };
+  }
+
+  #noteStop(stop: Exchanged["detail"]["stop"], revision: number, waitMs: number): void {
+    this.#isStuck = stop === "stuck";
+    this.#mayWait = stop !== "unmet" && !(stop === "expired" && waitMs === idleWaitMs);
+    // The watch reports the change that made a condition fail, which resets the claimer.
+    if (stop === "unmet") this.#dryRevision = Number.POSITIVE_INFINITY;
+    else this.#dryRevision = stop === "empty" || stop === "expired" ? revision : 0;
+  }
+
+  #demand(membership: Membership, count: number): Demand {
+    const { config } = this;
+    const suspectsMax = this.runsSuspect ? 0 : 1;
+    return { membership, count, config, configRevision: this.#configRevision, suspectsMax };
+  }
+
+  #permits(): Permits | undefined {
     const { keys, clock } = this.#store;
     const { rate } = this.config;
-    const startedAt = this.#store.now();
-    const windowMs = rate === null ? 0 : this.#startWindow.msFor(rate.perMs);
-    return picked.map((job) => {
-      const { id, bytes } = job.entry;
-      const entry = { id, bytes, worker, from: keys.relative(job.key), startedAt };
-      if (rate === null) return { job, entry, permit: undefined };
-      const key = keys.permits + newOrder(clock, this.#revision);
-      const ttlMs = rate.perMs + windowMs;
-      return { job, entry, permit: { key, ttlMs, startByMs: sentMs + windowMs } };
-    });
+    if (rate === null) return undefined;
+    const order = newOrder(clock, this.#revision);
+    return this.#startWindow.permits(keys.permits, order, rate.perMs, clock.nowMs());
   }
-
-  /** How many jobs the limits allow, going by the last read. */
-  #room(ending: number): number {
-    const { isPaused, concurrency, rate } = this.config;
-    if (isPaused) return 0;
-    return Math.min(
-      concurrency === null ? Number.POSITIVE_INFINITY : concurrency - this.#active + ending,
-      rate === null ? Number.POSITIVE_INFINITY : rate.max - this.#permits,
-    );
-  }
-
-  #claimStep(bids: readonly Bid[], ending: number): TxnStep {
-    const { keys } = this.#store;
-    const { concurrency, rate } = this.config;
-    const last = bids.at(-1)!.job;
-    // No job may have been put ahead of the candidates since they were read. With several workers
-    // the order is approximate anyway, and only a better priority counts.
-    const end = this.#ranked.workers === 1 ? last.key : keys.readyAt(last.priority);
-    const conditions: TxnCondition[] = [
-      { key: keys.config, modRevision: this.#configRevision },
-      { key: { start: keys.ready, end }, modRevision: { less: this.#window.revision + 1 } },
-    ];
-    // Conditions see the store as it was before the transaction, with the ending jobs still active.
-    const fitsIn = (prefix: string, max: number): TxnCondition => {
-      return { key: { prefix }, count: { less: Math.max(0, max - bids.length + 1) } };
-    };
-    if (concurrency !== null) conditions.push(fitsIn(keys.actives, concurrency + ending));
-    if (rate !== null) conditions.push(fitsIn(keys.permits, rate.max));
-    const claims = bids.map(({ job, entry, permit }): TxnStep => {
-      const { key, modRevision } = job;
-      const { id, group } = job.entry;
-      const steps: TxnStep[] = [
-        { kind: "delete", keys: key },
-        { kind: "put", key: keys.active(id), value: JSON.stringify(entry) },
-      ];
-      if (group !== undefined) steps.push({ kind: "delete", keys: keys.next(group) });
-      if (permit !== undefined)
-        steps.push({ kind: "put", key: permit.key, value: "", ttlMs: permit.ttlMs });
-      steps.push({ kind: "range", keys: keys.job(id) }, { kind: "range", keys: keys.data(id) });
-      return { kind: "txn", ...txnParts([{ key, modRevision }], steps) };
-    });
-    return { kind: "txn", ...txnParts(conditions, claims) };
-  }
-
-  #readSteps(): RangeStep[] {
-    const { keys } = this.#store;
-    const limit = ReadyWindow.sizeFor(this.#slots, this.#ranked);
-    const counted = this.isLimited ? [keys.actives, keys.permits] : [];
-    return [
-      { kind: "range", keys: { prefix: keys.ready }, limit },
-      ...counted.map((prefix): RangeStep => ({ kind: "range", keys: { prefix }, countOnly: true })),
-    ];
-  }
-
-  #fill([ready, active, permits]: readonly KeyRange[], revision: number): void {
-    // A limit was set during the read, which therefore lacks the counts.
-    if (this.isLimited && active === undefined) return this.forget();
-    const listed = ready!.entries.map(({ key, value, modRevision }): ReadyJob => {
-      const entry = parse<WaitingEntry>(value);
-      return { key: textOf(key), priority: entry.priority, modRevision, entry };
-    });
-    const jobs = this.runsSuspect ? listed.filter(({ entry }) => !entry.isSuspect) : listed;
-    const more = ready!.more && jobs.length > 0;
-    this.#window.fill(jobs, { revision, more }, this.#store.clock.nowMs());
-    this.#active = active?.count ?? 0;
-    this.#permits = permits?.count ?? 0;
-    this.#revision = Math.max(this.#revision, revision);
-  }
-}
-
-/** Returns the claim that a bid has won, if it has. */
-function claimOf(
-  { succeeded, results }: TxnBranch,
-  { job, entry, permit }: Bid,
-  { membership, token }: { readonly membership: Membership; readonly token: number },
-): Claim[] {
-  if (!succeeded) return [];
-  const { id } = entry;
-  const [stored, data] = (results.slice(-2) as KeyRange[]).map(({ entries }) => entries[0]?.value);
-  if (stored === undefined) throw missingPart(id, "record");
-  const record = parseRecord(stored);
-  checkRecord(id, record);
-  invariant(record.state === "waiting", `job ${id} was ready although it is ${record.state}`);
-  const isSuspect = job.entry.isSuspect === true;
-  return [{ job: { id, record, claim: { entry, token } }, data, membership, isSuspect, permit }];
-}
-
-function branchOf(result: TxnStepResult | undefined): TxnBranch {
-  return result as TxnBranch;
 }

@@ -3,7 +3,6 @@ import { txnParts } from "@d-engine/client/internal";
 import { processOf } from "@d-engine/coordination/internal";
 import { EngineError, isEngineError, type Timer } from "@d-engine/core";
 import { describeError } from "../api/job-errors.js";
-import { HEAD_START_MS, type Ranked } from "../core/ready-window.js";
 import { numberAt, sortable } from "../core/sortable.js";
 import {
   type ActiveEntry,
@@ -20,7 +19,8 @@ import { Chore } from "./chore.js";
 
 export interface MaintenanceSetup {
   readonly store: QueueStore;
-  readonly ranked: Ranked;
+  /** Returns the position of this worker among those of the queue. */
+  readonly rank: () => number;
   readonly config: () => QueueConfig;
   readonly onCrashed: (error: EngineError, job: ClaimedJob, data: Uint8Array | undefined) => void;
   readonly onError: (error: unknown) => void;
@@ -34,6 +34,8 @@ const trimBytesMax = 256 * 1024;
 const recoverBytesMax = 2 * 1024 * 1024;
 /** Finished jobs are trimmed after this many have accumulated, or after this long. */
 const trimEvery = { jobs: 200, ms: 1_000 };
+/** Workers begin the same chore this far apart, so that usually only the first has anything to do. */
+const turnMs = 20;
 /** Timers do not follow the wall clock, so a long wait compares the two this often. */
 const clockCheckMs = 10_000;
 
@@ -89,6 +91,12 @@ export class Maintenance {
     else this.trimSoon();
   }
 
+  /** Notes an exchange that has finished jobs, and has trimmed all but the newest by their number. */
+  onExchanged(isTrimBehind: boolean): void {
+    this.#finished = 0;
+    this.onFinished(isTrimBehind ? trimEvery.jobs : 1);
+  }
+
   trimSoon(): void {
     this.#chores.trim.request(trimEvery.ms);
   }
@@ -112,7 +120,7 @@ export class Maintenance {
   }
 
   get #turnMs(): number {
-    return Math.min(this.#setup.ranked.rank, 10) * HEAD_START_MS;
+    return Math.min(this.#setup.rank(), 10) * turnMs;
   }
 
   async #recover(): Promise<void> {

@@ -7,19 +7,18 @@ import {
   type RecordChange,
   scopeOf,
   settlesWithin,
-  spread,
 } from "@d-engine/coordination/internal";
 import { EngineError, invariant, isEngineError, type Timer } from "@d-engine/core";
 import { checkClose } from "../api/argument-checks.js";
 import type { JobHandler, Worker, WorkerStats, WorkOptions } from "../api/job-types.js";
 import { tracer } from "../api/trace-context.js";
 import { type Membership, Presence } from "../core/presence.js";
-import { HEAD_START_MS } from "../core/ready-window.js";
 import { type ActiveEntry, parse } from "../store/job-record.js";
 import type { QueueStore } from "../store/queue-store.js";
 import { Chore } from "./chore.js";
-import { Claimer, type ReadyJob } from "./claimer.js";
+import { Claimer } from "./claimer.js";
 import { type Ending, endAttempt, unrecorded } from "./end-attempt.js";
+import { Intake, isRefused } from "./intake.js";
 import { Maintenance } from "./maintenance.js";
 import { attemptOf, type Claim, RunningJob } from "./running-job.js";
 import { WorkerReports } from "./worker-reports.js";
@@ -29,8 +28,6 @@ interface WorkerSetup<Data> extends WorkOptions<Data> {
   readonly check: Check<Data> | undefined;
 }
 
-/** The most attempts that one transaction ends, and the most jobs that it claims. */
-const batchMax = 256;
 /** A larger result is stored in a transaction of its own. */
 const batchedResultMax = 2_048;
 const closeTimeoutMs = 30_000;
@@ -47,7 +44,8 @@ export class QueueWorker<Data> implements Worker {
   readonly #claimer: Claimer;
   readonly #maintenance: Maintenance;
   readonly #reports: WorkerReports<Data>;
-  readonly #claiming: Chore;
+  readonly #intake: Intake;
+  readonly #exchanges: Chore;
   readonly #cancellations: Chore;
   readonly #inTrace = tracer();
   readonly #stats = { claimed: 0, lostClaims: 0, completed: 0, failed: 0 };
@@ -58,11 +56,10 @@ export class QueueWorker<Data> implements Worker {
   /** The jobs whose outcome the next exchange records. */
   #ended: RunningJob<Data>[] = [];
   readonly #cleanups: (() => void)[] = [];
-  #batch = batchMax;
   #isExchanging = false;
   #isTurnDeferred = false;
-  /** Whether the next turn that finds nothing to claim reads the queue, even without a wake-up. */
-  #mustRead = false;
+  /** Whether a closing worker still cares for jobs that may have been claimed without its hearing. */
+  #mindsDoubt = true;
   #state: "running" | "draining" | "releasing" | "closed" = "running";
   #onDrained!: (error?: unknown) => void;
 
@@ -76,7 +73,7 @@ export class QueueWorker<Data> implements Worker {
     this.#slots = setup.concurrency ?? 1;
     this.#reports = new WorkerReports(store, setup.onError);
     const onError = (error: unknown): void => this.#onTrouble(error);
-    this.#claiming = new Chore(clock, () => this.#turn(), onError);
+    this.#exchanges = new Chore(clock, () => this.#exchange(), onError);
     this.#cancellations = new Chore(clock, () => this.#abortCanceled(), onError);
     this.#presence = new Presence({
       client,
@@ -88,10 +85,20 @@ export class QueueWorker<Data> implements Worker {
       onChanges: (changes, revision) => this.#onChanges(changes, revision),
       onFailure: (error) => this.#fail(error),
     });
-    this.#claimer = new Claimer(store, this.#presence, this.#slots);
+    this.#claimer = new Claimer(store);
+    this.#intake = new Intake({
+      store,
+      presence: this.#presence,
+      claimer: this.#claimer,
+      running: this.#jobs,
+      wanted: () => (this.#isExchanging || this.#ended.length > 0 ? 0 : this.#freeSlots(0)),
+      onClaims: (claims, lost) => this.#onClaims(claims, lost),
+      onSettled: () => this.#checkDrained(),
+      onError,
+    });
     this.#maintenance = new Maintenance({
       store,
-      ranked: this.#presence,
+      rank: () => this.#presence.rank,
       config: () => this.#claimer.config,
       onCrashed: (error, job, data) => {
         void this.#reports.failure(error, attemptOf(job, (data && parse(data)) as Data));
@@ -140,89 +147,61 @@ export class QueueWorker<Data> implements Worker {
 
   #catchUp(): void {
     this.#maintenance.catchUp();
-    this.#mustRead = true;
-    this.#claiming.request();
+    this.#claimer.reset();
+    this.#intake.request();
   }
 
   #onChanges(changes: readonly RecordChange[], revision: number): void {
     const { keys } = this.#store;
     let wakeRevision = 0;
-    for (const change of changes) {
-      const { key, after } = change;
-      if (key === keys.wake) this.#claimer.onAnnounced(change);
+    for (const { key, after } of changes) {
       if (key === keys.config) {
         this.#claimer.setConfig(after?.value, after?.modRevision ?? 0);
         this.#maintenance.trimSoon();
       } else if (key === keys.delay) this.#maintenance.onDelayed();
       else if (key === keys.cancel) this.#cancellations.request();
+      const isOwn = key !== keys.wake && key === this.#presence.membership?.key;
+      if (isOwn) this.#claimer.reset();
       // A deleted key is an expired permit, or a worker that has left.
-      if (key === keys.wake || key === keys.config || after === undefined) {
+      if (key === keys.wake || key === keys.config || isOwn || after === undefined) {
         wakeRevision = Math.max(wakeRevision, after?.modRevision ?? revision);
       }
     }
     if (wakeRevision === 0) return;
     this.#claimer.wake(wakeRevision);
-    this.#claiming.request(this.#claimer.turnDelayMs);
-  }
-
-  /** Does the next useful thing: an exchange if there is anything to write, or else a read. */
-  async #turn(): Promise<void> {
-    const claimer = this.#claimer;
-    const membership = this.#presence.membership;
-    if (membership === undefined) return;
-    let [ended, picked] = this.#nextExchange();
-    if (ended.length + picked.length === 0) {
-      if (this.#freeSlots(0) === 0 || claimer.config.isPaused) return;
-      if (claimer.isStale || claimer.hasLeftovers || this.#mustRead) {
-        this.#mustRead = false;
-        await claimer.read(membership.lease.lost).catch((error: unknown) => {
-          this.#mustRead = true;
-          if (!membership.lease.lost.aborted) throw error;
-        });
-        if (this.#presence.membership !== membership) return;
-        [ended, picked] = this.#nextExchange();
-      }
-    }
-    if (ended.length + picked.length > 0) await this.#exchange(membership, ended, picked);
-    else if (claimer.hasLeftovers) this.#claiming.request(HEAD_START_MS);
+    this.#intake.request();
   }
 
   #freeSlots(ending: number): number {
-    if (this.#state !== "running") return 0;
+    if (this.#state !== "running" || this.#claimer.config.isPaused) return 0;
     const waiting = Math.min(waitingForRoomMax, this.#waitingForRoom.size);
     return Math.max(0, this.#slots - this.#jobs.size + waiting + ending);
   }
 
-  #nextExchange(): [ended: RunningJob<Data>[], picked: ReadyJob[]] {
-    const ended = this.#ended.splice(0, this.#batch);
-    const count = Math.min(this.#batch, this.#freeSlots(ended.length));
-    return [ended, this.#claimer.pick(count, ended.length)];
-  }
-
-  async #exchange(
-    membership: Membership,
-    ended: readonly RunningJob<Data>[],
-    picked: readonly ReadyJob[],
-  ): Promise<void> {
-    const claimer = this.#claimer;
+  /** Records the attempts that have ended, and claims jobs for their slots in the same request. */
+  async #exchange(): Promise<void> {
+    const [claimer, intake] = [this.#claimer, this.#intake];
+    const { membership } = this.#presence;
+    if (membership === undefined) return;
+    const ended = this.#ended.splice(0, intake.batch);
+    if (ended.length === 0) return intake.request();
+    // Only one claim is in flight at a time.
+    const mayClaim = !intake.isAsking && !intake.isInDoubt && !claimer.needsTxn;
+    const count = mayClaim ? Math.min(intake.batch, this.#freeSlots(ended.length)) : 0;
     this.#isExchanging = true;
     try {
-      const { isCommitted, claims } = await claimer.exchange(membership, ended, picked);
-      for (const job of ended) {
-        if (isCommitted) this.#onRecorded(job, "recorded");
-        else void this.#endAlone(job);
+      const traded = await claimer.exchange(membership, ended, count);
+      this.#maintenance.onExchanged(traded.isTrimBehind);
+      for (let at = 0; at < ended.length; at++) {
+        if (traded.recorded[at]) this.#onRecorded(ended[at]!, "recorded");
+        else void this.#endAlone(ended[at]!);
       }
-      for (const claim of claims) this.#start(claim);
-      const lost = picked.length - claims.length;
-      this.#stats.claimed += claims.length;
-      this.#stats.lostClaims += lost;
-      if (lost > 0 && claims.length === 0 && (claimer.isLimited || ended.length === 0)) {
-        this.#claiming.request(HEAD_START_MS * spread(this.#store.clock.nowMs()));
-      } else this.#turnSoon();
+      intake.take(membership, traded);
     } catch (error) {
       this.#onExchangeFailed(error, membership, ended);
     } finally {
       this.#isExchanging = false;
+      this.#turnSoon();
       this.#checkDrained();
     }
   }
@@ -232,22 +211,24 @@ export class QueueWorker<Data> implements Worker {
     membership: Membership,
     ended: readonly RunningJob<Data>[],
   ): void {
-    this.#claimer.forget();
     const { lost } = membership.lease;
-    const isRefused = isEngineError(error) && error.outcome === "rejected" && !lost.aborted;
-    // The error may also come from decoding the claimed jobs, after the commit.
-    if (!isRefused || error.code === "INVALID_RESPONSE" || error.code === "VERSION_MISMATCH") {
-      for (const job of ended) this.#onRecorded(job, "unknown");
-      if (lost.aborted) return;
-      // Jobs may be claimed that this worker knows nothing about. Ending its lease frees them.
-      this.#presence.abandon(membership, "the store did not confirm a claim");
+    if (isRefused(error) && !lost.aborted) {
+      const fallsBack = this.#intake.fallsBack(error);
+      for (const job of ended) void this.#endAlone(job);
+      if (fallsBack) return;
       throw error;
     }
-    for (const job of ended) void this.#endAlone(job);
-    // The store may be configured for smaller transactions.
-    if (error.code !== "INVALID_REQUEST" || this.#batch === 1) throw error;
-    this.#batch = Math.ceil(this.#batch / 4);
-    this.#claiming.request();
+    for (const job of ended) this.#onRecorded(job, "unknown");
+    if (lost.aborted) return;
+    // The attempts may still be active. Ending the worker's lease frees their jobs.
+    this.#presence.abandon(membership, "the store did not confirm the end of a job");
+    throw error;
+  }
+
+  #onClaims(claims: readonly Claim[], lost: number): void {
+    this.#stats.claimed += claims.length;
+    this.#stats.lostClaims += lost;
+    for (const claim of claims) this.#start(claim);
   }
 
   /** Takes the next turn once the handlers that end in this iteration have ended. */
@@ -257,7 +238,7 @@ export class QueueWorker<Data> implements Worker {
     const { clock } = this.#store;
     const turn = (): void => {
       this.#isTurnDeferred = false;
-      this.#claiming.request();
+      this.#exchanges.request();
     };
     if (clock.soon === undefined) clock.defer(turn);
     else clock.soon(turn);
@@ -289,7 +270,8 @@ export class QueueWorker<Data> implements Worker {
     const isLarge =
       outcome?.kind === "completed" && (outcome.result?.length ?? 0) > batchedResultMax;
     const isPlain = writes.length === 0 && claim.job.record.group === undefined && !isLarge;
-    if (!isPlain || claim.membership.lease.lost.aborted) return void this.#endAlone(job);
+    if (!isPlain || claim.membership.lease.lost.aborted || !this.#claimer.support.isAvailable)
+      return void this.#endAlone(job);
     this.#ended.push(job);
     this.#turnSoon();
   }
@@ -306,9 +288,8 @@ export class QueueWorker<Data> implements Worker {
       this.#presence.abandon(job.claim.membership, "the store refused to end a job");
       this.#onTrouble(error);
     }
+    if (ending === "recorded") this.#maintenance.onFinished(1);
     this.#onRecorded(job, ending);
-    // This freed a slot of the concurrency limit, which the last read did not know about.
-    this.#mustRead ||= this.#claimer.isLimited;
     this.#turnSoon();
   }
 
@@ -318,10 +299,9 @@ export class QueueWorker<Data> implements Worker {
     this.#waitingForRoom.delete(job);
     if (job.claim.isSuspect) {
       this.#claimer.runsSuspect = false;
-      this.#claimer.forget();
+      this.#claimer.reset();
     }
     const { outcome } = job;
-    if (ending === "recorded") this.#maintenance.onFinished(1);
     if (ending === "recorded" && outcome?.kind === "completed") {
       this.#stats.completed += 1;
       if (outcome.isDropped) this.#reports.droppedResult(job.claim.job.id);
@@ -334,7 +314,7 @@ export class QueueWorker<Data> implements Worker {
   }
 
   #onLost(membership: Membership): void {
-    this.#claimer.forget();
+    this.#intake.withdraw();
     for (const job of this.#jobs) {
       if (job.claim.membership === membership)
         job.stop(() => unrecorded("lost", job.claim.job.id), this.#store.clock);
@@ -366,6 +346,12 @@ export class QueueWorker<Data> implements Worker {
   #drain(timeoutMs: number): void {
     if (this.#state === "closed") return;
     if (this.#state === "running") this.#state = "draining";
+    this.#intake.withdraw();
+    // If the store does not respond, such jobs are recovered when the lease ends.
+    this.#after(RELEASE_TIMEOUT_MS, () => {
+      this.#mindsDoubt = false;
+      this.#checkDrained();
+    });
     this.#after(timeoutMs, () => {
       if (this.#state === "closed") return;
       this.#state = "releasing";
@@ -382,7 +368,9 @@ export class QueueWorker<Data> implements Worker {
   }
 
   #checkDrained(): void {
-    if (this.#state !== "running" && this.#jobs.size === 0 && !this.#isExchanging) this.#stop();
+    if (this.#state === "running" || this.#jobs.size > 0 || this.#isExchanging) return;
+    const { isAsking, isInDoubt } = this.#intake;
+    if (!isAsking && !(isInDoubt && this.#mindsDoubt)) this.#stop();
   }
 
   #fail(error: unknown): void {
@@ -393,7 +381,8 @@ export class QueueWorker<Data> implements Worker {
 
   #stop(error?: unknown): void {
     this.#state = "closed";
-    this.#claiming.stop();
+    this.#exchanges.stop();
+    this.#intake.stop();
     this.#cancellations.stop();
     this.#onDrained(error);
   }

@@ -16,7 +16,7 @@ export interface Claim {
   readonly membership: Membership;
   readonly isSuspect: boolean;
   /** Under a rate limit: the key of the job's permit, and the time by which it must start. */
-  readonly permit: { readonly key: string; readonly startByMs: number } | undefined;
+  readonly permit: { readonly key: string | undefined; readonly startByMs: number } | undefined;
 }
 
 /** A handler whose signal has aborted keeps its slot for this long. */

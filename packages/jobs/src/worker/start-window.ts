@@ -1,3 +1,14 @@
+/** The permits of the jobs that one request claims under a rate limit. */
+export interface Permits {
+  /** The start of their names, which end with each job's position in two hex digits. */
+  readonly order: string;
+  readonly ttlMs: number;
+  /** Returns the permit at a position, for a request that the leader has held for `waitedMs`. */
+  at(position: number, waitedMs: number): { readonly key: string; readonly startByMs: number };
+  /** Reports when the response arrived, less the time that the request was held. */
+  onClaimed(atMs: number): void;
+}
+
 const firstMs = 25;
 const msMin = 2;
 /** Under a long `perMs`, a generous window costs little of the rate and saves repeated claims. */
@@ -11,13 +22,26 @@ const ofPeriod = { fraction: 0.01, msMax: 1_000 };
 export class StartWindow {
   #ms = firstMs;
 
-  msFor(perMs: number): number {
+  permits(prefix: string, order: string, perMs: number, sentMs: number): Permits {
+    const windowMs = this.#msFor(perMs);
+    return {
+      order,
+      ttlMs: perMs + windowMs,
+      at: (position, waitedMs) => ({
+        key: prefix + order + position.toString(16).padStart(2, "0"),
+        startByMs: sentMs + waitedMs + windowMs,
+      }),
+      onClaimed: (atMs) => this.#adapt(atMs - sentMs, perMs),
+    };
+  }
+
+  #msFor(perMs: number): number {
     return Math.ceil(Math.max(this.#ms, Math.min(ofPeriod.msMax, perMs * ofPeriod.fraction)));
   }
 
   /** Adapts to the time that a claim took, at most doubling, since one stall says little. */
-  onClaimed(tookMs: number, perMs: number): void {
+  #adapt(tookMs: number, perMs: number): void {
     const wantedMs = Math.max(msMin, 3 * tookMs, 0.8 * this.#ms);
-    this.#ms = Math.min(wantedMs, 2 * this.msFor(perMs));
+    this.#ms = Math.min(wantedMs, 2 * this.#msFor(perMs));
   }
 }

@@ -40,6 +40,13 @@ export function entriesOf({ entries }: Pick<KeyRange, "entries">): Entry[] {
   return entries.map(({ key, value }) => ({ key: textOf(key), text: textOf(value) }));
 }
 
+/** Returns the JSON value of a key that was read, if the key exists. */
+export function parsedOf<T>(fact: Fact): T | undefined {
+  const [entry] = fact.entries;
+  if (entry !== undefined) fact.parsed ??= JSON.parse(entry.text);
+  return fact.parsed as T | undefined;
+}
+
 /** Returns the first key after all keys that start with `prefix`, which must be ASCII. */
 export function endOf(prefix: string): string {
   return prefix.slice(0, -1) + String.fromCharCode(prefix.charCodeAt(prefix.length - 1) + 1);
@@ -72,6 +79,30 @@ export class Cache {
   set(fact: Fact): void {
     this.#young.set(nameOf(fact.read), fact);
     this.#chars += fact.entries[0]?.text.length ?? 0;
+  }
+
+  /** Stores what a commit has written to a key. Without `write`, it has deleted the key. */
+  setWritten(
+    key: string,
+    write: { readonly text?: string; readonly value?: unknown } | undefined,
+    revision: number,
+    readMs: number,
+  ): void {
+    const entries = write === undefined ? [] : [{ key, text: write.text ?? "" }];
+    const count = entries.length;
+    const read = { kind: "key", key } as const;
+    const [modRevision, parsed] = [count * revision, write?.value];
+    this.set({
+      read,
+      entries,
+      count,
+      more: false,
+      modRevision,
+      revision,
+      readMs,
+      round: 0,
+      parsed,
+    });
   }
 
   /** Stores the result of a read. */

@@ -80,40 +80,32 @@ function learn(draft: Draft, { results, revision }: TxnResult): void {
   const { cache, clock } = draft.attempt;
   const readMs = clock.nowMs();
   const rangeAt = (at: number) => results[at] as KeyRange;
-  cache.noteContact(revision, readMs);
+  learnWrites(draft, revision);
   draft.fetches.forEach((fetched, at) => {
     if (!hasEntries(rangeAt(at))) return;
     const [entry] = rangeAt(at).entries;
     fetched.isRead = true;
     fetched.text = entry && textOf(entry.value);
   });
-  for (const [key, write] of draft.writes) {
-    // Payloads and index keys are written without being read, and would only fill the cache.
-    if (write?.value === undefined && cache.get(key) === undefined) continue;
-    const entries = write === undefined ? [] : [{ key, text: write.text ?? "" }];
-    const count = entries.length;
-    const read = { kind: "key", key } as const;
-    const modRevision = count * revision;
-    const parsed = write?.value;
-    cache.set({
-      read,
-      entries,
-      count,
-      more: false,
-      modRevision,
-      revision,
-      readMs,
-      round: 0,
-      parsed,
-    });
-  }
-  learnSets(draft);
   let at = results.length - draft.prefetches.size;
   for (const read of draft.prefetches.values()) {
     const range = rangeAt(at++);
     if (hasEntries(range)) cache.learn(read, { ...range, revision }, readMs, 0);
     else cache.forget(nameOf(read));
   }
+}
+
+/** Updates the cache with what a draft has written at `revision`. */
+export function learnWrites(draft: Draft, revision: number): void {
+  const { cache, clock } = draft.attempt;
+  const readMs = clock.nowMs();
+  cache.noteContact(revision, readMs);
+  for (const [key, write] of draft.writes) {
+    // Payloads and index keys are written without being read, and would only fill the cache.
+    if (write?.value !== undefined || cache.get(key) !== undefined)
+      cache.setWritten(key, write, revision, readMs);
+  }
+  learnSets(draft);
 }
 
 function learnSets({ attempt: { cache }, sets, writes }: Draft): void {

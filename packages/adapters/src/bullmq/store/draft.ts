@@ -1,7 +1,7 @@
 import type { TxnCondition, TxnStep } from "@d-engine/client";
 import type { Clock, EngineError } from "@d-engine/core";
 import { newOrder } from "@d-engine/jobs/internal";
-import { type Cache, type Entry, endOf, type Fact, nameOf, type Read } from "./cache.js";
+import { type Cache, type Entry, endOf, type Fact, nameOf, parsedOf, type Read } from "./cache.js";
 import type { Store } from "./reads.js";
 
 /** A put of text, or of a value that becomes JSON at the commit. `undefined` is a delete. */
@@ -79,10 +79,7 @@ export class Draft {
   /** Reads a JSON value. With `isLikelyNew`, an unknown key is not loaded but assumed missing. */
   get<T>(key: string, isLikelyNew = false): T | undefined {
     if (this.writes.has(key)) return this.writes.get(key)?.value as T | undefined;
-    const fact = this.#use({ kind: "key", key }, isLikelyNew);
-    const [entry] = fact.entries;
-    if (entry !== undefined) fact.parsed ??= JSON.parse(entry.text);
-    return fact.parsed as T | undefined;
+    return parsedOf<T>(this.#use({ kind: "key", key }, isLikelyNew));
   }
 
   has(key: string, isLikelyNew = false): boolean {

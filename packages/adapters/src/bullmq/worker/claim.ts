@@ -5,9 +5,9 @@ import type { JobRecord } from "../jobs/job-record.js";
 import { StoredJob } from "../jobs/stored-job.js";
 import { NO_TOKEN, promote } from "../jobs/transitions.js";
 import { type QueueKeys, sortKey } from "../queue-keys.js";
-import { isMaxed, metaOf, rateDelayOf, rateWindowOf } from "../queue-meta.js";
+import { hasLimits, isMaxed, metaOf, rateDelayOf, rateWindowOf } from "../queue-meta.js";
 import type { Draft, Fetched } from "../store/draft.js";
-import type { Demand, JobPicker } from "./job-picker.js";
+import { type Demand, pickJob } from "./job-picker.js";
 import type { LockTerms } from "./lock-terms.js";
 
 /** The outcome of asking for the next job. */
@@ -15,7 +15,8 @@ export type Claim =
   | {
       readonly kind: "job";
       readonly id: string;
-      readonly record: JobRecord;
+      /** `undefined` if the response lacked it. */
+      readonly record: JobRecord | undefined;
       readonly data: Fetched;
     }
   /** The rate limit allows no job for `forMs`. */
@@ -25,14 +26,17 @@ export type Claim =
    * the next delayed job becomes ready.
    */
   | { readonly kind: "idle"; readonly isBlocked: boolean; readonly dueAt: number | undefined }
-  /** Jobs are ready, but other workers go first. */
+  /** Jobs may be ready, but this request has not got one. */
   | { readonly kind: "later" };
+
+export const LATER: Claim = { kind: "later" };
 
 /** The worker that makes a claim, and the time of the claim. */
 export interface Claimant {
   readonly queue: QueueKeys;
-  readonly picker: JobPicker;
   readonly demand: Demand;
+  /** Whether to leave the job to an exchange if one can claim it, because other workers want it too. */
+  readonly defers: boolean;
   readonly options: Partial<WorkerOptions>;
   readonly terms: LockTerms;
   readonly membership: Membership | undefined;
@@ -43,7 +47,7 @@ export interface Claimant {
 const promotedMax = 256;
 
 export function claim(draft: Draft, claimant: Claimant): Claim {
-  const { queue, picker, options, terms, membership, token, now } = claimant;
+  const { queue, options, terms, membership, token, now } = claimant;
   const meta = metaOf(draft, queue);
   promoteDue(draft, queue, now);
   const max = Number(meta.max ?? options.limiter?.max);
@@ -52,11 +56,10 @@ export function claim(draft: Draft, claimant: Claimant): Claim {
   if (forMs > 0) return { kind: "limited", forMs };
   if (meta.paused !== undefined || isMaxed(draft, queue)) return idle(draft, queue, true);
   // Nothing would recover a job that was claimed after its worker's key had disappeared.
-  if (membership !== undefined && !draft.has(membership.key)) return { kind: "later" };
-  // Under a limit, claims conflict whichever jobs they take, so they keep the exact order.
-  const isShared = isLimited || meta.concurrency !== undefined;
-  const job = picker.pick(draft, { ...claimant.demand, ...(isShared && { rank: 0, workers: 1 }) });
-  if (job === "later") return { kind: "later" };
+  if (membership !== undefined && !draft.has(membership.key)) return LATER;
+  if (claimant.defers && !hasLimits(meta)) return LATER;
+  const job = pickJob(draft, queue, claimant.demand);
+  if (job === "later") return LATER;
   if (job === "none") return idle(draft, queue, false);
   const wallMs = draft.attempt.clock.wallMs();
   if (isLimited && job.record.deferredFailure === undefined) {

@@ -1,18 +1,19 @@
 import { RELEASE_TIMEOUT_MS } from "@d-engine/client/internal";
 import { isPassing, scopeOf, settlesWithin } from "@d-engine/coordination/internal";
 import { EngineError, isEngineError, type Timer } from "@d-engine/core";
-import { HEAD_START_MS, Presence } from "@d-engine/jobs/internal";
+import { Presence } from "@d-engine/jobs/internal";
 import type { WorkerOptions } from "bullmq";
 import { listClient } from "../clients.js";
 import { connectionClosed, isLockGone } from "../errors.js";
 import { StoredJob } from "../jobs/stored-job.js";
-import { endGrace, giveBack } from "../jobs/transitions.js";
+import { endGrace, giveBack, NO_TOKEN } from "../jobs/transitions.js";
 import type { QueueKeys } from "../queue-keys.js";
 import type { Batcher } from "../store/batcher.js";
 import type { Draft } from "../store/draft.js";
-import { type Claim, claim } from "./claim.js";
+import { readEntries } from "../store/reads.js";
+import { type Claim, claim, LATER } from "./claim.js";
+import { type Ending, Exchanger } from "./exchanger.js";
 import { type HeldJob, HeldJobs } from "./held-jobs.js";
-import { JobPicker } from "./job-picker.js";
 import { type LockTerms, lockTermsOf } from "./lock-terms.js";
 import { recoverStalled } from "./stalled.js";
 
@@ -32,13 +33,12 @@ export interface ConsumerSetup {
 /** Claims a job as part of an operation, unless that is not wanted. */
 export type ClaimNext = () => Claim | undefined;
 
-const later: Claim = { kind: "later" };
 const stopped: Claim = { kind: "idle", isBlocked: true, dueAt: undefined };
 const joinTimeoutMs = 30_000;
 /** BullMQ asks again at once after an error, so a failed claim takes at least this long. */
 const failureDelayMs = 1_000;
-/** How often one call yields to preferred workers before it returns to BullMQ. */
-const yieldsMax = 50;
+/** How often one call asks before it returns to BullMQ, and how often it does so without a pause. */
+const tries = { max: 50, atOnce: 3, pauseMs: 20 };
 /** A batch that keeps conflicting stops claiming, so that its jobs can finish. */
 const conflictsWithClaimsMax = 4;
 const unreportedStallsMax = 10_000;
@@ -46,7 +46,7 @@ const unreportedStallsMax = 10_000;
 /** The side of a backend that takes jobs: registration, claims, waiting and recovery. */
 export class Consumer {
   readonly #setup: ConsumerSetup;
-  readonly #picker: JobPicker;
+  readonly #exchanger: Exchanger;
   readonly #sleepers = new Set<() => void>();
   readonly #held: HeldJobs;
   #terms: LockTerms | undefined;
@@ -73,10 +73,8 @@ export class Consumer {
 
   constructor(setup: ConsumerSetup) {
     this.#setup = setup;
-    this.#picker = new JobPicker(setup.queue);
-    this.#held = new HeldJobs(setup.store, ({ id, token }) => {
-      this.#change(id, (job) => endGrace(job, token)).catch(this.#report);
-    });
+    this.#exchanger = new Exchanger(setup.store, setup.queue, () => this.#claimant);
+    this.#held = new HeldJobs(setup.store, (job) => void this.#endGrace(job).catch(this.#report));
   }
 
   get rank(): number {
@@ -107,21 +105,22 @@ export class Consumer {
     await this.#listed;
   }
 
-  /** Claims the next job in a transaction of its own. */
+  /** Claims the next job without ending one. */
   async next(token: string): Promise<Claim> {
     // BullMQ asks after every wait. If nothing has happened, the store need not be asked.
     const known = this.#hasTimedOut && this.#idleForMs() > 0 ? this.#idle : undefined;
     this.#hasTimedOut = false;
     if (known !== undefined) return known;
     try {
-      for (let yields = 0; ; yields++) {
+      for (let asked = 1; ; asked++) {
         await this.join();
         if (this.#isStopping) return stopped;
         const wakes = this.#wakes;
-        const result = (await this.run(token, true, (_, claimNext) => claimNext())) ?? later;
+        const result =
+          (await this.run(token, true, (_, claimNext) => claimNext(), "none")) ?? LATER;
         if (result.kind !== "later") return result;
-        if (yields === yieldsMax || this.#isInterrupted) return later;
-        if (wakes === this.#wakes) await this.#sleep(HEAD_START_MS);
+        if (asked === tries.max || this.#isInterrupted) return LATER;
+        if (asked >= tries.atOnce && wakes === this.#wakes) await this.#sleep(tries.pauseMs);
       }
     } catch (error) {
       if (!this.#isInterrupted) await this.#sleep(failureDelayMs);
@@ -129,34 +128,50 @@ export class Consumer {
     }
   }
 
-  /** Runs an operation that may end by claiming the next job. */
+  /**
+   * Runs an operation that may end by claiming the next job. `ending` is the same for an exchange, which
+   * is used if it can be, or `"none"` if the operation only claims.
+   */
   async run(
     token: string,
     wantsNext: boolean,
     operation: (draft: Draft, claimNext: ClaimNext) => Claim | undefined,
+    ending?: Ending | "none",
   ): Promise<Claim | undefined> {
     const { store, queue } = this.#setup;
-    if (!wantsNext) return await store.move(queue, (draft) => operation(draft, () => undefined));
     const now = Date.now();
     const wakes = this.#wakes;
-    this.#idle = undefined;
-    this.#claims += 1;
-    let result: Claim | undefined;
+    if (wantsNext) this.#idle = undefined;
+    this.#claims += Number(wantsNext);
+    let result: Claim | undefined | "declined" = "declined";
     try {
-      await store.move(queue, (draft) => {
+      if (ending !== undefined && this.#mayExchange(token, ending)) {
+        const ended = ending === "none" ? undefined : ending;
+        result = await this.#exchanger.submit(ended, wantsNext ? token : undefined);
+      }
+      if (result === "declined") {
         result = undefined;
-        result = operation(draft, () => this.#claim(draft, token, now));
-      });
+        result = await store.move(queue, (draft) => {
+          result = undefined;
+          result = operation(draft, () => (wantsNext ? this.#claim(draft, token, now) : undefined));
+          return result;
+        });
+      }
+      if (!wantsNext) return undefined;
       this.#idle = result?.kind === "idle" && wakes === this.#wakes ? result : undefined;
       if (result?.kind === "job") this.#hold(result, token, this.#lockTerms.lockMs);
       return result;
     } catch (error) {
       // The claim may have been applied, but BullMQ will never run the job.
       const isInDoubt = isEngineError(error) && error.outcome === "unknown";
-      if (isInDoubt && result?.kind === "job") this.#hold(result, token, 0);
+      if (result !== "declined") {
+        if (isInDoubt && result?.kind === "job") this.#hold(result, token, 0);
+      } else if (wantsNext && !this.#isClosed) {
+        this.#held.add({ id: `\0${token}`, token, isUnknown: true, chars: 0, leftMs: 0, calls: 0 });
+      }
       throw error;
     } finally {
-      this.#claims -= 1;
+      this.#claims -= Number(wantsNext);
       if (this.#isStopping) this.#held.onEmpty?.();
     }
   }
@@ -164,6 +179,16 @@ export class Consumer {
   /** The job with this id, if this worker is running it. */
   held(id: string | undefined): HeldJob | undefined {
     return this.#held.get(String(id));
+  }
+
+  /** Makes a call about a job, and counts it if this worker is running the job. */
+  about<T>(id: string | undefined, call: () => Promise<T>): Promise<T> {
+    const job = this.held(id);
+    if (job === undefined) return call();
+    job.calls += 1;
+    return call().finally(() => {
+      job.calls -= 1;
+    });
   }
 
   /** Makes a call that may end a running job. `hasEnded` says whether it did. */
@@ -240,7 +265,7 @@ export class Consumer {
     const drainMs = Math.max(timeoutMs / 2, timeoutMs - RELEASE_TIMEOUT_MS);
     if (!(await settlesWithin(store.clock, drained, drainMs))) {
       // Each job goes before those already returned. One that stays active is recovered as stalled.
-      const jobs = this.#held.all.reverse();
+      const jobs = this.#held.all.filter(({ isUnknown }) => !isUnknown).reverse();
       await Promise.allSettled(
         jobs.map(({ id, token }) => this.#change(id, (job) => giveBack(job, token))),
       );
@@ -266,14 +291,39 @@ export class Consumer {
     return store.move(queue, (draft) => operation(new StoredJob(draft, queue, id)));
   }
 
+  /** Lets the lock of a job that BullMQ has dropped, or never got, expire when it would on Redis. */
+  async #endGrace({ id, token, isUnknown }: HeldJob): Promise<void> {
+    const { store, queue } = this.#setup;
+    const active = isUnknown ? await readEntries(store, { prefix: queue.index.active }) : undefined;
+    const ids = active?.map(({ text }) => text) ?? [id];
+    await Promise.all(ids.map((one) => this.#change(one, (job) => endGrace(job, token))));
+  }
+
+  /** The terms of a claim, unless this backend must not claim now. */
+  get #claimant() {
+    const { options, workerName } = this.#setup;
+    const membership = this.#presence?.membership;
+    if (this.#isStopping || (workerName !== undefined && membership === undefined))
+      return undefined;
+    return { options, terms: this.#lockTerms, membership };
+  }
+
+  #mayExchange(token: string, ending: Ending | "none"): boolean {
+    const hasLock = typeof token === "string" && token !== NO_TOKEN;
+    if (!hasLock || this.#setup.options.limiter || !this.#exchanger.isAvailable) return false;
+    // The end of a job must not overtake the other calls about it.
+    return (
+      ending === "none" || (this.held(ending.id)?.calls === 1 && this.#exchanger.isPlain(ending.id))
+    );
+  }
+
   #claim(draft: Draft, token: string, now: number): Claim {
-    const { queue, options, workerName } = this.#setup;
-    const { membership, rank = 0, workers = 1 } = this.#presence ?? {};
-    if (workerName !== undefined && membership === undefined) return later;
-    if (this.#isStopping || draft.attempt.conflicts > conflictsWithClaimsMax) return later;
-    const demand = { rank, workers, claims: this.#claims, wakeRevision: this.#wakeRevision };
-    const [picker, terms] = [this.#picker, this.#lockTerms];
-    return claim(draft, { queue, picker, demand, options, terms, membership, token, now });
+    const claimant = this.#claimant;
+    if (claimant === undefined || draft.attempt.conflicts > conflictsWithClaimsMax) return LATER;
+    const demand = { claims: this.#claims, wakeRevision: this.#wakeRevision };
+    const isContested = (this.#presence?.workers ?? 1) > 1 && !this.#exchanger.isStuck;
+    const defers = isContested && this.#mayExchange(token, "none");
+    return claim(draft, { ...claimant, queue: this.#setup.queue, demand, defers, token, now });
   }
 
   /** How long the queue is known to have no job for this worker, unless it is woken. */

@@ -5,6 +5,8 @@ import type { Batcher } from "../store/batcher.js";
 export interface HeldJob {
   readonly id: string;
   readonly token: string;
+  /** Set if a claim got no response. `id` is then only a placeholder for whatever job it has taken. */
+  readonly isUnknown?: true;
   /** The size of its payload. */
   readonly chars: number;
   /** For how much longer the process may run without extending the job's lock. */

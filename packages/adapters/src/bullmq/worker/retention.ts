@@ -40,8 +40,8 @@ const removedByAgeMax = 1_000;
 const removedByCountMax = 100_000;
 
 /**
- * Removes old finished jobs. All workers want to remove the same ones, so doing that in the
- * transaction that finishes a job would make these transactions conflict.
+ * Removes the old finished jobs that no exchange has. All workers want to remove the same ones, so doing
+ * that in the transaction that finishes a job would make these transactions conflict.
  */
 export class Retention {
   readonly #store: Batcher;
@@ -63,8 +63,15 @@ export class Retention {
     };
   }
 
-  /** Applies `keep` after a job with `chars` of data and result has finished. Never rejects. */
-  apply(state: Due["state"], keep: Keep, now: number, chars: number): Promise<void> | undefined {
+  /**
+   * Applies `keep` after a job with `chars` of data and result has finished. A worker that has its next
+   * job does not wait for that. Never rejects.
+   */
+  apply(
+    state: Due["state"],
+    keep: Keep,
+    { now, chars, hasNext }: { now: number; chars: number; hasNext: boolean },
+  ): Promise<void> | undefined {
     if (keep.age === undefined && !(Number(keep.count) > 0)) {
       // The next count makes up for one that fails.
       this.#pileUps[state].add(chars).catch(() => undefined);
@@ -76,7 +83,7 @@ export class Retention {
     const { clock } = this.#store;
     const nowMs = clock.nowMs();
     if (nowMs >= this.#period.endMs) this.#period = { endMs: nowMs + periodMs, jobs: 0 };
-    if (++this.#period.jobs <= promptJobsMax) return this.flush();
+    if (!hasNext && ++this.#period.jobs <= promptJobsMax) return this.flush();
     this.#timer ??= clock.setTimer(this.#period.endMs - nowMs, () => void this.flush());
     return undefined;
   }

@@ -1,0 +1,106 @@
+import type { KeyRange, TxnBranch, TxnCondition, TxnStep } from "@d-engine/client";
+import { isFull, txnParts } from "@d-engine/client/internal";
+import type { Membership } from "../core/presence.js";
+import { usingReserve } from "../core/reserve.js";
+import { type ActiveEntry, parse, textOf, type WaitingEntry } from "../store/job-record.js";
+import type { QueueConfig } from "../store/queue-config.js";
+import type { QueueStore } from "../store/queue-store.js";
+import { claimOf } from "./claims.js";
+import type { Claim } from "./running-job.js";
+import type { Permits } from "./start-window.js";
+
+/** What a worker wants to claim. */
+export interface Demand {
+  readonly membership: Membership;
+  readonly count: number;
+  readonly config: QueueConfig;
+  readonly configRevision: number;
+  readonly suspectsMax: number;
+}
+
+/** The jobs that a worker will try to claim, as they were at `revision`. */
+export interface Candidates {
+  readonly jobs: readonly { key: string; modRevision: number; entry: WaitingEntry }[];
+  readonly revision: number;
+}
+
+/** A transaction claims no more jobs once their data has this size. */
+const claimBytesMax = 512 * 1024;
+/** How many suspect jobs a worker looks past. */
+const passedMax = 16;
+
+/** Reads the first jobs that the limits allow. With `claimByTxn`, it stands in for an exchange. */
+export async function readCandidates(store: QueueStore, demand: Demand): Promise<Candidates> {
+  const { count, membership } = demand;
+  const signal = membership.lease.lost;
+  const limits = limitsOf(store, demand);
+  const [ready, ...counts] = await Promise.all([
+    store.read({ prefix: store.keys.ready }, { limit: count + passedMax, signal }),
+    ...limits.map(({ prefix }) => store.read({ prefix }, { countOnly: true, signal })),
+  ]);
+  const room = Math.min(count, ...limits.map(({ max }, at) => max - counts[at]!.count));
+  const jobs: Candidates["jobs"][number][] = [];
+  let [bytes, suspects] = [0, 0];
+  for (const { key, value, modRevision } of ready.entries) {
+    if (jobs.length >= room || bytes >= claimBytesMax) break;
+    const entry = parse<WaitingEntry>(value);
+    if (entry.isSuspect && ++suspects > demand.suspectsMax) continue;
+    bytes += entry.bytes;
+    jobs.push({ key: textOf(key), modRevision, entry });
+  }
+  return { jobs, revision: Math.min(ready.revision, ...counts.map(({ revision }) => revision)) };
+}
+
+/** Claims the candidates that are still ready, unless a job has been put ahead of them. */
+export async function claimByTxn(
+  store: QueueStore,
+  demand: Demand,
+  { jobs, revision }: Candidates,
+  permits: Permits | undefined,
+): Promise<Claim[]> {
+  const { keys, session } = store;
+  const { membership } = demand;
+  const startedAt = store.now();
+  const conditions: TxnCondition[] = [
+    { key: membership.key, exists: true },
+    { key: keys.config, modRevision: demand.configRevision },
+    { key: { start: keys.ready, end: jobs.at(-1)!.key }, modRevision: { less: revision + 1 } },
+  ];
+  for (const { prefix, max } of limitsOf(store, demand))
+    conditions.push({ key: { prefix }, count: { less: max - jobs.length + 1 } });
+  const entries = jobs.map(({ key, entry: { id, bytes } }): ActiveEntry => {
+    return { id, bytes, worker: membership.id, from: keys.relative(key), startedAt };
+  });
+  const bids = jobs.map(({ key, modRevision, entry: { id, group } }, at): TxnStep => {
+    const steps: TxnStep[] = [
+      { kind: "range", keys: keys.job(id) },
+      { kind: "range", keys: keys.data(id) },
+      { kind: "delete", keys: key },
+      { kind: "put", key: keys.active(id), value: JSON.stringify(entries[at]) },
+    ];
+    if (group !== undefined) steps.push({ kind: "delete", keys: keys.next(group) });
+    if (permits !== undefined)
+      steps.push({ kind: "put", key: permits.at(at, 0).key, value: "", ttlMs: permits.ttlMs });
+    return { kind: "txn", ...txnParts([{ key, modRevision }], steps) };
+  });
+  const commit = (all: TxnCondition[]) =>
+    session.use((one) =>
+      one.txn().of(txnParts(all, bids)).commit({ signal: membership.lease.lost }),
+    );
+  const { results, revision: token } = await commit(conditions).catch((error: unknown) => {
+    if (!isFull(error)) throw error;
+    return commit([...conditions, usingReserve(keys.prefix)]);
+  });
+  return (results as readonly TxnBranch[]).flatMap((bid, at) => {
+    if (!bid.succeeded) return [];
+    const values = (bid.results.slice(0, 2) as KeyRange[]).map(({ entries }) => entries[0]?.value);
+    return [claimOf({ entry: entries[at]!, token }, values, membership, permits?.at(at, 0))];
+  });
+}
+
+function limitsOf({ keys }: QueueStore, { config: { concurrency, rate } }: Demand) {
+  const limits: { prefix: string; max: number }[] = [];
+  if (concurrency !== null) limits.push({ prefix: keys.actives, max: concurrency });
+  if (rate !== null) limits.push({ prefix: keys.permits, max: rate.max });
+  return limits;
+}

@@ -1,0 +1,66 @@
+import { txnParts } from "@d-engine/client/internal";
+import { invariant } from "@d-engine/core";
+import type { Membership } from "../core/presence.js";
+import { checkRecord } from "../store/check-record.js";
+import {
+  type ActiveEntry,
+  isSuspect,
+  missingPart,
+  parse,
+  parseRecord,
+} from "../store/job-record.js";
+import type { QueueStore } from "../store/queue-store.js";
+import type { Claim, RunningJob } from "./running-job.js";
+
+/** Returns the claim of a job that has just become active. `values` are its record and its data. */
+export function claimOf(
+  claim: Claim["job"]["claim"],
+  [stored, data]: readonly (Uint8Array | undefined)[],
+  membership: Membership,
+  permit: Claim["permit"],
+): Claim {
+  const { id } = claim.entry;
+  if (stored === undefined) throw missingPart(id, "record");
+  const record = parseRecord(stored);
+  checkRecord(id, record);
+  invariant(record.state === "waiting", `job ${id} was ready although it is ${record.state}`);
+  const job = { id, record, claim };
+  return { job, data, membership, isSuspect: isSuspect(record) === true, permit };
+}
+
+/**
+ * Finds the jobs that were claimed for this worker without its hearing of them. It rewrites the worker's
+ * key first, which makes every exchange fail that is still on its way (rule: waiting-exchange). No other
+ * claim of the worker may be in flight.
+ */
+export async function findUnheardClaims(
+  store: QueueStore,
+  membership: Membership,
+  running: Iterable<RunningJob>,
+  permit: Claim["permit"],
+): Promise<Claim[]> {
+  const { keys, session } = store;
+  const { id: worker, key, lease } = membership;
+  const known = new Set(
+    Array.from(running, ({ claim: { job } }) => `${job.claim.token} ${job.id}`),
+  );
+  const fence = txnParts(
+    [{ key, exists: true }],
+    [{ kind: "put", key, value: "", keepLease: true }],
+  );
+  const options = { signal: lease.lost };
+  const { succeeded, revision } = await session.use((one) => one.txn().of(fence).commit(options));
+  if (!succeeded) return [];
+  membership.revision = Math.max(membership.revision, revision);
+  const claims: Claim[] = [];
+  const pages = { ...options, consistency: "linearizable" } as const;
+  for await (const { entries } of store.client.pages({ prefix: keys.actives }, pages)) {
+    for (const { value, createRevision: token } of entries) {
+      const entry = parse<ActiveEntry>(value);
+      if (entry.worker !== worker || known.has(`${token} ${entry.id}`)) continue;
+      const values = await store.values([keys.job(entry.id), keys.data(entry.id)], options);
+      claims.push(claimOf({ entry, token }, values, membership, permit));
+    }
+  }
+  return claims;
+}

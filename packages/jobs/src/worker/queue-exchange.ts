@@ -1,0 +1,110 @@
+import type {
+  Exchange,
+  ExchangeChange,
+  ExchangeCondition,
+  ExchangeStep,
+  ExchangeTake,
+  ExchangeTrim,
+  ExchangeWrite,
+} from "@d-engine/client/internal";
+import { atMost, step, unchanged, variable } from "../core/exchanges.js";
+import { type Membership, WORKERS } from "../core/presence.js";
+import type { Basis } from "../store/draft.js";
+import { QueueChange } from "../store/queue-change.js";
+import { QueueKeys } from "../store/queue-keys.js";
+import type { QueueStore } from "../store/queue-store.js";
+import type { Demand } from "./claim-by-txn.js";
+import type { RunningJob } from "./running-job.js";
+import type { Permits } from "./start-window.js";
+
+/** The keys of any queue without its prefix, as an exchange names them. */
+const keys = new QueueKeys(undefined);
+const id = variable.asText(".id");
+const eraseJob = [step("delete", keys.job(id)), step("delete", keys.data(id))];
+/** An exchange keeps at least this many finished jobs, so that `result` has a moment to read them. */
+const keptMin = 200;
+
+/** Builds the exchange that ends attempts and then claims jobs. `wakes` wakes the other workers. */
+export function exchangeOf(
+  store: QueueStore,
+  basis: Basis,
+  membership: Membership,
+  parts: {
+    ended: readonly RunningJob[];
+    take: ExchangeTake | undefined;
+    wakes: boolean;
+    waitMs: number;
+  },
+): Exchange {
+  const { ended, take, waitMs } = parts;
+  const changes: ExchangeChange<string>[] = [];
+  // Several jobs may write these, and an exchange writes a key only once.
+  const signals = new Set(parts.wakes ? [keys.wake] : []);
+  const finished = new Set<"completed" | "failed">();
+  for (const { claim, outcome } of ended) {
+    const change = new QueueChange(store, basis);
+    change.end(claim.job, outcome!);
+    const writes: ExchangeWrite<string>[] = [];
+    for (const [whole, write] of change.draft.writes) {
+      const key = store.keys.relative(whole);
+      if (key === keys.wake || key === keys.delay) signals.add(key);
+      else if (write.kind === "put")
+        writes.push({ key, value: write.value, ttlMs: write.ttlMs ?? 0 });
+      else writes.push({ key, value: undefined, ttlMs: 0 });
+    }
+    const conditions = [unchanged(keys.active(claim.job.id), claim.job.claim.token)];
+    changes.push({ conditions, writes });
+    finished.add(outcome!.kind === "completed" ? "completed" : "failed");
+  }
+  for (const key of signals)
+    changes.push({ conditions: [], writes: [{ key, value: "", ttlMs: 0 }] });
+  const trims: ExchangeTrim[] = [];
+  for (const state of finished) {
+    const keep = Math.max(keptMin, basis.config.keep[state].count);
+    trims.push({ index: keys.finished(state), keep, before: "", steps: eraseJob });
+  }
+  const conditions = [unchanged(WORKERS + membership.id, membership.revision)];
+  return { kind: "exchange", waitMs, prefix: store.keys.prefix, conditions, changes, trims, take };
+}
+
+export function takeOf(demand: Demand, timeMs: number, permits: Permits | undefined): ExchangeTake {
+  const { concurrency, rate } = demand.config;
+  const limits: ExchangeCondition[] = [];
+  if (concurrency !== null) limits.push(atMost(keys.actives, concurrency));
+  if (rate !== null) limits.push(atMost(keys.permits, rate.max));
+  let steps = claimSteps.get(demand.membership) ?? newClaimSteps(demand.membership);
+  if (permits !== undefined) {
+    const key = keys.permits + permits.order + variable.asText("position");
+    steps = [...steps, step("put", key, { ttlMs: permits.ttlMs })];
+  }
+  return {
+    index: keys.ready,
+    count: demand.count,
+    conditions: [unchanged(keys.config, demand.configRevision)],
+    limits,
+    steps,
+    arguments: [],
+    scarceField: "isSuspect",
+    scarceMax: demand.suspectsMax,
+    peek: "",
+    timeMs,
+  };
+}
+
+const claimSteps = new WeakMap<Membership, readonly ExchangeStep[]>();
+
+/** The steps write an `ActiveEntry`, and return the job's record and data. */
+function newClaimSteps(membership: Membership): readonly ExchangeStep[] {
+  const { asJson, asText } = variable;
+  const value =
+    `{"id":${asJson(".id")},"bytes":${asJson(".bytes")},"worker":${JSON.stringify(membership.id)},` +
+    `"from":${asJson("key")},"startedAt":${asJson("time")}}`;
+  const steps = [
+    step("put", keys.active(id), { value }),
+    step("delete", keys.next(asText(".group")), { isOptional: true }),
+    step("read", keys.job(id)),
+    step("read", keys.data(id)),
+  ];
+  claimSteps.set(membership, steps);
+  return steps;
+}

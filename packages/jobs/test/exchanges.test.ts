@@ -1,0 +1,175 @@
+import { isWaitingExchange } from "@d-engine/codec";
+import { EngineError } from "@d-engine/core";
+import { describe, expect, it, vi } from "vitest";
+import { queue } from "../src/index.js";
+import { testEngine } from "./engine-bed.js";
+import { forever, numbers, type QueueBed, withQueue } from "./queue-bed.js";
+
+type Client = QueueBed["client"];
+const lost = new EngineError("OUTCOME_UNKNOWN", "no response");
+
+/** Replaces the next waiting exchange of a client. `send` sends it. */
+function onNextWait(
+  client: Pick<Client, "carry">,
+  instead: (send: () => Promise<unknown>) => Promise<unknown>,
+) {
+  const carry = client.carry.bind(client);
+  const spy = vi.spyOn(client, "carry").mockImplementation((command, options) => {
+    if (!isWaitingExchange(command)) return carry(command, options);
+    spy.mockRestore();
+    return instead(() => carry(command, options)) as never;
+  });
+}
+
+/** Makes a client's node refuse exchanges, as one before 0.4.0 does. */
+function refuseExchanges(client: Client): void {
+  const carry = client.carry.bind(client);
+  const refusal = new EngineError("VERSION_MISMATCH", "Command has field 12");
+  vi.spyOn(client, "carry").mockImplementation((command, options) =>
+    Buffer.from(command).includes("\x12\x15_coordination/jobs/q/\x1a")
+      ? Promise.reject(refusal)
+      : carry(command, options),
+  );
+}
+
+/** Returns the jobs' data in the order in which they became active. */
+async function claimOrder(bed: QueueBed, count: number): Promise<string[]> {
+  const prefix = "_coordination/jobs/q/open/active/";
+  const ids: string[] = [];
+  for await (const { events } of bed.client.watch({ prefix }, { fromRevision: 1, only: "put" })) {
+    for (const event of events)
+      if (event.kind === "put")
+        ids.push(Buffer.from(event.record.key).toString().slice(prefix.length));
+    if (ids.length >= count) break;
+  }
+  return ids;
+}
+
+describe("several workers", () => {
+  it.for([{ old: 0 }, { old: 2 }, { old: 4 }])(
+    "claim jobs in strict order ($old of 4 without exchanges)",
+    ({ old }) =>
+      withQueue(async (bed) => {
+        const jobs = numbers(40).map((at) => ({ id: `é${at}`, data: at, priority: at % 2 }));
+        await bed.jobs.addMany(jobs);
+        const workers = numbers(4).map((at) => {
+          const worker = bed.work(({ data }) => bed.cluster.advance(Number(data) % 7), {
+            concurrency: 2,
+          });
+          if (at < old) refuseExchanges(worker.client);
+          return worker;
+        });
+        await bed.drained();
+        const expected = jobs.toSorted((a, b) => a.priority - b.priority).map(({ id }) => id);
+        expect(await claimOrder(bed, 40)).toEqual(expected);
+        expect(workers.slice(old).map(({ stats }) => stats.lostClaims)).toEqual(
+          Array(4 - old).fill(0),
+        );
+        if (old === 4) expect(workers.some(({ stats }) => stats.lostClaims > 0)).toBe(true);
+      })(),
+  );
+});
+
+describe("an idle worker", () => {
+  it(
+    "runs a job that is added between its empty claim and its wait",
+    withQueue(async (bed) => {
+      const { client } = bed.work(({ id }) => {
+        if (id !== "first") return "ran";
+        onNextWait(client, (send) => bed.jobs.add(2, { id: "second" }).then(send));
+        return undefined;
+      });
+      await bed.jobs.add(1, { id: "first" });
+      await bed.cluster.advance(300);
+      expect(await bed.jobs.get("second")).toMatchObject({ result: "ran" });
+    }),
+  );
+
+  it(
+    "runs a job whose claim got no response, in the same attempt",
+    withQueue(async (bed) => {
+      const { id } = await bed.jobs.add(1, { attempts: 1 });
+      const { client } = bed.work(({ attempt }) => attempt);
+      onNextWait(client, (send) => send().then(() => Promise.reject(lost)));
+      expect(await bed.jobs.result(id, { timeoutMs: 1_000 })).toBe(1);
+      expect(bed.failures).toEqual([]);
+    }),
+  );
+
+  it(
+    "is given no job by a request that it has given up on",
+    withQueue(async (bed) => {
+      const { client } = bed.work(() => "ran");
+      let sendLate!: () => Promise<unknown>;
+      onNextWait(client, (send) => {
+        sendLate = send;
+        return Promise.reject(lost);
+      });
+      await bed.cluster.advance(3_000);
+      const late = sendLate();
+      await bed.cluster.advance(100);
+      const { id } = await bed.jobs.add(1);
+      expect(await late).toMatchObject({ succeeded: false });
+      expect(await bed.jobs.result(id, { timeoutMs: 1_000 })).toBe("ran");
+    }),
+  );
+
+  it(
+    "costs a job no attempt by closing just as the job arrives",
+    withQueue(async (bed) => {
+      for (const delayMs of numbers(8)) {
+        const worker = bed.work(({ attempt }) => attempt);
+        await bed.cluster.advance(200);
+        const closed = bed.cluster.advance(delayMs / 2).then(() => worker.close());
+        await Promise.all([bed.jobs.add(1, { attempts: 1 }), closed]);
+        expect(await bed.jobs.counts()).toMatchObject({ active: 0, failed: 0 });
+      }
+    }),
+  );
+
+  it(
+    "is passed over while another worker of its process runs a job, which may block",
+    withQueue(async (bed) => {
+      const { client } = bed.work(() => "the busy process");
+      queue(client, "other").work(forever);
+      await bed.cluster.advance(200);
+      bed.work(() => "the idle process");
+      await queue(bed.client, "other").add(1);
+      await bed.cluster.advance(200);
+      expect(await bed.jobs.result((await bed.jobs.add(2)).id)).toBe("the idle process");
+    }),
+  );
+
+  it("gets a job in the revision after its add, however long it has waited, and stamps its start", async () => {
+    const { client } = await testEngine();
+    const jobs = queue(client, "q");
+    const waiting = new Promise<void>((resolve) =>
+      onNextWait(client as never, (send) =>
+        Promise.all([send(), resolve()]).then(([result]) => result),
+      ),
+    );
+    await using _ = jobs.work(({ token }) => token);
+    await waiting;
+    const { id } = await jobs.add(1);
+    // Nothing has been sent since the add, so the claim was applied with it.
+    const [active] = (await client.range({ prefix: "_coordination/jobs/q/data/" })).entries;
+    expect(await jobs.result(id)).toBe(active!.modRevision + 1);
+    const { addedAt, startedAt } = (await jobs.get(id))!;
+    expect(startedAt).toBeGreaterThanOrEqual(addedAt - 2);
+  });
+});
+
+it(
+  "keeps the number of finished jobs down in the exchanges themselves",
+  withQueue(async (bed) => {
+    await bed.jobs.configure({ keep: { completed: { count: 200 } } });
+    await bed.jobs.addMany(numbers(260).map((data) => ({ data })));
+    const worker = bed.work(() => undefined, { concurrency: 100 });
+    await bed.cluster.until(() => worker.stats.completed === 260);
+    const keys = await bed.keys();
+    const counts = ["completed/", "job/", "data/"].map(
+      (part) => keys.filter((key) => key.startsWith(part)).length,
+    );
+    expect(counts).toEqual([200, 200, 200]);
+  }),
+);
