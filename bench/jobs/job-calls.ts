@@ -5,6 +5,8 @@ export const PAYLOAD_BYTES = 256;
 export const SUBJECTS = ["queue()", "BullMQ backend", "BullMQ on Valkey"] as const;
 export type Subject = (typeof SUBJECTS)[number];
 
+export type ColdCall = "put" | "lock" | "job";
+
 export type Store =
   | { readonly kind: "directory"; readonly dataDir: string; readonly mayHost: boolean }
   | { readonly kind: "cluster"; readonly addresses: string[] }

@@ -6,7 +6,9 @@ import type { QueueSettings } from "d-engine/jobs";
 import type { Redis } from "ioredis";
 import { answerRequests } from "../asked-process.js";
 import { memoryInUse } from "../load/memory.js";
+import { openStore } from "../peers/open-store.js";
 import {
+  type ColdCall,
   type JobRequest,
   machineMs,
   PAYLOAD_BYTES,
@@ -27,6 +29,7 @@ const fillConcurrency = 4;
 let engine: Engine | undefined;
 let client: EngineClient | undefined;
 let redis: Redis | undefined;
+let joined: Store;
 let jobs: BenchQueue;
 let worker: BenchWorker;
 /** When each handler of the current worker started, and how long after its `add`. */
@@ -40,8 +43,28 @@ function payload(): Payload {
   return { addedMs, text: "x".repeat(PAYLOAD_BYTES - overhead) };
 }
 
+/** Returns a function that adds a job, and resolves when this process runs it. */
+async function jobCaller(): Promise<() => Promise<unknown>> {
+  let onRun: () => void;
+  worker = jobs.work(async () => onRun(), { slots: 1 });
+  return () =>
+    new Promise<void>((resolve, reject) => {
+      onRun = resolve;
+      jobs.add(payload()).catch(reject);
+    });
+}
+
+async function storeCaller(call: "put" | "lock"): Promise<() => unknown> {
+  if (joined.kind === "cluster") throw new Error("cold calls are measured on one machine");
+  const target =
+    joined.kind === "valkey" ? joined : ({ kind: "d-engine", folder: joined.dataDir } as const);
+  const { put, withLock } = await openStore(target, "x".repeat(PAYLOAD_BYTES));
+  return () => (call === "put" ? put : withLock)("key");
+}
+
 const calls = {
   async join(store: Store): Promise<void> {
+    joined = store;
     if (store.kind === "valkey")
       redis = new (await import("ioredis")).Redis(store.port, "127.0.0.1");
     else if (store.kind === "cluster") client = await connect(store.addresses);
@@ -100,6 +123,20 @@ const calls = {
     return putsMs;
   },
 
+  /** Makes `count` calls, one every `gapMs`. Returns their durations, or for jobs the time to the handler. */
+  async callSlowly(call: ColdCall, count: number, gapMs: number): Promise<number[]> {
+    const makeCall = await (call === "job" ? jobCaller() : storeCaller(call));
+    const timesMs: number[] = [];
+    await delay(10 * gapMs);
+    while (timesMs.length < count) {
+      const beganMs = machineMs();
+      await makeCall();
+      timesMs.push(machineMs() - beganMs);
+      await delay(gapMs);
+    }
+    return timesMs;
+  },
+
   /** Starts a worker. Its handler returns at once, or never if `hangs` is set. */
   async work(settings: WorkSettings, hangs = false): Promise<void> {
     runs = [];
@@ -126,8 +163,7 @@ const calls = {
 
   async stop() {
     await worker.close();
-    const { claimed = 0, lostClaims = 0 } = worker.stats ?? {};
-    return { runs, claimed, lostClaims };
+    return runs;
   },
 
   async cpuMicros(): Promise<number> {

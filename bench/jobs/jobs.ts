@@ -7,17 +7,17 @@ import { positive } from "../settings.js";
 import { createWorkspace } from "../workspace.js";
 import { idle, memory } from "./at-rest.js";
 import { backlogCost, groupCost } from "./claim-cost.js";
+import { cold } from "./cold.js";
 import { SUBJECTS, type Subject } from "./job-calls.js";
 import type { JobRow, Measure, Shape } from "./job-rows.js";
 import { latency } from "./latency.js";
-import { lostClaims } from "./lost-claims.js";
 import { recovery, valkeyRecovery } from "./recovery.js";
 import { throughput } from "./throughput.js";
 
 const DEFAULT_ROWS: Readonly<Record<string, Measure>> = {
   throughput,
-  claims: lostClaims,
   latency,
+  cold,
   recovery,
   backlog: backlogCost,
   groups: groupCost,
@@ -100,7 +100,9 @@ function resultOf(
     const where = `Job queues: \`${subject}\` is slower than BullMQ on Valkey`;
     return lost.length === 0 ? [] : [`${where} with ${lost.join(", ")} processes × slots.`];
   });
-  const method = "Jobs have 256 bytes and an empty handler. Each store has a process of its own.";
+  const method =
+    "Jobs have 256 bytes and an empty handler. Each store has a process of its own. " +
+    "Cold rows are the first calls of new processes, at 20 a second; all others are warm.";
   return {
     title: "Job queues",
     table: { header: ["Measurement", ...SUBJECTS, "Target"], rows },

@@ -16,8 +16,6 @@ export interface WorkSettings {
 
 export interface BenchWorker {
   close(): Promise<void>;
-  /** Only `queue()` counts its claims. */
-  readonly stats?: { readonly claimed: number; readonly lostClaims: number };
 }
 
 /** The operations that `queue()` and BullMQ have in common. */

@@ -115,11 +115,7 @@ export async function runJobs(
   await meanwhile?.();
   await untilRun(workers, count);
   const reports = await Promise.all(workers.map((worker) => worker.call("stop")));
-  const lostClaims = sum(reports.map(({ lostClaims }) => lostClaims));
-  return {
-    runs: reports.flatMap(({ runs }) => runs),
-    lostPerJob: lostClaims / sum(reports.map(({ claimed }) => claimed)),
-  };
+  return { runs: reports.flat() };
 }
 
 export function sum(values: readonly number[]): number {

@@ -72,7 +72,7 @@ async function measureShape(
     figures[subject] = summary(measured, rate) + (ratio === undefined ? "" : ` (${times(ratio)}×)`);
     if (ratio !== undefined && ratio < 1) slower[subject] = `${processes} × ${slots}`;
   }
-  return { what, figures, slower, target: processes * slots === 1 ? "0.5×" : "0.8×; backend 0.5×" };
+  return { what, figures, slower, target: "1.3×; backend 0.8×" };
 }
 
 function jobsFor({ durationMs }: JobContext, perSecond: number): number {

@@ -142,8 +142,8 @@ export const jobLimitMutations: readonly Mutation[] = [
     name: "bullmq-claims-while-engine-closes",
     breaks: "a closing engine starts no job",
     file: "packages/adapters/src/bullmq/worker/consumer.ts",
-    find: "if (this.#isStopping || draft.attempt",
-    replace: "if (draft.attempt",
+    find: "if (this.#isStopping || (workerName",
+    replace: "if ((workerName",
     tests: ["packages/adapters/src/bullmq/limits.test.ts"],
   },
   {

@@ -6,6 +6,7 @@ import { coordinationMutations } from "./coordination-mutations.js";
 import { coreMutations } from "./core-mutations.js";
 import { divergenceMutations } from "./divergence-mutations.js";
 import { etcdLimitMutations } from "./etcd-limit-mutations.js";
+import { exchangeMutations } from "./exchange-mutations.js";
 import { growthMutations } from "./growth-mutations.js";
 import { handoverMutations } from "./handover-mutations.js";
 import { identityMutations } from "./identity-mutations.js";
@@ -33,6 +34,7 @@ export const MUTATIONS: readonly Mutation[] = [
   ...configMutations,
   ...coordinationMutations,
   ...jobMutations,
+  ...exchangeMutations,
   ...jobLimitMutations,
   ...etcdLimitMutations,
   ...authMutations,
