@@ -70,12 +70,13 @@ function readCondition(reader: Reader): ExchangeCondition {
 
 function readChange(reader: Reader): ExchangeChange {
   const outer = reader.enter("Exchange.Change");
-  const change: Open<ExchangeChange> = { conditions: [], writes: [] };
+  const change: Open<ExchangeChange> = { conditions: [], writes: [], hasRevision: false };
   while (reader.position < reader.limit) {
     const tag = reader.tag("Exchange.Change");
     if (tag === 0x0a) change.conditions.push(readCondition(reader));
     else if (tag === 0x12) change.writes.push(readWrite(reader));
-    else refuseUnknownField(reader, "Exchange.Change", tag, tag >>> 3 <= 2);
+    else if (tag === 0x18) change.hasRevision = reader.flag("Exchange.Change.has_revision");
+    else refuseUnknownField(reader, "Exchange.Change", tag, tag >>> 3 <= 3);
   }
   reader.leave(outer);
   return change;

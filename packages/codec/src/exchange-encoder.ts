@@ -71,7 +71,11 @@ function conditionsOf(tag: number, conditions: readonly ExchangeCondition[]): st
   return fields;
 }
 
-function changeOf({ conditions, writes }: ExchangeChange<Uint8Array | string>): string {
+function changeOf({
+  conditions,
+  writes,
+  hasRevision,
+}: ExchangeChange<Uint8Array | string>): string {
   let fields = conditionsOf(0x0a, conditions);
   for (const { key, value, ttlMs } of writes) {
     let write = text(0x0a, key);
@@ -79,7 +83,7 @@ function changeOf({ conditions, writes }: ExchangeChange<Uint8Array | string>): 
       write += delimited(0x12, typeof value === "string" ? bytesOf(value) : keyToString(value));
     fields += delimited(0x12, write + number(0x18, ttlMs));
   }
-  return fields;
+  return hasRevision ? fields + number(0x18, 1) : fields;
 }
 
 function trimOf({ index, keep, before, steps }: ExchangeTrim): string {

@@ -26,6 +26,8 @@ export interface ExchangeCondition {
 export interface ExchangeChange<Value = Uint8Array> {
   readonly conditions: readonly ExchangeCondition[];
   readonly writes: readonly ExchangeWrite<Value>[];
+  /** Whether the first zero byte of each key and value stands for the revision before the command. */
+  readonly hasRevision: boolean;
 }
 
 export interface ExchangeWrite<Value = Uint8Array> {

@@ -27,7 +27,7 @@ const take = fc.record({
 
 export const exchange: fc.Arbitrary<ExchangeCommand> = fc.record({
   ...{ kind: fc.constant("exchange" as const), waitMs: uint64, prefix: text, conditions },
-  changes: list(fc.record({ conditions, writes: list(write) })),
+  changes: list(fc.record({ conditions, writes: list(write), hasRevision: fc.boolean() })),
   trims: list(fc.record({ index: text, keep: uint64, before: text, steps })),
   take: fc.option(take, { nil: undefined }),
 });

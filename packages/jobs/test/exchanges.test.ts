@@ -70,6 +70,36 @@ describe("several workers", () => {
   );
 });
 
+describe("add", () => {
+  it(
+    "needs no read, and still puts a job behind those that other processes have added",
+    withQueue(async (bed) => {
+      const producers = numbers(2).map(() => bed.cluster.client());
+      const queues = producers.map((client) => queue(client, "q"));
+      const ids: string[] = [];
+      for (const jobs of queues) ids.push((await jobs.add("\0é\\u0000")).id);
+      const reads = producers.map((client) => vi.spyOn(client, "range"));
+      for (const at of [1, 0, 0, 1, 0]) ids.push((await queues[at]!.add("\0é\\u0000")).id);
+      expect(reads.flatMap((spy) => spy.mock.calls)).toEqual([]);
+      ids.push((await bed.jobs.add("\0é\\u0000", { id: "with a read" })).id);
+      const { jobs } = await bed.jobs.list("waiting");
+      expect(jobs).toMatchObject(ids.map((id) => ({ id, data: "\0é\\u0000" })));
+      expect(await bed.jobs.cancel(ids[3]!)).toBe(true);
+    }),
+  );
+
+  it(
+    "follows a jobsMax that another process has set since",
+    withQueue(async (bed) => {
+      await bed.jobs.add(1);
+      await queue(bed.cluster.client(), "q").configure({ jobsMax: 3 });
+      await bed.jobs.add(2);
+      await bed.jobs.add(3);
+      await expect(bed.jobs.add(4)).rejects.toMatchObject({ code: "RATE_LIMITED" });
+    }),
+  );
+});
+
 describe("an idle worker", () => {
   it(
     "runs a job that is added between its empty claim and its wait",

@@ -11,8 +11,8 @@ export const exchangeMutations: readonly Mutation[] = [
     name: "exchange-ends-job-of-other-attempt",
     breaks: "only the attempt that owns a job can end it",
     file: "packages/jobs/src/worker/queue-exchange.ts",
-    find: "changes.push({ conditions, writes });",
-    replace: "changes.push({ conditions: conditions.slice(1), writes });",
+    find: "changes.push({ conditions, writes,",
+    replace: "changes.push({ conditions: conditions.slice(1), writes,",
     tests: ["packages/jobs/test/races.test.ts"],
   },
   {

@@ -7,7 +7,14 @@ import {
   retryBackoff,
   settlesWithin,
 } from "@d-engine/coordination/internal";
-import { abortable, EngineError, invariant, isEngineError, sleep } from "@d-engine/core";
+import {
+  abortable,
+  Cancellation,
+  EngineError,
+  invariant,
+  isEngineError,
+  sleep,
+} from "@d-engine/core";
 
 /** The kind of lease that a worker needs. Workers with equal terms share one. */
 export interface LeaseTerms {
@@ -65,6 +72,8 @@ export class LeaseShare {
   readonly #common: CommonLease;
   readonly #lease: Lease;
   readonly #lost = new AbortController();
+  /** Follows `lost`, and costs a call much less. Only our own clients accept it. */
+  readonly lostCheaply = new Cancellation();
   /** The share's keys, each with its put, which has settled once the promise resolves. */
   readonly #keys = new Map<string, Promise<unknown>>();
   #left: Promise<void> | undefined;
@@ -110,7 +119,7 @@ export class LeaseShare {
 
   /** Whether the share is certain to be held right now. */
   get isHeld(): boolean {
-    return !this.#lost.signal.aborted && this.#lease.isHeld;
+    return !this.lostCheaply.aborted && this.#lease.isHeld;
   }
 
   /** Writes a key that ends with the share. Throws `LEASE_NOT_FOUND` if that has ended. */
@@ -129,6 +138,7 @@ export class LeaseShare {
   /** Aborts `lost`. The keys stay until `leave` is called. */
   end(reason: unknown): void {
     this.#lost.abort(reason);
+    this.lostCheaply.cancel(reason);
   }
 
   /** Ends the share and removes its keys. Waits for that at most 1.5 seconds, and never rejects. */

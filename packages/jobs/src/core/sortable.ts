@@ -16,6 +16,9 @@ export function numberAt(text: string, at: number): number {
   return Number.parseInt(text.slice(at + 1, at + 1 + length), 36);
 }
 
+/** Makes `newOrder` begin with a zero byte, which an exchange replaces with the store's revision. */
+export const STORE_REVISION = -1;
+
 const sequences = new WeakMap<Clock, { count: number; readonly suffix: string }>();
 
 /**
@@ -28,7 +31,8 @@ export function newOrder(clock: Clock, revision: number): string {
     sequence = { count: 0, suffix: newSuffix(clock) };
     sequences.set(clock, sequence);
   }
-  return sortable(revision) + sortable(sequence.count++) + sequence.suffix;
+  const start = revision === STORE_REVISION ? "\0" : sortable(revision);
+  return start + sortable(sequence.count++) + sequence.suffix;
 }
 
 function newSuffix(clock: Clock): string {

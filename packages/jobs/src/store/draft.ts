@@ -26,6 +26,8 @@ export interface QueueReader {
 export interface Basis {
   readonly config: QueueConfig;
   readonly revision: number;
+  /** The mod revision of the settings, if they were read. */
+  readonly configRevision?: number;
 }
 
 type Write =

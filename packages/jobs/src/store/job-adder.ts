@@ -1,6 +1,8 @@
 import { runningOn } from "@d-engine/coordination/internal";
 import { EngineError, isEngineError } from "@d-engine/core";
 import type { AddResult } from "../api/job-types.js";
+import type { Basis } from "./draft.js";
+import { PlainAdds } from "./plain-adds.js";
 import type { PreparedJob } from "./queue-change.js";
 import type { QueueStore } from "./queue-store.js";
 
@@ -19,11 +21,13 @@ interface Call {
 /** Adds jobs in the order of the calls. Calls that arrive during a write share the next one. */
 export class JobAdder {
   readonly #store: QueueStore;
+  readonly #plain: PlainAdds;
   #pending: Call[] = [];
   #calls = 0;
 
   constructor(store: QueueStore) {
     this.#store = store;
+    this.#plain = new PlainAdds(store);
   }
 
   async add(jobs: readonly PreparedJob[]): Promise<AddResult[]> {
@@ -78,8 +82,17 @@ export class JobAdder {
     return results;
   }
 
-  #write(jobs: readonly PreparedJob[]): Promise<AddResult[]> {
-    return this.#store.change((change) => change.add(jobs));
+  async #write(jobs: readonly PreparedJob[]): Promise<AddResult[]> {
+    const plain = this.#plain;
+    const added = plain.takes(jobs) ? await plain.add(jobs) : undefined;
+    return (
+      added ??
+      (await this.#store.change(async (change) => {
+        const results = await change.add(jobs);
+        plain.known = (await change.basis()) as Required<Basis>;
+        return results;
+      }))
+    );
   }
 }
 

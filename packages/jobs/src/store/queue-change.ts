@@ -142,6 +142,14 @@ export class QueueChange implements CommitPart {
     });
   }
 
+  /** Adds a job that has no id, group or delay, without checking for room. Needs a given basis. */
+  addPlain({ json, record }: PreparedJob): string {
+    const id = this.#order();
+    this.draft.put(this.#store.keys.data(id), json);
+    this.#enqueue(id, record);
+    return id;
+  }
+
   /** Whether a finished job is not to be kept. It stays for a moment, so that `result` can read it. */
   #isAwaitingTrim({ state, finishedAt }: JobRecord): boolean {
     if (state !== "completed" && state !== "failed") return false;
@@ -296,7 +304,12 @@ export class QueueChange implements CommitPart {
   async basis(): Promise<Basis> {
     if (this.#basis !== undefined) return this.#basis;
     this.#reading ??= this.#store.read(this.#store.keys.config).then(({ entries, revision }) => {
-      this.#basis = { config: parseConfig(entries[0]?.value), revision };
+      const [stored] = entries;
+      this.#basis = {
+        config: parseConfig(stored?.value),
+        revision,
+        configRevision: stored?.modRevision ?? 0,
+      };
       return this.#basis;
     });
     return await this.#reading;

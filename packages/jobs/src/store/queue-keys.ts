@@ -116,3 +116,6 @@ export class QueueKeys {
     return key.slice(this.prefix.length);
   }
 }
+
+/** The keys of any queue without its prefix, as an exchange names them. */
+export const RELATIVE_KEYS = new QueueKeys(undefined);

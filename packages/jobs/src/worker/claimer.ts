@@ -4,6 +4,7 @@ import {
   type Exchanged,
   exchange,
 } from "@d-engine/client/internal";
+import type { CancelSignal } from "@d-engine/core";
 import { ExchangeSupport } from "../core/exchanges.js";
 import type { Membership } from "../core/presence.js";
 import { newOrder } from "../core/sortable.js";
@@ -95,18 +96,18 @@ export class Claimer {
 
   /** Ends the attempts and claims up to `count` jobs, exactly once. */
   exchange(membership: Membership, ended: readonly RunningJob[], count: number): Promise<Traded> {
-    const options = { signal: membership.lease.lost };
+    const options = { signal: membership.lease.lostCheaply };
     return this.#trade(membership, ended, count, 0, (command) =>
       this.#store.session.use((session) => exchange(session, command, options)),
     );
   }
 
   /** Claims up to `count` jobs as soon as there are any. Its outcome may be unknown. */
-  wait(membership: Membership, count: number, signal: AbortSignal | undefined): Promise<Traded> {
+  wait(membership: Membership, count: number, signal: CancelSignal | undefined): Promise<Traded> {
     const waitMs = signal === undefined ? busyWaitMs : idleWaitMs;
     const options = {
       timeoutMs: waitMs + responseTimeoutMs,
-      signal: signal ?? membership.lease.lost,
+      signal: signal ?? membership.lease.lostCheaply,
     };
     return this.#trade(membership, [], count, waitMs, (command) =>
       exchange(this.#store.client as AbstractKvClient, command, options),

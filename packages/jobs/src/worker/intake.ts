@@ -1,6 +1,6 @@
 import { EXCHANGE_ENTRIES_MAX } from "@d-engine/client/internal";
 import { isPassing, spread } from "@d-engine/coordination/internal";
-import { isEngineError } from "@d-engine/core";
+import { Cancellation, isEngineError } from "@d-engine/core";
 import type { Membership, Presence } from "../core/presence.js";
 import type { QueueStore } from "../store/queue-store.js";
 import { Chore } from "./chore.js";
@@ -23,6 +23,7 @@ export interface IntakeSetup {
 
 /** After a transaction has lost all its jobs, the next follows within about this time. */
 const lostPauseMs = 10;
+const withdrawn = new Error("the worker has stopped waiting");
 
 /**
  * Claims jobs for a worker that has no attempt to end. It waits for them at the leader, outside any
@@ -37,7 +38,7 @@ export class Intake {
   /** The registration for which jobs may be claimed that the worker has not heard of. */
   #doubted: Membership | undefined;
   /** Ends an idle worker's wait. */
-  #withdrawal = new AbortController();
+  #withdrawal = new Cancellation();
 
   constructor(setup: IntakeSetup) {
     this.#setup = setup;
@@ -59,8 +60,8 @@ export class Intake {
 
   /** Ends the wait at the leader, if there is one. */
   withdraw(): void {
-    this.#withdrawal.abort();
-    this.#withdrawal = new AbortController();
+    this.#withdrawal.cancel(withdrawn);
+    this.#withdrawal = new Cancellation();
   }
 
   stop(): void {
@@ -110,7 +111,7 @@ export class Intake {
 
   async #wait(membership: Membership, count: number): Promise<void> {
     const { claimer, running } = this.#setup;
-    const signal = running.size === 0 ? this.#withdrawal.signal : undefined;
+    const signal = running.size === 0 ? this.#withdrawal : undefined;
     try {
       this.take(membership, await claimer.wait(membership, count, signal));
     } catch (error) {

@@ -11,14 +11,12 @@ import { atMost, step, unchanged, variable } from "../core/exchanges.js";
 import { type Membership, WORKERS } from "../core/presence.js";
 import type { Basis } from "../store/draft.js";
 import { QueueChange } from "../store/queue-change.js";
-import { QueueKeys } from "../store/queue-keys.js";
+import { RELATIVE_KEYS as keys } from "../store/queue-keys.js";
 import type { QueueStore } from "../store/queue-store.js";
 import type { Demand } from "./claim-by-txn.js";
 import type { RunningJob } from "./running-job.js";
 import type { Permits } from "./start-window.js";
 
-/** The keys of any queue without its prefix, as an exchange names them. */
-const keys = new QueueKeys(undefined);
 const id = variable.asText(".id");
 const eraseJob = [step("delete", keys.job(id)), step("delete", keys.data(id))];
 /** An exchange keeps at least this many finished jobs, so that `result` has a moment to read them. */
@@ -53,11 +51,11 @@ export function exchangeOf(
       else writes.push({ key, value: undefined, ttlMs: 0 });
     }
     const conditions = [unchanged(keys.active(claim.job.id), claim.job.claim.token)];
-    changes.push({ conditions, writes });
+    changes.push({ conditions, writes, hasRevision: false });
     finished.add(outcome!.kind === "completed" ? "completed" : "failed");
   }
   for (const key of signals)
-    changes.push({ conditions: [], writes: [{ key, value: "", ttlMs: 0 }] });
+    changes.push({ conditions: [], writes: [{ key, value: "", ttlMs: 0 }], hasRevision: false });
   const trims: ExchangeTrim[] = [];
   for (const state of finished) {
     const keep = Math.max(keptMin, basis.config.keep[state].count);

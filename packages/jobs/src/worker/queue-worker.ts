@@ -270,7 +270,11 @@ export class QueueWorker<Data> implements Worker {
     const isLarge =
       outcome?.kind === "completed" && (outcome.result?.length ?? 0) > batchedResultMax;
     const isPlain = writes.length === 0 && claim.job.record.group === undefined && !isLarge;
-    if (!isPlain || claim.membership.lease.lost.aborted || !this.#claimer.support.isAvailable)
+    if (
+      !isPlain ||
+      claim.membership.lease.lostCheaply.aborted ||
+      !this.#claimer.support.isAvailable
+    )
       return void this.#endAlone(job);
     this.#ended.push(job);
     this.#turnSoon();

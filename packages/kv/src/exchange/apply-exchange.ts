@@ -6,6 +6,7 @@ import {
   type ExchangeStop,
   type ExchangeTake,
   type ExchangeTrim,
+  type ExchangeWrite,
   emptyExchange,
   type TakenEntry,
 } from "@d-engine/codec";
@@ -15,7 +16,7 @@ import { prefixRange } from "../prefix-range.js";
 import { recordValue } from "../records/record.js";
 import type { WriteOutcome } from "../write-outcome.js";
 import { allHold, candidatesOf, type IndexEntry, roomOf } from "./candidates.js";
-import { EntryMover } from "./entry-mover.js";
+import { EntryMover, scratch } from "./entry-mover.js";
 
 /** A take or trim stops once it has read, written or deleted this many bytes of values. */
 const walkBytesMax = 512 * 1024;
@@ -49,11 +50,30 @@ export function applyExchange(store: KvStore, exchange: ExchangeCommand): WriteO
   return { succeeded: true, revision: store.revision, existed: false, detail };
 }
 
-function applyChange(mover: EntryMover, { conditions, writes }: ExchangeChange): boolean {
+function applyChange(mover: EntryMover, change: ExchangeChange): boolean {
   const { store, prefix } = mover;
-  if (!allHold(store.records, prefix, conditions)) return false;
-  for (const { key, value, ttlMs } of writes) mover.write(prefix + key, value, ttlMs);
+  if (!allHold(store.records, prefix, change.conditions)) return false;
+  const digits = change.hasRevision ? store.revision.toString(36) : "";
+  const revision = String.fromCharCode(96 + digits.length) + digits;
+  const writes = new Map<string, ExchangeWrite>();
+  for (const write of change.writes) {
+    const key = prefix + (change.hasRevision ? write.key.replace("\0", revision) : write.key);
+    if (mover.hasChanged(key) || writes.has(key)) return false;
+    writes.set(key, write);
+  }
+  for (const [key, { value, ttlMs }] of writes)
+    mover.write(key, change.hasRevision && value ? withRevision(value, revision) : value, ttlMs);
   return true;
+}
+
+function withRevision(value: Uint8Array, revision: string): Uint8Array {
+  const at = value.indexOf(0);
+  if (at < 0) return value;
+  const whole = scratch.take(value.length + revision.length - 1);
+  whole.set(value, revision.length - 1);
+  whole.copyWithin(0, revision.length - 1, revision.length - 1 + at);
+  for (let i = 0; i < revision.length; i++) whole[at + i] = revision.charCodeAt(i);
+  return whole;
 }
 
 /** Returns whether all entries that are due have been removed. */

@@ -9,14 +9,14 @@ import { checkKey, checkValue, refuse } from "../check/check-sizes.js";
 import { checkTxnCount } from "../check/check-txn.js";
 import { checkTtl } from "../leases/check-lease.js";
 import type { KvLimits } from "../limits.js";
-import { shownKey } from "../shown-key.js";
 import { isTemplate } from "./template.js";
 
 /** Together these keep an exchange to a few thousand keys, so that it is applied in one step. */
 const partsMax = { changes: 1_024, writes: 1_024, conditions: 1_024, trims: 3, steps: 6 };
 const templateBytesMax = 4_096;
+const revisionBytesMax = 12;
 
-/** Rejects an exchange that is malformed or too large, or whose changes write a key twice. */
+/** Rejects an exchange that is malformed or too large. */
 export function checkExchange(exchange: ExchangeCommand, limits: KvLimits): void {
   const { prefix, changes, trims, take } = exchange;
   checkKey(prefix.length, limits);
@@ -25,19 +25,19 @@ export function checkExchange(exchange: ExchangeCommand, limits: KvLimits): void
   checkCount("changes", changes.length);
   checkCount("trims", trims.length);
   const conditions = [...exchange.conditions];
-  const written = new Set<string>();
+  let writes = 0;
   for (const change of changes) {
     for (const condition of change.conditions) conditions.push(condition);
+    const growth = change.hasRevision ? revisionBytesMax : 0;
+    writes += change.writes.length;
     for (const { key, value, ttlMs } of change.writes) {
-      if (written.has(key)) refuse(`the exchange writes the key ${shownKey(prefix + key)} twice`);
-      written.add(key);
-      checkKey(prefix.length + key.length, limits);
-      if (value !== undefined) checkValue("value", value.length, limits);
+      checkKey(prefix.length + key.length + growth, limits);
+      if (value !== undefined) checkValue("value", value.length + growth, limits);
       if (ttlMs !== 0) checkTtl(ttlMs);
     }
   }
-  checkCount("writes", written.size);
-  checkTxnCount("operations", written.size, limits);
+  checkCount("writes", writes);
+  checkTxnCount("operations", writes, limits);
   for (const { index, before, steps } of trims) checkWalk([index, before], steps);
   if (take !== undefined) checkTake(take, conditions);
   checkCount("conditions", conditions.length);

@@ -11,7 +11,8 @@ const stepValueBytesMax = 64 * 1024;
 /** The largest values that are returned for one entry. The caller reads larger ones itself. */
 const readBytesMax = 2 * 1024 * 1024;
 
-const slab = new Slab();
+/** Holds the values that an exchange builds, until the store has copied them. */
+export const scratch = new Slab();
 
 /** What the steps do for one entry. Nothing is written until all steps have succeeded. */
 interface Plan {
@@ -36,6 +37,10 @@ export class EntryMover {
 
   get changes(): number {
     return this.#changed.size;
+  }
+
+  hasChanged(key: string): boolean {
+    return this.#changed.has(key);
   }
 
   /** Puts a key that has not been changed yet, or deletes it if there is no value. */
@@ -96,7 +101,7 @@ export class EntryMover {
     let text = variables.expand(step.value);
     if (text !== undefined && action === "merge") text = merged(stored, text, field);
     if (text === undefined || text.length > stepValueBytesMax) return false;
-    const value = slab.take(text.length);
+    const value = scratch.take(text.length);
     for (let at = 0; at < text.length; at++) value[at] = text.charCodeAt(at);
     this.bytes += value.length;
     plan.writes.push({ key, value, ttlMs });

@@ -65,12 +65,11 @@ it("is refused unless its user may read and write the whole prefix", () => {
 
 describe("is refused before the log", () => {
   const write = { key: "k", value: bytes("v"), ttlMs: 0 };
-  const change = { conditions: [], writes: [write] };
+  const change = { conditions: [], writes: [write], hasRevision: false };
   const step = (key: string) =>
     ({ take: { ...take, steps: [{ ...plain, action: "read", key }] } }) as const;
   it.each<[string, Partial<ExchangeCommand>]>([
     ["must end with a slash", { prefix: "q" }],
-    ['writes the key "q/k" twice', { changes: [change, change] }],
     ["must only take", { waitMs: 1, changes: [change] }],
     ["at most 128 entries", { take: { ...take, count: 129 } }],
     ["7 steps; the limit is 6", { take: { ...take, steps: Array(7).fill(take.steps[1]) } }],
@@ -80,7 +79,7 @@ describe("is refused before the log", () => {
     ["4097 bytes; the limit is 4096", step("x".repeat(4_097))],
     [
       "needs the leader's timestamp",
-      { changes: [{ conditions: [], writes: [{ ...write, ttlMs: 5 }] }] },
+      { changes: [{ ...change, writes: [{ ...write, ttlMs: 5 }] }] },
     ],
   ])("%s", (message, fields) => {
     expect(() => machineWith().validate(kvWrite({ ...exchange, ...fields }))).toThrow(message);

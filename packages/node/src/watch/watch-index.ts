@@ -106,7 +106,9 @@ export class WatchIndex<T extends { readonly span: WatchSpan }> {
       else visit(same, batch);
     }
     let whole = known;
+    let searches = isLarge ? 0 : searchesMax;
     this.#ranges.visitOverlapping(first, last, (from, to, watches) => {
+      if (whole === undefined && searches-- > 0 && !hasKeyIn(source, from, to)) return;
       whole ??= new SharedEventBatch(source, isLarge);
       const batch = from <= first && last < to ? whole.all : new RangeEvents(whole, from, to);
       for (const watch of watches) visit(watch, batch);
@@ -120,6 +122,20 @@ export class WatchIndex<T extends { readonly span: WatchSpan }> {
   [Symbol.iterator](): IterableIterator<T> {
     return this.#all[Symbol.iterator]();
   }
+}
+
+/**
+ * How many ranges are searched for a revision's keys before its events are built and sorted. Most
+ * revisions of a job queue have keys on both sides of the range that its workers watch, but none in it.
+ */
+const searchesMax = 4;
+
+function hasKeyIn(source: RevisionSource, from: string, to: string): boolean {
+  for (let at = 0; at < source.length; at++) {
+    const key = source.key(at);
+    if (key >= from && key < to) return true;
+  }
+  return false;
 }
 
 /** Receives a watch and the events of one revision that may match it. */

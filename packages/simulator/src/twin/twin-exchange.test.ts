@@ -5,7 +5,7 @@ import {
   type KvCommand,
   Slab,
 } from "@d-engine/codec";
-import { isEngineError, type LogIndex } from "@d-engine/core";
+import type { LogIndex } from "@d-engine/core";
 import { KvStateMachine } from "@d-engine/kv";
 import fc from "fast-check";
 import { expect, it } from "vitest";
@@ -15,12 +15,26 @@ import { TwinStore } from "./twin-store.js";
 
 const ids = ["a", "b", "c", "\xc3\xa9 /"];
 const key = fc.constantFrom(
-  ...["in/1", "in/2", "in/3", "in/4", "in/5", "old/1", "old/2", "out/a", "j/%C3%A9%20%2F"],
+  ...[
+    "in/1",
+    "in/2",
+    "in/3",
+    "in/4",
+    "in/5",
+    "old/1",
+    "old/2",
+    "out/a",
+    "in/\0\0",
+    "j/%C3%A9%20%2F",
+  ],
   ...ids.map((id) => `j/${id}`),
 );
 const value = fc.oneof(
   { weight: 6, arbitrary: fc.constantFrom(...ids.map((id) => JSON.stringify({ id, n: 1 }))) },
-  { weight: 2, arbitrary: fc.constantFrom(...ids, '{"id":"b","rare":true}', '{"id":"c","g":"a"}') },
+  {
+    weight: 2,
+    arbitrary: fc.constantFrom(...ids, "a\0b\0", '{"id":"b","rare":true}', '{"id":"c","g":"a"}'),
+  },
   fc.constantFrom(
     "",
     "{",
@@ -63,7 +77,10 @@ const write = fc.record({
 const exchange: fc.Arbitrary<ExchangeCommand> = fc.record({
   ...{ kind: fc.constant("exchange" as const), waitMs: fc.constant(0), prefix: fc.constant("q/") },
   conditions: rarely,
-  changes: few(fc.record({ conditions: rarely, writes: few(write, 2) }), 2),
+  changes: few(
+    fc.record({ conditions: rarely, writes: few(write, 2), hasRevision: fc.boolean() }),
+    2,
+  ),
   trims: few(fc.record({ index, keep: fc.nat(4), before: fc.constantFrom("", "in/2"), steps }), 1),
   take: fc.record({
     ...{ index, count: fc.nat(3), conditions: rarely, limits: few(range, 1), steps },
@@ -89,12 +106,7 @@ it("applies exchanges as the reference model does", () => {
       const [store, twin, slab] = [new KvStateMachine(), new TwinStore(), new Slab()];
       for (const command of lists.flat() as KvCommand[]) {
         const bytes = encodeKvWrite(slab, command);
-        try {
-          store.validate(bytes);
-        } catch (error) {
-          if (isEngineError(error, "INVALID_REQUEST") && error.message.includes("twice")) continue;
-          throw error;
-        }
+        store.validate(bytes);
         const at = (store.lastApplied + 1) as LogIndex;
         const { succeeded, revision, detail } = store.apply(at, bytes);
         const outcome = { succeeded, revision, detail: describeResult(detail) };

@@ -13,6 +13,7 @@ import type { TwinRecord } from "./twin-record.js";
 
 export interface TwinKeys {
   readonly records: ReadonlyMap<string, TwinRecord>;
+  readonly revision: number;
   /** Puts a key, or deletes it if there is no value. */
   write(key: string, value: string | undefined, ttlMs: number): void;
 }
@@ -38,9 +39,15 @@ export class TwinExchange {
   run({ conditions, changes, trims, take }: ExchangeCommand): ExchangeResult | undefined {
     if (!this.#hold(conditions)) return undefined;
     const applied = changes.map((change) => {
-      if (!this.#hold(change.conditions)) return false;
-      for (const { key, value, ttlMs } of change.writes)
-        this.#write(key, value && toName(value), ttlMs);
+      const digits = this.#keys.revision.toString(36);
+      const order = "abcdefghijk"[digits.length - 1] + digits;
+      const filled = (text: string) => (change.hasRevision ? text.replace("\0", order) : text);
+      const keys = change.writes.map(({ key }) => filled(key));
+      const isRepeated = (key: string, at: number) =>
+        this.#changed.has(key) || keys.indexOf(key) < at;
+      if (!this.#hold(change.conditions) || keys.some(isRepeated)) return false;
+      for (const [at, { value, ttlMs }] of change.writes.entries())
+        this.#write(keys[at]!, value && filled(toName(value)), ttlMs);
       return true;
     });
     const isTrimBehind = trims.map((trim) => this.#trim(trim)).includes(false);

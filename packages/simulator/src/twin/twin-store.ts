@@ -170,7 +170,10 @@ export class TwinStore {
       value === undefined
         ? this.#remove(key)
         : this.#put(key, value, this.#createImplicitLease(ttlMs));
-    const result = new TwinExchange({ records: this.records, write }, command.prefix).run(command);
+    const result = new TwinExchange(
+      { records: this.records, revision: this.revision, write },
+      command.prefix,
+    ).run(command);
     const detail = describeResult(result ?? emptyExchange("unmet"));
     return { succeeded: result !== undefined, existed: false, refusal: undefined, detail };
   }

@@ -59,7 +59,7 @@ export function exchangeOf(draft: Draft, queue: QueueKeys, parts: Parts): Exchan
     if (write !== undefined) write.text ??= JSON.stringify(write.value);
     writes.push({ key: key.slice(root.length), value: write?.text, ttlMs: write?.ttlMs ?? 0 });
   }
-  const changes: ExchangeChange<string>[] = [{ conditions: [], writes }];
+  const changes: ExchangeChange<string>[] = [{ conditions: [], writes, hasRevision: false }];
   const trims = [...parts.trims];
   if (parts.drained !== undefined) changes.push(drainedEvent(draft, parts.drained.mindsDelayed));
   // Each key holds at least one event.
@@ -87,7 +87,11 @@ function drainedEvent(draft: Draft, mindsDelayed: boolean): ExchangeChange<strin
   const conditions = [atMost("ready/", 0), atMost("active/", 0)];
   if (mindsDelayed) conditions.push(atMost("delayed/", 0));
   const key = `events/${draft.newOrder()}.1`;
-  return { conditions, writes: [{ key, value: '[["event","drained"]]', ttlMs: 0 }] };
+  return {
+    conditions,
+    writes: [{ key, value: '[["event","drained"]]', ttlMs: 0 }],
+    hasRevision: false,
+  };
 }
 
 /** Does in the store what `claim` does in a draft, for a queue without limits. */

@@ -1,5 +1,5 @@
 import { type ExchangeCommand, type ExchangeResult, encodeExchangeWrite } from "@d-engine/codec";
-import { EngineError } from "@d-engine/core";
+import { type CancelSignal, EngineError } from "@d-engine/core";
 import type { CallOptions } from "../client-types.js";
 import { encodingFailure } from "./encoding-client.js";
 import type { WritePort } from "./kv-port.js";
@@ -22,7 +22,7 @@ export interface Exchanged {
 export async function exchange(
   client: WritePort,
   command: Exchange,
-  options?: CallOptions,
+  options?: { readonly timeoutMs?: number; readonly signal?: CancelSignal },
 ): Promise<Exchanged> {
   let bytes: Buffer;
   try {
@@ -32,7 +32,7 @@ export async function exchange(
   }
   const outcome = await client.carry(
     new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length),
-    options,
+    options as CallOptions | undefined,
   );
   if (outcome.detail?.kind === "exchange") return outcome as Exchanged;
   const message = "the response to an exchange has no result";

@@ -1,0 +1,79 @@
+import { EXCHANGE_ENTRIES_MAX, type ExchangeWrite, exchange } from "@d-engine/client/internal";
+import type { AddResult } from "../api/job-types.js";
+import { atMost, ExchangeSupport, unchanged } from "../core/exchanges.js";
+import { STORE_REVISION, sortable } from "../core/sortable.js";
+import type { Basis } from "./draft.js";
+import { type PreparedJob, QueueChange } from "./queue-change.js";
+import { RELATIVE_KEYS } from "./queue-keys.js";
+import type { QueueStore } from "./queue-store.js";
+
+/** Larger batches gain little from saving the reads. */
+const bytesMax = 256 * 1024;
+
+/**
+ * Adds jobs that have no id, group or delay in one round trip. A transaction must first read the
+ * settings, the backlog and a revision. An exchange checks the first two, and the store fills in the third.
+ */
+export class PlainAdds {
+  /** The settings as they were last read, unless they may have changed. */
+  known: Required<Basis> | undefined;
+  readonly #store: QueueStore;
+  readonly #support: ExchangeSupport;
+
+  constructor(store: QueueStore) {
+    this.#store = store;
+    this.#support = new ExchangeSupport(store.client);
+  }
+
+  takes(jobs: readonly PreparedJob[]): boolean {
+    if (this.known === undefined || jobs.length > EXCHANGE_ENTRIES_MAX) return false;
+    let bytes = 0;
+    for (const { id, record } of jobs) {
+      if ((id ?? record.group ?? record.runAt) !== undefined) return false;
+      bytes += record.bytes;
+    }
+    return (
+      bytes <= bytesMax && jobs.length <= this.known.config.jobsMax && this.#support.isAvailable
+    );
+  }
+
+  /** Adds jobs that it `takes`. Resolves to `undefined` if it has added none, and a transaction must. */
+  async add(jobs: readonly PreparedJob[]): Promise<AddResult[] | undefined> {
+    const { keys, session } = this.#store;
+    const { config, configRevision } = this.known!;
+    const change = new QueueChange(this.#store, { config, revision: STORE_REVISION });
+    const ids: string[] = [];
+    for (const job of jobs) ids.push(change.addPlain(job));
+    const writes: ExchangeWrite<string>[] = [];
+    for (const [whole, write] of change.draft.writes) {
+      const key = keys.relative(whole);
+      let value = write.kind === "put" ? write.value : undefined;
+      // In a record and in an entry, the first string that can have a zero byte is the job's order.
+      if (!key.startsWith(payloads)) value = value?.replace("\\u0000", "\0");
+      writes.push({ key, value, ttlMs: 0 });
+    }
+    const command = {
+      kind: "exchange",
+      waitMs: 0,
+      prefix: keys.prefix,
+      trims: [],
+      take: undefined,
+      conditions: [
+        unchanged(RELATIVE_KEYS.config, configRevision),
+        atMost(RELATIVE_KEYS.open, config.jobsMax - jobs.length),
+      ],
+      changes: [{ conditions: [], writes, hasRevision: true }],
+    } as const;
+    try {
+      const { revision, detail } = await session.use((client) => exchange(client, command));
+      const order = sortable(revision - 1);
+      if (detail.applied[0]) return ids.map((id) => ({ id: order + id.slice(1), added: true }));
+    } catch (error) {
+      if (!this.#support.refused(error)) throw error;
+    }
+    this.known = undefined;
+    return undefined;
+  }
+}
+
+const payloads = RELATIVE_KEYS.data("");
