@@ -36,8 +36,7 @@ export function writeEntry(writer: Writer, entry: Entry): void {
 export function writeEntryFields(writer: Writer, entry: Entry): void {
   writer.uint64Field(indexTag, entry.index, "Entry.index");
   writer.uint64Field(termTag, entry.term, "Entry.term");
-  writer.byte(payloadTag);
-  writer.varint(payloadSize(entry.payload));
+  writer.tagged(payloadTag, payloadSize(entry.payload));
   writePayloadFields(writer, entry.payload);
 }
 
@@ -74,8 +73,7 @@ export function encodePayload(payload: Payload): Uint8Array {
 function writePayloadFields(writer: Writer, payload: Payload): void {
   switch (payload.kind) {
     case "command":
-      writer.byte(commandTag);
-      writer.varint(payload.command.length);
+      writer.tagged(commandTag, payload.command.length);
       writer.raw(payload.command);
       return;
     case "noop":

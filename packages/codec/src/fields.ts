@@ -26,8 +26,7 @@ export function writeOptionalBytes(
 
 /** Writes the field even if it is empty, as list elements and oneof members require. */
 export function writeBytes(writer: Writer, tag: number, bytes: Uint8Array): void {
-  writer.byte(tag);
-  writer.varint(bytes.length);
+  writer.tagged(tag, bytes.length);
   writer.raw(bytes);
 }
 
@@ -36,13 +35,10 @@ export function flagSize(flag: boolean): number {
 }
 
 export function writeFlag(writer: Writer, tag: number, flag: boolean): void {
-  if (!flag) return;
-  writer.byte(tag);
-  writer.byte(1);
+  if (flag) writer.tagged(tag, 1);
 }
 
 /** Writes the tag and length of a nested message. The caller writes its `size` bytes next. */
 export function writeHeader(writer: Writer, tag: number, size: number): void {
-  writer.byte(tag);
-  writer.varint(size);
+  writer.tagged(tag, size);
 }

@@ -84,7 +84,7 @@ export { decodeKvQueryResult } from "./kv-query-result-decoder.js";
 export { encodeKvQueryResult } from "./kv-query-result-encoder.js";
 export { kvPairSize } from "./kv-range-result-encoder.js";
 export { decodeCommandResult } from "./kv-result-decoder.js";
-export { encodeCommandResult } from "./kv-result-encoder.js";
+export { encodeCommandResult, keepCommandResult } from "./kv-result-encoder.js";
 export { TXN_DEPTH_BOUND } from "./kv-txn-depth.js";
 export { plainEntry } from "./plain-entry.js";
 export type { LeasePutCommand, PutCommand } from "./put-command.js";

@@ -46,31 +46,30 @@ function shortKeyToString(key: Uint8Array, from: number, to: number): string {
   return text;
 }
 
-/** Converts in chunks to avoid a stack overflow. `apply` is faster with a plain array. */
+/**
+ * Converts in chunks to avoid a stack overflow. Copying into a plain array first is a fifth faster
+ * once V8 has optimized the loop, but takes seven times as long until then.
+ */
 function longKeyToString(key: Uint8Array, from: number, to: number): string {
   let text = "";
   for (let at = from; at < to; at += argumentsMax) {
-    const length = Math.min(argumentsMax, to - at);
-    const codes = argumentArrays[length]!;
-    for (let i = 0; i < length; i++) codes[i] = key[at + i]!;
-    text += String.fromCharCode.apply(null, codes);
+    const codes = key.subarray(at, Math.min(at + argumentsMax, to));
+    text += String.fromCharCode.apply(null, codes as unknown as number[]);
   }
   return text;
 }
 
-const argumentsMax = 128;
-/** One reusable array of each length. */
-const argumentArrays = Array.from({ length: argumentsMax + 1 }, (_, length) =>
-  new Array<number>(length).fill(0),
-);
+const argumentsMax = 1024;
 
 /** The inverse of `keyToString`. Returns a new array that the caller owns. */
 export function stringToKey(text: string): Uint8Array {
   const key = new Uint8Array(text.length);
+  let bits = 0;
   for (let i = 0; i < text.length; i++) {
     const unit = text.charCodeAt(i);
-    invariant(unit <= 0xff, "a key string has one byte per character");
+    bits |= unit;
     key[i] = unit;
   }
+  invariant(bits <= 0xff, "a key string has one byte per character");
   return key;
 }

@@ -29,10 +29,15 @@ export function kvCommandSize(command: GivenCommand): number {
 
 /** Writes exactly `kvCommandSize(command)` bytes. The caller must have reserved the space. */
 export function writeKvCommand(writer: Writer, command: GivenCommand): void {
-  writeHeader(writer, commandTags[command.kind], memberSize(command));
+  const member = writer.open(commandTags[command.kind]);
+  writeMember(writer, command);
+  writer.close(member);
+}
+
+function writeMember(writer: Writer, command: GivenCommand): void {
   switch (command.kind) {
     case "txn":
-      writeTxn(writer, command, 1);
+      writeTxn(writer, command);
       return;
     case "put":
     case "leasePut":

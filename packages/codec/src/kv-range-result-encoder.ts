@@ -1,4 +1,4 @@
-import { bytesFieldSize, flagSize, writeBytesField, writeFlag, writeHeader } from "./fields.js";
+import { bytesFieldSize, flagSize, writeBytesField, writeFlag } from "./fields.js";
 import type { KvPair, RangeResult } from "./kv-command.js";
 import { delimitedSize, uintFieldSize } from "./wire-type.js";
 import type { Writer } from "./writer.js";
@@ -20,8 +20,9 @@ export function kvPairSize(pair: KvPair): number {
 
 export function writeRangeResult(writer: Writer, range: RangeResult): void {
   for (const pair of range.entries) {
-    writeHeader(writer, 0x0a, pairSize(pair));
+    const item = writer.open(0x0a);
     writePair(writer, pair);
+    writer.close(item);
   }
   writer.uint64Field(0x10, range.count, "RangeResult.count");
   writeFlag(writer, 0x18, range.more);

@@ -13,11 +13,12 @@ import { Writer } from "./writer.js";
  * from 0 to 2^53 - 1, and for transactions nested deeper than 8.
  */
 export function encodeCommandResult(result: CommandResult): Uint8Array {
+  const kept = keptEncodings.get(result);
+  if (kept !== undefined) return kept;
   const writer = new Writer(new Uint8Array(resultSize(result)));
   switch (result.kind) {
     case "txn":
-      writeHeader(writer, 0x0a, txnResultSize(result, 1));
-      writeTxnResult(writer, result, 1);
+      writeTxnResult(writer, 0x0a, result);
       break;
     case "lease":
       writeHeader(writer, 0x12, uintFieldSize(result.id) + uintFieldSize(result.ttlMs));
@@ -36,6 +37,19 @@ export function encodeCommandResult(result: CommandResult): Uint8Array {
   }
   return writer.finish();
 }
+
+/**
+ * Like `encodeCommandResult`, which from now on returns these same bytes for `result`. A session
+ * stores them, and the response needs them too. Neither the result nor the bytes may change.
+ * @internal
+ */
+export function keepCommandResult(result: CommandResult): Uint8Array {
+  const encoded = encodeCommandResult(result);
+  keptEncodings.set(result, encoded);
+  return encoded;
+}
+
+const keptEncodings = new WeakMap<CommandResult, Uint8Array>();
 
 function resultSize(result: CommandResult): number {
   switch (result.kind) {
@@ -62,12 +76,15 @@ function txnResultSize(txn: TxnResult, depth: number): number {
   return size;
 }
 
-function writeTxnResult(writer: Writer, txn: TxnResult, depth: number): void {
+function writeTxnResult(writer: Writer, tag: number, txn: TxnResult): void {
+  const message = writer.open(tag);
   writeFlag(writer, 0x08, txn.succeeded);
   for (const result of txn.results) {
-    writeHeader(writer, 0x12, operationResultSize(result, depth));
-    writeOperationResult(writer, result, depth);
+    const item = writer.open(0x12);
+    writeOperationResult(writer, result);
+    writer.close(item);
   }
+  writer.close(message);
 }
 
 function operationResultSize(result: TxnOperationResult, depth: number): number {
@@ -85,7 +102,7 @@ function operationResultSize(result: TxnOperationResult, depth: number): number 
   }
 }
 
-function writeOperationResult(writer: Writer, result: TxnOperationResult, depth: number): void {
+function writeOperationResult(writer: Writer, result: TxnOperationResult): void {
   switch (result.kind) {
     case "put":
       writeFlag(writer, 0x08, true);
@@ -93,13 +110,14 @@ function writeOperationResult(writer: Writer, result: TxnOperationResult, depth:
     case "deleted":
       writer.presentUint64Field(0x10, result.deleted, "TxnOperationResult.deleted");
       return;
-    case "range":
-      writeHeader(writer, 0x1a, rangeResultSize(result));
+    case "range": {
+      const range = writer.open(0x1a);
       writeRangeResult(writer, result);
+      writer.close(range);
       return;
+    }
     case "txn":
-      writeHeader(writer, 0x22, txnResultSize(result, depth + 1));
-      writeTxnResult(writer, result, depth + 1);
+      writeTxnResult(writer, 0x22, result);
       return;
     default:
       assertNever(result);

@@ -5,7 +5,6 @@ import {
   bytesFieldSize,
   optionalBytesSize,
   writeBytesField,
-  writeHeader,
   writeOptionalBytes,
 } from "./fields.js";
 import type {
@@ -35,13 +34,15 @@ export function txnSize(txn: TxnCommand, depth: number): number {
   return size;
 }
 
-export function writeTxn(writer: Writer, txn: TxnCommand, depth: number): void {
+/** Writes exactly `txnSize(txn, 1)` bytes. That call also checks the depth. */
+export function writeTxn(writer: Writer, txn: TxnCommand): void {
   for (const compare of txn.compares) {
-    writeHeader(writer, 0x0a, compareSize(compare));
+    const item = writer.open(0x0a);
     writeCompare(writer, compare);
+    writer.close(item);
   }
-  for (const operation of txn.success) writeOperation(writer, 0x12, operation, depth);
-  for (const operation of txn.failure) writeOperation(writer, 0x1a, operation, depth);
+  for (const operation of txn.success) writeOperation(writer, 0x12, operation);
+  for (const operation of txn.failure) writeOperation(writer, 0x1a, operation);
   writeUnlimited(writer, 0x20, txn);
 }
 
@@ -143,30 +144,26 @@ function memberSize(operation: GivenOperation, depth: number): number {
   }
 }
 
-function writeOperation(
-  writer: Writer,
-  tag: number,
-  operation: GivenOperation,
-  depth: number,
-): void {
-  const size = memberSize(operation, depth);
-  writeHeader(writer, tag, delimitedSize(size));
-  writeHeader(writer, operationTags[operation.kind], size);
+function writeOperation(writer: Writer, tag: number, operation: GivenOperation): void {
+  const item = writer.open(tag);
+  const member = writer.open(operationTags[operation.kind]);
   switch (operation.kind) {
     case "put":
     case "leasePut":
       writePut(writer, operation);
-      return;
+      break;
     case "deleteRange":
       writeDeleteRange(writer, operation);
-      return;
+      break;
     case "range":
       writeRange(writer, operation);
-      return;
+      break;
     case "txn":
-      writeTxn(writer, operation, depth + 1);
-      return;
+      writeTxn(writer, operation);
+      break;
     default:
       assertNever(operation);
   }
+  writer.close(member);
+  writer.close(item);
 }

@@ -65,11 +65,7 @@ const operationBytesMaxTag = 0x10;
 const messageBytesMaxTag = 0x18;
 const idTag = 0x08;
 const moreTag = 0x10;
-const writeTag = 0x1a;
-const readTag = 0x22;
-const scanTag = 0x2a;
-const failureTag = 0x32;
-const queryTag = 0x3a;
+const kindTags = { write: 0x1a, read: 0x22, scan: 0x2a, failure: 0x32, query: 0x3a } as const;
 
 function helloSize(hello: SessionHello): number {
   return uintFieldSize(hello.nodeId);
@@ -121,24 +117,23 @@ function kindSize(result: SessionResult): number {
 }
 
 function writeResult(writer: Writer, result: SessionResult): void {
-  writeHeader(writer, resultsTag, sessionResultSize(result));
+  const message = writer.open(resultsTag);
   writer.uint64Field(idTag, result.id, "Result.id");
   writeFlag(writer, moreTag, "more" in result && result.more);
+  const member = writer.open(kindTags[result.kind]);
   switch (result.kind) {
     case "write":
       writeWriteResult(writer, result);
       break;
     case "read":
-      writeHeader(writer, readTag, kindSize(result));
       for (const value of result.values) writeValue(writer, value);
       break;
     case "scan":
-      writeHeader(writer, scanTag, kindSize(result));
       for (const entry of result.entries) writeEntry(writer, entry);
       writer.uint64Field(0x10, result.revision, "ScanResult.revision");
       break;
     case "query":
-      writeBytes(writer, queryTag, result.answer);
+      writer.raw(result.answer);
       break;
     case "failure":
       writeFailure(writer, result);
@@ -146,10 +141,11 @@ function writeResult(writer: Writer, result: SessionResult): void {
     default:
       assertNever(result);
   }
+  writer.close(member);
+  writer.close(message);
 }
 
 function writeWriteResult(writer: Writer, result: SessionWriteResult): void {
-  writeHeader(writer, writeTag, kindSize(result));
   writeFlag(writer, 0x08, result.succeeded);
   writer.uint64Field(0x10, result.revision, "WriteResult.revision");
   writeFlag(writer, 0x18, result.existed);
@@ -188,7 +184,6 @@ function failureSize(failure: SessionFailure): number {
 }
 
 function writeFailure(writer: Writer, failure: SessionFailure): void {
-  writeHeader(writer, failureTag, failureSize(failure));
   writer.uint64Field(0x08, failure.code, "Failure.code");
   writeText(writer, 0x12, failure.message);
   writer.uint64Field(0x18, failure.leaderId, "Failure.leader_id");

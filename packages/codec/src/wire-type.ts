@@ -30,10 +30,11 @@ export function varintSize(value: number): number {
 
 /** Size of an integer field with a one-byte tag (field numbers 1 to 15). Zero is omitted. */
 export function uintFieldSize(value: number): number {
-  return value === 0 ? 0 : 1 + varintSize(value);
+  if (value < 0x80) return value === 0 ? 0 : 2;
+  return 1 + varintSize(value);
 }
 
 /** Size of a length-delimited field with a one-byte tag, which is written even if empty. */
 export function delimitedSize(length: number): number {
-  return 1 + varintSize(length) + length;
+  return (length < 0x80 ? 2 : 1 + varintSize(length)) + length;
 }

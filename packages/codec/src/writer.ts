@@ -1,6 +1,6 @@
 import { invariant } from "@d-engine/core";
 import { CodecError } from "./codec-error.js";
-import { uint32Max } from "./wire-type.js";
+import { uint32Max, varintSize } from "./wire-type.js";
 
 /**
  * Appends encoded fields to a byte array. Call `ensure` once per message to reserve space. The
@@ -49,6 +49,36 @@ export class Writer {
     this.position = position;
   }
 
+  /** Writes a one-byte tag and a varint, such as a length. */
+  tagged(tag: number, value: number): void {
+    this.bytes[this.position++] = tag;
+    if (value < 0x80) this.bytes[this.position++] = value;
+    else this.varint(value);
+  }
+
+  /**
+   * Starts a nested message with a one-byte tag, whose size need not be known. Pass the return value
+   * to `close`. Sizing each message again at every level around it would cost more.
+   */
+  open(tag: number): number {
+    this.bytes[this.position] = tag;
+    this.position += 2;
+    return this.position;
+  }
+
+  /** Writes the length of the message that began at `from`, moving it if one byte is too little. */
+  close(from: number): void {
+    const length = this.position - from;
+    if (length < 0x80) {
+      this.bytes[from - 1] = length;
+      return;
+    }
+    this.bytes.copyWithin(from - 1 + varintSize(length), from, this.position);
+    this.position = from - 1;
+    this.varint(length);
+    this.position += length;
+  }
+
   /** Writes bytes without a tag or length. */
   raw(source: Uint8Array): void {
     this.bytes.set(source, this.position);
@@ -60,10 +90,9 @@ export class Writer {
    * unless the value is an integer from 0 to 2^53 - 1.
    */
   uint64Field(tag: number, value: number, field: string): void {
-    checkUint64(value, field);
     if (value === 0) return;
-    this.byte(tag);
-    this.varint(value);
+    checkUint64(value, field);
+    this.tagged(tag, value);
   }
 
   /** Like `uint64Field`, but takes a tag of any length and writes zero too, to mark presence. */
@@ -81,8 +110,7 @@ export class Writer {
   /** Writes a node id with a one-byte tag. Throws `CodecError` unless it is from 1 to 2^32 - 1. */
   nodeIdField(tag: number, id: number, field: string): void {
     checkNodeId(id, field);
-    this.byte(tag);
-    this.varint(id);
+    this.tagged(tag, id);
   }
 
   /** Returns a view of the bytes written so far. */

@@ -15,6 +15,7 @@ import {
   encodeKvQuery,
   encodeKvQueryResult,
   type KvCommand,
+  keepCommandResult,
   kvPairSize,
 } from "../src/index.js";
 import * as arbitrary from "./kv-arbitraries.js";
@@ -189,6 +190,14 @@ describe("the transaction nesting limit of 129", () => {
     const tooDeep = generated.generatedCommandResult(nestedResult(130));
     expect(() => decodeCommandResult(tooDeep)).toThrow(/nested deeper than 129/);
   });
+});
+
+it("reuses the encoding of a result that a session keeps, and of no other", () => {
+  const [result, equal] = [nestedResult(40), nestedResult(40)];
+  const kept = keepCommandResult(result);
+  expect(encodeCommandResult(result)).toBe(kept);
+  expect(encodeCommandResult(equal)).not.toBe(encodeCommandResult(equal));
+  expect(kept).toEqual(generated.generatedCommandResult(equal));
 });
 
 it("keeps the flag that lifts a command's limits", () => {

@@ -1,4 +1,4 @@
-import { decodeCommandResult, encodeCommandResult } from "@d-engine/codec";
+import { decodeCommandResult, keepCommandResult } from "@d-engine/codec";
 import { withoutValues } from "../exchange/apply-exchange.js";
 import type { WriteOutcome, WriteRefusal } from "../write-outcome.js";
 
@@ -15,7 +15,7 @@ export interface StoredOutcome {
 export function storeOutcome(outcome: WriteOutcome): StoredOutcome {
   const { succeeded, revision, existed, detail, refusal } = outcome;
   const kept = detail?.kind === "exchange" ? withoutValues(detail) : detail;
-  const encoded = kept === undefined ? noBytes : encodeCommandResult(kept);
+  const encoded = kept === undefined ? noBytes : keepCommandResult(kept);
   return { succeeded, revision, existed, detail: encoded, refusal };
 }
 
