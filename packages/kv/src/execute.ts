@@ -1,10 +1,12 @@
-import type { WriteCommand } from "@d-engine/codec";
+import type { SessionMark, WriteCommand } from "@d-engine/codec";
 import type { LogIndex } from "@d-engine/core";
 import type { Access } from "./auth/access.js";
 import { denialOf, rulesOf } from "./commands.js";
+import { applyPlainPut } from "./handlers/put.js";
 import type { KvStore } from "./kv-store.js";
 import { refused } from "./leases/lease-store.js";
 import { type InParts, runToCompletion } from "./parts.js";
+import type { PlainPut } from "./plain-put.js";
 import type { WriteOutcome, WriteRefusal } from "./write-outcome.js";
 
 /**
@@ -31,6 +33,20 @@ export function* executeInParts(
   return recorded(store, command, "succeeded" in result ? result : yield* result);
 }
 
+/** Like `execute`, for the put that `readMarkedPut` has just read, with authentication off. */
+export function executeMarkedPut(
+  store: KvStore,
+  bytes: Uint8Array,
+  put: PlainPut,
+  mark: SessionMark,
+): WriteOutcome {
+  const settled = sessionOutcome(store, mark, undefined);
+  if (settled !== undefined) return settled;
+  const outcome = applyPlainPut(store, bytes, put);
+  store.sessions.record(mark, outcome);
+  return outcome;
+}
+
 /** Returns the outcome if the command must not run, or else the writer's permissions, if any. */
 function admit(store: KvStore, command: WriteCommand): WriteOutcome | Access | undefined {
   const { stampMs, mark } = command;
@@ -39,13 +55,21 @@ function admit(store: KvStore, command: WriteCommand): WriteOutcome | Access | u
   // Authenticate before the session check, so that the client can log in again and retry. Authorize
   // after it, so that a retry of an applied write is never reported as having had no effect.
   if (access !== undefined && "code" in access) return refused(store, access);
-  if (mark !== undefined) {
-    const admission = store.sessions.admit(mark, access?.name);
-    if (admission.kind === "repeat") return admission.outcome;
-    if (admission.kind === "refuse") return refused(store, admission.refusal);
-  }
+  const settled = mark === undefined ? undefined : sessionOutcome(store, mark, access?.name);
+  if (settled !== undefined) return settled;
   const denial = access === undefined ? undefined : denialOf(store, command, access);
   return denial === undefined ? access : recorded(store, command, refused(store, denial));
+}
+
+/** Returns the outcome of a command that its session has executed before, or refuses. */
+function sessionOutcome(
+  store: KvStore,
+  mark: SessionMark,
+  owner: string | undefined,
+): WriteOutcome | undefined {
+  const admission = store.sessions.admit(mark, owner);
+  if (admission.kind === "repeat") return admission.outcome;
+  return admission.kind === "refuse" ? refused(store, admission.refusal) : undefined;
 }
 
 function isOutcome(admitted: WriteOutcome | Access | undefined): admitted is WriteOutcome {

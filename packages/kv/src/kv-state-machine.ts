@@ -26,7 +26,7 @@ import { CommandInParts } from "./command-in-parts.js";
 import { denialOf, rangesOf, rulesOf } from "./commands.js";
 import { comparableState } from "./comparable-state.js";
 import { takeable } from "./exchange/candidates.js";
-import { execute } from "./execute.js";
+import { execute, executeMarkedPut } from "./execute.js";
 import { applyPlainPut } from "./handlers/put.js";
 import { compactionDue } from "./history/compaction-due.js";
 import type { EventVisitor } from "./history/kv-event.js";
@@ -49,6 +49,7 @@ import { leaseListInParts, type RangeSource, rangeInParts } from "./query-in-par
 import type { RecordSource } from "./records/ordered-index.js";
 import { recordValue } from "./records/record.js";
 import type { RoomReading } from "./room/memory-quota.js";
+import { readMarkedPut } from "./sessions/marked-put.js";
 import { KvRestoration } from "./snapshot/kv-restoration.js";
 import { KvSnapshot } from "./snapshot/kv-snapshot.js";
 import { type StateHash, stateHash } from "./state-hash.js";
@@ -68,7 +69,7 @@ import type { WriteOutcome, WriteRefusal } from "./write-outcome.js";
  * on its own: the leader polls `expiredAt` and `compactionDue` and proposes the commands.
  *
  * Values are copied out of their commands, except a large one that nearly fills its buffer. The
- * bytes of an applied command must therefore not change.
+ * bytes of a validated or applied command must therefore not change.
  *
  * @example
  * const store = new KvStateMachine();
@@ -505,7 +506,9 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
   /** Returns a command's outcome, or `undefined` if it has steps left. */
   #execute(bytes: Uint8Array, index: LogIndex): WriteOutcome | undefined {
     if (this.#inProgress === undefined) {
-      const command = decodeLogged(bytes, index);
+      const mark = this.#store.auth.enabled ? undefined : readMarkedPut(bytes, this.#plainPut);
+      if (mark !== undefined) return executeMarkedPut(this.#store, bytes, this.#plainPut, mark);
+      const command = this.#admission.proposed.take(bytes) ?? decodeLogged(bytes, index);
       if (!this.appliesInParts || !rulesOf(command).isLarge(command, this.#store)) {
         return execute(this.#store, command, index);
       }

@@ -16,13 +16,17 @@ export class PlainPut {
   valueTo = 0;
   #position = 0;
 
-  /** Whether `bytes` is a put without options. If so, sets the key and value offsets. */
-  read(bytes: Uint8Array): boolean {
-    const end = bytes.length;
+  /**
+   * Whether `bytes` is a put without options. If so, sets the key and value offsets. With
+   * `isFollowed`, other fields must follow the put, from `valueTo` on.
+   */
+  read(bytes: Uint8Array, isFollowed = false): boolean {
     if (bytes[0] !== insertTag) return false;
     this.#position = 1;
     const rest = this.#length(bytes);
-    if (this.#position + rest !== end || bytes[this.#position] !== keyTag) return false;
+    const end = this.#position + rest;
+    const fits = isFollowed ? end < bytes.length : end === bytes.length;
+    if (!fits || bytes[this.#position] !== keyTag) return false;
     this.#position++;
     const keyBytes = this.#length(bytes);
     this.keyFrom = this.#position;

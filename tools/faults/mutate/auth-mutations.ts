@@ -51,7 +51,7 @@ export const authMutations: readonly Mutation[] = [
     name: "session-of-another",
     breaks: "a session's results go only to its owner",
     file: `${kv}/sessions/session-table.ts`,
-    find: "known?.owner !== owner;",
+    find: "session?.owner !== owner;",
     replace: "false;",
     tests: [`${kv}/auth/auth.test.ts`],
   },

@@ -1,8 +1,9 @@
 import { stringToKey, type TxnCommand, type TxnOperation } from "@d-engine/codec";
 import fc from "fast-check";
 import { expect, it } from "vitest";
+import { KV_LIMITS_DEFAULTS as limits } from "../limits.js";
 import { spanRange } from "../prefix-range.js";
-import { checkChanges } from "./check-changes.js";
+import { checkTxn } from "./check-txn.js";
 import { rankKeys } from "./rank-keys.js";
 
 const key = fc.constantFrom(..."abcdefghijklmnop", "a\0", "ab").map(stringToKey);
@@ -51,8 +52,8 @@ function conflicts(operation: TxnOperation): boolean {
 it("rejects a transaction if and only if two of its changes can conflict", () => {
   fc.assert(
     fc.property(txn, (command) => {
-      if (conflicts(command)) expect(() => checkChanges(command)).toThrow("twice");
-      else checkChanges(command);
+      if (conflicts(command)) expect(() => checkTxn(command, limits)).toThrow("twice");
+      else checkTxn(command, limits);
     }),
     { numRuns: 2_000 },
   );

@@ -1,5 +1,6 @@
 import { TXN_DEPTH_BOUND, type TxnCommand, type TxnOperation } from "@d-engine/codec";
 import { assertNever } from "@d-engine/core";
+import { compareBytes } from "../compare-bytes.js";
 import { KV_LIMITS_DEFAULTS, type KvLimits, originOf } from "../limits.js";
 import { checkChanges } from "./check-changes.js";
 import { checkPut } from "./check-put.js";
@@ -15,17 +16,36 @@ export const TXN_DEPTH_MAX = 8;
  */
 export function checkTxn(txn: TxnCommand, limits: KvLimits): void {
   const depthMax = txn.unlimited ? TXN_DEPTH_BOUND : TXN_DEPTH_MAX;
-  const counts: Counts = { operations: 0, compares: 0, puts: 0, changes: 0, levels: 0, depthMax };
+  const counts: Counts = { operations: 0, compares: 0, puts: 0, changes: [], levels: 0, depthMax };
   checkParts(txn, 1, counts, limits);
-  if (counts.puts > 0 && counts.changes > 1) checkChanges(txn);
+  if (counts.puts > 0 && mayOverlap(counts.changes)) checkChanges(txn);
+}
+
+type Change = Extract<TxnOperation, { kind: "put" | "deleteRange" }>;
+
+/** Up to this many changes, comparing all pairs of keys is cheaper than sorting them. */
+const pairedChangesMax = 12;
+
+/** Returns false only if all the changes are to different single keys. */
+function mayOverlap(changes: readonly Change[]): boolean {
+  if (changes.length < 2) return false;
+  if (changes.length > pairedChangesMax) return true;
+  for (let at = 0; at < changes.length; at++) {
+    const change = changes[at]!;
+    if (change.kind === "deleteRange" && change.rangeEnd !== undefined) return true;
+    for (let earlier = 0; earlier < at; earlier++) {
+      const { key } = changes[earlier]!;
+      if (key.length === change.key.length && compareBytes(key, change.key) === 0) return true;
+    }
+  }
+  return false;
 }
 
 interface Counts {
   operations: number;
   compares: number;
   puts: number;
-  /** Puts and deletes. */
-  changes: number;
+  readonly changes: Change[];
   /** The sum of the operations' depths. An operation is checked once for each level above it. */
   levels: number;
   readonly depthMax: number;
@@ -62,11 +82,11 @@ function checkOperation(
   switch (operation.kind) {
     case "put":
       counts.puts += 1;
-      counts.changes += 1;
+      counts.changes.push(operation);
       checkPut(operation, limits);
       return;
     case "deleteRange":
-      counts.changes += 1;
+      counts.changes.push(operation);
       checkSpan(operation, limits);
       return;
     case "range":

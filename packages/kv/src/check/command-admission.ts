@@ -8,10 +8,12 @@ import { type KvLimits, type LoweredLimits, originOf, withLowered } from "../lim
 import { PlainPut } from "../plain-put.js";
 import { putGrows } from "../room/growth.js";
 import { reserveFor } from "../room/reserve.js";
+import { readMarkedPut } from "../sessions/marked-put.js";
 import { checkPlainPut } from "./check-put.js";
 import { refuse } from "./check-sizes.js";
 import { decodeProposed } from "./decode-command.js";
 import { type CommandDemands, demandsOf, NO_DEMANDS } from "./demands.js";
+import { ProposedCommands } from "./proposed-commands.js";
 
 /** The number of keys beyond `keysMax` that the reserve allows. */
 const reserveKeys = 2_000;
@@ -22,6 +24,7 @@ const rememberedBytesMax = 64 * 1024;
 
 /** Decides which commands enter the log. Runs before a command is proposed, never on apply. */
 export class CommandAdmission {
+  readonly proposed = new ProposedCommands();
   readonly #ownLimits: KvLimits;
   #limits: KvLimits;
   readonly #plainPut = new PlainPut();
@@ -45,6 +48,7 @@ export class CommandAdmission {
   checkClient(bytes: Uint8Array, store: KvStore, access: Access | undefined): CommandDemands {
     const mayDoAll = access === undefined || access.root;
     if (mayDoAll && this.#plainPut.read(bytes)) return NO_DEMANDS;
+    if (mayDoAll && readMarkedPut(bytes, this.#plainPut) !== undefined) return NO_DEMANDS;
     const command = decodeProposed(bytes, this.#limits);
     checkClientCommand(command);
     const denial = mayDoAll ? undefined : denialOf(store, command, access);
@@ -76,6 +80,13 @@ export class CommandAdmission {
       if (!hasRoom && putGrows(store, put.key(bytes), valueBytes, false)) room?.refuse(store);
       return;
     }
+    // Only the general path knows who may use the reserve of a full store.
+    const mark = hasRoom && !this.#hasAllKeys(store) ? readMarkedPut(bytes, put) : undefined;
+    if (mark !== undefined) {
+      checkSessionMark(mark);
+      checkPlainPut(put.keyTo - put.keyFrom, put.valueTo - put.valueFrom, this.#limits);
+      return;
+    }
     const known = bytes === this.#checked ? this.#decoded : undefined;
     this.#checked = undefined;
     const command = known ?? decodeProposed(bytes, this.#limits);
@@ -86,6 +97,7 @@ export class CommandAdmission {
       refuse(`this ${command.kind} command needs the leader's timestamp`);
     }
     rules.checkState(command, store, this.#limits);
+    this.proposed.remember(bytes, command);
     if (hasRoom && !this.#hasAllKeys(store)) return;
     const reserve = reserveFor(command, store);
     const extraKeys = typeof reserve === "number" ? reserve * reserveKeys : jobReserveKeys;

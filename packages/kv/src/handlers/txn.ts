@@ -2,7 +2,6 @@ import type {
   PutCommand,
   RangeQuery,
   TxnCommand,
-  TxnOperation,
   TxnOperationResult,
   TxnResult,
 } from "@d-engine/codec";
@@ -35,33 +34,31 @@ export function* txnInParts(store: KvStore, txn: TxnCommand): InParts<WriteOutco
 
 /** Whether a transaction may change or compare so many keys that it should be applied in steps. */
 export function isLargeTxn(txn: TxnCommand, store: KvStore): boolean {
-  if (changesOf(store, txn, PART_KEYS) >= PART_KEYS) return true;
-  return comparesRanges(txn) && !planInParts(store, txn).next().done;
+  const extent = { keys: 0, comparesRanges: false };
+  measure(store, txn, extent);
+  if (extent.keys >= PART_KEYS) return true;
+  return extent.comparesRanges && !planInParts(store, txn).next().done;
 }
 
-function comparesRanges({ compares, success, failure }: TxnCommand): boolean {
-  const isInner = (operation: TxnOperation): boolean =>
-    operation.kind === "txn" && comparesRanges(operation);
-  return (
-    compares.some(({ rangeEnd }) => rangeEnd !== undefined) ||
-    success.some(isInner) ||
-    failure.some(isInner)
-  );
+interface Extent {
+  /** An estimate of the keys that the transaction changes. Counting stops at `PART_KEYS`. */
+  keys: number;
+  /** Whether a compare may have to visit every key of a range. A count does not. */
+  comparesRanges: boolean;
 }
 
-/** Estimates how many keys a transaction changes. Stops counting at `max`. */
-function changesOf(store: KvStore, { success, failure }: TxnCommand, max: number): number {
-  let keys = 0;
-  for (const branch of [success, failure]) {
+function measure(store: KvStore, txn: TxnCommand, extent: Extent): void {
+  for (const { rangeEnd, target } of txn.compares) {
+    if (rangeEnd !== undefined && target !== "count") extent.comparesRanges = true;
+  }
+  for (const branch of [txn.success, txn.failure]) {
     for (const operation of branch) {
-      if (keys >= max) return keys;
-      if (operation.kind === "range" && countsHistory(operation)) return max;
-      if (operation.kind === "put" || operation.kind === "range") keys += 1;
-      else if (operation.kind === "deleteRange") keys += keysInSpan(store, operation);
-      else keys += changesOf(store, operation, max - keys);
+      if (extent.keys >= PART_KEYS) return;
+      if (operation.kind === "txn") measure(store, operation, extent);
+      else if (operation.kind === "deleteRange") extent.keys += keysInSpan(store, operation);
+      else extent.keys += operation.kind === "range" && countsHistory(operation) ? PART_KEYS : 1;
     }
   }
-  return keys;
 }
 
 /**

@@ -3,7 +3,8 @@ import { invariant } from "@d-engine/core";
 import { BTree } from "../btree.js";
 import type { WriteOutcome, WriteRefusal } from "../write-outcome.js";
 import { SESSION_BYTES_MAX, SESSION_OUTCOMES_MAX, SESSIONS_BYTES_MAX } from "./bounds.js";
-import { outcomeBytes, recallOutcome, type StoredOutcome, storeOutcome } from "./stored-outcome.js";
+import { HeldSession, type Session } from "./held-session.js";
+import { recallOutcome, type StoredOutcome, storeOutcome } from "./stored-outcome.js";
 
 /** How to handle a command that was sent within an exactly-once session. */
 export type Admission =
@@ -11,6 +12,8 @@ export type Admission =
   /** The command was already executed, with this outcome. */
   | { readonly kind: "repeat"; readonly outcome: WriteOutcome }
   | { readonly kind: "refuse"; readonly refusal: WriteRefusal };
+
+const EXECUTE: Admission = { kind: "execute" };
 
 /** An immutable view of the sessions. */
 export interface SessionView {
@@ -25,12 +28,16 @@ export interface SessionView {
  * (rule: exactly-once-sessions). Every outcome above a session's acknowledged sequence number is
  * kept, not just the highest one, because writes may be applied out of order.
  *
- * A session starts and ends with its lease. Both trees are copy-on-write with immutable values, so
- * a view takes microseconds.
+ * A session starts and ends with its lease. The tree is copy-on-write, and so is each session: its
+ * first change after a view copies it. A view therefore takes microseconds, and a write usually
+ * leaves the tree alone.
  */
 export class SessionTable {
-  readonly #sessions = new BTree<number, Session>(undefined, compareIds);
-  readonly #outcomes = new BTree<OutcomeKey, StoredOutcome>(undefined, compareOutcomeKeys);
+  readonly #sessions = new BTree<number, HeldSession>(undefined, compareIds);
+  /** The number of views taken. Sessions from an earlier epoch are shared with a view. */
+  #epoch = 0;
+  /** The session that `#writable` returned last, while it is in the tree and not shared. */
+  #recent: HeldSession | undefined;
   #bytes = 0;
 
   get size(): number {
@@ -48,7 +55,7 @@ export class SessionTable {
 
   /** Adds a session with no outcomes, for a new lease or from a snapshot. */
   begin(id: number, acknowledged = 0, owner = ""): void {
-    const isNew = this.#sessions.set(id, { id, owner, acknowledged, outcomes: 0, bytes: 0 });
+    const isNew = this.#sessions.set(id, new HeldSession({ id, owner, acknowledged }, this.#epoch));
     invariant(isNew, () => `session ${id} was started twice`);
   }
 
@@ -56,7 +63,8 @@ export class SessionTable {
   end(id: number): void {
     const session = this.#sessions.get(id);
     if (session === undefined) return;
-    this.#drop(session, Number.MAX_SAFE_INTEGER);
+    this.#bytes -= session.bytes;
+    this.#recent = undefined;
     this.#sessions.delete(id);
   }
 
@@ -69,18 +77,20 @@ export class SessionTable {
    * final: it cannot be stored, so a retry of the same write may still execute.
    */
   admit(mark: SessionMark, owner?: string): Admission {
-    const known = this.#sessions.get(mark.id);
+    const session = this.#writable(mark.id);
     // A user must not read another user's results or use up that session's sequence numbers.
-    const isOthers = owner !== undefined && known?.owner !== owner;
-    if (known === undefined || isOthers) return refuse("SESSION_EXPIRED", unknownSession(mark.id));
-    const session = this.#acknowledge(known, mark.acknowledged);
+    const isOthers = owner !== undefined && session?.owner !== owner;
+    if (session === undefined || isOthers) {
+      return refuse("SESSION_EXPIRED", unknownSession(mark.id));
+    }
+    this.#bytes -= session.acknowledge(mark.acknowledged);
     if (mark.sequence <= session.acknowledged) {
       return refuse("INVALID_REQUEST", alreadyAcknowledged(mark, session));
     }
-    const stored = this.#outcomes.get(outcomeKeyOf(mark));
+    const stored = session.find(mark.sequence);
     if (stored !== undefined) return { kind: "repeat", outcome: recallOutcome(stored) };
     const full = this.#fullness(session);
-    return full === undefined ? { kind: "execute" } : refuse("RATE_LIMITED", full);
+    return full === undefined ? EXECUTE : refuse("RATE_LIMITED", full);
   }
 
   /**
@@ -88,61 +98,41 @@ export class SessionTable {
    * gets the same result. Does nothing if the command ended its own session.
    */
   record(mark: SessionMark, outcome: WriteOutcome): void {
-    if (this.#sessions.get(mark.id) === undefined) return;
+    if (this.#writable(mark.id) === undefined) return;
     this.add(mark.id, mark.sequence, storeOutcome(outcome));
   }
 
   /** Adds an encoded outcome. Used by `record` and by restores. */
   add(id: number, sequence: number, stored: StoredOutcome): void {
-    const session = this.#sessions.get(id);
+    const session = this.#writable(id);
     invariant(
       session !== undefined && sequence > session.acknowledged,
       () => `outcome ${sequence} of session ${id} has no session or is already acknowledged`,
     );
-    const isNew = this.#outcomes.set({ session: id, sequence }, stored);
-    invariant(isNew, () => `write ${sequence} of session ${id} was executed twice`);
-    this.#change(session, session.acknowledged, 1, outcomeBytes(stored));
+    this.#bytes += session.add(sequence, stored);
   }
 
   /** Returns an immutable view of the sessions. */
   view(): SessionView {
     const sessions = this.#sessions.clone();
-    const outcomes = this.#outcomes.clone();
+    this.#epoch += 1;
+    this.#recent = undefined;
     return {
       sessions: () => sessions.values(),
-      outcomes: (session) => outcomesOf(outcomes, session),
+      outcomes: (session) => sessions.get(session)?.entries() ?? [],
     };
   }
 
-  #acknowledge(session: Session, acknowledged: number): Session {
-    if (acknowledged <= session.acknowledged) return session;
-    return this.#drop(session, acknowledged);
-  }
-
-  /** Drops the outcomes up to `acknowledged`. */
-  #drop(session: Session, acknowledged: number): Session {
-    const places: OutcomeKey[] = [];
-    let bytes = 0;
-    for (const [place, stored] of this.#outcomes.entries({ session: session.id, sequence: 0 })) {
-      if (place.session !== session.id || place.sequence > acknowledged) break;
-      places.push(place);
-      bytes += outcomeBytes(stored);
+  /** Returns a session that no view shares, so that it may be changed. */
+  #writable(id: number): HeldSession | undefined {
+    if (this.#recent?.id === id) return this.#recent;
+    let session = this.#sessions.get(id);
+    if (session !== undefined && !session.isOf(this.#epoch)) {
+      session = session.copyFor(this.#epoch);
+      this.#sessions.set(id, session);
     }
-    for (const place of places) this.#outcomes.delete(place);
-    return this.#change(session, acknowledged, -places.length, -bytes);
-  }
-
-  #change(session: Session, acknowledged: number, outcomes: number, bytes: number): Session {
-    this.#bytes += bytes;
-    const changed = {
-      id: session.id,
-      owner: session.owner,
-      acknowledged,
-      outcomes: session.outcomes + outcomes,
-      bytes: session.bytes + bytes,
-    };
-    this.#sessions.set(session.id, changed);
-    return changed;
+    this.#recent = session;
+    return session;
   }
 
   /** Returns why no more outcomes can be stored for the session, or `undefined` if they can. */
@@ -160,20 +150,6 @@ export class SessionTable {
       `the limit is ${SESSIONS_BYTES_MAX}; ${wayOut}`
     );
   }
-}
-
-function* outcomesOf(
-  tree: BTree<OutcomeKey, StoredOutcome>,
-  session: number,
-): Generator<readonly [number, StoredOutcome]> {
-  for (const [place, stored] of tree.entries({ session, sequence: 0 })) {
-    if (place.session !== session) return;
-    yield [place.sequence, stored];
-  }
-}
-
-function outcomeKeyOf(mark: SessionMark): OutcomeKey {
-  return { session: mark.id, sequence: mark.sequence };
 }
 
 function refuse(code: WriteRefusal["code"], message: string): Admission {
@@ -197,27 +173,4 @@ function alreadyAcknowledged(mark: SessionMark, session: Session): string {
 
 function compareIds(a: number, b: number): number {
   return a - b;
-}
-
-/** A session's state apart from its outcomes. Immutable: a change creates a new object. */
-interface Session {
-  /** The ID of the session's lease. */
-  readonly id: number;
-  /** The user that opened the session; empty for an anonymous caller or the embedding program. */
-  readonly owner: string;
-  /** The client has received the results up to this sequence number, so they have been dropped. */
-  readonly acknowledged: number;
-  /** The number of stored outcomes, and their size as counted toward the limits. */
-  readonly outcomes: number;
-  readonly bytes: number;
-}
-
-/** The key of an outcome, ordered by session and then by sequence. */
-interface OutcomeKey {
-  readonly session: number;
-  readonly sequence: number;
-}
-
-function compareOutcomeKeys(a: OutcomeKey, b: OutcomeKey): number {
-  return a.session - b.session || a.sequence - b.sequence;
 }
