@@ -130,6 +130,12 @@ export class RaftNode {
     return this.#state.role.kind === "leader";
   }
 
+  /** Whether this node leads and has no peer, not even a learner or a departing one. @internal */
+  get leadsAlone(): boolean {
+    const { role } = this.#state;
+    return role.kind === "leader" && role.progress.size === 0;
+  }
+
   /** The term at `index`, or `undefined` if the index is compacted or past the end of the log. */
   termAt(index: LogIndex): Term | undefined {
     const found = this.#state.log.termAt(index);

@@ -48,7 +48,7 @@ export interface FileStorageTuning {
   readonly batchBytesMax?: number;
   /**
    * Idle time in milliseconds after which the newest batch is sealed (marked as complete).
-   * @defaultValue 20
+   * @defaultValue 20, or 1000 without peers
    */
   readonly sealAfterMs?: number;
   /**
@@ -73,6 +73,9 @@ export const STORAGE_DEFAULTS = Object.freeze({
   spareSegmentsMax: 4,
   snapshotsKept: 2,
 });
+
+/** Replaces the default `sealAfterMs` without peers. Any other setting holds for every node. */
+const loneSealAfterMs = 1_000;
 
 /** The valid range of each setting. */
 export const STORAGE_BOUNDS: SettingRules<Required<FileStorageTuning>> = Object.freeze({
@@ -108,6 +111,7 @@ export function resolveOptions(options: FileStorageOptions): StorageContexts {
     segmentBytes,
     batchBytesMax,
     sealAfterMs,
+    loneSealAfterMs: sealAfterMs === STORAGE_DEFAULTS.sealAfterMs ? loneSealAfterMs : sealAfterMs,
     spareSegmentsMax,
     counters: new LogCounters(),
   });

@@ -5,11 +5,20 @@ const log = "packages/storage/src/log";
 /** Bugs in the write-ahead log's durability and recovery. */
 export const storageMutations: readonly Mutation[] = [
   {
+    name: "late-seal-kept-with-a-peer",
+    breaks: "a node that gains a peer seals its log as soon as any member",
+    file: `${log}/log-writer.ts`,
+    find: "if (sealAfterMs < this.#sealAfterMs) {",
+    replace: "if (false) {",
+    tests: [`${log}/log-writer.test.ts`],
+  },
+  {
     name: "group-commit-acknowledged-at-launch",
     breaks: "a batch is acknowledged only after it is durable",
     file: `${log}/log-writer.ts`,
     find: "queue.refill();",
-    replace: "queue.refill();\n      this.#report(filled);",
+    replace:
+      "queue.refill();\n    if (filled.batch !== undefined) this.#listener?.persisted(filled.batch);",
     tests: [`${log}/power-loss.test.ts`, "packages/storage/src/testing"],
   },
   {

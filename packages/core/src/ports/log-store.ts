@@ -21,6 +21,8 @@ export interface LogWrite {
    * and is damaged. The store can therefore save the sync of a seal (rule: unsealed-renewals).
    */
   readonly skipsSeal?: boolean | undefined;
+  /** The node has no peers, so the store may delay the seal (rule: one-write-per-batch). */
+  readonly isAlone?: boolean | undefined;
 }
 
 /** Callbacks from a log store. They are never invoked synchronously from a call into the store. */

@@ -122,7 +122,8 @@ export const SECTIONS = {
       "size to which log files grow, which also limits the size of an entry; the log is purged in whole files",
     batchBytesMax:
       "maximum bytes per disk write to the log; a single larger entry is written alone",
-    sealAfterMs: "idle time after which the last write to the log is marked as complete",
+    sealAfterMs:
+      "idle time after which the last write to the log is marked as complete; 20 means 1000 without peers",
     spareSegmentsMax: "maximum number of old log files kept for reuse; adapts if not set",
   },
   "raft.membership": {

@@ -1,4 +1,4 @@
-import { invariant } from "@d-engine/core";
+import { InvariantViolation } from "@d-engine/core";
 
 const twoPow32 = 0x1_0000_0000;
 
@@ -17,12 +17,14 @@ export function getUint32(bytes: Uint8Array, at: number): number {
 
 /** Writes an integer from 0 to 2^53 - 1 as a 64-bit field. */
 export function putUint64(bytes: Uint8Array, at: number, value: number): void {
-  invariant(
-    Number.isSafeInteger(value) && value >= 0,
-    () => `${value} does not fit in a 64-bit log field`,
-  );
-  putUint32(bytes, at, value >>> 0);
-  putUint32(bytes, at + 4, Math.floor(value / twoPow32));
+  if (!Number.isSafeInteger(value) || value < 0) {
+    throw new InvariantViolation(`${value} does not fit in a 64-bit log field`);
+  }
+  const high = Math.floor(value / twoPow32);
+  for (let byte = 0; byte < 4; byte++) {
+    bytes[at + byte] = value >>> (8 * byte);
+    bytes[at + 4 + byte] = high >>> (8 * byte);
+  }
 }
 
 /** The result is inexact above 2^53 - 1, so callers must compare or range-check it. */

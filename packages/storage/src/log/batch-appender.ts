@@ -55,11 +55,12 @@ export class BatchAppender {
   /** Writes `builder` as one batch, rolling to the next segment from `pool` if needed. */
   async append(builder: BatchBuilder, commitIndex: LogIndex, pool: SegmentPool): Promise<void> {
     const bytes = builder.byteLength;
-    if (this.#newest === "roll" || !this.#map.current.hasRoomFor(bytes)) {
+    let segment = this.#map.current;
+    if (this.#newest === "roll" || !segment.hasRoomFor(bytes)) {
       await this.roll(pool, bytes);
+      segment = this.#map.current;
+      invariant(segment.hasRoomFor(bytes), `a batch of ${bytes} bytes exceeds ${segment.path}`);
     }
-    const segment = this.#map.current;
-    invariant(segment.hasRoomFor(bytes), `a batch of ${bytes} bytes exceeds ${segment.path}`);
     const { nonce } = segment;
     const sequence = this.#sequence;
     builder.finish({ kind: "data", nonce, sequence, commitIndex }, this.#context.crc32);

@@ -19,6 +19,8 @@ export interface LogContext {
   readonly segmentBytes: number;
   readonly batchBytesMax: number;
   readonly sealAfterMs: number;
+  /** Replaces `sealAfterMs` after a write of a node without peers. */
+  readonly loneSealAfterMs: number;
   readonly spareSegmentsMax: number;
   readonly counters: LogCounters;
 }

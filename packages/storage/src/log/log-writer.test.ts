@@ -15,17 +15,17 @@ async function arrange() {
     return false;
   };
   storage.disk.fail(counts, "EIO");
-  const write = (skipsSeal: boolean): void => {
+  const write = (skipsSeal: boolean, isAlone = false): void => {
     const commitIndex = index++ as LogIndex;
     const parts = { hardState: undefined, entries: [commandEntry(index, 1)], commitIndex };
-    session.log.write({ ...parts, batch: index as BatchId, skipsSeal });
+    session.log.write({ ...parts, batch: index as BatchId, skipsSeal, isAlone });
   };
   const writesWhenIdle = async (): Promise<number> => {
     await session.until(index);
     for (let round = 0; round < 2; round++) await storage.idle();
     return writes;
   };
-  return { storage, session, write, writesWhenIdle };
+  return { storage, session, write, writesWhenIdle, writes: () => writes };
 }
 
 describe("LogWriter", () => {
@@ -38,6 +38,25 @@ describe("LogWriter", () => {
     const { write, writesWhenIdle } = await arrange();
     for (const skipsSeal of skips) write(skipsSeal);
     expect(await writesWhenIdle()).toBe(writes);
+  });
+
+  it.each([
+    { name: "20 ms with peers", alone: [false], afterMs: 20 },
+    { name: "a second without peers", alone: [true], afterMs: 1_000 },
+    { name: "20 ms once a lone node has a peer", alone: [true, false], afterMs: 20 },
+    { name: "a second once the peers are gone", alone: [false, true], afterMs: 1_000 },
+  ])("seals after $name", async ({ alone, afterMs }) => {
+    const { storage, write, writes } = await arrange();
+    for (const isAlone of alone) {
+      write(false, isAlone);
+      await settled();
+    }
+    storage.clock.advance(afterMs - 1);
+    await settled();
+    expect(writes()).toBe(alone.length);
+    storage.clock.advance(1);
+    await settled();
+    expect(writes()).toBe(alone.length + 1);
   });
 
   it("seals every log on close", async () => {

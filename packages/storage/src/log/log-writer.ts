@@ -42,6 +42,8 @@ export class LogWriter {
   /** Resolves when the latest write loop ends. */
   #run: Promise<void> = Promise.resolve();
   #sealTimer: Timer | undefined;
+  /** The seal's delay after the newest write. */
+  #sealAfterMs: number;
   #sealDue = false;
   /** Whether the newest batch must be sealed when the log goes idle. */
   #needsSeal = false;
@@ -53,6 +55,7 @@ export class LogWriter {
 
   constructor(parts: WriterParts) {
     this.#parts = parts;
+    this.#sealAfterMs = parts.context.sealAfterMs;
   }
 
   start(listener: LogStoreListener): void {
@@ -69,7 +72,14 @@ export class LogWriter {
     invariant(this.#listener !== undefined, "write before start");
     if (this.#state === "failed") return;
     if (this.#state === "closing") throw new EngineError("CLOSED", "the log is closed");
-    this.#parts.queue.push(write);
+    const { queue, context } = this.#parts;
+    queue.push(write);
+    const sealAfterMs = write.isAlone === true ? context.loneSealAfterMs : context.sealAfterMs;
+    if (sealAfterMs < this.#sealAfterMs) {
+      this.#sealTimer?.cancel();
+      this.#sealTimer = undefined;
+    }
+    this.#sealAfterMs = sealAfterMs;
     this.#wake();
   }
 
@@ -116,15 +126,19 @@ export class LogWriter {
 
   /** Writes until there is nothing left to write. */
   async #writeAll(): Promise<void> {
+    const { queue } = this.#parts;
     try {
       let landed: FilledBatch | undefined;
       for (;;) {
         // Start the next write before reporting the previous one, so that the listener's work
         // overlaps with the I/O.
-        const flight = this.#launch();
-        if (landed !== undefined) this.#report(landed);
-        if (flight === undefined && landed === undefined) break;
-        landed = await flight?.landing;
+        const filled = queue.take();
+        const written = filled ? this.#append(filled) : (this.#seal() ?? this.#recordCommit());
+        if (landed?.batch !== undefined) this.#listener?.persisted(landed.batch);
+        if (written === undefined && landed === undefined) break;
+        await written;
+        if (filled !== undefined) queue.landed();
+        landed = filled;
         if (this.#state === "failed") break;
       }
     } catch (error) {
@@ -135,18 +149,13 @@ export class LogWriter {
     this.#scheduleCommit();
   }
 
-  #launch(): { readonly landing: Promise<FilledBatch | undefined> } | undefined {
+  #append(filled: FilledBatch): Promise<void> {
     const { queue, appender, pool } = this.#parts;
-    const filled = queue.take();
-    if (filled !== undefined) {
-      const written = appender.append(filled.builder, filled.commitIndex, pool);
-      this.#needsSeal = filled.needsSeal;
-      this.#skipsSeal = !filled.needsSeal;
-      queue.refill();
-      return { landing: this.#land(written, filled) };
-    }
-    const sealing = this.#seal() ?? this.#recordCommit();
-    return sealing && { landing: sealing.then(() => undefined) };
+    const written = appender.append(filled.builder, filled.commitIndex, pool);
+    this.#needsSeal = filled.needsSeal;
+    this.#skipsSeal = !filled.needsSeal;
+    queue.refill();
+    return written;
   }
 
   #seal(): Promise<void> | undefined {
@@ -171,16 +180,6 @@ export class LogWriter {
     return !this.#skipsSeal && queue.commitIndex > appender.commitIndex;
   }
 
-  async #land(written: Promise<void>, filled: FilledBatch): Promise<FilledBatch> {
-    await written;
-    this.#parts.queue.landed();
-    return filled;
-  }
-
-  #report(landed: FilledBatch): void {
-    if (landed.batch !== undefined) this.#listener?.persisted(landed.batch);
-  }
-
   /** Closing while waiting for disk space is not a failure, because no write was attempted. */
   #failUnlessDiskFull(error: unknown): void {
     if (this.#state === "closing" && isEngineError(error, "DISK_FULL")) return;
@@ -189,13 +188,13 @@ export class LogWriter {
 
   /** Checks for an idle log every `sealAfterMs`, which is cheaper than a timer per write. */
   #scheduleSeal(): void {
-    const { clock, sealAfterMs } = this.#parts.context;
+    const { clock } = this.#parts.context;
     this.#lastWriteMs = clock.nowMs();
     if (this.#sealTimer !== undefined || this.#state !== "open" || !this.#needsSeal) return;
     const check = (): void => {
       this.#sealTimer = undefined;
       if (this.#isRunning || this.#state !== "open") return;
-      const waitMs = this.#lastWriteMs + sealAfterMs - clock.nowMs();
+      const waitMs = this.#lastWriteMs + this.#sealAfterMs - clock.nowMs();
       if (waitMs > 0) {
         this.#sealTimer = clock.setTimer(waitMs, check);
         return;
@@ -204,7 +203,7 @@ export class LogWriter {
       if (this.#sealDue) this.#wake();
       else this.#scheduleCommit();
     };
-    this.#sealTimer = clock.setTimer(sealAfterMs, check);
+    this.#sealTimer = clock.setTimer(this.#sealAfterMs, check);
   }
 
   /** Sets a timer only for a commit index that no write in flight or planned seal will carry. */
