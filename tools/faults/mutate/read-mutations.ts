@@ -5,6 +5,14 @@ const handlers = "packages/core/src/handlers";
 /** Bugs in lease reads and ReadIndex. */
 export const readMutations: readonly Mutation[] = [
   {
+    name: "read-at-once-on-any-leader",
+    breaks: "only the sole voter serves a linearizable read without a read index",
+    file: "packages/node/src/driver/reads/reads.ts",
+    find: "this.#setup.node.leaseUntilMs === Number.POSITIVE_INFINITY;",
+    replace: "this.#setup.node.isLeader;",
+    tests: ["packages/node/src/driver/driver-reads.test.ts"],
+  },
+  {
     name: "lease-from-arrival",
     breaks: "a leader lease counts from the send, not from the response",
     file: `${handlers}/append-entries-response.ts`,

@@ -15,8 +15,8 @@ describe("Driver after a disk failure", () => {
     const proposed = follow(node.write(put("b", "2")));
     await clock.turn();
     const queued = follow(node.write(put("c", "3")));
-    const read = follow(node.read([utf8("a")]));
     storage.fail(new EngineError("STORAGE_IO_ERROR", "log-1: EIO at offset 4096"));
+    const read = follow(node.read([utf8("a")]));
     storage.sync();
     await clock.advance(10_000);
     const later = [

@@ -2,7 +2,12 @@ import { describe, expect, it } from "vitest";
 import { put, text, utf8 } from "./testing/commands.js";
 import { ManualStorage } from "./testing/manual-storage.js";
 import { follow, outcomeOf } from "./testing/outcome.js";
-import { type RunningKvNode, startKvNode, startLeader } from "./testing/start-kv-node.js";
+import {
+  type RunningKvNode,
+  startCluster,
+  startKvNode,
+  startLeader,
+} from "./testing/start-kv-node.js";
 import { VirtualClock } from "./testing/virtual-clock.js";
 
 const key = utf8("k");
@@ -55,13 +60,48 @@ describe("Driver.read", () => {
   });
 
   it("batches the linearizable reads of one event-loop iteration into one request to the Raft core", async () => {
-    const { clock, node } = await startLeader();
-    await clock.advance(1);
+    const { clock, node, storage } = await startUnready();
     const { steps } = node.driver.metrics();
     const reads = Array.from({ length: 50 }, () => follow(node.read([key])));
     await clock.turn();
-    expect(reads.every((read) => read().kind === "resolved")).toBe(true);
     expect(node.driver.metrics().steps).toBe(steps + 1);
+    storage.sync();
+    await clock.turn();
+    expect(reads.every((read) => read().kind === "resolved")).toBe(true);
+  });
+
+  it("serves a linearizable read of the only voter at once, without a step of the core", async () => {
+    const { clock, node } = await startLeader();
+    follow(node.write(put("k", "1")));
+    await clock.advance(1);
+    const { steps } = node.driver.metrics();
+    const values: (string | undefined)[] = [];
+    follow(node.readWith((store) => values.push(text(store.get(key)))));
+    expect(values).toEqual(["1"]);
+    await clock.turn();
+    expect(node.driver.metrics()).toMatchObject({ steps, readsLinearizable: 1 });
+  });
+
+  it("does not serve a linearizable read at once while a committed entry is not applied", async () => {
+    const { clock, node, store } = await startLeader();
+    const values: (string | undefined)[] = [];
+    store.onEvents = () => {
+      store.onEvents = undefined;
+      follow(node.readWith((state) => values.push(text(state.get(key)))));
+    };
+    for (const value of ["1", "2"]) follow(node.write(put("k", value)));
+    await clock.advance(1);
+    expect(values).toEqual(["2"]);
+  });
+
+  it("asks the other voters before it serves a linearizable read", async () => {
+    const { clock, leader } = await startCluster();
+    await clock.advance(100);
+    let served = 0;
+    follow(leader()!.node.readWith(() => served++));
+    expect(served).toBe(0);
+    await clock.advance(100);
+    expect(served).toBe(1);
   });
 
   it("delays a linearizable read until the term's noop is durable", async () => {
@@ -194,9 +234,10 @@ describe("Driver.read", () => {
   });
 
   it("rejects reads beyond pendingReadsMax with RATE_LIMITED", async () => {
-    const { clock, node } = await startLeader({ options: { pendingReadsMax: 2 } });
+    const { clock, leader } = await startCluster({ pendingReadsMax: 2 });
+    const { node } = leader()!;
     const reads = [1, 2, 3].map(() => follow(node.read([key])));
-    await clock.turn();
+    await clock.advance(100);
     expect(reads.map((read) => outcomeOf(read()))).toEqual([
       "resolved",
       "resolved",

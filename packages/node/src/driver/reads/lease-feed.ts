@@ -22,7 +22,7 @@ export class LeaseFeed {
 
   stepped(node: { readonly leaseUntilMs: number }): void {
     // Computing the lease scans all voters, so skip it when there is no listener.
-    if (this.isFollowed) this.#notify(node.leaseUntilMs);
+    if (this.#listeners.size > 0) this.#notify(node.leaseUntilMs);
   }
 
   ended(): void {

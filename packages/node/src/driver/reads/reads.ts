@@ -41,7 +41,7 @@ export interface ReadsSetup {
   readonly applying: () => boolean;
   /** Called when linearizable reads are batched and a read index should be requested soon. */
   readonly gathered: () => void;
-  /** Called when a read is queued without involving the core. */
+  /** Called when a read starts to wait, and so needs ticks to time out. */
   readonly joined: () => void;
 }
 
@@ -114,6 +114,8 @@ export class Reads {
       const answer = this.#answer(consistency, serve, timeoutMs, signal);
       if (answer !== undefined) return answer;
       this.#leaseFellBack();
+    } else if (this.#needsNoIndex()) {
+      return this.#answerAlone(serve, timeoutMs, signal);
     }
     this.#checkCapacity();
     return this.#addToBatch(serve, this.#callWithin(timeoutMs, signal));
@@ -181,6 +183,27 @@ export class Reads {
       if (!this.#leaseHolds()) return undefined;
       counters.readsLease += 1;
     }
+    return this.#finish(value, timeoutMs, signal);
+  }
+
+  /**
+   * Whether a linearizable read may be served right now. A lease without end means that this node
+   * is the only voter, and has applied its no-op and every committed entry. Its read index would be
+   * confirmed without a message, and is applied already.
+   */
+  #needsNoIndex(): boolean {
+    const isSoleVoter = this.#setup.node.leaseUntilMs === Number.POSITIVE_INFINITY;
+    return isSoleVoter && this.gauge.count === 0 && !this.#budget.isSpent();
+  }
+
+  #answerAlone<T>(serve: Serve<T>, timeoutMs: number, signal: ReadCall["signal"]): Promise<T> {
+    const { counters, latencies } = this.#setup;
+    counters.readsLinearizable += 1;
+    latencies.read.observe(0);
+    return this.#finish(serve(), timeoutMs, signal);
+  }
+
+  #finish<T>(value: T | LongRead<T>, timeoutMs: number, signal: ReadCall["signal"]): Promise<T> {
     if (!(value instanceof LongRead)) return this.#yielder.answer(value);
     return this.#join(() => value, this.#callWithin(timeoutMs, signal));
   }
@@ -225,6 +248,7 @@ export class Reads {
     this.#setup.counters.readsLinearizable += 1;
     const waiter = this.#queue.add(serve, deadlineMs, signal);
     this.#setup.gathered();
+    this.#setup.joined();
     return waiter.promise as Promise<T>;
   }
 
