@@ -17,8 +17,9 @@ export function tickDueMs(node: RaftState): number {
   if (role.kind !== "leader") {
     return node.campaignsOnTimeout ? role.electionDeadlineMs : Number.POSITIVE_INFINITY;
   }
-  if (hasPendingPeerWork(node, role) || awaitsNarrowRound(role)) return nowMs;
+  // Without peers, a membership change needs no tick: it advances when its entry is durable.
   if (role.progress.size === 0) return Number.POSITIVE_INFINITY;
+  if (hasPendingPeerWork(node, role) || awaitsNarrowRound(role)) return nowMs;
   const quorumUntilMs = heardByQuorumMs(node, role) + node.options.electionTimeoutMs;
   return Math.min(role.nextHeartbeatMs, quorumUntilMs, role.transfer?.deadlineMs ?? quorumUntilMs);
 }

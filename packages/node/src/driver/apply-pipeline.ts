@@ -88,10 +88,10 @@ export class ApplyPipeline<Result> {
   }
 
   #runSlice(): void {
-    const { clock, sliceMs, onSlice, onWorked, onError } = this.#setup;
+    const { stateMachine, clock, sliceMs, onSlice, onWorked, onError } = this.#setup;
     const startMs = clock.nowMs();
     const endMs = startMs + sliceMs;
-    const before = this.lastApplied;
+    const before = stateMachine.lastApplied;
     try {
       let end: StretchEnd;
       let stretch = stretchEntriesMin;
@@ -107,7 +107,8 @@ export class ApplyPipeline<Result> {
     }
     onWorked?.(clock.nowMs() - startMs);
     if (this.#runs.length > 0 && !this.#stopped) this.#scheduleSlice();
-    if (this.lastApplied !== before) onSlice(this.lastApplied);
+    const { lastApplied } = stateMachine;
+    if (lastApplied !== before) onSlice(lastApplied);
   }
 
   /** Applies up to `entries` entries, stopping early at a multi-part entry. */

@@ -69,7 +69,7 @@ export interface CoreLoopEvents<Result> {
   applied(upTo: LogIndex): void;
   roleChanged(change: RoleChange): void;
   snapshotWork(work: SnapshotWork): void;
-  /** Called after a step and all of its effects. */
+  /** Called after a step and all of its effects, or once for the steps of one write. */
   stepped(): void;
   room(available: boolean): void;
   /** Another member reports that entry `by` removed this node from the cluster. */
@@ -198,26 +198,37 @@ export class CoreLoop<Result> {
   #step(event: InputEvent): void {
     const { node, clock, reachable, silence, counters, events, lease } = this.#setup;
     counters.steps += 1;
-    const effects = node.step(inputOf(event, clock.nowMs()));
+    const nowMs = clock.nowMs();
+    if (event.kind === "persisted") this.#measureWrite(event.batch, nowMs);
+    else if (event.kind === "applied") this.latencies.applied(event.upTo, nowMs);
+    const effects = node.step(inputOf(event, nowMs));
     // Update the lease before a follower learns of a commit or a leadership transfer.
     lease?.stepped(node);
-    this.#perform(effects, event.kind === "propose");
+    this.#perform(effects, event.kind === "propose", nowMs);
     if (event.kind === "tick") {
       reachable.review();
       silence.review();
     }
-    if (node.commitIndex > this.#reportedCommit) this.#reportCommit(node.commitIndex);
-    if (!this.#stopped) events.stepped();
+    const { commitIndex } = node;
+    if (commitIndex > this.#reportedCommit) this.#reportCommit(commitIndex);
+    if (!this.#stopped && !this.#isContinued(event, effects)) events.stepped();
   }
 
-  #perform(effects: Effects, proposed: boolean): void {
-    const { reachable, clock, counters, events } = this.#setup;
+  /** Whether a later step completes this one, so that one `stepped` covers both. */
+  #isContinued(event: InputEvent, { append, apply }: Effects): boolean {
+    // Without peers, a proposal changes nothing that others look at until it is durable.
+    if (event.kind === "propose") return append.length > 0 && this.#setup.node.leadsAlone;
+    return apply.length > 0 && this.#mailbox.next?.kind === "applied";
+  }
+
+  #perform(effects: Effects, proposed: boolean, nowMs: number): void {
+    const { reachable, counters, events } = this.#setup;
     // The transport must know a new member before anything is sent to it.
     if (effects.configuration !== undefined) reachable.update(effects.configuration);
     if (effects.append.length > 0) this.#logged(effects.append);
     // Send first: a round trip through the followers' disks takes longer than our own write.
     for (const envelope of effects.send) this.#send(envelope);
-    if (effects.batch > this.#written) this.#write(effects, proposed);
+    if (effects.batch > this.#written) this.#write(effects, proposed, nowMs);
     if (effects.sendAfterPersist.length > 0) {
       this.#held.hold(effects.batch, effects.sendAfterPersist);
       this.#held.release(this.#persisted, this.#send);
@@ -234,7 +245,7 @@ export class CoreLoop<Result> {
     for (const work of effects.snapshots) events.snapshotWork(work);
     const committed = effects.apply.at(-1);
     if (committed !== undefined) {
-      this.latencies.committed(committed.index, effects.apply.length, clock.nowMs());
+      this.latencies.committed(committed.index, effects.apply.length, nowMs);
       this.#pipeline.push(effects.apply);
     }
   }
@@ -246,18 +257,18 @@ export class CoreLoop<Result> {
     onLogged?.(entries);
   }
 
-  #write(effects: Effects, proposed: boolean): void {
-    const { log, node, counters, clock } = this.#setup;
+  #write(effects: Effects, proposed: boolean, nowMs: number): void {
+    const { log, node, counters } = this.#setup;
     counters.batchesWritten += 1;
     counters.entriesAppended += effects.append.length;
     this.#written = effects.batch;
     const { batch, hardState, resetLog: reset, append: entries } = effects;
-    const nowMs = clock.nowMs();
     this.latencies.written(batch, nowMs);
     const last = entries.at(-1);
     if (proposed && last !== undefined) this.latencies.proposed(last.index, entries.length, nowMs);
     const skipsSeal = proposed && this.#isSafeToLose(effects);
-    log.write({ batch, hardState, reset, entries, commitIndex: node.commitIndex, skipsSeal });
+    const { commitIndex, leadsAlone: isAlone } = node;
+    log.write({ batch, hardState, reset, entries, commitIndex, skipsSeal, isAlone });
   }
 
   /**
@@ -281,18 +292,19 @@ export class CoreLoop<Result> {
   #onPersisted(batch: BatchId): void {
     if (this.#stopped) return;
     this.#persisted = batch;
-    const tookMs = this.latencies.persisted(batch, this.#setup.clock.nowMs());
-    if (tookMs >= SLOW_WRITE_MS) {
-      this.#setup.counters.slowWrites += 1;
-      this.#setup.observer?.slowWrite(tookMs);
-    }
     this.#held.release(batch, this.#send);
     this.post({ kind: "persisted", batch });
   }
 
+  #measureWrite(batch: BatchId, nowMs: number): void {
+    const tookMs = this.latencies.persisted(batch, nowMs);
+    if (tookMs < SLOW_WRITE_MS) return;
+    this.#setup.counters.slowWrites += 1;
+    this.#setup.observer?.slowWrite(tookMs);
+  }
+
   #applied(upTo: LogIndex): void {
     if (this.#stopped) return;
-    this.latencies.applied(upTo, this.#setup.clock.nowMs());
     this.#setup.events.applied(upTo);
     this.post({ kind: "applied", upTo });
   }
@@ -332,6 +344,8 @@ function inputOf(event: InputEvent, nowMs: number): Input {
       return { kind: "tick", nowMs };
     case "receive":
       return { kind: "receive", nowMs, from: event.from, message: event.message };
+    case "propose":
+      return { kind: "propose", nowMs, requestId: event.requestId, commands: event.commands };
     case "persisted":
       return { kind: "persisted", nowMs, batch: event.batch };
     case "applied":

@@ -39,6 +39,7 @@ import type {
 } from "./request-options.js";
 import type { ProposalOptions, Requests } from "./requests.js";
 import type { TickFeed } from "./tick-feed.js";
+import { TICK_WITHIN_MS } from "./ticker.js";
 import type { Admission } from "./writes/admission-control.js";
 
 /**
@@ -189,11 +190,18 @@ export class Driver<Result> {
   ): Promise<T> {
     const { takingPart, node } = this.#parts;
     if (takingPart.takesCommands || !node.isLeader) {
-      return this.#requests.propose(command, finish, options);
+      return this.#timed(this.#requests.propose(command, finish, options), options);
     }
     return this.#whenBootstrapped(options).then((rest) => {
-      return this.#requests.propose(command, finish, rest);
+      return this.#timed(this.#requests.propose(command, finish, rest), rest);
     });
+  }
+
+  /** Asks for frequent ticks if the next idle tick could be too late for this call's timeout. */
+  #timed<T>(call: Promise<T>, options: DeadlineOptions | undefined): Promise<T> {
+    const timeoutMs = options?.timeoutMs ?? this.options.requestTimeoutMs;
+    if (timeoutMs < TICK_WITHIN_MS) this.#lifecycle.reviewTick();
+    return call;
   }
 
   /** Waits for cluster bootstrap, then returns the options with the remaining timeout. */
@@ -208,7 +216,7 @@ export class Driver<Result> {
 
   /** Proposes an internal command without validating it. Rejects like `propose`. */
   proposeSystem(command: Uint8Array, admission: Admission = "normal"): Promise<void> {
-    return this.#requests.proposeSystem(command, admission);
+    return this.#timed(this.#requests.proposeSystem(command, admission), undefined);
   }
 
   /**
@@ -235,7 +243,7 @@ export class Driver<Result> {
     change: MembershipChange,
     options?: MembershipChangeOptions,
   ): Promise<MembershipConfiguration> {
-    return this.#requests.changeMembership(change, options);
+    return this.#timed(this.#requests.changeMembership(change, options), options);
   }
 
   /** Calls `listener` with each locally applied configuration. Returns an unsubscribe function. */

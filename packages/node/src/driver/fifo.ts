@@ -6,16 +6,13 @@ export class Fifo<T> {
   /** The length is always a power of two. */
   #ring: (T | undefined)[] = new Array(slotsMin).fill(undefined);
   #head = 0;
-  #length = 0;
-
-  get length(): number {
-    return this.#length;
-  }
+  /** The number of items. Only the queue changes it. */
+  length = 0;
 
   push(item: T): void {
-    if (this.#length === this.#ring.length) this.#resize(this.#ring.length * 2);
-    this.#ring[this.#slot(this.#length)] = item;
-    this.#length += 1;
+    if (this.length === this.#ring.length) this.#resize(this.#ring.length * 2);
+    this.#ring[(this.#head + this.length) & (this.#ring.length - 1)] = item;
+    this.length += 1;
   }
 
   /** Returns the oldest item, or `undefined` if the queue is empty. */
@@ -25,17 +22,17 @@ export class Fifo<T> {
 
   /** Returns the newest item, or `undefined` if the queue is empty. */
   peekLast(): T | undefined {
-    return this.#length === 0 ? undefined : this.#ring[this.#slot(this.#length - 1)];
+    return this.length === 0 ? undefined : this.#ring[this.#slot(this.length - 1)];
   }
 
   shift(): T | undefined {
-    if (this.#length === 0) return undefined;
+    if (this.length === 0) return undefined;
     const item = this.#ring[this.#head];
     this.#ring[this.#head] = undefined;
-    this.#head = this.#slot(1);
-    this.#length -= 1;
+    this.#head = (this.#head + 1) & (this.#ring.length - 1);
+    this.length -= 1;
     // Shrink the ring after a burst.
-    if (this.#length * 4 < this.#ring.length && this.#ring.length > slotsKept) {
+    if (this.length * 4 < this.#ring.length && this.#ring.length > slotsKept) {
       this.#resize(this.#ring.length / 2);
     }
     return item;
@@ -43,14 +40,14 @@ export class Fifo<T> {
 
   /** Drops every item for which `keep` is false; the others stay in order. */
   retain(keep: (item: T) => boolean): void {
-    for (let left = this.#length; left > 0; left -= 1) {
+    for (let left = this.length; left > 0; left -= 1) {
       const item = this.shift() as T;
       if (keep(item)) this.push(item);
     }
   }
 
   *[Symbol.iterator](): IterableIterator<T> {
-    for (let at = 0; at < this.#length; at += 1) yield this.#ring[this.#slot(at)] as T;
+    for (let at = 0; at < this.length; at += 1) yield this.#ring[this.#slot(at)] as T;
   }
 
   /** Returns the ring index of the item at offset `at` from the oldest. */
@@ -60,7 +57,7 @@ export class Fifo<T> {
 
   #resize(slots: number): void {
     const ring: (T | undefined)[] = new Array(slots).fill(undefined);
-    for (let at = 0; at < this.#length; at += 1) ring[at] = this.#ring[this.#slot(at)];
+    for (let at = 0; at < this.length; at += 1) ring[at] = this.#ring[this.#slot(at)];
     this.#ring = ring;
     this.#head = 0;
   }

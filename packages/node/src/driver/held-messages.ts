@@ -40,7 +40,8 @@ export class HeldMessages {
 
   /** Sends all messages that depend on batch `persisted` or an earlier one. */
   release(persisted: BatchId, send: (envelope: Envelope) => void): void {
-    for (let next = this.#held.peek(); next !== undefined; next = this.#held.peek()) {
+    while (this.#held.length > 0) {
+      const next = this.#held.peek()!;
       if (next.batch > persisted) return;
       this.#held.shift();
       this.#count -= next.envelopes.length;

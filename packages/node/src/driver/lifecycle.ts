@@ -69,8 +69,8 @@ export class Lifecycle {
   }
 
   /** See `Ticker.review`. */
-  reviewTick(): void {
-    this.#ticker.review();
+  reviewTick(dueMs?: () => number): void {
+    this.#ticker.review(dueMs);
   }
 
   /** Whether the node is closing and either is idle or has reached its close timeout. */

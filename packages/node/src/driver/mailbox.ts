@@ -27,6 +27,11 @@ export class Mailbox {
     else this.#handleAll(event);
   };
 
+  /** The event that follows the one being handled. */
+  get next(): InputEvent | undefined {
+    return this.#events.peek();
+  }
+
   /** Stops handling events, including queued ones. */
   close(): void {
     this.#closed = true;

@@ -58,13 +58,15 @@ export class NodeEvents<Result> implements CoreLoopEvents<Result> {
   }
 
   stepped(): void {
-    const { leadership, snapshots, requests, lifecycle } = this.#parts;
+    const { leadership, snapshots, requests, lifecycle, node } = this.#parts;
     leadership.stepped();
     snapshots.stepped();
     requests.stepped();
     this.#endIfRemoved();
     this.endIfDone();
-    lifecycle.reviewTick();
+    // A lone node's calls usually end long before the next idle tick, which finds any that remain.
+    // Ticking sooner would cost each of them two timers and a wake-up.
+    lifecycle.reviewTick(node.leadsAlone ? this.#workDueMs : undefined);
   }
 
   room(available: boolean): void {
@@ -97,10 +99,15 @@ export class NodeEvents<Result> implements CoreLoopEvents<Result> {
 
   /** When the next tick is needed. Pending calls need every tick so that they can time out. */
   get tickDueMs(): number {
-    const { lifecycle, requests, node, loop, ticks } = this.#parts;
-    const isBusy = lifecycle.state !== "running" || !requests.idle || loop.leaseIsWatched;
-    return isBusy ? Number.NEGATIVE_INFINITY : Math.min(node.tickDueMs, ticks.dueMs);
+    return this.#parts.requests.idle ? this.#workDueMs() : Number.NEGATIVE_INFINITY;
   }
+
+  /** Like `tickDueMs`, but ignores pending calls. */
+  readonly #workDueMs = (): number => {
+    const { lifecycle, node, loop, ticks } = this.#parts;
+    const isBusy = lifecycle.state !== "running" || loop.leaseIsWatched;
+    return isBusy ? Number.NEGATIVE_INFINITY : Math.min(node.tickDueMs, ticks.dueMs);
+  };
 
   clockJumped(byMs: number): void {
     const { counters, logger, loop } = this.#parts;

@@ -1,16 +1,14 @@
 interface Listener {
   readonly tick: () => void;
-  readonly dueMs: () => number;
+  readonly dueMs: (() => number) | undefined;
 }
-
-const never = (): number => Number.POSITIVE_INFINITY;
 
 /** Notifies subscribers of ticks, at least every 250 ms while the node is serving. */
 export class TickFeed {
   readonly #listeners = new Set<Listener>();
 
   /** Subscribes `tick` and returns an unsubscribe function. `dueMs` can request an earlier tick. */
-  subscribe(tick: () => void, dueMs = never): () => void {
+  subscribe(tick: () => void, dueMs?: () => number): () => void {
     const listener = { tick, dueMs };
     this.#listeners.add(listener);
     return () => {
@@ -21,7 +19,9 @@ export class TickFeed {
   /** The earliest time at which any subscriber needs a tick. */
   get dueMs(): number {
     let earliestMs = Number.POSITIVE_INFINITY;
-    for (const { dueMs } of this.#listeners) earliestMs = Math.min(earliestMs, dueMs());
+    for (const { dueMs } of this.#listeners) {
+      if (dueMs !== undefined) earliestMs = Math.min(earliestMs, dueMs());
+    }
     return earliestMs;
   }
 

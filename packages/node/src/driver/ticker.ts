@@ -19,6 +19,8 @@ const ticksPerHeartbeat = 10;
 const ticksPerElection = 4;
 /** Longest interval between idle ticks, and so the maximum delay of periodic work. */
 const idleMsMax = 250;
+/** A tick comes before a timeout of this length ends, even if the call does not ask for one. */
+export const TICK_WITHIN_MS = 2 * idleMsMax;
 /** Timers have millisecond resolution and can fire 1 ms early, which would waste a tick. */
 const earlyMsMax = 1;
 
@@ -54,9 +56,9 @@ export class Ticker {
     }
   }
 
-  /** Brings the next tick forward if work has become due sooner. */
-  review(): void {
-    if (!this.#isIdle || this.#setup.tickDueMs() + earlyMsMax >= this.#plannedMs) return;
+  /** Brings the next tick forward if work has become due sooner, according to `dueMs`. */
+  review(dueMs = this.#setup.tickDueMs): void {
+    if (!this.#isIdle || dueMs() + earlyMsMax >= this.#plannedMs) return;
     this.#plan(this.#setup.clock.nowMs());
   }
 

@@ -59,7 +59,8 @@ export class Latencies {
   /** Marks all batches through `batch` as durable and returns the longest write time among them. */
   persisted(batch: number, nowMs: number): number {
     let longestMs = 0;
-    for (let oldest = this.#batches.peek(); oldest !== undefined; oldest = this.#batches.peek()) {
+    while (this.#batches.length > 0) {
+      const oldest = this.#batches.peek()!;
       if (oldest.batch > batch) break;
       const tookMs = nowMs - oldest.sinceMs;
       this.#sync.observe(tookMs);
@@ -111,7 +112,8 @@ function observeUpTo(
   histogram: LatencyHistogram,
   nowMs: number,
 ): void {
-  for (let oldest = runs.peek(); oldest !== undefined; oldest = runs.peek()) {
+  while (runs.length > 0) {
+    const oldest = runs.peek()!;
     if (oldest.last > upTo) return;
     histogram.observe(nowMs - oldest.sinceMs, oldest.count);
     runs.shift();

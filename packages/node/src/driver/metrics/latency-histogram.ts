@@ -12,9 +12,9 @@ export class LatencyHistogram {
   #sumMs = 0;
 
   observe(durationMs: number, count = 1): void {
-    const at = boundsMs.findIndex((bound) => durationMs <= bound);
-    const place = at < 0 ? boundsMs.length : at;
-    this.#counts[place] = (this.#counts[place] ?? 0) + count;
+    let at = 0;
+    while (at < boundsMs.length && durationMs > boundsMs[at]!) at++;
+    this.#counts[at]! += count;
     this.#sumMs += durationMs * count;
   }
 

@@ -39,7 +39,8 @@ class CountingNode {
       this.budget.entryApplied(entry);
       this.budget.applyTook(1);
       this.budget.measure();
-      if (this.budget.excess >= 1) this.#snapshot();
+      expect(this.budget.isDue).toBe(this.budget.excess >= 1);
+      if (this.budget.isDue) this.#snapshot();
     }
   }
 

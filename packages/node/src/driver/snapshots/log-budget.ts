@@ -88,6 +88,17 @@ export class LogBudget {
     this.covered(this.mark());
   }
 
+  /** Whether `excess` has reached 1. Runs after every write, so it first tries cheap bounds. */
+  get isDue(): boolean {
+    const since = this.#since;
+    const { snapshotLogBytes, snapshotEntries } = this.#setup.options;
+    const mayBeDue =
+      Math.max(since.bytes, this.#diskBytes) >= Math.min(snapshotLogBytes, loneLogBytes) ||
+      since.entries >= snapshotEntries ||
+      since.excess(0, undefined) >= 1;
+    return mayBeDue && this.excess >= 1;
+  }
+
   /** The log since the newest snapshot, as a multiple of the threshold. A snapshot is due at 1. */
   get excess(): number {
     const since = this.#since;

@@ -90,7 +90,7 @@ export class SnapshotMaker {
 
   /** Starts a snapshot if one is due. */
   check(): void {
-    if (this.#setup.budget.excess >= 1) this.begin();
+    if (this.#setup.budget.isDue) this.begin();
   }
 
   /** Starts a snapshot unless one is in progress or has just failed. */
