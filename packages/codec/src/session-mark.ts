@@ -1,18 +1,23 @@
+import { putVarint } from "./direct-fields.js";
 import type { SessionMark } from "./kv-command.js";
 import type { Reader } from "./reader.js";
-import { uintFieldSize } from "./wire-type.js";
-import type { Writer } from "./writer.js";
+import { checkUint64 } from "./writer.js";
 
-/** Encoded size of a `d_engine.client.SessionMark`, field 102 of `WriteCommand`. */
+/** In the order of their field numbers. */
+const fields = ["id", "sequence", "acknowledged"] as const;
 
-export function sessionMarkSize(mark: SessionMark): number {
-  return uintFieldSize(mark.id) + uintFieldSize(mark.sequence) + uintFieldSize(mark.acknowledged);
-}
-
-export function writeSessionMark(writer: Writer, mark: SessionMark): void {
-  writer.uint64Field(0x08, mark.id, "SessionMark.id");
-  writer.uint64Field(0x10, mark.sequence, "SessionMark.sequence");
-  writer.uint64Field(0x18, mark.acknowledged, "SessionMark.acknowledged");
+/** Writes a `d_engine.client.SessionMark`, field 102 of `WriteCommand`, and returns its size. */
+export function putSessionMark(target: Uint8Array, mark: SessionMark): number {
+  let at = 0;
+  for (let field = 0; field < fields.length; field++) {
+    const value = mark[fields[field]!];
+    if (value === 0) continue;
+    if (!Number.isSafeInteger(value) || value < 0)
+      checkUint64(value, `SessionMark.${fields[field]}`);
+    target[at] = (field + 1) << 3;
+    at = putVarint(target, at + 1, value);
+  }
+  return at;
 }
 
 /** Reads a session mark, merging it into `first` if the field occurred before. */

@@ -4,7 +4,7 @@ import type { Identity, KvCommand, SessionMark } from "./kv-command.js";
 import { kvCommandSize, writeKvCommand } from "./kv-command-encoder.js";
 import type { LeasePutCommand } from "./put-command.js";
 import { Reader } from "./reader.js";
-import { sessionMarkSize, writeSessionMark } from "./session-mark.js";
+import { putSessionMark } from "./session-mark.js";
 import type { Slab } from "./slab.js";
 import { delimitedSize } from "./wire-type.js";
 import { identityTag, kvCommandTag, sessionTag, stampTag } from "./write-tags.js";
@@ -23,26 +23,30 @@ export function encodeKvWrite(
   mark?: SessionMark,
 ): Uint8Array {
   const size = kvCommandSize(command);
-  const markSize = mark === undefined ? 0 : sessionMarkSize(mark);
-  const total = longTagSize(size) + (mark === undefined ? 0 : longTagSize(markSize));
-  const writer = new Writer(slab.take(total));
+  const writer = new Writer(slab.take(longTagSize(size)));
   writer.varint(kvCommandTag);
   writer.varint(size);
   writeKvCommand(writer, command);
-  if (mark !== undefined) writeMark(writer, mark);
-  return writer.finish();
+  return mark === undefined ? writer.finish() : withSession(slab, writer.finish(), mark);
 }
 
 /**
  * Copies an encoded command and appends its session mark. The command must have no metadata yet.
  */
 export function withSession(slab: Slab, command: Uint8Array, mark: SessionMark): Uint8Array {
-  const size = command.length + longTagSize(sessionMarkSize(mark));
-  const writer = new Writer(slab.take(size));
-  writer.raw(command);
-  writeMark(writer, mark);
-  return writer.finish();
+  const markBytes = putSessionMark(markScratch, mark);
+  const marked = slab.take(command.length + 3 + markBytes);
+  marked.set(command);
+  let at = command.length;
+  marked[at++] = (sessionTag & 0x7f) | 0x80;
+  marked[at++] = sessionTag >>> 7;
+  marked[at++] = markBytes;
+  for (let i = 0; i < markBytes; i++) marked[at + i] = markScratch[i]!;
+  return marked;
 }
+
+/** Holds three tags and three varints below 2^53. */
+const markScratch = new Uint8Array(27);
 
 /** Copies an encoded command, which must have no identity or timestamp, and adds `identity`. */
 export function withIdentity(slab: Slab, command: Uint8Array, identity: Identity): Uint8Array {
@@ -97,12 +101,6 @@ const stampBytes = 10;
 
 function longTagSize(length: number): number {
   return 1 + delimitedSize(length);
-}
-
-function writeMark(writer: Writer, mark: SessionMark): void {
-  writer.varint(sessionTag);
-  writer.varint(sessionMarkSize(mark));
-  writeSessionMark(writer, mark);
 }
 
 function putLittleEndian32(target: Uint8Array, at: number, value: number): void {

@@ -21,6 +21,8 @@ export class ArgumentBytes {
   of(value: Bytes, name: string): Uint8Array {
     // UTF-8 needs at most three bytes per UTF-16 code unit.
     if (typeof value !== "string" || value.length * 3 > scratchBytes) return toBytes(value, name);
+    if (value.length <= copyByHandMax && copyAscii(value, this.#scratch))
+      return this.#scratch.subarray(0, value.length);
     const { written } = encoder.encodeInto(value, this.#scratch);
     if (written !== value.length && loneSurrogate.test(value)) {
       throw new EngineError(
@@ -58,7 +60,7 @@ export function briefCopy(value: Bytes, name: string): Uint8Array {
 /** Up to this length, a loop beats the fixed cost of calling `encodeInto`. */
 const copyByHandMax = 48;
 
-/** Returns whether `text` is ASCII, and so has been copied into `bytes`, which has its length. */
+/** Returns whether `text` is ASCII, and so has been copied into `bytes`. A long `text` must fit exactly. */
 function copyAscii(text: string, bytes: Uint8Array): boolean {
   if (text.length > copyByHandMax) return encoder.encodeInto(text, bytes).read === text.length;
   for (let at = 0; at < text.length; at++) {
