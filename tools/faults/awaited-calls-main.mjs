@@ -42,7 +42,7 @@ async function wait(name, call) {
 
 /** Methods that are synchronous, or only called by other methods. */
 const skipped = new Set(
-  "constructor client txn metrics serveThread getLocal getAtOnce assertHeld end endLeases checkOpen abandon has keys entries write query execute carry putWithLease stop endpointsFrom retryNow expectRetry joinScope withoutLeaseLimit onClose extendByPause outlastBlocks control watchFor endWatchesOf watchMembershipUntil".split(
+  "constructor client txn metrics serveThread getLocal getAtOnce assertHeld end endLeases checkOpen abandon has keys entries write query execute carry putWithLease stop endpointsFrom retryNow expectRetry prepare joinScope withoutLeaseLimit onClose extendByPause outlastBlocks control watchFor endWatchesOf watchMembershipUntil".split(
     " ",
   ),
 );

@@ -75,9 +75,13 @@ export { nodeChannel, socketPorts } from "./connections/default-ports.js";
 export { InboundStream } from "./connections/inbound-stream.js";
 export { CLUSTER_HEADER, FOR_CLUSTER_HEADER, withinCluster } from "./connections/known-cluster.js";
 export { NodeConnections } from "./connections/node-connections.js";
+export { Alarm } from "./connections/operations/alarm.js";
+export { EarlyFlush } from "./connections/operations/early-flush.js";
+export { failureOfResult } from "./connections/operations/operation-call.js";
 export { FOR_MEMBER_HEADER } from "./connections/relaying-channel.js";
 export { failureOfStatus } from "./protocol/call-failure.js";
 export type {
+  ClientTransport,
   TransportAnswer,
   TransportCallOptions,
   TransportFailure,
@@ -98,6 +102,7 @@ export {
   sessionNumberOf,
   WIRE_ERRORS,
 } from "./protocol/wire-errors.js";
+export { decodeQuery, policyOf } from "./protocol/wire-messages.js";
 export { AdminCaller } from "./remote/admin/admin-caller.js";
 export { additionOf, checkedId, promotionOf, removalOf } from "./remote/admin/admin-messages.js";
 export { sealedBackup } from "./remote/admin/backup.js";

@@ -6,3 +6,6 @@ export type { Alarm } from "./driver/membership/system-command.js";
 export { RESTORED_CLUSTER_LEVEL } from "./kv-node/feature-gate.js";
 export { changeAlarm, isSameAlarm } from "./kv-node/raised-alarms.js";
 export { levelRecords, readAlarmRecord } from "./members/system-records.js";
+export type { LongResult } from "./streams/operations/long-result.js";
+export { NodeOperations, type ResultSink } from "./streams/operations/node-operations.js";
+export type { AnswerReader } from "./streams/unread-answers.js";

@@ -14,6 +14,8 @@ export type TransportRequest =
       readonly kind: "write";
       /** An encoded `d_engine.client.WriteCommand`. */
       readonly command: Uint8Array;
+      /** See `WriteOptions.onOrdered`. A transport may ignore it. */
+      readonly onOrdered?: (() => void) | undefined;
     }
   | {
       readonly kind: "read";
@@ -205,6 +207,10 @@ export interface ClientTransport {
   isConnected?(address: string): boolean;
   /** Reports that `address` failed a request. Repeated failures may trigger a reconnect. */
   unserved?(address: string): void;
+  /** Connects ahead of the next call, and forgets what an earlier node could not do. Optional. */
+  prepare?(): void;
+  /** Lets all calls time out by `deadlineMs`. For a transport that cannot detect a silent node. */
+  endCallsBy?(deadlineMs: number): void;
   /** Cancels all calls and streams and closes the connections. Idempotent. */
   close(): Promise<void>;
 }

@@ -20,7 +20,7 @@ import type {
 import type { KeySelection } from "../api/key-selection.js";
 import type { Backend, MembershipStream, Values } from "../api/kv/backend.js";
 import { encodingFailure } from "../api/kv/encoding-client.js";
-import type { KvWriteOutcome } from "../api/kv/kv-port.js";
+import type { KvWriteOutcome, WriteOptions } from "../api/kv/kv-port.js";
 import type { StreamOwner } from "../api/single-reader.js";
 import type { Watch, WatchOptions } from "../api/watch-types.js";
 import type { ResolvedConnectOptions } from "../connections/connect-options.js";
@@ -89,7 +89,12 @@ export class RemoteBackend implements Backend {
       memberRefresh.inUse(nowMs);
     };
     const onTick = (): void => onCall(ports.clock.nowMs(), "leader");
-    this.#caller = new RetryingCaller({ ...options, ...ports, cache: this.#cache, onCall });
+    this.#caller = new RetryingCaller({
+      ...options,
+      ...ports,
+      cache: this.#cache,
+      onCall: isLocal ? undefined : onCall,
+    });
     const revisionNow = (): Promise<number> => this.#revisionNow();
     const watching = { cache: this.#cache, timeoutMs, onTick, revisionNow };
     this.#watches = new ClientWatches({ ...ports, ...watching }, ports.watchesMax);
@@ -108,6 +113,10 @@ export class RemoteBackend implements Backend {
     this.#caller.retryNow();
   }
 
+  prepare(): void {
+    if (!this.#closing.signal.aborted) this.#ports.transport.prepare?.();
+  }
+
   expectRetry(): void {
     this.#caller.expectRetry();
   }
@@ -120,10 +129,11 @@ export class RemoteBackend implements Backend {
   write<T>(
     command: Uint8Array,
     finish: (outcome: KvWriteOutcome) => T,
-    options: CallOptions | undefined,
+    options: WriteOptions | undefined,
   ): Promise<T> {
+    const request = { kind: "write", command, onOrdered: options?.onOrdered } as const;
     return this.#caller.runWith<"write", T>(
-      { kind: "write", route: "leader", request: { kind: "write", command } },
+      { kind: "write", route: "leader", request },
       options,
       (answer) => finish(outcomeOf(answer)),
     );

@@ -56,6 +56,11 @@ export class RemoteClient extends PrimaryClient implements EngineClient {
     this.#backend.retryNow();
   }
 
+  /** Connects ahead of the next call. Call it when another node serves the endpoint. @internal */
+  prepare(): void {
+    this.#backend.prepare();
+  }
+
   /**
    * Makes failing calls wait for `retryNow`. Call this while starting the node that they need.
    * @internal

@@ -123,6 +123,7 @@ export class RetryingCaller {
   drain(): Promise<void> {
     this.#closingMs ??= this.#options.clock.nowMs();
     if (this.#callsInFlight === 0) return Promise.resolve();
+    this.#options.transport.endCallsBy?.(this.#closingMs + drainMs);
     return new Promise((resolve) => this.#idleListeners.push(resolve));
   }
 

@@ -99,7 +99,7 @@ export class HostElection implements SharedSurroundings {
   #lastError: unknown;
   /** When this process first found the directory locked by an unreachable process. */
   #hiddenSinceMs: number | undefined;
-  /** The connection that all clients share, opened for the first one. */
+  /** The connection that all clients share, opened for the first one or when visiting a host. */
   #connection: HostConnection | undefined;
   readonly #leases = new Set<Lease>();
 
@@ -189,12 +189,16 @@ export class HostElection implements SharedSurroundings {
 
   /** Returns a new client. `explain` adds context to the errors of its calls. */
   client(explain?: (error: EngineError) => EngineError): SharedClient {
+    return this.#failure.bind(new SharedClient(this, this.#connect(), undefined, explain));
+  }
+
+  #connect(): HostConnection {
     if (this.#connection === undefined) {
       const timeoutMs = this.#config.requestTimeoutMs ?? 5_000;
       const client = this.link.client(timeoutMs, this.pausedUntilMs);
       this.#connection = new HostConnection(client, timeoutMs, this.pausedUntilMs);
     }
-    return this.#failure.bind(new SharedClient(this, this.#connection, undefined, explain));
+    return this.#connection;
   }
 
   granted(lease: Lease): void {
@@ -359,6 +363,7 @@ export class HostElection implements SharedSurroundings {
     const onFrozen = this.#hasServed ? (line: string) => this.logger.warn(line) : undefined;
     const reached = reachHost(directory, dataDir, visit.signal, onFrozen).then((holder) => {
       if (visit.signal.aborted) return;
+      this.#connect().client.prepare();
       this.#startServing(directory, holder);
       const { pid, machine, sinceMs } = holder ?? {};
       this.host.become(

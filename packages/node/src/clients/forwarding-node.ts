@@ -1,7 +1,7 @@
 import type { KeyValue, ReadOptions } from "@d-engine/client";
 import type { EncodingClient } from "@d-engine/client/internal";
 import { decodeKvQuery, type KvQuery, type KvQueryResult } from "@d-engine/codec";
-import type { Clock, LeaderHint, NodeIdentity } from "@d-engine/core";
+import type { CancelSignal, Clock, LeaderHint, NodeIdentity } from "@d-engine/core";
 import type { Health } from "../driver/condition/health.js";
 import type { DeadlineOptions } from "../driver/request-options.js";
 import type { KvNode } from "../kv-node/kv-node.js";
@@ -71,11 +71,14 @@ export class ForwardingNode implements LocalNode {
   }
 
   write(command: Uint8Array, options: WriteRequestOptions = {}): Promise<WriteOutcome> {
-    return this.#orForward(
-      this.#node.write(command, options),
-      options,
-      async (client, bounds) => (await client.carry(command, bounds)) as WriteOutcome,
-    );
+    return this.#orForward(this.#node.write(command, options), options, async (client, bounds) => {
+      // The leader may hold the write, so it must learn of a cancellation.
+      const signal = bounds.signal ?? abortSignalOf(options.signal);
+      return (await client.carry(command, {
+        ...bounds,
+        ...(signal && { signal }),
+      })) as WriteOutcome;
+    });
   }
 
   read(
@@ -119,4 +122,13 @@ export class ForwardingNode implements LocalNode {
       ...(consistency !== undefined && { consistency }),
     });
   }
+}
+
+/** `signal` must end with its call, because the listener stays. */
+function abortSignalOf(signal: CancelSignal | undefined): AbortSignal | undefined {
+  if (signal === undefined) return undefined;
+  signal.throwIfAborted();
+  const controller = new AbortController();
+  signal.addEventListener("abort", () => controller.abort(signal.reason));
+  return controller.signal;
 }

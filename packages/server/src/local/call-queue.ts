@@ -31,6 +31,7 @@ export class CallQueue {
     bytes: number,
     options: Options | undefined,
   ): Promise<T> {
+    if (this.#inFlight < this.#max && this.#queue.length === 0) return this.#counted(call(options));
     const attempt = (rest: Options | undefined): Promise<T> => {
       // The queue passes on the time that is left. A default timeout starts over instead.
       if (this.#inFlight < this.#max)

@@ -13,6 +13,7 @@ import { isEngineError } from "@d-engine/core";
 import { socketPlace } from "@d-engine/rpc/http2";
 import { nodeClock } from "@d-engine/storage";
 import { HOST_SOCKET_NAME, PinnedDirectory } from "@d-engine/storage/internal";
+import { FrameTransport } from "./frames/frame-transport.js";
 
 const int32Max = 2 ** 31 - 1;
 
@@ -66,7 +67,8 @@ export function guestLink(lockDirectory: string, assertUnchanged: () => void): G
       const options = { timeoutMs, callsInFlightMax: 1_000_000, answerBytesMax: int32Max };
       const resolved = resolveConnectOptions([endpoint], options);
       const ports = portsOf(resolved);
-      const transport = new NodeConnections(resolved, ports);
+      const grpc = new NodeConnections(resolved, ports);
+      const transport = new FrameTransport({ endpoint, placeOf, clock: nodeClock, grpc });
       const surroundings: ClientPorts = {
         ...ports,
         transport,

@@ -1,9 +1,15 @@
 import type { CallOptions, ClientSession, RemoteClient } from "@d-engine/client";
-import { type Backend, BackendClient, type KvWriteOutcome } from "@d-engine/client/internal";
+import {
+  type Backend,
+  BackendClient,
+  type KvWriteOutcome,
+  type WriteOptions,
+} from "@d-engine/client/internal";
 import { nodeClock } from "@d-engine/storage";
 import { acrossTakeover } from "./across-takeover.js";
 import { CallQueue } from "./call-queue.js";
 import { HostSession } from "./host-session.js";
+import { ProcessHolds } from "./process-holds.js";
 import { SlowCalls } from "./slow-calls.js";
 
 type Finish<T> = (outcome: KvWriteOutcome) => T;
@@ -20,6 +26,7 @@ export class HostConnection {
   readonly backend: Backend;
   readonly timeoutMs: number;
   readonly slowCalls = new SlowCalls(nodeClock);
+  readonly holds = new ProcessHolds();
   /** Called with each session that must end with this process. */
   onSession: ((session: ClientSession) => void) | undefined;
   readonly #pausedUntilMs: () => number;
@@ -47,7 +54,7 @@ export class HostConnection {
       client,
       clock: nodeClock,
       pausedMs: () => client.standby?.pausedMs ?? 0,
-      acrossTakeover: (open) => this.#acrossTakeover(open, undefined),
+      acrossTakeover: (open) => acrossTakeover(open, undefined, pausedUntilMs),
       onLasting: (session) => this.onSession?.(session),
     });
   }
@@ -56,23 +63,27 @@ export class HostConnection {
     call: (options: Options | undefined) => Promise<T>,
     options: Options | undefined,
   ): Promise<T> {
-    return this.#reads.run((rest) => this.#acrossTakeover(() => call(rest), options), 0, options);
+    const send = (rest: Options | undefined) =>
+      acrossTakeover(() => call(rest), options, this.#pausedUntilMs);
+    return this.#reads.run(send, 0, options);
   }
 
-  /** Sends a write once. Its outcome may be unknown if the host exits. */
-  write<T>(command: Uint8Array, finish: Finish<T>, options: CallOptions | undefined): Promise<T> {
-    const send = (rest: CallOptions | undefined) =>
-      this.#acrossTakeover(() => this.backend.write(command, finish, rest), options);
-    return this.#writes.run(send, command.length, options);
-  }
-
-  /** Sends a write in a session, so that it is applied exactly once even if the host changes. */
-  writeOnce<T>(
+  /**
+   * With `exactlyOnce`, sends a write in a session, so that it is applied once even if the host
+   * changes. Otherwise, or if it is repeatable, its outcome may be unknown if the host exits.
+   */
+  write<T>(
     command: Uint8Array,
     finish: Finish<T>,
-    options: CallOptions | undefined,
+    options: WriteOptions | undefined,
+    exactlyOnce: boolean,
   ): Promise<T> {
-    const send = (rest: CallOptions | undefined) => this.#session.write(command, finish, rest);
+    const send = (rest: WriteOptions | undefined): Promise<T> => {
+      if (exactlyOnce && (!options?.isRepeatable || this.#session.hasDelayedWrites))
+        return this.#session.write(command, finish, rest);
+      const write = () => this.backend.write(command, finish, rest);
+      return acrossTakeover(write, options, this.#pausedUntilMs);
+    };
     return this.#writes.run(send, command.length, options);
   }
 
@@ -86,6 +97,7 @@ export class HostConnection {
   leave(): Promise<void> {
     this.#session.revoke();
     this.slowCalls.reset();
+    this.holds.close();
     const closed = this.client.close();
     this.client.retryNow();
     return closed;
@@ -94,10 +106,7 @@ export class HostConnection {
   async #close(): Promise<void> {
     await this.#session.close();
     this.slowCalls.reset();
+    this.holds.close();
     await this.client.close();
-  }
-
-  #acrossTakeover<T>(call: () => Promise<T>, options: CallOptions | undefined): Promise<T> {
-    return acrossTakeover(call, options, this.#pausedUntilMs);
   }
 }

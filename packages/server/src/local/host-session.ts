@@ -41,6 +41,7 @@ export class HostSession {
   readonly #setup: HostSessionSetup;
   readonly #session: LazySession;
   #lifetime = firstSession;
+  #delayed = 0;
 
   constructor(setup: HostSessionSetup) {
     this.#setup = setup;
@@ -61,7 +62,16 @@ export class HostSession {
   ): Promise<T> {
     const write = (session: ClientSession) =>
       session.write(command, finish, this.#boundsOf(options));
-    return this.#session.use(write, options);
+    if (this.#session.isReady) return this.#session.use(write, options);
+    this.#delayed += 1;
+    return this.#session.use(write, options).finally(() => {
+      this.#delayed -= 1;
+    });
+  }
+
+  /** Whether a write may still be waiting for the session, so that one outside it could overtake. */
+  get hasDelayedWrites(): boolean {
+    return this.#delayed > 0;
   }
 
   /** Waits for writes in flight and ends the session. Never rejects. */

@@ -1,14 +1,16 @@
 import type { Server, Socket } from "node:net";
-import { PROGRAM } from "@d-engine/node";
+import { type BugListener, PROGRAM } from "@d-engine/node";
 import type { LocalSystem } from "@d-engine/storage";
 import type { ControlPort } from "../control/control-calls.js";
 import { controlService } from "../control/control-service.js";
 import { type ServingOptions, serveNode } from "../wire/grpc-server.js";
 import type { NodePorts } from "../wire/node-ports.js";
+import { FramePort } from "./frames/frame-port.js";
 import { HostSocket } from "./host-socket.js";
 
 export interface LocalPortOptions extends Omit<ServingOptions, "callers" | "security" | "limits"> {
   readonly ports: NodePorts;
+  readonly onBug: BugListener;
   /** The lock directory of a data directory that this process has locked. */
   readonly lockDirectory: string;
   readonly system: LocalSystem;
@@ -19,10 +21,14 @@ export interface LocalPortOptions extends Omit<ServingOptions, "callers" | "secu
   readonly onGone: () => void;
 }
 
+/** How long `close` waits for calls in flight. */
+const drainTimeoutMs = 5_000;
+
 /**
  * Serves a node to other processes on this machine over a Unix socket in the data directory. Any
  * process that can open the directory may connect, with the embedding program's rights. The
- * listener does not keep the process alive, and its services are set up on first connection.
+ * listener does not keep the process alive. A connection carries either frames or gRPC, and each is
+ * set up on first use.
  */
 export class LocalPort {
   readonly #options: LocalPortOptions;
@@ -30,6 +36,7 @@ export class LocalPort {
   #socket: HostSocket | undefined;
   #listening: Promise<void> | undefined;
   #served: ReturnType<typeof serveNode> | undefined;
+  #frames: FramePort | undefined;
   #connections = 0;
   #closed: Promise<void> | undefined;
 
@@ -76,7 +83,7 @@ export class LocalPort {
     if (isLocked) await this.#socket?.removeName();
     // The server stops listening now, and resolves once its connections have closed.
     const stopped = this.#socket?.close();
-    await this.#served?.close();
+    await Promise.all([this.#frames?.close(drainTimeoutMs), this.#served?.close()]);
     await stopped;
   }
 
@@ -88,8 +95,17 @@ export class LocalPort {
     Object.defineProperty(socket, "remoteAddress", { value: "local" });
     Object.defineProperty(socket, "remotePort", { value: this.#connections });
     socket.once("close", this.#options.onGone);
+    this.#frames ??= new FramePort({
+      ...this.#options,
+      onOther: (other) => this.#serveGrpc(other),
+    });
+    if (this.#options.ports.guests.admit(socket)) this.#frames.take(socket);
+    else socket.destroy();
+  }
+
+  #serveGrpc(socket: Socket): void {
     this.#served ??= this.#serve();
-    this.#served.server.take(socket);
+    this.#served.server.take(socket, true);
   }
 
   #serve(): ReturnType<typeof serveNode> {
@@ -97,6 +113,7 @@ export class LocalPort {
     const options: ServingOptions = {
       ...this.#options,
       ports: { ...ports, clients: ports.guests },
+      drainTimeoutMs,
       callers: { of: () => PROGRAM },
       // One connection carries all of a process's clients, so only the node's own limits apply.
       limits: { watchesPerConnectionMax: Number.POSITIVE_INFINITY },

@@ -22,6 +22,7 @@ import {
   type Standby,
   type StreamOwner,
   type Values,
+  type WriteOptions,
 } from "@d-engine/client/internal";
 import type { KvQuery, KvQueryResult } from "@d-engine/codec";
 import { EngineError, isEngineError, type NodeId } from "@d-engine/core";
@@ -57,7 +58,7 @@ export interface SharedSurroundings {
 export class SharedBackend implements Backend {
   readonly clock = nodeClock;
   /** Counts the calls in flight. */
-  readonly calls = new ProcessRef();
+  readonly calls: ProcessRef;
   readonly #engine: SharedSurroundings;
   readonly #connection: HostConnection;
   readonly #explain: (error: EngineError) => EngineError;
@@ -69,6 +70,7 @@ export class SharedBackend implements Backend {
     connection: HostConnection,
     explain: (error: EngineError) => EngineError,
   ) {
+    this.calls = new ProcessRef(connection.holds);
     this.#engine = engine;
     this.#connection = connection;
     this.#explain = explain;
@@ -78,15 +80,11 @@ export class SharedBackend implements Backend {
   write<T>(
     command: Uint8Array,
     finish: (outcome: KvWriteOutcome) => T,
-    options: CallOptions | undefined,
+    options: WriteOptions | undefined,
   ): Promise<T> {
-    const connection = this.#connection;
     return this.#route(
       (host) => host.write(command, finish, options),
-      () =>
-        this.#engine.exactlyOnce
-          ? connection.writeOnce(command, finish, options)
-          : connection.write(command, finish, options),
+      () => this.#connection.write(command, finish, options, this.#engine.exactlyOnce),
     );
   }
 
@@ -94,10 +92,10 @@ export class SharedBackend implements Backend {
   writeDirectly<T>(
     command: Uint8Array,
     finish: (outcome: KvWriteOutcome) => T,
-    options: CallOptions | undefined,
+    options: WriteOptions | undefined,
   ): Promise<T> {
     const write = (backend: Backend): Promise<T> => backend.write(command, finish, options);
-    return this.#route(write, () => write(this.#connection.backend));
+    return this.#route(write, () => write(this.#connection.backend), options?.mayBeHeld);
   }
 
   get(key: Bytes, options: ReadOptions | undefined): Promise<Values[number]> | undefined {
@@ -189,14 +187,18 @@ export class SharedBackend implements Backend {
    * Calls the local engine if this process is the host, or the next host once it has closed. Adds
    * only one promise, which matters to a put in the host.
    */
-  #route<T>(here: (host: Backend) => Promise<T>, elsewhere: () => Promise<T>): Promise<T> {
+  #route<T>(
+    here: (host: Backend) => Promise<T>,
+    elsewhere: () => Promise<T>,
+    mayBeHeld = false,
+  ): Promise<T> {
     this.checkOpen();
     this.calls.enter();
     const { hosted } = this.#engine;
-    if (hosted === undefined) return this.#callHost(elsewhere);
+    if (hosted === undefined) return this.#callHost(elsewhere, mayBeHeld);
     return attempted(() => here(BackendClient.backendOf(hosted))).then(this.#onResult, (error) => {
       const isLeft = isEngineError(error, "CLOSED") && error.outcome === "rejected";
-      if (isLeft && !this.#engine.isClosed) return this.#callHost(elsewhere);
+      if (isLeft && !this.#engine.isClosed) return this.#callHost(elsewhere, mayBeHeld);
       this.calls.leave();
       throw isEngineError(error) ? restacked(this.#explain(error)) : error;
     });
@@ -208,16 +210,17 @@ export class SharedBackend implements Backend {
   };
 
   /** Ends the call that `#route` has counted. */
-  #callHost<T>(elsewhere: () => Promise<T>): Promise<T> {
+  #callHost<T>(elsewhere: () => Promise<T>, mayBeHeld: boolean): Promise<T> {
     const { slowCalls } = this.#connection;
-    const group = slowCalls.enter(this.#doubt);
+    const group = mayBeHeld ? undefined : slowCalls.enter(this.#doubt);
     return attempted(elsewhere).then(
       (result) => {
-        slowCalls.leave(group);
-        return this.#onResult(result);
+        if (group !== undefined) slowCalls.leave(group);
+        this.calls.leave();
+        return result;
       },
       (error: unknown) => {
-        slowCalls.leave(group);
+        if (group !== undefined) slowCalls.leave(group);
         this.calls.leave();
         throw restacked(this.#explained(error));
       },

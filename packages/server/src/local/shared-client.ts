@@ -10,6 +10,7 @@ import {
   type KvOutcome,
   type KvWriteOutcome,
   PrimaryClient,
+  type WriteOptions,
   writeOutcome,
 } from "@d-engine/client/internal";
 import { encodeKvWrite, type KvCommand, type LeasePutCommand } from "@d-engine/codec";
@@ -50,7 +51,7 @@ export class SharedClient extends PrimaryClient {
    * renewal must not wait behind a burst of writes.
    * @internal
    */
-  override carry(command: Uint8Array, options?: CallOptions): Promise<KvWriteOutcome> {
+  override carry(command: Uint8Array, options?: WriteOptions): Promise<KvWriteOutcome> {
     try {
       this.checkOpen();
       return this.#backend.writeDirectly(command, writeOutcome, options);

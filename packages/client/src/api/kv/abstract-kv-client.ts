@@ -22,7 +22,7 @@ import { systemClock } from "../system-clock.js";
 import { toBytes, toText } from "../to-bytes.js";
 import { traced } from "../traced.js";
 import type { Watch, WatchOptions } from "../watch-types.js";
-import type { KvOutcome, KvPort, KvWriteOutcome, WritePort } from "./kv-port.js";
+import type { KvOutcome, KvPort, KvWriteOutcome, WriteOptions, WritePort } from "./kv-port.js";
 import {
   checkGrantLease,
   type GrantOptions,
@@ -82,7 +82,7 @@ export abstract class AbstractKvClient implements EngineClient, KvPort, WritePor
   abstract close(): Promise<void>;
 
   abstract execute(command: KvCommand | LeasePutCommand, options?: CallOptions): Promise<KvOutcome>;
-  abstract carry(command: Uint8Array, options?: CallOptions): Promise<KvWriteOutcome>;
+  abstract carry(command: Uint8Array, options?: WriteOptions): Promise<KvWriteOutcome>;
   abstract query(query: KvQuery, options?: ReadOptions): Promise<KvQueryResult>;
   abstract watch(selection: KeySelection, options?: WatchOptions): Watch;
   abstract openSession(options?: SessionOptions): Promise<ClientSession>;

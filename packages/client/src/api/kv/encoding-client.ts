@@ -117,7 +117,7 @@ export abstract class EncodingClient extends AbstractKvClient {
   }
 
   /** @internal */
-  carry(command: Uint8Array, options?: CallOptions): Promise<KvWriteOutcome> {
+  carry(command: Uint8Array, options?: WriteOptions): Promise<KvWriteOutcome> {
     return this.write(command, writeOutcome, options);
   }
 

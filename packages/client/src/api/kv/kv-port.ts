@@ -26,6 +26,8 @@ export interface WriteOptions extends CallOptions {
    * only when it is durable.
    */
   readonly onOrdered?: () => void;
+  /** For `carry`: the node may hold the write for long, so a late response is not a sign of trouble. */
+  readonly mayBeHeld?: boolean;
 }
 
 /** The low-level command and query interface that the typed operations are built on. @internal */

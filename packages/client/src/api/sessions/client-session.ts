@@ -102,6 +102,11 @@ export class ClientSession extends BackendClient implements EngineClient {
     this.#keeper.outlastBlocks();
   }
 
+  /** Whether a write would be sent at once. @internal */
+  get hasRoom(): boolean {
+    return this.#window.hasRoom;
+  }
+
   /** @internal */
   override async write<T>(
     command: Uint8Array,
@@ -142,7 +147,7 @@ export class ClientSession extends BackendClient implements EngineClient {
       // The write is complete or abandoned. Once a later write acknowledges its sequence number,
       // delayed duplicates are rejected.
       if (sequence !== undefined) this.#window.giveBack(sequence);
-      if (this.#window.size === 0) this.#onIdle?.();
+      if (this.#onIdle !== undefined && this.#window.size === 0) this.#onIdle();
     }
   }
 
@@ -254,7 +259,7 @@ export class ClientSession extends BackendClient implements EngineClient {
   }
 
   #checkWritable(): void {
-    this.expired.throwIfAborted();
+    if (this.#keeper.failure !== undefined) throw this.#keeper.failure;
     if (this.#closed === undefined && !this.#abandoned) return;
     throw new EngineError("CLOSED", `session ${this.id} is closed`);
   }

@@ -38,6 +38,11 @@ export class LazySession {
     return this.#users === 0 ? this.#open : undefined;
   }
 
+  /** Whether a write would be sent at once. */
+  get isReady(): boolean {
+    return this.#open?.hasRoom === true;
+  }
+
   /**
    * Calls `write` with an open session, and waits for one within the limits of `options`. If the
    * session turns out to have expired before the write was sent, calls it once more with a new one,

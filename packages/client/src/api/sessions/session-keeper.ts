@@ -29,6 +29,8 @@ export class SessionKeeper {
   readonly #forgetWake: () => void;
   #timer: Timer | undefined;
   #stopped = false;
+  /** The reason of `expired`, which is much cheaper to read than the signal. */
+  failure: EngineError | undefined;
 
   constructor(setup: SessionKeeperSetup) {
     this.#setup = setup;
@@ -48,7 +50,8 @@ export class SessionKeeper {
   /** Marks the session as expired or closed. */
   end(error: EngineError): void {
     this.stop();
-    if (!this.#expired.signal.aborted) this.#expired.abort(error);
+    this.failure ??= error;
+    this.#expired.abort(this.failure);
   }
 
   /** Stops renewing the session. */

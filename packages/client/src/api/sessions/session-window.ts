@@ -54,7 +54,12 @@ export class SessionWindow {
    * release it with `giveBack`.
    */
   take(): number | undefined {
-    return this.#waiting.size === 0 && !this.#isFull ? this.#next() : undefined;
+    return this.hasRoom ? this.#next() : undefined;
+  }
+
+  /** Whether `take` would succeed. */
+  get hasRoom(): boolean {
+    return this.#waiting.size === 0 && this.#last - this.#acknowledged < sessionWindowMax;
   }
 
   /**

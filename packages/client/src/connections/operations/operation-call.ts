@@ -218,7 +218,7 @@ function operationOf(id: number, request: OperationRequest, givenMs: number): Se
 }
 
 /** Converts an operation's error result to a `TransportFailure`. */
-function failureOfResult(result: SessionFailure): TransportFailure {
+export function failureOfResult(result: SessionFailure): TransportFailure {
   const { code: number, message, leaderId, leaderAddress, retryAfterMs } = result;
   const code = engineCodeOfSessionNumber(number);
   if (code === "OUTCOME_UNKNOWN") return { kind: "deadline", message };

@@ -43,10 +43,14 @@ export interface NodeOperationsSetup {
   readonly sink: ResultSink;
   readonly answers: Pick<UnreadAnswers, "hasRoom">;
   readonly onBug: (error: unknown) => void;
+  /** See `WriteRequestOptions`. The default suits a caller that may be on another machine. */
+  readonly waitMsMax?: number;
 }
 
 /** Results up to this size are sent in one part. */
 const shortListBytesMax = 64 * 1024;
+/** A key and its value of this size are within the lowest `answerBytesMax`. */
+const smallGetBytesMax = 1_000;
 
 /** Runs the operations of one stream on the node. Each produces exactly one result. */
 export class NodeOperations {
@@ -75,7 +79,7 @@ export class NodeOperations {
   start(operation: Operation, nowMs = this.#setup.clock.nowMs()): void {
     switch (operation.kind) {
       case "write":
-        this.#write(operation);
+        this.write(operation);
         break;
       case "read":
       case "longRead":
@@ -118,19 +122,15 @@ export class NodeOperations {
     this.#setup.sink.add(failureOf(id, error, operation));
   }
 
-  #write({ id, timeoutMs, command }: Write): void {
+  /** Starts a write. See `WriteRequestOptions` for `onOrdered`. */
+  write({ id, timeoutMs, command }: Write, onOrdered?: () => void): void {
     if (command.length === 0) {
       this.fail(id, new EngineError("INVALID_REQUEST", "the write has no command"), "write");
       return;
     }
     const signal = this.#cancellable(id);
-    const { node, caller } = this.#setup;
-    const options = {
-      caller,
-      timeoutMs: timeoutMs === 0 ? undefined : timeoutMs,
-      signal,
-      waitMsMax: REMOTE_WAIT_MS,
-    };
+    const { node, caller, waitMsMax = REMOTE_WAIT_MS } = this.#setup;
+    const options = { caller, timeoutMs: timeoutMs || undefined, signal, onOrdered, waitMsMax };
     node.write(command, options).then(
       ({ succeeded, revision, existed, detail: result }) => {
         this.#cancellations.delete(id);
@@ -166,10 +166,15 @@ export class NodeOperations {
   }
 
   async #readKeys(read: PendingRead, { id, keys, policy }: Omit<Read, "kind">): Promise<void> {
-    const { node, limits } = this.#setup;
+    const { node, limits, sink } = this.#setup;
     try {
       if (keys.length > limits.readKeysMax) throw tooManyKeys(limits.readKeysMax, keys.length);
       const values = await node.read(keys, this.#optionsOf(read, policy));
+      const onlyBytes = keys.length === 1 ? keys[0]!.length + (values[0]?.length ?? 0) : Infinity;
+      if (onlyBytes <= smallGetBytesMax) {
+        if (this.#admits(read, onlyBytes)) sink.add({ kind: "read", id, more: false, values });
+        return;
+      }
       const size = new AnswerBytes(limits.answerBytesMax, "request fewer keys at a time");
       let bytes = 0;
       values.forEach((value, at) => {

@@ -109,9 +109,9 @@ export class Http2Port {
     });
   }
 
-  /** Serves a plaintext connection that was accepted elsewhere. */
-  take(socket: Socket): void {
-    if (this.#isClosing || !this.#setup.gate.admit(socket)) socket.destroy();
+  /** Serves a plaintext connection that was accepted, and perhaps passed the gate, elsewhere. */
+  take(socket: Socket, isAdmitted = false): void {
+    if (this.#isClosing || !(isAdmitted || this.#setup.gate.admit(socket))) socket.destroy();
     else this.#dispatch(socket);
   }
 

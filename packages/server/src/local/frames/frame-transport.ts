@@ -1,0 +1,117 @@
+import type {
+  ClientTransport,
+  TransportAnswer,
+  TransportCallOptions,
+  TransportMethod,
+  TransportRequest,
+  TransportRequestOf,
+} from "@d-engine/client/internal";
+import type { Clock } from "@d-engine/core";
+import type { FrameCall, FrameRequest } from "./frame-call.js";
+import { FrameConnection } from "./frame-connection.js";
+
+export interface FrameTransportSetup {
+  /** `unix:PATH`, as error messages name it. */
+  readonly endpoint: string;
+  /** Returns the `unix:PATH` to connect to now. */
+  readonly placeOf: (endpoint: string) => string;
+  readonly clock: Clock;
+  /** Carries streams and other calls, and all calls to a host that accepts no frames. */
+  readonly grpc: ClientTransport;
+}
+
+/** A host that has declined frames is asked again after this long. It may have been overloaded. */
+const declinedMs = 60_000;
+
+/** A guest's transport. It sends writes, gets and queries as frames, and the rest over gRPC. */
+export class FrameTransport implements ClientTransport {
+  readonly #setup: FrameTransportSetup;
+  readonly open: ClientTransport["open"];
+  #connection: FrameConnection | undefined;
+  #declinedUntilMs = Number.NEGATIVE_INFINITY;
+  /** Writes in flight over gRPC. Frames could overtake them. */
+  #grpcWrites = 0;
+  #endMs: number | undefined;
+
+  constructor(setup: FrameTransportSetup) {
+    this.#setup = setup;
+    this.open = setup.grpc.open.bind(setup.grpc);
+  }
+
+  call<Method extends TransportMethod>(
+    _address: string,
+    given: TransportRequestOf<Method>,
+    options: TransportCallOptions,
+  ): Promise<TransportAnswer<Method>> {
+    const request: TransportRequest = given;
+    const { kind } = request;
+    const fits = kind === "read" ? request.keys.length === 1 : kind === "write" || kind === "query";
+    const connection = fits ? (this.#connection ?? this.#connect()) : undefined;
+    const answer =
+      connection?.call(request as FrameRequest, options) ?? this.#callGrpc(request, options);
+    if (this.#endMs !== undefined) connection?.endCallsBy(this.#endMs);
+    // The response has the request's kind, but the compiler cannot infer that.
+    return answer as Promise<TransportAnswer<Method>>;
+  }
+
+  prepare(): void {
+    this.#declinedUntilMs = Number.NEGATIVE_INFINITY;
+    if (this.#connection === undefined) this.#connect();
+  }
+
+  endCallsBy(deadlineMs: number): void {
+    this.#endMs = deadlineMs;
+    this.#connection?.endCallsBy(deadlineMs);
+  }
+
+  bytesReceived(address: string): number | undefined {
+    return this.#setup.grpc.bytesReceived?.(address);
+  }
+
+  retain(addresses: readonly string[]): void {
+    this.#setup.grpc.retain(addresses);
+  }
+
+  isConnected(address: string): boolean {
+    return this.#setup.grpc.isConnected?.(address) !== false;
+  }
+
+  close(): Promise<void> {
+    this.#declinedUntilMs = Number.POSITIVE_INFINITY;
+    this.#connection?.close();
+    return this.#setup.grpc.close();
+  }
+
+  #connect(): FrameConnection | undefined {
+    const { endpoint, placeOf, clock } = this.#setup;
+    if (this.#grpcWrites > 0 || clock.nowMs() < this.#declinedUntilMs) return undefined;
+    this.#connection = new FrameConnection({
+      address: endpoint,
+      path: placeOf(endpoint).slice("unix:".length),
+      clock,
+      onEnd: () => {
+        this.#connection = undefined;
+      },
+      onDeclined: (calls) => this.#fallBack(calls),
+    });
+    return this.#connection;
+  }
+
+  #fallBack(calls: readonly FrameCall[]): void {
+    const nowMs = this.#setup.clock.nowMs();
+    this.#declinedUntilMs = nowMs + declinedMs;
+    for (const { request, options, deadlineMs, settle } of calls)
+      settle(this.#callGrpc(request, { ...options, timeoutMs: Math.max(1, deadlineMs - nowMs) }));
+  }
+
+  #callGrpc(request: TransportRequest, options: TransportCallOptions): Promise<TransportAnswer> {
+    const { grpc, endpoint } = this.#setup;
+    const answer = grpc.call(endpoint, request, options);
+    if (request.kind !== "write") return answer;
+    this.#grpcWrites += 1;
+    void answer.then(() => {
+      this.#grpcWrites -= 1;
+    });
+    return answer;
+  }
+}
