@@ -2,7 +2,8 @@ import { once } from "node:events";
 import { readdirSync, readFileSync, renameSync } from "node:fs";
 import { connect, createServer } from "node:net";
 import { join } from "node:path";
-import type { AbstractKvClient } from "@d-engine/client/internal";
+import type { AbstractKvClient, BackendClient } from "@d-engine/client/internal";
+import { encodePut, Slab } from "@d-engine/codec";
 import { openGuestLink, SharedClient } from "@d-engine/server";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { EmbeddedEngine, EngineError, SharedEngine } from "../src/index.js";
@@ -53,6 +54,21 @@ describe.skipIf(process.platform === "win32")(
         expect((await host.client().range("the-seat")).entries).toMatchObject([{ version: 1 }]);
       },
     );
+
+    it("skips the session if it is repeatable, but never overtakes an earlier write", async () => {
+      const dataDir = scratchFolder();
+      await using host = await EmbeddedEngine.start(dataDir, small);
+      await using guest = await SharedEngine.start(dataDir);
+      const client = guest.client() as unknown as BackendClient;
+      const repeatable = (value: string) => {
+        const command = encodePut(new Slab(), Buffer.from("key"), Buffer.from(value));
+        return client.write(command, () => undefined, { isRepeatable: true });
+      };
+      await repeatable("first");
+      expect(await host.client().query({ kind: "leaseList" })).toMatchObject({ ids: [] });
+      await Promise.all([client.put("key", "second"), repeatable("third")]);
+      expect(await client.getString("key")).toBe("third");
+    });
 
     it.each([
       { code: "CLOSED", outcome: "rejected", result: "written" },

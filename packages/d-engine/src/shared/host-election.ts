@@ -72,6 +72,8 @@ export class HostElection implements SharedSurroundings {
   readonly host = new HostSource();
   /** Resolves on close, to the error that caused it, if any. */
   readonly closed: Promise<Error | undefined>;
+  /** Whether `#closing` has aborted. Every call reads this, and the signal is slow. */
+  isClosed = false;
   readonly exactlyOnce: boolean;
   readonly logger: Logger;
   /** Both are set once the host's status is known, before the first client is made. */
@@ -99,7 +101,7 @@ export class HostElection implements SharedSurroundings {
   #lastError: unknown;
   /** When this process first found the directory locked by an unreachable process. */
   #hiddenSinceMs: number | undefined;
-  /** The connection that all clients share, opened for the first one or when visiting a host. */
+  /** The connection that all clients share, opened for the first one or by `prepare`. */
   #connection: HostConnection | undefined;
   readonly #leases = new Set<Lease>();
 
@@ -133,10 +135,6 @@ export class HostElection implements SharedSurroundings {
     const election = new HostElection(config, deps);
     await election.#keepAlive.during(election.#served);
     return election;
-  }
-
-  get isClosed(): boolean {
-    return this.#closing.signal.aborted;
   }
 
   get failure(): EngineError | undefined {
@@ -192,6 +190,11 @@ export class HostElection implements SharedSurroundings {
     return this.#failure.bind(new SharedClient(this, this.#connect(), undefined, explain));
   }
 
+  /** Connects a guest to its host, so that the first call does not have to. */
+  prepare(): void {
+    if (this.#engine === undefined && !this.isClosed) this.#connect().client.prepare();
+  }
+
   #connect(): HostConnection {
     if (this.#connection === undefined) {
       const timeoutMs = this.#config.requestTimeoutMs ?? 5_000;
@@ -230,6 +233,7 @@ export class HostElection implements SharedSurroundings {
 
   /** Releases the directory once the in-flight calls of all processes have completed. */
   async close(): Promise<void> {
+    this.isClosed = true;
     this.#closing.abort(new EngineError("CLOSED", "the engine is closed"));
     await this.#keepAlive.during(this.#left);
   }
@@ -363,7 +367,7 @@ export class HostElection implements SharedSurroundings {
     const onFrozen = this.#hasServed ? (line: string) => this.logger.warn(line) : undefined;
     const reached = reachHost(directory, dataDir, visit.signal, onFrozen).then((holder) => {
       if (visit.signal.aborted) return;
-      this.#connect().client.prepare();
+      this.#connection?.client.prepare();
       this.#startServing(directory, holder);
       const { pid, machine, sinceMs } = holder ?? {};
       this.host.become(
@@ -433,6 +437,7 @@ export class HostElection implements SharedSurroundings {
     if (this.#hasServed) this.#failure.report(error);
     this.#onNotServed?.(error ?? new EngineError("CLOSED", "the engine was closed"));
     this.#onClosed?.(error);
+    this.isClosed = true;
     this.#closing.abort(error);
     this.host.end();
   }

@@ -79,6 +79,7 @@ function newEntry(name: string, config: SharedConfig): Entry {
 
 async function open(config: SharedConfig): Promise<OpenDirectory> {
   const election = await HostElection.open(config);
+  election.prepare();
   const { requestTimeoutMs = ENGINE_DEFAULTS.requestTimeoutMs } = config;
   const status = await HostStatus.open(election, requestTimeoutMs);
   // If the node has peers, or can get any, they might end a lease while it has no process.

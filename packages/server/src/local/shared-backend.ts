@@ -151,8 +151,8 @@ export class SharedBackend implements Backend {
 
   /** Throws if the engine has closed or failed. */
   checkOpen(): void {
-    const { isClosed, failure } = this.#engine;
-    if (isClosed) throw failure ?? new EngineError("CLOSED", "the client is closed");
+    if (!this.#engine.isClosed) return;
+    throw this.#engine.failure ?? new EngineError("CLOSED", "the client is closed");
   }
 
   /** Prefers the control service, because the others list the socket as the host's address. */

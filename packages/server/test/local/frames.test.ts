@@ -12,6 +12,7 @@ import { nodeClock } from "@d-engine/storage";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { FramePort } from "../../src/local/frames/frame-port.js";
 import { FrameTransport } from "../../src/local/frames/frame-transport.js";
+import { rehearseWrites } from "../../src/local/rehearse-writes.js";
 import { nodePorts } from "../../src/wire/node-ports.js";
 import { PORT_DEFAULTS } from "../../src/wire/port-settings.js";
 
@@ -94,6 +95,10 @@ async function hostAndGuest() {
 const answered = { kind: "answered" };
 const failed = (kind: string) => ({ kind: "failed", failure: { kind } });
 const soon = { interval: 2 };
+
+it("rehearses a guest's first writes without an error", () => {
+  expect(rehearseWrites).not.toThrow();
+});
 
 describe.skipIf(process.platform === "win32")("frames between a guest and its host", () => {
   it("carry a burst of writes of any size in order", async () => {

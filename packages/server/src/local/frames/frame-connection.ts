@@ -29,7 +29,7 @@ export interface FrameConnectionSetup {
 
 /**
  * A host that has sent nothing for this long must answer a ping before it gets another write. If it
- * is frozen, the write is then refused instead of having an unknown outcome.
+ * is frozen, the write is then refused instead of having an unknown outcome (rule: guest-frames).
  */
 const trustedMs = 2_000;
 /** Calls that follow a socket write within this time wait for the end of the iteration. */

@@ -1,10 +1,11 @@
 import type { Socket } from "node:net";
 import { LOCAL_PREFACE } from "@d-engine/codec";
-import { realTime } from "@d-engine/core";
+import { realTime, type Timer } from "@d-engine/core";
 import { type BugListener, type LocalNode, STREAM_DEFAULTS } from "@d-engine/node";
 import { nodeClock } from "@d-engine/storage";
 import { ProcessRef } from "../../process-ref.js";
 import type { NodePorts } from "../../wire/node-ports.js";
+import { rehearseWrites } from "../rehearse-writes.js";
 import { GuestTurns } from "./guest-turns.js";
 import { ServedFrames, type ServedFramesSetup } from "./served-frames.js";
 
@@ -16,6 +17,9 @@ export interface FramePortSetup {
   readonly onOther: (socket: Socket) => void;
 }
 
+/** Lets the first guest finish its start, which needs a few responses from the host. */
+const rehearsalDelayMs = 50;
+
 /** Serves those connections of the local socket that carry frames. */
 export class FramePort {
   readonly #setup: FramePortSetup;
@@ -23,6 +27,7 @@ export class FramePort {
   /** Connections whose protocol is not known yet. */
   readonly #silent = new Set<Socket>();
   readonly #guests = new Set<ServedFrames>();
+  #rehearsal: Timer | undefined;
   #onEmpty: (() => void) | undefined;
 
   constructor(setup: FramePortSetup) {
@@ -68,6 +73,7 @@ export class FramePort {
 
   /** Rejects new calls, waits up to `timeoutMs` for the accepted ones, and cancels the rest. */
   async close(timeoutMs: number): Promise<void> {
+    this.#rehearsal?.cancel();
     for (const socket of this.#silent) socket.destroy();
     if (this.#guests.size === 0) return;
     const limit = nodeClock.setTimer(timeoutMs, () => {
@@ -84,6 +90,7 @@ export class FramePort {
   #serve(socket: Socket): void {
     const guest = new ServedFrames(socket, this.#serving);
     this.#guests.add(guest);
+    this.#rehearsal ??= nodeClock.setTimer(rehearsalDelayMs, rehearseWrites);
     socket.once("close", () => {
       this.#guests.delete(guest);
       if (this.#guests.size === 0) this.#onEmpty?.();

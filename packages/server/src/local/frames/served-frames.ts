@@ -84,7 +84,7 @@ export class ServedFrames implements TurnTaker {
     this.#results.flush();
   }
 
-  /** Cancels the unanswered calls at the node. The outcome of their writes is unknown. */
+  /** Cancels the unanswered calls at the node. A write that was proposed has an unknown outcome. */
   cancelUnanswered(): void {
     this.#operations.cancelAll();
   }
