@@ -1,8 +1,8 @@
-import { writeHeader } from "./fields.js";
+import { putVarint } from "./direct-fields.js";
 import type { Slab } from "./slab.js";
-import { delimitedSize, uintFieldSize } from "./wire-type.js";
+import { varintSize } from "./wire-type.js";
 import { kvCommandTag } from "./write-tags.js";
-import { Writer } from "./writer.js";
+import { checkUint64 } from "./writer.js";
 
 /** A transaction that adds an empty key to a queue. Its strings must be non-empty ASCII. */
 export interface Enqueue {
@@ -16,44 +16,52 @@ export interface Enqueue {
 
 /**
  * Returns the bytes that `encodeKvWrite` would produce for this transaction. Every lock starts with
- * it, and going straight from strings to bytes makes locks under load about a tenth faster.
+ * it. It is written back to front, so each message's size is known when its header is due.
  */
 export function encodeEnqueue(slab: Slab, { unless, key, lease, queue }: Enqueue): Uint8Array {
-  const compareSize = 2 + delimitedSize(unless.length);
-  const putSize = delimitedSize(key.length) + uintFieldSize(lease);
-  const rangeSize = 2 * delimitedSize(queue.length) + 2;
-  const operationsSize =
-    delimitedSize(delimitedSize(putSize)) + delimitedSize(delimitedSize(rangeSize));
-  const txnSize = delimitedSize(compareSize) + operationsSize;
-  const writer = new Writer(slab.take(1 + delimitedSize(delimitedSize(txnSize))));
-  writer.varint(kvCommandTag);
-  writer.varint(delimitedSize(txnSize));
-  writeHeader(writer, 0x0a, txnSize);
+  checkUint64(lease, "Put.lease");
+  const end = unless.length + key.length + 2 * queue.length + framingBytesMax;
+  if (scratch.length < end) scratch = new Uint8Array(2 * end);
 
-  writeHeader(writer, 0x0a, compareSize);
-  writer.uint64Field(0x08, createRevisionTarget, "Compare.target");
-  writeText(writer, 0x1a, unless);
-
-  writeHeader(writer, 0x12, delimitedSize(putSize));
-  writeHeader(writer, 0x0a, putSize);
-  writeText(writer, 0x0a, key);
-  writer.uint64Field(0x18, lease, "Put.lease");
-
-  writeHeader(writer, 0x12, delimitedSize(rangeSize));
-  writeHeader(writer, 0x1a, rangeSize);
-  writeText(writer, 0x0a, queue);
-  writeText(writer, 0x12, queue);
+  scratch[end - 2] = 0x30; // Range.count_only
+  scratch[end - 1] = 1;
+  let at = prependText(end - 2, 0x12, queue);
   // The range ends at the next prefix.
-  writer.bytes[writer.position - 1]! += 1;
-  writer.uint64Field(0x30, 1, "Range.count_only");
-  return writer.finish();
+  scratch[end - 3]! += 1;
+  at = prependText(at, 0x0a, queue);
+  at = prependField(at, 0x1a, end - at);
+  const putEnd = prependField(at, 0x12, end - at);
+
+  at = prependText(prependField(putEnd, 0x18, lease), 0x0a, key);
+  at = prependField(at, 0x0a, putEnd - at);
+  const compareEnd = prependField(at, 0x12, putEnd - at);
+
+  at = prependField(prependText(compareEnd, 0x1a, unless), 0x08, createRevisionTarget);
+  at = prependField(at, 0x0a, compareEnd - at);
+
+  at = prependField(at, 0x0a, end - at);
+  at = prependField(at, kvCommandTag >>> 7, end - at);
+  scratch[--at] = (kvCommandTag & 0x7f) | 0x80;
+  return slab.copy(scratch.subarray(at, end));
 }
 
 const createRevisionTarget = 1;
+/** An upper bound for all tags, lengths and numbers. */
+const framingBytesMax = 96;
+let scratch = new Uint8Array(0);
 
-function writeText(writer: Writer, tag: number, text: string): void {
-  writeHeader(writer, tag, text.length);
-  const { bytes, position } = writer;
-  for (let at = 0; at < text.length; at++) bytes[position + at] = text.charCodeAt(at);
-  writer.position += text.length;
+/** Writes a tag and a varint that end at `end`, and returns where they start. */
+function prependField(end: number, tag: number, value: number): number {
+  const at = end - 1 - (value < 0x80 ? 1 : varintSize(value));
+  scratch[at] = tag;
+  if (value < 0x80) scratch[at + 1] = value;
+  else putVarint(scratch, at + 1, value);
+  return at;
+}
+
+function prependText(end: number, tag: number, text: string): number {
+  const bytes = scratch;
+  const from = end - text.length;
+  for (let at = 0; at < text.length; at++) bytes[from + at] = text.charCodeAt(at);
+  return prependField(from, tag, text.length);
 }

@@ -1,5 +1,6 @@
 import { type ExchangeResult, emptyExchange } from "./exchange.js";
 import { readExchangeResult } from "./exchange-result.js";
+import { decodeEnqueueResult } from "./enqueue-result.js";
 import type { CommandResult, TxnOperationResult } from "./kv-command.js";
 import {
   newRangeResult,
@@ -14,6 +15,8 @@ import { Reader } from "./reader.js";
  * `CodecError` for malformed bytes, an unknown result kind, or transactions nested deeper than 8.
  */
 export function decodeCommandResult(bytes: Uint8Array): CommandResult {
+  const enqueued = decodeEnqueueResult(bytes);
+  if (enqueued !== undefined) return enqueued;
   const reader = new Reader(bytes);
   let result: ResultDraft | undefined;
   while (reader.hasMore()) {

@@ -1,6 +1,7 @@
 import { assertNever } from "@d-engine/core";
 import { CodecError } from "./codec-error.js";
 import { exchangeResultSize, writeExchangeResult } from "./exchange-result.js";
+import { encodeEnqueueResult } from "./enqueue-result.js";
 import { flagSize, writeFlag, writeHeader } from "./fields.js";
 import type { CommandResult, TxnOperationResult, TxnResult } from "./kv-command.js";
 import { rangeResultSize, writeRangeResult } from "./kv-range-result-encoder.js";
@@ -13,8 +14,8 @@ import { Writer } from "./writer.js";
  * from 0 to 2^53 - 1, and for transactions nested deeper than 8.
  */
 export function encodeCommandResult(result: CommandResult): Uint8Array {
-  const kept = keptEncodings.get(result);
-  if (kept !== undefined) return kept;
+  const ready = keptEncodings.get(result) ?? encodeEnqueueResult(result);
+  if (ready !== undefined) return ready;
   const writer = new Writer(new Uint8Array(resultSize(result)));
   switch (result.kind) {
     case "txn":
