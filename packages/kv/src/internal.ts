@@ -7,4 +7,5 @@ export {
   KV_COMMANDS_LEVEL,
   RESTORED_CLUSTER_LEVEL,
 } from "./commands.js";
+export { PlainLock } from "./plain-lock.js";
 export type { KvBackupTransformOptions } from "./snapshot/restore-backup.js";

@@ -41,12 +41,13 @@ import { OWN_LEASE_IDS_FROM } from "./leases/lease.js";
 import { overdueKeys } from "./leases/overdue-keys.js";
 import { type KvLimits, type LoweredLimits, resolveKvLimits } from "./limits.js";
 import type { InParts } from "./parts.js";
+import { PlainLock } from "./plain-lock.js";
 import { PlainPut } from "./plain-put.js";
 import { type KeyRange, spanRange } from "./prefix-range.js";
 import { answerQuery, recordsAt } from "./query/answer-query.js";
 import { QUERY_PART_KEYS } from "./query/select-in-parts.js";
 import { leaseListInParts, type RangeSource, rangeInParts } from "./query-in-parts.js";
-import type { RecordSource } from "./records/ordered-index.js";
+import type { IndexedRecords, RecordSource } from "./records/ordered-index.js";
 import { recordValue } from "./records/record.js";
 import type { RoomReading } from "./room/memory-quota.js";
 import { readMarkedPut } from "./sessions/marked-put.js";
@@ -98,6 +99,7 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
   #inProgress: CommandInParts | undefined;
   readonly #plainPut = new PlainPut();
   readonly #namedPut = new NamedPut(this.#plainPut);
+  readonly #plainLock = new PlainLock();
   readonly #admission: CommandAdmission;
   #lastApplied = 0 as LogIndex;
 
@@ -291,6 +293,11 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
 
   scanPrefix(prefix: Uint8Array, limit?: number, after?: Uint8Array): KvScan {
     return readPrefix(this.#records, this.revision, prefix, limit, after);
+  }
+
+  /** The current records, or `undefined` while a command is partly applied. @internal */
+  get records(): IndexedRecords | undefined {
+    return this.#inProgress === undefined ? this.#store.records : undefined;
   }
 
   /** Maps the lease IDs in records and events to the IDs that etcd clients use. */
@@ -506,8 +513,11 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
   /** Returns a command's outcome, or `undefined` if it has steps left. */
   #execute(bytes: Uint8Array, index: LogIndex): WriteOutcome | undefined {
     if (this.#inProgress === undefined) {
-      const mark = this.#store.auth.enabled ? undefined : readMarkedPut(bytes, this.#plainPut);
-      if (mark !== undefined) return executeMarkedPut(this.#store, bytes, this.#plainPut, mark);
+      if (!this.#store.auth.enabled) {
+        const mark = readMarkedPut(bytes, this.#plainPut);
+        if (mark !== undefined) return executeMarkedPut(this.#store, bytes, this.#plainPut, mark);
+        if (this.#plainLock.read(bytes)) return this.#plainLock.apply(this.#store, bytes);
+      }
       const command = this.#admission.proposed.take(bytes) ?? decodeLogged(bytes, index);
       if (!this.appliesInParts || !rulesOf(command).isLarge(command, this.#store)) {
         return execute(this.#store, command, index);

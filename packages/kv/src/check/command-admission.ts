@@ -5,6 +5,7 @@ import { denialOf, rulesOf } from "../commands.js";
 import type { KvStore } from "../kv-store.js";
 import { checkSessionMark } from "../leases/check-lease.js";
 import { type KvLimits, type LoweredLimits, originOf, withLowered } from "../limits.js";
+import { PlainLock } from "../plain-lock.js";
 import { PlainPut } from "../plain-put.js";
 import { putGrows } from "../room/growth.js";
 import { reserveFor } from "../room/reserve.js";
@@ -12,7 +13,7 @@ import { readMarkedPut } from "../sessions/marked-put.js";
 import { checkPlainPut } from "./check-put.js";
 import { refuse } from "./check-sizes.js";
 import { decodeProposed } from "./decode-command.js";
-import { type CommandDemands, demandsOf, NO_DEMANDS } from "./demands.js";
+import { type CommandDemands, demandsOf, ENQUEUE_DEMANDS, NO_DEMANDS } from "./demands.js";
 import { ProposedCommands } from "./proposed-commands.js";
 
 /** The number of keys beyond `keysMax` that the reserve allows. */
@@ -27,6 +28,7 @@ export class CommandAdmission {
   readonly proposed = new ProposedCommands();
   readonly #ownLimits: KvLimits;
   #limits: KvLimits;
+  readonly #plainLock = new PlainLock();
   readonly #plainPut = new PlainPut();
   /** The small command that `checkClient` decoded last, which `check` usually gets next. */
   #checked: Uint8Array | undefined;
@@ -49,6 +51,8 @@ export class CommandAdmission {
     const mayDoAll = access === undefined || access.root;
     if (mayDoAll && this.#plainPut.read(bytes)) return NO_DEMANDS;
     if (mayDoAll && readMarkedPut(bytes, this.#plainPut) !== undefined) return NO_DEMANDS;
+    const lock = this.#plainLock;
+    if (mayDoAll && lock.read(bytes)) return lock.isEnqueue ? ENQUEUE_DEMANDS : NO_DEMANDS;
     const command = decodeProposed(bytes, this.#limits);
     checkClientCommand(command);
     const denial = mayDoAll ? undefined : denialOf(store, command, access);
@@ -81,12 +85,15 @@ export class CommandAdmission {
       return;
     }
     // Only the general path knows who may use the reserve of a full store.
-    const mark = hasRoom && !this.#hasAllKeys(store) ? readMarkedPut(bytes, put) : undefined;
+    const hasSpace = hasRoom && !this.#hasAllKeys(store);
+    const mark = hasSpace ? readMarkedPut(bytes, put) : undefined;
     if (mark !== undefined) {
       checkSessionMark(mark);
       checkPlainPut(put.keyTo - put.keyFrom, put.valueTo - put.valueFrom, this.#limits);
       return;
     }
+    const lock = this.#plainLock;
+    if (hasSpace && lock.read(bytes) && lock.isWithin(this.#limits)) return;
     const known = bytes === this.#checked ? this.#decoded : undefined;
     this.#checked = undefined;
     const command = known ?? decodeProposed(bytes, this.#limits);
@@ -98,7 +105,7 @@ export class CommandAdmission {
     }
     rules.checkState(command, store, this.#limits);
     this.proposed.remember(bytes, command);
-    if (hasRoom && !this.#hasAllKeys(store)) return;
+    if (hasSpace) return;
     const reserve = reserveFor(command, store);
     const extraKeys = typeof reserve === "number" ? reserve * reserveKeys : jobReserveKeys;
     if (this.#hasAllKeys(store, extraKeys)) {

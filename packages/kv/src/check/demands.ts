@@ -5,6 +5,7 @@ import {
   ETCD_PARITY_LEVEL,
   EXPIRY_LEVEL,
   KEEP_LEASE_LEVEL,
+  KV_COMMANDS_LEVEL,
   rulesOf,
 } from "../commands.js";
 
@@ -31,6 +32,11 @@ export const NO_DEMANDS: CommandDemands = Object.freeze({
   level: BASIC_LEVEL,
   keepLease: false,
   etcd: false,
+});
+
+export const ENQUEUE_DEMANDS: CommandDemands = Object.freeze({
+  ...NO_DEMANDS,
+  level: KV_COMMANDS_LEVEL,
 });
 
 /** Nodes use only `level`. The four flags that follow from it remain for released programs. */
