@@ -136,6 +136,13 @@ export class RaftNode {
     return role.kind === "leader" && role.progress.size === 0;
   }
 
+  /** Whether this is a leader without other members that would accept a proposal now. @internal */
+  get acceptsAlone(): boolean {
+    const { role, options } = this.#state;
+    if (role.kind !== "leader" || role.progress.size > 0) return false;
+    return role.uncommittedBytes <= options.uncommittedBytesMax;
+  }
+
   /** The term at `index`, or `undefined` if the index is compacted or past the end of the log. */
   termAt(index: LogIndex): Term | undefined {
     const found = this.#state.log.termAt(index);

@@ -110,7 +110,7 @@ export class NodeBackend implements Backend {
       const answer = this.#atOnce(stored, level);
       if (answer !== undefined) return answer;
     }
-    if (level === "eventual") {
+    if (level === "eventual" && !node.isBeingReleased(stored)) {
       const serve = (): Value => this.#copy(node.unexpiredValue(stored));
       return traced(this.#readHere(serve, options, undefined), options);
     }
@@ -222,7 +222,7 @@ export class NodeBackend implements Backend {
 
   #atOnce(stored: string, level: "eventual" | "lease"): Promise<Value> | undefined {
     const node = this.#node;
-    if (node.hasExpired(stored)) return undefined;
+    if (node.hasExpired(stored) || node.isBeingReleased(stored)) return undefined;
     return node.driver.readAtOnce(level, () => this.#copy(node.store.getByString(stored)));
   }
 

@@ -204,6 +204,23 @@ export class Driver<Result> {
     return call;
   }
 
+  /** See `Requests.proposeNext`. Only a ready leader without other members does so. @internal */
+  proposeNext<T>(
+    command: Uint8Array,
+    finish: (result: Result) => T,
+    options: ProposalOptions,
+    mayWait: boolean,
+  ): Promise<T> | undefined {
+    const { takingPart, node } = this.#parts;
+    if (!node.acceptsAlone || !takingPart.takesCommands) return undefined;
+    return this.#requests.proposeNext(command, finish, options, mayWait);
+  }
+
+  /** Proposes the queued writes within this event-loop iteration. @internal */
+  flushSoon(): void {
+    this.#requests.flushSoon();
+  }
+
   /** Waits for cluster bootstrap, then returns the options with the remaining timeout. */
   async #whenBootstrapped(options: ProposalOptions | undefined): Promise<ProposalOptions> {
     const { clock } = this.time;

@@ -40,8 +40,9 @@ import {
   type AdmissionControlSetup,
 } from "./writes/admission-control.js";
 import { BatchLinger } from "./writes/batch-linger.js";
+import { HoldTimer } from "./writes/hold-timer.js";
 import { isManyReaders } from "./writes/proposal-pace.js";
-import { type ProposalOutcomes, ProposalQueue } from "./writes/proposal-queue.js";
+import { NEVER_DROPPED, type ProposalOutcomes, ProposalQueue } from "./writes/proposal-queue.js";
 
 export interface RequestsSetup<Result> extends AdmissionControlSetup {
   readonly node: RaftNode;
@@ -80,6 +81,7 @@ export class Requests<Result> {
   readonly #admission: AdmissionControl;
   readonly #proposals: ProposalQueue<Result>;
   readonly #linger: BatchLinger;
+  readonly #hold: HoldTimer;
   readonly #reads: Reads;
   readonly #transfers = new Transfers();
   readonly #changes = new MembershipChanges();
@@ -109,6 +111,7 @@ export class Requests<Result> {
       unanswered: () => this.#proposals.gauge.count,
       onExpired: () => this.flush(),
     });
+    this.#hold = new HoldTimer(clock, () => this.flush());
     this.#admission = new AdmissionControl(setup, this.#proposals.gauge);
     this.#reads = new Reads({
       ...setup,
@@ -156,8 +159,7 @@ export class Requests<Result> {
     } catch (error) {
       return Promise.reject(error);
     }
-    const deadlineMs = this.#setup.clock.nowMs() + this.#timeoutMs(undefined);
-    return this.#enqueue(command, nothing, deadlineMs, undefined);
+    return this.#enqueue(command, nothing, this.#timeoutMs(undefined), undefined);
   }
 
   /** Transfers leadership. Resolves when the target is the leader, and rejects on timeout. */
@@ -181,6 +183,8 @@ export class Requests<Result> {
       const refusal = notServing();
       if (refusal !== undefined) throw refusal;
       const deadlineMs = clock.nowMs() + this.#timeoutMs(options);
+      // An answered release must reach the log while this node is still the only member.
+      if (this.#hold.isOn) this.flush();
       const requestId = this.issueId();
       const { version, signal } = options ?? {};
       return this.#changes.start({ requestId, change, version, deadlineMs, signal }, post);
@@ -194,17 +198,33 @@ export class Requests<Result> {
     finish: (result: Result) => T,
     options: ProposalOptions | undefined,
   ): Promise<T> {
-    let deadlineMs: number;
+    let timeoutMs: number;
     try {
-      const refusal = this.#setup.dataRefusal();
-      if (refusal !== undefined) throw refusal;
-      this.#admission.check(command.length, options?.admission ?? "normal");
-      this.#setup.stateMachine.validate(command);
-      deadlineMs = this.#setup.clock.nowMs() + this.#timeoutMs(options);
+      timeoutMs = this.#admit(command, options);
     } catch (error) {
       return Promise.reject(error);
     }
-    return this.#enqueue(command, finish, deadlineMs, options?.signal);
+    return this.#enqueue(command, finish, timeoutMs, options?.signal);
+  }
+
+  /**
+   * Queues a write for the very next proposal, or returns `undefined` if others come first. Throws
+   * if the write is refused. Once queued, it ignores its timeout, its signal and a full disk. With
+   * `mayWait`, it waits briefly for another write to share its sync (rule: early-release).
+   */
+  proposeNext<T>(
+    command: Uint8Array,
+    finish: (result: Result) => T,
+    options: ProposalOptions,
+    mayWait: boolean,
+  ): Promise<T> | undefined {
+    if (!this.#proposals.fitsNext(command.length)) return undefined;
+    this.#admit(command, options);
+    this.#setup.counters.proposals += 1;
+    const waiter = this.#proposals.add(command, NEVER_DROPPED, finish, undefined);
+    this.#hold.begin();
+    if (!mayWait) this.flushSoon();
+    return waiter.promise as Promise<T>;
   }
 
   /** Implements `Driver.read`, or `Driver.readInTurn` if `deferrable` is true. */
@@ -229,6 +249,7 @@ export class Requests<Result> {
   flush(): void {
     const { post, clock } = this.#setup;
     this.#linger.end();
+    this.#hold.end();
     // Do not propose writes that timed out during an event-loop stall.
     this.#proposals.expireQueued(clock.nowMs());
     while (this.#proposals.hasQueued) {
@@ -287,7 +308,7 @@ export class Requests<Result> {
 
   /** Called when free disk space changes. Fails queued writes if writes are now rejected. */
   room(refusesWrites: boolean): void {
-    if (refusesWrites) this.#proposals.failQueued(diskFull());
+    if (refusesWrites) this.#proposals.dropQueued(diskFull());
   }
 
   /** Expires overdue calls and limits how long writes are held for batching. */
@@ -302,6 +323,7 @@ export class Requests<Result> {
   /** Fails all calls. `cause` is the node's failure, or `undefined` if closing timed out. */
   failAll(cause: Error | undefined): void {
     this.#linger.end();
+    this.#hold.stop();
     this.#transfers.failAll(notServing(cause));
     if (cause !== undefined) {
       const unproposed = stopped("the engine stopped before the call took effect", cause);
@@ -327,13 +349,24 @@ export class Requests<Result> {
   #enqueue<T>(
     command: Uint8Array,
     finish: (result: Result) => T,
-    deadlineMs: number,
+    timeoutMs: number,
     signal: CancelSignal | undefined,
   ): Promise<T> {
-    this.#setup.counters.proposals += 1;
-    const waiter = this.#proposals.add(command, deadlineMs, finish, signal);
-    this.#flushSoon();
+    const { counters, clock } = this.#setup;
+    counters.proposals += 1;
+    const nowMs = clock.nowMs();
+    const waiter = this.#proposals.add(command, nowMs + timeoutMs, finish, signal, nowMs);
+    this.flushSoon();
     return waiter.promise as Promise<T>;
+  }
+
+  /** Throws if a client's write is refused. Returns its timeout. */
+  #admit(command: Uint8Array, options: ProposalOptions | undefined): number {
+    const refusal = this.#setup.dataRefusal();
+    if (refusal !== undefined) throw refusal;
+    this.#admission.check(command.length, options?.admission ?? "normal");
+    this.#setup.stateMachine.validate(command);
+    return this.#timeoutMs(options);
   }
 
   /** Returns the call's timeout. Throws the abort reason if the signal is already aborted. */
@@ -359,7 +392,7 @@ export class Requests<Result> {
    * Schedules a flush at the end of this event-loop iteration. A large burst is flushed early if
    * the log is idle, so the disk can work while the remaining calls are encoded.
    */
-  #flushSoon(): void {
+  flushSoon(): void {
     const { options, writing } = this.#setup;
     if (this.#proposals.openEntries >= options.eagerEntries && !writing()) this.flush();
     else if (!this.#linger.isOn || !this.#mayLinger()) this.#scheduleFlush();

@@ -33,6 +33,7 @@ import type { LocalWatch, WatchSpec } from "../watch/local-watch.js";
 import { WATCH_DEFAULTS, type WatchBounds } from "../watch/watch-bounds.js";
 import { WatchHub, type WatchMetrics } from "../watch/watch-hub.js";
 import { accessOf, type Caller, LOCAL_IDENTITY, throwDenial } from "./caller.js";
+import { EarlyReleases } from "./early-releases.js";
 import { AUTH_LEVEL, type FeatureGate, KV_COMMANDS_LEVEL, openGate } from "./feature-gate.js";
 import { HistorySpan } from "./history-span.js";
 import { KvIntake, type KvProposal } from "./kv-intake.js";
@@ -91,6 +92,7 @@ export class KvNode implements LocalNode {
   readonly waiting: WaitingExchanges;
   readonly #historySpan: HistorySpan;
   readonly #intake: KvIntake;
+  readonly #releases: EarlyReleases;
   readonly #wallClock: WallClockExpiry;
   readonly #maintenanceSlab = new Slab();
   readonly #watches: WatchHub;
@@ -117,6 +119,7 @@ export class KvNode implements LocalNode {
     this.#guard = guard;
     this.#startedMs = driver.time.clock.nowMs();
     this.#intake = new KvIntake(driver, store, features);
+    this.#releases = new EarlyReleases(driver, store);
     this.#wallClock = this.#startMaintenance(features);
     this.#historySpan = new HistorySpan(store, driver.time.clock);
     driver.ticks.subscribe(() => this.#historySpan.tick());
@@ -356,7 +359,8 @@ export class KvNode implements LocalNode {
         if (outcome.refusal !== undefined) throw enabledMeanwhile();
         return finish(outcome);
       };
-      return this.driver.propose(command, finishPlain, options);
+      const released = options?.onOrdered && this.#releases.propose(command, finishPlain, options);
+      return released ?? this.driver.propose(command, finishPlain, options);
     }
     const result = this.#propose(proposal, finish, options);
     if (this.waiting.size > 0) this.waiting.follow(command);
@@ -412,14 +416,20 @@ export class KvNode implements LocalNode {
         return "kind" in answer ? answer : new LongRead(answer);
       },
       options,
-      // A past revision shows the keys that it had, whether or not they have expired since.
-      () => (decoded.kind === "range" && decoded.revision === 0 ? [spanRange(decoded)] : []),
+      () => this.#rangesOf(decoded),
     );
+  }
+
+  #rangesOf(query: KvQuery): KeyRange[] {
+    if (query.kind === "leaseTimeToLive")
+      return query.keys ? this.#releases.rangesOf(query.id) : [];
+    // A past revision shows the keys that it had, whether or not they have expired since.
+    return query.kind === "range" && query.revision === 0 ? [spanRange(query)] : [];
   }
 
   /**
    * Calls `serve` once the store satisfies the requested consistency level and `ranges` have no
-   * expired keys, and resolves with its result. Unless it must wait for such a key, an `eventual`
+   * expired or released keys, and resolves with its result. Unless it must wait for such a key, an `eventual`
    * read is served before this method returns.
    */
   readWith<T>(
@@ -445,12 +455,16 @@ export class KvNode implements LocalNode {
     ranges: Ranges | undefined,
   ): T | LongRead<T> {
     const { store, driver } = this;
-    if (ranges === undefined || !store.mayHaveWallDeadlines) return serve(store);
+    const hasReleases = this.#releases.pending.size > 0;
+    if (ranges === undefined || !(hasReleases || store.mayHaveWallDeadlines)) return serve(store);
     const { clock } = driver.time;
     const wallMs = clock.wallMs();
-    if (!this.#wallClock.isOverdue(ranges, wallMs)) return serve(store);
-    const deadlineMs = clock.nowMs() + (options?.timeoutMs ?? driver.options.requestTimeoutMs);
+    const releases = hasReleases ? this.#releases.within(ranges) : [];
+    if (releases.length === 0 && !this.#wallClock.isOverdue(ranges, wallMs)) return serve(store);
+    const waitMs = options?.timeoutMs ?? driver.options.requestTimeoutMs;
+    const deadlineMs = clock.nowMs() + waitMs;
     const readLater = async (): Promise<T> => {
+      if (releases.length > 0) await this.#releases.settled(releases, waitMs, options?.signal);
       await this.#wallClock.removed(ranges, wallMs, { deadlineMs, signal: options?.signal });
       const timeoutMs = Math.max(1, deadlineMs - clock.nowMs());
       return await driver.readInTurn(() => serve(store), { ...options, timeoutMs });
@@ -476,6 +490,12 @@ export class KvNode implements LocalNode {
     return this.#wallClock.isOverdue(ranges, this.driver.time.clock.wallMs());
   }
 
+  /** Whether a read of `key` (one character per byte) must wait for the release of a lock. @internal */
+  isBeingReleased(key: string): boolean {
+    const { pending } = this.#releases;
+    return pending.size > 0 && pending.has(key);
+  }
+
   /** Reads the values of `keys`. Use `rangesToAwait` for the ranges of the read. */
   valuesOf(
     keys: readonly Uint8Array[],
@@ -486,10 +506,11 @@ export class KvNode implements LocalNode {
     return keys.map((key) => this.unexpiredValue(keyToString(key)));
   }
 
-  /** Returns the ranges that a read of `keys` must find free of expired keys. */
+  /** Returns the ranges that a read of `keys` must find free of expired and released keys. */
   rangesToAwait(keys: readonly Uint8Array[], options: ReadRequestOptions | undefined): KeyRange[] {
-    if (this.isEventual(options)) return [];
-    return keys.map((key) => spanRange({ key, rangeEnd: undefined }));
+    const ranges = keys.map((key) => spanRange({ key, rangeEnd: undefined }));
+    if (!this.isEventual(options)) return ranges;
+    return ranges.filter(({ from }) => this.isBeingReleased(from));
   }
 
   isEventual(options: ReadRequestOptions | undefined): boolean {
@@ -522,7 +543,7 @@ export class KvNode implements LocalNode {
     } catch (error) {
       return Promise.reject(error);
     }
-    return this.#propose(proposal, asIs, options);
+    return this.#releases.pauseDuring(this.#propose(proposal, asIs, options));
   }
 
   /** Throws if the caller may not, or may no longer, read the watched keys. */

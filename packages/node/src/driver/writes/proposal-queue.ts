@@ -44,6 +44,9 @@ export interface ProposalLimits {
   readonly bytesMax: number;
 }
 
+/** The deadline of a write that has been promised a place in the log. */
+export const NEVER_DROPPED = Number.MAX_VALUE;
+
 /**
  * Tracks pending writes through three stages: queued, submitted to the core, and in the log. The
  * waiters of a proposal stay in one array throughout, so a write costs one object and no lookup.
@@ -85,6 +88,13 @@ export class ProposalQueue<Result> {
     return this.#queued.length === 1 && this.openEntries < entries;
   }
 
+  /** Whether a command of this size would be part of the next proposal that the core handles. */
+  fitsNext(bytes: number): boolean {
+    if (this.#asked.size > 0) return false;
+    const first = this.#queued.peek();
+    return first === undefined || (this.#queued.length === 1 && this.#hasRoom(first, bytes));
+  }
+
   /** Whether this request is waiting for the core's reply. */
   asked(requestId: RequestId): boolean {
     return this.#asked.has(requestId);
@@ -96,9 +106,10 @@ export class ProposalQueue<Result> {
     deadlineMs: number,
     finish: (result: Result) => unknown,
     signal: CancelSignal | undefined,
+    nowMs?: number,
   ): Waiter<Result> {
     const waiter = new Waiter<Result>(this.gauge, command.length, deadlineMs, finish, signal);
-    const batch = this.#openBatch(command.length);
+    const batch = this.#openBatch(command.length, nowMs);
     batch.commands.push(command);
     batch.waiters.push(waiter);
     batch.bytes += command.length;
@@ -194,7 +205,7 @@ export class ProposalQueue<Result> {
     this.outcomes.proposalsUnknown += before - this.gauge.count;
     // Drop batches with no pending writes, or a leader that lost its quorum would keep every batch
     // it ever accepted.
-    if (idle) this.#accepted.retain((batch) => batch.earliestMs !== Number.POSITIVE_INFINITY);
+    if (idle) this.#accepted.retain((batch) => batch.waiters.some(isOpen));
   }
 
   /** Fails overdue writes that were never proposed. */
@@ -209,7 +220,9 @@ export class ProposalQueue<Result> {
 
   /** Fails all writes: with `queued` if they never reached the core, otherwise with `proposed`. */
   failAll(queued: Error, proposed: Error): void {
-    this.failQueued(queued);
+    for (let batch = this.#queued.shift(); batch !== undefined; batch = this.#queued.shift()) {
+      failFrom(batch, 0, queued);
+    }
     for (const batch of this.#asked.values()) failFrom(batch, 0, proposed);
     this.#asked.clear();
     for (let batch = this.#accepted.shift(); batch !== undefined; batch = this.#accepted.shift()) {
@@ -224,25 +237,28 @@ export class ProposalQueue<Result> {
     return waiters.filter(isOpen).map((waiter) => waiter.promise);
   }
 
-  /** Fails all writes that have not reached the core. */
-  failQueued(error: Error): void {
-    for (let batch = this.#queued.shift(); batch !== undefined; batch = this.#queued.shift()) {
-      failFrom(batch, 0, error);
+  /** Fails the writes that have not reached the core, except those that are `NEVER_DROPPED`. */
+  dropQueued(error: Error): void {
+    for (const { waiters } of this.#queued) {
+      for (const waiter of waiters) if (waiter.deadlineMs !== NEVER_DROPPED) waiter.fail(error);
     }
+    this.#queued.retain(({ waiters }) => waiters.some(isOpen));
   }
 
-  #openBatch(bytes: number): ProposalBatch<Result> {
-    const last = this.#queued.peekLast();
+  #hasRoom(batch: ProposalBatch<Result>, bytes: number): boolean {
     const { entriesMax, bytesMax } = this.#limits;
-    if (last !== undefined && last.commands.length < entriesMax && last.bytes + bytes <= bytesMax) {
-      return last;
-    }
+    return batch.commands.length < entriesMax && batch.bytes + bytes <= bytesMax;
+  }
+
+  #openBatch(bytes: number, nowMs: number | undefined): ProposalBatch<Result> {
+    const last = this.#queued.peekLast();
+    if (last !== undefined && this.#hasRoom(last, bytes)) return last;
     const fresh = {
       commands: [],
       waiters: [],
       bytes: 0,
       earliestMs: Number.POSITIVE_INFINITY,
-      sinceMs: this.#timer.nowMs(),
+      sinceMs: nowMs ?? this.#timer.nowMs(),
     };
     this.#queued.push(fresh);
     return fresh;

@@ -1,0 +1,125 @@
+import { abortable, type CancelSignal, EngineError, type Timer } from "@d-engine/core";
+import {
+  type KeyRange,
+  type KvStateMachine,
+  lowestByte,
+  prefixRange,
+  type WriteOutcome,
+} from "@d-engine/kv";
+import { PlainLock } from "@d-engine/kv/internal";
+import type { Driver } from "../driver/driver.js";
+import type { WriteRequestOptions } from "./local-node.js";
+import type { Ranges } from "./wall-clock-expiry.js";
+
+/** The keys of `withLock`. They are never reused, so a release can be repeated. */
+const lockPrefix = "_coordination/lock/";
+
+interface Release {
+  readonly lease: number;
+  readonly applied: Promise<unknown>;
+}
+
+/**
+ * Answers the release of a lock before it is durable, and makes reads of its key wait until it is
+ * (rule: early-release). Later writes need no such wait, because they follow it in the log.
+ */
+export class EarlyReleases {
+  /** The releases that have been answered but not applied, by key. */
+  readonly pending = new Map<string, Release>();
+  readonly #driver: Driver<WriteOutcome>;
+  readonly #store: KvStateMachine;
+  readonly #command = new PlainLock();
+  #authChanges = 0;
+
+  constructor(driver: Driver<WriteOutcome>, store: KvStateMachine) {
+    this.#driver = driver;
+    this.#store = store;
+  }
+
+  /**
+   * Proposes an admitted command and calls `onOrdered`, if it is a release that may be answered now.
+   * Otherwise does nothing and returns `undefined`.
+   */
+  propose<T>(
+    command: Uint8Array,
+    finish: (outcome: WriteOutcome) => T,
+    options: WriteRequestOptions,
+  ): Promise<T> | undefined {
+    const plain = this.#command;
+    const { pending } = this;
+    if (this.#authChanges > 0 || !plain.read(command) || plain.isEnqueue || plain.mark) return;
+    const key = plain.key(command);
+    if (!key.startsWith(lockPrefix) || pending.has(key)) return undefined;
+    const { records } = this.#store;
+    const lease = records?.get(key)?.lease ?? 0;
+    if (records === undefined || lease === 0) return undefined;
+    const hasWaiters = records.count(prefixRange(key.slice(0, key.lastIndexOf("/") + 1))) > 1;
+    const onApplied = (outcome: WriteOutcome): T => {
+      pending.delete(key);
+      return finish(outcome);
+    };
+    let applied: Promise<T> | undefined;
+    try {
+      applied = this.#driver.proposeNext(command, onApplied, options, !hasWaiters);
+    } catch (error) {
+      return Promise.reject(error);
+    }
+    if (applied === undefined) return undefined;
+    pending.set(key, { lease, applied });
+    applied.catch(() => pending.delete(key));
+    options.onOrdered?.();
+    return applied;
+  }
+
+  /** Answers no release during `change`, which may enable authentication and so refuse it. */
+  pauseDuring<T>(change: Promise<T>): Promise<T> {
+    this.#authChanges += 1;
+    return change.finally(() => {
+      this.#authChanges -= 1;
+    });
+  }
+
+  /** Returns a range for each key of `lease` that is being released. */
+  rangesOf(lease: number): KeyRange[] {
+    const ofLease = [...this.pending].filter(([, release]) => release.lease === lease);
+    return ofLease.map(([key]) => ({ from: key, to: key + lowestByte }));
+  }
+
+  /** Returns the pending releases of keys in `ranges`. */
+  within(ranges: Ranges): Promise<unknown>[] {
+    const found: Promise<unknown>[] = [];
+    for (const { from, to } of ranges()) {
+      for (const [key, { applied }] of this.pending)
+        if (from <= key && key < to) found.push(applied);
+    }
+    return found;
+  }
+
+  /**
+   * Sends `releases` to the log, and resolves once they have settled.
+   *
+   * @throws EngineError `CLUSTER_UNAVAILABLE` after `timeoutMs`
+   */
+  async settled(
+    releases: readonly Promise<unknown>[],
+    timeoutMs: number,
+    signal: CancelSignal | undefined,
+  ): Promise<void> {
+    this.#driver.flushSoon();
+    let timer: Timer | undefined;
+    const ended = new Promise((resolve, reject) => {
+      timer = this.#driver.time.clock.setTimer(timeoutMs, () => reject(notWritten()));
+      void Promise.allSettled(releases).then(resolve);
+    });
+    try {
+      await abortable(ended, signal);
+    } finally {
+      timer?.cancel();
+    }
+  }
+}
+
+function notWritten(): EngineError {
+  const message = "read timed out waiting for the release of a lock to reach the disk";
+  return new EngineError("CLUSTER_UNAVAILABLE", message);
+}
