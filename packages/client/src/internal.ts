@@ -42,7 +42,7 @@ export { AbstractKvClient } from "./api/kv/abstract-kv-client.js";
 export type { Backend, MembershipStream, Values } from "./api/kv/backend.js";
 export { BackendClient } from "./api/kv/backend-client.js";
 export { checkPut, EncodingClient, writeOutcome } from "./api/kv/encoding-client.js";
-export { type Enqueued, enqueue } from "./api/kv/enqueue.js";
+export { dequeue, type Enqueued, enqueue } from "./api/kv/enqueue.js";
 export { type Exchange, type Exchanged, exchange } from "./api/kv/exchange.js";
 export type { KvOutcome, KvWriteOutcome, WriteOptions } from "./api/kv/kv-port.js";
 export { isLease, leaseIdOf } from "./api/kv/lease.js";

@@ -386,7 +386,7 @@ describe("a lock client whose calls fail or go unanswered", () => {
   it("gives up the shared lease, and every lock on it, when a release is rejected", async () => {
     const [first, other] = [follow(tryLock(a, "x")), follow(tryLock(a, "y"))];
     await bed.clock.advance(20);
-    vi.spyOn(a, "delete").mockRejectedValue(new EngineError("INVALID_REQUEST", "not by you"));
+    vi.spyOn(a, "write").mockRejectedValueOnce(new EngineError("INVALID_REQUEST", "not by you"));
     const released = follow(first.value!.release());
     await bed.clock.advance(20);
     expect([released.isSettled, other.value!.isHeld]).toEqual([true, false]);

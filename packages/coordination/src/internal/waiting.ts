@@ -30,7 +30,7 @@ export interface WaitOptions {
 
 /**
  * Aborts a wait on the caller's signal, on timeout, when the engine of `scope` closes, or when `end`
- * is called. Keeps the process alive until `release` is called.
+ * is called. Keeps the process alive until `release` is called, unless `keepsProcess` is false.
  */
 export class WaitBounds {
   readonly #ended = new Cancellation();
@@ -44,6 +44,7 @@ export class WaitBounds {
     { signal, timeoutMs }: WaitOptions,
     what: string | (() => string),
     scope?: RecipeScope,
+    keepsProcess = true,
   ) {
     this.#given = signal;
     const onAbort = (): void => this.end(signal?.reason);
@@ -56,7 +57,7 @@ export class WaitBounds {
           });
     if (signal?.aborted) onAbort();
     else signal?.addEventListener("abort", onAbort, { once: true });
-    const kept = clock.keepProcess?.();
+    const kept = keepsProcess ? clock.keepProcess?.() : undefined;
     const forgetStop = scope?.onStop((reason) => this.end(reason));
     this.#release = () => {
       forgetStop?.();

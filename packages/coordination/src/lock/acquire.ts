@@ -57,18 +57,15 @@ export async function acquire(acquisition: Acquisition): Promise<Hold | undefine
   const { client, name, keys, value, mode, options } = acquisition;
   const clock = AbstractKvClient.clockOf(client);
   const ownerships = leasePoolOf(client, options.ttlMs);
-  const bounds = new WaitBounds(
-    clock,
-    options,
-    () => `${keys.what} could not be acquired`,
-    scopeOf(client),
-  );
+  const what = (): string => `${keys.what} could not be acquired`;
+  // Calls keep the process alive, and so does an entry while it waits for its turn.
+  const bounds = new WaitBounds(clock, options, what, scopeOf(client), false);
   const { cancellation } = bounds;
   let place: QueueEntry | undefined;
   try {
     for (;;) {
       const ownership = ownerships.enterNow(cancellation) ?? (await ownerships.enter(cancellation));
-      place = new QueueEntry({ client, keys, ownership, value, mode });
+      place = new QueueEntry({ client, clock, keys, ownership, value, mode });
       const turn = await place.take(cancellation);
       const { signal } = options;
       if (turn === "held") return new Hold({ client, name, keys, place, signal });

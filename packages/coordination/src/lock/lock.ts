@@ -13,7 +13,8 @@ const checkTryLock = declareCall("tryLock", { ...recipeChecks, options });
 /**
  * Runs `work` while holding the lock `name`, which only one process can hold at a time. Waiters get
  * the lock in the order they asked for it. A free lock takes one round trip to acquire and one to
- * release, plus one for the client's first lease. Waiting involves no polling.
+ * release, plus one for the client's first lease. Waiting involves no polling. On one machine, the
+ * release does not wait for the disk; if the host dies just then, this process repeats it.
  *
  * Resolves or rejects with the outcome of `work`. If the lock was lost before `work` finished,
  * rejects with `LOCK_LOST` even if `work` succeeded. The lock is not reentrant: `work` deadlocks if

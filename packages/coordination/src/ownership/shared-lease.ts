@@ -30,16 +30,21 @@ export class SharedLease {
   /** The queue entries that this lease holds, by key. */
   readonly entries = new Map<string, Handover>();
   readonly monitor: HoldMonitor;
+  /** Equal to `lease.lost.aborted`, but cheaper. */
+  isLost: boolean;
   readonly #setup: SharedLeaseSetup;
   readonly #idPrefix: string;
   readonly #lostListeners = new Set<() => void>();
   #uses = 0;
+  /** Locks that have left, but whose release is not durable yet. */
+  #unconfirmed = 0;
   #user: CoordinationClient | undefined;
   #forgetUser: (() => void) | undefined;
   #marks = 0;
   #issued = 0;
   #isRetired = false;
   #idleTimer: Timer | undefined;
+  #idleSinceMs = 0;
 
   constructor(setup: SharedLeaseSetup) {
     this.#setup = setup;
@@ -49,13 +54,15 @@ export class SharedLease {
     // Use a single abort listener, because there can be hundreds of holders.
     // Each of the lease's locks may listen while it retries its release.
     setMaxListeners(Number.POSITIVE_INFINITY, this.lease.lost);
+    this.isLost = this.lease.lost.aborted;
     this.lease.lost.addEventListener("abort", () => this.#onLost(), { once: true });
     this.#awaitUse();
   }
 
   /** Whether the lease has capacity for another lock. */
   get hasRoom(): boolean {
-    return !this.#isRetired && this.lease.isHeld && this.#uses < usesMax && this.#marks < marksMax;
+    const hasCapacity = this.#uses + this.#unconfirmed < usesMax && this.#marks < marksMax;
+    return hasCapacity && !this.#isRetired && this.lease.isHeld;
   }
 
   /** Whether the lease is idle or in use by `client`. */
@@ -67,7 +74,6 @@ export class SharedLease {
   enter(client: CoordinationClient): void {
     this.#uses += 1;
     if (this.#uses > 1) return;
-    this.#idleTimer?.cancel();
     this.#user = client;
     this.#forgetUser = internalsOf(client).onClose?.(() => {
       const message = `lease ${this.lease.id} is no longer renewed because its client was closed`;
@@ -81,9 +87,19 @@ export class SharedLease {
     this.#forgetUser?.();
     this.#forgetUser = undefined;
     this.#user = undefined;
-    if (this.lease.lost.aborted) return;
-    if (this.#isRetired) this.#revoke();
+    if (this.#isRetired) this.#revokeIfUnused();
     else this.#awaitUse();
+  }
+
+  /** Like `leave`, but the lease is not revoked until `confirm` is called. */
+  leaveUnconfirmed(): void {
+    this.#unconfirmed += 1;
+    this.leave();
+  }
+
+  confirm(): void {
+    this.#unconfirmed -= 1;
+    if (this.#isRetired) this.#revokeIfUnused();
   }
 
   /**
@@ -107,7 +123,7 @@ export class SharedLease {
     if (this.#isRetired) return;
     this.#isRetired = true;
     this.#setup.onRetired(this);
-    if (this.#uses === 0) this.#revoke();
+    this.#revokeIfUnused();
   }
 
   /** Ends the lease because the cluster reported that it is gone. */
@@ -127,7 +143,7 @@ export class SharedLease {
 
   /** Calls `listener` when the lease is lost. Returns a function that unsubscribes. */
   onLost(listener: () => void): () => void {
-    if (this.lease.lost.aborted) {
+    if (this.isLost) {
       listener();
       return () => undefined;
     }
@@ -136,6 +152,7 @@ export class SharedLease {
   }
 
   #onLost(): void {
+    this.isLost = true;
     this.monitor.close();
     this.#idleTimer?.cancel();
     this.#isRetired = true;
@@ -145,12 +162,25 @@ export class SharedLease {
     for (const listener of listeners) listener();
   }
 
+  /** The timer keeps running while the lease is in use, so that a lock need not start and cancel one. */
   #awaitUse(): void {
-    this.#idleTimer = this.#setup.clock.setTimer(this.lease.ttlMs, () => this.retire());
-    this.#setup.onIdle(this);
+    const { clock, onIdle } = this.#setup;
+    this.#idleSinceMs = clock.nowMs();
+    this.#idleTimer ??= clock.setTimer(this.lease.ttlMs, () => this.#retireIfIdle());
+    onIdle(this);
   }
 
-  #revoke(): void {
+  #retireIfIdle(): void {
+    const { clock } = this.#setup;
+    this.#idleTimer = undefined;
+    if (this.#uses > 0) return;
+    const leftMs = this.#idleSinceMs + this.lease.ttlMs - clock.nowMs();
+    if (leftMs < 1) this.retire();
+    else this.#idleTimer = clock.setTimer(leftMs, () => this.#retireIfIdle());
+  }
+
+  #revokeIfUnused(): void {
+    if (this.#uses + this.#unconfirmed > 0 || this.isLost) return;
     // Even if the revoke never reaches the cluster, renewals stop and the lease expires.
     this.lease.revoke().catch(() => undefined);
   }

@@ -1,6 +1,7 @@
 import type { Bytes, CallOptions, KeySelection, Txn, TxnResult, TxnStep } from "@d-engine/client";
 import {
   AbstractKvClient,
+  dequeue,
   type Enqueued,
   enqueue,
   RELEASE_TIMEOUT_MS,
@@ -13,12 +14,14 @@ import {
   EngineError,
   isEngineError,
   sleep,
+  type Timer,
 } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
 import { signalFor } from "../internal/cheap-signal.js";
 import { isPassing, REPEAT_PAUSE_MS } from "../internal/passing-errors.js";
 import { settlesWithin } from "../internal/waiting.js";
 import type { SharedLease } from "../ownership/shared-lease.js";
+import { internalsOf, scopeOf } from "../recipe-ports.js";
 import { awaitTurn } from "./await-turn.js";
 import { Handover, type Successor } from "./handover.js";
 import type { QueueKeys } from "./queue-keys.js";
@@ -26,6 +29,7 @@ import { readQueue } from "./read-queue.js";
 
 export interface QueueEntrySetup {
   readonly client: CoordinationClient;
+  readonly clock: Clock;
   readonly keys: QueueKeys;
   /** The caller has called `enter` on this lease. The entry calls `leave` when it is done. */
   readonly ownership: SharedLease;
@@ -69,10 +73,12 @@ export class QueueEntry {
   /** The successor that was still in the queue when this holder's key was deleted. */
   #heir: Successor | undefined;
   #left: Promise<void> | undefined;
+  /** Resolves `#left`. Only set while the caller of `leave` is still waiting for an answer. */
+  #answer: (() => void) | undefined;
 
   constructor(setup: QueueEntrySetup) {
     this.#setup = setup;
-    this.#clock = AbstractKvClient.clockOf(setup.client);
+    this.#clock = setup.clock;
     this.ownership = setup.ownership;
     const id = setup.ownership.newId();
     this.key = setup.keys.place(id);
@@ -101,9 +107,18 @@ export class QueueEntry {
     signal.addEventListener("abort", onAbort);
     const { lease } = this.ownership;
     const forget = this.ownership.onLost(() => over.cancel(lease.lost.reason));
+    let keptProcess: Timer | undefined;
     try {
-      const joined = await this.#join(over);
+      let joined: Joined | undefined;
+      try {
+        joined = await this.#join(over);
+      } catch (error) {
+        joined = await this.#joinAgain(error, over);
+      }
+      this.#inDoubt -= 1;
+      this.#token = joined?.revision ?? 0;
       const isFirst = joined !== undefined && joined.count <= this.#setup.keys.limit;
+      if (!isFirst) keptProcess = this.#clock.keepProcess?.();
       const turn = isFirst ? "held" : await this.#waitBehind(joined, over);
       this.#isHolder = turn === "held";
       if (!isFirst) this.#unrecordedSinceMs = Math.floor(this.#clock.wallMs());
@@ -117,6 +132,7 @@ export class QueueEntry {
       if (lease.lost.aborted) return "lost";
       throw error;
     } finally {
+      keptProcess?.cancel();
       forget();
       signal.removeEventListener("abort", onAbort);
     }
@@ -125,9 +141,13 @@ export class QueueEntry {
   /**
    * Leaves the queue. Resolves once the entry is known to be deleted, or after a second or two.
    * Unanswered deletes are retried, and an entry that cannot be deleted expires with the lease.
+   * A lone node answers before the delete is durable, and the entry then confirms it in the
+   * background (rule: early-release).
    */
   leave(): Promise<void> {
-    this.#left ??= this.#leave();
+    this.#left ??= new Promise((resolve, reject) => {
+      this.#leave(resolve).catch(reject);
+    });
     return this.#left;
   }
 
@@ -159,7 +179,7 @@ export class QueueEntry {
     const { limit } = keys;
     if (taken === undefined) return "refused";
     if (mode === "wait") {
-      const ahead = taken.isNew ? taken.count - 1 : undefined;
+      const ahead = taken.isOld ? undefined : taken.count - 1;
       return await awaitTurn({
         client,
         keys,
@@ -173,7 +193,7 @@ export class QueueEntry {
     }
     // In `try` mode, a lock's entry is created only if the queue is empty.
     if (limit === 1) return "held";
-    if (taken.isNew) return "refused";
+    if (!taken.isOld) return "refused";
     const { exists: isThere, ahead } = await readQueue(
       client,
       keys,
@@ -184,44 +204,42 @@ export class QueueEntry {
     return ahead.length < limit ? "held" : "refused";
   }
 
-  /** Returns `undefined` if the mode is `try` and another caller holds the lock. */
-  async #join(signal: CancelSignal): Promise<Joined | undefined> {
-    const { client } = this.#setup;
-    for (;;) {
-      this.#inDoubt += 1;
-      try {
-        const options = { signal: signalFor(client, signal) };
-        const enqueuing = this.#enqueue(options);
-        if (enqueuing === undefined) {
-          const result = await this.#joining().commit(options);
-          this.#inDoubt -= 1;
-          return this.#joined(result);
-        }
-        const entry = await enqueuing;
-        this.#inDoubt -= 1;
-        this.#token = entry?.revision ?? 0;
-        return entry && { isNew: true, count: entry.count };
-      } catch (error) {
-        // An aborted request may still be applied, so it stays counted in `#inDoubt`.
-        if (signal.aborted) throw error;
-        if (isEngineError(error) && error.outcome === "rejected") {
-          this.#inDoubt -= 1;
-          throw error;
-        }
-        if (!isPassing(error)) throw error;
-      }
-      await sleep(this.#clock, REPEAT_PAUSE_MS, { signal });
-    }
-  }
-
-  /** Sends the same request as `#joining`, but only covers a waiting lock's first attempt. */
-  #enqueue(options: CallOptions): Promise<Enqueued | undefined> | undefined {
+  /**
+   * Makes one attempt. Resolves to `undefined` if the mode is `try` and another caller holds the lock.
+   * The caller takes the attempt out of `#inDoubt` once its outcome is known.
+   */
+  #join(cancel: CancelSignal): Promise<Joined | undefined> {
     const { client, keys, mode } = this.#setup;
+    const signal = signalFor(client, cancel);
+    this.#inDoubt += 1;
     const isPlain = this.#inDoubt === 1 && mode === "wait" && keys.isLock;
-    if (!isPlain || !(client instanceof AbstractKvClient)) return undefined;
+    if (!isPlain || !(client instanceof AbstractKvClient)) {
+      return this.#joining()
+        .commit({ signal })
+        .then((result) => this.#joined(result));
+    }
+    // The same request as `#joining` builds for this case.
     const { key, ownership } = this;
     const entry = { unless: this.#withdrawal, key, lease: ownership.lease.id, queue: keys.queue };
-    return enqueue(client, entry, options);
+    return enqueue(client, entry, signal);
+  }
+
+  async #joinAgain(failure: unknown, signal: CancelSignal): Promise<Joined | undefined> {
+    for (let error = failure; ; ) {
+      // An aborted request may still be applied, so it stays counted in `#inDoubt`.
+      if (signal.aborted) throw error;
+      if (isEngineError(error) && error.outcome === "rejected") {
+        this.#inDoubt -= 1;
+        throw error;
+      }
+      if (!isPassing(error)) throw error;
+      await sleep(this.#clock, REPEAT_PAUSE_MS, { signal });
+      try {
+        return await this.#join(signal);
+      } catch (next) {
+        error = next;
+      }
+    }
   }
 
   /** Builds one transaction that creates the entry if possible and returns the queue length. */
@@ -252,15 +270,11 @@ export class QueueEntry {
   #joined({ succeeded, results, revision }: TxnResult): Joined | undefined {
     const { keys } = this.#setup;
     const ranges = results.filter((result) => result.kind === "range");
-    if (succeeded) {
-      this.#token = revision;
-      return { isNew: true, count: ranges[0]?.count ?? 0 };
-    }
+    if (succeeded) return { revision, count: ranges[0]?.count ?? 0 };
     const [own, queue, ...others] = ranges;
     const mine = own?.entries[0];
     if (mine !== undefined) {
-      this.#token = mine.createRevision;
-      return { isNew: false, count: queue?.count ?? 0 };
+      return { revision: mine.createRevision, count: queue?.count ?? 0, isOld: true };
     }
     const other = others.flatMap(({ entries }) => entries)[0];
     if (other === undefined) return undefined;
@@ -273,53 +287,80 @@ export class QueueEntry {
     );
   }
 
-  async #leave(): Promise<void> {
+  async #leave(resolve: () => void): Promise<void> {
     const { ownership } = this;
-    const isUncertain = this.#inDoubt > 0;
-    if (isUncertain) ownership.mark();
+    const { client } = this.#setup;
+    if (this.#inDoubt > 0) ownership.mark();
     this.#handover.leaving();
-    if (this.#token > 0 || isUncertain) {
-      const removed = this.#remove(isUncertain);
-      const waitMs = Math.min(ownership.lease.ttlMs, RELEASE_TIMEOUT_MS);
-      if (!(await settlesWithin(this.#clock, removed, waitMs))) ownership.retire();
+    this.#answer = resolve;
+    if ((this.#token > 0 || this.#inDoubt > 0) && !ownership.isLost) {
+      const sinceMs = this.#clock.nowMs();
+      try {
+        // The first attempt is short and almost always succeeds, so it needs no signal or timer.
+        const wasThere = await this.#removal(client, { timeoutMs: removalFirstMs });
+        // The end of the lease may have deleted the key.
+        this.#wasDeleted = !wasThere && this.#answer !== undefined && ownership.lease.isHeld;
+      } catch (error) {
+        const removed = this.#removeAgain(error);
+        const waitMs = Math.min(ownership.lease.ttlMs, RELEASE_TIMEOUT_MS);
+        const leftMs = Math.max(0, sinceMs + waitMs - this.#clock.nowMs());
+        if (this.#answer === undefined) await removed;
+        else if (!(await settlesWithin(this.#clock, removed, leftMs))) ownership.retire();
+      }
     }
     ownership.entries.delete(this.key);
     this.#handover.end(this.#heir);
+    if (this.#answer === undefined) {
+      ownership.confirm();
+      scopeOf(client)?.leave();
+      return;
+    }
+    this.#answer = undefined;
     ownership.leave();
     if (this.#heir !== undefined) await this.#heir.handover.runFirst();
+    resolve();
   }
+
+  /** Lets the caller go on. The engine's `close` and the lease still wait for `#leave` to end. */
+  readonly #onOrdered = (): void => {
+    const answer = this.#answer;
+    if (answer === undefined) return;
+    this.#answer = undefined;
+    scopeOf(this.#setup.client)?.enter();
+    this.ownership.leaveUnconfirmed();
+    answer();
+  };
 
   /**
    * Retries the delete until it is confirmed or the lease is lost. Giving up earlier is unsafe,
-   * because other locks keep the shared lease alive and may be waiting behind this entry.
+   * because other locks keep the shared lease alive and may be waiting behind this entry. A missing
+   * key means nothing here, because an earlier attempt may have deleted it.
    */
-  async #remove(isUncertain: boolean): Promise<void> {
+  async #removeAgain(failure: unknown): Promise<void> {
     const { lost } = this.ownership.lease;
-    for (let timeoutMs = removalFirstMs; !lost.aborted; timeoutMs *= 2) {
-      // The first attempt is short and almost always succeeds, so it does without a signal.
-      const bounds =
-        timeoutMs === removalFirstMs
-          ? { timeoutMs }
-          : { signal: lost, timeoutMs: Math.min(timeoutMs, removalMsMax) };
-      try {
-        const wasThere = await this.#removal(isUncertain, bounds);
-        // An earlier attempt may have deleted the key, and so may the end of the lease.
-        this.#wasDeleted = !wasThere && timeoutMs === removalFirstMs && this.ownership.lease.isHeld;
-        return;
-      } catch (error) {
-        // If the entry cannot be deleted, end the lease for all locks that share it.
-        if (!isPassing(error)) this.ownership.end(asEngineError(error));
-      }
+    // A caller that has its answer may close its client.
+    const { leaseOwner: client = this.#setup.client } = internalsOf(this.#setup.client);
+    for (let error = failure, timeoutMs = 2 * removalFirstMs; ; timeoutMs *= 2) {
+      // If the entry cannot be deleted, end the lease for all locks that share it.
+      if (!isPassing(error)) this.ownership.end(asEngineError(error));
       await sleep(this.#clock, REPEAT_PAUSE_MS, { signal: lost }).catch(() => undefined);
+      if (lost.aborted) return;
+      try {
+        await this.#removal(client, { signal: lost, timeoutMs: Math.min(timeoutMs, removalMsMax) });
+        return;
+      } catch (next) {
+        error = next;
+      }
     }
   }
 
   /** Resolves to whether the key existed. */
-  #removal(isUncertain: boolean, bounds: CallOptions): Promise<boolean> {
-    const { client, keys } = this.#setup;
+  #removal(client: CoordinationClient, bounds: CallOptions): Promise<boolean> {
+    const { keys } = this.#setup;
+    const isUncertain = this.#inDoubt > 0;
     const successor = this.#isHolder ? this.#handover.successor : undefined;
     if (successor === undefined && !isUncertain && !this.#mayHaveSinceKey)
-      return client.delete(this.key, bounds);
+      return dequeue(client, this.key, bounds, this.#onOrdered);
     const steps: TxnStep[] = [{ kind: "delete", keys: this.key }];
     if (this.#mayHaveSinceKey) steps.push({ kind: "delete", keys: keys.since(this.#token) });
     if (isUncertain)
@@ -344,11 +385,9 @@ function asEngineError(cause: unknown): EngineError {
   return new EngineError("LOCK_LOST", "failed to remove a queue entry", { cause });
 }
 
-interface Joined {
-  /** Whether this attempt created the key. */
-  readonly isNew: boolean;
-  /** Number of holders and waiters, including this one. */
-  readonly count: number;
+interface Joined extends Enqueued {
+  /** Set if an earlier attempt created the key. */
+  readonly isOld?: true;
 }
 
 /** Timeout of the first delete attempt. It doubles with each retry. */

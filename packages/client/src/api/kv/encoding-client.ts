@@ -146,7 +146,7 @@ function putResult({ revision }: KvWriteOutcome): PutResult {
   return { revision };
 }
 
-function existed(outcome: KvWriteOutcome): boolean {
+export function existed(outcome: KvWriteOutcome): boolean {
   return outcome.existed;
 }
 

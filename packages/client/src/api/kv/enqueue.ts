@@ -1,8 +1,15 @@
-import { decodeWriteCommand, type Enqueue, encodeEnqueue, type TxnCommand } from "@d-engine/codec";
+import {
+  decodeWriteCommand,
+  type Enqueue,
+  encodeDelete,
+  encodeEnqueue,
+  type TxnCommand,
+} from "@d-engine/codec";
 import { EngineError } from "@d-engine/core";
+import { keyArgument } from "../argument-bytes.js";
 import type { CallOptions } from "../client-types.js";
 import type { AbstractKvClient } from "./abstract-kv-client.js";
-import { commandSlab, EncodingClient } from "./encoding-client.js";
+import { commandSlab, EncodingClient, existed } from "./encoding-client.js";
 import type { KvOutcome } from "./kv-port.js";
 
 /** The revision that created a queue's new key, and the number of keys in the queue. @internal */
@@ -11,15 +18,37 @@ export interface Enqueued {
   readonly count: number;
 }
 
-/** Runs the transaction that joins a queue. Resolves to `undefined` if it did nothing. @internal */
+/**
+ * Runs the transaction that joins a queue. Resolves to `undefined` if it did nothing. The caller must
+ * handle an unknown outcome.
+ * @internal
+ */
 export function enqueue(
   client: AbstractKvClient,
   entry: Enqueue,
-  options?: CallOptions,
+  signal: AbortSignal,
 ): Promise<Enqueued | undefined> {
   const command = encodeEnqueue(commandSlab, entry);
-  if (client instanceof EncodingClient) return client.write(command, enqueued, options);
-  return client.execute(decodeWriteCommand(command) as TxnCommand, options).then(enqueued);
+  if (client instanceof EncodingClient) {
+    return client.write(command, enqueued, { signal, isRepeatable: true });
+  }
+  return client.execute(decodeWriteCommand(command) as TxnCommand, { signal }).then(enqueued);
+}
+
+/**
+ * Deletes a queue's key, and resolves to whether it existed. The caller must handle an unknown
+ * outcome. See `WriteOptions.onOrdered`.
+ * @internal
+ */
+export function dequeue(
+  client: Pick<AbstractKvClient, "delete">,
+  key: string,
+  bounds: CallOptions,
+  onOrdered: () => void,
+): Promise<boolean> {
+  if (!(client instanceof EncodingClient)) return client.delete(key, bounds);
+  const command = encodeDelete(commandSlab, keyArgument.of(key, "key"));
+  return client.write(command, existed, { ...bounds, isRepeatable: true, onOrdered });
 }
 
 function enqueued({ revision, detail }: KvOutcome): Enqueued | undefined {
