@@ -4,6 +4,7 @@ const recipes = "packages/coordination";
 const kv = "packages/kv";
 const node = "packages/node/src";
 const client = "packages/client";
+const lockScenarios = "packages/simulator/src/scenarios/locks.test.ts";
 
 /** Bugs in watches, leases and the recipes built on them. */
 export const coordinationMutations: readonly Mutation[] = [
@@ -163,9 +164,41 @@ export const coordinationMutations: readonly Mutation[] = [
     name: "retried-release-looks-broken",
     breaks: "a release that is sent twice does not report a lost lock",
     file: "packages/coordination/src/queue/queue-entry.ts",
-    find: " && timeoutMs === removalFirstMs && ",
-    replace: " && ",
+    find: "await this.#removal(client, { signal: lost,",
+    replace: "this.#wasDeleted = !await this.#removal(client, { signal: lost,",
     tests: ["packages/coordination/test/broken-holds.test.ts"],
+  },
+  {
+    name: "read-overtakes-release",
+    breaks: "after a release is answered, no read finds the lock held",
+    file: `${node}/kv-node/kv-node.ts`,
+    find: "hasReleases ? this.#releases.within(ranges) : []",
+    replace: "[]",
+    tests: [lockScenarios],
+  },
+  {
+    name: "answered-release-is-not-repeated",
+    breaks: "a release that a crash has lost is sent again",
+    file: `${recipes}/src/queue/queue-entry.ts`,
+    find: "if (lost.aborted) return;",
+    replace: "if (lost.aborted || this.#answer === undefined) return;",
+    tests: [lockScenarios],
+  },
+  {
+    name: "close-abandons-release",
+    breaks: "closing waits until an answered release is durable",
+    file: `${recipes}/src/queue/queue-entry.ts`,
+    find: "scopeOf(this.#setup.client)?.enter();",
+    replace: "",
+    tests: [lockScenarios],
+  },
+  {
+    name: "member-answers-release-early",
+    breaks: "only a node without other members answers a release before it is durable",
+    file: "packages/core/src/raft-node.ts",
+    find: " || role.progress.size > 0) return false;",
+    replace: ") return false;",
+    tests: [`${node}/kv-node/early-releases.test.ts`],
   },
   {
     name: "deleted-run-goes-unnoticed",

@@ -86,7 +86,8 @@ function attemptOf(bytes: Uint8Array): string | undefined {
   if (command.kind === "none" || command.mark !== undefined) return undefined;
   if (command.kind === "txn") {
     const put = [...command.success, ...command.failure].find(({ kind }) => kind === "put");
-    return put?.kind === "put" ? toName(put.value) : undefined;
+    // The keys of locks have no value.
+    return put?.kind === "put" && put.value.length > 0 ? toName(put.value) : undefined;
   }
   const isWrite = ["put", "compareAndSwap"].includes(command.kind);
   return isWrite && "value" in command ? toName(command.value) : undefined;
