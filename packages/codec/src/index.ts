@@ -17,7 +17,6 @@ export {
 export { CodecError, UnknownChangeError } from "./codec-error.js";
 export { decodeConfigurationRecord, encodeConfigurationRecord } from "./configuration-record.js";
 export { type Enqueue, encodeEnqueue } from "./enqueue-encoder.js";
-export { enqueueResult } from "./enqueue-result.js";
 export { decodeEntry, decodePayload, readEntry } from "./entry-decoder.js";
 export { encodeEntry, encodePayload, entrySize, writeEntry } from "./entry-encoder.js";
 export {

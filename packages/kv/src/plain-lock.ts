@@ -1,4 +1,4 @@
-import { enqueueResult, keyToString, type SessionMark } from "@d-engine/codec";
+import { keyToString, type SessionMark } from "@d-engine/codec";
 import { countWork } from "@d-engine/core";
 import type { KvStore } from "./kv-store.js";
 import { OWN_LEASE_IDS_FROM } from "./leases/lease.js";
@@ -75,7 +75,8 @@ export class PlainLock {
     countWork("applying commands", 2);
     store.commit();
     const { revision } = store;
-    const detail = enqueueResult(count, revision);
+    const counted = { kind: "range", entries: [], count, more: false, revision } as const;
+    const detail = { kind: "txn", succeeded: true, results: [{ kind: "put" }, counted] } as const;
     return { succeeded: true, revision, existed: row !== undefined, detail };
   }
 
