@@ -156,7 +156,7 @@ function readStep(reader: Reader): ExchangeStep {
   };
   while (reader.position < reader.limit) {
     const tag = reader.tag("Exchange.Step");
-    if (tag === 0x08) step.action = actionOf(reader.uint64("Exchange.Step.action"));
+    if (tag === 0x08) step.action = actionOf(reader.uint32("Exchange.Step.action"));
     else if (tag === 0x12) step.key = readText(reader, "Exchange.Step.key");
     else if (tag === 0x1a) step.value = readText(reader, "Exchange.Step.value");
     else if (tag === 0x22) step.field = readText(reader, "Exchange.Step.field");

@@ -74,7 +74,7 @@ function readFlags(reader: Reader, flags: boolean[]): void {
 }
 
 function readStop(reader: Reader): ExchangeResult["stop"] {
-  const number = reader.uint64("ExchangeResult.stop");
+  const number = reader.uint32("ExchangeResult.stop");
   return EXCHANGE_STOPS[number] ?? reader.fail("ExchangeResult.stop", `unknown value ${number}`);
 }
 

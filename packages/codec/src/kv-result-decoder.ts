@@ -1,6 +1,6 @@
+import { decodeEnqueueResult } from "./enqueue-result.js";
 import { type ExchangeResult, emptyExchange } from "./exchange.js";
 import { readExchangeResult } from "./exchange-result.js";
-import { decodeEnqueueResult } from "./enqueue-result.js";
 import type { CommandResult, TxnOperationResult } from "./kv-command.js";
 import {
   newRangeResult,

@@ -1,7 +1,7 @@
 import { assertNever } from "@d-engine/core";
 import { CodecError } from "./codec-error.js";
-import { exchangeResultSize, writeExchangeResult } from "./exchange-result.js";
 import { encodeEnqueueResult } from "./enqueue-result.js";
+import { exchangeResultSize, writeExchangeResult } from "./exchange-result.js";
 import { flagSize, writeFlag, writeHeader } from "./fields.js";
 import type { CommandResult, TxnOperationResult, TxnResult } from "./kv-command.js";
 import { rangeResultSize, writeRangeResult } from "./kv-range-result-encoder.js";

@@ -4,6 +4,7 @@ import type {
   KvQuery,
   KvQueryResult,
   LeaseDeadline,
+  WriteCommand,
 } from "@d-engine/codec";
 import {
   APPLY_AGAIN,
@@ -428,10 +429,20 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
     return this.#records.get(key)?.lease ?? 0;
   }
 
-  /** Returns the keys that a proposed command may create. @internal */
+  /**
+   * Returns the keys that a command may create, right after `validate`. Returns none for a command
+   * that would have to be decoded for this.
+   * @internal
+   */
   keysCreatedBy(bytes: Uint8Array): readonly string[] {
-    const command = decodeProposed(bytes, this.limits);
-    return rulesOf(command).keysCreated(command);
+    const command = this.#admission.proposed.peek(bytes);
+    return command === undefined ? [] : rulesOf(command).keysCreated(command);
+  }
+
+  /** Validates a command that will not be applied in this form, and returns it decoded. @internal */
+  validated(bytes: Uint8Array): WriteCommand {
+    this.validate(bytes);
+    return this.#admission.proposed.take(bytes) ?? decodeProposed(bytes, this.limits);
   }
 
   /**

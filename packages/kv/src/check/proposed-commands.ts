@@ -26,6 +26,10 @@ export class ProposedCommands {
     this.#bytes += bytes.length;
   }
 
+  peek(bytes: Uint8Array): WriteCommand | undefined {
+    return this.#commands.get(bytes);
+  }
+
   /** Returns the decoded command and forgets it. */
   take(bytes: Uint8Array): WriteCommand | undefined {
     const command = this.#commands.size === 0 ? undefined : this.#commands.get(bytes);

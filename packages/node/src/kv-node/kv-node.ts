@@ -24,7 +24,6 @@ import {
   spanRange,
   type WriteOutcome,
 } from "@d-engine/kv";
-import { decodeProposed } from "@d-engine/kv/internal";
 import { type Health, judgeHealth } from "../driver/condition/health.js";
 import type { Driver } from "../driver/driver.js";
 import { notServing } from "../driver/driver-errors.js";
@@ -363,7 +362,7 @@ export class KvNode implements LocalNode {
       return released ?? this.driver.propose(command, finishPlain, options);
     }
     const result = this.#propose(proposal, finish, options);
-    if (this.waiting.size > 0) this.waiting.follow(command);
+    if (this.waiting.size > 0) this.waiting.follow(proposal.command);
     return result;
   }
 
@@ -371,10 +370,9 @@ export class KvNode implements LocalNode {
     { command }: KvProposal,
     options: WriteRequestOptions | undefined,
   ): Promise<WriteOutcome> | undefined {
-    const exchange = decodeProposed(command, this.store.limits);
+    const exchange = this.store.validated(command);
     if (exchange.kind !== "exchange" || exchange.waitMs === 0) return undefined;
     options?.signal?.throwIfAborted();
-    this.store.validate(command);
     return this.waiting.add(exchange, options);
   }
 

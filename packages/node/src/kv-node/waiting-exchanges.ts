@@ -84,7 +84,7 @@ export class WaitingExchanges {
     owner.isWorking = false;
     const line = this.#lines.get(prefix) ?? { prefix, waiters: new Set(), taking: 0 };
     this.#lines.set(prefix, line);
-    const waitMs = Math.min(exchange.waitMs, options.waitMsMax ?? waitMsMax);
+    const waitMs = Math.min(exchange.waitMs, options.waitMsMax ?? waitMsMax, waitMsMax);
     return new Promise((resolve) => {
       const waiter: Waiter = {
         owner,

@@ -268,6 +268,12 @@ export const METRICS: readonly MetricRow[] = [
     "due leases that were kept because their process was busy, or waiting for a host",
     ({ standbyRenewals }) => standbyRenewals ?? 0,
   ),
+  gauge("workers_waiting", "workers that wait at this node for jobs", (r) => {
+    return r.waitingWorkers?.size ?? 0;
+  }),
+  counter("workers_turned_away_total", "workers that could not wait, because 10,000 did", (r) => {
+    return r.waitingWorkers?.turnedAway ?? 0;
+  }),
   gauge("watches", "open watches", ({ watch }) => watch.watches),
   gauge("watches_behind", "watches that are still catching up", (r) => r.watch.watchesBehind),
   counter(

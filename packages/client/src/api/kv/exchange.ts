@@ -30,9 +30,10 @@ export async function exchange(
   } catch (error) {
     throw encodingFailure(error);
   }
+  const bounds = options as CallOptions | undefined;
   const outcome = await client.carry(
     new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length),
-    options as CallOptions | undefined,
+    command.waitMs === 0 ? bounds : { ...bounds, mayBeHeld: true },
   );
   if (outcome.detail?.kind === "exchange") return outcome as Exchanged;
   const message = "the response to an exchange has no result";

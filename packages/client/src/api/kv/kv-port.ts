@@ -46,5 +46,5 @@ export interface WritePort {
    * Executes an encoded `WriteCommand`, retrying only attempts that definitely had no effect. The
    * bytes must not be modified afterwards.
    */
-  carry(command: Uint8Array, options?: CallOptions): Promise<KvWriteOutcome>;
+  carry(command: Uint8Array, options?: WriteOptions): Promise<KvWriteOutcome>;
 }

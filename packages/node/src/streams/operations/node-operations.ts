@@ -3,6 +3,7 @@ import {
   decodeLongRead,
   encodeCommandResult,
   encodeKvQueryResult,
+  isWaitingExchange,
   type SessionLongRead,
   type SessionResult,
   sessionEntrySize,
@@ -56,6 +57,7 @@ const smallGetBytesMax = 1_000;
 export class NodeOperations {
   readonly #setup: NodeOperationsSetup;
   readonly #cancellations = new Map<number, Cancellation>();
+  readonly #waits = new Set<number>();
   readonly #reads: ReadThrottle;
   readonly #longReads: LongReads;
   readonly #scansWaiting = new Fifo<PendingRead>();
@@ -109,6 +111,11 @@ export class NodeOperations {
     this.#cancellations.get(id)?.cancel(canceled());
   }
 
+  /** Answers the exchanges that wait for jobs. One that has been proposed is not affected. */
+  endWaits(): void {
+    for (const id of this.#waits) this.cancel(id);
+  }
+
   cancelAll(): void {
     // Share one error, because capturing thousands of stack traces would stall the node.
     const reason = canceled();
@@ -131,14 +138,17 @@ export class NodeOperations {
     const signal = this.#cancellable(id);
     const { node, caller, waitMsMax = REMOTE_WAIT_MS } = this.#setup;
     const options = { caller, timeoutMs: timeoutMs || undefined, signal, onOrdered, waitMsMax };
+    if (isWaitingExchange(command)) this.#waits.add(id);
     node.write(command, options).then(
       ({ succeeded, revision, existed, detail: result }) => {
         this.#cancellations.delete(id);
+        this.#waits.delete(id);
         const detail = result === undefined ? undefined : encodeCommandResult(result);
         this.#setup.sink.add({ kind: "write", id, succeeded, revision, existed, detail });
       },
       (error: unknown) => {
         this.#cancellations.delete(id);
+        this.#waits.delete(id);
         this.fail(id, error, "write");
       },
     );

@@ -132,6 +132,7 @@ class OperationStream implements ServedStream {
   /** Finishes the operations already started and rejects new ones. */
   drain(): void {
     this.#draining = true;
+    this.#operations.endWaits();
     this.#outbox.drain();
   }
 

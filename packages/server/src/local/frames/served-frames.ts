@@ -65,6 +65,7 @@ export class ServedFrames implements TurnTaker {
       answers: ports.answers,
       caller: PROGRAM,
       sink: this.#results,
+      waitMsMax: Number.POSITIVE_INFINITY,
       onBug: (error) => onBug(error, "a guest's call"),
     });
     socket.on("data", (chunk: Buffer) => {
@@ -81,12 +82,8 @@ export class ServedFrames implements TurnTaker {
   drain(): void {
     if (this.#state !== "open") return;
     this.#state = "draining";
+    this.#operations.endWaits();
     this.#results.flush();
-  }
-
-  /** Cancels the unanswered calls at the node. A write that was proposed has an unknown outcome. */
-  cancelUnanswered(): void {
-    this.#operations.cancelAll();
   }
 
   /** Closes the connection at once. Idempotent. */
@@ -94,7 +91,7 @@ export class ServedFrames implements TurnTaker {
     this.#state = "over";
     this.#linger?.cancel();
     this.#socket.destroy();
-    this.cancelUnanswered();
+    this.#operations.cancelAll();
     this.#unread.close();
     this.#memory.set(this, 0);
   }
