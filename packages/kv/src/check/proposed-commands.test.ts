@@ -17,7 +17,7 @@ describe("ProposedCommands", () => {
     });
     const log = [cas("k", undefined, "1"), txn, del("k"), txn, cas("t", "v", "w")];
     const [leader, follower] = [new KvStateMachine(), new KvStateMachine()];
-    for (const proposal of [del("never applied"), ...log.toReversed()]) leader.validate(proposal);
+    for (const proposal of [del("never applied"), ...[...log].reverse()]) leader.validate(proposal);
     for (const entry of log) expect(applyNext(leader, entry)).toEqual(applyNext(follower, entry));
     expect(leader.stateHash()).toEqual(follower.stateHash());
   });
