@@ -4,7 +4,7 @@ import { readBenchResult } from "./bench-result.js";
 import { JOBS_HELP, jobs } from "./jobs/jobs.js";
 import { judge } from "./judge/judge.js";
 import { regress } from "./regress.js";
-import { writePage } from "./report/page.js";
+import { updatedBy, writePage } from "./report/page.js";
 import { printJudgements, printScenario } from "./report/print.js";
 import { run } from "./run.js";
 import { scale } from "./scale/scale.js";
@@ -27,7 +27,7 @@ Usage: npm run bench -- [SCENARIO]… [options]
        npm run bench -- regress [SCENARIO… | NEW.json] [--against FILE] [options]
        npm run bench -- scale [--keys 10000,100000,1000000] [--repetitions N] [--dir PATH]
        npm run bench -- jobs [ROW]… [options]
-       npm run bench -- report FILE
+       npm run bench -- report FILE…
 
 Default scenarios (50 minutes in total, longer on a busy machine):
 ${list(names.filter((name) => !ON_REQUEST.includes(name)))}
@@ -56,7 +56,7 @@ regress   reruns the last release's scenarios from bench/results and compares th
           0 not slower, 1 slower, 2 nothing to compare with, 3 undecided because the machine was busy.
 scale     measures the cost of calls in stores of these sizes. Exits with 1 if a cost that should be
           constant grows with the store, or any cost grows faster than the number of keys.
-report    generates docs/benchmarks.md from a run's results.
+report    generates docs/benchmarks.md from a run's results. Later files replace the scenarios that they have.
 ${JOBS_HELP}`;
 
 async function main(args: readonly string[]): Promise<number> {
@@ -70,10 +70,9 @@ async function main(args: readonly string[]): Promise<number> {
   if (command === "scale") return await scale(rest);
   if (command === "jobs") return await jobs(rest);
   if (command === "report") {
-    const [file] = rest;
-    if (file === undefined || rest.length > 1)
-      throw new RangeError("report takes exactly one file");
-    for (const path of writePage(root, readBenchResult(file))) console.log(path);
+    if (rest.length === 0) throw new RangeError("report needs a file");
+    const result = rest.map(readBenchResult).reduce(updatedBy);
+    for (const path of writePage(root, result)) console.log(path);
     return 0;
   }
   const result = await run(parseRun(args), printScenario);

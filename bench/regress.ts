@@ -86,7 +86,7 @@ function report(path: string, changes: readonly Change[]): number {
 /** Sorts by version, so that `0.10.0.json` is newer than `0.9.0.json`. */
 function newestRelease(folder: string): string | undefined {
   if (!existsSync(folder)) return undefined;
-  const files = readdirSync(folder).filter((name) => name.endsWith(".json"));
+  const files = readdirSync(folder).filter((name) => /^[\d.]+\.json$/.test(name));
   const [newest] = files.sort((a, b) => b.localeCompare(a, "en", { numeric: true }));
   return newest === undefined ? undefined : join(folder, newest);
 }

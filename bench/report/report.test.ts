@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { type BenchResult, benchResult, type ScenarioResult } from "../bench-result.js";
 import type { Measurement } from "../judge/figures.js";
-import { markdownTable, pageOf } from "./page.js";
+import { markdownTable, pageOf, updatedBy } from "./page.js";
 import { pageTable } from "./page-table.js";
 import { resultPlots } from "./result-plots.js";
 import { scenarioTable } from "./scenario-table.js";
@@ -111,6 +111,17 @@ describe("the benchmarks page", () => {
     const compared = { ...scenario, references, measurements: [...measurements, ...peers] };
     expect(pageOf(resultOf({ "one-machine": compared })).match(/^- .*slower.*/gm)).toEqual([
       "- Puts: `embedded` is slower than `SQLite` for put, 10 callers.",
+    ]);
+  });
+
+  it("takes a section from a later run, and says so", () => {
+    const later = resultOf({ client: { ...scenario, title: "Newer" } });
+    const earlier = resultOf({ cluster: scenario, client: { ...scenario, title: "Older" } });
+    const page = pageOf(updatedBy(earlier, { ...later, at: "2027-01-02T03", commit: "abc" }));
+    expect(page.match(/^## (Puts|Older|Newer)|.*: measured .*/gm)).toEqual([
+      "## Puts",
+      "## Newer",
+      "Newer: measured on 2027-01-02 at abc.",
     ]);
   });
 
