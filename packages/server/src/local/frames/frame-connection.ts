@@ -43,7 +43,7 @@ let readBuffer: Uint8Array | undefined;
 const settled = Promise.resolve();
 
 /**
- * A guest's connection for frames. It sends calls in order, and never keeps the process alive.
+ * A guest's connection for frames. It sends calls in order, and only they keep the process alive.
  * Every call settles once: as `unreachable` if it was not sent, and otherwise with its response or as
  * `lost`, `deadline` or `aborted`. The caller limits the number of calls.
  */
@@ -89,6 +89,7 @@ export class FrameConnection {
       const deadlineMs = nowMs + options.timeoutMs;
       const call: FrameCall = { request, options, settle, deadlineMs, id: 0, onAbort: undefined };
       this.#calledMs = nowMs;
+      if (this.#queued.size + this.#sent.size === 0) this.#socket.ref();
       this.#queued.add(call);
       this.#deadlines.set(deadlineMs);
       if (options.signal !== undefined) this.#watchSignal(call, options.signal);
@@ -202,6 +203,7 @@ export class FrameConnection {
 
   #settle(call: FrameCall, answer: TransportAnswer): void {
     if (!this.#sent.delete(call.id)) this.#queued.delete(call);
+    if (this.#queued.size + this.#sent.size === 0 && this.#state !== "over") this.#socket.unref();
     if (call.onAbort !== undefined) call.options.signal?.removeEventListener("abort", call.onAbort);
     this.#earlyFlush.ended(call);
     call.settle(answer);
