@@ -57,6 +57,18 @@ function dialPlain(place: NetConnectOpts): DialedSocket {
   return { socket, plain: socket, readyEvent: "connect" };
 }
 
+/** Dials a local socket. The bytes that `onRead` gets are valid only during that call. @internal */
+export function dialLocal(
+  path: string,
+  onRead: (count: number, buffer: Uint8Array) => boolean,
+): Socket {
+  sharedReadBuffer ??= Buffer.allocUnsafeSlow(readBytesMax);
+  return thisPlatform().net.connect({
+    path,
+    onread: { buffer: sharedReadBuffer, callback: onRead },
+  });
+}
+
 /** Uses `dns.promises.lookup` like the gRPC library, since some programs patch it. */
 const lookup: LookupFunction = (name, options, done) => {
   dns.promises.lookup(name, options).then(

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import type { ClientTransport, TransportCallOptions } from "@d-engine/client/internal";
 import { LOCAL_FRAME, LOCAL_PREFACE, LocalFrameWriter } from "@d-engine/codec";
 import { EngineError, silentLogger } from "@d-engine/core";
-import type { LocalNode, WriteRequestOptions } from "@d-engine/node";
+import type { LocalNode } from "@d-engine/node";
 import { thisPlatform } from "@d-engine/platform";
 import { nodeClock } from "@d-engine/storage";
 import { describe, expect, it, onTestFinished } from "vitest";
@@ -15,6 +15,8 @@ import { FrameTransport } from "../../src/local/frames/frame-transport.js";
 import { rehearseWrites } from "../../src/local/rehearse-writes.js";
 import { nodePorts } from "../../src/wire/node-ports.js";
 import { PORT_DEFAULTS } from "../../src/wire/port-settings.js";
+
+type WriteRequestOptions = NonNullable<Parameters<LocalNode["write"]>[1]>;
 
 interface HeldWrite {
   readonly options: WriteRequestOptions;

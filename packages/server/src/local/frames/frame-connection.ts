@@ -13,7 +13,7 @@ import {
   LocalFrameWriter,
 } from "@d-engine/codec";
 import { type Clock, isEngineError } from "@d-engine/core";
-import { thisPlatform } from "@d-engine/platform";
+import { dialLocal } from "@d-engine/rpc/http2";
 import { answerOf, type FrameCall, type FrameRequest, payloadOf, writeCall } from "./frame-call.js";
 
 export interface FrameConnectionSetup {
@@ -35,11 +35,9 @@ const trustedMs = 2_000;
 /** Calls that follow a socket write within this time wait for the end of the iteration. */
 const burstMs = 1;
 /** Calls stay queued, and can still be refused, while the socket holds this many bytes. */
-const unsentBytesMax = 1024 * 1024;
+const bufferedFrameBytesMax = 1024 * 1024;
 const idMax = 2 ** 30;
 
-/** Shared by all connections, because each read is consumed before the next. */
-let readBuffer: Uint8Array | undefined;
 const settled = Promise.resolve();
 
 /**
@@ -69,9 +67,7 @@ export class FrameConnection {
     this.#setup = setup;
     this.#deadlines = new Alarm(setup.clock, () => this.#expire());
     this.#earlyFlush = new EarlyFlush(setup.clock);
-    readBuffer ??= new Uint8Array(64 * 1024);
-    const onread = { buffer: readBuffer, callback: this.#received };
-    const socket = thisPlatform().net.connect({ path: setup.path, onread }).unref();
+    const socket = dialLocal(setup.path, this.#received).unref();
     this.#socket = socket;
     this.#writer = new LocalFrameWriter(socket.write.bind(socket));
     socket.on("connect", () => {
@@ -128,7 +124,7 @@ export class FrameConnection {
     if (this.#state !== "open") return;
     const isBatch = this.#queued.size > 1;
     if (isBatch) this.#earlyFlush.flushed();
-    let freeBytes = unsentBytesMax - this.#socket.writableLength;
+    let freeBytes = bufferedFrameBytesMax - this.#socket.writableLength;
     for (const call of this.#queued) {
       if (this.#awaitsHello || freeBytes <= 0) break;
       if (call.request.kind === "write" && this.#calledMs - this.#heardMs > trustedMs) {
@@ -169,7 +165,7 @@ export class FrameConnection {
   readonly #received = (count: number, buffer: Uint8Array): boolean => {
     const reader = this.#reader;
     this.#heardMs = this.#setup.clock.nowMs();
-    reader.push(new Uint8Array(buffer.buffer, 0, count));
+    reader.push(new Uint8Array(buffer.buffer, buffer.byteOffset, count));
     try {
       while (this.#state !== "over" && reader.next()) this.#take(reader);
     } catch (error) {
