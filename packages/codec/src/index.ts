@@ -86,13 +86,6 @@ export { kvPairSize } from "./kv-range-result-encoder.js";
 export { decodeCommandResult } from "./kv-result-decoder.js";
 export { encodeCommandResult, keepCommandResult } from "./kv-result-encoder.js";
 export { TXN_DEPTH_BOUND } from "./kv-txn-depth.js";
-export {
-  LOCAL_FLAG,
-  LOCAL_FRAME,
-  LOCAL_PREFACE,
-  LocalFrameReader,
-  LocalFrameWriter,
-} from "./local-frames.js";
 export { plainEntry } from "./plain-entry.js";
 export type { LeasePutCommand, PutCommand } from "./put-command.js";
 export { encodePut } from "./put-command.js";

@@ -11,7 +11,6 @@ export {
   tlsContextOf,
   tlsSourceOf,
 } from "./client/client-tls.js";
-export { dialLocal } from "./client/dial-socket.js";
 export { Http2Calls, type Http2CallsOptions } from "./client/http2-calls.js";
 export { type ChannelOptions, Http2Channel } from "./client/http2-channel.js";
 export { socketPlace } from "./client/socket-place.js";

@@ -4,7 +4,7 @@ import { createServer, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { ClientTransport, TransportCallOptions } from "@d-engine/client/internal";
-import { LOCAL_FRAME, LOCAL_PREFACE, LocalFrameWriter } from "@d-engine/codec";
+import { LOCAL_FRAME, LOCAL_PREFACE, LocalFrameWriter } from "@d-engine/codec/internal";
 import { EngineError, silentLogger } from "@d-engine/core";
 import type { LocalNode } from "@d-engine/node";
 import { thisPlatform } from "@d-engine/platform";

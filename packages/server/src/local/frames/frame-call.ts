@@ -6,15 +6,13 @@ import {
   type TransportCallOptions,
   type TransportRequestOf,
 } from "@d-engine/client/internal";
+import { CodecError, decodeSessionResponse, Slab } from "@d-engine/codec";
 import {
-  CodecError,
-  decodeSessionResponse,
   LOCAL_FLAG,
   LOCAL_FRAME,
   type LocalFrameReader,
   type LocalFrameWriter,
-  Slab,
-} from "@d-engine/codec";
+} from "@d-engine/codec/internal";
 
 /** The requests that frames can carry. A read has exactly one key. */
 export type FrameRequest = TransportRequestOf<"write" | "read" | "query">;

@@ -5,15 +5,15 @@ import {
   type TransportAnswer,
   type TransportCallOptions,
 } from "@d-engine/client/internal";
+import { CodecError } from "@d-engine/codec";
 import {
-  CodecError,
   LOCAL_FRAME,
   LOCAL_PREFACE,
   LocalFrameReader,
   LocalFrameWriter,
-} from "@d-engine/codec";
+} from "@d-engine/codec/internal";
 import { type Clock, isEngineError } from "@d-engine/core";
-import { dialLocal } from "@d-engine/rpc/http2";
+import { dialLocal } from "@d-engine/rpc/internal";
 import { answerOf, type FrameCall, type FrameRequest, payloadOf, writeCall } from "./frame-call.js";
 
 export interface FrameConnectionSetup {

@@ -1,5 +1,5 @@
 import type { Socket } from "node:net";
-import { LOCAL_PREFACE } from "@d-engine/codec";
+import { LOCAL_PREFACE } from "@d-engine/codec/internal";
 import { realTime, type Timer } from "@d-engine/core";
 import { type BugListener, type LocalNode, STREAM_DEFAULTS } from "@d-engine/node";
 import { nodeClock } from "@d-engine/storage";

@@ -1,11 +1,6 @@
 import type { Socket } from "node:net";
-import {
-  encodeSessionResponse,
-  LOCAL_FLAG,
-  LOCAL_FRAME,
-  LocalFrameWriter,
-  type SessionResult,
-} from "@d-engine/codec";
+import { encodeSessionResponse, type SessionResult } from "@d-engine/codec";
+import { LOCAL_FLAG, LOCAL_FRAME, LocalFrameWriter } from "@d-engine/codec/internal";
 import { invariant } from "@d-engine/core";
 import type { LongResult, ResultSink } from "@d-engine/node/internal";
 

@@ -1,5 +1,6 @@
 import type { Socket } from "node:net";
-import { CodecError, LOCAL_FLAG, LOCAL_FRAME, LocalFrameReader, Slab } from "@d-engine/codec";
+import { CodecError, Slab } from "@d-engine/codec";
+import { LOCAL_FLAG, LOCAL_FRAME, LocalFrameReader } from "@d-engine/codec/internal";
 import { type Clock, EngineError, type Timer } from "@d-engine/core";
 import { type BugListener, type LocalNode, PROGRAM, type StreamLimits } from "@d-engine/node";
 import { type AnswerReader, NodeOperations } from "@d-engine/node/internal";
