@@ -8,7 +8,7 @@ export {
   type ExchangeTake,
   type ExchangeTrim,
   type ExchangeWrite,
-} from "@d-engine/codec";
+} from "@d-engine/codec/internal";
 export { ADMIN_CALLS, BACK_UP_TIMEOUT_MS } from "./api/admin/admin-calls.js";
 export { type AuthPort, type AuthRequest, PortAuthAdmin } from "./api/admin/auth-admin.js";
 export {

@@ -1,3 +1,5 @@
+import type { CommandResult } from "./kv-command.js";
+
 /**
  * The `Exchange` of `d_engine.kv.v1` and its result as plain values. `command.proto` defines what they
  * mean. Strings have one character per byte, and keys are relative to the exchange's prefix.
@@ -115,4 +117,19 @@ export function emptyExchange(stop: ExchangeStop): ExchangeResult {
     peeked: "",
     timeMs: 0,
   };
+}
+
+/**
+ * Types an exchange's result as the detail of a write. `CommandResult` is public and leaves it out,
+ * because users cannot send an exchange, and their exhaustive switches must keep compiling.
+ */
+export function asDetail(result: ExchangeResult): CommandResult {
+  return result as unknown as CommandResult;
+}
+
+/** The inverse of `asDetail`. Returns `undefined` for the result of any other command. */
+export function exchangeResultIn(
+  detail: CommandResult | ExchangeResult | undefined,
+): ExchangeResult | undefined {
+  return detail?.kind === "exchange" ? detail : undefined;
 }

@@ -19,21 +19,6 @@ export { decodeConfigurationRecord, encodeConfigurationRecord } from "./configur
 export { type Enqueue, encodeEnqueue } from "./enqueue-encoder.js";
 export { decodeEntry, decodePayload, readEntry } from "./entry-decoder.js";
 export { encodeEntry, encodePayload, entrySize, writeEntry } from "./entry-encoder.js";
-export {
-  EXCHANGE_ENTRIES_MAX,
-  type ExchangeChange,
-  type ExchangeCommand,
-  type ExchangeCondition,
-  type ExchangeResult,
-  type ExchangeStep,
-  type ExchangeStop,
-  type ExchangeTake,
-  type ExchangeTrim,
-  type ExchangeWrite,
-  emptyExchange,
-  type TakenEntry,
-} from "./exchange.js";
-export { encodeExchangeWrite, isWaitingExchange } from "./exchange-encoder.js";
 export { decodeIdentity } from "./identity.js";
 export { JsonScanner } from "./json-scanner.js";
 export { keyToString, stringToKey } from "./key-string.js";
@@ -84,7 +69,7 @@ export { decodeKvQueryResult } from "./kv-query-result-decoder.js";
 export { encodeKvQueryResult } from "./kv-query-result-encoder.js";
 export { kvPairSize } from "./kv-range-result-encoder.js";
 export { decodeCommandResult } from "./kv-result-decoder.js";
-export { encodeCommandResult, keepCommandResult } from "./kv-result-encoder.js";
+export { encodeCommandResult } from "./kv-result-encoder.js";
 export { TXN_DEPTH_BOUND } from "./kv-txn-depth.js";
 export { plainEntry } from "./plain-entry.js";
 export type { LeasePutCommand, PutCommand } from "./put-command.js";

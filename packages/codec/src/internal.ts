@@ -1,6 +1,24 @@
 /** Internals for this repository's packages, tests and tools. Applications must not use them. */
 
 export {
+  asDetail,
+  EXCHANGE_ENTRIES_MAX,
+  type ExchangeChange,
+  type ExchangeCommand,
+  type ExchangeCondition,
+  type ExchangeResult,
+  type ExchangeStep,
+  type ExchangeStop,
+  type ExchangeTake,
+  type ExchangeTrim,
+  type ExchangeWrite,
+  emptyExchange,
+  exchangeResultIn,
+  type TakenEntry,
+} from "./exchange.js";
+export { encodeExchangeWrite, isWaitingExchange } from "./exchange-encoder.js";
+export { keepCommandResult } from "./kv-result-encoder.js";
+export {
   LOCAL_FLAG,
   LOCAL_FRAME,
   LOCAL_PREFACE,

@@ -1,4 +1,4 @@
-import type { ExchangeCommand, ExchangeResult } from "./exchange.js";
+import type { ExchangeCommand } from "./exchange.js";
 import type { PutCommand } from "./put-command.js";
 
 /**
@@ -201,8 +201,7 @@ export interface KvPair {
 export type CommandResult =
   | ({ readonly kind: "txn" } & TxnResult)
   | ({ readonly kind: "lease" } & LeaseResult)
-  | { readonly kind: "deleted"; readonly deleted: number }
-  | ExchangeResult;
+  | { readonly kind: "deleted"; readonly deleted: number };
 
 export interface TxnResult {
   readonly succeeded: boolean;

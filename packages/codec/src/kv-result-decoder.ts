@@ -1,5 +1,5 @@
 import { decodeEnqueueResult } from "./enqueue-result.js";
-import { type ExchangeResult, emptyExchange } from "./exchange.js";
+import { asDetail, type ExchangeResult, emptyExchange } from "./exchange.js";
 import { readExchangeResult } from "./exchange-result.js";
 import type { CommandResult, TxnOperationResult } from "./kv-command.js";
 import {
@@ -50,6 +50,7 @@ export function decodeCommandResult(bytes: Uint8Array): CommandResult {
         reader.skipUnknown("CommandResult", tag, tag >>> 3 <= 4);
     }
   }
+  if (result?.kind === "exchange") return asDetail(result);
   return result ?? reader.fail("CommandResult", "no result of a known type");
 }
 

@@ -1,6 +1,7 @@
 import { assertNever } from "@d-engine/core";
 import { CodecError } from "./codec-error.js";
 import { encodeEnqueueResult } from "./enqueue-result.js";
+import type { ExchangeResult } from "./exchange.js";
 import { exchangeResultSize, writeExchangeResult } from "./exchange-result.js";
 import { flagSize, writeFlag, writeHeader } from "./fields.js";
 import type { CommandResult, TxnOperationResult, TxnResult } from "./kv-command.js";
@@ -13,8 +14,9 @@ import { Writer } from "./writer.js";
  * Encodes a `d_engine.kv.v1.CommandResult`. Throws `CodecError` for numbers that are not integers
  * from 0 to 2^53 - 1, and for transactions nested deeper than 8.
  */
-export function encodeCommandResult(result: CommandResult): Uint8Array {
-  const ready = keptEncodings.get(result) ?? encodeEnqueueResult(result);
+export function encodeCommandResult(result: CommandResult | ExchangeResult): Uint8Array {
+  const ready =
+    keptEncodings.get(result) ?? (result.kind === "txn" ? encodeEnqueueResult(result) : undefined);
   if (ready !== undefined) return ready;
   const writer = new Writer(new Uint8Array(resultSize(result)));
   switch (result.kind) {
@@ -42,17 +44,16 @@ export function encodeCommandResult(result: CommandResult): Uint8Array {
 /**
  * Like `encodeCommandResult`, which from now on returns these same bytes for `result`. A session
  * stores them, and the response needs them too. Neither the result nor the bytes may change.
- * @internal
  */
-export function keepCommandResult(result: CommandResult): Uint8Array {
+export function keepCommandResult(result: CommandResult | ExchangeResult): Uint8Array {
   const encoded = encodeCommandResult(result);
   keptEncodings.set(result, encoded);
   return encoded;
 }
 
-const keptEncodings = new WeakMap<CommandResult, Uint8Array>();
+const keptEncodings = new WeakMap<object, Uint8Array>();
 
-function resultSize(result: CommandResult): number {
+function resultSize(result: CommandResult | ExchangeResult): number {
   switch (result.kind) {
     case "txn":
       return delimitedSize(txnResultSize(result, 1));

@@ -1,11 +1,7 @@
 import fc from "fast-check";
 import { EXCHANGE_ACTIONS, EXCHANGE_STOPS } from "../src/exchange.js";
-import {
-  type ExchangeCommand,
-  type ExchangeResult,
-  keyToString,
-  stringToKey,
-} from "../src/index.js";
+import { keyToString, stringToKey } from "../src/index.js";
+import type { ExchangeCommand, ExchangeResult } from "../src/internal.js";
 import { bytes, uint64 } from "./arbitraries.js";
 
 /** Arbitrary exchanges, and their translation to and from the messages of the generated code. */

@@ -15,9 +15,9 @@ import {
   encodeKvQuery,
   encodeKvQueryResult,
   type KvCommand,
-  keepCommandResult,
   kvPairSize,
 } from "../src/index.js";
+import { keepCommandResult } from "../src/internal.js";
 import * as arbitrary from "./kv-arbitraries.js";
 import * as expected from "./kv-expected.js";
 import * as generated from "./kv-generated.js";

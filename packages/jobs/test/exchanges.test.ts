@@ -1,4 +1,4 @@
-import { isWaitingExchange } from "@d-engine/codec";
+import { isWaitingExchange } from "@d-engine/codec/internal";
 import { EngineError } from "@d-engine/core";
 import { describe, expect, it, vi } from "vitest";
 import { queue } from "../src/index.js";

@@ -1,6 +1,6 @@
 import type { EngineClient } from "@d-engine/client";
 import type { AbstractKvClient } from "@d-engine/client/internal";
-import { isWaitingExchange } from "@d-engine/codec";
+import { isWaitingExchange } from "@d-engine/codec/internal";
 import { internalsOf } from "@d-engine/coordination/internal";
 import { onTestFinished, vi } from "vitest";
 

@@ -1,5 +1,4 @@
 import {
-  type ExchangeCommand,
   type KeySpan,
   keyToString,
   type PutCommand,
@@ -8,6 +7,7 @@ import {
   type TxnOperation,
   type WriteCommand,
 } from "@d-engine/codec";
+import type { ExchangeCommand } from "@d-engine/codec/internal";
 import type { LogIndex } from "@d-engine/core";
 import type { Access } from "./auth/access.js";
 import { changedAuth, problemOf } from "./auth/apply-auth.js";

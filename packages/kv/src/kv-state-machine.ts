@@ -1,11 +1,11 @@
 import type {
-  ExchangeCommand,
   ExpireCommand,
   KvQuery,
   KvQueryResult,
   LeaseDeadline,
   WriteCommand,
 } from "@d-engine/codec";
+import type { ExchangeCommand } from "@d-engine/codec/internal";
 import {
   APPLY_AGAIN,
   EngineError,

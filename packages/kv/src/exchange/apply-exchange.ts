@@ -1,4 +1,5 @@
 import {
+  asDetail,
   EXCHANGE_ENTRIES_MAX,
   type ExchangeChange,
   type ExchangeCommand,
@@ -9,7 +10,7 @@ import {
   type ExchangeWrite,
   emptyExchange,
   type TakenEntry,
-} from "@d-engine/codec";
+} from "@d-engine/codec/internal";
 import { countWork } from "@d-engine/core";
 import type { KvStore } from "../kv-store.js";
 import { prefixRange } from "../prefix-range.js";
@@ -26,7 +27,7 @@ const noGiven = { timeMs: 0, arguments: [] };
 export function applyExchange(store: KvStore, exchange: ExchangeCommand): WriteOutcome {
   const { prefix, take } = exchange;
   if (!allHold(store.records, prefix, exchange.conditions)) {
-    const detail = emptyExchange("unmet");
+    const detail = asDetail(emptyExchange("unmet"));
     return { succeeded: false, revision: store.revision, existed: false, detail };
   }
   const mover = new EntryMover(store, prefix);
@@ -36,7 +37,7 @@ export function applyExchange(store: KvStore, exchange: ExchangeCommand): WriteO
   for (const trim of exchange.trims) if (!applyTrim(mover, trim)) isTrimBehind = true;
   const taken: TakenEntry[] = [];
   const stop = take === undefined ? "empty" : applyTake(mover, take, taken);
-  const detail: ExchangeResult = {
+  const detail = asDetail({
     kind: "exchange",
     applied,
     isTrimBehind,
@@ -44,7 +45,7 @@ export function applyExchange(store: KvStore, exchange: ExchangeCommand): WriteO
     stop,
     peeked: take === undefined || take.peek === "" ? "" : firstKeyOf(mover, take.peek),
     timeMs: take?.timeMs ?? 0,
-  };
+  });
   store.commit();
   countWork("applying commands", mover.changes);
   return { succeeded: true, revision: store.revision, existed: false, detail };

@@ -1,9 +1,5 @@
-import {
-  type ExchangeCommand,
-  type ExchangeCondition,
-  type ExchangeTake,
-  keyToString,
-} from "@d-engine/codec";
+import { keyToString } from "@d-engine/codec";
+import type { ExchangeCommand, ExchangeCondition, ExchangeTake } from "@d-engine/codec/internal";
 import { prefixRange } from "../prefix-range.js";
 import type { RecordReader } from "../records/ordered-index.js";
 import { type KvRecord, recordValue } from "../records/record.js";

@@ -4,7 +4,7 @@ import {
   type ExchangeCondition,
   type ExchangeStep,
   type ExchangeTake,
-} from "@d-engine/codec";
+} from "@d-engine/codec/internal";
 import { checkKey, checkValue, refuse } from "../check/check-sizes.js";
 import { checkTxnCount } from "../check/check-txn.js";
 import { checkTtl } from "../leases/check-lease.js";

@@ -1,4 +1,5 @@
-import { type ExchangeStep, keyToString, Slab } from "@d-engine/codec";
+import { keyToString, Slab } from "@d-engine/codec";
+import type { ExchangeStep } from "@d-engine/codec/internal";
 import type { KvStore } from "../kv-store.js";
 import { recordValue } from "../records/record.js";
 import { ENTRY_BYTES_MAX, type IndexEntry } from "./candidates.js";

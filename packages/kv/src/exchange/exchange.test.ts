@@ -1,11 +1,5 @@
-import {
-  appendStamp,
-  type ExchangeCommand,
-  type ExchangeResult,
-  type ExchangeTake,
-  encodeKvWrite,
-  Slab,
-} from "@d-engine/codec";
+import { appendStamp, encodeKvWrite, Slab } from "@d-engine/codec";
+import type { ExchangeCommand, ExchangeResult, ExchangeTake } from "@d-engine/codec/internal";
 import { describe, expect, it } from "vitest";
 import { applyAs, guardedMachine, kvWrite } from "../../test/auth-commands.js";
 import { applyNext, bytes, machineWith, put, text } from "../../test/commands.js";

@@ -1,4 +1,5 @@
-import { decodeCommandResult, keepCommandResult } from "@d-engine/codec";
+import { decodeCommandResult } from "@d-engine/codec";
+import { exchangeResultIn, keepCommandResult } from "@d-engine/codec/internal";
 import { withoutValues } from "../exchange/apply-exchange.js";
 import type { WriteOutcome, WriteRefusal } from "../write-outcome.js";
 
@@ -14,7 +15,8 @@ export interface StoredOutcome {
 
 export function storeOutcome(outcome: WriteOutcome): StoredOutcome {
   const { succeeded, revision, existed, detail, refusal } = outcome;
-  const kept = detail?.kind === "exchange" ? withoutValues(detail) : detail;
+  const exchanged = exchangeResultIn(detail);
+  const kept = exchanged === undefined ? detail : withoutValues(exchanged);
   const encoded = kept === undefined ? noBytes : keepCommandResult(kept);
   return { succeeded, revision, existed, detail: encoded, refusal };
 }

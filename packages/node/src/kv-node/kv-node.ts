@@ -4,13 +4,13 @@ import {
   CodecError,
   decodeKvQuery,
   encodeKvWrite,
-  isWaitingExchange,
   type KvQuery,
   type KvQueryResult,
   keyToString,
   Slab,
   withIdentity,
 } from "@d-engine/codec";
+import { isWaitingExchange } from "@d-engine/codec/internal";
 import { EngineError, invariant, type LeaderHint, type NodeIdentity } from "@d-engine/core";
 import {
   type KeyRange,

@@ -1,4 +1,4 @@
-import type { ExchangeCommand, ExchangeResult } from "@d-engine/codec";
+import type { ExchangeCommand, ExchangeResult } from "@d-engine/codec/internal";
 import { describe, expect, it } from "vitest";
 import { put, utf8 } from "../driver/testing/commands.js";
 import { kv } from "../driver/testing/kv-commands.js";

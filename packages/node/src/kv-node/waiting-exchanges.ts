@@ -1,9 +1,10 @@
 import {
+  asDetail,
   type ExchangeCommand,
   type ExchangeStop,
   type ExchangeTake,
   emptyExchange,
-} from "@d-engine/codec";
+} from "@d-engine/codec/internal";
 import type { Clock, Timer } from "@d-engine/core";
 import type { KvStateMachine, RevisionEvents, WriteOutcome } from "@d-engine/kv";
 import type { WriteRequestOptions } from "./local-node.js";
@@ -217,7 +218,8 @@ export class WaitingExchanges {
   #dismiss(line: Line, waiter: Waiter, stop: ExchangeStop): void {
     this.#remove(line, waiter);
     const { revision } = this.#setup.store;
-    waiter.resolve({ succeeded: true, revision, existed: false, detail: emptyExchange(stop) });
+    const detail = asDetail(emptyExchange(stop));
+    waiter.resolve({ succeeded: true, revision, existed: false, detail });
   }
 
   #remove(line: Line, waiter: Waiter): void {

@@ -1,10 +1,5 @@
-import {
-  type ExchangeCommand,
-  type ExchangeStep,
-  encodeKvWrite,
-  type KvCommand,
-  Slab,
-} from "@d-engine/codec";
+import { encodeKvWrite, type KvCommand, Slab } from "@d-engine/codec";
+import type { ExchangeCommand, ExchangeStep } from "@d-engine/codec/internal";
 import type { LogIndex } from "@d-engine/core";
 import { KvStateMachine } from "@d-engine/kv";
 import fc from "fast-check";

@@ -7,7 +7,7 @@ import type {
   ExchangeTake,
   ExchangeTrim,
   TakenEntry,
-} from "@d-engine/codec";
+} from "@d-engine/codec/internal";
 import { toBytes, toName } from "../workload/call.js";
 import type { TwinRecord } from "./twin-record.js";
 

@@ -1,4 +1,5 @@
-import type { CommandResult, ExchangeResult, KvPair, TxnResult } from "@d-engine/codec";
+import type { CommandResult, KvPair, TxnResult } from "@d-engine/codec";
+import type { ExchangeResult } from "@d-engine/codec/internal";
 import { assertNever } from "@d-engine/core";
 import { toBytes, toName } from "../workload/call.js";
 
@@ -55,7 +56,7 @@ export function pairOf(key: string, record: TwinRecord, keysOnly: boolean): KvPa
 }
 
 /** Formats a result canonically, for comparison. */
-export function describeResult(result: CommandResult | undefined): string {
+export function describeResult(result: CommandResult | ExchangeResult | undefined): string {
   switch (result?.kind) {
     case undefined:
       return "";

@@ -1,7 +1,5 @@
 import {
   decodeWriteCommand,
-  type ExchangeCommand,
-  emptyExchange,
   type KeySpan,
   type PutCommand,
   type TxnCommand,
@@ -9,6 +7,7 @@ import {
   type TxnOperationResult,
   type WriteCommand,
 } from "@d-engine/codec";
+import { type ExchangeCommand, emptyExchange } from "@d-engine/codec/internal";
 import { assertNever } from "@d-engine/core";
 import { toName } from "../workload/call.js";
 import { TwinExchange } from "./twin-exchange.js";

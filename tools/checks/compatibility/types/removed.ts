@@ -46,6 +46,12 @@ export const REMOVED: readonly Removal[] = [
     changedIn: "0.3.0",
     reason: "snapshots can now hold reserved member IDs, which an exhaustive switch must handle",
   },
+  ...["KvCommand", "WriteCommand"].map((name) => ({
+    from: "@d-engine/codec",
+    name,
+    changedIn: "0.4.0",
+    reason: "the log has a new kind of command, which an exhaustive switch must handle",
+  })),
 ];
 
 /** Returns the unlisted findings, plus the listed removals that match no finding. */

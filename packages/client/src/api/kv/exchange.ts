@@ -1,4 +1,9 @@
-import { type ExchangeCommand, type ExchangeResult, encodeExchangeWrite } from "@d-engine/codec";
+import {
+  type ExchangeCommand,
+  type ExchangeResult,
+  encodeExchangeWrite,
+  exchangeResultIn,
+} from "@d-engine/codec/internal";
 import { type CancelSignal, EngineError } from "@d-engine/core";
 import type { CallOptions } from "../client-types.js";
 import { encodingFailure } from "./encoding-client.js";
@@ -35,7 +40,9 @@ export async function exchange(
     new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length),
     command.waitMs === 0 ? bounds : { ...bounds, mayBeHeld: true },
   );
-  if (outcome.detail?.kind === "exchange") return outcome as Exchanged;
+  const detail = exchangeResultIn(outcome.detail);
+  if (detail !== undefined)
+    return { succeeded: outcome.succeeded, revision: outcome.revision, detail };
   const message = "the response to an exchange has no result";
   throw new EngineError("INVALID_RESPONSE", message, { outcome: "unknown" });
 }

@@ -1,11 +1,11 @@
 import {
   type DecodedSessionResult,
-  isWaitingExchange,
   type SessionFailure,
   type SessionOperation,
   type SessionScanEntry,
   sessionOperationSize,
 } from "@d-engine/codec";
+import { isWaitingExchange } from "@d-engine/codec/internal";
 import { isEngineError } from "@d-engine/core";
 import type {
   TransportAnswer,

@@ -3,12 +3,12 @@ import {
   decodeLongRead,
   encodeCommandResult,
   encodeKvQueryResult,
-  isWaitingExchange,
   type SessionLongRead,
   type SessionResult,
   sessionEntrySize,
   sessionValueSize,
 } from "@d-engine/codec";
+import { isWaitingExchange } from "@d-engine/codec/internal";
 import { Cancellation, type Clock, EngineError, isEngineError } from "@d-engine/core";
 import { Fifo } from "../../driver/fifo.js";
 import { AnswerBytes, queryAnswerBytes } from "../../kv-node/answer-bytes.js";
