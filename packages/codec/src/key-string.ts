@@ -7,22 +7,19 @@ import { invariant } from "@d-engine/core";
 
 /** Returns the string whose code units are the bytes of `key` in the range [`from`, `to`). */
 export function keyToString(key: Uint8Array, from = 0, to: number = key.length): string {
-  return to - from <= shortKeyMax
-    ? shortKeyToString(key, from, to)
-    : longKeyToString(key, from, to);
-}
-
-/**
- * Up to this length V8 concatenates by copying. Longer results become ropes that need flattening.
- */
-const shortKeyMax = 12;
-
-/** Passes a fixed number of arguments, because V8 does not inline calls with an array of them. */
-function shortKeyToString(key: Uint8Array, from: number, to: number): string {
+  if (to - from > piecedMax) return longKeyToString(key, from, to);
+  // Fixed numbers of arguments, because V8 does not inline a call with an array of them.
   let text = "";
   let i = from;
+  for (; i + 16 <= to; i += 16) {
+    // biome-ignore format: one argument per line would hide the pattern
+    text += String.fromCharCode(
+      key[i]!, key[i + 1]!, key[i + 2]!, key[i + 3]!, key[i + 4]!, key[i + 5]!, key[i + 6]!, key[i + 7]!,
+      key[i + 8]!, key[i + 9]!, key[i + 10]!, key[i + 11]!, key[i + 12]!, key[i + 13]!, key[i + 14]!, key[i + 15]!,
+    );
+  }
   if (i + 8 <= to) {
-    text = String.fromCharCode(
+    text += String.fromCharCode(
       key[i]!,
       key[i + 1]!,
       key[i + 2]!,
@@ -46,10 +43,10 @@ function shortKeyToString(key: Uint8Array, from: number, to: number): string {
   return text;
 }
 
-/**
- * Converts in chunks to avoid a stack overflow. Copying into a plain array first is a fifth faster
- * once V8 has optimized the loop, but takes seven times as long until then.
- */
+/** Longer strings are converted by native calls, which are faster until V8 has optimized the loop. */
+const piecedMax = 160;
+
+/** Converts in chunks to avoid a stack overflow. */
 function longKeyToString(key: Uint8Array, from: number, to: number): string {
   let text = "";
   for (let at = from; at < to; at += argumentsMax) {

@@ -1,4 +1,5 @@
 import { type Clock, EngineError } from "@d-engine/core";
+import { BusyMap } from "@d-engine/core/internal";
 import type { AbstractKvClient } from "./kv/abstract-kv-client.js";
 
 /** `timeoutMs` is how long the engine waits for running work. */
@@ -13,7 +14,7 @@ export class RecipeScope {
   /** Identifies the engine. Several scopes may share one engine. */
   readonly engine: object;
   readonly #newClient: () => AbstractKvClient;
-  readonly #listeners = new Set<StopListener>();
+  readonly #listeners = new BusyMap<unknown, StopListener>();
   #leaseOwner: AbstractKvClient | undefined;
   #running = 0;
   #onIdle: (() => void) | undefined;
@@ -44,7 +45,7 @@ export class RecipeScope {
 
   /** Calls `listener` when `stop` is called, unless it already was. Returns how to unsubscribe. */
   onStop(listener: StopListener): () => void {
-    this.#listeners.add(listener);
+    this.#listeners.set(listener, listener);
     return () => this.#listeners.delete(listener);
   }
 
@@ -77,7 +78,7 @@ export class RecipeScope {
     if (this.#reason !== undefined) return this.#stopped;
     const reason = new EngineError("CLOSED", "the engine is closing");
     this.#reason = reason;
-    for (const listener of [...this.#listeners]) listener(reason, timeoutMs);
+    for (const listener of this.#listeners.values()) listener(reason, timeoutMs);
     const abandon = (): void => this.#leaseOwner?.endLeases();
     if (this.#running === 0) return void abandon();
     const keepAlive = clock.keepProcess?.();

@@ -1,5 +1,6 @@
 import type { Lease } from "@d-engine/client";
 import { type Clock, EngineError, isEngineError, type Timer } from "@d-engine/core";
+import { BusyMap } from "@d-engine/core/internal";
 
 /** A lock, permit or leadership. */
 export interface MonitoredHold {
@@ -29,7 +30,7 @@ const checkTimeoutMs = 2_000;
 export class HoldMonitor {
   readonly #setup: HoldMonitorSetup;
   /** The holds, and for each whether it has seen a tick. */
-  readonly #holds = new Map<MonitoredHold, boolean>();
+  readonly #holds = new BusyMap<MonitoredHold, boolean>();
   #timer: Timer | undefined;
   #isChecking = false;
   #hasJustChecked = false;
@@ -63,7 +64,7 @@ export class HoldMonitor {
     this.#timer = undefined;
     this.#schedule();
     const due: MonitoredHold[] = [];
-    for (const [hold, hasSeenTick] of this.#holds) {
+    for (const [hold, hasSeenTick] of this.#holds.entries()) {
       if (hasSeenTick) due.push(hold);
       else this.#holds.set(hold, true);
     }

@@ -1,6 +1,7 @@
 import { setMaxListeners } from "node:events";
 import type { Lease } from "@d-engine/client";
 import { type Clock, EngineError, type Timer } from "@d-engine/core";
+import { BusyMap } from "@d-engine/core/internal";
 import type { CoordinationClient } from "../coordination-client.js";
 import type { Handover } from "../queue/handover.js";
 import { internalsOf } from "../recipe-ports.js";
@@ -28,13 +29,13 @@ export interface SharedLeaseSetup {
 export class SharedLease {
   readonly lease: Lease;
   /** The queue entries that this lease holds, by key. */
-  readonly entries = new Map<string, Handover>();
+  readonly entries = new BusyMap<string, Handover>();
   readonly monitor: HoldMonitor;
   /** Equal to `lease.lost.aborted`, but cheaper. */
   isLost: boolean;
   readonly #setup: SharedLeaseSetup;
   readonly #idPrefix: string;
-  readonly #lostListeners = new Set<() => void>();
+  readonly #lostListeners = new BusyMap<unknown, () => void>();
   #uses = 0;
   /** Locks that have left, but whose release is not durable yet. */
   #unconfirmed = 0;
@@ -147,7 +148,7 @@ export class SharedLease {
       listener();
       return () => undefined;
     }
-    this.#lostListeners.add(listener);
+    this.#lostListeners.set(listener, listener);
     return () => this.#lostListeners.delete(listener);
   }
 
@@ -157,8 +158,8 @@ export class SharedLease {
     this.#idleTimer?.cancel();
     this.#isRetired = true;
     this.#setup.onRetired(this);
-    const listeners = [...this.#lostListeners];
-    this.#lostListeners.clear();
+    const listeners = this.#lostListeners.values();
+    for (const listener of listeners) this.#lostListeners.delete(listener);
     for (const listener of listeners) listener();
   }
 

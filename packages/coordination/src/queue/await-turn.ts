@@ -19,7 +19,7 @@ export interface Waiting {
   readonly ahead: number | undefined;
   readonly handover: Handover;
   /** The entries that share the waiter's lease, by key. */
-  readonly neighbors: ReadonlyMap<string, Handover>;
+  readonly neighbors: Pick<ReadonlyMap<string, Handover>, "get">;
   readonly signal: CancelSignal;
 }
 

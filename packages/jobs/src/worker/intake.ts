@@ -12,7 +12,7 @@ export interface IntakeSetup {
   readonly store: QueueStore;
   readonly presence: Presence;
   readonly claimer: Claimer;
-  readonly running: ReadonlySet<RunningJob>;
+  readonly running: { readonly size: number; values(): readonly RunningJob[] };
   /** How many jobs may be claimed now. It must be 0 while an exchange of the worker is in flight. */
   readonly wanted: () => number;
   readonly onClaims: (claims: readonly Claim[], lost: number) => void;
@@ -143,7 +143,7 @@ export class Intake {
     // Such a job's permit is unknown and may have run out, so the job is handed back.
     const permit = claimer.config.rate === null ? undefined : { key: undefined, startByMs: -1 };
     try {
-      const claims = await findUnheardClaims(store, membership, running, permit);
+      const claims = await findUnheardClaims(store, membership, running.values(), permit);
       this.#doubted = undefined;
       claimer.reset();
       onClaims(claims, 0);

@@ -9,6 +9,7 @@ import {
   settlesWithin,
 } from "@d-engine/coordination/internal";
 import { EngineError, invariant, isEngineError, type Timer } from "@d-engine/core";
+import { BusyMap } from "@d-engine/core/internal";
 import { checkClose } from "../api/argument-checks.js";
 import type { JobHandler, Worker, WorkerStats, WorkOptions } from "../api/job-types.js";
 import { tracer } from "../api/trace-context.js";
@@ -50,7 +51,7 @@ export class QueueWorker<Data> implements Worker {
   readonly #inTrace = tracer();
   readonly #stats = { claimed: 0, lostClaims: 0, completed: 0, failed: 0 };
   /** The jobs that take up a slot: from their claim until their outcome is recorded. */
-  readonly #jobs = new Set<RunningJob<Data>>();
+  readonly #jobs = new BusyMap<RunningJob<Data>, RunningJob<Data>>();
   /** The jobs whose outcome is waiting for free space, which other jobs may create. */
   readonly #waitingForRoom = new Set<RunningJob<Data>>();
   /** The jobs whose outcome the next exchange records. */
@@ -250,7 +251,7 @@ export class QueueWorker<Data> implements Worker {
     // Its lease has ended meanwhile, so the job will be recovered.
     if (this.#presence.membership !== claim.membership) return;
     const job: RunningJob<Data> = new RunningJob(claim, () => this.#onEnded(job));
-    this.#jobs.add(job);
+    this.#jobs.set(job, job);
     this.#claimer.runsSuspect ||= claim.isSuspect;
     if (this.#state === "releasing") return job.skip();
     if (claim.permit !== undefined && this.#store.clock.nowMs() > claim.permit.startByMs)
@@ -319,7 +320,7 @@ export class QueueWorker<Data> implements Worker {
 
   #onLost(membership: Membership): void {
     this.#intake.withdraw();
-    for (const job of this.#jobs) {
+    for (const job of this.#jobs.values()) {
       if (job.claim.membership === membership)
         job.stop(() => unrecorded("lost", job.claim.job.id), this.#store.clock);
     }
@@ -327,7 +328,7 @@ export class QueueWorker<Data> implements Worker {
   }
 
   async #abortCanceled(): Promise<void> {
-    const jobs = [...this.#jobs];
+    const jobs = this.#jobs.values();
     if (jobs.length === 0) return;
     const actives = await this.#store.values(
       jobs.map(({ claim }) => this.#store.keys.active(claim.job.id)),
@@ -359,7 +360,7 @@ export class QueueWorker<Data> implements Worker {
     this.#after(timeoutMs, () => {
       if (this.#state === "closed") return;
       this.#state = "releasing";
-      for (const job of [...this.#jobs]) job.release(closedReason);
+      for (const job of this.#jobs.values()) job.release(closedReason);
       // If the store does not respond, the jobs are recovered when the lease ends.
       this.#after(RELEASE_TIMEOUT_MS, () => this.#stop());
     });

@@ -1,4 +1,5 @@
 import type { WriteCommand } from "@d-engine/codec";
+import { BusyMap } from "@d-engine/core/internal";
 
 /** Total size of the remembered commands. Decoded, they take up to thirty times as much. */
 const bytesMax = 256 * 1024;
@@ -13,13 +14,13 @@ const commandBytesMax = 16 * 1024;
  * therefore forgotten at the size limit.
  */
 export class ProposedCommands {
-  readonly #commands = new Map<Uint8Array, WriteCommand>();
+  #commands = new BusyMap<Uint8Array, WriteCommand>();
   #bytes = 0;
 
   remember(bytes: Uint8Array, command: WriteCommand): void {
     if (bytes.length > commandBytesMax) return;
     if (this.#bytes + bytes.length > bytesMax) {
-      this.#commands.clear();
+      this.#commands = new BusyMap();
       this.#bytes = 0;
     }
     this.#commands.set(bytes, command);

@@ -1,4 +1,5 @@
 import { abortable, type CancelSignal, EngineError, type Timer } from "@d-engine/core";
+import { BusyMap } from "@d-engine/core/internal";
 import {
   type KeyRange,
   type KvStateMachine,
@@ -25,7 +26,7 @@ interface Release {
  */
 export class EarlyReleases {
   /** The releases that have been answered but not applied, by key. */
-  readonly pending = new Map<string, Release>();
+  readonly pending = new BusyMap<string, Release>();
   readonly #driver: Driver<WriteOutcome>;
   readonly #store: KvStateMachine;
   readonly #command = new PlainLock();
@@ -81,16 +82,16 @@ export class EarlyReleases {
 
   /** Returns a range for each key of `lease` that is being released. */
   rangesOf(lease: number): KeyRange[] {
-    const ofLease = [...this.pending].filter(([, release]) => release.lease === lease);
+    const ofLease = this.pending.entries().filter(([, release]) => release.lease === lease);
     return ofLease.map(([key]) => ({ from: key, to: key + lowestByte }));
   }
 
   /** Returns the pending releases of keys in `ranges`. */
   within(ranges: Ranges): Promise<unknown>[] {
     const found: Promise<unknown>[] = [];
+    const pending = this.pending.entries();
     for (const { from, to } of ranges()) {
-      for (const [key, { applied }] of this.pending)
-        if (from <= key && key < to) found.push(applied);
+      for (const [key, { applied }] of pending) if (from <= key && key < to) found.push(applied);
     }
     return found;
   }

@@ -1,4 +1,5 @@
 import type { Timer } from "@d-engine/core";
+import { BusyMap } from "@d-engine/core/internal";
 import type { Batcher } from "../store/batcher.js";
 
 /** A job that a backend has claimed, and has not seen the end of. */
@@ -27,7 +28,7 @@ export class HeldJobs {
   onEmpty: (() => void) | undefined;
   readonly #store: Batcher;
   readonly #onDropped: (job: HeldJob) => void;
-  readonly #jobs = new Map<string, HeldJob>();
+  #jobs = new BusyMap<string, HeldJob>();
   #timer: Timer | undefined;
 
   constructor(store: Batcher, onDropped: (job: HeldJob) => void) {
@@ -36,7 +37,7 @@ export class HeldJobs {
   }
 
   get all(): HeldJob[] {
-    return [...this.#jobs.values()];
+    return this.#jobs.values();
   }
 
   get(id: string): HeldJob | undefined {
@@ -56,7 +57,7 @@ export class HeldJobs {
 
   close(): void {
     this.#timer?.cancel();
-    this.#jobs.clear();
+    this.#jobs = new BusyMap();
     this.onEmpty?.();
   }
 

@@ -10,7 +10,7 @@ import { keyArgument } from "../argument-bytes.js";
 import type { CallOptions } from "../client-types.js";
 import type { AbstractKvClient } from "./abstract-kv-client.js";
 import { commandSlab, EncodingClient, existed } from "./encoding-client.js";
-import type { KvOutcome } from "./kv-port.js";
+import type { KvOutcome, WriteOptions } from "./kv-port.js";
 
 /** The revision that created a queue's new key, and the number of keys in the queue. @internal */
 export interface Enqueued {
@@ -48,7 +48,10 @@ export function dequeue(
 ): Promise<boolean> {
   if (!(client instanceof EncodingClient)) return client.delete(key, bounds);
   const command = encodeDelete(commandSlab, keyArgument.of(key, "key"));
-  return client.write(command, existed, { ...bounds, isRepeatable: true, onOrdered });
+  // A spread that adds fields would take as long as the rest of this call.
+  const { timeoutMs, signal } = bounds;
+  const options = { timeoutMs, signal, isRepeatable: true, onOrdered };
+  return client.write(command, existed, options as WriteOptions);
 }
 
 function enqueued({ revision, detail }: KvOutcome): Enqueued | undefined {

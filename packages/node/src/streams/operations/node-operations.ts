@@ -10,6 +10,7 @@ import {
 } from "@d-engine/codec";
 import { isWaitingExchange } from "@d-engine/codec/internal";
 import { Cancellation, type Clock, EngineError, isEngineError } from "@d-engine/core";
+import { BusyMap } from "@d-engine/core/internal";
 import { Fifo } from "../../driver/fifo.js";
 import { AnswerBytes, queryAnswerBytes } from "../../kv-node/answer-bytes.js";
 import type { Caller } from "../../kv-node/caller.js";
@@ -56,7 +57,7 @@ const smallGetBytesMax = 1_000;
 /** Runs the operations of one stream on the node. Each produces exactly one result. */
 export class NodeOperations {
   readonly #setup: NodeOperationsSetup;
-  readonly #cancellations = new Map<number, Cancellation>();
+  readonly #cancellations = new BusyMap<number, Cancellation>();
   readonly #waits = new Set<number>();
   readonly #reads: ReadThrottle;
   readonly #longReads: LongReads;

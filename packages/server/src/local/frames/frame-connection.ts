@@ -13,6 +13,7 @@ import {
   LocalFrameWriter,
 } from "@d-engine/codec/internal";
 import { type Clock, isEngineError } from "@d-engine/core";
+import { BusyMap } from "@d-engine/core/internal";
 import { dialLocal } from "@d-engine/rpc/internal";
 import { answerOf, type FrameCall, type FrameRequest, payloadOf, writeCall } from "./frame-call.js";
 
@@ -50,8 +51,8 @@ export class FrameConnection {
   readonly #socket: Socket;
   readonly #reader = new LocalFrameReader(0);
   readonly #writer: LocalFrameWriter;
-  readonly #queued = new Set<FrameCall>();
-  readonly #sent = new Map<number, FrameCall>();
+  #queued = new Set<FrameCall>();
+  readonly #sent = new BusyMap<number, FrameCall>();
   readonly #deadlines: Alarm;
   readonly #earlyFlush: EarlyFlush;
   #state: "connecting" | "greeting" | "open" | "over" = "connecting";
@@ -138,6 +139,8 @@ export class FrameConnection {
       this.#wroteMs = this.#calledMs;
     }
     this.#writer.flush();
+    // See `BusyMap`.
+    if (this.#queued.size === 0) this.#queued = new Set();
     // A socket that took everything at once emits no "drain".
     if (freeBytes <= 0 && !this.#socket.writableNeedDrain) this.#setup.clock.defer(this.#flush);
   };

@@ -2,6 +2,7 @@ import type { Socket } from "node:net";
 import { CodecError, Slab } from "@d-engine/codec";
 import { LOCAL_FLAG, LOCAL_FRAME, LocalFrameReader } from "@d-engine/codec/internal";
 import { type Clock, EngineError, type Timer } from "@d-engine/core";
+import { BusyMap } from "@d-engine/core/internal";
 import { type BugListener, type LocalNode, PROGRAM, type StreamLimits } from "@d-engine/node";
 import { type AnswerReader, NodeOperations } from "@d-engine/node/internal";
 import type { NodePorts } from "../../wire/node-ports.js";
@@ -38,7 +39,7 @@ export class ServedFrames implements TurnTaker {
   readonly #memory: RequestAccount;
   readonly #slab = new Slab();
   /** The size of each unanswered call, by id. */
-  readonly #unanswered = new Map<number, number>();
+  readonly #unanswered = new BusyMap<number, number>();
   #unansweredBytes = 0;
   #partialBytes = 0;
   #state: "open" | "draining" | "over" = "open";
