@@ -59,12 +59,13 @@ export class WaitBounds {
     else signal?.addEventListener("abort", onAbort, { once: true });
     const kept = keepsProcess ? clock.keepProcess?.() : undefined;
     const forgetStop = scope?.onStop((reason) => this.end(reason));
-    this.#release = () => {
+    const release = (): void => {
       forgetStop?.();
       kept?.cancel();
       timer?.cancel();
       signal?.removeEventListener("abort", onAbort);
     };
+    this.#release = release;
   }
 
   get signal(): AbortSignal {

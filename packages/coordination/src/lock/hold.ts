@@ -51,12 +51,13 @@ export class Hold implements Lock, TxnGuard {
     };
     ownership.monitor.add(monitored);
     const forgetStop = scopeOf(client)?.onStop((reason) => this.#signal.abort(() => reason));
-    this.#forget = () => {
+    const forget = (): void => {
       forgetStop?.();
       forgetLost();
       ownership.monitor.remove(monitored);
       signal?.removeEventListener("abort", onAbort);
     };
+    this.#forget = forget;
   }
 
   get signal(): AbortSignal {
@@ -149,10 +150,11 @@ export class Hold implements Lock, TxnGuard {
   #end(why: string, cause?: unknown): () => EngineError {
     if (this.#ended !== undefined) return this.#ended;
     let error: EngineError | undefined;
-    this.#ended = () => {
+    const ended = (): EngineError => {
       error ??= this.#lost(why, cause);
       return error;
     };
+    this.#ended = ended;
     this.#forget();
     this.#signal.abort(this.#ended);
     return this.#ended;

@@ -53,10 +53,11 @@ export class Handover {
       };
       signal.addEventListener("abort", onAbort);
       this.#successor = successor;
-      this.#notify = (result) => {
+      const notify = (result: HandoverResult): void => {
         signal.removeEventListener("abort", onAbort);
         resolve(result);
       };
+      this.#notify = notify;
       this.#limitWait();
     });
   }

@@ -77,7 +77,8 @@ export class Waiter<In> {
 
   #watch(signal: CancelSignal): void {
     this.#signal = signal;
-    this.#onAbort = () => this.fail(signal.reason);
+    const onAbort = (): void => this.fail(signal.reason);
+    this.#onAbort = onAbort;
     signal.addEventListener("abort", this.#onAbort);
   }
 }

@@ -215,7 +215,8 @@ function runBatch(batch: Pending[], attempt: Attempt): Draft | undefined {
     const { changes } = draft;
     try {
       const result = pending.operation(draft);
-      pending.settle = () => pending.resolve(result);
+      const resolve = (): void => pending.resolve(result);
+      pending.settle = resolve;
     } catch (error) {
       pending.settle = () => pending.reject(error);
       if (draft.changes !== changes && draft.missing.size === 0) {

@@ -75,7 +75,8 @@ export class OperationCall {
     });
     const { signal } = options;
     if (signal !== undefined) {
-      this.#onAbort = () => owner.onAbort(this);
+      const onAbort = (): void => owner.onAbort(this);
+      this.#onAbort = onAbort;
       signal.addEventListener("abort", this.#onAbort, { once: true });
     }
   }

@@ -115,7 +115,8 @@ export class FrameConnection {
   }
 
   #watchSignal(call: FrameCall, signal: AbortSignal): void {
-    call.onAbort = () => this.#abandon(call, "aborted", "aborted by the caller");
+    const onAbort = (): void => this.#abandon(call, "aborted", "aborted by the caller");
+    call.onAbort = onAbort;
     if (signal.aborted) call.onAbort();
     else signal.addEventListener("abort", call.onAbort);
   }
