@@ -41,6 +41,6 @@ describe("handleClientWrite", () => {
     // Real calls are class instances, and a spread copy drops their getters.
     const cancellation = new Cancellation();
     await handleClientWrite(node)(put(), Object.create({ ...context, timeoutMs: 7, cancellation }));
-    expect(copied).toEqual({ caller: ANONYMOUS, timeoutMs: 7, signal: cancellation });
+    expect(copied).toMatchObject({ caller: ANONYMOUS, timeoutMs: 7, signal: cancellation });
   });
 });

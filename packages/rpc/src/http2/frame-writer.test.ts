@@ -57,7 +57,7 @@ it("sends a deferred frame with the next write, or alone after a delay", async (
   await turns();
   expect(written).toEqual([17 + 13]);
   writer.frameAlong(FRAME.ping, 1, 0, Buffer.alloc(8));
-  fake.runAll();
+  fake.runToLast();
   await turns();
   expect(written).toEqual([17 + 13, 17]);
 });
