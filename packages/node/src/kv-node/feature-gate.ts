@@ -36,6 +36,8 @@ export interface FeatureGate {
    * `undefined`, and the cluster records the level.
    */
   refusal(level: number): EngineError | undefined;
+  /** Can refuse a level that is not recorded yet, for a reason other than the members. @internal */
+  objection?: (level: number) => EngineError | undefined;
 }
 
 /** Allows every level. For a single node or a simulated cluster, where all nodes run one build. */

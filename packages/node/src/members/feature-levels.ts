@@ -29,6 +29,8 @@ export interface FeatureLevelsSetup {
  * the level entry.
  */
 export class FeatureLevels implements FeatureGate {
+  /** @internal */
+  objection?: (level: number) => EngineError | undefined;
   readonly #setup: FeatureLevelsSetup;
   #recording = 0;
 
@@ -39,7 +41,8 @@ export class FeatureLevels implements FeatureGate {
   refusal(level: number): EngineError | undefined {
     const { recorded } = this.#setup;
     if (recorded() >= level) return undefined;
-    const refusal = this.#behind(level);
+    const objection = this.#recording < level ? this.objection?.(level) : undefined;
+    const refusal = objection ?? this.#behind(level);
     // The level entry is queued ahead of the command that needs it, so either it is logged first or
     // neither is logged.
     if (refusal === undefined && this.#recording < level) void this.#record(level);

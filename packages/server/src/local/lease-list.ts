@@ -56,7 +56,7 @@ export async function readLeaseList(path: string, { files }: LocalSystem): Promi
   return { ...parseHeader(lines[0] ?? ""), leases };
 }
 
-function parseHeader(line: string): Partial<ListHeader> {
+export function parseHeader(line: string): Partial<ListHeader> {
   try {
     return { ...(JSON.parse(line) as Partial<ListHeader>) };
   } catch {

@@ -7,6 +7,7 @@ import { nodeClient } from "../node-client.js";
 import type { StartedKvNode } from "../start-kv-node.js";
 import { DeadGuests } from "./dead-guests.js";
 import { LocalPort } from "./local-port.js";
+import { objectionOfOlderProcesses } from "./older-processes.js";
 
 /** The socket through which other processes reach an engine that has a data directory open. */
 export interface OpenLocalPort {
@@ -28,6 +29,7 @@ export async function openLocalPort(
   if (!node.driver.serving) return undefined;
   const { path = resolve(dataDir), system = localSystem, monitor } = directory ?? {};
   const lockDirectory = `${path}/${LOCK_NAME}`;
+  node.features.objection = (level) => objectionOfOlderProcesses(level, lockDirectory, system);
   const client = nodeClient(node, security, timeoutMs);
   const revoke = (id: number): Promise<unknown> => client.execute({ kind: "leaseRevoke", id });
   const isAlone = (): boolean => node.isOnlyMember;

@@ -107,6 +107,11 @@ export const commands = {
   },
   /** @param {Library} library @param {readonly { id: string, data: object }[]} jobs */
   addJobs: async (library, jobs) => void (await queues[library].add(jobs)),
+  /** Adds jobs to a queue without workers. The second is added in an exchange, if the host accepts one. */
+  async addToOtherQueue() {
+    const other = (await load("d-engine/jobs")).queue(client, "other");
+    for (const data of [1, 2]) await other.add(data);
+  },
   /** Starts a worker with one slot, whose jobs each wait for `finishJob`. @param {Library} library */
   work: async (library) => queues[library].work(),
   /** Returns the jobs that this process has started. @param {Library} library */

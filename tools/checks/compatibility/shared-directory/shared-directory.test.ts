@@ -173,6 +173,19 @@ describe.each(releases)(
           await Promise.all(apps.map((app) => app.call("openQueues")));
           await Promise.all([shareQueue(apps, "queue"), shareQueue(apps, "bullmq")]);
           expect(await agreedHost(apps)).toBe(apps[0]);
+          await apps[0].kill();
+          expect(Object.keys(await apps[1].call("jobResults", "queue"))).toHaveLength(12);
+        });
+
+        if (first === "old") return;
+
+        it("shares the queues with an old worker that joins after the first exchange", async () => {
+          const host = await share(first);
+          await host.call("openQueues");
+          await host.call("addToOtherQueue");
+          const apps = [host, await share(second)] as const;
+          await apps[1].call("openQueues");
+          await Promise.all([shareQueue(apps, "queue"), shareQueue(apps, "bullmq")]);
         });
       },
     );
