@@ -11,10 +11,10 @@ import { ended } from "./shared-processes.js";
  * the number does not depend on the machine's load.
  */
 const budgets = [
-  { operation: "get", guest: 330, host: 370 },
-  { operation: "put", guest: 380, host: 1_000 },
-  { operation: "lock", guest: 1_050, host: 2_500 },
-  { operation: "job", guest: 1_700, host: 2_900 },
+  { operation: "get", guest: 105, host: 130 },
+  { operation: "put", guest: 140, host: 830 },
+  { operation: "lock", guest: 400, host: 1_400 },
+  { operation: "job", guest: 520, host: 1_950 },
 ] as const;
 
 const rounds = 3;
