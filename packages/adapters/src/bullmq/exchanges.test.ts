@@ -126,3 +126,19 @@ it("falls back to transactions on a node that does not know exchanges", async ()
   expect(refused).toBeGreaterThan(0);
   expect(refused).toBeLessThanOrEqual(2);
 });
+
+it("keeps a worker's first claim ahead of later adds, so that their first job starts at once", async () => {
+  const { queue } = await startQueue();
+  await queue.waitUntilReady();
+  const seen: string[] = [];
+  const worker = new Worker("mails", async ({ id }) => void seen.push(`run ${id}`), {
+    connection,
+    concurrency: 3,
+  });
+  onTestFinished(() => worker.close(true));
+  worker.on("active", ({ id }) => seen.push(`claim ${id}`));
+  await worker.waitUntilReady();
+  await Promise.all([1, 2, 3].map((data) => queue.add("mail", data)));
+  await expect.poll(() => seen).toHaveLength(6);
+  expect(seen.slice(0, 2)).toEqual(["claim 1", "run 1"]);
+});

@@ -64,6 +64,8 @@ export class Consumer {
   /** The last claim, if it found nothing and there was no wake-up since it began. */
   #idle: Extract<Claim, { kind: "idle" }> | undefined;
   #hasTimedOut = false;
+  /** When the first delayed job that the last empty claim has seen is due. */
+  #dueAt = Number.POSITIVE_INFINITY;
   /** Whether BullMQ checks for stalled jobs on this worker, and those it has not heard of yet. */
   #recovers = false;
   #stalls: string[] = [];
@@ -144,8 +146,11 @@ export class Consumer {
     if (wantsNext) this.#idle = undefined;
     this.#claims += Number(wantsNext);
     let result: Claim | undefined | "declined" = "declined";
+    // Only a transaction can make a delayed job ready, so an exchange would waste a sync.
+    const isDue = wantsNext && this.#dueAt <= now;
+    if (isDue) this.#dueAt = Number.POSITIVE_INFINITY;
     try {
-      if (ending !== undefined && this.#mayExchange(token, ending)) {
+      if (ending !== undefined && !isDue && this.#mayExchange(token, ending)) {
         const ended = ending === "none" ? undefined : ending;
         result = await this.#exchanger.submit(ended, wantsNext ? token : undefined);
       }
@@ -159,6 +164,7 @@ export class Consumer {
       }
       if (!wantsNext) return undefined;
       this.#idle = result?.kind === "idle" && wakes === this.#wakes ? result : undefined;
+      if (result?.kind === "idle") this.#dueAt = result.dueAt ?? Number.POSITIVE_INFINITY;
       if (result?.kind === "job") this.#hold(result, token, this.#lockTerms.lockMs);
       return result;
     } catch (error) {

@@ -99,11 +99,16 @@ export class Exchanger {
 
   async #drain(): Promise<void> {
     const { clock, client } = this.#store;
+    let isFirst = true;
     do {
-      // Let the handlers that end in this iteration join.
-      await new Promise<void>((resolve) =>
-        clock.soon ? clock.soon(resolve) : clock.defer(resolve),
-      );
+      // Let the handlers that end in this iteration join. A first claim goes at once, so that it stays
+      // ahead of the calls that the application makes after it.
+      if (!isFirst || this.#pending[0]!.ending !== undefined) {
+        await new Promise<void>((resolve) =>
+          clock.soon ? clock.soon(resolve) : clock.defer(resolve),
+        );
+      }
+      isFirst = false;
       const batch = this.#pending.splice(0, EXCHANGE_ENTRIES_MAX);
       try {
         const prepared = this.#prepare(batch);
