@@ -16,6 +16,7 @@ import type {
   TxnOperationResult,
 } from "../src/index.js";
 import { authChangeKinds } from "../src/index.js";
+import { asDetail } from "../src/internal.js";
 import { bytes, uint64 } from "./arbitraries.js";
 import { exchange, exchangeResult } from "./exchange-model.js";
 
@@ -196,7 +197,7 @@ export const commandResult: fc.Arbitrary<CommandResult> = fc.oneof(
   txnResult(2),
   fc.record({ kind: fc.constant("lease" as const), id: uint64, ttlMs: uint64 }),
   deleted,
-  exchangeResult,
+  exchangeResult.map(asDetail),
 );
 
 export const kvQuery: fc.Arbitrary<KvQuery> = fc.oneof(

@@ -16,6 +16,7 @@ import {
   type TxnOperationResult,
   type TxnResult,
 } from "../src/index.js";
+import type { ExchangeResult } from "../src/internal.js";
 import { toGenerated } from "./exchange-model.js";
 
 /** Encodes values of `d_engine.kv.v1` with the generated code. */
@@ -167,7 +168,7 @@ function operationInit(operation: TxnOperation): TxnOperationInit {
 
 type Result = NonNullable<MessageInitShape<typeof kv.CommandResultSchema>["result"]>;
 
-function resultInit(result: CommandResult): Result {
+function resultInit(result: CommandResult | ExchangeResult): Result {
   switch (result.kind) {
     case "txn":
       return { case: "txn", value: txnResultInit(result) };

@@ -60,7 +60,7 @@ describe("several workers", () => {
           return worker;
         });
         await bed.drained();
-        const expected = jobs.toSorted((a, b) => a.priority - b.priority).map(({ id }) => id);
+        const expected = [...jobs].sort((a, b) => a.priority - b.priority).map(({ id }) => id);
         expect(await claimOrder(bed, 40)).toEqual(expected);
         expect(workers.slice(old).map(({ stats }) => stats.lostClaims)).toEqual(
           Array(4 - old).fill(0),

@@ -1,5 +1,6 @@
 import { appendStamp, encodeKvWrite, Slab } from "@d-engine/codec";
-import type { ExchangeCommand, ExchangeResult, ExchangeTake } from "@d-engine/codec/internal";
+import type { ExchangeCommand, ExchangeTake } from "@d-engine/codec/internal";
+import { exchangeResultIn } from "@d-engine/codec/internal";
 import { describe, expect, it } from "vitest";
 import { applyAs, guardedMachine, kvWrite } from "../../test/auth-commands.js";
 import { applyNext, bytes, machineWith, put, text } from "../../test/commands.js";
@@ -28,7 +29,7 @@ it("takes no second entry when a session repeats it, and keeps no values for tha
   const grant = kvWrite({ kind: "leaseGrant", id: 7, ttlMs: 9_000, session: true });
   applyNext(machine, appendStamp(slab, grant, 1));
   const command = encodeKvWrite(slab, exchange, { id: 7, sequence: 1, acknowledged: 0 });
-  const [first, second] = [1, 2].map(() => applyNext(machine, command).detail as ExchangeResult);
+  const [first, second] = [1, 2].map(() => exchangeResultIn(applyNext(machine, command).detail)!);
   expect(first!.taken.map(({ values }) => values.map(text))).toEqual([["x".repeat(9_000)]]);
   expect(second!.taken).toEqual([{ key: "in/a", value: bytes("a"), values: [] }]);
   expect(machine.get(bytes("q/in/b"))).toBeDefined();

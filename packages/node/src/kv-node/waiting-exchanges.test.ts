@@ -1,4 +1,5 @@
-import type { ExchangeCommand, ExchangeResult } from "@d-engine/codec/internal";
+import type { ExchangeCommand } from "@d-engine/codec/internal";
+import { exchangeResultIn } from "@d-engine/codec/internal";
 import { describe, expect, it } from "vitest";
 import { put, utf8 } from "../driver/testing/commands.js";
 import { kv } from "../driver/testing/kv-commands.js";
@@ -33,7 +34,7 @@ function wait(
   return () => {
     const now = state();
     if (now.kind !== "resolved") return now.kind;
-    const { taken, stop, timeMs } = now.value.detail as ExchangeResult;
+    const { taken, stop, timeMs } = exchangeResultIn(now.value.detail)!;
     return { keys: taken.map(({ key }) => key), stop, timeMs };
   };
 }

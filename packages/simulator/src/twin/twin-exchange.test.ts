@@ -1,5 +1,6 @@
 import { encodeKvWrite, type KvCommand, Slab } from "@d-engine/codec";
 import type { ExchangeCommand, ExchangeStep } from "@d-engine/codec/internal";
+import { exchangeResultIn } from "@d-engine/codec/internal";
 import type { LogIndex } from "@d-engine/core";
 import { KvStateMachine } from "@d-engine/kv";
 import fc from "fast-check";
@@ -106,7 +107,8 @@ it("applies exchanges as the reference model does", () => {
         const { succeeded, revision, detail } = store.apply(at, bytes);
         const outcome = { succeeded, revision, detail: describeResult(detail) };
         expect(twin.apply(at, bytes)).toMatchObject(outcome);
-        if (detail?.kind === "exchange") seen.add(`${detail.stop} ${detail.taken.length > 0}`);
+        const result = exchangeResultIn(detail);
+        if (result !== undefined) seen.add(`${result.stop} ${result.taken.length > 0}`);
       }
       const stored = store
         .scanPrefix(toBytes("q/"))
