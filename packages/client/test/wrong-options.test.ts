@@ -53,6 +53,7 @@ const others = new Set([
     "clusterView",
     "endpointsFrom",
     "retryNow",
+    "prepare",
     "expectRetry",
   ],
 ]);

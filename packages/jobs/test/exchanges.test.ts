@@ -3,7 +3,7 @@ import { EngineError } from "@d-engine/core";
 import { describe, expect, it, vi } from "vitest";
 import { queue } from "../src/index.js";
 import { testEngine } from "./engine-bed.js";
-import { forever, numbers, type QueueBed, withQueue } from "./queue-bed.js";
+import { numbers, type QueueBed, withQueue } from "./queue-bed.js";
 
 type Client = QueueBed["client"];
 const lost = new EngineError("OUTCOME_UNKNOWN", "no response");
@@ -157,18 +157,30 @@ describe("an idle worker", () => {
     }),
   );
 
-  it(
-    "is passed over while another worker of its process runs a job, which may block",
-    withQueue(async (bed) => {
-      const { client } = bed.work(() => "the busy process");
-      queue(client, "other").work(forever);
-      await bed.cluster.advance(200);
-      bed.work(() => "the idle process");
-      await queue(bed.client, "other").add(1);
-      await bed.cluster.advance(200);
-      expect(await bed.jobs.result((await bed.jobs.add(2)).id)).toBe("the idle process");
-    }),
-  );
+  it("is given no job once a second worker has joined, even if it hears nothing more", async () => {
+    const { client } = await testEngine();
+    const jobs = queue(client, "q");
+    let thaw!: () => void;
+    const thawed = new Promise<void>((resolve) => {
+      thaw = resolve;
+    });
+    const waiting = new Promise<void>((resolve) =>
+      onNextWait(client as never, (send) =>
+        Promise.all([send(), resolve(), thawed]).then(([result]) => result),
+      ),
+    );
+    await using _ = jobs.work(() => "the frozen worker");
+    await waiting;
+    await using _second = jobs.work(() => "the second worker");
+    try {
+      const workers = { prefix: "_coordination/jobs/q/live/worker/" };
+      await expect.poll(async () => (await client.range(workers)).count).toBe(2);
+      const { id } = await jobs.add(1);
+      expect(await jobs.result(id, { timeoutMs: 5_000 })).toBe("the second worker");
+    } finally {
+      thaw();
+    }
+  });
 
   it("gets a job in the revision after its add, however long it has waited, and stamps its start", async () => {
     const { client } = await testEngine();

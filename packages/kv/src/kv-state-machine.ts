@@ -424,11 +424,6 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
     return rangesOf(decodeProposed(bytes, this.limits));
   }
 
-  /** Returns the lease of a key, given with one character per byte, or 0 if it has none. @internal */
-  leaseOf(key: string): number {
-    return this.#records.get(key)?.lease ?? 0;
-  }
-
   /**
    * Returns the keys that a command may create, right after `validate`. Returns none for a command
    * that would have to be decoded for this.

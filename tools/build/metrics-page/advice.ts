@@ -59,7 +59,7 @@ export const ADVICE: Readonly<Record<string, string>> = {
   leases: "unbounded growth: clients that do not share leases",
   lease_expiries_total: "more than usual: clients crashed or were disconnected",
   lease_standby_renewals_total: "keeps rising: a process blocks its event loop for many seconds",
-  workers_waiting: "0 on an idle queue is normal: workers stop waiting after ten minutes",
+  workers_waiting: "0 is normal: only a queue's sole worker waits for long",
   workers_turned_away_total: "rising: jobs start one round trip later; use fewer workers",
   watches: "unbounded growth: watches that are never closed",
   watches_behind: "consumers that cannot keep up with writes",

@@ -80,6 +80,14 @@ export const exchangeMutations: readonly Mutation[] = [
     tests: [`${waiting}.test.ts`],
   },
   {
+    name: "frozen-worker-is-given-jobs",
+    breaks: "a frozen worker is given no job that another could run",
+    file: "packages/jobs/src/worker/queue-exchange.ts",
+    find: "atMost(WORKERS, 1)",
+    replace: "atMost(WORKERS, 2)",
+    tests: workerTests,
+  },
+  {
     name: "worker-forgets-unanswered-claim",
     breaks: "a job whose claim got no response is run",
     file: "packages/jobs/src/worker/intake.ts",

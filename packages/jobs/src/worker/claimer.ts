@@ -26,10 +26,10 @@ export interface Traded {
   readonly claims: () => Claim[] | undefined;
 }
 
-/** How long the leader may hold the exchange of a worker that runs no job. */
-const idleWaitMs = 600_000;
-/** A worker that runs a job may block, and would then hold up the jobs that it is given meanwhile. */
-const busyWaitMs = 20;
+/** How long the leader may hold the exchange of a queue's only worker, if that runs no job. */
+const longWaitMs = 600_000;
+/** A process may block or be suspended, and would then hold up jobs that another worker could run. */
+const shortWaitMs = 20;
 const responseTimeoutMs = 30_000;
 
 /**
@@ -53,6 +53,8 @@ export class Claimer {
   #resets = 0;
   /** Whether an idle worker should wait at the leader. It does so once after each sign of work. */
   #mayWait = true;
+  /** Whether a long wait has found another worker, which the watch may not have reported yet. */
+  #hasCompany = false;
   /** Whether the next job is one that only a transaction can claim. */
   #isStuck = false;
 
@@ -65,10 +67,14 @@ export class Claimer {
     return this.#isStuck || !this.support.isAvailable;
   }
 
+  /** Whether an idle worker that knows of no other should leave its exchange at the leader. */
+  get mayWaitLong(): boolean {
+    return this.#mayWait && !this.#hasCompany && !this.needsTxn;
+  }
+
   /** Whether a worker with a free slot should ask for jobs. */
-  shouldAsk(isIdle: boolean): boolean {
-    if (this.config.isPaused) return false;
-    return this.#dryRevision < this.#wakeRevision || (isIdle && this.#mayWait && !this.needsTxn);
+  shouldAsk(waitsLong: boolean): boolean {
+    return !this.config.isPaused && (waitsLong || this.#dryRevision < this.#wakeRevision);
   }
 
   setConfig(stored: Uint8Array | undefined, revision: number): void {
@@ -85,6 +91,7 @@ export class Claimer {
   /** Forgets that there was nothing to claim. */
   reset(): void {
     this.#resets += 1;
+    this.#hasCompany = false;
     this.#dryRevision = 0;
   }
 
@@ -102,9 +109,12 @@ export class Claimer {
     );
   }
 
-  /** Claims up to `count` jobs as soon as there are any. Its outcome may be unknown. */
+  /**
+   * Claims up to `count` jobs as soon as there are any. With a signal, it waits long, for as long as the
+   * queue has no other worker. Its outcome may be unknown.
+   */
   wait(membership: Membership, count: number, signal: CancelSignal | undefined): Promise<Traded> {
-    const waitMs = signal === undefined ? busyWaitMs : idleWaitMs;
+    const waitMs = signal === undefined ? shortWaitMs : longWaitMs;
     const options = {
       timeoutMs: waitMs + responseTimeoutMs,
       signal: signal ?? membership.lease.lostCheaply,
@@ -144,8 +154,9 @@ export class Claimer {
     const store = this.#store;
     const resets = this.#resets;
     const permits = count === 0 ? undefined : this.#permits();
+    const demand = this.#demand(membership, count);
     const take =
-      count === 0 ? undefined : takeOf(this.#demand(membership, count), store.now(), permits);
+      count === 0 ? undefined : takeOf(demand, store.now(), permits, waitMs === longWaitMs);
     const leavesSlots = ended.length > count || (ended.length > 0 && this.runsSuspect);
     const wakes = leavesSlots && this.config.concurrency !== null;
     const basis = { config: this.config, revision: this.#revision };
@@ -173,7 +184,13 @@ export class Claimer {
 
   #noteStop(stop: Exchanged["detail"]["stop"], revision: number, waitMs: number): void {
     this.#isStuck = stop === "stuck";
-    this.#mayWait = stop !== "unmet" && !(stop === "expired" && waitMs === idleWaitMs);
+    if (stop === "unmet" && waitMs === longWaitMs) {
+      // If another condition has failed, the short wait that follows finds that out.
+      this.#hasCompany = true;
+      this.#dryRevision = 0;
+      return;
+    }
+    this.#mayWait = stop !== "unmet" && !(stop === "expired" && waitMs === longWaitMs);
     // The watch reports the change that made a condition fail, which resets the claimer.
     if (stop === "unmet") this.#dryRevision = Number.POSITIVE_INFINITY;
     else this.#dryRevision = stop === "empty" || stop === "expired" ? revision : 0;

@@ -37,7 +37,7 @@ export class Intake {
   #isAsking = false;
   /** The registration for which jobs may be claimed that the worker has not heard of. */
   #doubted: Membership | undefined;
-  /** Ends an idle worker's wait. */
+  /** Ends a long wait. */
   #withdrawal = new Cancellation();
 
   constructor(setup: IntakeSetup) {
@@ -97,10 +97,11 @@ export class Intake {
     try {
       if (this.#doubted === membership) await this.#settleDoubt(membership);
       const count = Math.min(this.batch, wanted());
-      if (count === 0 || !membership.lease.isHeld || !claimer.shouldAsk(running.size === 0)) return;
+      const waitsLong = running.size === 0 && presence.workers === 1 && claimer.mayWaitLong;
+      if (count === 0 || !membership.lease.isHeld || !claimer.shouldAsk(waitsLong)) return;
       this.#isAsking = true;
       if (claimer.needsTxn) await this.#claimByTxn(membership, count);
-      else await this.#wait(membership, count);
+      else await this.#wait(membership, count, waitsLong);
     } catch (error) {
       if (!membership.lease.lost.aborted) throw error;
     } finally {
@@ -109,9 +110,9 @@ export class Intake {
     }
   }
 
-  async #wait(membership: Membership, count: number): Promise<void> {
-    const { claimer, running } = this.#setup;
-    const signal = running.size === 0 ? this.#withdrawal : undefined;
+  async #wait(membership: Membership, count: number, isLong: boolean): Promise<void> {
+    const { claimer } = this.#setup;
+    const signal = isLong ? this.#withdrawal : undefined;
     try {
       this.take(membership, await claimer.wait(membership, count, signal));
     } catch (error) {

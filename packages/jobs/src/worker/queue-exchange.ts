@@ -65,7 +65,15 @@ export function exchangeOf(
   return { kind: "exchange", waitMs, prefix: store.keys.prefix, conditions, changes, trims, take };
 }
 
-export function takeOf(demand: Demand, timeMs: number, permits: Permits | undefined): ExchangeTake {
+/** With `isAlone`, the take fails once the queue has a second worker. */
+export function takeOf(
+  demand: Demand,
+  timeMs: number,
+  permits: Permits | undefined,
+  isAlone: boolean,
+): ExchangeTake {
+  const conditions = [unchanged(keys.config, demand.configRevision)];
+  if (isAlone) conditions.push(atMost(WORKERS, 1));
   const { concurrency, rate } = demand.config;
   const limits: ExchangeCondition[] = [];
   if (concurrency !== null) limits.push(atMost(keys.actives, concurrency));
@@ -78,7 +86,7 @@ export function takeOf(demand: Demand, timeMs: number, permits: Permits | undefi
   return {
     index: keys.ready,
     count: demand.count,
-    conditions: [unchanged(keys.config, demand.configRevision)],
+    conditions,
     limits,
     steps,
     arguments: [],

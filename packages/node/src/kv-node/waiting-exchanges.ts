@@ -21,16 +21,7 @@ export interface WaitingExchangesSetup {
   ) => Promise<WriteOutcome>;
 }
 
-/** The process behind some exchanges, known by the lease of the key that they require first. */
-interface Owner {
-  readonly lease: number;
-  waiters: number;
-  /** Whether it has been given entries and has not waited again since. Its event loop may be blocked. */
-  isWorking: boolean;
-}
-
 interface Waiter {
-  readonly owner: Owner;
   readonly exchange: ExchangeCommand;
   readonly take: ExchangeTake;
   readonly caller: WriteRequestOptions["caller"];
@@ -65,7 +56,6 @@ export class WaitingExchanges {
   turnedAway = 0;
   readonly #setup: WaitingExchangesSetup;
   readonly #lines = new Map<string, Line>();
-  readonly #owners = new Map<number, Owner>();
   readonly #changed = new Set<Line>();
   #isProposing = false;
 
@@ -75,20 +65,14 @@ export class WaitingExchanges {
 
   /** The exchange must be valid, and its caller allowed to send it. */
   add(exchange: ExchangeCommand, options: WriteRequestOptions = {}): Promise<WriteOutcome> {
-    const { clock, store } = this.#setup;
+    const { clock } = this.#setup;
     const { caller, signal } = options;
-    const { prefix, conditions } = exchange;
-    const lease = store.leaseOf(prefix + (conditions[0]?.key ?? ""));
-    const owner = this.#owners.get(lease) ?? { lease, waiters: 0, isWorking: false };
-    this.#owners.set(lease, owner);
-    owner.waiters += 1;
-    owner.isWorking = false;
+    const { prefix } = exchange;
     const line = this.#lines.get(prefix) ?? { prefix, waiters: new Set(), taking: 0 };
     this.#lines.set(prefix, line);
     const waitMs = Math.min(exchange.waitMs, options.waitMsMax ?? waitMsMax, waitMsMax);
     return new Promise((resolve) => {
       const waiter: Waiter = {
-        owner,
         exchange,
         take: exchange.take!,
         caller,
@@ -172,7 +156,7 @@ export class WaitingExchanges {
     if (!leads()) return this.dismissAll();
     // Exchanges that were proposed before the new entries cannot take them.
     let spokenFor = coming > 0 ? 0 : line.taking;
-    for (const waiter of inTurn(line.waiters)) {
+    for (const waiter of line.waiters) {
       const { exchange, take } = waiter;
       const takeable = store.takeable(exchange, coming);
       const left = Math.min(takeable ?? 0, coming || Number.POSITIVE_INFINITY) - spokenFor;
@@ -190,7 +174,6 @@ export class WaitingExchanges {
     const { clock, propose } = this.#setup;
     const { exchange, take, caller, sinceMs } = waiter;
     line.taking += count;
-    waiter.owner.isWorking = true;
     this.#remove(line, waiter);
     const timeMs = take.timeMs + Math.floor(clock.nowMs() - sinceMs);
     this.#isProposing = true;
@@ -227,21 +210,10 @@ export class WaitingExchanges {
     waiter.signal?.removeEventListener("abort", waiter.onAbort);
     line.waiters.delete(waiter);
     this.size -= 1;
-    if (--waiter.owner.waiters === 0) this.#owners.delete(waiter.owner.lease);
     this.#forgetIfIdle(line);
   }
 
   #forgetIfIdle(line: Line): void {
     if (line.waiters.size === 0 && line.taking === 0) this.#lines.delete(line.prefix);
   }
-}
-
-/** Yields the oldest waiters first, but those whose process is working last. */
-function* inTurn(waiters: ReadonlySet<Waiter>): Generator<Waiter> {
-  const working: Waiter[] = [];
-  for (const waiter of waiters) {
-    if (waiter.owner.isWorking) working.push(waiter);
-    else yield waiter;
-  }
-  yield* working;
 }
