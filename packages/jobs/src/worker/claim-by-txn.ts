@@ -9,7 +9,7 @@ import { claimOf } from "./claims.js";
 import type { Claim } from "./running-job.js";
 import type { Permits } from "./start-window.js";
 
-/** What a worker wants to claim. */
+/** A worker's request for jobs. */
 export interface Demand {
   readonly membership: Membership;
   readonly count: number;

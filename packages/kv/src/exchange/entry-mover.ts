@@ -15,7 +15,7 @@ const readBytesMax = 2 * 1024 * 1024;
 /** Holds the values that an exchange builds, until the store has copied them. */
 export const scratch = new Slab();
 
-/** What the steps do for one entry. Nothing is written until all steps have succeeded. */
+/** The effects of the steps for one entry. Nothing is written until all steps have succeeded. */
 interface Plan {
   readonly writes: { key: string; value: Uint8Array | undefined; ttlMs: number }[];
   readonly values: Uint8Array[];

@@ -40,7 +40,7 @@ interface Line {
   taking: number;
 }
 
-/** Further exchanges are told at once that their wait is over. Their workers then rely on their watches. */
+/** Further exchanges expire at once. Their workers then rely on their watches. */
 const waitersMax = 10_000;
 const waitMsMax = 600_000;
 

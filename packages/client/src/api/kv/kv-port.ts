@@ -16,7 +16,7 @@ export interface KvWriteOutcome extends KvOutcome {
   readonly existed: boolean;
 }
 
-/** What a recipe can tell a backend about a write. A backend may ignore any of it. @internal */
+/** Hints from a recipe to the backend about a write. A backend may ignore any of it. @internal */
 export interface WriteOptions extends CallOptions {
   /** The caller repeats the write safely by itself, so it needs no exactly-once session. */
   readonly isRepeatable?: boolean;
