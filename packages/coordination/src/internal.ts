@@ -1,6 +1,7 @@
 /** Internals shared with the console, the adapters and job queues. Not for use by applications. */
 export { type ClaimOptions, claim } from "./claim/claim.js";
 export { PrefixFollower, type RecordChange } from "./follow/prefix-follower.js";
+export { atDate } from "./internal/date-alarm.js";
 export { LazySignal } from "./internal/lazy-signal.js";
 export { isPassing } from "./internal/passing-errors.js";
 export { refuseLossy } from "./internal/refuse-lossy.js";

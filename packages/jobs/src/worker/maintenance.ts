@@ -1,6 +1,6 @@
 import type { KeyRecord, TxnStep } from "@d-engine/client";
 import { txnParts } from "@d-engine/client/internal";
-import { processOf } from "@d-engine/coordination/internal";
+import { atDate, processOf } from "@d-engine/coordination/internal";
 import { EngineError, isEngineError, type Timer } from "@d-engine/core";
 import { describeError } from "../api/job-errors.js";
 import { numberAt, sortable } from "../core/sortable.js";
@@ -36,8 +36,6 @@ const recoverBytesMax = 2 * 1024 * 1024;
 const trimEvery = { jobs: 200, ms: 1_000 };
 /** Workers begin the same chore this far apart, so that usually only the first has anything to do. */
 const turnMs = 20;
-/** Timers do not follow the wall clock, so a long wait compares the two this often. */
-const clockCheckMs = 10_000;
 
 /**
  * The work that any worker does for its queue: recovering the jobs of dead workers, promoting due
@@ -260,10 +258,8 @@ export class Maintenance {
   #requestAt(name: string, time: number, chore: Chore): void {
     this.#alarms.get(name)?.cancel();
     if (this.#stopped.signal.aborted) return;
-    const leftMs = time - this.#store.now();
-    if (leftMs <= 0) return chore.request(this.#turnMs);
-    const check = () => this.#requestAt(name, time, chore);
-    this.#alarms.set(name, this.#store.clock.setTimer(Math.min(leftMs, clockCheckMs), check));
+    const request = () => chore.request(this.#turnMs);
+    this.#alarms.set(name, atDate(this.#store.clock, time, request));
   }
 
   #onError(error: unknown): void {
