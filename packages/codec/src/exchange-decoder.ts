@@ -116,6 +116,7 @@ function readTake(reader: Reader, first: Open<ExchangeTake> | undefined): Exchan
   const outer = reader.enter("Exchange.Take");
   const take = first ?? {
     index: "",
+    secondIndex: "",
     count: 0,
     conditions: [],
     limits: [],
@@ -138,7 +139,8 @@ function readTake(reader: Reader, first: Open<ExchangeTake> | undefined): Exchan
     else if (tag === 0x40) take.scarceMax = reader.uint64("Exchange.Take.scarce_max");
     else if (tag === 0x4a) take.peek = readText(reader, "Exchange.Take.peek");
     else if (tag === 0x50) take.timeMs = reader.uint64("Exchange.Take.time_ms");
-    else refuseUnknownField(reader, "Exchange.Take", tag, tag >>> 3 <= 10);
+    else if (tag === 0x5a) take.secondIndex = readText(reader, "Exchange.Take.second_index");
+    else refuseUnknownField(reader, "Exchange.Take", tag, tag >>> 3 <= 11);
   }
   reader.leave(outer);
   return take;

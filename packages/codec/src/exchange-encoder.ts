@@ -95,7 +95,7 @@ function takeOf(take: ExchangeTake): string {
   fields += conditionsOf(0x22, take.conditions) + conditionsOf(0x2a, take.limits);
   for (const argument of take.arguments) fields += delimited(0x32, bytesOf(argument));
   fields += text(0x3a, take.scarceField) + number(0x40, take.scarceMax);
-  return fields + text(0x4a, take.peek) + number(0x50, take.timeMs);
+  return fields + text(0x4a, take.peek) + number(0x50, take.timeMs) + text(0x5a, take.secondIndex);
 }
 
 /** A worker sends the same steps with every exchange. */

@@ -49,6 +49,8 @@ export interface ExchangeTrim {
 
 export interface ExchangeTake {
   readonly index: string;
+  /** Unless empty, another index whose entries are merged in by the rest of their keys. */
+  readonly secondIndex: string;
   readonly count: number;
   readonly conditions: readonly ExchangeCondition[];
   /** Ranges that each gain a key with every entry, and the most keys that they may have. */

@@ -18,7 +18,7 @@ const steps = list(
 const write = fc.record({ key: text, value: fc.option(bytes, { nil: undefined }), ttlMs: uint64 });
 const take = fc.record({
   ...{ index: text, count: uint64, conditions, limits: conditions, steps, arguments: list(text) },
-  ...{ scarceField: text, scarceMax: uint64, peek: text, timeMs: uint64 },
+  ...{ scarceField: text, scarceMax: uint64, peek: text, timeMs: uint64, secondIndex: text },
 });
 
 export const exchange: fc.Arbitrary<ExchangeCommand> = fc.record({

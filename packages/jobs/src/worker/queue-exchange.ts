@@ -85,6 +85,7 @@ export function takeOf(
   }
   return {
     index: keys.ready,
+    secondIndex: "",
     count: demand.count,
     conditions,
     limits,

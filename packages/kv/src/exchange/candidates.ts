@@ -41,18 +41,43 @@ export function roomOf(records: RecordReader, prefix: string, { limits }: Exchan
 export function candidatesOf(
   records: RecordReader,
   prefix: string,
-  { index, scarceField, scarceMax }: ExchangeTake,
+  { index, secondIndex, scarceField, scarceMax }: ExchangeTake,
   count: number,
 ): IndexEntry[] {
   const entries: IndexEntry[] = [];
   if (count === 0) return entries;
   let scarce = 0;
-  records.walk(prefixRange(prefix + index), (key, record) => {
+  const visit = (key: string, record: KvRecord): boolean => {
     if (scarceField !== "" && isScarce(record, scarceField) && ++scarce > scarceMax)
       return scarce - scarceMax < passedMax;
     return entries.push({ key, record }) < count;
-  });
+  };
+  if (secondIndex === "") records.walk(prefixRange(prefix + index), visit);
+  else walkMerged(records, prefix + index, prefix + secondIndex, visit);
   return entries;
+}
+
+/** Visits the keys under two prefixes in the order of what follows the prefix, until `visit` returns false. */
+function walkMerged(
+  records: RecordReader,
+  first: string,
+  second: string,
+  visit: (key: string, record: KvRecord) => boolean,
+): void {
+  let { from, to } = prefixRange(first);
+  let continues = true;
+  const visitFirst = (key: string, record: KvRecord): boolean => {
+    continues = visit(key, record);
+    return continues;
+  };
+  records.walk(prefixRange(second), (key, record) => {
+    const end = `${first}${key.slice(second.length)}\0`;
+    records.walk({ from, to: end }, visitFirst);
+    from = end;
+    continues &&= visit(key, record);
+    return continues;
+  });
+  if (continues) records.walk({ from, to }, visit);
 }
 
 function isScarce(record: KvRecord, field: string): boolean {
@@ -74,7 +99,8 @@ export function takeable(
   if (!allHold(records, prefix, conditions) || !allHold(records, prefix, take.conditions))
     return undefined;
   const room = roomOf(records, prefix, take);
-  const count = records.count(prefixRange(prefix + take.index));
+  let count = records.count(prefixRange(prefix + take.index));
+  if (take.secondIndex !== "") count += records.count(prefixRange(prefix + take.secondIndex));
   const passesAll =
     count > 0 && take.scarceMax === 0 && candidatesOf(records, prefix, take, 1).length === 0;
   return Math.min(room, coming + (passesAll ? 0 : count));

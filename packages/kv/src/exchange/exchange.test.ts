@@ -8,7 +8,7 @@ import { applyNext, bytes, machineWith, put, text } from "../../test/commands.js
 const plain = { value: "", field: "", ttlMs: 0, isOptional: false };
 const take: ExchangeTake = {
   ...{ index: "in/", count: 1, conditions: [], limits: [], arguments: [] },
-  ...{ scarceField: "", scarceMax: 0, peek: "", timeMs: 0 },
+  ...{ scarceField: "", scarceMax: 0, peek: "", secondIndex: "", timeMs: 0 },
   steps: [
     { ...plain, action: "put", key: "out/\0tvalue\0" },
     { ...plain, action: "read", key: "data/\0tvalue\0" },

@@ -26,7 +26,7 @@ function wait(
     conditions: [{ key: "gone", rangeEnd: "", number: 0 }],
     take: {
       ...{ index: "in/", count, conditions: [], steps: [step], arguments: [] },
-      ...{ scarceField: "", scarceMax: 0, peek: "", timeMs: 1_000 },
+      ...{ scarceField: "", scarceMax: 0, peek: "", secondIndex: "", timeMs: 1_000 },
       limits: [{ key: "out/", rangeEnd: "out0", number: limit }],
     },
   };

@@ -100,11 +100,7 @@ export class WaitingExchanges {
     for (const key of this.#setup.store.keysCreatedBy(command)) {
       const line = this.#lineOf(key);
       const [first] = line?.waiters ?? [];
-      if (
-        line !== undefined &&
-        first !== undefined &&
-        key.startsWith(first.take.index, line.prefix.length)
-      )
+      if (line !== undefined && first !== undefined && isEntry(key, line.prefix, first.take))
         coming.set(line, (coming.get(line) ?? 0) + 1);
     }
     for (const [line, count] of coming) this.#serve(line, count);
@@ -216,4 +212,9 @@ export class WaitingExchanges {
   #forgetIfIdle(line: Line): void {
     if (line.waiters.size === 0 && line.taking === 0) this.#lines.delete(line.prefix);
   }
+}
+
+function isEntry(key: string, prefix: string, { index, secondIndex }: ExchangeTake): boolean {
+  if (key.startsWith(index, prefix.length)) return true;
+  return secondIndex !== "" && key.startsWith(secondIndex, prefix.length);
 }

@@ -82,6 +82,7 @@ const exchange: fc.Arbitrary<ExchangeCommand> = fc.record({
     ...{ index, count: fc.nat(3), conditions: rarely, limits: few(range, 1), steps },
     ...{ arguments: few(fc.constant("x"), 3), peek: fc.constantFrom("", "old/"), timeMs: fc.nat() },
     ...{ scarceField: fc.constantFrom("", "rare"), scarceMax: fc.nat(1) },
+    secondIndex: fc.constantFrom("", "", "old/"),
   }),
 });
 const put = fc

@@ -73,7 +73,7 @@ export class TwinExchange {
     const room = Math.min(...rooms);
     const entries: [key: string, value: string][] = [];
     let [scarce, passed] = [0, 0];
-    for (const key of this.#under(take.index)) {
+    for (const key of this.#inLine(take)) {
       if (entries.length >= room || passed === 256) break;
       const value = this.#get(key)!;
       const isScarce = value.length <= 4 * kib && fieldOf(value, take.scarceField) !== undefined;
@@ -88,6 +88,14 @@ export class TwinExchange {
       taken.push({ key, value: toBytes(value), values: values.map(toBytes) });
     }
     return "empty";
+  }
+
+  #inLine({ index, secondIndex }: ExchangeTake): string[] {
+    const indexes = secondIndex === "" ? [index] : [index, secondIndex];
+    return indexes
+      .flatMap((one) => this.#under(one).map((key) => ({ key, rest: key.slice(one.length) })))
+      .sort((a, b) => Number(a.rest > b.rest) - Number(a.rest < b.rest))
+      .map(({ key }) => key);
   }
 
   #move(

@@ -123,6 +123,7 @@ function takeOf(draft: Draft, { tokens, options, terms, membership }: Wanted): E
       step("put", `events/${position}.1`, { value: activeEvent }),
     ],
     arguments: tokens,
+    secondIndex: "",
     scarceField: "",
     scarceMax: 0,
     peek: "delayed/",
