@@ -49,7 +49,6 @@ export type {
   UpdateOptions,
 } from "./records/record-types.js";
 export { records } from "./records/records.js";
-export type { StandardSchema, Validation, ValidationIssue } from "./records/standard-schema.js";
 export type { RegistrationState } from "./registry/registration.js";
 export { Registration } from "./registry/registration.js";
 export type { RegisterOptions, Services } from "./registry/registry.js";
@@ -68,3 +67,5 @@ export type {
   TransactionRange,
   TransactionRangeOptions,
 } from "./transact/transaction.js";
+export type { StandardSchema, Validation, ValidationIssue } from "./validate/standard-schema.js";
+export type { Validator } from "./validate/validator.js";

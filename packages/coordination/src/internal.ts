@@ -17,3 +17,4 @@ export { recipePrefix, recipesRoot } from "./recipe-keys.js";
 export { dateMsOf, internalsOf, runningOn, scopeOf } from "./recipe-ports.js";
 export { readSchedules, type ScheduleStanding, schedulesRoot } from "./schedule/read-schedules.js";
 export type { Attempt, CommitPart } from "./transact/attempt.js";
+export { checkIn } from "./validate/validator.js";

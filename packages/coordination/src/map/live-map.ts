@@ -4,7 +4,8 @@ import { abortable, EngineError, isEngineError } from "@d-engine/core";
 import { PrefixFollower, type RecordChange } from "../follow/prefix-follower.js";
 import { WaitBounds } from "../internal/waiting.js";
 import type { RecipePorts } from "../recipe-ports.js";
-import { type Codec, checked, jsonCodec } from "./codec.js";
+import { checkIn } from "../validate/validator.js";
+import { type Check, type Codec, checked, jsonCodec } from "./codec.js";
 import { type Held, type MapChanges, MapChangesReader } from "./map-changes.js";
 import {
   type InvalidEntry,
@@ -59,6 +60,7 @@ export class LiveMap<T> implements AsyncDisposable {
   readonly #ports: RecipePorts;
   readonly #options: MapOptions<T>;
   readonly #codec: Codec;
+  readonly #check: Check<T> | undefined;
   readonly #prefixBytes: number;
   readonly #follower: PrefixFollower;
   readonly #writer: MapWriter;
@@ -82,6 +84,7 @@ export class LiveMap<T> implements AsyncDisposable {
     this.#ports = ports;
     this.#options = options;
     this.#codec = options.codec ?? jsonCodec;
+    this.#check = checkIn(`the map of ${prefix}`, options);
     this.#prefixBytes = bytes.length;
     const limits = {
       entriesMax: positive("entriesMax", options.entriesMax, MAP_DEFAULTS.entriesMax),
@@ -277,7 +280,7 @@ export class LiveMap<T> implements AsyncDisposable {
     if (record === undefined) return undefined;
     const { createRevision } = record;
     try {
-      const value = checked(this.#options.check, this.#codec.decode(record.value));
+      const value = checked(this.#check, this.#codec.decode(record.value));
       return { value, createRevision };
     } catch (error) {
       this.#reportInvalid({ key, revision: record.modRevision, error }, true);
@@ -390,7 +393,7 @@ export class LiveMap<T> implements AsyncDisposable {
     try {
       const bytes = this.#codec.encode(value);
       // Validate the value as readers will see it, since the codec may change it.
-      checked(this.#options.check, this.#codec.decode(toBytes(bytes, "value")));
+      checked(this.#check, this.#codec.decode(toBytes(bytes, "value")));
       return bytes;
     } catch (cause) {
       const why = cause instanceof Error ? cause.message : String(cause);

@@ -11,7 +11,8 @@ import {
 } from "@d-engine/client/internal";
 import { EngineError } from "@d-engine/core";
 import { isCheck, isCodec } from "../recipe-checks.js";
-import type { Check, Codec } from "./codec.js";
+import type { Validator } from "../validate/validator.js";
+import type { Codec } from "./codec.js";
 
 /** Options for `map`. */
 export interface MapOptions<T> {
@@ -20,10 +21,10 @@ export interface MapOptions<T> {
    * @defaultValue JSON
    */
   readonly codec?: Codec;
-  /**
-   * A function that returns a valid value and throws on an invalid one, or a schema with `parse`.
-   */
-  readonly check?: Check<T>;
+  /** Validates every value that is set or read, and gives the values their type. */
+  readonly schema?: Validator<T>;
+  /** Another name for `schema`. */
+  readonly check?: Validator<T>;
   /**
    * Called for each stored value that cannot be decoded or fails the check, and for each key that
    * is not valid UTF-8. The map skips these entries. Errors thrown by this function are ignored.
@@ -47,6 +48,7 @@ export interface MapOptions<T> {
 
 export const isMapOptions = isOptions<MapOptions<unknown>>({
   codec: isCodec,
+  schema: isCheck,
   check: isCheck,
   onInvalid: isFunction,
   entriesMax: isNumber,

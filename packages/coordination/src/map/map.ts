@@ -12,7 +12,7 @@ const checkMap = declareCall("map", { client: isClient, prefix: isText, options:
  *
  * @throws EngineError `INVALID_REQUEST` if the prefix is empty or a limit is invalid
  * @example
- * await using flags = map<{ enabled: boolean }>(client, "flags/", { check: schema });
+ * await using flags = map<{ enabled: boolean }>(client, "flags/", { schema });
  * await flags.ready();
  * if (flags.get("dark-mode")?.enabled) paintBlack();
  * for await (const { changes } of flags.changes()) console.log(changes);

@@ -11,6 +11,7 @@ import { QueueKeys } from "../queue/queue-keys.js";
 import { isCheck, isCodec, recipeChecks } from "../recipe-checks.js";
 import { recipePrefix } from "../recipe-keys.js";
 import { runningOn } from "../recipe-ports.js";
+import { checkIn, type Validator } from "../validate/validator.js";
 
 /** Options for `once`. */
 export interface OnceOptions<T> extends AcquireOptions {
@@ -19,14 +20,21 @@ export interface OnceOptions<T> extends AcquireOptions {
    * @defaultValue JSON
    */
   readonly codec?: Codec;
-  /** A function that validates and returns the stored result, or a schema with `parse`. */
-  readonly check?: Check<T>;
+  /** Validates the stored result before it is returned. */
+  readonly schema?: Validator<T> | Check<T>;
+  /** Another name for `schema`. */
+  readonly check?: Validator<T> | Check<T>;
 }
 
 const checkOnce = declareCall("once", {
   ...recipeChecks,
   work: isFunction,
-  options: isOptions<OnceOptions<unknown>>({ ...ACQUIRE_CHECKS, codec: isCodec, check: isCheck }),
+  options: isOptions<OnceOptions<unknown>>({
+    ...ACQUIRE_CHECKS,
+    codec: isCodec,
+    schema: isCheck,
+    check: isCheck,
+  }),
 });
 
 /**
@@ -63,7 +71,8 @@ async function runOnce<T>(
   work: (lock: Lock) => Promise<T> | T,
   options: OnceOptions<T>,
 ): Promise<T> {
-  const { codec = jsonCodec, check, signal } = options;
+  const { codec = jsonCodec, signal } = options;
+  const check = checkIn("once", options);
   const key = `${recipePrefix("once", name)}result`;
   const decode = ({ value }: KeyRecord): T => checked(check, codec.decode(value));
   const before = await resultOf(client, key, options);

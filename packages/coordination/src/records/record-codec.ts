@@ -2,7 +2,11 @@ import { isDeepStrictEqual } from "node:util";
 import { toText } from "@d-engine/client/internal";
 import { EngineError } from "@d-engine/core";
 import { refuseLossy } from "../internal/refuse-lossy.js";
-import { describeIssues, type StandardSchema, type Validation } from "./standard-schema.js";
+import {
+  describeIssues,
+  type StandardSchema,
+  type Validation,
+} from "../validate/standard-schema.js";
 
 /** Converts the records under a prefix to and from JSON, and validates them both ways. */
 export class RecordCodec<Output> {

@@ -8,12 +8,14 @@ import type {
 import type { InvalidEntry } from "../map/map-options.js";
 import type { TransactOptions } from "../transact/transact.js";
 import type { Transaction, TransactionPutOptions } from "../transact/transaction.js";
-import type { StandardSchema } from "./standard-schema.js";
+import type { Validator } from "../validate/validator.js";
 
 /** Options for `records`. */
 export interface RecordsOptions<Output, Input = Output> {
   /** Validates every record that is written or read, and gives the records their type. */
-  readonly schema?: StandardSchema<Input, Output>;
+  readonly schema?: Validator<Output, Input> | ((value: unknown) => Promise<Output>);
+  /** Another name for `schema`. */
+  readonly check?: Validator<Output, Input> | ((value: unknown) => Promise<Output>);
   /**
    * Makes `list` and `watch` skip stored values that are not JSON or fail the schema, and reports
    * them here.

@@ -24,11 +24,12 @@ import {
 import { checkTimeout, EngineError } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
 import type { InvalidEntry } from "../map/map-options.js";
-import { isClient } from "../recipe-checks.js";
+import { isCheck, isClient } from "../recipe-checks.js";
 import { portsOf, runningOn } from "../recipe-ports.js";
 import { type Attempt, isLimit, LIFETIME_CHECKS } from "../transact/attempt.js";
 import { transact } from "../transact/transact.js";
 import type { Transaction } from "../transact/transaction.js";
+import { schemaIn } from "../validate/validator.js";
 import { RecordCodec } from "./record-codec.js";
 import type {
   RecordEntry,
@@ -42,7 +43,6 @@ import type {
   TransactionRecords,
   UpdateOptions,
 } from "./record-types.js";
-import { isSchema } from "./standard-schema.js";
 import { inTurn } from "./update-turns.js";
 
 const isPrefix = checkOf('a non-empty string, such as "users/"', (value) => {
@@ -52,7 +52,8 @@ const isTransaction = checkOf("the tx that transact passes to its function", (va
   return typeof Object(value).scanPrefix === "function" && !("txn" in Object(value));
 });
 const isRecordsOptions = isOptions<RecordsOptions<unknown>>({
-  schema: isSchema,
+  schema: isCheck,
+  check: isCheck,
   onInvalid: isFunction,
 });
 const SELECTION_CHECKS = { prefix: isText, after: isText, limit: isLimit } as const;
@@ -64,7 +65,7 @@ const check = {
     prefix: isPrefix,
     options: (value, call, name) => {
       // A schema in place of the options would otherwise be ignored, and nothing validated.
-      if ("~standard" in Object(value)) {
+      if (typeof value === "function" || "~standard" in Object(value) || "parse" in Object(value)) {
         throw new EngineError(
           "INVALID_REQUEST",
           `${call}: ${name} must be { schema }, got a schema`,
@@ -119,7 +120,7 @@ class JsonRecords<Output, Input> implements Records<Output, Input> {
   constructor(client: CoordinationClient, prefix: string, options: RecordsOptions<Output, Input>) {
     this.prefix = prefix;
     this.#client = client;
-    this.#codec = new RecordCodec(prefix, options.schema);
+    this.#codec = new RecordCodec(prefix, schemaIn<Output>("records", options));
     this.#onInvalid = options.onInvalid;
   }
 

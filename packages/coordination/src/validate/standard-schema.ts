@@ -1,5 +1,3 @@
-import { checkOf } from "@d-engine/client/internal";
-
 /**
  * A schema from any library that implements [Standard Schema](https://standardschema.dev), such as
  * zod, valibot or ArkType.
@@ -24,9 +22,9 @@ export interface ValidationIssue {
   readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
 }
 
-export const isSchema = checkOf("a Standard Schema, as made by zod or valibot", (value) => {
+export function isStandardSchema(value: unknown): value is StandardSchema {
   return typeof Object(value)["~standard"]?.validate === "function";
-});
+}
 
 const issuesShownMax = 5;
 
