@@ -3,28 +3,42 @@
  * @module @d-engine/jobs
  */
 
-export { JobFailedError, PermanentFailure } from "./api/job-errors.js";
+export type {
+  BatchHandler,
+  BatchJob,
+  BatchResults,
+  ChildJob,
+  ChildOptions,
+  ChildQueue,
+  Job,
+  JobAttempt,
+  JobHandler,
+  StepOptions,
+  WaitForOptions,
+} from "./api/handler-types.js";
+export { JobFailedError, PermanentFailure, RetryLater } from "./api/job-errors.js";
 export type {
   AddManyOptions,
   AddOptions,
   AddResult,
-  Job,
-  JobAttempt,
+  ChangeOptions,
+  FollowOptions,
   JobCounts,
+  JobDefaults,
   JobError,
-  JobHandler,
+  JobEvent,
+  JobEvents,
   JobInfo,
   JobOptions,
   JobPage,
   JobState,
+  JobWait,
   JobWorker,
   ListOptions,
   NewJob,
   QueueOptions,
   QueueSettings,
   Retention,
-  Worker,
-  WorkerStats,
-  WorkOptions,
 } from "./api/job-types.js";
 export { Queue, queue } from "./api/queue.js";
+export type { BatchOptions, Worker, WorkerStats, WorkOptions } from "./api/worker-types.js";

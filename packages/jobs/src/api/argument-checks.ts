@@ -7,6 +7,7 @@ import {
   type FieldChecks,
   isAnything,
   isArray,
+  isBoolean,
   isFunction,
   isNumber,
   isObject,
@@ -15,25 +16,30 @@ import {
   isText,
 } from "@d-engine/client/internal";
 import { isCheck, isClient } from "@d-engine/coordination/internal";
+import type { ChildJob, ChildOptions, StepOptions, WaitForOptions } from "./handler-types.js";
 import type {
   AddManyOptions,
   AddOptions,
+  ChangeOptions,
+  FollowOptions,
+  JobDefaults,
   JobOptions,
   ListOptions,
   NewJob,
   QueueOptions,
   QueueSettings,
   Retention,
-  WorkOptions,
 } from "./job-types.js";
+import type { BatchOptions, WorkOptions } from "./worker-types.js";
 
 type ArgumentCheck = typeof isText;
 
 export const PRIORITY_MAX = 1_000_000;
 const dayMs = 24 * 3_600_000;
 /** The last time that a `Date` can hold. */
-const timeMax = 8.64e15;
+export const TIME_MAX = 8.64e15;
 const nameBytesMax = 400;
+const childrenMax = 100_000;
 
 function isIntegerIn(min: number, max: number): ArgumentCheck {
   return checkOf(`an integer from ${min} to ${max}`, (value) => {
@@ -62,7 +68,7 @@ const isName = checkOf(`a string of 1 to ${nameBytesMax} bytes of valid Unicode`
 });
 const isRunAt = checkOf("a valid Date, or milliseconds since the epoch", (value) => {
   const ms = value instanceof Date ? value.getTime() : value;
-  return typeof ms === "number" && ms >= 0 && ms <= timeMax;
+  return typeof ms === "number" && ms >= 0 && ms <= TIME_MAX;
 });
 const isTransaction = checkOf("the tx of transact or onComplete", (value) => {
   return typeof value === "object" && value !== null && "attach" in value;
@@ -78,25 +84,47 @@ const isRate: ArgumentCheck = (value, call, name) => {
   isIntegerIn(1, 365 * dayMs)(perMs, call, "rate.perMs");
 };
 
+const isDelay = isDuration(0, 36_500);
+const isRetryDelay = isDuration(0, 365);
+const isBackoffShape = isNested<NonNullable<JobOptions["backoff"]>>({
+  firstMs: isRetryDelay,
+  maxMs: isRetryDelay,
+  fixedMs: isRetryDelay,
+});
+const isOneBackoff = checkOf("either { fixedMs } or { firstMs, maxMs }", (value) => {
+  const { firstMs, maxMs, fixedMs } = value as NonNullable<JobOptions["backoff"]>;
+  return (fixedMs ?? undefined) === undefined || (firstMs ?? maxMs ?? undefined) === undefined;
+});
+const isState = isOneOf("waiting", "delayed", "active", "completed", "failed");
+
+const defaultChecks: FieldChecks<JobDefaults> = {
+  delayMs: isDelay,
+  priority: isIntegerIn(-PRIORITY_MAX, PRIORITY_MAX),
+  attempts: isIntegerIn(1, 1_000_000),
+  backoff: (value, call, name) => {
+    isBackoffShape(value, call, name);
+    isOneBackoff(value, call, name);
+  },
+  timeoutMs: isDuration(1, 24),
+};
+const childChecks: FieldChecks<ChildOptions> = { ...defaultChecks, runAt: isRunAt, group: isName };
 const jobChecks: FieldChecks<JobOptions> = {
+  ...childChecks,
   id: isName,
   uniqueForMs: isDuration(0, 3_650),
-  delayMs: isDuration(0, 36_500),
-  runAt: isRunAt,
-  priority: isIntegerIn(-PRIORITY_MAX, PRIORITY_MAX),
-  group: isName,
-  attempts: isIntegerIn(1, 1_000_000),
-  backoff: isNested<NonNullable<JobOptions["backoff"]>>({
-    firstMs: isDuration(0, 365),
-    maxMs: isDuration(0, 365),
-  }),
-  timeoutMs: isDuration(1, 24),
+  dedupe: isName,
+  debounceMs: isRetryDelay,
+  debounceMaxMs: isRetryDelay,
 };
 
 export const checkQueue = declareCall("queue", {
   client: isClient,
   name: isText,
-  options: isOptions<QueueOptions<unknown>>({ check: isCheck }),
+  options: isOptions<QueueOptions<unknown>>({
+    check: isCheck,
+    schema: isCheck,
+    defaults: isNested<JobDefaults>(defaultChecks),
+  }),
 });
 export const checkAdd = declareOptions<AddOptions>("add", { ...jobChecks, tx: isTransaction });
 export const checkAddMany = declareCall("addMany", {
@@ -105,7 +133,7 @@ export const checkAddMany = declareCall("addMany", {
 });
 export const isNewJob = isNested<NewJob<unknown>>({ ...jobChecks, data: isAnything });
 export const checkList = declareCall("list", {
-  state: isOneOf("waiting", "delayed", "active", "completed", "failed"),
+  state: isState,
   options: isOptions<ListOptions>({ ...CALL_CHECKS, limit: isIntegerIn(1, 1_000), after: isText }),
 });
 export const checkCounts = declareOptions<CallOptions>("counts", CALL_CHECKS);
@@ -121,18 +149,87 @@ export const checkConfigure = declareCall("configure", {
     }),
   }),
 });
+const workChecks: FieldChecks<Omit<WorkOptions<unknown>, "isolation">> = {
+  concurrency: isIntegerIn(1, 10_000),
+  ttlMs: isNumber,
+  onError: isFunction,
+  onFailed: isFunction,
+  backoff: isFunction,
+};
 export const checkWork = declareCall("work", {
   handler: isFunction,
-  options: isOptions<WorkOptions<unknown>>({
-    concurrency: isIntegerIn(1, 10_000),
-    ttlMs: isNumber,
-    onError: isFunction,
+  options: isOptions<WorkOptions<unknown>>(workChecks),
+});
+const isBatchSize = isIntegerIn(1, 1_000);
+export const checkWorkInBatches = declareCall("workInBatches", {
+  handler: isFunction,
+  options: isNested<BatchOptions<unknown>>({
+    ...workChecks,
+    size: isAnything,
+    waitMs: isIntegerIn(0, 60_000),
   }),
+  size: isBatchSize,
+});
+export const checkBackoffResult = declareCall("backoff", {
+  result: (value, call, name) => value === undefined || isRetryDelay(value, call, name),
+});
+export const checkRetryLater = declareCall("RetryLater", {
+  delayMs: isRetryDelay,
+  options: isOptions<{ readonly pauseQueue?: boolean }>({ pauseQueue: isBoolean }),
 });
 export const checkClose = declareOptions<{ readonly timeoutMs?: number }>("close", {
   timeoutMs: isDuration(0, 24),
 });
 export const checkOnComplete = declareCall("onComplete", { write: isFunction });
+
+export const checkStep = declareCall("step", {
+  name: isName,
+  work: isFunction,
+  options: isOptions<StepOptions<unknown>>({ onComplete: isFunction }),
+});
+export const checkSleep = declareCall("sleep", { name: isName, delayMs: isDelay });
+export const checkWaitFor = declareCall("waitFor", {
+  name: isName,
+  options: isOptions<WaitForOptions>({ timeoutMs: isDelay }),
+});
+const isQueue = checkOf("a Queue, or the name of one", (value) => {
+  return typeof value === "string" || typeof Object(value).addMany === "function";
+});
+export const checkChild = declareCall("child", {
+  name: isName,
+  queue: isQueue,
+  options: isOptions<ChildOptions>(childChecks),
+});
+const isFewEnough = checkOf(`at most ${childrenMax} jobs`, (value) => {
+  return (value as unknown[]).length <= childrenMax;
+});
+export const checkChildren = declareCall("children", {
+  name: isName,
+  queue: isQueue,
+  jobs: (value, call, name) => {
+    isArray(value, call, name);
+    isFewEnough(value, call, name);
+  },
+  options: isOptions<{ readonly allSettled?: boolean }>({ allSettled: isBoolean }),
+});
+export const isChildJob = isNested<ChildJob<unknown>>({ ...childChecks, data: isAnything });
+
+const isChangeOptions = isOptions<ChangeOptions>({ tx: isTransaction });
+export const checkSend = declareCall("send", {
+  id: isName,
+  name: isName,
+  options: isChangeOptions,
+});
+export const checkRemoveAll = declareCall("removeAll", { state: isState });
+const isFollowOptions = isOptions<FollowOptions>({ signal: CALL_CHECKS.signal });
+export const checkFollow = declareCall("follow", { id: isName, options: isFollowOptions });
+export const checkEvents = declareCall("events", { options: isFollowOptions });
+
+/** Checks the arguments of a method that changes one job. */
+export function checkChange(call: string, id: unknown, options?: ChangeOptions): void {
+  isName(id, call, "id");
+  isChangeOptions(options, call, "options");
+}
 
 const isCallOptions = isOptions<CallOptions>(CALL_CHECKS);
 

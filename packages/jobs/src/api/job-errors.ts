@@ -1,4 +1,5 @@
 import { inspect } from "node:util";
+import { checkRetryLater } from "./argument-checks.js";
 import type { JobError } from "./job-types.js";
 
 /** Identifies the class across copies of this package. */
@@ -24,7 +25,45 @@ export function isPermanent(error: unknown): boolean {
   return error instanceof Object && permanent in error;
 }
 
-/** The error with which `result` rejects if the job has failed. */
+/** Marks an error as one that a retry of the job would only repeat. */
+export function asPermanent<Thrown extends Error>(error: Thrown): Thrown {
+  return Object.defineProperty(error, permanent, { value: true });
+}
+
+const postponing = Symbol.for("d-engine.retry-later");
+
+/**
+ * Throw this from a handler to run the job again after `delayMs` milliseconds, without using an
+ * attempt. With `pauseQueue`, no worker starts any job of the queue until then.
+ *
+ * @example
+ * if (response.status === 429) {
+ *   throw new RetryLater(1_000 * Number(response.headers.get("Retry-After")), { pauseQueue: true });
+ * }
+ * @throws EngineError `INVALID_REQUEST` if `delayMs` is not a number from 0 to 365 days
+ */
+export class RetryLater extends Error {
+  override readonly name: string = "RetryLater";
+  readonly delayMs: number;
+  readonly pauseQueue: boolean;
+
+  static {
+    Object.defineProperty(RetryLater.prototype, postponing, { value: true });
+  }
+
+  constructor(delayMs: number, options?: { readonly pauseQueue?: boolean }) {
+    checkRetryLater({ delayMs, options });
+    super(`the job asks to run again in ${delayMs} ms`);
+    this.delayMs = delayMs;
+    this.pauseQueue = options?.pauseQueue ?? false;
+  }
+}
+
+export function isRetryLater(error: unknown): error is RetryLater {
+  return error instanceof Object && postponing in error;
+}
+
+/** The error with which `result`, `child` and `children` reject if a job has failed. */
 export class JobFailedError extends Error {
   override readonly name = "JobFailedError";
   readonly jobId: string;
@@ -36,6 +75,19 @@ export class JobFailedError extends Error {
     this.jobId = jobId;
     this.cause = cause;
   }
+}
+
+const failedStep = Symbol.for("d-engine.failed-step");
+
+/** The error with which a child's failure reaches the step of its parent. */
+export function failedChild(id: string, cause: JobError, step: string): JobFailedError {
+  const error = asPermanent(new JobFailedError(id, cause));
+  return Object.defineProperty(error, failedStep, { value: step });
+}
+
+export function failedStepOf(error: unknown): string | undefined {
+  const step = property(error, failedStep);
+  return typeof step === "string" ? step : undefined;
 }
 
 /** Limits in bytes. They keep a job's record small enough to be written to a full store. */
@@ -105,7 +157,7 @@ function codeOf(error: unknown): string {
 }
 
 /** A getter that throws counts as a missing property, so that the rest of the error is kept. */
-function property(value: unknown, key: string | number): unknown {
+function property(value: unknown, key: PropertyKey): unknown {
   try {
     return Object(value)[key];
   } catch {

@@ -1,7 +1,10 @@
 import type { CallOptions } from "@d-engine/client";
-import type { Check, Transaction } from "@d-engine/coordination";
+import type { Transaction, Validator } from "@d-engine/coordination";
 
-/** The state of a job. A job that is held back by its group counts as `waiting`. */
+/**
+ * The state of a job. A job that is held back by its group counts as `waiting`. One that sleeps, or
+ * waits for a signal or for its children, counts as `delayed`.
+ */
 export type JobState = "waiting" | "delayed" | "active" | "completed" | "failed";
 
 /** Options for `queue`. */
@@ -10,8 +13,18 @@ export interface QueueOptions<Data> {
    * Validates a job's data, both in `add` and before the handler runs. Stored data that it rejects
    * fails the job without a retry.
    */
-  readonly check?: Check<Data>;
+  readonly check?: Validator<Data>;
+  /** Another name for `check`. */
+  readonly schema?: Validator<Data>;
+  /** Options for the jobs that this object adds. A job's own options replace them one by one. */
+  readonly defaults?: JobDefaults;
 }
+
+/** The options that a queue can give to all its jobs. */
+export type JobDefaults = Pick<
+  JobOptions,
+  "delayMs" | "priority" | "attempts" | "backoff" | "timeoutMs"
+>;
 
 /** The options of one job. */
 export interface JobOptions {
@@ -22,6 +35,18 @@ export interface JobOptions {
   readonly id?: string;
   /** Refuses `id` for this many milliseconds after the job finishes, even if it is removed. */
   readonly uniqueForMs?: number;
+  /**
+   * A key of up to 400 bytes. If a job with this key is still to run, `add` replaces its data instead
+   * of adding another. If one is running, the new job waits for it. Cannot be combined with `id`.
+   */
+  readonly dedupe?: string;
+  /** With `dedupe`: starts the job once no `add` with its key has come for this many milliseconds. */
+  readonly debounceMs?: number;
+  /**
+   * With `debounceMs`: starts the job at the latest this many milliseconds after the first `add`.
+   * @defaultValue ten times `debounceMs`
+   */
+  readonly debounceMaxMs?: number;
   /** Milliseconds from now until the job may start. Cannot be combined with `runAt`. */
   readonly delayMs?: number;
   /** The time at which the job may start, by the workers' clocks. */
@@ -43,17 +68,30 @@ export interface JobOptions {
   readonly attempts?: number;
   /**
    * The delay before a retry, in milliseconds. It doubles from `firstMs` up to `maxMs`, and jitter
-   * shortens it by up to half.
+   * shortens it by up to half. With `fixedMs` instead, it is always exactly that long.
    * @defaultValue 1 second to 1 hour
    */
-  readonly backoff?: { readonly firstMs?: number; readonly maxMs?: number };
-  /** Aborts `job.signal` and fails the attempt after this many milliseconds. */
+  readonly backoff?: {
+    readonly firstMs?: number;
+    readonly maxMs?: number;
+    readonly fixedMs?: number;
+  };
+  /**
+   * Aborts `job.signal` and fails the attempt after this many milliseconds. The time starts again
+   * after each `sleep` or other wait.
+   */
   readonly timeoutMs?: number;
 }
 
 /** Options for `addMany`. */
 export interface AddManyOptions {
   /** Adds the jobs as part of this transaction, which must be on the same store. */
+  readonly tx?: Transaction;
+}
+
+/** Options for `cancel`, `remove` and `send`. */
+export interface ChangeOptions {
+  /** Makes the change part of this transaction, which must be on the same store. */
   readonly tx?: Transaction;
 }
 
@@ -68,7 +106,10 @@ export interface NewJob<Data> extends JobOptions {
 /** The result of adding a job. */
 export interface AddResult {
   readonly id: string;
-  /** False if the id was taken, in which case the existing job is unchanged. */
+  /**
+   * False if the id was taken, in which case the existing job is unchanged. Also false if `dedupe`
+   * has found a job, which now has the new data.
+   */
   readonly added: boolean;
 }
 
@@ -100,7 +141,7 @@ export interface JobInfo<Data = unknown, Result = unknown> {
   readonly attempts: number;
   readonly attemptsMax: number;
   readonly addedAt: number;
-  /** When a delayed job is due. */
+  /** When a delayed job is due. `undefined` if it waits without a deadline. */
   readonly runAt: number | undefined;
   /** When the latest attempt started. */
   readonly startedAt: number | undefined;
@@ -113,6 +154,41 @@ export interface JobInfo<Data = unknown, Result = unknown> {
   readonly result: Result | undefined;
   /** True if the job completed while the store was full, so that `result` could not be stored. */
   readonly isResultDropped?: true;
+  /** The last value that was passed to `job.progress`. */
+  readonly progress?: unknown;
+  /** Set if the job is delayed until one of these ends. */
+  readonly waitingFor?: readonly JobWait[];
+  /** The job that has added this one as its child. */
+  readonly parent?: { readonly queue: string; readonly id: string };
+}
+
+/** Something that a delayed job waits for. */
+export interface JobWait {
+  /** `job` stands for the running job with the same `dedupe` key. */
+  readonly kind: "sleep" | "signal" | "children" | "job";
+  /** The name of the step, or the id of the other job. */
+  readonly name: string;
+}
+
+/** A change to a job, as `events` reports it. */
+export type JobEvent<Result = unknown> =
+  | { readonly kind: "waiting" | "delayed" | "active" | "removed"; readonly id: string }
+  | { readonly kind: "progress"; readonly id: string; readonly progress: unknown }
+  | { readonly kind: "completed"; readonly id: string; readonly result: Result | undefined }
+  | { readonly kind: "failed"; readonly id: string; readonly error: JobError }
+  /** The reader fell so far behind that the history no longer has some events. */
+  | { readonly kind: "missed" };
+
+/** Options for `follow` and `events`. */
+export interface FollowOptions {
+  /** Ends the stream, which then rejects with the signal's reason. */
+  readonly signal?: AbortSignal;
+}
+
+/** The events of a queue. Use one `for await` per stream. `break` ends it, as does closing the engine. */
+export interface JobEvents<Result = unknown> extends AsyncIterableIterator<JobEvent<Result>> {
+  /** Resolves once every later change is certain to be reported. */
+  ready(): Promise<void>;
 }
 
 /** Options for `list`. */
@@ -171,78 +247,4 @@ export interface QueueSettings {
    * @defaultValue 1,000 completed jobs for an hour; 10,000 failed jobs for 7 days
    */
   readonly keep?: { readonly completed?: Retention; readonly failed?: Retention };
-}
-
-/** One attempt at a job. */
-export interface JobAttempt<Data> {
-  /** The same in every attempt, so it works as an idempotency key. */
-  readonly id: string;
-  readonly data: Data;
-  readonly group: string | undefined;
-  /** Starts at 1. */
-  readonly attempt: number;
-  readonly attemptsMax: number;
-}
-
-/** The job that a handler runs. */
-export interface Job<Data> extends JobAttempt<Data> {
-  /** A fencing token, which is greater for every later attempt. */
-  readonly token: number;
-  /**
-   * Aborts before another worker can get the job: when the worker loses its lease or stops draining,
-   * or when the job times out or is canceled.
-   */
-  readonly signal: AbortSignal;
-  /**
-   * Adds writes to the transaction that completes the job, so they happen exactly once. `write` may
-   * run several times, like the function of `transact`. If it throws, the attempt fails.
-   */
-  onComplete(write: (tx: Transaction) => unknown): void;
-}
-
-/** Runs a job. Its result is stored as JSON. If it throws, the job is retried. */
-export type JobHandler<Data, Result> = (job: Job<Data>) => Promise<Result> | Result;
-
-/** Options for `work`. */
-export interface WorkOptions<Data> {
-  /**
-   * How many jobs this worker runs at once, from 1 to 10,000.
-   * @defaultValue 1
-   */
-  readonly concurrency?: number;
-  /**
-   * The TTL of the worker's lease in milliseconds, from 1,000 to one day. The jobs of a frozen or
-   * unreachable worker run again after this long. If you set it, so do those of a worker whose event
-   * loop is blocked. By default such a worker keeps its jobs, unless it uses `connect` or a cluster.
-   * @defaultValue 10000
-   */
-  readonly ttlMs?: number;
-  /**
-   * Called for every attempt that fails, including those of dead workers that this one recovers.
-   * A closing engine waits for it.
-   * @defaultValue prints a process warning
-   */
-  readonly onError?: (error: unknown, job: JobAttempt<Data>) => unknown;
-}
-
-/** A worker's counters since it started. */
-export interface WorkerStats {
-  readonly claimed: number;
-  /** Claims that another worker won. This happens only in a full store, or with a node before 0.4.0. */
-  readonly lostClaims: number;
-  readonly completed: number;
-  /** Failed attempts, whether or not the job is retried. */
-  readonly failed: number;
-}
-
-/** Runs the jobs of a queue, and keeps the process alive until it is closed. */
-export interface Worker extends AsyncDisposable {
-  readonly stats: WorkerStats;
-  /** Resolves when the worker has stopped, to the error that stopped it, if any. Never rejects. */
-  readonly closed: Promise<unknown>;
-  /**
-   * Stops claiming and waits for running jobs. After `timeoutMs` (30 seconds by default), it aborts
-   * their signals and returns them to the front of the queue without counting the attempt.
-   */
-  close(options?: { readonly timeoutMs?: number }): Promise<void>;
 }

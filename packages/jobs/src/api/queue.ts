@@ -1,32 +1,63 @@
 import type { CallOptions, EngineClient } from "@d-engine/client";
 import { traced } from "@d-engine/client/internal";
 import type { Check, Transaction } from "@d-engine/coordination";
-import { runningOn } from "@d-engine/coordination/internal";
+import { checkIn, runningOn } from "@d-engine/coordination/internal";
+import { addJobs } from "../store/add-jobs.js";
+import { Bulk, type Repair } from "../store/bulk.js";
+import { followJob } from "../store/follow-job.js";
 import { JobAdder } from "../store/job-adder.js";
-import type { StoredJob } from "../store/job-record.js";
-import { prepareJob } from "../store/prepare-job.js";
-import type { PreparedJob, QueueChange } from "../store/queue-change.js";
-import { type ConfigChange, changedConfig, parseConfig } from "../store/queue-config.js";
+import {
+  type AddRules,
+  type PreparedJob,
+  prepareJob,
+  rulesOfQueues,
+  storableJson,
+} from "../store/prepare-job.js";
+import type { QueueChange } from "../store/queue-change.js";
+import type { ConfigChange } from "../store/queue-config.js";
+import { QueueEvents } from "../store/queue-events.js";
 import { QueueStore } from "../store/queue-store.js";
 import { awaitResult, countJobs, listJobs, readJobs } from "../store/read-jobs.js";
+import {
+  cancelJob,
+  changeJob,
+  configure,
+  deleteQueue,
+  removeAll,
+  removeJob,
+  retryJob,
+} from "../store/repairs.js";
+import { RESULT_BYTES_MAX, runNow, sendSignal } from "../store/waits.js";
+import { Batches } from "../worker/batches.js";
+import { inlineHandlers } from "../worker/handlers.js";
 import { QueueWorker } from "../worker/queue-worker.js";
 import {
   checkAdd,
   checkAddMany,
+  checkChange,
   checkConfigure,
   checkCounts,
+  checkEvents,
+  checkFollow,
   checkId,
   checkList,
   checkQueue,
+  checkRemoveAll,
+  checkSend,
   checkWork,
+  checkWorkInBatches,
   isNewJob,
 } from "./argument-checks.js";
+import type { BatchHandler, JobHandler } from "./handler-types.js";
 import type {
   AddManyOptions,
   AddOptions,
   AddResult,
+  ChangeOptions,
+  FollowOptions,
   JobCounts,
-  JobHandler,
+  JobDefaults,
+  JobEvents,
   JobInfo,
   JobPage,
   JobState,
@@ -34,9 +65,8 @@ import type {
   NewJob,
   QueueOptions,
   QueueSettings,
-  Worker,
-  WorkOptions,
 } from "./job-types.js";
+import type { BatchOptions, Worker, WorkOptions } from "./worker-types.js";
 
 /**
  * Returns the job queue `name`. Delivery is at least once: a job runs again if its worker dies, so
@@ -54,7 +84,7 @@ export function queue<Data = unknown, Result = unknown>(
   options?: QueueOptions<Data>,
 ): Queue<Data, Result> {
   checkQueue({ client, name, options });
-  return new Queue(client, name, options?.check ?? undefined);
+  return new Queue(client, name, checkIn("queue", options ?? {}), options?.defaults ?? undefined);
 }
 
 /**
@@ -65,14 +95,15 @@ export class Queue<Data = unknown, Result = unknown> {
   readonly name: string;
   readonly #store: QueueStore;
   readonly #adder: JobAdder;
-  readonly #check: Check<Data> | undefined;
+  readonly #rules: AddRules & { readonly check: Check<Data> | undefined };
 
   /** Use `queue` instead of calling the constructor. */
-  constructor(client: EngineClient, name: string, check?: Check<Data>) {
+  constructor(client: EngineClient, name: string, check?: Check<Data>, defaults?: JobDefaults) {
     this.name = name;
     this.#store = new QueueStore(client, name);
     this.#adder = new JobAdder(this.#store);
-    this.#check = check;
+    this.#rules = { check, defaults };
+    rulesOfQueues.set(this, this.#rules);
   }
 
   /**
@@ -87,8 +118,9 @@ export class Queue<Data = unknown, Result = unknown> {
    */
   async add(data: Data, options?: AddOptions): Promise<AddResult> {
     checkAdd(options);
-    const context = { where: "add", check: this.#check, now: this.#store.now() };
-    const [result] = await this.#add([prepareJob(data, options ?? {}, context)], options?.tx);
+    const context = { where: "add", now: this.#store.now() };
+    const job = prepareJob(data, options ?? {}, this.#rules, context);
+    const [result] = await this.#add([job], options?.tx);
     return result!;
   }
 
@@ -106,7 +138,7 @@ export class Queue<Data = unknown, Result = unknown> {
     const now = this.#store.now();
     const prepared = Array.from(jobs, (job, at) => {
       isNewJob(job, "addMany", `jobs[${at}]`);
-      return prepareJob(job.data, job, { where: `addMany: jobs[${at}]`, check: this.#check, now });
+      return prepareJob(job.data, job, this.#rules, { where: `addMany: jobs[${at}]`, now });
     });
     return prepared.length === 0 ? [] : await this.#add(prepared, options?.tx);
   }
@@ -124,7 +156,51 @@ export class Queue<Data = unknown, Result = unknown> {
    */
   work(handler: JobHandler<Data, Result>, options?: WorkOptions<Data>): Worker {
     checkWork({ handler, options });
-    return new QueueWorker(this.#store, { ...options, handler, check: this.#check });
+    const handlers = inlineHandlers(handler, options?.concurrency ?? 1);
+    return new QueueWorker(this.#store, {
+      options: { ...options },
+      handlers,
+      check: this.#rules.check,
+    });
+  }
+
+  /**
+   * Like `work`, with a handler that takes up to `size` jobs at once. Each job keeps its own attempts.
+   *
+   * @example
+   * await using worker = mails.workInBatches(async (jobs) => {
+   *   const replies = await sendAll(jobs.map((job) => job.data));
+   *   return replies.map((reply) => (reply.ok ? reply.id : new Error(reply.reason)));
+   * }, { size: 100 });
+   * @throws EngineError as `work` does
+   */
+  workInBatches(handler: BatchHandler<Data, Result>, options: BatchOptions<Data>): Worker {
+    checkWorkInBatches({ handler, options, size: options?.size });
+    const handlers = new Batches(this.#store.clock, handler, options);
+    return new QueueWorker(this.#store, {
+      options: { ...options },
+      handlers,
+      check: this.#rules.check,
+    });
+  }
+
+  /**
+   * Delivers a value to the job's `waitFor` with this name, whether or not the job has got there yet.
+   * The value is JSON of up to 1 MB, and `undefined` arrives as `null`. Resolves to false, and stores
+   * nothing, if the job does not exist or has finished, has got this signal before, or its wait has timed out.
+   *
+   * @example
+   * if (!(await uploads.send(id, "approved", { by: "ann" }))) console.log("too late");
+   * @throws EngineError `INVALID_REQUEST` if the value is invalid, or the job has 1,000 signals;
+   *   `DISK_FULL`; `VERSION_MISMATCH` if a worker of 0.3.0 is running the job
+   */
+  async send(id: string, name: string, value?: unknown, options?: ChangeOptions): Promise<boolean> {
+    checkSend({ id, name, options });
+    const store = this.#store;
+    const signal = { name, json: storableJson(value ?? null, "send: the value", RESULT_BYTES_MAX) };
+    const send = (change: QueueChange) => sendSignal(change, id, signal);
+    if (options?.tx) return await store.changesIn(options.tx).inTurn(store, send);
+    return await runningOn(store.client, () => store.change(send));
   }
 
   /** Returns a job, or `undefined` if it does not exist. Its data is not passed through the check. */
@@ -148,6 +224,32 @@ export class Queue<Data = unknown, Result = unknown> {
   }
 
   /**
+   * Yields a job as it is now, and again whenever its state or progress has changed. A slow reader
+   * gets only the newest. It ends after yielding the job as `completed` or `failed`.
+   *
+   * @example
+   * for await (const job of uploads.follow(id)) console.log(job.state, job.progress);
+   * @throws EngineError `KEY_NOT_FOUND` if the job does not exist or is canceled; `CLOSED`
+   */
+  follow(id: string, options?: FollowOptions): AsyncIterableIterator<JobInfo<Data, Result>> {
+    checkFollow({ id, options });
+    return followJob(this.#store, id, options?.signal) as AsyncIterableIterator<
+      JobInfo<Data, Result>
+    >;
+  }
+
+  /**
+   * Yields the changes to all jobs of the queue from now on, in order, whichever process makes them.
+   *
+   * @example
+   * for await (const event of mails.events()) if (event.kind === "failed") alert(event.id);
+   */
+  events(options?: FollowOptions): JobEvents<Result> {
+    checkEvents({ options });
+    return new QueueEvents(this.#store, options?.signal) as JobEvents<Result>;
+  }
+
+  /**
    * Lists the jobs in a state: waiting and delayed ones in the order in which they are due, and
    * finished ones newest first. Jobs that change their state meanwhile are left out.
    */
@@ -164,35 +266,74 @@ export class Queue<Data = unknown, Result = unknown> {
 
   /**
    * Removes an unfinished job. If it is running, its signal aborts, and it is removed without its
-   * `onComplete` writes when the handler ends, or after five seconds. Resolves to false if there is no
-   * such job.
+   * `onComplete` writes when the handler ends, or after five seconds. Its unfinished children are
+   * canceled too. Resolves to false if there is no such job.
    */
-  cancel(id: string): Promise<boolean> {
-    return this.#changeJob("cancel", id, async (change, job) => {
-      if (job.record.state === "completed" || job.record.state === "failed") return false;
-      await change.remove(job);
-      return true;
-    });
+  cancel(id: string, options?: ChangeOptions): Promise<boolean> {
+    return this.#changeJob("cancel", id, cancelJob, options);
   }
 
   /** Like `cancel`, but also removes a completed or failed job. */
-  remove(id: string): Promise<boolean> {
-    return this.#changeJob("remove", id, async (change, job) => {
-      await change.remove(job);
-      return true;
-    });
+  remove(id: string, options?: ChangeOptions): Promise<boolean> {
+    return this.#changeJob("remove", id, removeJob, options);
   }
 
   /**
-   * Puts a failed job at the back of the queue with all its attempts, even if the queue is full.
-   * Resolves to false if there is no failed job with this id.
+   * Puts a failed job at the back of the queue with all its attempts, even if the queue is full. It
+   * keeps its finished steps, and children that have made it fail run again. Resolves to false if there
+   * is no failed job with this id.
    */
   retry(id: string): Promise<boolean> {
-    return this.#changeJob("retry", id, async (change, job) => {
-      if (job.record.state !== "failed") return false;
-      change.revive(job);
-      return true;
-    });
+    return this.#changeJob("retry", id, retryJob);
+  }
+
+  /**
+   * Puts a job that is delayed, backing off or sleeping at the back of the queue. Resolves to false if
+   * there is no such job. One that waits for a signal, for children or for another job is left alone.
+   */
+  runNow(id: string): Promise<boolean> {
+    return this.#changeJob("runNow", id, runNow);
+  }
+
+  /**
+   * Calls `retry` for all jobs that have failed so far, oldest first, and resolves to their number.
+   *
+   * @throws EngineError `KEY_NOT_FOUND` if the queue does not exist; `OUTCOME_UNKNOWN` if an error
+   *   interrupts it, in which case another call does the rest
+   */
+  retryAll(): Promise<number> {
+    return this.#inBulk("retryAll", (bulk) => bulk.each("failed", "ascending", retryJob));
+  }
+
+  /**
+   * Calls `runNow` for all delayed jobs, and resolves to the number that it has moved.
+   *
+   * @throws EngineError as `retryAll` does
+   */
+  runAllNow(): Promise<number> {
+    return this.#inBulk("runAllNow", (bulk) => bulk.each("delayed", "ascending", runNow));
+  }
+
+  /**
+   * Calls `remove` for all jobs in a state, and resolves to their number.
+   *
+   * @example
+   * await mails.removeAll("failed");
+   * @throws EngineError as `retryAll` does
+   */
+  async removeAll(state: JobState): Promise<number> {
+    checkRemoveAll({ state });
+    return await this.#inBulk("removeAll", (bulk) => removeAll(bulk, state));
+  }
+
+  /**
+   * Removes all jobs and the settings of the queue, and resolves to the number of jobs. Running jobs
+   * are canceled. The queue exists again as soon as a job is added, and for as long as it has workers.
+   *
+   * @throws EngineError as `retryAll` does. An interrupted call leaves the queue paused.
+   */
+  delete(): Promise<number> {
+    return this.#inBulk("delete", deleteQueue);
   }
 
   /** Stops all workers from claiming jobs. Running jobs finish, and `add` still works. */
@@ -200,7 +341,7 @@ export class Queue<Data = unknown, Result = unknown> {
     return this.#configure({ isPaused: true });
   }
 
-  /** Undoes `pause`. */
+  /** Undoes `pause`, and ends a pause that a handler has asked for with `RetryLater`. */
   resume(): Promise<void> {
     return this.#configure({ isPaused: false });
   }
@@ -218,31 +359,27 @@ export class Queue<Data = unknown, Result = unknown> {
   }
 
   #add(jobs: readonly PreparedJob[], tx: Transaction | undefined): Promise<AddResult[]> {
-    if (tx) return this.#store.changeIn(tx).add(jobs, { isShared: true });
+    const store = this.#store;
+    if (tx) return store.changesIn(tx).inTurn(store, (change) => addJobs(change, jobs));
     return traced(this.#adder.add(jobs));
   }
 
   async #changeJob(
     call: string,
     id: string,
-    apply: (change: QueueChange, job: StoredJob) => Promise<boolean>,
+    repair: Repair,
+    options?: ChangeOptions,
   ): Promise<boolean> {
-    checkId(call, id);
-    const work = async (change: QueueChange): Promise<boolean> => {
-      const job = await change.load(id);
-      return job !== undefined && (await apply(change, job));
-    };
-    return await runningOn(this.#store.client, () => this.#store.move(work));
+    checkChange(call, id, options);
+    return await changeJob(this.#store, id, repair, options?.tx ?? undefined);
+  }
+
+  #inBulk(call: string, work: (bulk: Bulk) => Promise<void>): Promise<number> {
+    return runningOn(this.#store.client, () => Bulk.run(this.#store, call, work));
   }
 
   async #configure(settings: ConfigChange): Promise<void> {
-    const key = this.#store.keys.config;
-    const work = async (_: QueueChange, tx: Transaction): Promise<void> => {
-      const before = parseConfig(await tx.get(key));
-      const after = JSON.stringify(changedConfig(before, settings));
-      // Programs configure their queues at every start, and each write interrupts the workers.
-      if (after !== JSON.stringify(before)) tx.put(key, after);
-    };
-    await runningOn(this.#store.client, () => this.#store.move(work));
+    const store = this.#store;
+    await runningOn(store.client, () => store.move((change) => configure(change, settings)));
   }
 }

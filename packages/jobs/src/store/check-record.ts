@@ -1,11 +1,11 @@
 import { InvariantViolation } from "@d-engine/core";
-import type { JobRecord } from "./job-record.js";
+import { EXTENDED, type JobRecord } from "./job-record.js";
 
 const indexes = {
-  waiting: /^open\/(?:ready|standby)\//,
-  delayed: /^open\/delayed\//,
-  completed: /^completed\//,
-  failed: /^failed\//,
+  waiting: /^open\/(?:ready(?:-v2)?|standby)\//,
+  delayed: /^open\/delayed(?:-v2)?\//,
+  completed: /^completed(?:-v2)?\//,
+  failed: /^failed(?:-v2)?\//,
 } as const;
 
 /** Asserts what every job's record must satisfy. Called before it is written, and when it is claimed. */
@@ -30,6 +30,9 @@ function brokenRule(record: JobRecord): string | undefined {
   if (state !== "completed" && (record.result !== undefined || record.isResultDropped))
     return "it has a result";
   if (hasSlot && (isFinished || group === undefined)) return "it holds a slot of a group";
+  if (record.waits !== undefined && state !== "delayed") return "it has waits, but is not delayed";
+  const isExtended = (record.waits ?? record.dedupe ?? record.parent ?? record.brood) !== undefined;
+  if (isExtended && record.version !== EXTENDED) return "its version hides nothing from 0.3.0";
   const isHeldBack = state === "waiting" && group !== undefined && !hasSlot;
   if (isHeldBack !== key.startsWith("open/standby/")) return "it is out of line in its group";
   return undefined;

@@ -9,7 +9,7 @@ import type {
 import { txnParts } from "@d-engine/client/internal";
 import type { Clock } from "@d-engine/core";
 import type { QueueConfig } from "./queue-config.js";
-import type { QueueKeys } from "./queue-keys.js";
+import { type QueueKeys, spanOf } from "./queue-keys.js";
 
 /** What a change needs from its `QueueStore`. */
 export interface QueueReader {
@@ -20,6 +20,8 @@ export interface QueueReader {
   now(): number;
   read(keys: KeySelection, options?: RangeOptions): Promise<KeyRange>;
   values(keys: readonly string[]): Promise<(Uint8Array | undefined)[]>;
+  /** Returns another queue of the same client. */
+  sibling(name: string): QueueReader;
 }
 
 /** The settings that a change is based on, and a recent revision to order new index keys by. */
@@ -39,6 +41,7 @@ export class Draft {
   readonly conditions: TxnCondition[] = [];
   readonly writes = new Map<string, Write>();
   readonly #nested: TxnStep[] = [];
+  readonly #cleared: string[] = [];
 
   require(...conditions: readonly TxnCondition[]): void {
     this.conditions.push(...conditions);
@@ -53,12 +56,34 @@ export class Draft {
     this.writes.set(key, { kind: "delete", keys: key });
   }
 
+  /** Deletes all keys with a prefix that ends in a slash, including those written so far. */
+  clear(prefix: string): void {
+    if (!this.#cleared.includes(prefix)) this.#cleared.push(prefix);
+    for (const key of this.writes.keys()) if (key.startsWith(prefix)) this.writes.delete(key);
+  }
+
+  isCleared(key: string): boolean {
+    return this.#cleared.some((prefix) => key.startsWith(prefix));
+  }
+
   /** Lets the store choose: `first` is applied if its conditions hold, and `otherwise` if not. */
   either(first: Draft, otherwise: Draft): void {
     this.#nested.push({ kind: "txn", ...txnParts(first.conditions, first.steps, otherwise.steps) });
   }
 
   get steps(): TxnStep[] {
-    return [...this.writes.values(), ...this.#nested];
+    const clears = this.#cleared.flatMap((prefix) => this.#deletesOf(prefix));
+    return [...clears, ...this.writes.values(), ...this.#nested];
+  }
+
+  /** A transaction may change a key only once, so the ranges leave out later writes. */
+  #deletesOf(prefix: string): TxnStep[] {
+    const gaps: Buffer[] = [];
+    for (const key of this.writes.keys()) if (key.startsWith(prefix)) gaps.push(Buffer.from(key));
+    gaps.sort(Buffer.compare);
+    const starts = [Buffer.from(prefix), ...gaps.map((key) => Buffer.concat([key, Buffer.of(0)]))];
+    return [...gaps, Buffer.from(spanOf(prefix).end)].flatMap((end, at): TxnStep[] => {
+      return end.equals(starts[at]!) ? [] : [{ kind: "delete", keys: { start: starts[at]!, end } }];
+    });
   }
 }

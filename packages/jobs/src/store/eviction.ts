@@ -1,18 +1,20 @@
 import type { EngineClient, TxnCondition, TxnStep } from "@d-engine/client";
 import { type TxnParts, txnParts } from "@d-engine/client/internal";
 import { type EngineError, isEngineError } from "@d-engine/core";
+import type { JobState } from "../api/job-types.js";
 import { usingReserve } from "../core/reserve.js";
 import type { QueueReader } from "./draft.js";
-import { type Entry, parse, textOf } from "./job-record.js";
+import { type Entry, parse } from "./job-record.js";
 import { QueueKeys, queuesRoot } from "./queue-keys.js";
 import { queueNames } from "./queue-names.js";
+import { readIndex, wholeIndex } from "./read-index.js";
 
 /** The memory that the store counts for a key, besides its name and value. */
 const keyOverheadBytes = 208;
 /** A finished job has three keys, and a record of at least this size. */
 const finishedJob = { keys: 3, recordBytesMin: 150 };
 /** Keeps the transaction within the default of `txnOperationsMax`. */
-const evictedMax = 2_000;
+const evictedMax = 1_500;
 const queuesMax = 200;
 /** A full store refuses many adds, so the queues that have finished jobs are listed at most this often. */
 const listEveryMs = 1_000;
@@ -34,18 +36,19 @@ export async function evictionFor(
     needed.bytes += keyOverheadBytes + Buffer.byteLength(key) + Buffer.byteLength(value);
   const conditions: TxnCondition[] = [usingReserve(store.keys.prefix)];
   const deletes: TxnStep[] = [];
-  for await (const [keys, prefix] of finishedIndexes(store)) {
+  for await (const [keys, state] of finishedIndexes(store)) {
     const bytesMin =
       finishedJob.keys * (keyOverheadBytes + keys.prefix.length) + finishedJob.recordBytesMin;
     const enough = Math.ceil(Math.max(needed.bytes / bytesMin, needed.keys / finishedJob.keys));
     const limit = Math.min(enough + 1, evictedMax + 1 - conditions.length);
     if (limit <= 0) break;
-    for (const { key, value } of (await store.read({ prefix }, { limit })).entries) {
+    for (const { key, value, isInTwin } of (await readIndex(store, keys, state, { limit }))
+      .entries) {
       const { id, bytes } = parse<Entry>(value);
       // The transaction replaces this job.
       if (written.has(keys.job(id))) continue;
       conditions.push({ key, exists: true });
-      for (const one of [textOf(key), keys.job(id), keys.data(id)])
+      for (const one of [key, ...keys.ofFinished(id, isInTwin)])
         deletes.push({ kind: "delete", keys: one });
       needed.keys -= finishedJob.keys;
       needed.bytes -= bytesMin + bytes;
@@ -63,11 +66,11 @@ function putsOf(steps: readonly TxnStep[]): Extract<TxnStep, { readonly kind: "p
 }
 
 /** Yields the indexes to evict from, in order. */
-async function* finishedIndexes(store: QueueReader): AsyncGenerator<[QueueKeys, string]> {
+async function* finishedIndexes(store: QueueReader): AsyncGenerator<[QueueKeys, JobState]> {
   for (const state of ["completed", "failed"] as const) {
-    yield [store.keys, store.keys.finished(state)];
+    yield [store.keys, state];
     for (const keys of await queuesWithFinishedJobs(store))
-      if (keys.prefix !== store.keys.prefix) yield [keys, keys.finished(state)];
+      if (keys.prefix !== store.keys.prefix) yield [keys, state];
   }
 }
 
@@ -90,7 +93,7 @@ async function listQueues(store: QueueReader): Promise<QueueKeys[]> {
   for (const name of await queueNames(store.client, queuesRoot, queuesMax)) {
     const keys = new QueueKeys(name);
     const counts = (["completed", "failed"] as const).map((state) =>
-      store.read({ prefix: keys.finished(state) }, { countOnly: true }),
+      store.read(wholeIndex(keys, state), { countOnly: true }),
     );
     if ((await Promise.all(counts)).some(({ count }) => count > 0)) found.push(keys);
   }

@@ -114,7 +114,7 @@ export class GroupChange {
 
   #admit(draft: Draft, { revision }: Basis, entry: WaitingEntry): void {
     const { keys, clock } = this.#store;
-    const key = keys.readyAt(entry.priority) + newOrder(clock, revision);
+    const key = keys.readyAt(entry.priority, entry.version) + newOrder(clock, revision);
     const next: NextEntry = { id: entry.id, key: keys.relative(key) };
     draft.put(key, JSON.stringify(entry));
     draft.put(keys.slots(this.#group) + entry.id, "");

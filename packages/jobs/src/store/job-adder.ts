@@ -1,14 +1,17 @@
 import { runningOn } from "@d-engine/coordination/internal";
 import { EngineError, isEngineError } from "@d-engine/core";
 import type { AddResult } from "../api/job-types.js";
+import { addJobs, checkRoom } from "./add-jobs.js";
 import type { Basis } from "./draft.js";
 import { PlainAdds } from "./plain-adds.js";
-import type { PreparedJob } from "./queue-change.js";
+import type { PreparedJob } from "./prepare-job.js";
 import type { QueueStore } from "./queue-store.js";
 
 /** Limits on one transaction. A larger `addMany` is split. */
 const batchJobsMax = 1_000;
 const batchBytesMax = 1_048_576;
+/** Workers change the jobs that `dedupe` finds, so calls that use it share a transaction only in small numbers. */
+const dedupedMax = 32;
 /** Maximum number of calls that wait for their turn. */
 const pendingMax = 100_000;
 
@@ -47,7 +50,8 @@ export class JobAdder {
     while (this.#pending.length > 0) {
       const calls = this.#pending;
       this.#pending = [];
-      for (const batch of batchesOf(calls, (call) => call.jobs)) await this.#commit(batch);
+      for (const batch of batchesOf(calls, (call) => call.jobs, dedupedMax))
+        await this.#commit(batch);
       this.#calls -= calls.length;
     }
   }
@@ -70,7 +74,7 @@ export class JobAdder {
   async #writeInParts(jobs: readonly PreparedJob[]): Promise<AddResult[]> {
     const parts = batchesOf(jobs, (job) => [job]);
     if (parts.length === 1) return await this.#write(jobs);
-    await this.#store.change((change) => change.checkRoom(jobs.length));
+    await this.#store.change((change) => checkRoom(change, jobs.length));
     const results: AddResult[] = [];
     for (const part of parts) {
       try {
@@ -88,7 +92,7 @@ export class JobAdder {
     return (
       added ??
       (await this.#store.change(async (change) => {
-        const results = await change.add(jobs);
+        const results = await addJobs(change, jobs);
         plain.known = (await change.basis()) as Required<Basis>;
         return results;
       }))
@@ -96,19 +100,24 @@ export class JobAdder {
   }
 }
 
-function batchesOf<Item>(
+export function batchesOf<Item>(
   items: readonly Item[],
   jobsOf: (item: Item) => readonly PreparedJob[],
+  keysMax = Number.POSITIVE_INFINITY,
 ): Item[][] {
   const batches: Item[][] = [[]];
   let [count, bytes] = [0, 0];
+  let keys: Set<string> | undefined;
   for (const item of items) {
     const jobs = jobsOf(item);
     const size = jobs.reduce((sum, { record }) => sum + record.bytes, 0);
-    if (count > 0 && (count + jobs.length > batchJobsMax || bytes + size > batchBytesMax)) {
+    const isFull = count + jobs.length > batchJobsMax || bytes + size > batchBytesMax;
+    if (count > 0 && (isFull || (keys?.size ?? 0) >= keysMax)) {
       batches.push([]);
-      [count, bytes] = [0, 0];
+      [count, bytes, keys] = [0, 0, undefined];
     }
+    for (const { record } of jobs)
+      if (record.dedupe !== undefined) keys = (keys ?? new Set()).add(record.dedupe.key);
     batches.at(-1)!.push(item);
     count += jobs.length;
     bytes += size;

@@ -1,8 +1,14 @@
 import { type BackoffPolicy, EngineError } from "@d-engine/core";
-import type { JobError, JobState } from "../api/job-types.js";
+import { TIME_MAX } from "../api/argument-checks.js";
+import type { JobError, JobState, JobWait } from "../api/job-types.js";
 import type { TraceCarrier } from "../api/trace-context.js";
 
-export const RECORD_VERSION = 1;
+/** The version of a job that 0.3.0 can handle, and that of a job which uses a later feature. */
+export const PLAIN = 1;
+export const EXTENDED = 2;
+
+/** The `runAt` of a job that waits without a deadline. */
+export const NEVER = TIME_MAX;
 
 /**
  * The value of `job/ID`. Claiming a job and giving it a slot in its group do not rewrite it, which
@@ -25,7 +31,7 @@ export interface JobRecord {
   readonly hasSlot?: true | undefined;
   /** The number of attempts whose worker died. */
   readonly crashes?: number | undefined;
-  readonly backoff?: Partial<BackoffPolicy> | undefined;
+  readonly backoff?: (Partial<BackoffPolicy> & { readonly fixedMs?: number }) | undefined;
   readonly timeoutMs?: number | undefined;
   readonly uniqueForMs?: number | undefined;
   readonly trace?: TraceCarrier | undefined;
@@ -37,6 +43,33 @@ export interface JobRecord {
   readonly result?: string | undefined;
   /** Set if the store had no room for the result. */
   readonly isResultDropped?: true | undefined;
+  /** Set while the job is delayed until one of these ends, or until `runAt`. */
+  readonly waits?: readonly JobWait[] | undefined;
+  /** Set until the job has finished. */
+  readonly dedupe?: Dedupe | undefined;
+  readonly parent?: Parent | undefined;
+  /** Names the children that the job has added since it was added or revived. */
+  readonly brood?: string | undefined;
+  /** The step whose failed children have failed the job. They run again once it is revived. */
+  readonly failedStep?: string | undefined;
+}
+
+export interface Dedupe {
+  readonly key: string;
+  /** When the job is due once no other with its key is ahead of it. */
+  readonly dueAt?: number | undefined;
+  /** The latest time to which debouncing may move the job. */
+  readonly latestAt?: number | undefined;
+}
+
+/** The place of a child in its parent's step. */
+export interface Parent {
+  readonly queue: string;
+  readonly id: string;
+  readonly brood: string;
+  readonly step: string;
+  readonly index: number;
+  readonly resultBytesMax: number;
 }
 
 /** The value of an index key. */
@@ -53,11 +86,15 @@ export interface WaitingEntry extends Entry {
   readonly group?: string | undefined;
   /** Whether the job may be what crashes its workers. A worker runs only one of these at a time. */
   readonly isSuspect?: true | undefined;
+  /** Set if it is `EXTENDED`. */
+  readonly version?: number | undefined;
 }
 
-/** The value of an active key. */
+/** The value of an active key. Its `id` is empty if a worker of 0.3.0 must not recover the job. */
 export interface ActiveEntry extends Entry {
   readonly worker: string;
+  /** The newest version of jobs that the worker knows. Workers of 0.3.0 leave it out. */
+  readonly knows?: number;
   /** The ready key that the job was claimed from, without the queue's prefix. */
   readonly from: string;
   readonly startedAt: number;
@@ -88,6 +125,16 @@ export function isSuspect({ crashes = 0, attempts, attemptsMax }: JobRecord): tr
   return crashes >= 2 || (crashes === 1 && attempts + 1 >= attemptsMax) ? true : undefined;
 }
 
+/** Several times as fast as a spread that adds properties, in Node.js 20. */
+export function changed(record: JobRecord, fields: Partial<JobRecord>): JobRecord {
+  return Object.assign({}, record, fields);
+}
+
+/** Whether the end of the job concerns other jobs. */
+export function isLinked({ dedupe, parent, brood }: JobRecord): boolean {
+  return (dedupe ?? parent ?? brood) !== undefined;
+}
+
 const decoder = new TextDecoder();
 
 export function textOf(bytes: Uint8Array): string {
@@ -112,7 +159,7 @@ export function missingPart(id: string, part: "data" | "record"): EngineError {
 
 export function parseRecord(bytes: Uint8Array): JobRecord {
   const record = parse<JobRecord>(bytes);
-  if (record.version === RECORD_VERSION) return record;
-  const message = `the job has format ${record.version}, but this release reads ${RECORD_VERSION}; upgrade d-engine`;
+  if (record.version === PLAIN || record.version === EXTENDED) return record;
+  const message = `the job has format ${record.version}, but this release reads up to ${EXTENDED}; upgrade d-engine`;
   throw new EngineError("VERSION_MISMATCH", message);
 }

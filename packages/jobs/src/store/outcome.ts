@@ -1,21 +1,51 @@
 import type { JobError } from "../api/job-types.js";
 import { LEAN_CHARS_MAX } from "../core/reserve.js";
+import type { JobRecord } from "./job-record.js";
+
+/** A wait that a handler has reached, and that has not ended. */
+export interface OpenWait {
+  readonly kind: "sleep" | "signal" | "children";
+  readonly name: string;
+  /** The deadline, or `NEVER`. */
+  readonly until: number;
+}
 
 /** How an attempt has ended. */
 export type Outcome =
   | { readonly kind: "completed"; readonly result: string | undefined; readonly isDropped?: true }
-  | { readonly kind: "failed"; readonly error: JobError; readonly isPermanent: boolean }
+  | {
+      readonly kind: "failed";
+      readonly error: JobError;
+      readonly isPermanent: boolean;
+      /** Replaces the job's backoff. */
+      readonly delayMs?: number | undefined;
+      /** The step whose child has caused the failure. */
+      readonly step?: string | undefined;
+    }
   | { readonly kind: "crashed"; readonly error: JobError }
   /** The job is handed back without counting the attempt, and so is a rate `permit` that it did not use. */
-  | { readonly kind: "released"; readonly permit?: string | undefined };
+  | { readonly kind: "released"; readonly permit?: string | undefined }
+  /** The handler has thrown `RetryLater`. */
+  | { readonly kind: "postponed"; readonly runAt: number; readonly pausesQueue: boolean }
+  | { readonly kind: "parked"; readonly waits: readonly OpenWait[] };
+
+export function usesAttempt(outcome: Outcome): boolean {
+  return outcome.kind === "completed" || outcome.kind === "failed" || outcome.kind === "crashed";
+}
+
+/** Whether the outcome of an active job's attempt makes the job `failed`. */
+export function isFinalFailure(outcome: Outcome, { attempts, attemptsMax }: JobRecord): boolean {
+  if (outcome.kind === "failed" && outcome.isPermanent) return true;
+  return (outcome.kind === "failed" || outcome.kind === "crashed") && attempts + 1 >= attemptsMax;
+}
 
 /** Returns the outcome without what a full store has no room for. */
 export function leanOutcome(outcome: Outcome): Outcome {
-  if (outcome.kind === "released") return outcome;
   if (outcome.kind === "completed") {
     const fits = (outcome.result?.length ?? 0) <= LEAN_CHARS_MAX;
     return fits ? outcome : { kind: "completed", result: undefined, isDropped: true };
   }
+  if (outcome.kind !== "failed" && outcome.kind !== "crashed") return outcome;
   const { name, message } = outcome.error;
   const start = message.length > LEAN_CHARS_MAX ? `${message.slice(0, LEAN_CHARS_MAX)}…` : message;
   return { ...outcome, error: { name, message: start } };

@@ -3,7 +3,8 @@ import type { AddResult } from "../api/job-types.js";
 import { atMost, ExchangeSupport, unchanged } from "../core/exchanges.js";
 import { STORE_REVISION, sortable } from "../core/sortable.js";
 import type { Basis } from "./draft.js";
-import { type PreparedJob, QueueChange } from "./queue-change.js";
+import type { PreparedJob } from "./prepare-job.js";
+import { QueueChange } from "./queue-change.js";
 import { RELATIVE_KEYS } from "./queue-keys.js";
 import type { QueueStore } from "./queue-store.js";
 
@@ -11,7 +12,7 @@ import type { QueueStore } from "./queue-store.js";
 const bytesMax = 256 * 1024;
 
 /**
- * Adds jobs that have no id, group or delay in one round trip. A transaction must first read the
+ * Adds jobs that have no id, group, delay or `dedupe` key in one round trip. A transaction must first read the
  * settings, the backlog and a revision. An exchange checks the first two, and the store fills in the third.
  */
 export class PlainAdds {
@@ -29,7 +30,7 @@ export class PlainAdds {
     if (this.known === undefined || jobs.length > EXCHANGE_ENTRIES_MAX) return false;
     let bytes = 0;
     for (const { id, record } of jobs) {
-      if ((id ?? record.group ?? record.runAt) !== undefined) return false;
+      if ((id ?? record.group ?? record.runAt ?? record.dedupe) !== undefined) return false;
       bytes += record.bytes;
     }
     return (
@@ -43,7 +44,7 @@ export class PlainAdds {
     const { config, configRevision } = this.known!;
     const change = new QueueChange(this.#store, { config, revision: STORE_REVISION });
     const ids: string[] = [];
-    for (const job of jobs) ids.push(change.addPlain(job));
+    for (const { record, json } of jobs) ids.push(change.addPlain(record, json));
     const writes: ExchangeWrite<string>[] = [];
     for (const [whole, write] of change.draft.writes) {
       const key = keys.relative(whole);

@@ -2,91 +2,136 @@ import type { Check } from "@d-engine/coordination";
 import { checked, refuseLossy } from "@d-engine/coordination/internal";
 import { EngineError } from "@d-engine/core";
 import { describeError } from "../api/job-errors.js";
-import type { JobOptions } from "../api/job-types.js";
+import type { JobDefaults, JobOptions } from "../api/job-types.js";
 import { currentTrace } from "../api/trace-context.js";
-import { RECORD_VERSION } from "./job-record.js";
-import type { PreparedJob } from "./queue-change.js";
+import { type Dedupe, EXTENDED, type JobRecord, PLAIN } from "./job-record.js";
+
+/** A validated job that is not stored yet. */
+export interface PreparedJob {
+  readonly id: string | undefined;
+  readonly json: string;
+  readonly record: JobRecord;
+}
+
+/** What a `Queue` applies to the jobs that are added through it. */
+export interface AddRules {
+  readonly check: Check<unknown> | undefined;
+  readonly defaults: JobDefaults | undefined;
+}
+
+/** The rules of each `Queue`, for the children that a handler adds to it. */
+export const rulesOfQueues = new WeakMap<object, AddRules>();
 
 /** The default of `valueBytesMax`. A store with a lower limit refuses the job itself. */
 const dataBytesMax = 1_048_576;
 const attemptsDefault = 5;
-
-interface Context {
-  /** Names the job in errors, such as `addMany: job 7`. */
-  readonly where: string;
-  readonly check: Check<unknown> | undefined;
-  readonly now: number;
-}
+/** Steady adds would otherwise put a debounced job off forever. */
+const debouncesMax = 10;
 
 /**
- * Turns the arguments of `add` into a job. The types of the options are already checked.
+ * Turns the arguments of `add` into a job. The types of the options are already checked. `where`
+ * names the job in errors, such as `addMany: job 7`.
  *
  * @throws EngineError `INVALID_REQUEST`
  */
-export function prepareJob(data: unknown, options: JobOptions, context: Context): PreparedJob {
-  const { where, now } = context;
-  const json = jsonOf(data, context);
-  const bytes = Buffer.byteLength(json);
-  if (bytes > dataBytesMax) {
-    const advice = "store it elsewhere and pass a reference";
-    throw invalid(
-      `${where}: data is ${bytes} bytes of JSON; the limit is ${dataBytesMax}, so ${advice}`,
-    );
+export function prepareJob(
+  data: unknown,
+  options: JobOptions,
+  { check, defaults }: AddRules,
+  { where, now }: { readonly where: string; readonly now: number },
+): PreparedJob {
+  if (data === undefined) {
+    const advice = "pass null for a job without data";
+    throw invalid(`${where}: data cannot be stored as JSON: it is undefined; ${advice}`);
   }
-  const id = options.id ?? undefined;
-  const delayMs = options.delayMs ?? undefined;
-  const runAt = options.runAt ?? undefined;
-  if (delayMs !== undefined && runAt !== undefined) {
-    throw invalid(`${where}: pass either delayMs or runAt, not both`);
-  }
-  if (options.uniqueForMs && id === undefined) throw invalid(`${where}: uniqueForMs needs an id`);
-  const dueAt = Math.ceil(runAt === undefined ? now + (delayMs ?? 0) : Number(runAt));
-  const { backoff } = options;
-  return {
-    id,
-    json,
-    record: {
-      version: RECORD_VERSION,
-      state: "waiting",
-      key: "",
-      bytes,
-      priority: options.priority ?? 0,
-      addedAt: now,
-      attempts: 0,
-      attemptsMax: options.attempts ?? attemptsDefault,
-      group: options.group ?? undefined,
-      backoff: backoff
-        ? ({ firstMs: backoff.firstMs, maxMs: backoff.maxMs } as typeof backoff)
-        : undefined,
-      timeoutMs: options.timeoutMs ?? undefined,
-      uniqueForMs: options.uniqueForMs ? Math.ceil(options.uniqueForMs) : undefined,
-      trace: currentTrace(),
-      // The worker's clock decides whether `runAt` has come.
-      runAt: dueAt > now || runAt !== undefined ? dueAt : undefined,
-    },
-  };
-}
-
-function jsonOf(data: unknown, { where, check }: Context): string {
-  let json: string;
-  try {
-    if (data === undefined)
-      throw new TypeError("it is undefined; pass null for a job without data");
-    json = JSON.stringify(data, refuseLossy);
-    if (json === undefined) throw new TypeError("its toJSON returns undefined");
-  } catch (cause) {
-    throw invalid(
-      `${where}: data cannot be stored as JSON: ${describeError(cause).message}`,
-      cause,
-    );
-  }
+  const json = storableJson(data, `${where}: data`, dataBytesMax);
   try {
     // Check what the worker will see.
     if (check !== undefined) checked(check, JSON.parse(json));
   } catch (cause) {
     throw invalid(`${where}: data fails the queue's check: ${describeError(cause).message}`, cause);
   }
-  return json;
+  const conflict = conflictIn(options);
+  if (conflict !== undefined) throw invalid(`${where}: ${conflict}`);
+  const given = options.runAt ?? undefined;
+  const delayMs = options.debounceMs ?? options.delayMs ?? defaults?.delayMs ?? 0;
+  const dueAt = Math.ceil(given === undefined ? now + delayMs : Number(given));
+  // The worker's clock decides whether `runAt` has come.
+  const runAt = dueAt > now || given !== undefined ? dueAt : undefined;
+  const backoff = backoffOf(options.backoff ?? defaults?.backoff);
+  const dedupe =
+    (options.dedupe ?? undefined) === undefined ? undefined : dedupeOf(options, now, runAt);
+  return {
+    id: options.id ?? undefined,
+    json,
+    record: {
+      version: (dedupe ?? backoff?.fixedMs) === undefined ? PLAIN : EXTENDED,
+      state: "waiting",
+      key: "",
+      bytes: Buffer.byteLength(json),
+      priority: options.priority ?? defaults?.priority ?? 0,
+      addedAt: now,
+      attempts: 0,
+      attemptsMax: options.attempts ?? defaults?.attempts ?? attemptsDefault,
+      group: options.group ?? undefined,
+      backoff,
+      timeoutMs: options.timeoutMs ?? defaults?.timeoutMs ?? undefined,
+      uniqueForMs: options.uniqueForMs ? Math.ceil(options.uniqueForMs) : undefined,
+      trace: currentTrace(),
+      runAt,
+      dedupe,
+    },
+  };
+}
+
+/** Says which options contradict each other, if any do. */
+function conflictIn(options: JobOptions): string | undefined {
+  const { id, delayMs, runAt, dedupe, debounceMs, debounceMaxMs } = options;
+  const has = (value: unknown): boolean => value !== undefined && value !== null;
+  if (options.uniqueForMs && !has(id)) return "uniqueForMs needs an id";
+  if ((runAt ?? dedupe ?? debounceMs ?? debounceMaxMs) === undefined) return undefined;
+  if (has(delayMs) && has(runAt)) return "pass either delayMs or runAt, not both";
+  if (has(dedupe) && has(id)) return "pass either id or dedupe, not both";
+  if (has(debounceMs) && !has(dedupe)) return "debounceMs needs a dedupe key";
+  if (has(debounceMs) && has(delayMs ?? runAt))
+    return "debounceMs cannot be combined with delayMs or runAt";
+  if (has(debounceMaxMs) && !(has(debounceMs) && debounceMaxMs! >= debounceMs!))
+    return "debounceMaxMs needs a debounceMs that is no longer";
+  return undefined;
+}
+
+function backoffOf(backoff: JobOptions["backoff"]): JobRecord["backoff"] {
+  if (!backoff) return undefined;
+  const { firstMs, maxMs, fixedMs } = backoff;
+  return typeof fixedMs === "number" ? { fixedMs } : ({ firstMs, maxMs } as typeof backoff);
+}
+
+function dedupeOf(options: JobOptions, now: number, dueAt: number | undefined): Dedupe {
+  const { dedupe, debounceMs, debounceMaxMs } = options;
+  const latestAt = debounceMs
+    ? Math.ceil(now + (debounceMaxMs ?? debouncesMax * debounceMs))
+    : undefined;
+  return { key: dedupe!, dueAt, latestAt };
+}
+
+/**
+ * Returns a value as JSON. `what` names it in errors.
+ *
+ * @throws EngineError `INVALID_REQUEST` if JSON would lose part of it, or it is too large
+ */
+export function storableJson(value: unknown, what: string, bytesMax: number): string {
+  let json: string;
+  try {
+    json = JSON.stringify(value, refuseLossy);
+    if (json === undefined) throw new TypeError("its toJSON returns undefined");
+  } catch (cause) {
+    throw invalid(`${what} cannot be stored as JSON: ${describeError(cause).message}`, cause);
+  }
+  if (json.length * 3 <= bytesMax) return json;
+  const bytes = Buffer.byteLength(json);
+  if (bytes <= bytesMax) return json;
+  const advice = "store it elsewhere and pass a reference";
+  throw invalid(`${what} is ${bytes} bytes of JSON; the limit is ${bytesMax}, so ${advice}`);
 }
 
 function invalid(message: string, cause?: unknown): EngineError {

@@ -4,6 +4,8 @@ import { parse } from "./job-record.js";
 /** The settings of a queue, with the defaults filled in. */
 export interface QueueConfig {
   readonly isPaused: boolean;
+  /** No job starts before this time, because a handler has asked for that. */
+  readonly pausedUntil?: number | undefined;
   readonly concurrency: number | null;
   readonly rate: { readonly max: number; readonly perMs: number } | null;
   readonly groupConcurrency: number;
@@ -36,6 +38,7 @@ export function changedConfig(config: QueueConfig, change: ConfigChange): QueueC
   return {
     ...config,
     isPaused: change.isPaused ?? config.isPaused,
+    pausedUntil: change.isPaused === false ? undefined : config.pausedUntil,
     concurrency,
     rate: rate && { max: rate.max, perMs: rate.perMs },
     groupConcurrency: change.groupConcurrency ?? config.groupConcurrency,

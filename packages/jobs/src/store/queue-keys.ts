@@ -12,19 +12,31 @@
  *   slot/GROUP/ID              a job that counts toward `groupConcurrency`
  *   next/GROUP                 the one job of a group that has a slot but has not started
  *   unique/ID                  an id that is still refused, with a TTL
+ *   dedupe/KEY                 the unfinished jobs with a `dedupe` key
+ *   progress/ID                the last report of a job
+ *   step/ID/own/KIND/NAME      a `StoredStep`
+ *   step/ID/result/NAME/INDEX  the `ChildResult` of a child that has ended
+ *   child/BROOD/NAME/INDEX     a child that has not; see family.ts
+ *   orphans/BROOD              children that are to be canceled
  *   use-reserve                never written; see `usingReserve`
  *   live/config                the settings
  *   live/worker/WORKER         a worker, bound to its lease
  *   live/permit/ORDER          an attempt that counts toward the rate limit, with a TTL
  *   live/{wake,delay,cancel}   written when a job becomes ready, is delayed, or is canceled
+ *   live/orphans               written with an `orphans/` key
+ *
+ * The indexes of ready, delayed, completed and failed jobs each have a twin, such as `failed-v2/`, for
+ * jobs of version 2. Workers of 0.3.0 do not look there (rule: hidden-from-old-workers).
  *
  * Workers watch only `live/`. Counts come from the store's counting tree, so no key is a counter.
  */
+import type { KeySelection } from "@d-engine/client";
 import { recipePrefix, recipesRoot } from "@d-engine/coordination/internal";
 import { PRIORITY_MAX } from "../api/argument-checks.js";
 import type { JobState } from "../api/job-types.js";
 import { LIVE, WORKERS } from "../core/presence.js";
 import { sortable } from "../core/sortable.js";
+import { EXTENDED } from "./job-record.js";
 
 export const queuesRoot = `${recipesRoot}jobs/`;
 
@@ -36,6 +48,23 @@ export interface Span {
 /** Returns the keys with a prefix that ends in a slash. */
 export function spanOf(prefix: string): Span {
   return { start: prefix, end: `${prefix.slice(0, -1)}0` };
+}
+
+const twinEnding = "-v2/";
+
+/** Returns the twin of an index prefix. It sorts directly before the index. */
+export function twinOf(prefix: string): string {
+  return prefix.slice(0, -1) + twinEnding;
+}
+
+/** Returns the one of an index and its twin that holds the jobs of `version`. */
+export function indexFor(prefix: string, version: number | undefined): string {
+  return version === EXTENDED ? twinOf(prefix) : prefix;
+}
+
+/** Makes a key part of user text that is not a prefix of any other. */
+function delimited(text: string): string {
+  return `${sortable(text.length)}${text}/`;
 }
 
 export class QueueKeys {
@@ -50,6 +79,8 @@ export class QueueKeys {
   readonly wake: string;
   readonly delay: string;
   readonly cancel: string;
+  readonly orphans: string;
+  readonly orphaned: string;
 
   /** Without a name, the keys have no prefix. */
   constructor(name: string | undefined) {
@@ -65,6 +96,8 @@ export class QueueKeys {
     this.wake = `${prefix}${LIVE}wake`;
     this.delay = `${prefix}${LIVE}delay`;
     this.cancel = `${prefix}${LIVE}cancel`;
+    this.orphans = `${prefix}orphans/`;
+    this.orphaned = `${prefix}${LIVE}orphans`;
   }
 
   data(id: string): string {
@@ -83,9 +116,49 @@ export class QueueKeys {
     return `${this.prefix}unique/${id}`;
   }
 
-  /** The prefix of the ready jobs with this priority. */
-  readyAt(priority: number): string {
-    return this.ready + sortable(priority + PRIORITY_MAX);
+  dedupe(key: string): string {
+    return `${this.prefix}dedupe/${key}`;
+  }
+
+  progress(id: string): string {
+    return `${this.prefix}progress/${id}`;
+  }
+
+  /** The prefix of all steps of a job, and of its children's results. */
+  steps(id: string): string {
+    return `${this.prefix}step/${delimited(id)}`;
+  }
+
+  /** With `name` as `KIND/NAME`, the key of a step. Without it, the prefix of all. */
+  step(id: string, name = ""): string {
+    return `${this.steps(id)}own/${name}`;
+  }
+
+  /** The prefix of the results of a job's children, or of those of one step. */
+  results(id: string, step?: string): string {
+    return `${this.steps(id)}result/${step === undefined ? "" : delimited(step)}`;
+  }
+
+  /** The prefix of the unfinished children of a brood, or of those of one step. */
+  children(brood: string, step?: string): string {
+    return `${this.prefix}child/${brood}/${step === undefined ? "" : delimited(step)}`;
+  }
+
+  /** All keys of a finished job, apart from its entry in the index. */
+  ofFinished(id: string, isExtended: boolean): KeySelection[] {
+    const keys = [this.job(id), this.data(id)];
+    return isExtended ? [...keys, this.progress(id), { prefix: this.steps(id) }] : keys;
+  }
+
+  /** The prefix of the ready jobs with this priority and version. */
+  readyAt(priority: number, version?: number): string {
+    return indexFor(this.ready, version) + sortable(priority + PRIORITY_MAX);
+  }
+
+  /** Returns the key that has the same place in line as a ready key, for a job of `version`. */
+  readyFor(key: string, version: number): string {
+    const isMoved = version === EXTENDED && key.startsWith(this.ready);
+    return isMoved ? twinOf(this.ready) + key.slice(this.ready.length) : key;
   }
 
   standby(group: string): string {
@@ -104,11 +177,18 @@ export class QueueKeys {
     return `${this.prefix}${state}/`;
   }
 
-  /** The index keys of the jobs in a state. */
+  /** The prefix of the index of a state. That of `waiting` leaves out the jobs on standby. */
+  indexPrefix(state: JobState): string {
+    if (state === "waiting") return this.ready;
+    return state === "active" || state === "delayed"
+      ? `${this.open}${state}/`
+      : this.finished(state);
+  }
+
+  /** The index keys of the jobs in a state, apart from those in the twin. */
   index(state: JobState): Span {
-    if (state === "waiting") return { start: this.ready, end: `${this.open}standby0` };
-    if (state === "active" || state === "delayed") return spanOf(`${this.open}${state}/`);
-    return spanOf(this.finished(state));
+    const span = spanOf(this.indexPrefix(state));
+    return state === "waiting" ? { start: span.start, end: `${this.open}standby0` } : span;
   }
 
   /** Strips the prefix, for a key that is stored in a value. */

@@ -4,7 +4,9 @@ import { type Transaction, transact } from "@d-engine/coordination";
 import { type Attempt, dateMsOf } from "@d-engine/coordination/internal";
 import type { Clock } from "@d-engine/core";
 import { sessionOf } from "../core/queue-session.js";
-import { QueueChange } from "./queue-change.js";
+import { JobChanges } from "./job-changes.js";
+import { type Entry, parse } from "./job-record.js";
+import type { QueueChange } from "./queue-change.js";
 import { QueueKeys } from "./queue-keys.js";
 
 /** One queue in the store of a client. */
@@ -38,9 +40,19 @@ export class QueueStore {
     return this.client.getMulti(keys, { ...options, consistency: "linearizable" });
   }
 
-  /** Returns this queue's part of a transaction. */
-  changeIn(tx: Transaction): QueueChange {
-    return (tx as Attempt).attach(this.keys.prefix, () => new QueueChange(this));
+  sibling(name: string): QueueStore {
+    return name === this.name ? this : new QueueStore(this.client, name);
+  }
+
+  /** Returns the id of the job that an index key stands for. */
+  idOf({ key, value }: { readonly key: string; readonly value: Uint8Array }): string {
+    const { actives } = this.keys;
+    return key.startsWith(actives) ? key.slice(actives.length) : parse<Entry>(value).id;
+  }
+
+  /** Returns the part of a transaction that all queues share. */
+  changesIn(tx: Transaction): JobChanges {
+    return (tx as Attempt).attach("jobs", () => new JobChanges());
   }
 
   /** Commits a change exactly once. `work` runs again after a conflict. */
@@ -49,7 +61,7 @@ export class QueueStore {
     signal?: AbortSignal,
   ): Promise<T> {
     return this.session.use((session) =>
-      transact(session, (tx) => work(this.changeIn(tx), tx), signal && { signal }),
+      transact(session, (tx) => work(this.changesIn(tx).of(this), tx), signal && { signal }),
     );
   }
 

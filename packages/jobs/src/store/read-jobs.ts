@@ -6,13 +6,15 @@ import type { JobCounts, JobInfo, JobPage, JobState, ListOptions } from "../api/
 import {
   type ActiveEntry,
   type Entry,
+  EXTENDED,
   type JobRecord,
   missingPart,
+  NEVER,
   parse,
   parseRecord,
-  textOf,
 } from "./job-record.js";
 import type { QueueStore } from "./queue-store.js";
+import { readIndex, wholeIndex } from "./read-index.js";
 
 const states = ["waiting", "delayed", "active", "completed", "failed"] as const;
 const pageBytesMax = 2 * 1024 * 1024;
@@ -25,17 +27,29 @@ export async function readJobs(
 ): Promise<(JobInfo | undefined)[]> {
   if (ids.length === 0) return [];
   const { keys } = store;
-  const wanted = ids.flatMap((id) => [keys.job(id), keys.data(id), keys.active(id)]);
+  const wanted = ids.flatMap((id) => [
+    keys.job(id),
+    keys.data(id),
+    keys.active(id),
+    keys.progress(id),
+  ]);
   const values = await store.values(wanted, options);
   return ids.map((id, at) => {
-    const [record, data, active] = values.slice(3 * at, 3 * at + 3);
+    const [record, data, active, progress] = values.slice(4 * at, 4 * at + 4);
     if (record === undefined) return undefined;
     if (data === undefined) throw missingPart(id, "data");
-    return infoOf(id, parseRecord(record), parse(data), active && parse<ActiveEntry>(active));
+    const info = infoOf(id, parseRecord(record), parse(data), active && parse<ActiveEntry>(active));
+    return progress === undefined ? info : { ...info, progress: parse(progress) };
   });
 }
 
-function infoOf(id: string, record: JobRecord, data: unknown, active?: ActiveEntry): JobInfo {
+export function infoOf(
+  id: string,
+  record: JobRecord,
+  data: unknown,
+  active?: ActiveEntry,
+): JobInfo {
+  const { waits, parent, version, runAt } = record;
   const process = active && processOf(active.worker);
   return {
     id,
@@ -46,17 +60,19 @@ function infoOf(id: string, record: JobRecord, data: unknown, active?: ActiveEnt
     attempts: record.attempts + (active === undefined ? 0 : 1),
     attemptsMax: record.attemptsMax,
     addedAt: record.addedAt,
-    runAt: record.runAt,
+    runAt: version === EXTENDED && runAt === NEVER ? undefined : runAt,
     startedAt: active?.startedAt ?? record.startedAt,
     finishedAt: record.finishedAt,
     worker: active && { id: active.worker, ...(process && { process }) },
     error: record.error,
     result: resultOf(record),
     ...(record.isResultDropped && { isResultDropped: true }),
+    ...(waits && { waitingFor: waits }),
+    ...(parent && { parent: { queue: parent.queue, id: parent.id } }),
   };
 }
 
-function resultOf({ result }: JobRecord): unknown {
+export function resultOf({ result }: JobRecord): unknown {
   return result === undefined ? undefined : JSON.parse(result);
 }
 
@@ -77,25 +93,31 @@ export async function listJobs(
     if (order === "ascending") start = `${key}\u0000`;
     else end = key;
   }
-  const page = await store.read({ start, end }, { ...bounds, order, limit: limit ?? 100 });
+  const page = await readIndex(store, keys, state, {
+    ...bounds,
+    start,
+    end,
+    order,
+    limit: limit ?? 100,
+  });
   const ids: string[] = [];
   for (let bytes = 0; ids.length < page.entries.length && bytes < pageBytesMax; ) {
-    const entry = parse<Entry>(page.entries[ids.length]!.value);
-    ids.push(entry.id);
-    bytes += entry.bytes;
+    const entry = page.entries[ids.length]!;
+    ids.push(store.idOf(entry));
+    bytes += parse<Entry>(entry.value).bytes;
   }
-  const hasMore = page.more || ids.length < page.entries.length;
+  const hasMore = ids.length < page.count;
   const jobs = await readJobs(store, ids, bounds);
   return {
     jobs: jobs.filter((job): job is JobInfo => job?.state === state),
-    next: hasMore ? keys.relative(textOf(page.entries[ids.length - 1]!.key)) : undefined,
+    next: hasMore ? keys.relative(page.entries[ids.length - 1]!.position) : undefined,
   };
 }
 
 /** Counts the jobs at one revision, so that none is missed or counted twice. */
 export async function countJobs(store: QueueStore, options?: CallOptions): Promise<JobCounts> {
   const count = (state: JobState, at?: { readonly revision: number }) =>
-    store.read(store.keys.index(state), { ...options, ...at, countOnly: true });
+    store.read(wholeIndex(store.keys, state), { ...options, ...at, countOnly: true });
   const reads = await Promise.all(states.map((state) => count(state)));
   const revision = Math.max(...reads.map((read) => read.revision));
   const counts = states.map(async (state, at) => {
@@ -121,12 +143,16 @@ export async function awaitResult(
     }
     if (record?.state === "completed") return resultOf(record);
     if (record !== undefined) throw new JobFailedError(id, record.error);
-    const why = "it was never added, was canceled, or has been removed";
-    const message = `queue ${JSON.stringify(store.name)} has no job ${JSON.stringify(id)}; ${why}`;
-    throw new EngineError("KEY_NOT_FOUND", message);
+    throw noSuchJob(store, id);
   } finally {
     bounds.release();
   }
+}
+
+export function noSuchJob({ name }: QueueStore, id: string): EngineError {
+  const why = "it was never added, was canceled, or has been removed";
+  const message = `queue ${JSON.stringify(name)} has no job ${JSON.stringify(id)}; ${why}`;
+  return new EngineError("KEY_NOT_FOUND", message);
 }
 
 /** Resolves to `undefined` if the job does not exist or is removed. */

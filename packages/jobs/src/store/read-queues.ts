@@ -1,11 +1,12 @@
 import type { EngineClient } from "@d-engine/client";
 import type { JobCounts } from "../api/job-types.js";
 import { numberAt } from "../core/sortable.js";
-import { parse, textOf, type WaitingEntry } from "./job-record.js";
+import { parse, type WaitingEntry } from "./job-record.js";
 import { parseConfig } from "./queue-config.js";
 import { queuesRoot, spanOf } from "./queue-keys.js";
 import { queueNames } from "./queue-names.js";
 import { QueueStore } from "./queue-store.js";
+import { readIndex } from "./read-index.js";
 import { countJobs } from "./read-jobs.js";
 
 /** A queue, as operators see it. */
@@ -54,10 +55,10 @@ async function summarize(store: QueueStore): Promise<QueueSummary> {
     oldestWaiting(store),
     lastFailure(store),
   ]);
-  const { isPaused } = parseConfig(config);
+  const { isPaused, pausedUntil = 0 } = parseConfig(config);
   return {
     name: store.name,
-    isPaused,
+    isPaused: isPaused || pausedUntil > store.now(),
     counts,
     workers: workers.count,
     oldestWaitingAt,
@@ -67,9 +68,9 @@ async function summarize(store: QueueStore): Promise<QueueSummary> {
 
 async function lastFailure(store: QueueStore): Promise<number | undefined> {
   const prefix = store.keys.finished("failed");
-  const options = { limit: 1, keysOnly: true, order: "descending" } as const;
-  const [newest] = (await store.read({ prefix }, options)).entries;
-  return newest && numberAt(textOf(newest.key), prefix.length);
+  const options = { limit: 1, order: "descending" } as const;
+  const [newest] = (await readIndex(store, store.keys, "failed", options)).entries;
+  return newest && numberAt(newest.position, prefix.length);
 }
 
 async function oldestWaiting(store: QueueStore): Promise<number | undefined> {
@@ -77,7 +78,12 @@ async function oldestWaiting(store: QueueStore): Promise<number | undefined> {
   const waiting = keys.index("waiting");
   const ready = spanOf(keys.ready);
   const first = async (start: string, end: string, order?: "descending") => {
-    const { entries } = await store.read({ start, end }, { limit: 1, ...(order && { order }) });
+    const { entries } = await readIndex(store, keys, "waiting", {
+      start,
+      end,
+      limit: 1,
+      ...(order && { order }),
+    });
     return entries[0] && parse<WaitingEntry>(entries[0].value);
   };
   const fronts = [await first(ready.end, waiting.end)];

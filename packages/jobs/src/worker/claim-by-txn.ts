@@ -2,11 +2,12 @@ import type { KeyRange, TxnBranch, TxnCondition, TxnStep } from "@d-engine/clien
 import { isFull, txnParts } from "@d-engine/client/internal";
 import type { Membership } from "../core/presence.js";
 import { usingReserve } from "../core/reserve.js";
-import { type ActiveEntry, parse, textOf, type WaitingEntry } from "../store/job-record.js";
+import { type ActiveEntry, EXTENDED, parse, type WaitingEntry } from "../store/job-record.js";
 import type { QueueConfig } from "../store/queue-config.js";
+import { spanOf, twinOf } from "../store/queue-keys.js";
 import type { QueueStore } from "../store/queue-store.js";
-import { claimOf } from "./claims.js";
-import type { Claim } from "./running-job.js";
+import { readIndex } from "../store/read-index.js";
+import { type Claim, claimOf } from "./claims.js";
 import type { Permits } from "./start-window.js";
 
 /** A worker's request for jobs. */
@@ -16,11 +17,18 @@ export interface Demand {
   readonly config: QueueConfig;
   readonly configRevision: number;
   readonly suspectsMax: number;
+  /** Whether workers of 0.3.0 must not recover the jobs, because they would fail them without `onFailed`. */
+  readonly hidesClaims: boolean;
 }
 
 /** The jobs that a worker will try to claim, as they were at `revision`. */
 export interface Candidates {
-  readonly jobs: readonly { key: string; modRevision: number; entry: WaitingEntry }[];
+  readonly jobs: readonly {
+    key: string;
+    position: string;
+    modRevision: number;
+    entry: WaitingEntry;
+  }[];
   readonly revision: number;
 }
 
@@ -32,21 +40,22 @@ const passedMax = 16;
 /** Reads the first jobs that the limits allow. With `claimByTxn`, it stands in for an exchange. */
 export async function readCandidates(store: QueueStore, demand: Demand): Promise<Candidates> {
   const { count, membership } = demand;
+  const { keys } = store;
   const signal = membership.lease.lost;
   const limits = limitsOf(store, demand);
   const [ready, ...counts] = await Promise.all([
-    store.read({ prefix: store.keys.ready }, { limit: count + passedMax, signal }),
+    readIndex(store, keys, "waiting", { ...spanOf(keys.ready), limit: count + passedMax, signal }),
     ...limits.map(({ prefix }) => store.read({ prefix }, { countOnly: true, signal })),
   ]);
   const room = Math.min(count, ...limits.map(({ max }, at) => max - counts[at]!.count));
   const jobs: Candidates["jobs"][number][] = [];
   let [bytes, suspects] = [0, 0];
-  for (const { key, value, modRevision } of ready.entries) {
+  for (const { key, position, value, modRevision } of ready.entries) {
     if (jobs.length >= room || bytes >= claimBytesMax) break;
     const entry = parse<WaitingEntry>(value);
     if (entry.isSuspect && ++suspects > demand.suspectsMax) continue;
     bytes += entry.bytes;
-    jobs.push({ key: textOf(key), modRevision, entry });
+    jobs.push({ key, position, modRevision, entry });
   }
   return { jobs, revision: Math.min(ready.revision, ...counts.map(({ revision }) => revision)) };
 }
@@ -64,12 +73,18 @@ export async function claimByTxn(
   const conditions: TxnCondition[] = [
     { key: membership.key, exists: true },
     { key: keys.config, modRevision: demand.configRevision },
-    { key: { start: keys.ready, end: jobs.at(-1)!.key }, modRevision: { less: revision + 1 } },
   ];
+  const last = jobs.at(-1)!.position;
+  for (const [start, end] of [
+    [keys.ready, last],
+    [twinOf(keys.ready), keys.readyFor(last, EXTENDED)],
+  ] as const)
+    conditions.push({ key: { start, end }, modRevision: { less: revision + 1 } });
   for (const { prefix, max } of limitsOf(store, demand))
     conditions.push({ key: { prefix }, count: { less: max - jobs.length + 1 } });
   const entries = jobs.map(({ key, entry: { id, bytes } }): ActiveEntry => {
-    return { id, bytes, worker: membership.id, from: keys.relative(key), startedAt };
+    const [shown, from] = [demand.hidesClaims ? "" : id, keys.relative(key)];
+    return { id: shown, bytes, worker: membership.id, knows: EXTENDED, from, startedAt };
   });
   const bids = jobs.map(({ key, modRevision, entry: { id, group } }, at): TxnStep => {
     const steps: TxnStep[] = [
@@ -94,7 +109,8 @@ export async function claimByTxn(
   return (results as readonly TxnBranch[]).flatMap((bid, at) => {
     if (!bid.succeeded) return [];
     const values = (bid.results.slice(0, 2) as KeyRange[]).map(({ entries }) => entries[0]?.value);
-    return [claimOf({ entry: entries[at]!, token }, values, membership, permits?.at(at, 0))];
+    const claim = { entry: entries[at]!, token };
+    return [claimOf(jobs[at]!.entry.id, claim, values, membership, permits?.at(at, 0))];
   });
 }
 

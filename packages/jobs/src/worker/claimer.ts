@@ -12,9 +12,8 @@ import { parse, type WaitingEntry } from "../store/job-record.js";
 import { parseConfig, type QueueConfig } from "../store/queue-config.js";
 import type { QueueStore } from "../store/queue-store.js";
 import { claimByTxn, type Demand, readCandidates } from "./claim-by-txn.js";
-import { claimOf } from "./claims.js";
+import { type Claim, claimOf, type EndedAttempt } from "./claims.js";
 import { exchangeOf, takeOf } from "./queue-exchange.js";
-import type { Claim, RunningJob } from "./running-job.js";
 import { type Permits, StartWindow } from "./start-window.js";
 
 /** The result of an exchange. */
@@ -42,6 +41,7 @@ export class Claimer {
   runsSuspect = false;
   readonly support: ExchangeSupport;
   readonly #store: QueueStore;
+  readonly #hidesClaims: boolean;
   readonly #startWindow = new StartWindow();
   #configRevision = 0;
   /** The newest revision that this worker has seen, and the newest that made jobs claimable. */
@@ -58,9 +58,15 @@ export class Claimer {
   /** Whether the next job is one that only a transaction can claim. */
   #isStuck = false;
 
-  constructor(store: QueueStore) {
+  constructor(store: QueueStore, { hidesClaims }: Pick<Demand, "hidesClaims">) {
     this.#store = store;
+    this.#hidesClaims = hidesClaims;
     this.support = new ExchangeSupport(store.client);
+  }
+
+  get isPaused(): boolean {
+    const { isPaused, pausedUntil } = this.config;
+    return isPaused || (pausedUntil !== undefined && this.#store.now() < pausedUntil);
   }
 
   get needsTxn(): boolean {
@@ -74,7 +80,7 @@ export class Claimer {
 
   /** Whether a worker with a free slot should ask for jobs. */
   shouldAsk(waitsLong: boolean): boolean {
-    return !this.config.isPaused && (waitsLong || this.#dryRevision < this.#wakeRevision);
+    return !this.isPaused && (waitsLong || this.#dryRevision < this.#wakeRevision);
   }
 
   setConfig(stored: Uint8Array | undefined, revision: number): void {
@@ -102,7 +108,7 @@ export class Claimer {
   }
 
   /** Ends the attempts and claims up to `count` jobs, exactly once. */
-  exchange(membership: Membership, ended: readonly RunningJob[], count: number): Promise<Traded> {
+  exchange(membership: Membership, ended: readonly EndedAttempt[], count: number): Promise<Traded> {
     const options = { signal: membership.lease.lostCheaply };
     return this.#trade(membership, ended, count, 0, (command) =>
       this.#store.session.use((session) => exchange(session, command, options)),
@@ -146,7 +152,7 @@ export class Claimer {
 
   async #trade(
     membership: Membership,
-    ended: readonly RunningJob[],
+    ended: readonly EndedAttempt[],
     count: number,
     waitMs: number,
     send: (command: Exchange) => Promise<Exchanged>,
@@ -175,7 +181,7 @@ export class Claimer {
         const { id, bytes } = parse<WaitingEntry>(value);
         const entry = { id, bytes, worker: membership.id, from, startedAt };
         const permit = permits?.at(all.length, waitedMs);
-        all.push(claimOf({ entry, token: revision }, values, membership, permit));
+        all.push(claimOf(id, { entry, token: revision }, values, membership, permit));
       }
       return all;
     };
@@ -199,7 +205,8 @@ export class Claimer {
   #demand(membership: Membership, count: number): Demand {
     const { config } = this;
     const suspectsMax = this.runsSuspect ? 0 : 1;
-    return { membership, count, config, configRevision: this.#configRevision, suspectsMax };
+    const [configRevision, hidesClaims] = [this.#configRevision, this.#hidesClaims];
+    return { membership, count, config, configRevision, suspectsMax, hidesClaims };
   }
 
   #permits(): Permits | undefined {

@@ -4,22 +4,41 @@ import type { Membership } from "../core/presence.js";
 import { checkRecord } from "../store/check-record.js";
 import {
   type ActiveEntry,
+  type ClaimedJob,
   isSuspect,
   missingPart,
   parse,
   parseRecord,
+  textOf,
 } from "../store/job-record.js";
+import type { Outcome } from "../store/outcome.js";
 import type { QueueStore } from "../store/queue-store.js";
-import type { Claim, RunningJob } from "./running-job.js";
+
+/** A job that this worker has just claimed. */
+export interface Claim {
+  /** The attempt's own writes keep the record up to date. */
+  job: ClaimedJob;
+  /** `undefined` if someone has deleted the key. */
+  readonly data: Uint8Array | undefined;
+  readonly membership: Membership;
+  readonly isSuspect: boolean;
+  /** Under a rate limit: the key of the job's permit, and the time by which it must start. */
+  readonly permit: { readonly key: string | undefined; readonly startByMs: number } | undefined;
+}
+
+export interface EndedAttempt {
+  readonly claim: Claim;
+  readonly outcome: Outcome | undefined;
+}
 
 /** Returns the claim of a job that has just become active. `values` are its record and its data. */
 export function claimOf(
+  id: string,
   claim: Claim["job"]["claim"],
   [stored, data]: readonly (Uint8Array | undefined)[],
   membership: Membership,
   permit: Claim["permit"],
 ): Claim {
-  const { id } = claim.entry;
   if (stored === undefined) throw missingPart(id, "record");
   const record = parseRecord(stored);
   checkRecord(id, record);
@@ -36,7 +55,7 @@ export function claimOf(
 export async function findUnheardClaims(
   store: QueueStore,
   membership: Membership,
-  running: Iterable<RunningJob>,
+  running: Iterable<{ readonly claim: Claim }>,
   permit: Claim["permit"],
 ): Promise<Claim[]> {
   const { keys, session } = store;
@@ -55,11 +74,11 @@ export async function findUnheardClaims(
   const claims: Claim[] = [];
   const pages = { ...options, consistency: "linearizable" } as const;
   for await (const { entries } of store.client.pages({ prefix: keys.actives }, pages)) {
-    for (const { value, createRevision: token } of entries) {
-      const entry = parse<ActiveEntry>(value);
-      if (entry.worker !== worker || known.has(`${token} ${entry.id}`)) continue;
-      const values = await store.values([keys.job(entry.id), keys.data(entry.id)], options);
-      claims.push(claimOf({ entry, token }, values, membership, permit));
+    for (const { key: active, value, createRevision: token } of entries) {
+      const [id, entry] = [store.idOf({ key: textOf(active), value }), parse<ActiveEntry>(value)];
+      if (entry.worker !== worker || known.has(`${token} ${id}`)) continue;
+      const values = await store.values([keys.job(id), keys.data(id)], options);
+      claims.push(claimOf(id, { entry, token }, values, membership, permit));
     }
   }
   return claims;

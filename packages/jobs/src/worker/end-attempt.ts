@@ -1,13 +1,19 @@
 import { isFull } from "@d-engine/client/internal";
 import type { Transaction } from "@d-engine/coordination";
-import { isPassing, retryBackoff } from "@d-engine/coordination/internal";
+import { retryBackoff } from "@d-engine/coordination/internal";
 import { EngineError, isEngineError, sleep } from "@d-engine/core";
 import { PermanentFailure } from "../api/job-errors.js";
+import type { WorkOptions } from "../api/worker-types.js";
+import type { JobChanges } from "../store/job-changes.js";
 import type { ClaimedJob } from "../store/job-record.js";
 import { leanOutcome } from "../store/outcome.js";
 import type { QueueChange } from "../store/queue-change.js";
+import { parseConfig, type QueueConfig } from "../store/queue-config.js";
 import type { QueueStore } from "../store/queue-store.js";
+import { park } from "../store/waits.js";
+import { isWorthRetrying, WRITE_RETRIES_MAX } from "./retries.js";
 import type { RunningJob } from "./running-job.js";
+import type { Write } from "./steps/attempt-port.js";
 
 /** What became of an attempt's outcome. It is `unknown` if a commit got no response. */
 export type Ending = "recorded" | "canceled" | "lost" | "unknown";
@@ -23,59 +29,79 @@ interface Progress {
   hasCommitted: boolean;
 }
 
-/** How often `onComplete` writes that throw a transient error are tried again. */
-const writeRetriesMax = 5;
+/** How a worker takes part in the end of its attempts. */
+export interface EndingHooks<Data> {
+  readonly onFailed: WorkOptions<Data>["onFailed"];
+  /** Called when a job has failed without the writes of `onFailed`. */
+  onDroppedHook(id: string, error: unknown): void;
+}
 
 /**
- * Records the outcome of an attempt in a transaction of its own, with the job's `onComplete` writes
- * and the next admission of its group. Retries for as long as the worker's lease lasts. Calls `onFull`
- * whenever it has to wait for free space.
+ * Records the outcome of an attempt in a transaction of its own, with the writes of `onComplete` or
+ * `onFailed`, and with all that it means for other jobs. Retries for as long as the worker's lease lasts.
  *
  * @throws EngineError if the store refuses even to record a failure
  */
-export async function endAttempt(
+export async function endAttempt<Data>(
   store: QueueStore,
-  running: RunningJob,
-  onFull: (error: unknown) => void,
+  running: RunningJob<Data>,
+  hooks: EndingHooks<Data>,
 ): Promise<Ending> {
   const { lost } = running.claim.membership.lease;
   const backoff = retryBackoff(store.clock);
   let isInDoubt = false;
   let failedWrites = 0;
+  let dropped: { readonly error: unknown } | undefined;
   while (!lost.aborted) {
     const progress = { isInWrites: false, hasCommitted: false };
+    const writes = writesOf(running, dropped ? undefined : hooks.onFailed);
     try {
-      const ending = await recordWhatFits(store, running, progress);
+      const ending = await recordWhatFits(store, { running, writes }, progress);
+      if (dropped && ending === "recorded")
+        hooks.onDroppedHook(running.claim.job.id, dropped.error);
       return ending === "lost" && isInDoubt ? "unknown" : ending;
     } catch (error) {
       const isRefused = isEngineError(error) && error.outcome === "rejected" && !lost.aborted;
       isInDoubt ||= progress.hasCommitted && !isRefused;
       if (lost.aborted) break;
-      const hasTriedEnough = progress.isInWrites && ++failedWrites > writeRetriesMax;
+      const hasTriedEnough = progress.isInWrites && ++failedWrites > WRITE_RETRIES_MAX;
       if (hasTriedEnough || !isWorthRetrying(error, progress)) {
-        if (running.outcome?.kind !== "completed") throw error;
-        running.failInstead(progress.isInWrites ? error : refusalOf(error));
+        const { kind } = running.outcome!;
+        failedWrites = 0;
+        if (kind === "completed" || kind === "parked")
+          running.failInstead(progress.isInWrites ? error : refusalOf(error, kind));
+        else if (writes.length > 0) dropped = { error };
+        else throw error;
         continue;
       }
-      if (isFull(error)) onFull(error);
+      if (isFull(error)) running.onFull(error);
       await sleep(store.clock, backoff.nextMs(), { signal: lost }).catch(() => undefined);
     }
   }
   return isInDoubt ? "unknown" : "lost";
 }
 
-function isWorthRetrying(error: unknown, { isInWrites }: Progress): boolean {
-  // Waiting for a full queue would take up a slot that the queue needs in order to drain.
-  if (isEngineError(error, "RATE_LIMITED") && error.message.includes("jobsMax")) return false;
-  if (isEngineError(error, "WAIT_TIMEOUT")) return !isInWrites;
-  return isPassing(error) || isEngineError(error, "SESSION_EXPIRED");
+/** Returns the user's writes that commit with the outcome. */
+function writesOf<Data>(
+  running: RunningJob<Data>,
+  onFailed: WorkOptions<Data>["onFailed"],
+): readonly Write[] {
+  if (running.outcome?.kind === "completed") return running.writes;
+  if (!onFailed || !running.isFinalFailure) return [];
+  return [(tx) => onFailed(tx, running.attempt, running.error)];
 }
 
-async function recordWhatFits(
+interface End<Data> {
+  readonly running: RunningJob<Data>;
+  readonly writes: readonly Write[];
+}
+
+async function recordWhatFits<Data>(
   store: QueueStore,
-  running: RunningJob,
+  end: End<Data>,
   progress: Progress,
 ): Promise<Ending> {
+  const { running } = end;
   const isCompleted = running.outcome?.kind === "completed";
   const hasWrites = isCompleted && running.writes.length > 0;
   const details: Detail[] = hasWrites ? ["whole", "lean", "writes"] : ["whole", "lean"];
@@ -83,7 +109,7 @@ async function recordWhatFits(
     const detail = details[at]!;
     try {
       const ending = await store.change(
-        (change, tx) => record(running, { change, tx, detail }, progress),
+        (change, tx) => record(end, { change, changes: store.changesIn(tx), tx, detail }, progress),
         running.claim.membership.lease.lost,
       );
       if (detail !== "whole") running.outcome = leanOutcome(running.outcome!);
@@ -97,35 +123,61 @@ async function recordWhatFits(
   }
 }
 
-async function record(
-  { claim, outcome, writes }: RunningJob,
-  { change, tx, detail }: { change: QueueChange; tx: Transaction; detail: Detail },
+interface Commit {
+  readonly change: QueueChange;
+  readonly changes: JobChanges;
+  readonly tx: Transaction;
+  readonly detail: Detail;
+}
+
+async function record<Data>(
+  { running, writes }: End<Data>,
+  { change, changes, tx, detail }: Commit,
   progress: Progress,
 ): Promise<Ending> {
+  const { claim, unsavedProgress } = running;
+  const { id } = claim.job;
+  const outcome = running.outcome!;
   progress.hasCommitted = false;
-  const job = await change.load(claim.job.id);
-  if (job?.claim?.token !== claim.job.claim.token) return "lost";
-  const { isCanceled } = job.claim.entry;
-  if (outcome?.kind === "completed" && !isCanceled && writes.length > 0) {
+  const loaded = await change.load(id);
+  if (loaded?.claim?.token !== claim.job.claim.token) return "lost";
+  if (!loaded.claim.entry.isCanceled && writes.length > 0) {
     progress.isInWrites = true;
     for (const write of writes) await write(tx);
+    await changes.settled();
     progress.isInWrites = false;
     change.mayEvict = true;
   }
   change.draft.require({ key: claim.membership.key, exists: true });
   if (detail !== "whole") change.useReserve();
-  if (detail === "writes") change.completeAndRemove(job as ClaimedJob);
-  else change.end(job as ClaimedJob, outcome!);
-  change.wakeIfLimited();
+  else if (unsavedProgress !== undefined && !change.hasErased(id)) {
+    await change.extend((await change.load(id))!);
+    change.draft.put(change.store.keys.progress(id), unsavedProgress);
+  }
+  // The writes may have changed the job, or even removed that of a dead worker.
+  const job = (await change.load(id)) as ClaimedJob | undefined;
   progress.hasCommitted = true;
-  return isCanceled ? "canceled" : "recorded";
+  if (job?.claim === undefined) return "canceled";
+  if (detail === "writes") change.completeAndRemove(job, outcome);
+  else if (outcome.kind === "parked") await park(change, job, outcome.waits);
+  else change.end(job, outcome);
+  if (outcome.kind === "postponed" && outcome.pausesQueue) await pauseUntil(change, outcome.runAt);
+  change.wakeIfLimited();
+  return job.claim.entry.isCanceled ? "canceled" : "recorded";
 }
 
-/** An invalid completion, such as one with too large a result, would be refused again. */
-function refusalOf(error: unknown): unknown {
+async function pauseUntil(change: QueueChange, pausedUntil: number): Promise<void> {
+  const key = change.store.keys.config;
+  const config = (await change.value<QueueConfig>(key)) ?? parseConfig(undefined);
+  if (pausedUntil > (config.pausedUntil ?? 0))
+    change.draft.put(key, JSON.stringify({ ...config, pausedUntil }));
+}
+
+/** An invalid outcome, such as one with too large a result, would be refused again. */
+function refusalOf(error: unknown, kind: "completed" | "parked"): unknown {
   if (!isEngineError(error, "INVALID_REQUEST")) return error;
-  const message = `the job's result or onComplete writes were refused: ${error.message}`;
-  return new PermanentFailure(message, { cause: error });
+  const what = kind === "parked" ? "waits" : "result or onComplete writes";
+  return new PermanentFailure(`the job's ${what} were refused: ${error.message}`, { cause: error });
 }
 
 /** The error for an attempt whose outcome was not recorded, or may not have been. */

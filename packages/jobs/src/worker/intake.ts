@@ -5,14 +5,13 @@ import type { Membership, Presence } from "../core/presence.js";
 import type { QueueStore } from "../store/queue-store.js";
 import { Chore } from "./chore.js";
 import type { Claimer, Traded } from "./claimer.js";
-import { findUnheardClaims } from "./claims.js";
-import type { Claim, RunningJob } from "./running-job.js";
+import { type Claim, findUnheardClaims } from "./claims.js";
 
 export interface IntakeSetup {
   readonly store: QueueStore;
   readonly presence: Presence;
   readonly claimer: Claimer;
-  readonly running: { readonly size: number; values(): readonly RunningJob[] };
+  readonly running: { readonly size: number; values(): readonly { readonly claim: Claim }[] };
   /** How many jobs may be claimed now. It must be 0 while an exchange of the worker is in flight. */
   readonly wanted: () => number;
   readonly onClaims: (claims: readonly Claim[], lost: number) => void;

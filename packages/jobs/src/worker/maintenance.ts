@@ -1,28 +1,45 @@
-import type { KeyRecord, TxnStep } from "@d-engine/client";
+import type { TxnCondition, TxnStep } from "@d-engine/client";
 import { txnParts } from "@d-engine/client/internal";
 import { atDate, processOf } from "@d-engine/coordination/internal";
 import { EngineError, isEngineError, type Timer } from "@d-engine/core";
-import { describeError } from "../api/job-errors.js";
 import { numberAt, sortable } from "../core/sortable.js";
+import { countWithin } from "../store/bulk.js";
 import {
   type ActiveEntry,
   type ClaimedJob,
   type Entry,
+  EXTENDED,
+  NEVER,
   parse,
   textOf,
 } from "../store/job-record.js";
+import { cancelOrphans } from "../store/orphans.js";
+import { isFinalFailure } from "../store/outcome.js";
 import type { QueueChange } from "../store/queue-change.js";
 import type { QueueConfig } from "../store/queue-config.js";
-import { spanOf } from "../store/queue-keys.js";
+import { spanOf, twinOf } from "../store/queue-keys.js";
 import type { QueueStore } from "../store/queue-store.js";
+import { type IndexEntry, readIndex } from "../store/read-index.js";
 import { Chore } from "./chore.js";
+
+/** An attempt whose worker has disappeared. */
+export interface Crash {
+  readonly job: ClaimedJob;
+  readonly error: EngineError;
+  readonly data: Uint8Array | undefined;
+  readonly isFinal: boolean;
+  /** False if the job is still active, because it is for the worker to end. */
+  readonly isRecorded: boolean;
+}
 
 export interface MaintenanceSetup {
   readonly store: QueueStore;
   /** Returns the position of this worker among those of the queue. */
   readonly rank: () => number;
   readonly config: () => QueueConfig;
-  readonly onCrashed: (error: EngineError, job: ClaimedJob, data: Uint8Array | undefined) => void;
+  /** Whether the worker must record the final failures itself, with its `onFailed`. */
+  readonly hasHook: boolean;
+  readonly onCrashed: (crash: Crash) => void;
   readonly onError: (error: unknown) => void;
 }
 
@@ -39,13 +56,14 @@ const turnMs = 20;
 
 /**
  * The work that any worker does for its queue: recovering the jobs of dead workers, promoting due
- * jobs, admitting jobs of groups, and trimming finished ones. Events and due times trigger it, so
- * an idle worker reads nothing. All of it is safe to do twice; workers take turns to avoid that.
+ * jobs, admitting jobs of groups, canceling orphans, and trimming finished jobs. Events and due times
+ * trigger it, so an idle worker reads nothing. All of it is safe to do twice; workers take turns to
+ * avoid that.
  */
 export class Maintenance {
   readonly #setup: MaintenanceSetup;
   readonly #store: QueueStore;
-  readonly #chores: Record<"recover" | "promote" | "admit" | "trim", Chore>;
+  readonly #chores: Record<"recover" | "promote" | "admit" | "trim" | "orphans", Chore>;
   readonly #alarms = new Map<string, Timer>();
   readonly #groups = new Set<string>();
   readonly #stopped = new AbortController();
@@ -62,6 +80,7 @@ export class Maintenance {
       recover: chore(() => this.#recover()),
       promote: chore(() => this.#promote()),
       admit: chore(() => this.#admit()),
+      orphans: chore(() => cancelOrphans(setup.store, this.#stopped.signal)),
       trim: chore(() => this.#trim("completed").then(() => this.#trim("failed"))),
     };
   }
@@ -70,7 +89,12 @@ export class Maintenance {
   catchUp(): void {
     this.#chores.recover.request(this.#turnMs);
     this.onDelayed();
+    this.onOrphaned();
     this.trimSoon();
+  }
+
+  onOrphaned(): void {
+    this.#chores.orphans.request(this.#turnMs);
   }
 
   onDelayed(): void {
@@ -127,15 +151,17 @@ export class Maintenance {
     const { end } = spanOf(keys.actives);
     for (let start: string | undefined = keys.actives; start !== undefined; ) {
       const page = await store.read({ start, end }, { limit: this.#batch });
-      const actives = page.entries.map(({ value }) => parse<ActiveEntry>(value));
+      const actives = page.entries.map(({ key, value }) => {
+        return { ...parse<ActiveEntry>(value), id: store.idOf({ key: textOf(key), value }) };
+      });
       if (actives.length === 0) return;
-      // Read the workers afterwards, so that a missing one has left for good.
+      // Read the workers afterwards, so that a missing one cannot return.
       const workers = [...new Set(actives.map(({ worker }) => worker))];
       const found = await store.values(workers.map((id) => keys.workers + id));
       const dead = new Set(workers.filter((_, at) => found[at] === undefined));
-      const orphans = actives.filter(({ worker }) => dead.has(worker));
-      while (orphans.length > 0 && !this.#stopped.signal.aborted) {
-        const part = orphans.splice(0, countWithin(orphans, recoverBytesMax));
+      const abandoned = actives.filter(({ worker }) => dead.has(worker));
+      while (abandoned.length > 0 && !this.#stopped.signal.aborted) {
+        const part = abandoned.splice(0, countWithin(abandoned, recoverBytesMax));
         this.#recovering = this.#recoverJobs(part);
         await this.#recovering;
       }
@@ -143,26 +169,40 @@ export class Maintenance {
     }
   }
 
-  async #recoverJobs(orphans: readonly ActiveEntry[]): Promise<void> {
+  async #recoverJobs(abandoned: readonly ActiveEntry[]): Promise<void> {
     const store = this.#store;
     // Read the data first, because a job with no attempt left may be removed at once.
-    const payloads = await store.values(orphans.map(({ id }) => store.keys.data(id)));
-    const crashed = await store.move(async (change) => {
-      const ended = orphans.map(async ({ id, worker }, at) => {
+    const payloads = await store.values(abandoned.map(({ id }) => store.keys.data(id)));
+    const crashes = await store.move(async (change) => {
+      const ended = abandoned.map(async ({ id, worker }, at) => {
         const job = await change.load(id);
         if (job === undefined) return this.#dropIfRecordless(change, id);
         if (job.claim?.entry.worker !== worker) return [];
-        const error = crashError(worker);
-        const { name, message } = describeError(error);
-        change.end(job as ClaimedJob, { kind: "crashed", error: { name, message } });
-        change.wakeIfLimited();
-        const data = payloads[at];
-        return job.claim.entry.isCanceled ? [] : [{ job: job as ClaimedJob, error, data }];
+        return this.#endAbandoned(change, job as ClaimedJob, payloads[at]);
       });
       return (await Promise.all(ended)).flat();
     }, this.#stopped.signal);
-    this.onFinished(crashed.length);
-    for (const { job, error, data } of crashed) this.#setup.onCrashed(error, job, data);
+    this.onFinished(crashes.length);
+    for (const crash of crashes) this.#setup.onCrashed(crash);
+  }
+
+  #endAbandoned(change: QueueChange, job: ClaimedJob, data: Uint8Array | undefined): Crash[] {
+    const { entry } = job.claim;
+    const error = crashError(entry.worker);
+    const outcome = {
+      kind: "crashed",
+      error: { name: error.name, message: error.message },
+    } as const;
+    const isFinal = isFinalFailure(outcome, job.record);
+    // A worker of 0.3.0 can get such a job only from a group, and gives up as soon as it reads it.
+    const hasNotRun = job.record.version === EXTENDED && entry.knows === undefined;
+    const isReported = !hasNotRun && !entry.isCanceled;
+    const isRecorded = !(isReported && isFinal && this.#setup.hasHook);
+    if (isRecorded) {
+      change.end(job, hasNotRun ? { kind: "released" } : outcome);
+      change.wakeIfLimited();
+    }
+    return isReported ? [{ job, error, data, isFinal, isRecorded }] : [];
   }
 
   /** A job whose record someone has deleted would otherwise stay active forever. */
@@ -174,21 +214,19 @@ export class Maintenance {
 
   async #promote(): Promise<void> {
     const store = this.#store;
-    const { delayed } = store.keys;
+    const { keys } = store;
+    const { delayed } = keys;
     const chore = this.#chores.promote;
-    const [first] = (await store.read({ prefix: delayed }, { limit: 1, keysOnly: true })).entries;
-    if (first === undefined) return;
-    const runAt = numberAt(textOf(first.key), delayed.length);
+    const [first] = (await readIndex(store, keys, "delayed", { limit: 1 })).entries;
+    const runAt = first === undefined ? NEVER : numberAt(first.position, delayed.length);
     if (runAt > store.now()) return this.#requestAt("delayed", runAt, chore);
     await store.move(async (change) => {
-      const due = { start: delayed, end: delayed + sortable(store.now() + 1) };
-      const { entries } = await store.read(due, { limit: this.#batch });
-      const jobs = await Promise.all(
-        entries.map(({ value }) => change.load(parse<Entry>(value).id)),
-      );
+      const due = { end: delayed + sortable(store.now() + 1), limit: this.#batch };
+      const { entries } = await readIndex(store, keys, "delayed", due);
+      const jobs = await Promise.all(entries.map((entry) => change.load(store.idOf(entry))));
       for (const [at, job] of jobs.entries()) {
-        const key = textOf(entries[at]!.key);
-        if (job?.record.key === store.keys.relative(key)) change.promote(job);
+        const { key } = entries[at]!;
+        if (job?.record.key === keys.relative(key)) change.promote(job);
         // The job has moved on since the index was read, or someone has deleted its record.
         else change.draft.delete(key);
       }
@@ -218,9 +256,9 @@ export class Maintenance {
     const prefix = store.keys.finished(state);
     const { count, forMs } = this.#setup.config().keep[state];
     this.#finished = 0;
-    const front = await store.read({ prefix }, { limit: 1, keysOnly: true });
+    const front = await readIndex(store, store.keys, state, { limit: 1 });
     if (front.entries[0] === undefined) return;
-    const expiryOf = ({ key }: KeyRecord) => numberAt(textOf(key), prefix.length) + forMs;
+    const expiryOf = ({ position }: IndexEntry) => numberAt(position, prefix.length) + forMs;
     const expiresAt = expiryOf(front.entries[0]);
     const now = store.now();
     if (front.count <= count && expiresAt > now) {
@@ -228,7 +266,7 @@ export class Maintenance {
       return this.#requestAt(state, expiresAt + trimEvery.ms, this.#chores.trim);
     }
     const limit = expiresAt > now ? Math.min(this.#batch, front.count - count) : this.#batch;
-    const page = await store.read({ prefix }, { limit });
+    const page = await readIndex(store, store.keys, state, { limit });
     const old = page.entries.filter((one, at) => at < page.count - count || expiryOf(one) <= now);
     const entries = old.map(({ value }) => parse<Entry>(value));
     const part = old.slice(0, countWithin(entries, trimBytesMax));
@@ -238,18 +276,24 @@ export class Maintenance {
   }
 
   /** Does nothing if another worker was faster, or a job was retried meanwhile. */
-  async #erase(start: string, entries: readonly KeyRecord[], revision: number): Promise<void> {
-    const { keys, session } = this.#store;
-    const span = { start, end: `${textOf(entries.at(-1)!.key)}\u0000` };
-    const steps: TxnStep[] = [{ kind: "delete", keys: span }];
-    for (const { value } of entries) {
-      const { id } = parse<Entry>(value);
-      steps.push({ kind: "delete", keys: keys.job(id) }, { kind: "delete", keys: keys.data(id) });
+  async #erase(prefix: string, entries: readonly IndexEntry[], revision: number): Promise<void> {
+    const store = this.#store;
+    const { keys, session } = store;
+    const unchanged: TxnCondition[] = [];
+    const steps: TxnStep[] = [];
+    for (const start of [prefix, twinOf(prefix)]) {
+      const inIndex = entries.filter(({ key }) => key.startsWith(start));
+      if (inIndex.length === 0) continue;
+      const span = { start, end: `${inIndex.at(-1)!.key}\u0000` };
+      steps.push({ kind: "delete", keys: span });
+      unchanged.push(
+        { key: span, count: inIndex.length },
+        { key: span, modRevision: { less: revision + 1 } },
+      );
     }
-    const unchanged = [
-      { key: span, count: entries.length },
-      { key: span, modRevision: { less: revision + 1 } },
-    ];
+    for (const entry of entries)
+      for (const one of keys.ofFinished(store.idOf(entry), entry.isInTwin))
+        steps.push({ kind: "delete", keys: one });
     const { signal } = this.#stopped;
     await session.use((client) => client.txn().of(txnParts(unchanged, steps)).commit({ signal }));
   }
@@ -257,7 +301,7 @@ export class Maintenance {
   /** Requests `chore` when the wall clock reaches `time`, instead of the last alarm with this name. */
   #requestAt(name: string, time: number, chore: Chore): void {
     this.#alarms.get(name)?.cancel();
-    if (this.#stopped.signal.aborted) return;
+    if (this.#stopped.signal.aborted || time >= NEVER) return;
     const request = () => chore.request(this.#turnMs);
     this.#alarms.set(name, atDate(this.#store.clock, time, request));
   }
@@ -268,16 +312,6 @@ export class Maintenance {
       this.#batch = Math.ceil(this.#batch / 4);
     else this.#setup.onError(error);
   }
-}
-
-/** Returns how many of the first jobs fit in `bytesMax`, which is at least one if there are any. */
-function countWithin(entries: readonly Entry[], bytesMax: number): number {
-  let bytes = 0;
-  for (const [at, entry] of entries.entries()) {
-    bytes += entry.bytes;
-    if (bytes > bytesMax) return Math.max(1, at);
-  }
-  return entries.length;
 }
 
 /** The error of an attempt whose worker has disappeared. */

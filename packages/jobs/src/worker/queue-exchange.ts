@@ -10,15 +10,17 @@ import type {
 import { atMost, step, unchanged, variable } from "../core/exchanges.js";
 import { type Membership, WORKERS } from "../core/presence.js";
 import type { Basis } from "../store/draft.js";
+import { EXTENDED } from "../store/job-record.js";
 import { QueueChange } from "../store/queue-change.js";
-import { RELATIVE_KEYS as keys } from "../store/queue-keys.js";
+import { RELATIVE_KEYS as keys, twinOf } from "../store/queue-keys.js";
 import type { QueueStore } from "../store/queue-store.js";
 import type { Demand } from "./claim-by-txn.js";
-import type { RunningJob } from "./running-job.js";
+import type { EndedAttempt } from "./claims.js";
 import type { Permits } from "./start-window.js";
 
 const id = variable.asText(".id");
 const eraseJob = [step("delete", keys.job(id)), step("delete", keys.data(id))];
+const readyTwin = twinOf(keys.ready);
 /** An exchange keeps at least this many finished jobs, so that `result` has a moment to read them. */
 const keptMin = 200;
 
@@ -28,7 +30,7 @@ export function exchangeOf(
   basis: Basis,
   membership: Membership,
   parts: {
-    ended: readonly RunningJob[];
+    ended: readonly EndedAttempt[];
     take: ExchangeTake | undefined;
     wakes: boolean;
     waitMs: number;
@@ -78,14 +80,14 @@ export function takeOf(
   const limits: ExchangeCondition[] = [];
   if (concurrency !== null) limits.push(atMost(keys.actives, concurrency));
   if (rate !== null) limits.push(atMost(keys.permits, rate.max));
-  let steps = claimSteps.get(demand.membership) ?? newClaimSteps(demand.membership);
+  let steps = claimSteps.get(demand.membership) ?? newClaimSteps(demand);
   if (permits !== undefined) {
     const key = keys.permits + permits.order + variable.asText("position");
     steps = [...steps, step("put", key, { ttlMs: permits.ttlMs })];
   }
   return {
     index: keys.ready,
-    secondIndex: "",
+    secondIndex: readyTwin,
     count: demand.count,
     conditions,
     limits,
@@ -101,10 +103,11 @@ export function takeOf(
 const claimSteps = new WeakMap<Membership, readonly ExchangeStep[]>();
 
 /** The steps write an `ActiveEntry`, and return the job's record and data. */
-function newClaimSteps(membership: Membership): readonly ExchangeStep[] {
+function newClaimSteps({ membership, hidesClaims }: Demand): readonly ExchangeStep[] {
   const { asJson, asText } = variable;
   const value =
-    `{"id":${asJson(".id")},"bytes":${asJson(".bytes")},"worker":${JSON.stringify(membership.id)},` +
+    `{"id":${hidesClaims ? '""' : asJson(".id")},"bytes":${asJson(".bytes")},` +
+    `"worker":${JSON.stringify(membership.id)},"knows":${EXTENDED},` +
     `"from":${asJson("key")},"startedAt":${asJson("time")}}`;
   const steps = [
     step("put", keys.active(id), { value }),

@@ -1,6 +1,7 @@
 import { RELEASE_TIMEOUT_MS } from "@d-engine/client/internal";
 import type { Check } from "@d-engine/coordination";
 import {
+  atDate,
   checkLeaseTtl,
   internalsOf,
   isPassing,
@@ -11,26 +12,27 @@ import {
 import { EngineError, invariant, isEngineError, type Timer } from "@d-engine/core";
 import { BusyMap } from "@d-engine/core/internal";
 import { checkClose } from "../api/argument-checks.js";
-import type { JobHandler, Worker, WorkerStats, WorkOptions } from "../api/job-types.js";
 import { tracer } from "../api/trace-context.js";
+import type { Worker, WorkerStats, WorkOptions } from "../api/worker-types.js";
 import { type Membership, Presence } from "../core/presence.js";
 import { type ActiveEntry, parse } from "../store/job-record.js";
 import type { QueueStore } from "../store/queue-store.js";
 import { Chore } from "./chore.js";
 import { Claimer } from "./claimer.js";
+import type { Claim } from "./claims.js";
 import { type Ending, endAttempt, unrecorded } from "./end-attempt.js";
+import type { Handlers } from "./handlers.js";
 import { Intake, isRefused } from "./intake.js";
-import { Maintenance } from "./maintenance.js";
-import { attemptOf, type Claim, RunningJob } from "./running-job.js";
+import { type Crash, Maintenance } from "./maintenance.js";
+import { type AttemptHost, attemptOf, RunningJob } from "./running-job.js";
 import { WorkerReports } from "./worker-reports.js";
 
-interface WorkerSetup<Data> extends WorkOptions<Data> {
-  readonly handler: JobHandler<Data, unknown>;
+interface WorkerSetup<Data> {
+  readonly options: WorkOptions<Data>;
+  readonly handlers: Handlers<Data>;
   readonly check: Check<Data> | undefined;
 }
 
-/** A larger result is stored in a transaction of its own. */
-const batchedResultMax = 2_048;
 const closeTimeoutMs = 30_000;
 /** This many jobs give up their slots while their writes wait for free space. */
 const waitingForRoomMax = 100;
@@ -40,7 +42,7 @@ export class QueueWorker<Data> implements Worker {
   readonly closed: Promise<unknown>;
   readonly #store: QueueStore;
   readonly #setup: WorkerSetup<Data>;
-  readonly #slots: number;
+  readonly #host: AttemptHost<Data>;
   readonly #presence: Presence;
   readonly #claimer: Claimer;
   readonly #maintenance: Maintenance;
@@ -57,6 +59,8 @@ export class QueueWorker<Data> implements Worker {
   /** The jobs whose outcome the next exchange records. */
   #ended: RunningJob<Data>[] = [];
   readonly #cleanups: (() => void)[] = [];
+  /** Ends a pause that a handler has asked for. */
+  #resumption: Timer | undefined;
   #isExchanging = false;
   #isTurnDeferred = false;
   /** Whether a closing worker still cares for jobs that may have been claimed without its hearing. */
@@ -66,27 +70,34 @@ export class QueueWorker<Data> implements Worker {
 
   constructor(store: QueueStore, setup: WorkerSetup<Data>) {
     const { client, clock, keys } = store;
-    const ttlMs = checkLeaseTtl(setup.ttlMs ?? undefined);
+    const { options } = setup;
+    const ttlMs = checkLeaseTtl(options.ttlMs ?? undefined);
+    const hasHook = Boolean(options.onFailed);
     const scope = scopeOf(client);
     if (scope?.stopReason !== undefined) throw scope.stopReason;
     this.#store = store;
     this.#setup = setup;
-    this.#slots = setup.concurrency ?? 1;
-    this.#reports = new WorkerReports(store, setup.onError);
+    this.#reports = new WorkerReports(store, options);
+    this.#host = {
+      store,
+      reports: this.#reports,
+      onEnded: (job) => this.#onEnded(job),
+      onFull: (job, error) => this.#onFull(job, error),
+    };
     const onError = (error: unknown): void => this.#onTrouble(error);
     this.#exchanges = new Chore(clock, () => this.#exchange(), onError);
     this.#cancellations = new Chore(clock, () => this.#abortCanceled(), onError);
     this.#presence = new Presence({
       client,
       prefix: keys.prefix,
-      terms: { ttlMs, outlastsBlocks: (setup.ttlMs ?? undefined) === undefined },
+      terms: { ttlMs, outlastsBlocks: (options.ttlMs ?? undefined) === undefined },
       onJoined: () => this.#catchUp(),
       onDeparture: () => this.#catchUp(),
       onLost: (membership) => this.#onLost(membership),
       onChanges: (changes, revision) => this.#onChanges(changes, revision),
       onFailure: (error) => this.#fail(error),
     });
-    this.#claimer = new Claimer(store);
+    this.#claimer = new Claimer(store, { hidesClaims: hasHook });
     this.#intake = new Intake({
       store,
       presence: this.#presence,
@@ -101,9 +112,8 @@ export class QueueWorker<Data> implements Worker {
       store,
       rank: () => this.#presence.rank,
       config: () => this.#claimer.config,
-      onCrashed: (error, job, data) => {
-        void this.#reports.failure(error, attemptOf(job, (data && parse(data)) as Data));
-      },
+      hasHook,
+      onCrashed: (crash) => this.#onCrashed(crash),
       onError,
     });
     this.closed = new Promise((resolve) => {
@@ -159,7 +169,9 @@ export class QueueWorker<Data> implements Worker {
       if (key === keys.config) {
         this.#claimer.setConfig(after?.value, after?.modRevision ?? 0);
         this.#maintenance.trimSoon();
+        this.#resumeInTime();
       } else if (key === keys.delay) this.#maintenance.onDelayed();
+      else if (key === keys.orphaned) this.#maintenance.onOrphaned();
       else if (key === keys.cancel) this.#cancellations.request();
       const isOwn = key !== keys.wake && key === this.#presence.membership?.key;
       if (isOwn) this.#claimer.reset();
@@ -173,10 +185,22 @@ export class QueueWorker<Data> implements Worker {
     this.#intake.request();
   }
 
+  #resumeInTime(): void {
+    const { pausedUntil } = this.#claimer.config;
+    this.#resumption?.cancel();
+    if (pausedUntil === undefined || this.#state !== "running") return;
+    this.#resumption = atDate(this.#store.clock, pausedUntil, () => {
+      this.#claimer.reset();
+      this.#intake.request();
+    });
+  }
+
   #freeSlots(ending: number): number {
-    if (this.#state !== "running" || this.#claimer.config.isPaused) return 0;
+    if (this.#state !== "running" || this.#claimer.isPaused) return 0;
+    const { handlers } = this.#setup;
     const waiting = Math.min(waitingForRoomMax, this.#waitingForRoom.size);
-    return Math.max(0, this.#slots - this.#jobs.size + waiting + ending);
+    const free = Math.max(0, handlers.slots - this.#jobs.size + waiting + ending);
+    return handlers.room === undefined ? free : Math.min(free, handlers.room());
   }
 
   /** Records the attempts that have ended, and claims jobs for their slots in the same request. */
@@ -246,11 +270,11 @@ export class QueueWorker<Data> implements Worker {
   }
 
   #start(claim: Claim): void {
-    const { handler, check } = this.#setup;
+    const { handlers, check } = this.#setup;
     const { group, trace, attempts } = claim.job.record;
     // Its lease has ended meanwhile, so the job will be recovered.
     if (this.#presence.membership !== claim.membership) return;
-    const job: RunningJob<Data> = new RunningJob(claim, () => this.#onEnded(job));
+    const job = new RunningJob(claim, this.#host);
     this.#jobs.set(job, job);
     this.#claimer.runsSuspect ||= claim.isSuspect;
     if (this.#state === "releasing") return job.skip();
@@ -263,17 +287,40 @@ export class QueueWorker<Data> implements Worker {
     const cancel = this.#presence.records.get(this.#store.keys.cancel);
     if (cancel !== undefined && cancel.modRevision > claim.job.claim.token)
       this.#cancellations.request();
-    void this.#inTrace(trace, () => job.run(handler, check, this.#store.clock));
+    void this.#inTrace(trace, () => job.run(handlers, check));
+  }
+
+  #onCrashed({ job, error, data, isFinal, isRecorded }: Crash): void {
+    const { membership } = this.#presence;
+    if (isRecorded) {
+      void this.#reports.failure(error, attemptOf(job, (data && parse(data)) as Data), isFinal);
+    } else if (membership !== undefined && this.#state !== "closed") {
+      const isSame = (one: RunningJob<Data>) =>
+        one.token === job.claim.token && one.claim.job.id === job.id;
+      if (this.#jobs.values().some(isSame)) return;
+      // The attempt ends like one of this worker's own.
+      const claim = { job, data, membership, isSuspect: false, permit: undefined };
+      const adopted = new RunningJob(claim, this.#host);
+      this.#jobs.set(adopted, adopted);
+      adopted.crash(error);
+    }
+  }
+
+  #onFull(job: RunningJob<Data>, error: unknown): void {
+    if (error === undefined || !this.#jobs.has(job)) return void this.#waitingForRoom.delete(job);
+    this.#reports.trouble(
+      `${job.isOver ? "the end" : "a step"} of a job is waiting for free space`,
+      error,
+    );
+    this.#waitingForRoom.add(job);
+    this.#turnSoon();
   }
 
   #onEnded(job: RunningJob<Data>): void {
-    const { outcome, claim, writes } = job;
-    const isLarge =
-      outcome?.kind === "completed" && (outcome.result?.length ?? 0) > batchedResultMax;
-    const isPlain = writes.length === 0 && claim.job.record.group === undefined && !isLarge;
     if (
-      !isPlain ||
-      claim.membership.lease.lostCheaply.aborted ||
+      !job.endsPlainly ||
+      (this.#setup.options.onFailed && job.isFinalFailure) ||
+      job.claim.membership.lease.lostCheaply.aborted ||
       !this.#claimer.support.isAvailable
     )
       return void this.#endAlone(job);
@@ -284,10 +331,9 @@ export class QueueWorker<Data> implements Worker {
   async #endAlone(job: RunningJob<Data>): Promise<void> {
     let ending: Ending = "lost";
     try {
-      ending = await endAttempt(this.#store, job, (error) => {
-        this.#reports.trouble("the end of a job is waiting for free space", error);
-        this.#waitingForRoom.add(job);
-        this.#turnSoon();
+      ending = await endAttempt(this.#store, job, {
+        onFailed: this.#setup.options.onFailed,
+        onDroppedHook: (id, error) => this.#reports.droppedHook(id, error),
       });
     } catch (error) {
       this.#presence.abandon(job.claim.membership, "the store refused to end a job");
@@ -306,14 +352,19 @@ export class QueueWorker<Data> implements Worker {
       this.#claimer.runsSuspect = false;
       this.#claimer.reset();
     }
-    const { outcome } = job;
-    if (ending === "recorded" && outcome?.kind === "completed") {
+    const outcome = job.outcome!;
+    if (outcome.kind === "crashed") {
+      // Otherwise another worker has recovered the job, or will.
+      if (ending === "recorded") void this.#reports.failure(job.error, job.attempt, true);
+    } else if (ending === "recorded" && outcome.kind === "completed") {
       this.#stats.completed += 1;
       if (outcome.isDropped) this.#reports.droppedResult(job.claim.job.id);
-    } else if (ending !== "canceled" && outcome?.kind !== "released") {
-      const error = ending === "recorded" ? job.error : unrecorded(ending, job.claim.job.id);
+    } else if (ending === "recorded" && outcome.kind === "failed") {
       this.#stats.failed += 1;
-      void this.#reports.failure(error, job.attempt);
+      void this.#reports.failure(job.error, job.attempt, job.isFinalFailure);
+    } else if ((ending === "lost" || ending === "unknown") && outcome.kind !== "released") {
+      this.#stats.failed += 1;
+      void this.#reports.failure(unrecorded(ending, job.claim.job.id), job.attempt, false);
     }
     this.#checkDrained();
   }
@@ -321,8 +372,7 @@ export class QueueWorker<Data> implements Worker {
   #onLost(membership: Membership): void {
     this.#intake.withdraw();
     for (const job of this.#jobs.values()) {
-      if (job.claim.membership === membership)
-        job.stop(() => unrecorded("lost", job.claim.job.id), this.#store.clock);
+      if (job.claim.membership === membership) job.stop(() => unrecorded("lost", job.claim.job.id));
     }
     for (const job of this.#ended.splice(0)) this.#onRecorded(job, "lost");
   }
@@ -337,7 +387,7 @@ export class QueueWorker<Data> implements Worker {
       const active = actives[at];
       if (active === undefined || !parse<ActiveEntry>(active).isCanceled) continue;
       const message = `job ${JSON.stringify(job.claim.job.id)} was canceled`;
-      job.stop(() => new EngineError("LOCK_LOST", message), this.#store.clock);
+      job.stop(() => new EngineError("LOCK_LOST", message));
     }
   }
 
@@ -352,6 +402,7 @@ export class QueueWorker<Data> implements Worker {
     if (this.#state === "closed") return;
     if (this.#state === "running") this.#state = "draining";
     this.#intake.withdraw();
+    this.#setup.handlers.onDrain?.();
     // If the store does not respond, such jobs are recovered when the lease ends.
     this.#after(RELEASE_TIMEOUT_MS, () => {
       this.#mindsDoubt = false;
@@ -398,6 +449,7 @@ export class QueueWorker<Data> implements Worker {
       await settlesWithin(this.#store.clock, finished, RELEASE_TIMEOUT_MS / 3);
     }
     this.#maintenance.stop();
+    this.#resumption?.cancel();
     await this.#presence.close();
     for (const cleanup of this.#cleanups) cleanup();
     return error;

@@ -1,75 +1,156 @@
-import type { Check, Transaction } from "@d-engine/coordination";
+import type { Check } from "@d-engine/coordination";
 import { checked, LazySignal } from "@d-engine/coordination/internal";
 import { type Clock, EngineError, type Timer } from "@d-engine/core";
-import { checkOnComplete } from "../api/argument-checks.js";
-import { describeError, isPermanent, PermanentFailure } from "../api/job-errors.js";
-import type { Job, JobAttempt, JobHandler } from "../api/job-types.js";
-import type { Membership } from "../core/presence.js";
-import { type ClaimedJob, missingPart, parse } from "../store/job-record.js";
-import type { Outcome } from "../store/outcome.js";
+import type { JobAttempt } from "../api/handler-types.js";
+import {
+  describeError,
+  failedStepOf,
+  isPermanent,
+  isRetryLater,
+  PermanentFailure,
+} from "../api/job-errors.js";
+import { type ClaimedJob, isLinked, missingPart, parse } from "../store/job-record.js";
+import { isFinalFailure, type OpenWait, type Outcome } from "../store/outcome.js";
+import type { QueueStore } from "../store/queue-store.js";
+import type { Claim } from "./claims.js";
+import type { Handlers } from "./handlers.js";
+import { ProgressWriter } from "./progress-writer.js";
+import type { AttemptPort, Write } from "./steps/attempt-port.js";
+import { AttemptStore } from "./steps/attempt-store.js";
+import type { WorkerReports } from "./worker-reports.js";
 
-/** A job that this worker has just claimed. */
-export interface Claim {
-  readonly job: ClaimedJob;
-  /** `undefined` if someone has deleted the key. */
-  readonly data: Uint8Array | undefined;
-  readonly membership: Membership;
-  readonly isSuspect: boolean;
-  /** Under a rate limit: the key of the job's permit, and the time by which it must start. */
-  readonly permit: { readonly key: string | undefined; readonly startByMs: number } | undefined;
+/** What an attempt needs from its worker. */
+export interface AttemptHost<Data> {
+  readonly store: QueueStore;
+  readonly reports: WorkerReports<Data>;
+  onEnded(job: RunningJob<Data>): void;
+  /** Called with the store's refusal when a job starts to wait for free space, and without when it ends. */
+  onFull(job: RunningJob<Data>, error: unknown): void;
 }
 
 /** A handler whose signal has aborted keeps its slot for this long. */
 const stopGraceMs = 5_000;
+/** A larger result is stored in a transaction of its own. */
+const batchedResultMax = 2_048;
 
 /** One attempt, from its claim until its outcome is known. The first outcome counts. */
-export class RunningJob<Data = unknown> {
+export class RunningJob<Data = unknown> implements AttemptPort<Data> {
   readonly claim: Claim;
-  readonly writes: ((tx: Transaction) => unknown)[] = [];
+  readonly writes: Write[] = [];
   outcome: Outcome | undefined;
-  /** What the handler threw, if the outcome is `failed`. */
+  /** What the handler threw, if the outcome is `failed` or `crashed`. */
   error: unknown;
   readonly #signal = new LazySignal();
-  readonly #onEnd: () => void;
+  readonly #host: AttemptHost<Data>;
   #data: Data | undefined;
   #timer: Timer | undefined;
   #graceTimer: Timer | undefined;
+  #steps: AttemptStore | undefined;
+  #progress: ProgressWriter | undefined;
 
-  constructor(claim: Claim, onEnd: () => void) {
+  constructor(claim: Claim, host: AttemptHost<Data>) {
     this.claim = claim;
-    this.#onEnd = onEnd;
+    this.#host = host;
   }
 
   get attempt(): JobAttempt<Data> {
     return attemptOf(this.claim.job, this.#data as Data);
   }
 
+  get token(): number {
+    return this.claim.job.claim.token;
+  }
+
+  get queue(): string {
+    return this.#host.store.name;
+  }
+
+  get clock(): Clock {
+    return this.#host.store.clock;
+  }
+
+  get signal(): AbortSignal {
+    return this.#signal.signal;
+  }
+
+  get steps(): AttemptStore {
+    this.#steps ??= new AttemptStore(this.#host.store, this);
+    return this.#steps;
+  }
+
+  get isOver(): boolean {
+    return this.outcome !== undefined;
+  }
+
+  get isFinalFailure(): boolean {
+    return this.outcome !== undefined && isFinalFailure(this.outcome, this.claim.job.record);
+  }
+
+  /** The last report of progress, unless it is stored. */
+  get unsavedProgress(): string | undefined {
+    return this.#progress?.unsaved;
+  }
+
+  /** Whether the outcome can be recorded without reading anything, together with other jobs. */
+  get endsPlainly(): boolean {
+    const outcome = this.outcome!;
+    const { record } = this.claim.job;
+    if (this.writes.length > 0 || record.group !== undefined || isLinked(record)) return false;
+    if (this.#steps?.knowsRecord === false || this.#progress?.unsaved !== undefined) return false;
+    if (outcome.kind === "completed") return (outcome.result?.length ?? 0) <= batchedResultMax;
+    return outcome.kind === "postponed" ? !outcome.pausesQueue : outcome.kind !== "parked";
+  }
+
   /** Never rejects. */
-  async run(
-    handler: JobHandler<Data, unknown>,
-    check: Check<Data> | undefined,
-    clock: Clock,
-  ): Promise<void> {
+  async run(handlers: Handlers<Data>, check: Check<Data> | undefined): Promise<void> {
     const { timeoutMs } = this.claim.job.record;
     if (timeoutMs !== undefined)
-      this.#timer = clock.setTimer(timeoutMs, () => this.#timeOut(timeoutMs));
+      this.#timer = this.clock.setTimer(timeoutMs, () => this.#timeOut(timeoutMs));
     try {
       this.#decode(check);
-      const result = await handler(this.#view());
-      if (this.outcome === undefined) this.#end({ kind: "completed", result: jsonOf(result) });
+      const result = await handlers.run(this);
+      if (this.outcome === undefined)
+        this.#end({ kind: "completed", result: this.#jsonOf(result) });
     } catch (error) {
-      this.#end(failureOf(error), error);
+      this.#fail(error);
     }
   }
 
+  addWrite(write: Write): void {
+    if (this.outcome === undefined) return void this.writes.push(write);
+    const message = `the attempt at job ${JSON.stringify(this.claim.job.id)} is over, so its writes are refused`;
+    throw new EngineError("LOCK_LOST", message);
+  }
+
+  report(json: string): void {
+    if (this.outcome !== undefined) return;
+    this.#progress ??= new ProgressWriter(
+      this.clock,
+      (newest) => this.steps.saveProgress(newest),
+      (error) => this.#host.reports.unsavedProgress(error),
+    );
+    this.#progress.report(json);
+  }
+
+  park(waits: readonly OpenWait[]): void {
+    if (this.outcome !== undefined) return;
+    this.#end({ kind: "parked", waits });
+    this.#signal.abort(() => new EngineError("LOCK_LOST", "the job has given up its slot to wait"));
+  }
+
+  warn(message: string): void {
+    this.#host.reports.misuse(this.claim.job.id, message);
+  }
+
+  onFull(error: unknown): void {
+    this.#host.onFull(this, error);
+  }
+
   /** Aborts the signal. If the handler does not end soon, the attempt ends without it. */
-  stop(reason: () => unknown, clock: Clock): void {
+  stop(reason: () => unknown): void {
     this.#signal.abort(reason);
     if (this.outcome !== undefined) return;
-    this.#graceTimer ??= clock.setTimer(stopGraceMs, () => {
-      const error = reason();
-      this.#end(failureOf(error), error);
-    });
+    this.#graceTimer ??= this.clock.setTimer(stopGraceMs, () => this.#fail(reason()));
   }
 
   /** Aborts the signal and hands the job back without waiting for the handler. */
@@ -84,9 +165,16 @@ export class RunningJob<Data = unknown> {
     this.#end({ kind: "released", permit: this.claim.permit?.key });
   }
 
-  /** Turns a completion that cannot be committed into a failure. */
+  /** Ends the attempt of a worker that has died. */
+  crash(error: EngineError): void {
+    const { data } = this.claim;
+    this.#data = data && parse<Data>(data);
+    this.#end({ kind: "crashed", error: { name: error.name, message: error.message } }, error);
+  }
+
+  /** Turns an outcome that cannot be committed into a failure. */
   failInstead(error: unknown): void {
-    this.outcome = failureOf(error);
+    this.outcome = this.#failureOf(error);
     this.error = error;
   }
 
@@ -102,32 +190,37 @@ export class RunningJob<Data = unknown> {
     }
   }
 
-  #view(): Job<Data> {
-    const { id, record, claim } = this.claim.job;
-    const signal = this.#signal;
-    return {
-      id,
-      data: this.#data as Data,
-      group: record.group,
-      attempt: record.attempts + 1,
-      attemptsMax: record.attemptsMax,
-      token: claim.token,
-      get signal() {
-        return signal.signal;
-      },
-      onComplete: (write) => {
-        checkOnComplete({ write });
-        if (this.outcome === undefined) return void this.writes.push(write);
-        const message = `the attempt at job ${JSON.stringify(id)} is over, so its writes are refused`;
-        throw new EngineError("LOCK_LOST", message);
-      },
-    };
+  #jsonOf(result: unknown): string | undefined {
+    const json = resultJson(result);
+    const bytesMax = this.claim.job.record.parent?.resultBytesMax;
+    if (bytesMax === undefined || Buffer.byteLength(json ?? "") <= bytesMax) return json;
+    const size = `the handler's result is ${Buffer.byteLength(json!)} bytes of JSON`;
+    const advice = "store it elsewhere and return a reference";
+    throw new PermanentFailure(
+      `${size}, but its parent takes ${bytesMax} from each child; ${advice}`,
+    );
   }
 
   #timeOut(timeoutMs: number): void {
     const error = new EngineError("WAIT_TIMEOUT", `the job did not finish in ${timeoutMs} ms`);
     this.#signal.abort(() => error);
-    this.#end(failureOf(error), error);
+    this.#fail(error);
+  }
+
+  #fail(error: unknown): void {
+    if (this.outcome === undefined) this.#end(this.#failureOf(error), error);
+  }
+
+  #failureOf(thrown: unknown): Outcome {
+    const { store, reports } = this.#host;
+    if (isRetryLater(thrown)) {
+      const runAt = store.now() + Math.ceil(thrown.delayMs);
+      return { kind: "postponed", runAt, pausesQueue: thrown.pauseQueue };
+    }
+    const [error, step] = [describeError(thrown), failedStepOf(thrown)];
+    const failure = { kind: "failed", error, isPermanent: isPermanent(thrown), step } as const;
+    if (isFinalFailure(failure, this.claim.job.record)) return failure;
+    return { ...failure, delayMs: reports.backoffMs(thrown, this.attempt) };
   }
 
   #end(outcome: Outcome, error?: unknown): void {
@@ -136,7 +229,8 @@ export class RunningJob<Data = unknown> {
     this.error = error;
     this.#timer?.cancel();
     this.#graceTimer?.cancel();
-    this.#onEnd();
+    this.#progress?.stop();
+    this.#host.onEnded(this);
   }
 }
 
@@ -145,12 +239,8 @@ export function attemptOf<Data>({ id, record }: ClaimedJob, data: Data): JobAtte
   return { id, data, group, attempt: attempts + 1, attemptsMax };
 }
 
-function failureOf(error: unknown): Outcome {
-  return { kind: "failed", error: describeError(error), isPermanent: isPermanent(error) };
-}
-
 /** A retry would repeat the job's effects and return the same thing, so the failure is permanent. */
-function jsonOf(result: unknown): string | undefined {
+function resultJson(result: unknown): string | undefined {
   try {
     return JSON.stringify(result);
   } catch (cause) {

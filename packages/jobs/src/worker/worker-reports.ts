@@ -1,33 +1,61 @@
-import { runningOn } from "@d-engine/coordination/internal";
+import { isPassing, runningOn } from "@d-engine/coordination/internal";
+import { isEngineError } from "@d-engine/core";
+import { checkBackoffResult } from "../api/argument-checks.js";
+import type { JobAttempt } from "../api/handler-types.js";
 import { describeError } from "../api/job-errors.js";
-import type { JobAttempt, WorkOptions } from "../api/job-types.js";
+import type { WorkOptions } from "../api/worker-types.js";
 import type { QueueStore } from "../store/queue-store.js";
 
 /** Tells the program about failed attempts, and about trouble in the worker itself. */
 export class WorkerReports<Data> {
   readonly #store: QueueStore;
-  readonly #onError: WorkOptions<Data>["onError"];
+  readonly #options: WorkOptions<Data>;
   #lastTrouble: string | undefined;
   #hasDroppedResult = false;
 
-  constructor(store: QueueStore, onError: WorkOptions<Data>["onError"]) {
+  constructor(store: QueueStore, options: WorkOptions<Data>) {
     this.#store = store;
-    this.#onError = onError;
+    this.#options = options;
   }
 
   /** A closing engine waits for this. Never rejects. */
-  async failure(error: unknown, job: JobAttempt<Data>): Promise<void> {
+  async failure(error: unknown, job: JobAttempt<Data>, isFinal: boolean): Promise<void> {
     const what = `job ${JSON.stringify(job.id)}`;
-    const onError = this.#onError;
+    const { onError } = this.#options;
     if (!onError) {
       this.#warn(`attempt ${job.attempt} of ${job.attemptsMax} at ${what} failed`, error);
       return;
     }
     try {
-      await runningOn(this.#store.client, async () => await onError(error, job));
+      await runningOn(this.#store.client, async () => await onError(error, job, { isFinal }));
     } catch (thrown) {
       this.#warn(`onError threw for ${what}`, thrown);
     }
+  }
+
+  /** Asks the worker's `backoff` for the delay before a retry. Never throws. */
+  backoffMs(error: unknown, job: JobAttempt<Data>): number | undefined {
+    try {
+      const result = this.#options.backoff?.(error, job) ?? undefined;
+      checkBackoffResult({ result });
+      return result;
+    } catch (thrown) {
+      this.trouble("backoff has failed, so the job's own option applies", thrown);
+      return undefined;
+    }
+  }
+
+  droppedHook(id: string, error: unknown): void {
+    this.#warn(`job ${JSON.stringify(id)} has failed without the writes of onFailed`, error);
+  }
+
+  misuse(id: string, message: string): void {
+    this.trouble(`job ${JSON.stringify(id)}`, message);
+  }
+
+  unsavedProgress(error: unknown): void {
+    if (isPassing(error) || isEngineError(error, "LOCK_LOST")) return;
+    this.trouble("the progress of a job was not stored", error);
   }
 
   /** Warns the first time that a result is dropped. */

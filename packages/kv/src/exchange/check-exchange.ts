@@ -55,7 +55,10 @@ function checkWaiting(exchange: ExchangeCommand & { readonly mark?: unknown }): 
 function checkTake(take: ExchangeTake, conditions: ExchangeCondition[]): void {
   if (Math.max(take.count, take.arguments.length) > EXCHANGE_ENTRIES_MAX)
     refuse(`an exchange can take at most ${EXCHANGE_ENTRIES_MAX} entries`);
-  checkWalk([take.index, take.secondIndex, take.peek, take.scarceField, ...take.arguments], take.steps);
+  checkWalk(
+    [take.index, take.secondIndex, take.peek, take.scarceField, ...take.arguments],
+    take.steps,
+  );
   for (const condition of take.conditions) conditions.push(condition);
   for (const limit of take.limits) conditions.push(limit);
 }

@@ -1,0 +1,164 @@
+import type { Transaction } from "@d-engine/coordination";
+import type { JobOptions } from "./job-types.js";
+
+/** One attempt at a job. */
+export interface JobAttempt<Data> {
+  /** The same in every attempt, so it works as an idempotency key. */
+  readonly id: string;
+  readonly data: Data;
+  readonly group: string | undefined;
+  /** Starts at 1. */
+  readonly attempt: number;
+  readonly attemptsMax: number;
+}
+
+/** A job of a batch. It is a `Job` without steps. */
+export interface BatchJob<Data> extends JobAttempt<Data> {
+  /** A fencing token, which is greater for every later attempt. */
+  readonly token: number;
+  /**
+   * Aborts before another worker can get the job: when the worker loses its lease or stops draining,
+   * or when the job times out, is canceled, or gives up its slot to wait.
+   */
+  readonly signal: AbortSignal;
+  /**
+   * Adds writes to the transaction that completes the job, so they happen exactly once. `write` may
+   * run several times, like the function of `transact`. If it throws, the attempt fails.
+   */
+  onComplete(write: (tx: Transaction) => unknown): void;
+  /**
+   * Reports progress, as JSON of up to 4 KiB, to `get`, `follow` and `events`. At most ten reports
+   * are stored per second, and the last one always is.
+   *
+   * @example
+   * job.progress({ done: 40, total: 100 });
+   * @throws EngineError `INVALID_REQUEST` if the value is not JSON or is too large
+   */
+  progress(value: unknown): void;
+}
+
+/**
+ * The job that a handler runs. After a failure or a wait, the handler starts again from the top, and
+ * its finished steps return what they have stored. A job may have 1,000 steps, each with a name of its
+ * own of up to 400 bytes. Breaking these rules fails the job without a retry.
+ */
+export interface Job<Data> extends BatchJob<Data> {
+  /**
+   * Runs `work` and stores its result, unless a result is stored already. The result is JSON of up to
+   * 1 MB, and 16 MiB for all steps. If `work` throws, nothing is stored and the name is free again.
+   *
+   * @example
+   * const receipt = await job.step("charge", () => charge(job.data.card), {
+   *   onComplete: (tx, receipt) => tx.put(`receipts/${job.id}`, receipt),
+   * });
+   * @throws what `work` or `onComplete` throws
+   */
+  step<Value>(
+    name: string,
+    work: () => Promise<Value> | Value,
+    options?: StepOptions<Value>,
+  ): Promise<Value>;
+  /**
+   * Waits for `delayMs` milliseconds, up to 100 years, without a slot and without using an attempt.
+   *
+   * @example
+   * await job.sleep("cool-off", 24 * 3_600_000);
+   */
+  sleep(name: string, delayMs: number): Promise<void>;
+  /**
+   * Waits for the value of `queue.send(id, name, value)`, which may have come earlier. Resolves to
+   * `undefined` after `timeoutMs`. The job needs no slot meanwhile, and uses no attempt.
+   *
+   * @example
+   * const approval = await job.waitFor("approved", { timeoutMs: 7 * 24 * 3_600_000 });
+   * if (approval === undefined) return "expired";
+   */
+  waitFor<Value = unknown>(name: string, options?: WaitForOptions): Promise<Value | undefined>;
+  /**
+   * Adds a job to a queue exactly once, and waits for its result as `children` does.
+   *
+   * @example
+   * const url = await job.child("thumbnail", thumbnails, { path: job.data.path });
+   * @throws JobFailedError if the child has failed or was canceled
+   */
+  child<ChildData, Result = unknown>(
+    name: string,
+    queue: ChildQueue<ChildData, Result> | string,
+    data: ChildData,
+    options?: ChildOptions,
+  ): Promise<Result>;
+  /**
+   * Adds up to 100,000 jobs to a queue exactly once, waits without a slot until all have ended, and
+   * returns their results in order. These may have 32 MiB together, in equal shares. When this job
+   * ends in any way, its unfinished children are canceled.
+   *
+   * @example
+   * const sizes = await job.children("resize", images, paths.map((path) => ({ data: { path } })));
+   * @throws JobFailedError for the first child that has failed or was canceled. Unless it is caught,
+   *   this job fails without a retry.
+   */
+  children<ChildData, Result = unknown>(
+    name: string,
+    queue: ChildQueue<ChildData, Result> | string,
+    jobs: readonly ChildJob<ChildData>[],
+    options?: { readonly allSettled?: false },
+  ): Promise<Result[]>;
+  /** With `allSettled`, returns each child's outcome as `Promise.allSettled` does. */
+  children<ChildData, Result = unknown>(
+    name: string,
+    queue: ChildQueue<ChildData, Result> | string,
+    jobs: readonly ChildJob<ChildData>[],
+    options: { readonly allSettled: true },
+  ): Promise<PromiseSettledResult<Result>[]>;
+}
+
+/** Options for `step`. */
+export interface StepOptions<Value> {
+  /**
+   * Adds writes to the transaction that stores the result, so they happen exactly once. It may run
+   * several times, like the function of `transact`.
+   */
+  readonly onComplete?: (tx: Transaction, result: Value) => unknown;
+}
+
+/** Options for `waitFor`. */
+export interface WaitForOptions {
+  /**
+   * Milliseconds from when the job first reaches the wait.
+   * @defaultValue no limit
+   */
+  readonly timeoutMs?: number;
+}
+
+/** A `Queue` on the same store. Its check and its defaults apply to the children. */
+export interface ChildQueue<Data, Result> {
+  readonly name: string;
+  add(data: Data): Promise<unknown>;
+  result(id: string): Promise<Result>;
+}
+
+/** The options of a child. It gets a new id. */
+export type ChildOptions = Omit<
+  JobOptions,
+  "id" | "uniqueForMs" | "dedupe" | "debounceMs" | "debounceMaxMs"
+>;
+
+/** A job for `children`. */
+export interface ChildJob<Data> extends ChildOptions {
+  readonly data: Data;
+}
+
+/** Runs a job. Its result is stored as JSON. If it throws, the job is retried. */
+export type JobHandler<Data, Result> = (job: Job<Data>) => Promise<Result> | Result;
+
+/**
+ * Runs a batch, and returns one result for each job, in order. An `Error` in the list fails that job
+ * alone. Returning nothing completes all jobs, and throwing fails them all.
+ */
+export type BatchHandler<Data, Result> = (
+  jobs: BatchJob<Data>[],
+) => Promise<BatchResults<Result>> | BatchResults<Result>;
+
+/** What a `BatchHandler` returns. */
+// biome-ignore lint/suspicious/noConfusingVoidType: a handler without a return statement must fit
+export type BatchResults<Result> = readonly (Result | Error)[] | void;

@@ -1,0 +1,79 @@
+import type { Transaction } from "@d-engine/coordination";
+import type { JobAttempt } from "./handler-types.js";
+
+/** Options for `work`. */
+export interface WorkOptions<Data> {
+  /**
+   * How many jobs this worker runs at once, from 1 to 10,000.
+   * @defaultValue 1
+   */
+  readonly concurrency?: number;
+  /**
+   * The TTL of the worker's lease in milliseconds, from 1,000 to one day. The jobs of a frozen or
+   * unreachable worker run again after this long. If you set it, so do those of a worker whose event
+   * loop is blocked. By default such a worker keeps its jobs, unless it uses `connect` or a cluster.
+   * @defaultValue 10000
+   */
+  readonly ttlMs?: number;
+  /**
+   * Called for every attempt that fails, including those of dead workers that this one recovers.
+   * `isFinal` says that the job is now `failed`. A closing engine waits for the call.
+   * @defaultValue prints a process warning
+   */
+  readonly onError?: (
+    error: unknown,
+    job: JobAttempt<Data>,
+    failure: { readonly isFinal: boolean },
+  ) => unknown;
+  /**
+   * Adds writes to the transaction in which a job becomes `failed`, so they happen exactly once. That
+   * includes a last attempt that ends in a timeout or a crash. It may run several times, like the
+   * function of `transact`. If it throws, the job fails without its writes, and the worker warns.
+   *
+   * @example
+   * mails.work(send, { onFailed: (tx, job) => tx.put(`undelivered/${job.id}`, job.data.to) });
+   */
+  readonly onFailed?: (tx: Transaction, job: JobAttempt<Data>, error: unknown) => unknown;
+  /**
+   * Computes the milliseconds before the retry of an attempt that has thrown or timed out.
+   * `undefined` leaves it to the job's `backoff` option.
+   *
+   * @example
+   * mails.work(send, { backoff: (error, job) => job.attempt * 10_000 });
+   */
+  readonly backoff?: (error: unknown, job: JobAttempt<Data>) => number | undefined;
+}
+
+/** Options for `workInBatches`. Here `concurrency` counts batches, not jobs. */
+export interface BatchOptions<Data> extends Omit<WorkOptions<Data>, "isolation"> {
+  /** The most jobs in a batch, from 1 to 1,000. */
+  readonly size: number;
+  /**
+   * How long a batch that is not full waits for more jobs, in milliseconds, up to a minute. Its jobs
+   * count as active meanwhile.
+   * @defaultValue 10
+   */
+  readonly waitMs?: number;
+}
+
+/** A worker's counters since it started. */
+export interface WorkerStats {
+  readonly claimed: number;
+  /** Claims that another worker won. This happens only in a full store, or with a node before 0.4.0. */
+  readonly lostClaims: number;
+  readonly completed: number;
+  /** Failed attempts, whether or not the job is retried. */
+  readonly failed: number;
+}
+
+/** Runs the jobs of a queue, and keeps the process alive until it is closed. */
+export interface Worker extends AsyncDisposable {
+  readonly stats: WorkerStats;
+  /** Resolves when the worker has stopped, to the error that stopped it, if any. Never rejects. */
+  readonly closed: Promise<unknown>;
+  /**
+   * Stops claiming and waits for running jobs. After `timeoutMs` (30 seconds by default), it aborts
+   * their signals and returns them to the front of the queue without counting the attempt.
+   */
+  close(options?: { readonly timeoutMs?: number }): Promise<void>;
+}

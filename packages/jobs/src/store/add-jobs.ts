@@ -1,0 +1,95 @@
+import { EngineError } from "@d-engine/core";
+import type { AddResult } from "../api/job-types.js";
+import { addDeduped, countNewDeduped } from "./dedupe.js";
+import { type JobRecord, parseRecord } from "./job-record.js";
+import type { PreparedJob } from "./prepare-job.js";
+import type { QueueChange } from "./queue-change.js";
+
+/** The number of unfinished jobs, which each change reads once. */
+const backlogs = new WeakMap<QueueChange, Promise<number>>();
+
+/** @throws EngineError `RATE_LIMITED` unless the queue has room for `count` more jobs */
+export async function checkRoom(change: QueueChange, count: number): Promise<void> {
+  const { store } = change;
+  if (!backlogs.has(change)) {
+    const open = store.read({ prefix: store.keys.open }, { countOnly: true });
+    backlogs.set(
+      change,
+      open.then((read) => read.count),
+    );
+  }
+  const [backlog, { config }] = await Promise.all([backlogs.get(change)!, change.basis()]);
+  const jobs = backlog + change.added.size;
+  if (count === 0 || jobs + count <= config.jobsMax) return;
+  throw new EngineError(
+    "RATE_LIMITED",
+    `queue ${JSON.stringify(store.name)} has ${jobs} unfinished jobs, and ${count} more would ` +
+      `exceed jobsMax = ${config.jobsMax}; add workers, retry later, or raise it with configure()`,
+  );
+}
+
+/** Adds the jobs whose ids are free. If it throws, it has added none. */
+export async function addJobs(
+  change: QueueChange,
+  jobs: readonly PreparedJob[],
+): Promise<AddResult[]> {
+  change.mayEvict = true;
+  const [free, deduped] = await Promise.all([
+    freeIds(change, jobs),
+    countNewDeduped(change, jobs),
+    checkRoom(change, 0),
+  ]);
+  const unnamed = jobs.filter(({ id, record }) => (id ?? record.dedupe) === undefined);
+  await checkRoom(change, free.size + deduped + unnamed.length);
+  const results: AddResult[] = [];
+  for (const job of jobs) {
+    const { id, json, record } = job;
+    if (record.dedupe !== undefined) results.push(await addDeduped(change, job));
+    else if (id !== undefined && (!free.has(id) || change.added.has(id)))
+      results.push({ id, added: false });
+    else {
+      if (id !== undefined) takeId(change, id, free.get(id));
+      results.push({ id: change.insert(id, record, json), added: true });
+    }
+  }
+  return results;
+}
+
+/** Returns the given ids that are free, each with the finished job that still has it, if any. */
+async function freeIds(
+  change: QueueChange,
+  jobs: readonly PreparedJob[],
+): Promise<Map<string, JobRecord | undefined>> {
+  const { store } = change;
+  const free = new Map<string, JobRecord | undefined>();
+  const ids = [...new Set(jobs.flatMap(({ id }) => id ?? []))];
+  if (ids.length === 0) return free;
+  const guards = ids.flatMap((id) => [store.keys.job(id), store.keys.unique(id)]);
+  const [stored] = await Promise.all([store.values(guards), change.basis()]);
+  for (const [at, id] of ids.entries()) {
+    if (change.added.has(id) || stored[2 * at + 1] !== undefined) continue;
+    const holder = change.hasErased(id)
+      ? undefined
+      : stored[2 * at] && parseRecord(stored[2 * at]!);
+    if (holder === undefined || isAwaitingTrim(change, holder)) free.set(id, holder);
+  }
+  return free;
+}
+
+/** Whether a finished job is not to be kept. It stays for a moment, so that `result` can read it. */
+function isAwaitingTrim(change: QueueChange, { state, finishedAt }: JobRecord): boolean {
+  if (state !== "completed" && state !== "failed") return false;
+  const { count, forMs } = change.known.config.keep[state];
+  return count === 0 || finishedAt! + forMs <= change.store.now();
+}
+
+function takeId(change: QueueChange, id: string, holder: JobRecord | undefined): void {
+  const { draft } = change;
+  const { keys } = change.store;
+  draft.require({ key: keys.unique(id), exists: false });
+  if (holder !== undefined) {
+    draft.require({ key: keys.prefix + holder.key, exists: true });
+    draft.delete(keys.prefix + holder.key);
+    change.deleteSteps(id, holder);
+  } else if (!change.hasErased(id)) draft.require({ key: keys.job(id), exists: false });
+}

@@ -1,0 +1,83 @@
+import type { TxnCondition, TxnStep } from "@d-engine/client";
+import { type TxnParts, txnParts } from "@d-engine/client/internal";
+import type { CommitPart } from "@d-engine/coordination/internal";
+import type { EngineError } from "@d-engine/core";
+import { releaseDeduped } from "./dedupe.js";
+import type { QueueReader } from "./draft.js";
+import { evictionFor } from "./eviction.js";
+import { orphanChildren, reportToParent } from "./family.js";
+import { type Departure, QueueChange } from "./queue-change.js";
+
+/** All that one transaction does to jobs. The end of a job may change others, in any queue. */
+export class JobChanges implements CommitPart {
+  /** The queues in which the commit leaves orphans to cancel. */
+  readonly orphaning = new Set<string>();
+  readonly #queues = new Map<string, QueueChange>();
+  /** Settles when all calls of `inTurn` so far have. */
+  #turn: Promise<unknown> = Promise.resolve();
+  readonly #running = new Set<Promise<unknown>>();
+
+  of(store: QueueReader): QueueChange {
+    const change = this.#queues.get(store.name) ?? new QueueChange(store);
+    this.#queues.set(store.name, change);
+    return change;
+  }
+
+  /** Runs a call of the user's transaction after its earlier calls, and before the commit. */
+  async inTurn<T>(store: QueueReader, work: (change: QueueChange) => Promise<T>): Promise<T> {
+    const change = this.of(store);
+    change.isShared = true;
+    const running = this.#turn.then(() => work(change));
+    this.#turn = running.catch(() => undefined);
+    this.#running.add(running);
+    return await running.finally(() => this.#running.delete(running));
+  }
+
+  /** Waits for the calls that the user did not await, which still belong to the transaction. */
+  async settled(): Promise<void> {
+    await Promise.all(this.#running);
+  }
+
+  async parts(): Promise<Required<TxnParts>> {
+    if (this.#running.size > 0) await this.settled();
+    await this.#settleDepartures();
+    const conditions: TxnCondition[] = [];
+    const steps: TxnStep[] = [];
+    for (const change of this.#queues.values()) {
+      await change.seal();
+      for (const condition of change.draft.conditions) conditions.push(condition);
+      for (const step of change.draft.steps) steps.push(step);
+    }
+    return txnParts(conditions, steps);
+  }
+
+  async makeRoom(
+    steps: readonly TxnStep[],
+    refusal: EngineError,
+  ): Promise<Required<TxnParts> | undefined> {
+    for (const change of this.#queues.values())
+      if (change.mayEvict) return await evictionFor(change.store, steps, refusal);
+    return undefined;
+  }
+
+  /** None of this ends another job, so one pass is enough. */
+  async #settleDepartures(): Promise<void> {
+    const reports = new Map<string, { store: QueueReader; children: Departure[] }>();
+    for (const change of this.#queues.values()) {
+      for (const departure of change.departures) {
+        const { dedupe, brood, parent } = departure.record;
+        if (dedupe !== undefined) await releaseDeduped(change, departure);
+        if (brood !== undefined && (await orphanChildren(change, brood)))
+          this.orphaning.add(change.store.name);
+        if (parent === undefined) continue;
+        const step = JSON.stringify([parent.queue, parent.brood, parent.step]);
+        if (!reports.has(step))
+          reports.set(step, { store: change.store.sibling(parent.queue), children: [] });
+        reports.get(step)!.children.push(departure);
+      }
+    }
+    // This comes last, because a parent that ends in the same transaction takes no result.
+    for (const { store, children } of reports.values())
+      await reportToParent(this.of(store), children);
+  }
+}

@@ -1,0 +1,84 @@
+import type { Transaction } from "@d-engine/coordination";
+import { isPassing, runningOn } from "@d-engine/coordination/internal";
+import { isEngineError } from "@d-engine/core";
+import type { JobState } from "../api/job-types.js";
+import type { Bulk, Repair } from "./bulk.js";
+import { cancelOrphans } from "./orphans.js";
+import type { QueueChange } from "./queue-change.js";
+import { type ConfigChange, changedConfig, parseConfig, type QueueConfig } from "./queue-config.js";
+import type { QueueStore } from "./queue-store.js";
+
+/** Removing jobs moves others, such as their parents, so `deleteQueue` goes through the states again. */
+const deletePassesMax = 10;
+
+export const removeJob: Repair = async (change, job) => {
+  await change.remove(job);
+  return true;
+};
+
+export const cancelJob: Repair = (change, job) => {
+  return job.record.finishedAt === undefined && removeJob(change, job);
+};
+
+export const retryJob: Repair = (change, job) => {
+  if (job.record.state === "failed") change.revive(job);
+  return job.record.state === "failed";
+};
+
+/** Applies `repair` to one job, in `tx` or in a transaction of its own. */
+export async function changeJob(
+  store: QueueStore,
+  id: string,
+  repair: Repair,
+  tx: Transaction | undefined,
+): Promise<boolean> {
+  let hasChildren = false;
+  const work = async (change: QueueChange): Promise<boolean> => {
+    const job = await change.load(id);
+    hasChildren = job?.record.brood !== undefined;
+    return job !== undefined && (await repair(change, job));
+  };
+  if (tx !== undefined) return await store.changesIn(tx).inTurn(store, work);
+  return await runningOn(store.client, async () => {
+    const isChanged = await store.move(work);
+    // The queue may have no worker to do this. If it fails, the change stands, and the next worker does it.
+    if (isChanged && hasChildren) await cancelOrphans(store).catch(unlessLeftToWorkers);
+    return isChanged;
+  });
+}
+
+function unlessLeftToWorkers(error: unknown): void {
+  const codes = ["WAIT_TIMEOUT", "PERMISSION_DENIED", "CLOSED", "SESSION_EXPIRED"] as const;
+  if (!isPassing(error) && !codes.some((code) => isEngineError(error, code))) throw error;
+}
+
+/** Goes backward, so that the jobs behind one in its group, or with its `dedupe` key, do not move up. */
+export async function removeAll(bulk: Bulk, state: JobState): Promise<void> {
+  await bulk.each(state, "descending", (change, job) => {
+    return !job.claim?.entry.isCanceled && removeJob(change, job);
+  });
+  await bulk.cancelOrphans();
+}
+
+export async function deleteQueue(bulk: Bulk): Promise<void> {
+  await bulk.commit((change) => configure(change, { isPaused: true }));
+  for (let pass = 0, before = -1; pass < deletePassesMax && bulk.changed > before; pass++) {
+    before = bulk.changed;
+    for (const state of ["active", "delayed", "waiting", "completed", "failed"] as const)
+      await removeAll(bulk, state);
+  }
+  await bulk.commit(({ store: { keys }, draft }) => {
+    for (const key of [keys.config, keys.wake, keys.delay, keys.cancel, keys.orphaned])
+      draft.delete(key);
+    draft.clear(keys.unique(""));
+    draft.clear(keys.permits);
+  });
+}
+
+export async function configure(change: QueueChange, settings: ConfigChange): Promise<void> {
+  const key = change.store.keys.config;
+  const before = (await change.value<QueueConfig>(key)) ?? parseConfig(undefined);
+  const after = JSON.stringify(changedConfig(before, settings));
+  // Programs configure their queues at every start, and each write interrupts the workers.
+  if (after !== JSON.stringify(before)) change.draft.put(key, after);
+}

@@ -1,0 +1,111 @@
+import { EngineError } from "@d-engine/core";
+import { type ClaimedJob, EXTENDED, NEVER, type StoredJob } from "./job-record.js";
+import type { OpenWait } from "./outcome.js";
+import type { QueueChange } from "./queue-change.js";
+
+/** The most steps of a job, and the most signals that it can be sent. */
+export const STEPS_MAX = 1_000;
+
+/** The JSON of a step's or a child's result, or of a signal. With its envelope it fits in a default value. */
+export const RESULT_BYTES_MAX = 1_000_000;
+
+/** The value of a step's key. */
+export interface StoredStep {
+  /** When a step or signal got its result, or a wait for a signal timed out. */
+  readonly at?: number;
+  readonly result?: unknown;
+  /** The deadline of a wait that the handler has reached. */
+  readonly until?: number;
+  /** The number of children. */
+  readonly count?: number;
+}
+
+/** Returns a `StoredStep` as JSON. `result` is JSON already. */
+export function finishedStep(at: number, result: string | undefined): string {
+  return result === undefined ? `{"at":${at}}` : `{"at":${at},"result":${result}}`;
+}
+
+/** Makes a job ready if it is delayed by this wait. */
+export function endWait(change: QueueChange, job: StoredJob, kind: string, name: string): void {
+  if (job.record.waits?.some((wait) => wait.kind === kind && wait.name === name))
+    change.promote(job);
+}
+
+/**
+ * Ends an attempt that has reached `waits`. The job is delayed, unless one of them has ended since the
+ * handler looked: whatever ends a wait later also sees the delayed job (rule: wait-meets-signal).
+ */
+export async function park(
+  change: QueueChange,
+  { id, claim, ...job }: ClaimedJob,
+  waits: readonly OpenWait[],
+): Promise<void> {
+  const { store, draft } = change;
+  const record = await change.extend({ id, claim, ...job });
+  const ended = waits.map(async ({ kind, name, until }) => {
+    if (kind === "children") {
+      const open = { prefix: store.keys.children(record.brood!, name) };
+      const { count } = await store.read(open, { countOnly: true });
+      if (count > 0) draft.require({ key: open, count: { greater: 0 } });
+      return count === 0;
+    }
+    const key = store.keys.step(id, `${kind}/${name}`);
+    const stored = await change.value<StoredStep>(key);
+    if (stored === undefined) draft.put(key, JSON.stringify({ until }));
+    return stored?.at !== undefined;
+  });
+  const isOver = (await Promise.all(ended)).includes(true);
+  change.end({ id, claim, record }, isOver ? { kind: "released" } : { kind: "parked", waits });
+}
+
+/** Stores a signal for an unfinished job. Returns false if the job can no longer get it. */
+export async function sendSignal(
+  change: QueueChange,
+  id: string,
+  { name, json }: { readonly name: string; readonly json: string },
+): Promise<boolean> {
+  const { store, draft } = change;
+  const key = store.keys.step(id, `signal/${name}`);
+  const [job, stored] = await Promise.all([change.load(id), change.value<StoredStep>(key)]);
+  if (job === undefined || job.record.finishedAt !== undefined) return false;
+  const { record, claim } = job;
+  if (claim?.entry.isCanceled || stored?.at !== undefined) return false;
+  if ((stored?.until ?? NEVER) < store.now()) return false;
+  if (claim !== undefined && claim.entry.knows === undefined) {
+    const message = `send: a worker of 0.3.0 is running job ${JSON.stringify(id)}, and cannot wait for signals; upgrade it`;
+    throw new EngineError("VERSION_MISMATCH", message);
+  }
+  if (stored === undefined) await checkSignalCount(change, id);
+  change.mayEvict = true;
+  draft.put(key, finishedStep(store.now(), json));
+  if (record.version === EXTENDED) endWait(change, job, "signal", name);
+  else {
+    await change.extend(job);
+    // The worker would otherwise end the attempt with the record that it has claimed.
+    if (claim !== undefined) draft.put(store.keys.active(id), JSON.stringify(claim.entry));
+  }
+  return true;
+}
+
+async function checkSignalCount({ store }: QueueChange, id: string): Promise<void> {
+  const { count } = await store.read(
+    { prefix: store.keys.step(id, "signal/") },
+    { countOnly: true },
+  );
+  if (count < STEPS_MAX) return;
+  const message = `send: job ${JSON.stringify(id)} has ${count} signals, which is the limit; send only those that it waits for`;
+  throw new EngineError("INVALID_REQUEST", message);
+}
+
+/** Starts a delayed job now, and cuts its sleeps short. Returns false if it waits for anything else. */
+export function runNow(change: QueueChange, job: StoredJob): boolean {
+  const { store, draft } = change;
+  const { state, waits } = job.record;
+  const sleeps = waits?.filter(({ kind }) => kind === "sleep");
+  if (state !== "delayed" || sleeps?.length === 0) return false;
+  const ended: StoredStep = { at: store.now() };
+  for (const { name } of sleeps ?? [])
+    draft.put(store.keys.step(job.id, `sleep/${name}`), JSON.stringify(ended));
+  change.promote(job);
+  return true;
+}

@@ -1,0 +1,101 @@
+import { isNativeError } from "node:util/types";
+import type { Clock, Timer } from "@d-engine/core";
+import type { BatchHandler, BatchJob } from "../api/handler-types.js";
+import { PermanentFailure } from "../api/job-errors.js";
+import type { BatchOptions } from "../api/worker-types.js";
+import type { Handlers } from "./handlers.js";
+import type { AttemptPort } from "./steps/attempt-port.js";
+import { runHandler } from "./steps/run-handler.js";
+
+interface Member<Data> {
+  readonly attempt: AttemptPort<Data>;
+  readonly job: BatchJob<Data>;
+  readonly resolve: (result: unknown) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+const waitMsDefault = 10;
+
+/** Collects a worker's jobs into batches. Each job is still claimed and ended as any other is. */
+export class Batches<Data> implements Handlers<Data> {
+  readonly slots: number;
+  readonly #clock: Clock;
+  readonly #handler: BatchHandler<Data, unknown>;
+  readonly #size: number;
+  readonly #concurrency: number;
+  readonly #running = new Set<readonly Member<Data>[]>();
+  #waitMs: number;
+  #next: Member<Data>[] = [];
+  #timer: Timer | undefined;
+
+  constructor(clock: Clock, handler: BatchHandler<Data, unknown>, options: BatchOptions<Data>) {
+    this.#clock = clock;
+    this.#handler = handler;
+    this.#size = options.size;
+    this.#concurrency = options.concurrency ?? 1;
+    this.#waitMs = options.waitMs ?? waitMsDefault;
+    this.slots = this.#size * this.#concurrency;
+  }
+
+  room(): number {
+    // A batch whose jobs have all timed out loses its place, as a single handler does.
+    for (const batch of this.#running)
+      if (batch.every(({ attempt }) => attempt.isOver)) this.#leave(batch);
+    return Math.max(0, (this.#concurrency - this.#running.size) * this.#size - this.#next.length);
+  }
+
+  run(attempt: AttemptPort<Data>): Promise<unknown> {
+    return runHandler(attempt, (whole) => {
+      const { step, sleep, waitFor, child, children, ...job } = whole;
+      return new Promise((resolve, reject) => {
+        if (this.#next.push({ attempt, job, resolve, reject }) >= this.#size) this.#start();
+        else this.#timer ??= this.#clock.setTimer(this.#waitMs, () => this.#start());
+      });
+    });
+  }
+
+  onDrain(): void {
+    this.#waitMs = 0;
+    this.#start();
+  }
+
+  #start(): void {
+    this.#timer?.cancel();
+    this.#timer = undefined;
+    for (const { job, reject } of this.#next) if (job.signal.aborted) reject(job.signal.reason);
+    this.#next = this.#next.filter(({ job }) => !job.signal.aborted);
+    // A claim may have been in flight when the last free batch started.
+    while (this.#next.length > 0 && this.#running.size < this.#concurrency)
+      void this.#runBatch(this.#next.splice(0, this.#size));
+  }
+
+  async #runBatch(batch: readonly Member<Data>[]): Promise<void> {
+    this.#running.add(batch);
+    try {
+      const results = await this.#handler(batch.map(({ job }) => job));
+      if (results !== undefined && !(Array.isArray(results) && results.length === batch.length)) {
+        const what = Array.isArray(results)
+          ? `${results.length} results`
+          : "something other than an array";
+        const advice = "return one result for each job, or nothing";
+        throw new PermanentFailure(
+          `the handler returned ${what} for ${batch.length} jobs; ${advice}`,
+        );
+      }
+      for (const [at, { resolve, reject }] of batch.entries()) {
+        const result: unknown = results?.[at];
+        if (result instanceof Error || isNativeError(result)) reject(result);
+        else resolve(result);
+      }
+    } catch (error) {
+      for (const { reject } of batch) reject(error);
+    }
+    this.#leave(batch);
+  }
+
+  #leave(batch: readonly Member<Data>[]): void {
+    this.#running.delete(batch);
+    // Without a timer, the jobs that are left have waited long enough.
+    if (this.#timer === undefined) this.#start();
+  }
+}
