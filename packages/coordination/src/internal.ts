@@ -6,6 +6,7 @@ export { LazySignal } from "./internal/lazy-signal.js";
 export { isPassing } from "./internal/passing-errors.js";
 export { refuseLossy } from "./internal/refuse-lossy.js";
 export { retryBackoff, spread } from "./internal/retry-backoff.js";
+export { programDateMsOf, TestDate } from "./internal/test-date.js";
 export { settlesWithin, WaitBounds } from "./internal/waiting.js";
 export { checked } from "./map/codec.js";
 export { type ProcessInfo, processLabel, processOf } from "./ownership/process-label.js";

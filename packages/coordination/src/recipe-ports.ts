@@ -1,6 +1,7 @@
 import { AbstractKvClient, type RecipeScope } from "@d-engine/client/internal";
 import type { Clock } from "@d-engine/core";
 import type { CoordinationClient } from "./coordination-client.js";
+import { programDateMsOf, TestDate } from "./internal/test-date.js";
 
 /** The dependencies of a coordination recipe. */
 export interface RecipePorts {
@@ -40,7 +41,7 @@ export function runningOn<T>(client: CoordinationClient, work: () => Promise<T>)
   return scopeOf(client)?.running(work) ?? work();
 }
 
-/** Returns the time that `Date.now()` shows the program, which follows fake timers. */
+/** Returns the date that jobs and schedules go by. It follows fake timers and `skipTime`. */
 export function dateMsOf(clock: Clock): number {
-  return clock.wallMs() + (clock.dateShiftMs?.() ?? 0);
+  return programDateMsOf(clock) + TestDate.skippedMsOf(clock);
 }

@@ -1,6 +1,7 @@
 import type { MessagePort } from "node:worker_threads";
 import type { AuthAdmin, ClusterAdmin } from "@d-engine/client";
 import { declareCall, isObject, optional, RecipeScope, traced } from "@d-engine/client/internal";
+import { TestDate } from "@d-engine/coordination/internal";
 import { EngineError, type NodeIdentity } from "@d-engine/core";
 import {
   type AdminServer,
@@ -49,6 +50,7 @@ import {
   type PortConfig,
   resolvePort,
 } from "./node-port.js";
+import { skipTime } from "./skip-time.js";
 import { type StartArgument, startConfigOf } from "./start-config.js";
 
 /** The data directory and the settings. Only `dataDir` is required. */
@@ -86,6 +88,8 @@ export class EmbeddedEngine extends EngineHandle implements Engine {
   readonly #recipes = new RecipeScope(() => this.#newClient());
   readonly #standby: InProcessStandby;
   readonly #control: ControlServer;
+  /** Only an engine in memory has one. */
+  readonly #date: TestDate | undefined;
   #admin: ClusterAdmin | undefined;
   #auth: AuthAdmin | undefined;
 
@@ -98,6 +102,8 @@ export class EmbeddedEngine extends EngineHandle implements Engine {
     super(driverView(started.node.driver));
     this.#started = started;
     this.#standby = new InProcessStandby(started.node);
+    const { clock } = started.node.driver.time;
+    this.#date = started.directory === undefined ? TestDate.attach(clock) : undefined;
     this.#server = ports.server;
     this.#adminServer = ports.adminServer;
     this.#timeoutMs = driver.requestTimeoutMs;
@@ -257,6 +263,25 @@ export class EmbeddedEngine extends EngineHandle implements Engine {
    */
   client(): ForwardingClient {
     return this.#recipes.bind(this.#newClient());
+  }
+
+  /**
+   * Moves the date of this in-memory engine forward by `ms` milliseconds, for tests. Jobs and
+   * schedules that are then due start at once. `Date`, other engines, remote clients, TTLs, leases
+   * and timeouts are not affected.
+   *
+   * Handlers that wait for nothing but the engine get to finish, both before and after the skip.
+   * A delay that begins after the skip counts from the new date, so skip once for each retry.
+   *
+   * @throws EngineError `INVALID_REQUEST` if `ms` is negative, or the engine is not from
+   *   `startInMemory`
+   * @example
+   * const { id } = await reminders.add({ to: "ann" }, { delayMs: 86_400_000 });
+   * await engine.skipTime(86_400_000);
+   * await reminders.result(id);
+   */
+  skipTime(ms: number): Promise<void> {
+    return skipTime(this.#date, this.#started.node.store, ms);
   }
 
   /** Runs the admin, auth and metrics calls of other threads and processes. @internal */

@@ -166,12 +166,17 @@ export async function startMemoryNode(
 ): Promise<StartedKvNode> {
   const storage = new MemoryStorage(nodeClock, { snapshotsKept: 1 });
   const diskSpace = new DiskSpace(undefined, nodeClock.nowMs);
-  const started = await assembleKvNode({ storage, diskSpace }, settings, hooks);
+  // Skipped time is kept per clock, so each node in memory needs its own.
+  const clock = { ...nodeClock };
+  const started = await assembleKvNode({ storage, diskSpace, clock }, settings, hooks);
   return { ...started, diskSpace, logCounters: new LogCounters() };
 }
 
 type NodeFiles = Pick<StartedKvNode, "diskSpace"> &
-  Pick<StartNodeSetup<unknown>, "storage" | "joinInstanceId" | "directory" | "fileSystem">;
+  Pick<
+    StartNodeSetup<unknown>,
+    "storage" | "joinInstanceId" | "directory" | "fileSystem" | "clock"
+  >;
 
 async function assembleKvNode(
   { diskSpace, ...files }: NodeFiles,

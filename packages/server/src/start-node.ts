@@ -1,5 +1,6 @@
 import { crc32 } from "node:zlib";
 import {
+  type Clock,
   type Logger,
   type NodeId,
   type NodeIdentity,
@@ -81,6 +82,8 @@ export interface StartNodeSetup<Result> extends StartSurroundings {
   readonly stamps?: StampSource | undefined;
   /** @internal */
   readonly logTap?: LogTap | undefined;
+  /** The clock of the node and its embedded clients. @internal */
+  readonly clock?: Clock | undefined;
   /** Returns a command that this node logs before any write whenever it becomes the leader. */
   readonly openingCommand?: ((identity: NodeIdentity) => Uint8Array | undefined) | undefined;
   /** The store's memory quota, which is announced to the other members. */
@@ -157,7 +160,7 @@ async function startSecured<Result>(
         electionTimeoutMs: raft.electionTimeoutMs,
         peerQueueBytesMax,
       }),
-    clock: nodeClock,
+    clock: setup.clock ?? nodeClock,
     cpuMs: processCpuMs,
     random: systemRandom,
     crc32,

@@ -253,11 +253,37 @@ describe("a project that installed the archive", () => {
     await shared.close();
   }, 60_000);`;
 
+  /** `timers` names the object that controls fake timers. Without help, a job would wait 10 s. */
+  const delayTests = (timers: string) => `
+    const day = 86_400_000;
+    const moves = {
+      skipTime: (memory) => memory.skipTime(day),
+      advanceTimersByTime: () => ${timers}.advanceTimersByTime(day),
+      advanceTimersByTimeAsync: () => ${timers}.advanceTimersByTimeAsync(day),
+      setSystemTime: () => ${timers}.setSystemTime(Date.now() + day),
+    };
+    for (const [name, move] of Object.entries(moves)) for (const isEarly of [true, false]) {
+      test(name + (isEarly ? ", faked before the start" : ", faked after the add"), async () => {
+        ${timers}.useRealTimers();
+        if (isEarly) ${timers}.useFakeTimers();
+        const memory = await engine.EmbeddedEngine.startInMemory();
+        const reminders = queue(memory.client(), "reminders");
+        reminders.work(() => "sent");
+        const { id } = await reminders.add("ann", { delayMs: day });
+        await memory.skipTime(0);
+        if (!isEarly) ${timers}.useFakeTimers();
+        await move(memory);
+        await reminders.result(id, { timeoutMs: 5_000 });
+        await memory.close();
+      }, 60_000);
+    }`;
+
   it(
     "can be tested with Jest without configuration",
     async ({ skip }) => {
       skipUntilRelease(skip);
-      writeFileSync(join(project, "jest.test.js"), requiring(test));
+      const tests = `const { queue } = require("d-engine/jobs");\n${test}${delayTests("jest")}`;
+      writeFileSync(join(project, "jest.test.js"), requiring(tests));
       await run(project, await userTool("jest"), "jest.test.js");
     },
     timeoutMs,
@@ -270,8 +296,9 @@ describe("a project that installed the archive", () => {
         join(project, "vitest.spec.mjs"),
         `import * as engine from "d-engine";
         import { withLock } from "d-engine/coordination";
-        import { test } from "vitest";
-        ${test}`,
+        import { queue } from "d-engine/jobs";
+        import { test, vi } from "vitest";
+        ${test}${delayTests("vi")}`,
       );
       symlinkSync(join(root, "node_modules", "vitest"), join(project, "node_modules", "vitest"));
       const vitest = join(root, "node_modules", "vitest", "vitest.mjs");

@@ -10,7 +10,7 @@ import {
   shownArgument,
   txnParts,
 } from "@d-engine/client/internal";
-import { dateMsOf, isClient } from "@d-engine/coordination/internal";
+import { isClient, programDateMsOf } from "@d-engine/coordination/internal";
 import { EngineError } from "@d-engine/core";
 import { ttlOf } from "../expiry.js";
 import { type Applied, type Operation, repeat, type Success } from "./attempts.js";
@@ -218,7 +218,7 @@ export class Redlock extends EventEmitter {
     settings: Settings,
   ): Lock {
     const untilMs = sentMs + validMsOf(duration, settings);
-    const dateMs = dateMsOf(AbstractKvClient.clockOf(this.#client));
+    const dateMs = programDateMsOf(AbstractKvClient.clockOf(this.#client));
     const expiration = Math.floor(dateMs + untilMs - this.#nowMs());
     const { resources, value, token } = parts;
     return new Lock({ redlock: this, resources, value, token, attempts, expiration, untilMs });

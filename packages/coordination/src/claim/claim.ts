@@ -4,7 +4,8 @@ import { EngineError, isEngineError, sleep } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
 import { isPassing } from "../internal/passing-errors.js";
 import { retryBackoff } from "../internal/retry-backoff.js";
-import { dateMsOf, internalsOf } from "../recipe-ports.js";
+import { programDateMsOf } from "../internal/test-date.js";
+import { internalsOf } from "../recipe-ports.js";
 
 /** The lease is never renewed; only its ID is needed. */
 const leaseMs = 1_000;
@@ -45,7 +46,7 @@ export async function claim(
   const clock = AbstractKvClient.clockOf(client);
   const backoff = retryBackoff(clock);
   const calledMs = clock.nowMs();
-  const dateMs = Math.floor(dateMsOf(clock));
+  const dateMs = Math.floor(programDateMsOf(clock));
   let id: string | undefined;
   /** The revision of the ended claim to replace, or 0 if the key is expected to be free. */
   let modRevision = 0;

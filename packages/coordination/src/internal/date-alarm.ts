@@ -1,16 +1,42 @@
 import type { Clock, Timer } from "@d-engine/core";
 import { dateMsOf } from "../recipe-ports.js";
+import { TestDate } from "./test-date.js";
 
 /** Timers do not follow the wall clock, so a long wait compares the two this often. */
 const clockCheckMs = 10_000;
 
-/** Calls `callback` once `Date` has reached `timeMs`, and never before this function has returned. */
+/** Calls `callback` once the date has reached `timeMs`, and never before this function has returned. */
 export function atDate(clock: Clock, timeMs: number, callback: () => void): Timer {
   const arm = (): Timer =>
-    clock.setTimer(Math.max(0, Math.min(timeMs - dateMsOf(clock), clockCheckMs)), () => {
+    towardDate(clock, timeMs, clockCheckMs, () => {
       if (dateMsOf(clock) >= timeMs) callback();
       else timer = arm();
     });
   let timer = arm();
   return { cancel: () => timer.cancel() };
+}
+
+/**
+ * Calls `callback` once: when `timeMs` should have come, or after `delayMsMax`, or when a test moves
+ * the date to `timeMs`. The caller must check the date again.
+ */
+export function towardDate(
+  clock: Clock,
+  timeMs: number,
+  delayMsMax: number,
+  callback: () => void,
+): Timer {
+  const leftMs = timeMs - dateMsOf(clock);
+  const delayMs = leftMs <= 0 ? 0 : Math.max(1, Math.min(leftMs, delayMsMax));
+  const testDate = TestDate.of(clock);
+  if (testDate === undefined) return clock.setTimer(delayMs, callback);
+  const cancel = (): void => {
+    for (const timer of timers) timer.cancel();
+  };
+  const finish = (): void => {
+    cancel();
+    callback();
+  };
+  const timers = [clock.setTimer(delayMs, finish), testDate.at(timeMs, finish)];
+  return { cancel };
 }

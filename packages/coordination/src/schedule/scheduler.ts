@@ -1,5 +1,6 @@
 import type { KeyRecord } from "@d-engine/client";
 import { type Backoff, EngineError, isEngineError, type Timer } from "@d-engine/core";
+import { towardDate } from "../internal/date-alarm.js";
 import { LazySignal } from "../internal/lazy-signal.js";
 import { isPassing } from "../internal/passing-errors.js";
 import { retryBackoff } from "../internal/retry-backoff.js";
@@ -135,7 +136,8 @@ export class Scheduler implements Schedule {
         if (this.#isEnded) return;
         if (!isPassing(error)) return this.#fail(error);
         this.#backoff ??= retryBackoff(this.#setup.ports.clock);
-        await this.#wait(this.#backoff.nextMs());
+        const delayMs = this.#backoff.nextMs();
+        await this.#wait((wake) => this.#setup.ports.clock.setTimer(delayMs, wake));
       }
     }
   }
@@ -200,15 +202,15 @@ export class Scheduler implements Schedule {
   /** Waits until the keys change or the wall clock reaches `untilMs`. */
   #idle(untilMs: number | undefined): Promise<void> {
     this.#backoff = undefined;
-    const forMs = untilMs === undefined ? pollMsMax : untilMs - dateMsOf(this.#setup.ports.clock);
-    return this.#wait(Math.max(1, Math.min(forMs, pollMsMax)));
+    const timeMs = untilMs ?? Number.POSITIVE_INFINITY;
+    return this.#wait((wake) => towardDate(this.#setup.ports.clock, timeMs, pollMsMax, wake));
   }
 
-  #wait(delayMs: number): Promise<void> {
+  #wait(startTimer: (wake: () => void) => Timer): Promise<void> {
     this.#timer?.cancel();
     return new Promise((resolve) => {
       this.#wake = resolve;
-      this.#timer = this.#setup.ports.clock.setTimer(delayMs, resolve);
+      this.#timer = startTimer(resolve);
     });
   }
 
