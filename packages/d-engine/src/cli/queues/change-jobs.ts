@@ -1,27 +1,81 @@
-import { EngineError, isEngineError } from "@d-engine/core";
-import { type Queue, queue } from "@d-engine/jobs";
+import { isEngineError } from "@d-engine/core";
+import { type JobState, type Queue, queue } from "@d-engine/jobs";
 import { readQueue } from "@d-engine/jobs/internal";
 import type { CliIo } from "../cli-io.js";
 import { EXIT, type ExitCode } from "../exit-codes.js";
 import { type RemoteOptions, withClient } from "../remote-options.js";
-import { jobsIn, notFound, queueNotFound } from "./job-output.js";
+import { notFound, queueNotFound } from "./job-output.js";
 
-export async function retryJob(
-  name: string,
-  id: string,
+/** What a command does to one job, or to all in a state. */
+interface Repair {
+  /** The word for it in the output. */
+  readonly done: string;
+  /** Names the jobs that it applies to. */
+  readonly kind: string;
+  readonly all: (jobs: Queue) => Promise<number>;
+}
+
+interface JobRepair extends Repair {
+  readonly one: (jobs: Queue, id: string) => Promise<boolean>;
+}
+
+export const RETRY: JobRepair = {
+  done: "retried",
+  kind: "failed job",
+  one: (jobs, id) => jobs.retry(id),
+  all: (jobs) => jobs.retryAll(),
+};
+
+export const RUN_NOW: JobRepair = {
+  done: "started",
+  kind: "delayed or sleeping job",
+  one: (jobs, id) => jobs.runNow(id),
+  all: (jobs) => jobs.runAllNow(),
+};
+
+export const DELETE: Repair = { done: "removed", kind: "job", all: (jobs) => jobs.delete() };
+
+/** Without a state, it applies only to one job. */
+export function removal(state: JobState | undefined): JobRepair {
+  return {
+    done: "removed",
+    kind: state === undefined ? "job" : `${state} job`,
+    one: (jobs, id) => jobs.remove(id),
+    all: (jobs) => jobs.removeAll(state!),
+  };
+}
+
+export async function repairJob(
+  { done, kind, one }: JobRepair,
+  { name, id }: { readonly name: string; readonly id: string },
   options: RemoteOptions,
   io: CliIo,
 ): Promise<ExitCode> {
-  const isRetried = await withClient(options, (client) => queue(client, name).retry(id));
-  printCount("retried", Number(isRetried), options, io);
-  return isRetried ? EXIT.ok : notFound(name, `failed job ${JSON.stringify(id)}`, io);
+  const isChanged = await withClient(options, (client) => one(queue(client, name), id));
+  printCount(done, Number(isChanged), options, io);
+  return isChanged ? EXIT.ok : notFound(name, `${kind} ${JSON.stringify(id)}`, io);
 }
 
-export async function retryAll(name: string, options: RemoteOptions, io: CliIo): Promise<ExitCode> {
-  const retried = await withClient(options, (client) => retryFailed(queue(client, name)));
-  printCount("retried", retried, options, io);
-  if (retried === 0 && !options.json) io.out(`queue ${JSON.stringify(name)} has no failed jobs\n`);
-  return EXIT.ok;
+export function repairAll(
+  repair: Repair,
+  name: string,
+  options: RemoteOptions,
+  io: CliIo,
+): Promise<ExitCode> {
+  return withClient(options, async (client) => {
+    let count: number;
+    try {
+      count = await repair.all(queue(client, name));
+    } catch (error) {
+      if (isEngineError(error, "KEY_NOT_FOUND")) return queueNotFound(name, io);
+      throw error;
+    }
+    printCount(repair.done, count, options, io);
+    if (options.json) return EXIT.ok;
+    if (repair === DELETE) io.out(`deleted queue ${JSON.stringify(name)}\n`);
+    else if (count === 0) io.out(`queue ${JSON.stringify(name)} has no ${repair.kind}s\n`);
+    return EXIT.ok;
+  });
 }
 
 export function setPaused(
@@ -39,33 +93,6 @@ export function setPaused(
     io.out(`${options.json ? JSON.stringify({ paused }) : text}\n`);
     return EXIT.ok;
   });
-}
-
-export async function removeJob(
-  name: string,
-  id: string,
-  options: RemoteOptions,
-  io: CliIo,
-): Promise<ExitCode> {
-  const isRemoved = await withClient(options, (client) => queue(client, name).remove(id));
-  printCount("removed", Number(isRemoved), options, io);
-  return isRemoved ? EXIT.ok : notFound(name, `job ${JSON.stringify(id)}`, io);
-}
-
-/** Retries the jobs that have failed so far, one by one, so that they keep their order. */
-async function retryFailed(jobs: Queue): Promise<number> {
-  const ids: string[] = [];
-  for await (const { id } of jobsIn(jobs, "failed")) ids.push(id);
-  let retried = 0;
-  try {
-    for (const id of ids.reverse()) if (await jobs.retry(id)) retried += 1;
-    return retried;
-  } catch (cause) {
-    if (retried === 0 || !isEngineError(cause)) throw cause;
-    // The exit code of a refusal would claim that nothing has changed.
-    const message = `stopped after retrying ${retried} of ${ids.length} jobs: ${cause.message}`;
-    throw new EngineError("OUTCOME_UNKNOWN", message, { cause });
-  }
 }
 
 function printCount(verb: string, count: number, { json }: RemoteOptions, io: CliIo): void {

@@ -97,6 +97,8 @@ export function jobLines(job: JobInfo): string[] {
     due: timeCell(job.runAt ?? null),
     started: timeCell(job.startedAt ?? null),
     finished: timeCell(job.finishedAt ?? null),
+    "waits for": job.waitingFor?.map(({ kind, name }) => `${kind} ${JSON.stringify(name)}`).join(", "),
+    parent: job.parent && `${job.parent.id} in queue ${JSON.stringify(job.parent.queue)}`,
     worker,
     "last error": errorText(job),
   };
@@ -105,6 +107,7 @@ export function jobLines(job: JobInfo): string[] {
     ...Object.entries(texts).map(([title, text]) => [title, visibleLine(text ?? "")] as const),
     ...trace.map((line) => ["", `  ${visibleLine(line.trim())}`] as const),
     ["data", JSON.stringify(job.data)] as const,
+    ["progress", job.progress === undefined ? "" : JSON.stringify(job.progress)] as const,
     ["result", job.result === undefined ? "" : JSON.stringify(job.result)] as const,
   ];
   return fields.filter(([, text]) => text !== "").map(([title, text]) => title.padEnd(12) + text);
