@@ -2,6 +2,7 @@ import type { EngineClient } from "@d-engine/client";
 import { isEngineError } from "@d-engine/core";
 import { onTestFinished, vi } from "vitest";
 import { EmbeddedEngine } from "../../d-engine/src/index.js";
+import { type JobInfo, type JobState, queue } from "../src/index.js";
 
 /** Starts an in-memory engine for one test, and collects the process warnings meanwhile. */
 export async function testEngine(settings?: Parameters<typeof EmbeddedEngine.startInMemory>[0]) {
@@ -39,4 +40,42 @@ export async function fillStore(client: EngineClient): Promise<void> {
 /** Blocks the event loop, as a computation does. */
 export function block(ms: number): void {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
+}
+
+/** A queue on an in-memory engine, whose workers collect their failures. */
+export async function testQueue(settings?: Parameters<typeof testEngine>[0]) {
+  const bed = await testEngine(settings);
+  const { client } = bed;
+  // biome-ignore lint/suspicious/noExplicitAny: the tests use all kinds of data
+  const jobs = queue<any, any>(client, "q");
+  const failures: { error: unknown; id: string; isFinal: boolean }[] = [];
+  const onError = (error: unknown, { id }: { id: string }, { isFinal }: { isFinal: boolean }) =>
+    failures.push({ error, id, isFinal });
+  return {
+    ...bed,
+    jobs,
+    failures,
+    onError,
+    /** Resolves to the job once it is in `state`. */
+    async until(id: string, state: JobState, of = jobs): Promise<JobInfo> {
+      for await (const job of of.follow(id)) if (job.state === state) return job;
+      throw new Error(`job ${id} has finished without being ${state}`);
+    },
+    /** The keys of all queues, apart from those that workers watch. */
+    async keys(): Promise<string[]> {
+      const prefix = "_coordination/jobs/";
+      const { entries } = await client.range({ prefix }, { keysOnly: true });
+      const keys = entries.map(({ key }) => Buffer.from(key).toString().slice(prefix.length));
+      return keys.filter((key) => !key.includes("/live/"));
+    },
+  };
+}
+
+/** A promise that the test resolves. */
+export function gate<Value = void>() {
+  let open!: (value: Value) => void;
+  const opened = new Promise<Value>((resolve) => {
+    open = resolve;
+  });
+  return { open, opened };
 }

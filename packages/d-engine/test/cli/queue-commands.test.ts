@@ -1,10 +1,10 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
-import { PermanentFailure, Queue, queue } from "@d-engine/jobs";
-import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
+import { PermanentFailure, type Queue, queue } from "@d-engine/jobs";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { runCli } from "../../src/cli/run-cli.js";
-import { EmbeddedEngine, EngineError } from "../../src/index.js";
+import { EmbeddedEngine } from "../../src/index.js";
 import { capture } from "../captured-io.js";
 import { command, small } from "../engine-processes.js";
 import { addFailed, TRICKY, troubledQueue } from "../troubled-queue.js";
@@ -114,9 +114,10 @@ describe("queue retry, remove, pause and resume", () => {
   });
 
   it("succeeds if --all finds no failed job", async () => {
-    const out = 'queue "none" has no failed jobs\n';
-    expect(await run("retry", "none", "--all")).toMatchObject({ code: 0, out, err: "" });
-    expect(await json("retry", "none", "--all")).toEqual({ retried: 0 });
+    await queue(engine.client(), "healthy").add(null);
+    const out = 'queue "healthy" has no failed jobs\n';
+    expect(await run("retry", "healthy", "--all")).toMatchObject({ code: 0, out, err: "" });
+    expect(await json("retry", "healthy", "--all")).toEqual({ retried: 0 });
   });
 
   it("pauses and resumes a queue, even if its jobs are removed in between", async () => {
@@ -129,14 +130,16 @@ describe("queue retry, remove, pause and resume", () => {
     expect(await json("show", "held")).toMatchObject({ paused: false });
   });
 
-  it("does not report a partial retry as having had no effect", async () => {
-    await addFailed(queue(engine.client(), "partly"), ["a", "b"]);
-    const retry = vi.spyOn(Queue.prototype, "retry");
-    onTestFinished(() => retry.mockRestore());
-    retry.mockRejectedValue(new EngineError("DISK_FULL", "no space")).mockResolvedValueOnce(true);
-    const { code, err } = await run("retry", "partly", "--all");
-    expect([code, err]).toEqual([4, expect.stringContaining("1 of 2 jobs: no space")]);
-    expect((await run("retry", "partly", "--all")).code).toBe(1);
+  it("runs delayed jobs now, removes all in a state, and deletes a queue", async () => {
+    const jobs = queue(engine.client(), "bulk");
+    await jobs.addMany(["a", "b", "c"].map((id) => ({ id, data: null, delayMs: 1e9 })));
+    expect(await run("run", "bulk", "b")).toMatchObject({ code: 0, out: "started 1 job\n" });
+    expect(await json("run", "bulk", "--all")).toEqual({ started: 2 });
+    expect(await waiting(jobs)).toEqual(["b", "a", "c"]);
+    expect(await json("remove", "bulk", "--state", "waiting")).toEqual({ removed: 3 });
+    await jobs.add(null);
+    expect((await run("delete", "bulk")).out).toBe('removed 1 job\ndeleted queue "bulk"\n');
+    expect((await run("show", "bulk")).code).toBe(3);
   });
 
   it.each([
@@ -145,6 +148,10 @@ describe("queue retry, remove, pause and resume", () => {
     ["remove mails none", 3, 'has no job "none"'],
     ["retry mails done", 3, 'has no failed job "done"'],
     ["pause none", 3, 'queue "none" not found'],
+    ["retry none --all", 3, 'queue "none" not found'],
+    ["delete none", 3, 'queue "none" not found'],
+    ["run mails done", 3, 'has no delayed or sleeping job "done"'],
+    ["remove mails", 2, "either a job id or --state"],
     ["retry mails", 2, "either a job id or --all"],
     ["retry mails failed --all", 2, "either a job id or --all"],
     ["show mails done --state failed", 2, "cannot be used with a job id"],

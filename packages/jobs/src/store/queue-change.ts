@@ -159,25 +159,28 @@ export class QueueChange {
     if (job.record.version === EXTENDED && fields === undefined) return job.record;
     const record = changed(job.record, { ...fields, version: EXTENDED });
     if (claim !== undefined) this.#write(id, record, keys.prefix + record.key, claim);
-    else if (record.state === "delayed" || this.added.has(id)) this.reschedule(job, record);
-    else await this.#extendWaiting(id, record);
+    else if (this.added.has(id) || record.runAt !== job.record.runAt) this.reschedule(job, record);
+    else await this.#extendInPlace(id, record);
     return record;
   }
 
-  async #extendWaiting(id: string, record: JobRecord): Promise<void> {
+  async #extendInPlace(id: string, record: JobRecord): Promise<void> {
     const { keys } = this.store;
     const { key, isNext } = await this.#locate(id, record);
-    const moved = keys.readyFor(key, EXTENDED);
+    const moved = keys.placeFor(key, EXTENDED);
     this.#requireEntry(key);
     this.draft.delete(key);
-    // Rewriting the entry keeps its age, unless this change has only just made it.
+    // The entry keeps its age, unless this change has only just made it.
     const [stored] = await this.store.values([key]);
-    const since = stored && parse<WaitingEntry>(stored).since;
-    this.draft.put(moved, JSON.stringify(entryOf(id, record, since ?? this.store.now())));
+    const since = (stored && parse<WaitingEntry>(stored).since) ?? this.store.now();
+    const isDelayed = record.state === "delayed";
+    const entry: Entry = isDelayed ? { id, bytes: record.bytes } : entryOf(id, record, since);
+    this.draft.put(moved, JSON.stringify(entry));
     const next: NextEntry = { id, key: keys.relative(moved) };
     if (isNext) this.draft.put(keys.next(record.group!), JSON.stringify(next));
     this.#write(id, record, isNext ? keys.prefix + record.key : moved);
-    this.draft.put(keys.wake, "");
+    // A worker that has read the index and its twin in between may have seen the job in neither.
+    this.draft.put(isDelayed ? keys.delay : keys.wake, "");
   }
 
   /** Ends the attempt of an active job. A job that was canceled meanwhile is removed. */
@@ -348,7 +351,7 @@ export class QueueChange {
     const entry = entryOf(id, record, this.store.now());
     const { group } = entry;
     const prefix = group === undefined ? keys.readyAt(priority, version) : keys.standby(group);
-    const key = readyKey === undefined ? prefix + this.order() : keys.readyFor(readyKey, version);
+    const key = readyKey === undefined ? prefix + this.order() : keys.placeFor(readyKey, version);
     this.#write(id, changed(record, { state: "waiting", runAt: undefined }), key);
     if (group !== undefined) return this.group(group).arrive(key, entry);
     this.draft.put(key, JSON.stringify(entry));

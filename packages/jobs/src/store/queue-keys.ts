@@ -155,10 +155,11 @@ export class QueueKeys {
     return indexFor(this.ready, version) + sortable(priority + PRIORITY_MAX);
   }
 
-  /** Returns the key that has the same place in line as a ready key, for a job of `version`. */
-  readyFor(key: string, version: number): string {
-    const isMoved = version === EXTENDED && key.startsWith(this.ready);
-    return isMoved ? twinOf(this.ready) + key.slice(this.ready.length) : key;
+  /** Returns the key that has the same place as that of a ready or delayed job, for a job of `version`. */
+  placeFor(key: string, version: number): string {
+    if (version !== EXTENDED) return key;
+    const index = [this.ready, this.delayed].find((prefix) => key.startsWith(prefix));
+    return index === undefined ? key : twinOf(index) + key.slice(index.length);
   }
 
   standby(group: string): string {

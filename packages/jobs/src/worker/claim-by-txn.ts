@@ -77,7 +77,7 @@ export async function claimByTxn(
   const last = jobs.at(-1)!.position;
   for (const [start, end] of [
     [keys.ready, last],
-    [twinOf(keys.ready), keys.readyFor(last, EXTENDED)],
+    [twinOf(keys.ready), keys.placeFor(last, EXTENDED)],
   ] as const)
     conditions.push({ key: { start, end }, modRevision: { less: revision + 1 } });
   for (const { prefix, max } of limitsOf(store, demand))

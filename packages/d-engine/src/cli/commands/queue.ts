@@ -3,7 +3,15 @@ import { type Command, Option } from "commander";
 import type { CliIo } from "../cli-io.js";
 import type { Finish } from "../finish.js";
 import { readCount } from "../numbers.js";
-import { DELETE, RETRY, RUN_NOW, removal, repairAll, repairJob, setPaused } from "../queues/change-jobs.js";
+import {
+  DELETE,
+  RETRY,
+  RUN_NOW,
+  removal,
+  repairAll,
+  repairJob,
+  setPaused,
+} from "../queues/change-jobs.js";
 import { JOB_STATES } from "../queues/job-output.js";
 import { listQueues, type ShowQueueOptions, showJob, showQueue } from "../queues/show-queues.js";
 import { addRemoteOptions, type RemoteOptions } from "../remote-options.js";
@@ -102,10 +110,17 @@ function addRestarts(queue: Command, io: CliIo, finish: Finish): void {
       .argument("[id]", "job id")
       .option("--all", all, false);
     addRemoteOptions(command).action(
-      (name: string, id: string | undefined, options: RemoteOptions & { readonly all: boolean }) => {
-        if (options.all === (id !== undefined)) command.error("error: give either a job id or --all");
+      (
+        name: string,
+        id: string | undefined,
+        options: RemoteOptions & { readonly all: boolean },
+      ) => {
+        if (options.all === (id !== undefined))
+          command.error("error: give either a job id or --all");
         return finish("writes", options, () =>
-          id === undefined ? repairAll(repair, name, options, io) : repairJob(repair, { name, id }, options, io),
+          id === undefined
+            ? repairAll(repair, name, options, io)
+            : repairJob(repair, { name, id }, options, io),
         );
       },
     );
@@ -120,12 +135,18 @@ function addRemove(queue: Command, io: CliIo, finish: Finish): void {
     .argument("[id]", "job id")
     .addOption(new Option("--state <state>", "remove every job in this state").choices(JOB_STATES));
   addRemoteOptions(remove).action(
-    (name: string, id: string | undefined, options: RemoteOptions & { readonly state?: JobState }) => {
+    (
+      name: string,
+      id: string | undefined,
+      options: RemoteOptions & { readonly state?: JobState },
+    ) => {
       if ((options.state === undefined) === (id === undefined))
         remove.error("error: give either a job id or --state");
       const repair = removal(options.state);
       return finish("writes", options, () =>
-        id === undefined ? repairAll(repair, name, options, io) : repairJob(repair, { name, id }, options, io),
+        id === undefined
+          ? repairAll(repair, name, options, io)
+          : repairJob(repair, { name, id }, options, io),
       );
     },
   );

@@ -97,7 +97,9 @@ export function jobLines(job: JobInfo): string[] {
     due: timeCell(job.runAt ?? null),
     started: timeCell(job.startedAt ?? null),
     finished: timeCell(job.finishedAt ?? null),
-    "waits for": job.waitingFor?.map(({ kind, name }) => `${kind} ${JSON.stringify(name)}`).join(", "),
+    "waits for": job.waitingFor
+      ?.map(({ kind, name }) => `${kind} ${JSON.stringify(name)}`)
+      .join(", "),
     parent: job.parent && `${job.parent.id} in queue ${JSON.stringify(job.parent.queue)}`,
     worker,
     "last error": errorText(job),

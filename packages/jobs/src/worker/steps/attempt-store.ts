@@ -36,6 +36,8 @@ export class AttemptStore implements StepStore {
   readonly #store: QueueStore;
   readonly #attempt: StoringAttempt;
   #addsChildren = false;
+  /** Settles with the first write, which makes the job `EXTENDED`. Others would conflict with it. */
+  #extending: Promise<unknown> | undefined;
 
   constructor(store: QueueStore, attempt: StoringAttempt) {
     this.#store = store;
@@ -156,6 +158,14 @@ export class AttemptStore implements StepStore {
 
   /** Puts a key of the job in one round trip. Resolves to false if that takes `#change`. */
   async #putAtOnce(key: string, value: string): Promise<boolean> {
+    if (this.#job.record.version === EXTENDED) return await this.#put(key, value);
+    if (this.#extending !== undefined) return await this.#extending.then(() => this.#put(key, value));
+    const first = this.#put(key, value);
+    this.#extending = Promise.allSettled([first]);
+    return await first;
+  }
+
+  async #put(key: string, value: string): Promise<boolean> {
     const { keys, session } = this.#store;
     const { id, record, claim } = this.#job;
     const conditions: TxnCondition[] = [{ key: keys.active(id), createRevision: claim.token }];

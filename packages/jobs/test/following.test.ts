@@ -1,0 +1,109 @@
+import { expect, it } from "vitest";
+import { gate, testQueue } from "./engine-bed.js";
+import { numbers, withQueue } from "./queue-bed.js";
+
+it("follows a job from its current state to its end", async () => {
+  const { jobs } = await testQueue();
+  const { id } = await jobs.add("data");
+  const [seen, finish] = [[] as unknown[], gate()];
+  for await (const { state, progress, result } of jobs.follow(id)) {
+    seen.push([state, progress, result]);
+    if (state === "waiting")
+      jobs.work(async (job) => {
+        job.progress(50);
+        await finish.opened;
+        job.progress(100);
+        return "ok";
+      });
+    if (progress === 50) finish.open();
+  }
+  expect([seen[0], ...seen.slice(-2)]).toEqual([
+    ["waiting", undefined, undefined],
+    ["active", 50, undefined],
+    ["completed", 100, "ok"],
+  ]);
+});
+
+it("tells a slow follower how a job has ended that is gone by now", async () => {
+  const { jobs } = await testQueue();
+  const [done, canceled] = await jobs.addMany([{ data: 1 }, { data: 2, delayMs: 1e6 }]);
+  const followers = [jobs.follow(done!.id), jobs.follow(canceled!.id)];
+  for (const follower of followers) await follower.next();
+  jobs.work(() => "ok");
+  await jobs.result(done!.id);
+  await jobs.delete();
+  expect((await followers[0]!.next()).value).toMatchObject({
+    state: "completed",
+    result: "ok",
+    data: 1,
+  });
+  await expect(followers[1]!.next()).rejects.toMatchObject({ code: "KEY_NOT_FOUND" });
+  await expect(jobs.follow("none").next()).rejects.toMatchObject({ code: "KEY_NOT_FOUND" });
+});
+
+it("ends a waiting follower on return, on abort, and when the engine closes", async () => {
+  const { jobs, engine } = await testQueue();
+  const { id } = await jobs.add(null);
+  const stop = new AbortController();
+  const followers = [jobs.follow(id), jobs.follow(id, { signal: stop.signal }), jobs.follow(id)];
+  for (const follower of followers) await follower.next();
+  const ends = Promise.allSettled(followers.map((follower) => follower.next()));
+  await followers[0]!.return!();
+  stop.abort("stop");
+  await engine.close();
+  expect(await ends).toMatchObject([
+    { value: { done: true } },
+    { reason: "stop" },
+    { reason: { code: "CLOSED" } },
+  ]);
+});
+
+it("reports the events of a queue in order", async () => {
+  const { jobs, onError } = await testQueue();
+  const events = jobs.events();
+  await events.ready();
+  jobs.work(
+    async (job) => {
+      await job.step("a", () => 1);
+      job.progress(job.attempt);
+      if (job.attempt === 1) throw new Error("no");
+      return "ok";
+    },
+    { onError },
+  );
+  await jobs.add(null, { id: "a", backoff: { firstMs: 0 } });
+  await jobs.result("a");
+  await jobs.remove("a");
+  await jobs.add(null, { id: "b", attempts: 1 });
+  const seen = [];
+  for await (const event of events) if (seen.push(event) && event.kind === "failed") break;
+  const ofA = "waiting active progress delayed waiting active progress completed removed";
+  expect(seen.map(({ kind }) => kind).join(" ")).toBe(`${ofA} waiting active progress failed`);
+  expect(seen.slice(6, 8)).toEqual([
+    { kind: "progress", id: "a", progress: 2 },
+    { kind: "completed", id: "a", result: "ok" },
+  ]);
+});
+
+it(
+  "stores at most ten reports per second, and always the last",
+  withQueue(async (bed) => {
+    const events = bed.jobs.events();
+    await events.ready();
+    bed.work(async (job) => {
+      for (const n of numbers(1_000)) {
+        job.progress(n);
+        await bed.cluster.advance(1);
+      }
+      expect(() => job.progress("x".repeat(5_000))).toThrow("the limit is 4096");
+    });
+    await bed.jobs.add(null);
+    const reports = [];
+    for await (const event of events) {
+      if (event.kind === "progress") reports.push(event.progress);
+      if (event.kind === "completed") break;
+    }
+    expect(reports.at(-1)).toBe(999);
+    expect(reports.length).toSatisfy((count: number) => count >= 5 && count <= 11);
+  }),
+);

@@ -1,0 +1,315 @@
+import { transact } from "@d-engine/coordination";
+import { describe, expect, it } from "vitest";
+import type { Job } from "../src/index.js";
+import { fillStore, gate, testQueue } from "./engine-bed.js";
+import { forever, numbers } from "./queue-bed.js";
+
+const dayMs = 86_400_000;
+const quickly = { backoff: { firstMs: 0 } };
+const afterIo = () => new Promise((resolve) => setTimeout(resolve, 5));
+
+describe("step", () => {
+  it("runs once, commits its writes once, and is found by name in any order", async () => {
+    const { jobs, client, onError, keys } = await testQueue();
+    const ran: string[] = [];
+    const step = (job: Job<unknown>, name: string) =>
+      job.step(name, () => ran.push(name) && { name, at: new Date(0) }, {
+        onComplete: async (tx, result) =>
+          tx.put(name, `${(await tx.getString(name)) ?? ""}${result.name}`),
+      });
+    jobs.work(
+      async (job) => {
+        const results = [];
+        for (const name of job.attempt === 1 ? ["a", "b"] : ["new", "b", "a"])
+          results.push(await step(job, name));
+        if (job.attempt === 1) throw new Error("again");
+        return results.map(({ name, at }) => `${name} ${typeof at}`);
+      },
+      { onError },
+    );
+    const { id } = await jobs.add(null, quickly);
+    expect(await jobs.result(id)).toEqual(["new string", "b string", "a string"]);
+    expect(ran).toEqual(["a", "b", "new"]);
+    expect([await client.getString("a"), await client.getString("b")]).toEqual(["a", "b"]);
+    await jobs.remove(id);
+    expect(await keys()).toEqual([]);
+  });
+
+  it("stores nothing if its function or its writes throw, and frees the name", async () => {
+    const { jobs, client } = await testQueue();
+    jobs.work(async (job) => {
+      const caught = (error: Error) => error.message;
+      const refuse = () => Promise.reject(new Error("no"));
+      const onComplete = (tx: { put(key: string, value: string): void }) => {
+        tx.put("k", "v");
+        return refuse();
+      };
+      return [
+        await job.step("a", refuse).catch(caught),
+        await job.step("a", () => 1, { onComplete }).catch(caught),
+        await job.step("a", () => undefined),
+      ];
+    });
+    expect(await jobs.result((await jobs.add(null)).id)).toEqual(["no", "no", null]);
+    expect(await client.get("k")).toBeUndefined();
+  });
+
+  it("lets the steps beside one that throws finish before the attempt fails", async () => {
+    const { jobs, onError } = await testQueue();
+    let slowRuns = 0;
+    jobs.work(
+      (job) =>
+        Promise.all([
+          job.step("slow", () => afterIo().then(() => ++slowRuns)),
+          job.step("flaky", () => (job.attempt === 1 ? Promise.reject(new Error("no")) : "ok")),
+        ]),
+      { onError },
+    );
+    expect(await jobs.result((await jobs.add(null, quickly)).id)).toEqual([1, "ok"]);
+  });
+
+  it.each<[string, (job: Job<unknown>) => Promise<unknown>]>([
+    ['"a" is used twice', (job) => job.step("a", () => 1).then(() => job.sleep("a", 1))],
+    ["1000 steps", (job) => Promise.all(numbers(1_001).map((n) => job.step(`s${n}`, () => n)))],
+    ["of type Map", (job) => job.step("a", () => new Map())],
+    ["the limit is 1000000", (job) => job.step("a", () => "x".repeat(1e6))],
+    [
+      "steps exceed 16777216",
+      (job) => Promise.all(numbers(18).map((n) => job.step(`s${n}`, () => "x".repeat(999_000)))),
+    ],
+    ["sleep: delayMs must be", (job) => job.sleep("a", Number.NaN)],
+    ["waitFor: name must be", (job) => job.waitFor("")],
+  ])("fails the job at once with: %s", async (message, handler) => {
+    const { jobs, onError } = await testQueue();
+    jobs.work(handler, { onError });
+    const { id } = await jobs.add(null);
+    await expect(jobs.result(id)).rejects.toThrow(message);
+    expect((await jobs.get(id))!.attempts).toBe(1);
+  });
+
+  it("is refused once the job is canceled", async () => {
+    const { jobs, client, keys } = await testQueue();
+    const [started, canceled, refused] = [gate(), gate(), gate<unknown>()];
+    const worker = jobs.work(async (job) => {
+      const work = () => {
+        started.open();
+        return canceled.opened;
+      };
+      await job.step("a", work, { onComplete: (tx) => tx.put("k", "v") }).catch(refused.open);
+    });
+    const { id } = await jobs.add(null);
+    await started.opened;
+    await jobs.cancel(id);
+    canceled.open();
+    expect(await refused.opened).toMatchObject({ code: "LOCK_LOST" });
+    await worker.close();
+    expect([await client.get("k"), await keys()]).toEqual([undefined, []]);
+  });
+
+  it("is removed when its job is trimmed, or its id is used again", async () => {
+    const { jobs, keys, engine } = await testQueue();
+    await jobs.configure({ keep: { completed: { count: 0 } } });
+    const worker = jobs.work((job) => {
+      job.progress(1);
+      return job.step("a", () => job.data);
+    });
+    for (const data of [1, 2]) {
+      await jobs.add(data, { id: "same" });
+      expect(await jobs.result("same")).toBe(data);
+    }
+    await engine.skipTime(0);
+    await worker.close();
+    expect(await keys()).toEqual([]);
+  });
+
+  it("continues in a full store", async () => {
+    const { jobs, client } = await testQueue({ storeBytesMax: 2 * 1024 * 1024 });
+    const { id } = await jobs.add(null);
+    await fillStore(client);
+    jobs.work(
+      async (job) => (await job.step("a", () => 1)) + (await job.sleep("b", 1).then(() => 2)),
+    );
+    expect(await jobs.result(id)).toBe(3);
+  });
+});
+
+describe("sleep and waitFor", () => {
+  it("free the slot, use no attempt, and cannot be caught", async () => {
+    const { jobs, engine, until, warnings } = await testQueue();
+    const seen: string[] = [];
+    jobs.work(async (job) => {
+      if (job.data === "plain") return "done";
+      try {
+        await job.sleep("nap", 365 * dayMs);
+        return await job.waitFor("go");
+      } catch {
+        seen.push("catch");
+      } finally {
+        seen.push("finally");
+      }
+    });
+    const { id } = await jobs.add("long", { attempts: 1 });
+    const sleeping = await until(id, "delayed");
+    expect(sleeping).toMatchObject({ attempts: 0, waitingFor: [{ kind: "sleep", name: "nap" }] });
+    expect(await jobs.result((await jobs.add("plain")).id)).toBe("done");
+    await engine.skipTime(364 * dayMs);
+    expect((await jobs.get(id))!.runAt).toBe(sleeping.runAt);
+    await engine.skipTime(dayMs);
+    expect(await jobs.get(id)).toMatchObject({
+      runAt: undefined,
+      waitingFor: [{ kind: "signal", name: "go" }],
+    });
+    expect(await jobs.send(id, "go", { by: "ann" })).toBe(true);
+    expect(await jobs.result(id)).toEqual({ by: "ann" });
+    expect([seen, warnings]).toEqual([["finally"], []]);
+  });
+
+  it.each([{}, { group: "g" }, { delayMs: 1 }])(
+    "gets a signal that came before the job started, with %o",
+    async (options) => {
+      const { jobs, keys } = await testQueue();
+      const added = await jobs.addMany(numbers(3).map((data) => ({ data, ...options })));
+      for (const at of [1, 0]) expect(await jobs.send(added[at]!.id, "go")).toBe(true);
+      expect(await jobs.send(added[0]!.id, "go", "again")).toBe(false);
+      const order: unknown[] = [];
+      const worker = jobs.work(async (job) =>
+        order.push(job.data === 2 ? 2 : [job.data, await job.waitFor("go")]),
+      );
+      for (const { id } of added) await jobs.result(id);
+      expect(order).toEqual([[0, null], [1, null], 2]);
+      await worker.close();
+      expect(await jobs.removeAll("completed")).toBe(3);
+      expect(await keys()).toEqual([]);
+    },
+  );
+
+  it.each([true, false])(
+    "handles a signal that comes while the job runs (waits: %s)",
+    async (waits) => {
+      const { jobs, keys } = await testQueue();
+      const [started, sent] = [gate(), gate()];
+      jobs.work(async (job) => {
+        started.open();
+        await sent.opened;
+        return waits ? await job.waitFor("go") : 7;
+      });
+      const { id } = await jobs.add(null);
+      await started.opened;
+      await jobs.send(id, "go", 7);
+      sent.open();
+      expect(await jobs.result(id)).toBe(7);
+      await jobs.remove(id);
+      expect(await keys()).toEqual([]);
+    },
+  );
+
+  it("times out once, and then refuses the signal", async () => {
+    const { jobs, engine, until } = await testQueue();
+    jobs.work(async (job) => [
+      await job.waitFor("a", { timeoutMs: dayMs }),
+      await job.waitFor("b"),
+    ]);
+    const { id } = await jobs.add(null);
+    await until(id, "delayed");
+    await jobs.pause();
+    await engine.skipTime(dayMs + 1);
+    expect(await jobs.send(id, "a", "late")).toBe(false);
+    await jobs.resume();
+    await until(id, "delayed");
+    expect([await jobs.send(id, "a", "later"), await jobs.send(id, "b", 2)]).toEqual([false, true]);
+    expect(await jobs.result(id)).toEqual([null, 2]);
+    expect([await jobs.send(id, "c"), await jobs.send("none", "c")]).toEqual([false, false]);
+  });
+
+  it("sends in a transaction, together with adds and cancellations", async () => {
+    const { jobs, client, until, keys } = await testQueue();
+    jobs.work(async (job) => [await job.waitFor("a"), await job.waitFor("b")]);
+    const { id } = await jobs.add(null, { id: "old" });
+    await until(id, "delayed");
+    const aborted = transact(client, async (tx) => {
+      await jobs.send(id, "a", "aborted", { tx });
+      throw new Error("no");
+    });
+    await expect(aborted).rejects.toThrow("no");
+    await transact(client, async (tx) => {
+      await jobs.send(id, "a", "of the old job", { tx });
+      await jobs.cancel(id, { tx });
+      await jobs.add(null, { id, tx });
+      await Promise.all([jobs.send(id, "b", 2, { tx }), jobs.send(id, "a", 1, { tx })]);
+      await jobs.cancel((await jobs.add(null, { tx })).id, { tx });
+    });
+    expect(await jobs.result(id)).toEqual([1, 2]);
+    await jobs.remove(id);
+    expect(await keys()).toEqual([]);
+  });
+
+  it("keeps the winner of a race, and does not wait for the loser", async () => {
+    const { jobs, until, engine, warnings } = await testQueue();
+    jobs.work(async (job) => {
+      const verdict = await Promise.race([
+        job.waitFor("yes"),
+        job.waitFor("no"),
+        job.waitFor("never"),
+      ]);
+      await afterIo();
+      await job.sleep("nap", dayMs);
+      await afterIo();
+      return verdict;
+    });
+    const { id } = await jobs.add(null);
+    await until(id, "delayed");
+    await jobs.send(id, "no", "first");
+    expect((await until(id, "delayed")).waitingFor).toEqual([{ kind: "sleep", name: "nap" }]);
+    await jobs.send(id, "yes", "second");
+    await engine.skipTime(dayMs);
+    expect([await jobs.result(id), warnings]).toEqual(["first", []]);
+  });
+
+  it("waits for all of several, and only once they are awaited", async () => {
+    const { jobs, until, warnings } = await testQueue();
+    const same = (value: unknown) => value;
+    let reached = 0;
+    jobs.work(async (job) => {
+      const [a, b] = [job.waitFor("a"), job.waitFor("b")];
+      await afterIo();
+      reached += 1;
+      return await Promise.all([a.then(same), b.then(same), job.step("s", afterIo)]);
+    });
+    const { id } = await jobs.add(null);
+    for (const [at, name] of ["b", "a"].entries()) {
+      expect((await until(id, "delayed")).waitingFor).toHaveLength(2 - at);
+      expect(reached).toBe(at + 1);
+      await jobs.send(id, name, name);
+    }
+    expect([await jobs.result(id), warnings]).toEqual([["a", "b", null], []]);
+  });
+
+  it("ends a wait beside a step that is still running", async () => {
+    const { jobs, engine, until } = await testQueue();
+    const done = gate<unknown>();
+    jobs.work((job) => {
+      const slow = job.step("slow", () => done.opened);
+      return Promise.race([slow, Promise.all([job.waitFor("a"), job.sleep("b", dayMs)])]).then(
+        done.open,
+      );
+    });
+    const { id } = await jobs.add(null);
+    await until(id, "active");
+    await jobs.send(id, "a", 1);
+    await engine.skipTime(dayMs);
+    expect(await done.opened).toEqual([1, undefined]);
+  });
+
+  it("warns about work that continues after the job has given up its slot", async () => {
+    const { jobs, warnings } = await testQueue();
+    const continued = gate();
+    jobs.work(async (job) => {
+      await Promise.race([job.waitFor("a"), afterIo()]);
+      void job.step("late", forever);
+      continued.open();
+    });
+    await jobs.add(null);
+    await continued.opened;
+    expect(warnings[0]).toContain("do all other work in steps");
+  });
+});
