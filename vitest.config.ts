@@ -1,6 +1,7 @@
 import { defineConfig } from "vitest/config";
 import { compiledModules, fromCompiled } from "./tools/checks/compiled-sources.js";
 import { failedTests } from "./tools/checks/failed-tests.js";
+import { LongestFirst } from "./tools/checks/longest-first.js";
 
 // Tests import workspace packages from source, so a stale build is never tested.
 const conditions = ["d-engine-source", "node", "import", "default"];
@@ -100,6 +101,7 @@ const busyCoreFlags = [
 export default defineConfig(({ mode }) => ({
   test: {
     reporters: ["default", failedTests],
+    sequence: { sequencer: LongestFirst },
     projects: [
       {
         ...fromSource,

@@ -1,6 +1,7 @@
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { expect, it } from "vitest";
+import { LONG_FILES } from "./longest-first.js";
 import { listPaths, readText } from "./tidy/checkout.js";
 
 const root = join(import.meta.dirname, "..", "..");
@@ -38,6 +39,10 @@ it("every test file belongs to exactly one group, and every group to exactly one
     ...command.matchAll(/--project (\S+)/g),
   ]);
   expect(run.map(([, group]) => group).sort()).toEqual([...groups].sort());
+});
+
+it("starts only existing files first", () => {
+  expect(listPaths()).toEqual(expect.arrayContaining(LONG_FILES));
 });
 
 it("CI runs every test command", () => {

@@ -1,0 +1,33 @@
+import { BaseSequencer, type TestSpecification } from "vitest/node";
+
+/** Files that would otherwise start last in their group, and keep one worker busy on its own. */
+export const LONG_FILES = [
+  "tools/checks/compatibility/shared-directory/shared-directory.test.ts",
+  "tools/checks/compatibility/programs/earlier-releases.test.ts",
+  "tools/checks/compatibility/stored-data/later-releases.test.ts",
+  "tools/checks/compatibility/surface/single-node.test.ts",
+  "tools/checks/interop/bullmq.test.ts",
+  "tools/checks/readme.test.ts",
+  "tools/faults/chaos/disks/disks.test.ts",
+  "tools/faults/chaos/disks/shared-directory.test.ts",
+  "tools/faults/chaos/directories/directories.test.ts",
+  "tools/faults/chaos/ownership/ownership.test.ts",
+  "examples/expand.test.ts",
+];
+
+/**
+ * Starts `LONG_FILES` first in their groups. A fresh clone has no recorded durations, so vitest
+ * orders files by size, and many long tests are short files.
+ */
+export class LongestFirst extends BaseSequencer {
+  override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
+    const groupOf = ({ project }: TestSpecification) => project.config.sequence.groupOrder;
+    const rankOf = ({ moduleId }: TestSpecification) => {
+      const rank = LONG_FILES.findIndex((path) => moduleId.endsWith(`/${path}`));
+      return rank === -1 ? LONG_FILES.length : rank;
+    };
+    return (await super.sort(files)).sort(
+      (a, b) => groupOf(a) - groupOf(b) || rankOf(a) - rankOf(b),
+    );
+  }
+}
