@@ -45,6 +45,16 @@ const oneByOne = {
     "examples/!(three-nodes).test.ts",
     "examples/*/**/*.test.ts",
   ],
+  /**
+   * Long runs on a simulated clock. CI gives them only the CPU time that other groups leave, so
+   * they must not depend on real time or set a short timeout.
+   */
+  simulations: [
+    "packages/simulator/src/{run-plan,after-loss}.test.ts",
+    "packages/simulator/src/scenarios/{disks,members,turns}.test.ts",
+    "packages/d-engine/src/{shared/handover,transact-simulation}.test.ts",
+    "packages/jobs/test/faults.test.ts",
+  ],
   /** The packed product on Windows under Wine, on Bun and on Deno. */
   platforms: ["tools/checks/platforms/*.test.ts"],
   /** Clusters under faults that mostly wait. */
@@ -97,6 +107,9 @@ const busyCoreFlags = [
   "--max-inlined-bytecode-size-cumulative=200",
 ];
 
+/** Simulations start no nodes, and in CI they may wait minutes for a core. */
+const simulationSettings = { setupFiles, execArgv: busyCoreFlags, testTimeout: 900_000 };
+
 // The npm scripts build first, and pass `--mode compiled`, which saves much of the CPU time.
 export default defineConfig(({ mode }) => ({
   test: {
@@ -129,6 +142,7 @@ export default defineConfig(({ mode }) => ({
           // Concurrent tests each have their own cluster and mostly wait for elections.
           maxConcurrency: name.startsWith("faults") ? 2 : 3,
           setupFiles: [...setupFiles, nodeEnvironment],
+          ...(name === "simulations" && simulationSettings),
           sequence: { groupOrder: at + 1 },
         },
       })),

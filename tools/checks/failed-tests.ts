@@ -3,7 +3,9 @@ import { dirname, join } from "node:path";
 import type { Reporter } from "vitest/node";
 import { seed } from "./seed.js";
 
-const file = join(import.meta.dirname, "..", "..", ".tmp", "failed-tests.txt");
+/** `.ci/run` gives a run in the background its own file. */
+const name = process.env.FAILED_TESTS_FILE ?? "failed-tests.txt";
+const file = join(import.meta.dirname, "..", "..", ".tmp", name);
 
 /**
  * A vitest reporter that lists the latest run's failures in a file. `.ci/run` repeats them in its

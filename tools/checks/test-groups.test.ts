@@ -46,8 +46,11 @@ it("starts only existing files first", () => {
 });
 
 it("CI runs every test command", () => {
-  const steps = readText(".ci/run").matchAll(/^step "[^"]*" npm (?:run )?(test\S*)$/gm);
+  const script = readText(".ci/run");
+  const steps = script.matchAll(/^(?:step "[^"]*"|start_idle \w+) npm (?:run )?(test\S*)/gm);
   // CI sets THOROUGH for every step, so that no file runs twice.
   const tests = Object.keys(scripts).filter((name) => /^test\b(?!:thorough)/.test(name));
   expect([...steps].map(([, name]) => name)).toEqual(tests);
+  const named = (pattern: RegExp) => [...script.matchAll(pattern)].map(([, name]) => name).sort();
+  expect(named(/^step "[^"]*" await_idle (\w+)$/gm)).toEqual(named(/^start_idle (\w+)/gm));
 });
