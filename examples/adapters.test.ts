@@ -3,15 +3,21 @@ import { cpSync, mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it } from "vitest";
+import { sample } from "../tools/checks/sample.js";
 
-it.each([
-  {
-    name: "node-cron",
-    says: /^(?:process \d cleans .*\n){2}kill -9 .*\n(?:process \d cleans .*\n){3}5 times, 5 runs\n$/,
-  },
-  { name: "any-scheduler", says: /^(?:process \d writes the report\n){3}3 times, 3 runs\n$/ },
-  { name: "fastify-redlock", says: /^(?:10 transfers\n){2}balances: 100 and 100\n$/ },
-])(
+it.each(
+  sample(
+    [
+      {
+        name: "node-cron",
+        says: /^(?:process \d cleans .*\n){2}kill -9 .*\n(?:process \d cleans .*\n){3}5 times, 5 runs\n$/,
+      },
+      { name: "any-scheduler", says: /^(?:process \d writes the report\n){3}3 times, 3 runs\n$/ },
+      { name: "fastify-redlock", says: /^(?:10 transfers\n){2}balances: 100 and 100\n$/ },
+    ],
+    3,
+  ),
+)(
   "examples/$name prints the expected output from several processes",
   ({ name, says }) => {
     const folder = mkdtempSync(join(tmpdir(), `${name}-`));

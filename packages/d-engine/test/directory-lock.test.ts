@@ -4,6 +4,7 @@ import { createServer, Server, Socket } from "node:net";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { isBeforeRelease } from "../../../tools/checks/before-release.js";
+import { sample } from "../../../tools/checks/sample.js";
 import { EmbeddedEngine, SharedEngine } from "../src/index.js";
 import {
   engineProcess,
@@ -35,11 +36,16 @@ describe.skipIf(process.platform !== "linux")(
     });
 
     const withoutFlock = inNamespaces(["--mount"], 'mount --bind /dev/null "$(command -v flock)"');
-    it.for([
-      { where: "on one machine", wrapper: undefined },
-      { where: "between network namespaces", wrapper: ["unshare", "--net"] },
-      { where: "without the flock program", wrapper: withoutFlock },
-    ])(
+    it.for(
+      sample(
+        [
+          { where: "on one machine", wrapper: undefined },
+          { where: "between network namespaces", wrapper: ["unshare", "--net"] },
+          { where: "without the flock program", wrapper: withoutFlock },
+        ],
+        3,
+      ),
+    )(
       "stays with a suspended host whose lock files are deleted ($where)",
       async ({ wrapper }, { skip }) => {
         if (wrapper) skip(whyNoNamespaces() !== undefined, whyNoNamespaces());

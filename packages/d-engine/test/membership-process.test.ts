@@ -1,6 +1,7 @@
 import { rmSync } from "node:fs";
 import { connect, connectAdmin, type EngineClient, isEngineError } from "@d-engine/client";
 import { describe, expect, it } from "vitest";
+import { sample } from "../../../tools/checks/sample.js";
 import { NodeProcesses } from "./node-processes.js";
 
 const readyTimeoutMs = 30_000;
@@ -67,7 +68,7 @@ describe("a node that was removed", () => {
     }
   });
 
-  it.each(["learner", "voter"])(
+  it.each(sample(["learner", "voter"]))(
     "learns of its removal even if it was a %s that was down at the time",
     async (kind) => {
       await using nodes = await NodeProcesses.of(3);

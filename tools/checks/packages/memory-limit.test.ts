@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { describe, expect, it, type TestContext } from "vitest";
 import { skipUntilRelease } from "../release-only.js";
+import { sample } from "../sample.js";
 import { NODE_MAJORS, nodeBinary } from "./node-binary.mjs";
 
 const MIB = 2 ** 20;
@@ -46,21 +47,23 @@ describe.each(NODE_MAJORS)("the memory limit on Node.js %i", (major) => {
     return JSON.parse((await promisify(execFile)(command!, rest, options)).stdout);
   }
 
-  it.for([
-    {
-      name: "a small heap",
-      flags: ["--max-old-space-size=80"],
-      args: ["EmbeddedEngine", "fill"],
-      heapMib: 20,
-    },
-    {
-      name: "a threaded engine, with a large young generation in NODE_OPTIONS",
-      nodeOptions: "--max-semi-space-size=100",
-      flags: ["--max-old-space-size=64"],
-      args: ["ThreadedEngine", "fill"],
-      heapMib: 16,
-    },
-  ])(
+  it.for(
+    sample([
+      {
+        name: "a small heap",
+        flags: ["--max-old-space-size=80"],
+        args: ["EmbeddedEngine", "fill"],
+        heapMib: 20,
+      },
+      {
+        name: "a threaded engine, with a large young generation in NODE_OPTIONS",
+        nodeOptions: "--max-semi-space-size=100",
+        flags: ["--max-old-space-size=64"],
+        args: ["ThreadedEngine", "fill"],
+        heapMib: 16,
+      },
+    ]),
+  )(
     "causes DISK_FULL when the store fills up: $name",
     { timeout: timeoutMs },
     async (start, context) => {

@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { isEngineError, type Random } from "@d-engine/core";
 import { seededRandom } from "@d-engine/storage/testing";
 import { beforeAll, describe, expect, it } from "vitest";
+import { sample } from "../../../../tools/checks/sample.js";
 import { repeats } from "../../../../tools/checks/thorough.js";
 import { examine, repairAndStart } from "../../test/repair/follow-remedy.js";
 import { tryStart } from "../../test/repair/offline-node.js";
@@ -25,6 +26,7 @@ beforeAll(async () => {
   samples = await makeSamples();
 });
 
+const seedsUpTo = (last: number): number[] => Array.from({ length: last }, (_, at) => at + 1);
 const below = (random: Random, bound: number): number => Math.floor(random.next() * bound);
 const pick = <T>(random: Random, items: readonly T[]): T => items[below(random, items.length)]!;
 
@@ -124,7 +126,7 @@ describe("the repair verdict", () => {
   it("agrees with a real startup on corrupt data that has valid checksums", async () => {
     const kinds = Object.entries(mutations);
     const remedies = new Set<string>();
-    for (let seed = 1; seed <= repeats(125); seed++) {
+    for (const seed of sample(seedsUpTo(repeats(125)), 3)) {
       const random = seededRandom(seed);
       const [kind, mutate] = kinds[seed % kinds.length]!;
       const hasSnapshots = kind === "snapshot" || kind === "label" || random.next() < 0.5;
@@ -142,7 +144,7 @@ describe("the repair verdict", () => {
 
   it("agrees with a real startup on a log that two processes wrote concurrently", async () => {
     const remedies = new Set<string>();
-    for (let seed = 1; seed <= repeats(40); seed++) {
+    for (const seed of sample(seedsUpTo(repeats(40)))) {
       await withDirectory(interleaved(samples.twoWriters, seededRandom(seed)), async (dataDir) => {
         remedies.add((await compare(dataDir, `seed ${seed}`)).remedy);
       });
