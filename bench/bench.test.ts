@@ -10,7 +10,10 @@ const root = join(import.meta.dirname, "..");
 /** `npm run test:faults` builds it. */
 const main = join(root, "bench", "dist", "main.js");
 
-it("npm run bench with --quick runs the single-node and events scenarios in full, and cleans up", () => {
+it("npm run bench with --quick runs the single-node and events scenarios in full, and cleans up", ({
+  skip,
+}) => {
+  skipUntilRelease(skip);
   mkdirSync(join(root, ".tmp"), { recursive: true });
   const folder = mkdtempSync(join(root, ".tmp", "bench-"));
   try {

@@ -3,6 +3,7 @@ import { cpSync, mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it } from "vitest";
+import { skipUntilRelease } from "../tools/checks/release-only.js";
 import { sample } from "../tools/checks/sample.js";
 
 it.each(
@@ -42,7 +43,8 @@ it.each(
   160_000,
 );
 
-it("examples/nestjs installs, compiles and counts how often it has been started", () => {
+it("examples/nestjs installs, compiles and counts how often it has been started", ({ skip }) => {
+  skipUntilRelease(skip);
   // Build inside the checkout, so that our packages resolve.
   const checkout = join(import.meta.dirname, "..");
   mkdirSync(join(checkout, ".tmp"), { recursive: true });

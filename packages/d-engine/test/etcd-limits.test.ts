@@ -15,6 +15,7 @@ import {
 import { type CallEnd, callStatusName } from "@d-engine/rpc";
 import { callCapacity } from "@d-engine/server/internal";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { skipUntilRelease } from "../../../tools/checks/release-only.js";
 import { EtcdChannel } from "../../etcd/test/etcd-channel.js";
 import { withEtcdDefaults } from "../src/etcd-limits.js";
 import { EmbeddedEngine, type EngineConfig } from "../src/index.js";
@@ -208,7 +209,10 @@ it("runs transactions as deep as etcd allows", async () => {
   expect(text.match(/"succeeded":true/g)).toHaveLength(128);
 });
 
-it("deletes more than 100,000 keys in one revision, alone or in a transaction", async () => {
+it("deletes more than 100,000 keys in one revision, alone or in a transaction", async ({
+  skip,
+}) => {
+  skipUntilRelease(skip);
   await using node = await start();
   const count = 100_001;
   await node.fill(count);

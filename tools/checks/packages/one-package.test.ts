@@ -216,7 +216,8 @@ describe("a project that installed the archive", () => {
 
   it(
     "runs two copies of the README's first example under nodemon",
-    async () => {
+    async ({ skip }) => {
+      skipUntilRelease(skip);
       const [, example = ""] = /Save this as `app.mjs`:\n+```js [^\n]*\n(.*?)^```/ms.exec(
         readText("README.md"),
       )!;
@@ -331,7 +332,7 @@ describe("a project that installed the archive", () => {
     "type-checks with TypeScript $typescript and moduleResolution $resolution",
     { timeout: timeoutMs },
     async ({ typescript, modules, resolution }, { skip }) => {
-      if (typescript === "5.4" && resolution === "nodenext") skipUntilRelease(skip);
+      if (typescript === "5.4") skipUntilRelease(skip);
       const name = `typed-${typescript}-${resolution}`;
       const compilerOptions = {
         ...{ target: "es2022", lib: ["es2022", "esnext.disposable"], strict: true, noEmit: true },

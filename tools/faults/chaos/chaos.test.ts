@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseHistory } from "@d-engine/simulator";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { skipUntilRelease } from "../../checks/release-only.js";
 import { seed } from "../../checks/seed.js";
 import { FAULT_NAMES } from "./faults/fault-deck.js";
 import { type ChaosOptions, type ChaosReport, runChaos } from "./run-chaos.js";
@@ -47,7 +48,10 @@ describe("three nodes that are killed, paused, partitioned and restarted under l
     expect(written).toHaveLength(report.answered + report.unknown + report.refused);
   }, 300_000);
 
-  it("fail the linearizability check when one read in ten is deliberately falsified", async () => {
+  it("fail the linearizability check when one read in ten is deliberately falsified", async ({
+    skip,
+  }) => {
+    skipUntilRelease(skip);
     const report = await run("sabotage", {
       // Allow time for dozens of reads even on a slow machine, as not every falsified read is
       // detectable.

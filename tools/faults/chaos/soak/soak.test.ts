@@ -2,12 +2,16 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it } from "vitest";
+import { skipUntilRelease } from "../../../checks/release-only.js";
 import { judgeSoak } from "./judge-soak.js";
 import { runSoak } from "./run-soak.js";
 import { graphOf } from "./soak-graph.js";
 
 // A short version of `npm run soak`, which runs for hours and also checks for growth.
-it("passes a soak test of a few seconds, and records and plots all measurements", async () => {
+it("passes a soak test of a few seconds, and records and plots all measurements", async ({
+  skip,
+}) => {
+  skipUntilRelease(skip);
   const out = mkdtempSync(join(tmpdir(), "d-engine-soak-"));
   try {
     const record = join(out, "soak.jsonl");
