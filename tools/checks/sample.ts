@@ -11,3 +11,11 @@ export function sample<T>(variants: readonly T[], oneIn = 2): T[] {
   const stride = runsAll ? 1 : Math.min(oneIn, variants.length);
   return variants.filter((_, at) => at % stride === seed % stride);
 }
+
+/** Skips a test in every other CI run: those that cover the other `half`. Pass the context's `skip`. */
+export function skipUnlessHalf(
+  half: 1 | 2,
+  skip: (condition: boolean, note: string) => void,
+): void {
+  skip(!sample([1, 2]).includes(half), "the seed chose the other half of these tests");
+}

@@ -1,16 +1,13 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { connect } from "d-engine/client";
 import { describe, expect, it } from "vitest";
-import { sample } from "../../../checks/sample.js";
+import { skipUnlessHalf } from "../../../checks/sample.js";
 import { TestCluster } from "./test-cluster.js";
 
 // Each half has a test that expects a new leader. The simulator draws such partitions in every run.
-const halves = sample([1, 2]);
-const notSampled = "the seed chose the other half";
-
 describe.concurrent("a cluster with broken network links", () => {
   it("keeps the leader when a long-partitioned node rejoins", async ({ skip }) => {
-    skip(!halves.includes(1), notSampled);
+    skipUnlessHalf(1, skip);
     await using test = await TestCluster.start();
     const { leader, followers } = test;
     const { term } = test.cluster;
@@ -30,7 +27,7 @@ describe.concurrent("a cluster with broken network links", () => {
   }, 180_000);
 
   it("elects a new leader when the old one can send but not receive", async ({ skip }) => {
-    skip(!halves.includes(1), notSampled);
+    skipUnlessHalf(1, skip);
     await using test = await TestCluster.start();
     const deaf = test.leader;
     for (const node of test.followers) await test.network.block(node, deaf);
@@ -41,7 +38,7 @@ describe.concurrent("a cluster with broken network links", () => {
   }, 180_000);
 
   it("keeps the leader when a follower can send but not receive", async ({ skip }) => {
-    skip(!halves.includes(2), notSampled);
+    skipUnlessHalf(2, skip);
     await using test = await TestCluster.start();
     const { leader } = test;
     const deaf = test.followers[0]!;
@@ -55,7 +52,7 @@ describe.concurrent("a cluster with broken network links", () => {
   }, 180_000);
 
   it("elects a new leader when the old one can reach only a single voter", async ({ skip }) => {
-    skip(!halves.includes(2), notSampled);
+    skipUnlessHalf(2, skip);
     await using test = await TestCluster.start(5);
     const old = test.leader;
     const [bridge, third, fourth, gone] = test.followers;
@@ -73,7 +70,7 @@ describe.concurrent("a cluster with broken network links", () => {
   it("keeps a stable leader when two nodes can reach the third node but not each other", async ({
     skip,
   }) => {
-    skip(!halves.includes(2), notSampled);
+    skipUnlessHalf(2, skip);
     await using test = await TestCluster.start();
     const [middle, end] = test.followers;
     // The link between the leader and `end` is cut, while `middle` reaches both.
