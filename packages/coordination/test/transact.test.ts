@@ -47,6 +47,7 @@ async function attemptsOf(
 describe("transact", () => {
   const scan = (tx: Transaction) => tx.scanPrefix("p/");
   const first = (tx: Transaction) => tx.range({ prefix: "p/" }, { limit: 1 });
+  const last = (tx: Transaction) => tx.range({ prefix: "p/" }, { limit: 1, order: "descending" });
   const swap = async () => [await b.delete("p/1"), await b.put("p/9", "v")];
 
   it.each([
@@ -59,6 +60,9 @@ describe("transact", () => {
     ["a range loses one key and gains another", scan, swap, 2],
     ["a key appears before the limit", first, () => b.put("p/0", "v"), 2],
     ["a key changes beyond the limit", first, () => b.delete("p/2"), 1],
+    ["a key appears before a descending limit", last, () => b.put("p/4", "v"), 2],
+    ["the last key of a descending page changes", last, () => b.put("p/3", "w"), 2],
+    ["a key changes beyond a descending limit", last, () => b.delete("p/2"), 1],
     ["an unread key changes", scan, () => b.put("q", "v"), 1],
   ])("when %s", async (_, read, other, attempts) => {
     expect(await attemptsOf(read, other)).toBe(attempts);
@@ -79,13 +83,18 @@ describe("transact", () => {
   describe("after a key has expired during the attempt", () => {
     const put = (key: string) => () => b.put(key, "new");
     const get = (tx: Transaction) => tx.getString("p/2");
-    const list = (limit: number) => async (tx: Transaction) =>
-      asText(await tx.range({ prefix: "p/" }, { limit })).entries.map(({ value }) => value);
+    const list =
+      (limit: number, order: "ascending" | "descending" = "ascending") =>
+      async (tx: Transaction) =>
+        asText(await tx.range({ prefix: "p/" }, { limit, order })).entries.map(
+          ({ value }) => value,
+        );
 
     it.each<[string, string, () => Promise<unknown>, (tx: Transaction) => unknown, unknown]>([
       ["a range that gains a key", "x", put("p/3"), list(9), ["lasting", "new"]],
       ["a range that gets the key again", "x", put("p/2"), list(9), ["lasting", "new"]],
       ["a page that a new key has filled", "x", put("p/0"), list(2), ["new", "lasting"]],
+      ["a descending page", "x", put("p/3"), list(2, "descending"), ["new", "lasting"]],
       ["a get of the key's next value", "x", put("p/2"), get, "new"],
       ["a second get", "p/2", put("q"), get, undefined],
     ])("does not show it in %s", async (_, firstKey, other, read, expected) => {
@@ -113,6 +122,18 @@ describe("transact", () => {
       return asText(await tx.range({ prefix: "p/" }, { limit: 2 })).entries.map(({ key }) => key);
     });
     expect([await run(seen), attempts]).toEqual([["p/1", "p/2"], 1]);
+  });
+
+  it("reads a descending page at its revision when new keys fill it", async () => {
+    for (const key of ["p/1", "p/2", "p/3"]) await run(b.put(key, "v"));
+    let attempts = 0;
+    const seen = transact(a, async (tx) => {
+      await tx.get("x");
+      if (++attempts === 1) await Promise.all([b.put("p/4", "v"), b.put("p/5", "v")]);
+      const page = await tx.range({ prefix: "p/" }, { limit: 2, order: "descending" });
+      return asText(page).entries.map(({ key }) => key);
+    });
+    expect([await run(seen), attempts]).toEqual([["p/3", "p/2"], 1]);
   });
 
   it("does not count a takeover toward its default timeout, or that of a queued update", async () => {
@@ -195,6 +216,7 @@ describe("transact", () => {
       kind: fc.constantFrom("put", "delete", "clear", "get", "range"),
       key,
       limit: fc.integer({ min: 1, max: 4 }),
+      order: fc.constantFrom("ascending", "descending"),
     });
     const property = fc.asyncProperty(fc.array(key), fc.array(step), async (keys, steps) => {
       fresh();
@@ -203,7 +225,7 @@ describe("transact", () => {
       const under = (prefix: string) =>
         [...model.keys()].filter((one) => one.startsWith(prefix)).sort();
       const work = async (tx: Transaction) => {
-        for (const [at, { kind, key, limit }] of steps.entries()) {
+        for (const [at, { kind, key, limit, order }] of steps.entries()) {
           const prefix = key[0]!;
           if (kind === "put") {
             model.set(key, String(at));
@@ -217,7 +239,8 @@ describe("transact", () => {
             tx.deleteRange({ prefix });
           } else {
             const expected = under(prefix).map((one) => ({ key: one, value: model.get(one) }));
-            expect(asText(await tx.range({ prefix }, { limit })).entries).toEqual(
+            if (order === "descending") expected.reverse();
+            expect(asText(await tx.range({ prefix }, { limit, order })).entries).toEqual(
               expected.slice(0, limit),
             );
           }

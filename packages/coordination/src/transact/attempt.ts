@@ -8,6 +8,7 @@ import {
   isKeys,
   isLease,
   isNumber,
+  isOneOf,
   isOptions,
   isTime,
   leaseIdOf,
@@ -38,6 +39,7 @@ import type {
 export const isLimit = checkOf("a positive integer", (value) => {
   return Number.isSafeInteger(value) && Number(value) >= 1;
 });
+export const isOrder = isOneOf("ascending", "descending");
 export const LIFETIME_CHECKS = {
   ttlMs: isNumber,
   expiresAt: isTime,
@@ -51,7 +53,7 @@ const checkDeleteRange = declareCall("tx.deleteRange", { selection: isKeys });
 const checkScanPrefix = declareCall("tx.scanPrefix", { prefix: isBytes });
 const checkRange = declareCall("tx.range", {
   selection: isKeys,
-  options: isOptions<TransactionRangeOptions>({ limit: isLimit }),
+  options: isOptions<TransactionRangeOptions>({ limit: isLimit, order: isOrder }),
 });
 const checkPut = declareCall("tx.put", {
   key: isBytes,
@@ -118,13 +120,14 @@ export class Attempt implements Transaction {
     this.#checkOpen();
     checkRange({ selection, options });
     const limit = options?.limit ?? Number.POSITIVE_INFINITY;
+    const isDescending = options?.order === "descending";
     const span = spanOfSelection(selection);
     const own = [...this.#writes].filter(([name]) => contains(span, name));
     const cleared = this.#cleared.filter(({ from, to }) => from < span.to && span.from < to);
     // Read enough keys to make up for those that this attempt has deleted.
     const wanted = cleared.length > 0 ? Number.POSITIVE_INFINITY : limit + own.length;
     const merged = new Map<string, KeyValue>();
-    for (const { key, value } of await this.#reads.range(span, wanted)) {
+    for (const { key, value } of await this.#reads.range(span, wanted, isDescending)) {
       const name = nameOf(key);
       if (!cleared.some((one) => contains(one, name))) merged.set(name, { key, value });
     }
@@ -132,8 +135,9 @@ export class Attempt implements Transaction {
       if (put === undefined) merged.delete(name);
       else merged.set(name, { key: bytesOf(name), value: put.value.slice() });
     }
-    const names = [...merged.keys()].sort().slice(0, limit);
-    return { entries: names.map((name) => merged.get(name)!) };
+    const names = [...merged.keys()].sort();
+    if (isDescending) names.reverse();
+    return { entries: names.slice(0, limit).map((name) => merged.get(name)!) };
   }
 
   async scanPrefix(prefix: Bytes): Promise<TransactionRange> {

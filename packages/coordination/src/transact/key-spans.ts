@@ -38,3 +38,8 @@ export function selectionOf({ from, to }: Span): KeySelection {
 export function contains({ from, to }: Span, name: string): boolean {
   return name >= from && name < to;
 }
+
+/** Returns what is left of `span` once a read in the given direction has got to `name`. */
+export function beyond({ from, to }: Span, name: string, isDescending: boolean): Span {
+  return isDescending ? { from, to: name } : { from: after(name), to };
+}

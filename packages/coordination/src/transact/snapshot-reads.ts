@@ -8,7 +8,7 @@ import type {
 } from "@d-engine/client";
 import { EngineError, isEngineError } from "@d-engine/core";
 import type { CoordinationClient } from "../coordination-client.js";
-import { after, bytesOf, contains, nameOf, type Span, selectionOf } from "./key-spans.js";
+import { after, beyond, bytesOf, contains, nameOf, type Span, selectionOf } from "./key-spans.js";
 
 type Page = Pick<KeyRange, "entries" | "count" | "more">;
 
@@ -42,18 +42,22 @@ export class SnapshotReads {
   }
 
   /** Reads a span, up to `limit` keys. */
-  async range(span: Span, limit: number): Promise<readonly KeyRecord[]> {
+  async range(span: Span, limit: number, isDescending: boolean): Promise<readonly KeyRecord[]> {
     let entries: readonly KeyRecord[] = [];
     let rest = span;
     for (let more = true; more && entries.length < limit && rest.from < rest.to; ) {
       const left = limit - entries.length;
-      const page = await this.#read(selectionOf(rest), Number.isFinite(left) ? left : undefined);
+      const page = await this.#read(selectionOf(rest), {
+        ...(Number.isFinite(left) && { limit: left }),
+        ...(isDescending && { order: "descending" }),
+      });
       entries = entries.concat(page.entries);
       more = page.more;
       const last = entries.at(-1);
-      if (last !== undefined) rest = { from: after(nameOf(last.key)), to: span.to };
+      if (last !== undefined) rest = beyond(span, nameOf(last.key), isDescending);
     }
-    const seen = entries.length < limit ? span : { from: span.from, to: rest.from };
+    const read = isDescending ? { from: rest.to, to: span.to } : { from: span.from, to: rest.from };
+    const seen = entries.length < limit ? span : read;
     this.#spans.push({ span: seen, count: entries.length });
     return entries;
   }
@@ -77,8 +81,10 @@ export class SnapshotReads {
     return [...ofKeys, ...ofSpans];
   }
 
-  async #read(keys: KeySelection, limit?: number): Promise<Page> {
-    const shape = limit === undefined ? {} : { limit };
+  async #read(
+    keys: KeySelection,
+    shape: Pick<RangeOptions, "limit" | "order"> = {},
+  ): Promise<Page> {
     const readNow = () => this.#range(keys, shape);
     if (this.#first === undefined) {
       this.#first = readNow();
@@ -102,7 +108,8 @@ export class SnapshotReads {
     const past = await this.#range(keys, { ...shape, revision }).catch((error: unknown) => {
       throw isEngineError(error, "COMPACTED") ? this.#stale(error) : error;
     });
-    if (await this.#hasLostKey(past, now, revision)) throw this.#stale(undefined);
+    if (await this.#hasLostKey(past, now, revision, shape.order === "descending"))
+      throw this.#stale(undefined);
     return past;
   }
 
@@ -110,20 +117,26 @@ export class SnapshotReads {
    * Whether a key of `past`, a page at `revision`, is gone or was created again. It may have expired,
    * which a client cannot tell from a delete. `now` is the same read without a revision.
    */
-  async #hasLostKey(past: Page, now: Page, revision: number): Promise<boolean> {
-    const last = past.entries.at(-1);
-    if (last === undefined) return false;
-    const to = after(nameOf(last.key));
+  async #hasLostKey(
+    past: Page,
+    now: Page,
+    revision: number,
+    isDescending: boolean,
+  ): Promise<boolean> {
+    if (past.entries.length === 0) return false;
+    const ends = [past.entries[0]!, past.entries.at(-1)!].map(({ key }) => nameOf(key)).sort();
+    const span = { from: ends[0]!, to: after(ends[1]!) };
+    const order = isDescending ? "descending" : "ascending";
     let kept = 0;
     for (let page = now; ; ) {
       const names = page.entries.map(({ key }) => nameOf(key));
       kept += page.entries.filter(
-        (one, at) => one.createRevision <= revision && names[at]! < to,
+        (one, at) => one.createRevision <= revision && contains(span, names[at]!),
       ).length;
-      const from = after(names.at(-1) ?? to);
-      if (!page.more || from >= to) return kept < past.entries.length;
+      const rest = page.more && names.length > 0 && beyond(span, names.at(-1)!, isDescending);
+      if (!rest || rest.from >= rest.to) return kept < past.entries.length;
       // New keys have pushed the rest out of the page.
-      page = await this.#range(selectionOf({ from, to }), { keysOnly: true });
+      page = await this.#range(selectionOf(rest), { keysOnly: true, order });
     }
   }
 

@@ -10,9 +10,14 @@ export interface TransactionRangeOptions {
    * @defaultValue all keys
    */
   readonly limit?: number;
+  /**
+   * The order of the keys, which applies before `limit`.
+   * @defaultValue "ascending"
+   */
+  readonly order?: "ascending" | "descending";
 }
 
-/** The keys of a range, in byte order. Use `asText` to decode them. */
+/** The keys of a range, sorted by their bytes. Use `asText` to decode them. */
 export interface TransactionRange {
   readonly entries: readonly KeyValue[];
 }
