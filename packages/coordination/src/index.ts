@@ -40,6 +40,7 @@ export type {
   RecordEntry,
   RecordEvent,
   RecordList,
+  RecordListOptions,
   RecordSelection,
   Records,
   RecordsOptions,

@@ -7,6 +7,7 @@ import {
   type StandardSchema,
   type Validation,
 } from "../validate/standard-schema.js";
+import type { Restore, UnseenFields } from "./unseen-fields.js";
 
 /** Converts the records under a prefix to and from JSON, and validates them both ways. */
 export class RecordCodec<Output> {
@@ -18,8 +19,12 @@ export class RecordCodec<Output> {
     this.#schema = schema;
   }
 
-  /** @throws EngineError `INVALID_REQUEST` if the stored value is not JSON or fails the schema */
-  decode(key: string, bytes: Uint8Array): Output | Promise<Output> {
+  /**
+   * Notes the fields that the schema strips in `unseen`.
+   *
+   * @throws EngineError `INVALID_REQUEST` if the stored value is not JSON or fails the schema
+   */
+  decode(key: string, bytes: Uint8Array, unseen?: UnseenFields): Output | Promise<Output> {
     const what = `the stored record ${JSON.stringify(this.#prefix + key)}`;
     let value: unknown;
     try {
@@ -27,7 +32,11 @@ export class RecordCodec<Output> {
     } catch (cause) {
       throw invalid(`${what} is not JSON`, cause);
     }
-    return this.#validate(value, `${what} does not fit the schema`, (output) => output);
+    return this.#validate(value, `${what} does not fit the schema`, (output) => {
+      // Parse again, because a check may have changed its argument.
+      if (this.#schema !== undefined) unseen?.note(key, JSON.parse(toText(bytes, "it")), output);
+      return output;
+    });
   }
 
   /** @throws EngineError `INVALID_REQUEST` if JSON cannot hold the value */
@@ -42,15 +51,58 @@ export class RecordCodec<Output> {
 
   /**
    * Validates `json` as a reader will, and calls `use` with the JSON to store and the value that
-   * readers will get. It is called synchronously unless the schema is asynchronous.
+   * readers will get. It is called synchronously unless the schema is asynchronous. `restore`
+   * adds the fields that the schema stripped when the record was read.
    *
    * @throws EngineError `INVALID_REQUEST` if the value fails the schema
    */
-  encode<T>(key: string, json: string, use: (json: string, output: Output) => T): T | Promise<T> {
+  encode<T>(
+    key: string,
+    json: string,
+    use: (json: string, output: Output) => T,
+    restore?: Restore,
+  ): T | Promise<T> {
     const what = `${this.#valueFor(key)} does not fit the schema`;
-    return this.#validate(JSON.parse(json), what, (output) =>
-      andThen(this.#storedForm(json, output), (stored) => use(stored, output)),
-    ) as T | Promise<T>;
+    return this.#validate(JSON.parse(json), what, (output) => {
+      const whole = andThen(this.#storedForm(json, output), (stored) =>
+        restore === undefined ? stored : this.#restored(stored, output, restore),
+      );
+      return andThen(whole, (stored) => use(stored, output));
+    }) as T | Promise<T>;
+  }
+
+  /**
+   * Restores the fields that make no difference to the schema. It knows the others, although its
+   * output lacks them (it may rename them), so the program has left them out on purpose.
+   */
+  #restored(json: string, output: Output, restore: Restore): string | Promise<string> {
+    const paths = new Set<string>();
+    const whole = restore(json, (path) => paths.add(path).has(path));
+    if (paths.size === 0) return json;
+    return andThen(this.#readsAlike(whole, json, output), (isAlike) => {
+      if (isAlike) return whole;
+      let best: string | Promise<string> = json;
+      for (const path of paths) {
+        best = andThen(best, (before: string) => {
+          const more = restore(before, (other) => other === path);
+          return andThen(this.#readsAlike(more, json, output), (fits) => (fits ? more : before));
+        });
+      }
+      return best;
+    });
+  }
+
+  /** Whether `more` is valid, and gives the same `output` as `json`. */
+  #readsAlike(more: string, json: string, output: Output): boolean | Promise<boolean> {
+    const read = (text: string): Validation<Output> | Promise<Validation<Output>> =>
+      this.#schema?.["~standard"].validate(JSON.parse(text)) ?? { value: JSON.parse(text) };
+    const isOutput = (result: Validation<Output>) =>
+      result.issues === undefined && isDeepStrictEqual(result.value, output);
+    return andThen(read(more), (result) => {
+      if (result.issues !== undefined || isOutput(result)) return result.issues === undefined;
+      // A difference means nothing if the schema adds the time or a random value on each read.
+      return andThen(read(json), (again) => !isOutput(again));
+    });
   }
 
   /**
@@ -83,7 +135,7 @@ export class RecordCodec<Output> {
 /** Calls `next` synchronously unless `value` is a promise. */
 function andThen<Value, T>(
   value: Value | Promise<Value>,
-  next: (value: Value) => T,
+  next: (value: Value) => T | Promise<T>,
 ): T | Promise<T> {
   return "then" in Object(value) ? (value as Promise<Value>).then(next) : next(value as Value);
 }

@@ -17,7 +17,7 @@ export interface RecordsOptions<Output, Input = Output> {
   /** Another name for `schema`. */
   readonly check?: Validator<Output, Input> | ((value: unknown) => Promise<Output>);
   /**
-   * Makes `list` and `watch` skip stored values that are not JSON or fail the schema, and reports
+   * Makes `list`, `watch` and `follow` skip stored values that are not JSON or fail the schema, and reports
    * them here.
    * @defaultValue such a value makes the call fail with `INVALID_REQUEST`
    */
@@ -34,10 +34,26 @@ export interface RecordEntry<T> {
 export interface RecordSelection {
   /** Only keys that start with this. */
   readonly prefix?: string;
-  /** Only keys that sort after this one. Pass the last key of a page to get the next page. */
+  /**
+   * The order of the keys, by their UTF-8 bytes. With a date or a sortable id after `prefix`,
+   * `descending` lists the newest first.
+   * @defaultValue "ascending"
+   */
+  readonly order?: "ascending" | "descending";
+  /** Only keys that follow this one in `order`. Pass the last key of a page to get the next page. */
   readonly after?: string;
   /** The maximum number of records. @defaultValue all */
   readonly limit?: number;
+}
+
+/** Options for `Records.list`. */
+export interface RecordListOptions extends RecordSelection, ReadOptions {
+  /**
+   * The `nextCursor` of the previous page, which must have had the same `prefix` and `order`. `null`
+   * and `""` select the first page, so a query parameter can be passed as it is. Cannot be combined
+   * with `after`.
+   */
+  readonly cursor?: string | null | undefined;
 }
 
 /** The result of `list`: records in key order, all read at one revision. */
@@ -45,6 +61,11 @@ export interface RecordList<T> {
   readonly entries: readonly RecordEntry<T>[];
   /** Watch from `revision + 1` to get every later change. */
   readonly revision: number;
+  /**
+   * Set if `limit` has left keys out. Pass it as `cursor` to get the next page. It is safe in a URL
+   * and never expires. It is not encrypted: it contains the last key, without the prefixes.
+   */
+  readonly nextCursor?: string;
 }
 
 /** A change to a record. */
@@ -78,12 +99,29 @@ export interface Records<Output, Input = Output> {
   readonly prefix: string;
   /** Returns a record, or `undefined` if there is none. */
   get(key: string, options?: ReadOptions): Promise<Output | undefined>;
-  /** Creates or replaces a record. */
+  /**
+   * Returns the records in the order of `keys`, with `undefined` for each missing one. All are read
+   * at one revision, in one request.
+   *
+   * @example
+   * const [ann, bob] = await users.getMany(["ann", "bob"]);
+   */
+  getMany(keys: readonly string[], options?: ReadOptions): Promise<(Output | undefined)[]>;
+  /** Creates or replaces a record, including fields that the schema does not know. See `update`. */
   put(key: string, value: Input, options?: PutOptions): Promise<PutResult>;
   /** Deletes a record. Resolves to whether it existed. */
   delete(key: string, options?: CallOptions): Promise<boolean>;
-  /** Reads all records, or the selected ones. */
-  list(options?: RecordSelection & ReadOptions): Promise<RecordList<Output>>;
+  /**
+   * Reads all records, or the selected ones. A page reads only its own records, however many there
+   * are. Writes between two pages never make a record that stays appear twice or go missing.
+   *
+   * @throws EngineError `INVALID_REQUEST` if `cursor` is damaged or belongs to another list
+   * @example
+   * // Keys are USER/DATE-ID, so this lists Ann's newest uploads first.
+   * const page = await uploads.list({ prefix: "ann/", order: "descending", limit: 20, cursor });
+   * const link = page.nextCursor && `/uploads?cursor=${page.nextCursor}`;
+   */
+  list(options?: RecordListOptions): Promise<RecordList<Output>>;
   /**
    * Reports changes by any process.
    *
@@ -92,10 +130,27 @@ export interface Records<Output, Input = Output> {
    */
   watch(options?: RecordWatchOptions): RecordWatch<Output>;
   /**
+   * Yields a record's current value, and then its value after each change. `undefined` means that
+   * there is no record. A reader that falls behind the store's history skips to the current value.
+   * The first read fails like `get`; later outages are waited out.
+   *
+   * `break` and closing the client end the loop. `signal` makes it throw the signal's reason.
+   *
+   * @example
+   * for await (const upload of uploads.follow(id, { signal })) send(upload?.state ?? "deleted");
+   */
+  follow(
+    key: string,
+    options?: Pick<CallOptions, "signal">,
+  ): AsyncIterableIterator<Output | undefined, undefined>;
+  /**
    * Atomically replaces a record with the result of `change`, and resolves to the new record.
    * `change` gets `undefined` if there is no record, and may return `undefined` to leave it so. It
    * runs again if another process changes the record meanwhile, so it must have no side effects. If
    * it throws, nothing is written. Rejects like `transact`.
+   *
+   * Stored fields that the schema strips are kept, at any depth, because a newer version of your
+   * program may have written them. To remove such a field, set it to `undefined`.
    *
    * @example
    * await users.update("ann", (user) => user && { ...user, logins: user.logins + 1 });
@@ -128,9 +183,14 @@ export interface Records<Output, Input = Output> {
 export interface TransactionRecords<Output, Input = Output> {
   /** Returns a record, or `undefined` if there is none. */
   get(key: string): Promise<Output | undefined>;
+  /** Returns the records in the order of `keys`, with `undefined` for each missing one. */
+  getMany(keys: readonly string[]): Promise<(Output | undefined)[]>;
   /** Reads all records, or the selected ones, in key order. */
   list(selection?: RecordSelection): Promise<Pick<RecordList<Output>, "entries">>;
-  /** Sets a record when the transaction commits. An invalid value fails the transaction. */
+  /**
+   * Sets a record when the transaction commits. An invalid value fails the transaction. If the
+   * transaction has read the record, fields that the schema stripped are kept, as in `update`.
+   */
   put(key: string, value: Input, options?: TransactionPutOptions): void | Promise<void>;
   /** Deletes a record when the transaction commits. */
   delete(key: string): void;

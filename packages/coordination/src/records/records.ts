@@ -15,6 +15,7 @@ import {
   declareCall,
   isFunction,
   isOptions,
+  isSignal,
   isText,
   READ_CHECKS,
   toBytes,
@@ -26,15 +27,18 @@ import type { CoordinationClient } from "../coordination-client.js";
 import type { InvalidEntry } from "../map/map-options.js";
 import { isCheck, isClient } from "../recipe-checks.js";
 import { portsOf, runningOn } from "../recipe-ports.js";
-import { type Attempt, isLimit, LIFETIME_CHECKS } from "../transact/attempt.js";
+import { type Attempt, isLimit, isOrder, LIFETIME_CHECKS } from "../transact/attempt.js";
 import { transact } from "../transact/transact.js";
 import type { Transaction } from "../transact/transaction.js";
 import { schemaIn } from "../validate/validator.js";
+import { followKey } from "./follow-key.js";
+import { cursorAfter, keyOfCursor } from "./list-cursor.js";
 import { RecordCodec } from "./record-codec.js";
 import type {
   RecordEntry,
   RecordEvent,
   RecordList,
+  RecordListOptions,
   RecordSelection,
   Records,
   RecordsOptions,
@@ -43,6 +47,7 @@ import type {
   TransactionRecords,
   UpdateOptions,
 } from "./record-types.js";
+import { UnseenFields } from "./unseen-fields.js";
 import { inTurn } from "./update-turns.js";
 
 const isPrefix = checkOf('a non-empty string, such as "users/"', (value) => {
@@ -51,12 +56,15 @@ const isPrefix = checkOf('a non-empty string, such as "users/"', (value) => {
 const isTransaction = checkOf("the tx that transact passes to its function", (value) => {
   return typeof Object(value).scanPrefix === "function" && !("txn" in Object(value));
 });
+const isKeyList = checkOf("an array of strings", (value) => {
+  return Array.isArray(value) && [...value].every((key) => typeof key === "string");
+});
 const isRecordsOptions = isOptions<RecordsOptions<unknown>>({
   schema: isCheck,
   check: isCheck,
   onInvalid: isFunction,
 });
-const SELECTION_CHECKS = { prefix: isText, after: isText, limit: isLimit } as const;
+const SELECTION_CHECKS = { prefix: isText, order: isOrder, after: isText, limit: isLimit } as const;
 const { previous: _, ...watchChecks } = WATCH_CHECKS;
 
 const check = {
@@ -75,10 +83,18 @@ const check = {
     },
   }),
   get: declareCall("records.get", { key: isText }),
+  getMany: declareCall("records.getMany", { keys: isKeyList }),
   put: declareCall("records.put", { key: isText }),
   delete: declareCall("records.delete", { key: isText }),
   list: declareCall("records.list", {
+    options: isOptions<RecordListOptions>({ ...READ_CHECKS, ...SELECTION_CHECKS, cursor: isText }),
+  }),
+  listIn: declareCall("records.list", {
     options: isOptions<RecordSelection & ReadOptions>({ ...READ_CHECKS, ...SELECTION_CHECKS }),
+  }),
+  follow: declareCall("records.follow", {
+    key: isText,
+    options: isOptions<Pick<CallOptions, "signal">>({ signal: isSignal }),
   }),
   watch: declareCall("records.watch", {
     options: isOptions<RecordWatchOptions>({ ...watchChecks, prefix: isText }),
@@ -116,6 +132,7 @@ class JsonRecords<Output, Input> implements Records<Output, Input> {
   readonly #client: CoordinationClient;
   readonly #codec: RecordCodec<Output>;
   readonly #onInvalid: ((entry: InvalidEntry) => void) | undefined;
+  #hasWarned = false;
 
   constructor(client: CoordinationClient, prefix: string, options: RecordsOptions<Output, Input>) {
     this.prefix = prefix;
@@ -130,6 +147,18 @@ class JsonRecords<Output, Input> implements Records<Output, Input> {
     return bytes && (await this.#codec.decode(key, bytes));
   }
 
+  async getMany(keys: readonly string[], options?: ReadOptions): Promise<(Output | undefined)[]> {
+    check.getMany({ keys });
+    const names = [...keys];
+    const values = await this.#client.getMulti(
+      names.map((key) => this.prefix + key),
+      options,
+    );
+    return await Promise.all(
+      values.map(async (bytes, at) => bytes && (await this.#codec.decode(names[at]!, bytes))),
+    );
+  }
+
   async put(key: string, value: Input, options?: PutOptions): Promise<PutResult> {
     check.put({ key });
     return await this.#codec.encode(key, this.#codec.toJson(key, value), (json) =>
@@ -142,28 +171,52 @@ class JsonRecords<Output, Input> implements Records<Output, Input> {
     return await this.#client.delete(this.prefix + key, options);
   }
 
-  async list(options?: RecordSelection & ReadOptions): Promise<RecordList<Output>> {
+  async list(options?: RecordListOptions): Promise<RecordList<Output>> {
     check.list({ options });
-    const {
-      prefix: _prefix,
-      after: _after,
-      limit = Number.POSITIVE_INFINITY,
-      ...read
-    } = options ?? {};
+    const { prefix: _prefix, after, order, cursor, limit: given, ...read } = options ?? {};
+    const limit = given ?? Number.POSITIVE_INFINITY;
+    const selection = options ?? {};
+    if (cursor && typeof after === "string") {
+      throw new EngineError(
+        "INVALID_REQUEST",
+        "records.list: pass either after or cursor, not both",
+      );
+    }
+    const keys = this.#selectionOf(
+      cursor ? { ...selection, after: keyOfCursor(this.prefix, selection, cursor) } : selection,
+    );
+    const shape = { ...read, ...(order && { order }), limit: Math.min(limit, pageKeys) };
     const entries: RecordEntry<Output>[] = [];
-    const keys = this.#selectionOf(options ?? {});
     let revision = 0;
-    for await (const page of this.#client.pages(keys, {
-      ...read,
-      limit: Math.min(limit, pageKeys),
-    })) {
+    for await (const page of this.#client.pages(keys, shape)) {
       revision = page.revision;
       for (const record of page.entries) {
         const entry = await this.#entryOf(record, record.modRevision);
-        if (entry !== undefined && entries.push(entry) === limit) return { entries, revision };
+        if (entry === undefined || entries.push(entry) < limit) continue;
+        if (!page.more && record === page.entries.at(-1)) break;
+        return { entries, revision, nextCursor: cursorAfter(this.prefix, selection, entry.key) };
       }
     }
     return { entries, revision };
+  }
+
+  follow(
+    key: string,
+    options?: Pick<CallOptions, "signal">,
+  ): AsyncIterableIterator<Output | undefined, undefined> {
+    check.follow({ key, options });
+    const closing = new AbortController();
+    const values = this.#valuesOf(key, closing, options?.signal ?? undefined);
+    const wrapped: AsyncIterableIterator<Output | undefined, undefined> = {
+      next: () => values.next(),
+      // A generator would not return while it waits for a change.
+      return: () => {
+        closing.abort(closed);
+        return values.return(undefined);
+      },
+      [Symbol.asyncIterator]: () => wrapped,
+    };
+    return wrapped;
   }
 
   watch(options?: RecordWatchOptions): RecordWatch<Output> {
@@ -195,16 +248,19 @@ class JsonRecords<Output, Input> implements Records<Output, Input> {
     const isSet = Object.values(lifetime).some((value) => value !== undefined);
     const work = async (tx: Transaction): Promise<Output | undefined> => {
       const bytes = await tx.get(full);
-      const next = await change(bytes && (await this.#codec.decode(key, bytes)));
+      const unseen = this.#unseenIn(tx);
+      const next = await change(bytes && (await this.#codec.decode(key, bytes, unseen)));
       if (next === undefined && bytes === undefined) return undefined;
       if (next === undefined) {
         const what = "records.update: change must return the new record, got undefined";
         throw new EngineError("INVALID_REQUEST", `${what}; use delete to remove a record`);
       }
-      return await this.#codec.encode(key, this.#codec.toJson(key, next), (json, output) => {
-        tx.put(full, json, isSet ? lifetime : { keepLease: bytes !== undefined });
+      const put = (stored: string, output: Output): Output => {
+        tx.put(full, stored, isSet ? lifetime : { keepLease: bytes !== undefined });
         return output;
-      });
+      };
+      const json = this.#codec.toJson(key, next);
+      return await this.#codec.encode(key, json, put, unseen.written(key, next));
     };
     const client = this.#client;
     const { clock } = portsOf(client);
@@ -226,46 +282,90 @@ class JsonRecords<Output, Input> implements Records<Output, Input> {
 
   in(tx: Transaction): TransactionRecords<Output, Input> {
     check.in({ tx });
+    const unseen = this.#unseenIn(tx);
+    const get = async (key: string): Promise<Output | undefined> => {
+      check.get({ key });
+      const bytes = await tx.get(this.prefix + key);
+      return bytes && (await this.#codec.decode(key, bytes, unseen));
+    };
     return {
-      get: async (key) => {
-        check.get({ key });
-        const bytes = await tx.get(this.prefix + key);
-        return bytes && (await this.#codec.decode(key, bytes));
+      get,
+      getMany: async (keys) => {
+        check.getMany({ keys });
+        return await Promise.all(keys.map(get));
       },
       list: async (selection) => {
-        check.list({ options: selection });
+        check.listIn({ options: selection });
         return { entries: await this.#listIn(tx, selection ?? {}) };
       },
       put: (key, value, options) => {
         check.put({ key });
         const json = this.#codec.toJson(key, value);
-        const valid = this.#codec.encode(key, json, (stored) => stored);
+        const restore = unseen.written(key, value);
+        const valid = this.#codec.encode(key, json, (stored) => stored, restore);
         if (typeof valid === "string") return tx.put(this.prefix + key, valid, options);
-        return (tx as Attempt).putWhenValid(this.prefix + key, json, valid, options);
+        // A read before the validation ends must find the stripped fields too.
+        const meanwhile = restore?.(json, () => true) ?? json;
+        return (tx as Attempt).putWhenValid(this.prefix + key, meanwhile, valid, options);
       },
       delete: (key) => {
         check.delete({ key });
         tx.delete(this.prefix + key);
+        unseen.forget(key);
       },
     };
   }
 
+  /** All views of one prefix in a transaction share what it has read. */
+  #unseenIn(tx: Transaction): UnseenFields {
+    const byPrefix = unseenOf.get(tx) ?? new Map<string, UnseenFields>();
+    const unseen = byPrefix.get(this.prefix) ?? new UnseenFields((key) => this.#warnOfLoss(key));
+    unseenOf.set(tx, byPrefix.set(this.prefix, unseen));
+    return unseen;
+  }
+
+  #warnOfLoss(key: string): void {
+    if (this.#hasWarned) return;
+    this.#hasWarned = true;
+    const what = `a write of ${JSON.stringify(this.prefix + key)} adds array items and removes others that have fields unknown to the schema`;
+    const advice = "if the new items are edited copies, they lose those fields: give each an id";
+    process.emitWarning(`${what}; ${advice}`, { code: "D_ENGINE_RECORDS" });
+  }
+
   /** Reads on after skipped records, so that a short page means the end. */
   async #listIn(tx: Transaction, selection: RecordSelection): Promise<RecordEntry<Output>[]> {
-    const { limit } = selection;
+    const { limit, order } = selection;
     const entries: RecordEntry<Output>[] = [];
-    const end = afterPrefix(
-      new Uint8Array(toBytes(this.prefix + (selection.prefix ?? ""), "prefix")),
-    );
     for (let keys = this.#selectionOf(selection); ; ) {
       const wanted = limit && limit - entries.length;
-      const page = (await tx.range(keys, wanted ? { limit: wanted } : {})).entries;
+      const shape = { ...(order && { order }), ...(wanted && { limit: wanted }) };
+      const page = (await tx.range(keys, shape)).entries;
       for (const record of page) {
-        const entry = await this.#entryOf(record, 0);
+        const entry = await this.#entryOf(record, 0, this.#unseenIn(tx));
         if (entry !== undefined) entries.push(entry);
       }
       if (page.length !== wanted || entries.length === limit) return entries;
-      keys = { start: Uint8Array.of(...page.at(-1)!.key, 0), end };
+      keys = this.#selectionOf(selection, page.at(-1)!.key);
+    }
+  }
+
+  async *#valuesOf(
+    key: string,
+    closing: AbortController,
+    signal: AbortSignal | undefined,
+  ): AsyncGenerator<Output | undefined, undefined> {
+    signal?.throwIfAborted();
+    const abort = (): void => closing.abort(signal?.reason);
+    signal?.addEventListener("abort", abort);
+    try {
+      for await (const record of followKey(this.#client, this.prefix + key, closing.signal)) {
+        const entry = record && (await this.#entryOf(record, record.modRevision));
+        if (record === undefined || entry !== undefined) yield entry?.value;
+      }
+    } catch (error) {
+      if (closing.signal.reason !== closed) throw error;
+    } finally {
+      signal?.removeEventListener("abort", abort);
     }
   }
 
@@ -285,10 +385,11 @@ class JsonRecords<Output, Input> implements Records<Output, Input> {
   async #entryOf(
     { key: bytes, value }: KeyValue,
     revision: number,
+    unseen?: UnseenFields,
   ): Promise<RecordEntry<Output> | undefined> {
     try {
       const key = toText(bytes, `a key under ${this.prefix}`).slice(this.prefix.length);
-      return { key, value: await this.#codec.decode(key, value) };
+      return { key, value: await this.#codec.decode(key, value, unseen) };
     } catch (error) {
       if (this.#onInvalid === undefined) throw error;
       this.#onInvalid({ key: this.#lenientKeyOf(bytes), revision, error });
@@ -300,16 +401,23 @@ class JsonRecords<Output, Input> implements Records<Output, Input> {
     return Buffer.from(bytes).toString().slice(this.prefix.length);
   }
 
-  #selectionOf({ prefix = "", after }: RecordSelection): KeySelection {
-    const first = toBytes(this.prefix + prefix, "prefix");
-    const start = after === undefined ? first : toBytes(`${this.prefix}${after}\u0000`, "after");
-    if (compareBytes(start, first) <= 0) return { prefix: first };
-    const end = afterPrefix(new Uint8Array(first));
-    // Nothing follows `after`. No key of a record contains this byte, which is not UTF-8.
-    return compareBytes(start, end) < 0
-      ? { start, end }
+  /** Returns the selected keys that follow `last`, which is a full key, or else `after`. */
+  #selectionOf({ prefix, after, order }: RecordSelection, last?: Uint8Array): KeySelection {
+    const first = toBytes(this.prefix + (prefix ?? ""), "prefix");
+    const bound = last ?? (typeof after === "string" && toBytes(this.prefix + after, "after"));
+    if (!bound) return { prefix: first };
+    const span = { start: first, end: afterPrefix(new Uint8Array(first)) };
+    if (order === "descending") {
+      if (compareBytes(bound, span.end) < 0) span.end = new Uint8Array(bound);
+    } else if (compareBytes(bound, first) >= 0) span.start = Uint8Array.of(...bound, 0);
+    // An empty span is refused. No key of a record contains this byte, which is not UTF-8.
+    return compareBytes(span.start, span.end) < 0
+      ? span
       : { prefix: Uint8Array.of(...first, 0xff) };
   }
 }
 
 const pageKeys = 1_000;
+/** The abort reason of a `follow` that its reader has ended. */
+const closed = Symbol("closed");
+const unseenOf = new WeakMap<Transaction, Map<string, UnseenFields>>();

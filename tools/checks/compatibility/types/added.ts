@@ -17,5 +17,5 @@ export const ADDED: Readonly<Record<string, readonly string[]>> = {
     "OpenStorageOptions",
   ],
   "d-engine/client": ["BackedUp", "BackUpOptions"],
-  "d-engine/coordination": ["Validator"],
+  "d-engine/coordination": ["RecordListOptions", "Validator"],
 };
