@@ -20,7 +20,7 @@ export interface ScenarioResult {
   readonly disturbances: readonly string[];
 }
 
-/** The output of `bench jobs`, which has a table of its own. */
+/** The output of `bench jobs` or `bench steps`, which has a table of its own. */
 export interface JobsResult extends Pick<ScenarioResult, "title" | "notes" | "disturbances"> {
   readonly table: Table;
   /** One sentence for each subject that has a lower rate than BullMQ on Valkey. */
@@ -40,6 +40,7 @@ export interface BenchResult {
   /** The error message of each failed scenario. */
   readonly failures: Readonly<Partial<Record<ScenarioName, string>>>;
   readonly jobs?: JobsResult;
+  readonly steps?: JobsResult;
 }
 
 /** Adds the format version. */

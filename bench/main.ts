@@ -10,6 +10,7 @@ import { run } from "./run.js";
 import { scale } from "./scale/scale.js";
 import { ON_REQUEST, SCENARIOS, type ScenarioName } from "./scenarios/index.js";
 import { parseRun } from "./settings.js";
+import { STEPS_HELP, steps } from "./steps/steps.js";
 
 const names = Object.keys(SCENARIOS) as ScenarioName[];
 const list = (named: readonly ScenarioName[]) =>
@@ -27,6 +28,7 @@ Usage: npm run bench -- [SCENARIO]… [options]
        npm run bench -- regress [SCENARIO… | NEW.json] [--against FILE] [options]
        npm run bench -- scale [--keys 10000,100000,1000000] [--repetitions N] [--dir PATH]
        npm run bench -- jobs [ROW]… [options]
+       npm run bench -- steps [options]
        npm run bench -- report FILE…
 
 Default scenarios (50 minutes in total, longer on a busy machine):
@@ -57,7 +59,8 @@ regress   reruns the last release's scenarios from bench/results and compares th
 scale     measures the cost of calls in stores of these sizes. Exits with 1 if a cost that should be
           constant grows with the store, or any cost grows faster than the number of keys.
 report    generates docs/benchmarks.md from a run's results. Later files replace the scenarios that they have.
-${JOBS_HELP}`;
+${JOBS_HELP}
+${STEPS_HELP}`;
 
 async function main(args: readonly string[]): Promise<number> {
   const root = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
@@ -69,6 +72,7 @@ async function main(args: readonly string[]): Promise<number> {
   if (command === "regress") return await regress(root, rest);
   if (command === "scale") return await scale(rest);
   if (command === "jobs") return await jobs(rest);
+  if (command === "steps") return await steps(rest);
   if (command === "report") {
     if (rest.length === 0) throw new RangeError("report needs a file");
     const result = rest.map(readBenchResult).reduce(updatedBy);

@@ -84,7 +84,7 @@ function openSqlite(folder: string, value: string): Operations {
 // Relative to `bench/dist/peers`.
 const requirePeer = createRequire(new URL("../../peers/package.json", import.meta.url));
 
-function peer<Exports>(name: string): Exports {
+export function peer<Exports>(name: string): Exports {
   try {
     return requirePeer(name) as Exports;
   } catch (cause) {

@@ -7,6 +7,7 @@ import { createRequire } from "node:module";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { openQueues } from "./app-queues.mjs";
+import { openMixedQueue } from "./app-steps.mjs";
 
 const [checkout = ""] = process.argv.slice(2);
 // At the root, "d-engine" is the published package. 0.1.0 had only workspaces, which `tools` sees.
@@ -36,6 +37,8 @@ let isWriting = false;
 let writing = Promise.resolve();
 /** @type {ReturnType<typeof openQueues>} */
 let queues;
+/** @type {ReturnType<typeof openMixedQueue> | undefined} */
+let mixed;
 
 /** @param {object} message */
 const send = (message) => process.send?.(message);
@@ -120,6 +123,11 @@ export const commands = {
   finishJob: async (library) => queues[library].finish(),
   /** Returns the results of the completed jobs, by id. @param {Library} library */
   jobResults: (library) => queues[library].results(),
+  /** Calls a method of `openMixedQueue`. @param {keyof NonNullable<typeof mixed>} method @param {unknown[]} args */
+  async mixed(method, ...args) {
+    mixed ??= openMixedQueue((await load("d-engine/jobs")).queue, client);
+    return /** @type {unknown} */ (await Reflect.apply(mixed[method], mixed, args));
+  },
   close: () => engine.close(),
 };
 

@@ -177,7 +177,56 @@ describe.each(releases)(
           expect(Object.keys(await apps[1].call("jobResults", "queue"))).toHaveLength(12);
         });
 
-        if (first === "old") return;
+        it("keeps jobs that use new features from an old worker, which still runs the others", async () => {
+          const apps = [await share(first), await share(second)];
+          const [old, recent] = (first === "old" ? apps : apps.reverse()) as [
+            AppProcess,
+            AppProcess,
+          ];
+          await recent.call("mixed", "workInSteps");
+          for (const id of ["sleeper", "waiter", "parent"]) {
+            await old.call("mixed", "add", id);
+            await expect.poll(() => recent.call("mixed", "runs")).toContain(id);
+          }
+          await recent.call("mixed", "stop");
+          const deduped = await recent.call("mixed", "add", "deduped", { dedupe: "key" });
+          await recent.call("mixed", "add", "signaled");
+          for (const id of ["waiter", "signaled"]) await recent.call("mixed", "send", id);
+          await recent.call("mixed", "runAllNow");
+
+          await old.call("mixed", "workPlainly");
+          await recent.call("mixed", "add", "plain", { id: "plain", delayMs: 1 });
+          expect(await old.call("mixed", "result", "plain")).toBe("plainly");
+          expect(await old.call("mixed", "runs")).toEqual(["plain"]);
+          await expect(old.call("mixed", "state", "waiter")).rejects.toMatchObject({
+            code: "VERSION_MISMATCH",
+          });
+
+          await recent.call("mixed", "workInSteps");
+          for (const id of ["sleeper", "parent", "signaled", deduped])
+            expect(await recent.call("mixed", "result", id)).toBe("in steps");
+          expect(await recent.call("mixed", "result", "waiter")).toBe("sent");
+          expect(await old.call("mixed", "runs")).toEqual(["plain"]);
+        });
+
+        if (first === "old") {
+          it("leaves the last attempt of a dead worker with onFailed to a new worker", async () => {
+            const old = await share("old");
+            const [dying, recent] = await Promise.all([share("new"), share("new")]);
+            await dying.call("mixed", "workInSteps");
+            await old.call("mixed", "add", "hangs", { id: "hangs", attempts: 1 });
+            await expect.poll(() => old.call("mixed", "state", "hangs")).toBe("active");
+            await dying.kill();
+            // A worker recovers jobs as it starts, and this one is due well after that.
+            await old.call("mixed", "workPlainly");
+            await old.call("mixed", "add", "plain", { id: "plain", delayMs: 500 });
+            await old.call("mixed", "result", "plain");
+            await recent.call("mixed", "workInSteps");
+            await expect.poll(() => old.call("get", "failed/hangs")).toBe("noted");
+            expect(await old.call("mixed", "state", "hangs")).toBe("failed");
+          });
+          return;
+        }
 
         it("shares the queues with an old worker that joins after the first exchange", async () => {
           const host = await share(first);

@@ -1,0 +1,63 @@
+import { execFileSync, spawn } from "node:child_process";
+import { once } from "node:events";
+import { chownSync, existsSync, mkdirSync, readdirSync } from "node:fs";
+import { join } from "node:path";
+import { createInterface } from "node:readline";
+import { freeAddresses } from "@d-engine/harness";
+
+export interface PostgresServer extends AsyncDisposable {
+  readonly url: string;
+  readonly version: string;
+}
+
+/** Debian keeps the server's programs out of `PATH`. */
+const debianFolder = "/usr/lib/postgresql";
+
+function programOf(name: string): string {
+  const versions = existsSync(debianFolder) ? readdirSync(debianFolder) : [];
+  const newest = Math.max(...versions.map(Number));
+  return versions.length === 0 ? name : join(debianFolder, String(newest), "bin", name);
+}
+
+/** Postgres refuses to run as root. */
+function unprivileged(): { uid: number; gid: number } | undefined {
+  if (process.getuid?.() !== 0) return undefined;
+  const id = (flag: string) => Number(execFileSync("id", [flag, "postgres"], { encoding: "utf8" }));
+  return { uid: id("-u"), gid: id("-g") };
+}
+
+/** Starts a server with the default settings, which sync each commit. `folder` must not exist. */
+export async function startPostgres(folder: string): Promise<PostgresServer> {
+  const user = unprivileged();
+  mkdirSync(folder);
+  if (user !== undefined) chownSync(folder, user.uid, user.gid);
+  const options = { ...user, cwd: folder };
+  const init = ["--pgdata", ".", "--auth", "trust", "--username", "postgres", "--no-sync"];
+  execFileSync(programOf("initdb"), init, { ...options, stdio: ["ignore", "ignore", "inherit"] });
+  const [address = ""] = await freeAddresses(1);
+  const [host = "", port = ""] = address.split(":");
+  const child = spawn(programOf("postgres"), ["-D", ".", "-h", host, "-p", port, "-k", ""], {
+    ...options,
+    stdio: ["ignore", "ignore", "pipe"],
+  });
+  const exited = once(child, "exit");
+  // Unlike SIGKILL, this also ends the server's own children.
+  const quit = (): void => void child.kill("SIGQUIT");
+  process.once("exit", quit);
+  let log = "";
+  for await (const line of createInterface({ input: child.stderr })) {
+    log += `${line}\n`;
+    if (line.includes("ready to accept connections")) break;
+  }
+  if (!log.includes("ready to accept connections")) throw new Error(`postgres exited:\n${log}`);
+  child.stderr.resume();
+  return {
+    url: `postgres://postgres@${address}/steps`,
+    version: /PostgreSQL ([\d.]+)/.exec(log)?.[1] ?? "of an unknown version",
+    async [Symbol.asyncDispose]() {
+      process.off("exit", quit);
+      quit();
+      await exited;
+    },
+  };
+}

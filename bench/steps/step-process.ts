@@ -1,0 +1,73 @@
+/** Runs jobs of several steps on one store. Each caller starts a job and waits for its result. */
+import { setTimeout as delay } from "node:timers/promises";
+import { type EngineClient, SharedEngine } from "d-engine";
+import { queue } from "d-engine/jobs";
+import { answerRequests } from "../asked-process.js";
+import { peer } from "../peers/open-store.js";
+import { RESULT_BYTES, STEPS_PER_JOB, type StepRequest, type StepTarget } from "./step-requests.js";
+
+interface Dbos {
+  setConfig(config: object): void;
+  launch(): Promise<void>;
+  registerWorkflow(work: () => Promise<void>, options: { name: string }): () => Promise<void>;
+  runStep(work: () => Promise<string>, options: { name: string }): Promise<string>;
+}
+
+const slots = 64;
+const result = "r".repeat(RESULT_BYTES);
+const work = async () => result;
+
+let client: EngineClient | undefined;
+let start: (() => () => Promise<unknown>) | undefined;
+let runJob: (() => Promise<unknown>) | undefined;
+
+async function open(target: StepTarget): Promise<void> {
+  if (target.kind === "dbos") {
+    const { DBOS } = peer<{ DBOS: Dbos }>("@dbos-inc/dbos-sdk");
+    const steps = async () => {
+      for (let n = 0; n < STEPS_PER_JOB; n++) await DBOS.runStep(work, { name: `step ${n}` });
+    };
+    const workflow = DBOS.registerWorkflow(steps, { name: "steps" });
+    DBOS.setConfig({ name: "bench", systemDatabaseUrl: target.url, logLevel: "error" });
+    await DBOS.launch();
+    start = () => workflow;
+    return;
+  }
+  client = (await SharedEngine.start(target.folder)).client();
+  const jobs = queue(client, "steps");
+  // The host of a guest gets no load, and so starts no worker.
+  start = () => {
+    jobs.work(
+      async (job) => {
+        for (let n = 0; n < STEPS_PER_JOB; n++) await job.step(`step ${n}`, work);
+      },
+      { concurrency: slots },
+    );
+    return async () => await jobs.result((await jobs.add(null)).id);
+  };
+}
+
+async function load(callers: number, durationMs: number): Promise<number> {
+  runJob ??= start!();
+  let jobs = 0;
+  const startedMs = performance.now();
+  const loop = async (): Promise<void> => {
+    for (; performance.now() - startedMs < durationMs; jobs++) await runJob!();
+  };
+  await Promise.all(Array.from({ length: callers }, loop));
+  return (jobs * STEPS_PER_JOB * 1000) / (performance.now() - startedMs);
+}
+
+async function sleep(count: number): Promise<void> {
+  const jobs = queue(client!, "sleepers");
+  await jobs.addMany(Array.from({ length: count }, () => ({ data: null })));
+  jobs.work((job) => job.sleep("a day", 86_400_000), { concurrency: slots });
+  while ((await jobs.counts()).delayed < count) await delay(200);
+}
+
+answerRequests<StepRequest, number | undefined>(async (request) => {
+  if (request.kind === "load") return await load(request.callers, request.durationMs);
+  if (request.kind === "revision") return (await client!.range("any")).revision;
+  await (request.kind === "open" ? open(request.target) : sleep(request.jobs));
+  return undefined;
+});

@@ -1,0 +1,23 @@
+import { fileURLToPath } from "node:url";
+import { AskedProcess } from "../asked-process.js";
+
+export const STEPS_PER_JOB = 10;
+export const RESULT_BYTES = 256;
+
+export type StepTarget =
+  | { readonly kind: "d-engine"; readonly folder: string }
+  | { readonly kind: "dbos"; readonly url: string };
+
+export type StepRequest =
+  | { readonly kind: "open"; readonly target: StepTarget }
+  /** Responds with the steps per second. */
+  | { readonly kind: "load"; readonly callers: number; readonly durationMs: number }
+  /** Starts a worker, and responds once this many jobs sleep. */
+  | { readonly kind: "sleep"; readonly jobs: number }
+  | { readonly kind: "revision" };
+
+export type StepProcess = AskedProcess<StepRequest, number | undefined>;
+
+export function startStepProcess(name: string): StepProcess {
+  return new AskedProcess(name, fileURLToPath(new URL("./step-process.js", import.meta.url)));
+}
