@@ -1,9 +1,10 @@
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
-import { createServer } from "node:net";
+import { connect, createServer } from "node:net";
 import { freePort } from "@d-engine/harness";
-import { expect, it, onTestFinished } from "vitest";
-import { dialSocket } from "../src/client/dial-socket.js";
+import { thisPlatform } from "@d-engine/platform";
+import { expect, it, onTestFinished, vi } from "vitest";
+import { dialLocal, dialSocket } from "../src/client/dial-socket.js";
 
 /** Collects the chunks without copying, and joins them only at the end. */
 async function receivedOf(sent: Buffer): Promise<Buffer> {
@@ -23,4 +24,19 @@ it("delivers every byte in chunks that later reads do not overwrite", async () =
   const sent = [1, 300, 5_000, 3_000_000].map((bytes) => randomBytes(bytes));
   const received = await Promise.all(sent.map(receivedOf));
   expect(received.map((bytes, at) => bytes.equals(sent[at]!))).toEqual([true, true, true, true]);
+});
+
+it("reads a local socket on a platform that ignores onread", async () => {
+  const port = await freePort();
+  const server = createServer((socket) => socket.end("hello"));
+  onTestFinished(() => void server.close());
+  await once(server.listen(port, "127.0.0.1"), "listening");
+  const spy = vi.spyOn(thisPlatform().net, "connect");
+  onTestFinished(() => spy.mockRestore());
+  spy.mockImplementation(() => connect(port, "127.0.0.1"));
+  const reads: string[] = [];
+  const onRead = (count: number, bytes: Uint8Array) =>
+    reads.push(Buffer.from(bytes.subarray(0, count)).toString()) > 0;
+  await once(dialLocal("anywhere", onRead), "close");
+  expect(reads.join("")).toBe("hello");
 });

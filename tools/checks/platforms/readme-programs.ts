@@ -43,7 +43,10 @@ export async function expectReadmeToWork(
     expect(both.filter(isWorking)).toHaveLength(1);
     const waiting = both.find((each) => !isWorking(each))!;
     both.find(isWorking)!.child.kill("SIGKILL");
-    await expect.poll(() => waiting.output, patience).toMatch(/^process \d+ sends the mail/);
+    // A guest whose calls hang would take over only after they time out, in a minute.
+    await expect
+      .poll(() => waiting.output, { timeout: 30_000 })
+      .toMatch(/^process \d+ sends the mail/);
   } finally {
     for (const { child } of both) child.kill("SIGKILL");
     await Promise.all(both.map(({ ended }) => ended));

@@ -63,10 +63,11 @@ export function dialLocal(
   onRead: (count: number, buffer: Uint8Array) => boolean,
 ): Socket {
   sharedReadBuffer ??= Buffer.allocUnsafeSlow(readBytesMax);
-  return thisPlatform().net.connect({
-    path,
-    onread: { buffer: sharedReadBuffer, callback: onRead },
-  });
+  const onread = { buffer: sharedReadBuffer, callback: onRead };
+  // Windows has a handshake of its own below the data, so its sockets ignore `onread`.
+  return thisPlatform()
+    .net.connect({ path, onread })
+    .on("data", (chunk: Buffer) => onRead(chunk.length, chunk));
 }
 
 /** Uses `dns.promises.lookup` like the gRPC library, since some programs patch it. */
