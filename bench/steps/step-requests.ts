@@ -1,6 +1,3 @@
-import { fileURLToPath } from "node:url";
-import { AskedProcess } from "../asked-process.js";
-
 export const STEPS_PER_JOB = 10;
 export const RESULT_BYTES = 256;
 
@@ -15,9 +12,3 @@ export type StepRequest =
   /** Starts a worker, and responds once this many jobs sleep. */
   | { readonly kind: "sleep"; readonly jobs: number }
   | { readonly kind: "revision" };
-
-export type StepProcess = AskedProcess<StepRequest, number | undefined>;
-
-export function startStepProcess(name: string): StepProcess {
-  return new AskedProcess(name, fileURLToPath(new URL("./step-process.js", import.meta.url)));
-}

@@ -1,7 +1,9 @@
 import { chmodSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
+import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
+import { AskedProcess } from "../asked-process.js";
 import { type JobsResult, readBenchResult, writeBenchResult } from "../bench-result.js";
 import { counted, medianRatio, summary } from "../jobs/job-rows.js";
 import { cpuMicros } from "../machine/cpu-time.js";
@@ -11,13 +13,7 @@ import { printTable } from "../report/print.js";
 import { whole } from "../report/text.js";
 import { positive } from "../settings.js";
 import { createWorkspace } from "../workspace.js";
-import {
-  RESULT_BYTES,
-  STEPS_PER_JOB,
-  type StepProcess,
-  type StepTarget,
-  startStepProcess,
-} from "./step-requests.js";
+import { RESULT_BYTES, STEPS_PER_JOB, type StepRequest, type StepTarget } from "./step-requests.js";
 
 export const STEPS_HELP = `steps     measures jobs with steps next to DBOS on the Postgres of this machine, and what sleeping jobs cost.
           It needs npm install --prefix bench/peers, takes --repetitions, --seconds and --dir, and:
@@ -28,6 +24,9 @@ const callerCounts = [1, 8, 64];
 /** In measurement periods. */
 const periods = { warmUp: 4, settle: 20, rest: 30 };
 
+const program = fileURLToPath(new URL("./step-process.js", import.meta.url));
+
+type StepProcess = AskedProcess<StepRequest, number | undefined>;
 type Settings = ReturnType<typeof parseSteps>;
 
 /** Measures steps and prints the table. */
@@ -66,7 +65,7 @@ class Processes implements AsyncDisposable {
   readonly #all: StepProcess[] = [];
 
   async open(name: string, target: StepTarget): Promise<StepProcess> {
-    const child = startStepProcess(name);
+    const child = new AskedProcess<StepRequest, number | undefined>(name, program);
     this.#all.unshift(child);
     await child.ask({ kind: "open", target });
     return child;

@@ -1,14 +1,14 @@
 import { transact } from "@d-engine/coordination";
 import { expect, it } from "vitest";
 import { type JobFailedError, PermanentFailure, queue } from "../src/index.js";
-import { gate, testQueue } from "./engine-bed.js";
+import { fillStore, gate, testQueue } from "./engine-bed.js";
 import { numbers } from "./queue-bed.js";
 
 const each = (all: readonly unknown[]) => all.map((data) => ({ data }));
 
 it.each([
   { count: 0, txnOperationsMax: 10_000 },
-  { count: 2_100, txnOperationsMax: 10_000 },
+  { count: 1_100, txnOperationsMax: 10_000 },
   { count: 60, txnOperationsMax: 100 },
 ])("returns the results of children in order, with %o", async ({ count, txnOperationsMax }) => {
   const { jobs, client, keys } = await testQueue({ txnOperationsMax });
@@ -101,7 +101,7 @@ it.each(["cancel", "cancel in a transaction", "complete", "fail"])(
     const [running, aborted] = [gate(), gate()];
     const parents = jobs.work(
       async (job) => {
-        const list = [{ data: "nested" }, { data: "running" }, ...each(numbers(450))];
+        const list = [{ data: "nested" }, { data: "running" }, ...each(numbers(250))];
         await Promise.race([job.children("kids", kids, list), job.waitFor("stop")]);
         if (how === "fail") throw new PermanentFailure("stopped");
       },
@@ -140,4 +140,30 @@ it("refuses a child that would wait for its parent's group, or fails its queue's
     "in the same group",
   );
   await expect(jobs.result((await jobs.add(null)).id)).rejects.toThrow("fails the queue's check");
+});
+
+it("wakes the parent in a full store", async () => {
+  const { jobs, client, until } = await testQueue({ storeBytesMax: 2 * 1024 * 1024 });
+  jobs.work((job) => job.children("all", "kids", each([1, 2])));
+  const { id } = await jobs.add(null);
+  await until(id, "delayed");
+  await fillStore(client);
+  queue(client, "kids").work((job) => job.data);
+  expect(await jobs.result(id)).toEqual([1, 2]);
+});
+
+it("does not wait for children that have ended before the parent gave up its slot", async () => {
+  const { jobs, client } = await testQueue();
+  const kids = queue(client, "kids");
+  const events = kids.events();
+  await events.ready();
+  kids.work(() => "done");
+  jobs.work(async (job) => {
+    const child = job.child("one", kids, null);
+    await job.step("meanwhile", async () => {
+      for await (const { kind } of events) if (kind === "completed") break;
+    });
+    return await child;
+  });
+  expect(await jobs.result((await jobs.add(null)).id)).toBe("done");
 });

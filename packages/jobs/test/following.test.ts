@@ -1,4 +1,4 @@
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import { gate, testQueue } from "./engine-bed.js";
 import { numbers, withQueue } from "./queue-bed.js";
 
@@ -50,6 +50,7 @@ it("ends a waiting follower on return, on abort, and when the engine closes", as
   const ends = Promise.allSettled(followers.map((follower) => follower.next()));
   await followers[0]!.return!();
   stop.abort("stop");
+  await expect(jobs.follow(id, { signal: stop.signal }).next()).rejects.toBe("stop");
   await engine.close();
   expect(await ends).toMatchObject([
     { value: { done: true } },
@@ -107,3 +108,16 @@ it(
     expect(reports.length).toSatisfy((count: number) => count >= 5 && count <= 11);
   }),
 );
+
+it("says so if events are no longer in the history, and continues", async () => {
+  const { jobs, client } = await testQueue();
+  await client.put("a", "");
+  await client.compact((await client.put("b", "")).revision);
+  const watch = client.watch.bind(client);
+  vi.spyOn(client, "watch").mockImplementationOnce((keys) => watch(keys, { fromRevision: 1 }));
+  const events = jobs.events();
+  expect((await events.next()).value).toEqual({ kind: "missed" });
+  await jobs.add(null, { id: "a" });
+  expect((await events.next()).value).toEqual({ kind: "waiting", id: "a" });
+  await events.return!();
+});

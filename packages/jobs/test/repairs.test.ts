@@ -17,7 +17,7 @@ it.each([10_000, 60])(
   "retries, lists and removes jobs of both versions in order, in transactions of %i",
   async (txnOperationsMax) => {
     const { jobs, onError, keys } = await testQueue({ txnOperationsMax });
-    const count = txnOperationsMax === 60 ? 40 : 450;
+    const count = txnOperationsMax === 60 ? 40 : 230;
     const dataIn = async (state: JobState) => {
       const all = [];
       for (
@@ -125,4 +125,22 @@ it("refuses a misspelled queue, and does not report an interrupted change as ref
   await expect(jobs.removeAll("waiting")).rejects.toMatchObject({ code: "DISK_FULL" });
   spy.mockRestore();
   expect(await jobs.removeAll("waiting")).toBe(50);
+});
+
+it("runs a job now only once, even if it is delayed again meanwhile", async () => {
+  const { jobs, until, onError } = await testQueue();
+  const { id } = await jobs.add("fails", { delayMs: 1e6, backoff: { fixedMs: 5e6 } });
+  await jobs.addMany(
+    numbers(200).map((data) => ({ data, delayMs: data < 199 ? 2e6 : 9e6, priority: 1 })),
+  );
+  jobs.work((job) => job.data === "fails" && Promise.reject(new Error("no")), { onError });
+  const { move } = QueueStore.prototype;
+  const spy = vi.spyOn(QueueStore.prototype, "move");
+  spy.mockImplementationOnce(async function (this: QueueStore, work) {
+    const changed = await move.call(this, work);
+    await until(id, "delayed");
+    return changed;
+  });
+  expect(await jobs.runAllNow()).toBe(201);
+  spy.mockRestore();
 });

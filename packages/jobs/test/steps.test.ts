@@ -2,7 +2,7 @@ import { transact } from "@d-engine/coordination";
 import { describe, expect, it } from "vitest";
 import type { Job } from "../src/index.js";
 import { fillStore, gate, testQueue } from "./engine-bed.js";
-import { forever, numbers } from "./queue-bed.js";
+import { forever, numbers, withQueue } from "./queue-bed.js";
 
 const dayMs = 86_400_000;
 const quickly = { backoff: { firstMs: 0 } };
@@ -313,3 +313,20 @@ describe("sleep and waitFor", () => {
     expect(warnings[0]).toContain("do all other work in steps");
   });
 });
+
+it(
+  "refuses the step of an attempt whose job has passed to another",
+  withQueue(async (bed) => {
+    bed.work((job) => job.step("a", () => bed.cluster.advance(2_000)));
+    const { id } = await bed.jobs.add(null);
+    await bed.cluster.advance(500);
+    // This is what a recovery does, before the worker has noticed.
+    const active = `_coordination/jobs/q/open/active/${id}`;
+    const entry = (await bed.client.get(active))!;
+    await bed.client.delete(active);
+    await bed.client.put(active, entry);
+    await bed.cluster.advance(2_000);
+    expect((await bed.keys()).filter((key) => key.startsWith("step/"))).toEqual([]);
+    expect(bed.failures).toMatchObject([{ error: { code: "LOCK_LOST" } }]);
+  }),
+);

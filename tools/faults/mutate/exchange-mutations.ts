@@ -19,8 +19,8 @@ export const exchangeMutations: readonly Mutation[] = [
     name: "exchange-takes-last-first",
     breaks: "jobs are claimed in strict order",
     file: "packages/kv/src/exchange/candidates.ts",
-    find: "records.walk(",
-    replace: "records.walkBack(",
+    find: "records.walk({ from, to }, visit)",
+    replace: "records.walkBack({ from, to }, visit)",
     tests: workerTests,
   },
   {

@@ -21,6 +21,7 @@ import { portMutations } from "./port-mutations.js";
 import { readMutations } from "./read-mutations.js";
 import { rescueMutations } from "./rescue-mutations.js";
 import { restoreMutations } from "./restore-mutations.js";
+import { stepMutations } from "./step-mutations.js";
 import { storageMutations } from "./storage-mutations.js";
 
 /** Every deliberate bug, in report order. */
@@ -35,6 +36,7 @@ export const MUTATIONS: readonly Mutation[] = [
   ...coordinationMutations,
   ...jobMutations,
   ...exchangeMutations,
+  ...stepMutations,
   ...jobLimitMutations,
   ...etcdLimitMutations,
   ...authMutations,

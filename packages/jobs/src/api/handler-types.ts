@@ -133,7 +133,9 @@ export interface WaitForOptions {
 /** A `Queue` on the same store. Its check and its defaults apply to the children. */
 export interface ChildQueue<Data, Result> {
   readonly name: string;
+  /** Gives the children's data its type. */
   add(data: Data): Promise<unknown>;
+  /** Gives the children's results their type. */
   result(id: string): Promise<Result>;
 }
 

@@ -82,7 +82,9 @@ export class Bulk {
           batch.bytesMax,
         ),
       );
-      if (!(await this.#apply(part, state, repair))) continue;
+      // A job that has come back since, as after another failure, has had its turn.
+      const old = part.filter(({ modRevision }) => modRevision <= newest.revision);
+      if (old.length > 0 && !(await this.#apply(old, state, repair))) continue;
       if (order === "ascending") span.start = `${part.at(-1)!.position}\u0000`;
       else span.end = part.at(-1)!.position;
     }

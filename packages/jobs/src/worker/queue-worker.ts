@@ -302,7 +302,7 @@ export class QueueWorker<Data> implements Worker {
       const claim = { job, data, membership, isSuspect: false, permit: undefined };
       const adopted = new RunningJob(claim, this.#host);
       this.#jobs.set(adopted, adopted);
-      adopted.crash(error);
+      adopted.crash(error, this.#setup.check);
     }
   }
 

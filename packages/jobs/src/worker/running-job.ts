@@ -166,9 +166,13 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
   }
 
   /** Ends the attempt of a worker that has died. */
-  crash(error: EngineError): void {
-    const { data } = this.claim;
-    this.#data = data && parse<Data>(data);
+  crash(error: EngineError, check: Check<Data> | undefined): void {
+    try {
+      this.#decode(check);
+    } catch (invalid) {
+      // The attempt would have ended with this error, had its worker lived.
+      this.#fail(invalid);
+    }
     this.#end({ kind: "crashed", error: { name: error.name, message: error.message } }, error);
   }
 

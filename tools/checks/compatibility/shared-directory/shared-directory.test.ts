@@ -210,6 +210,21 @@ describe.each(releases)(
         });
 
         if (first === "old") {
+          it("does not count an attempt for a job that an old worker has taken from its group", async () => {
+            const [old, recent] = [await share("old"), await share("new")];
+            await recent.call("mixed", "add", "plain", { group: "g" });
+            const id = await recent.call("mixed", "add", "next", {
+              group: "g",
+              dedupe: "key",
+              attempts: 1,
+            });
+            await old.call("mixed", "workPlainly");
+            await expect.poll(() => recent.call("mixed", "state", id)).toBe("active");
+            await recent.call("mixed", "workInSteps");
+            expect(await recent.call("mixed", "result", id)).toBe("in steps");
+            expect(await old.call("mixed", "runs")).toEqual(["plain"]);
+          });
+
           it("leaves the last attempt of a dead worker with onFailed to a new worker", async () => {
             const old = await share("old");
             const [dying, recent] = await Promise.all([share("new"), share("new")]);

@@ -159,7 +159,8 @@ export class AttemptStore implements StepStore {
   /** Puts a key of the job in one round trip. Resolves to false if that takes `#change`. */
   async #putAtOnce(key: string, value: string): Promise<boolean> {
     if (this.#job.record.version === EXTENDED) return await this.#put(key, value);
-    if (this.#extending !== undefined) return await this.#extending.then(() => this.#put(key, value));
+    if (this.#extending !== undefined)
+      return await this.#extending.then(() => this.#put(key, value));
     const first = this.#put(key, value);
     this.#extending = Promise.allSettled([first]);
     return await first;
