@@ -31,9 +31,9 @@ it("reads a local socket on a platform that ignores onread", async () => {
   const server = createServer((socket) => socket.end("hello"));
   onTestFinished(() => void server.close());
   await once(server.listen(port, "127.0.0.1"), "listening");
-  const spy = vi.spyOn(thisPlatform().net, "connect");
+  const spy = vi.spyOn(thisPlatform(), "net", "get");
   onTestFinished(() => spy.mockRestore());
-  spy.mockImplementation(() => connect(port, "127.0.0.1"));
+  spy.mockReturnValue({ connect: () => connect(port, "127.0.0.1"), createServer });
   const reads: string[] = [];
   const onRead = (count: number, bytes: Uint8Array) =>
     reads.push(Buffer.from(bytes.subarray(0, count)).toString()) > 0;
