@@ -57,6 +57,7 @@ async function joinModules(isForeign) {
       ...entriesOf(main, "d-engine-modules"),
       cli: join(main, "dist/cli/main.js"),
       "engine-worker": join(main, "dist/thread/engine-worker.js"),
+      "job-runner": join(packages, "jobs/dist/worker/isolated/inside/job-runner.js"),
       "tree-guard": join(main, "dist/cli/held/tree-guard.js"),
     },
     external: (specifier) => isForeign(specifier) || specifier === grpcJs,

@@ -156,10 +156,26 @@ const workChecks: FieldChecks<Omit<WorkOptions<unknown>, "isolation">> = {
   onFailed: isFunction,
   backoff: isFunction,
 };
-export const checkWork = declareCall("work", {
-  handler: isFunction,
-  options: isOptions<WorkOptions<unknown>>(workChecks),
+const checkWorkArguments = declareCall("work", {
+  handler: checkOf("a function, or the path or file: URL of a module", (value) => {
+    if (typeof value === "string") return value !== "";
+    return typeof value === "function" || Object(value).protocol === "file:";
+  }),
+  options: isOptions<WorkOptions<unknown>>({
+    ...workChecks,
+    isolation: isOneOf("thread", "process"),
+  }),
 });
+const isFileToIsolate = checkOf("the path or URL of a file if isolation is set", (value) => {
+  return typeof value !== "function";
+});
+
+/** Checks the arguments of `work`. */
+export function checkWork(handler: unknown, options?: Pick<WorkOptions<never>, "isolation">): void {
+  checkWorkArguments({ handler, options });
+  if (options?.isolation) isFileToIsolate(handler, "work", "handler");
+}
+
 const isBatchSize = isIntegerIn(1, 1_000);
 export const checkWorkInBatches = declareCall("workInBatches", {
   handler: isFunction,

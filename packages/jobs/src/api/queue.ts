@@ -30,6 +30,7 @@ import {
 import { RESULT_BYTES_MAX, runNow, sendSignal } from "../store/waits.js";
 import { Batches } from "../worker/batches.js";
 import { inlineHandlers } from "../worker/handlers.js";
+import { IsolatedHandlers } from "../worker/isolated/isolated-handlers.js";
 import { QueueWorker } from "../worker/queue-worker.js";
 import {
   checkAdd,
@@ -148,15 +149,24 @@ export class Queue<Data = unknown, Result = unknown> {
    * closes its workers first, and gives running jobs until 1.5 seconds before the end of its
    * `closeTimeoutMs`, or half of that time if that is longer.
    *
+   * `handler` may be the URL or path of a file whose default export is the handler. It then runs in
+   * threads or child processes; see `isolation`. If the file cannot be loaded for a job, the worker
+   * hands the job back without counting the attempt, and stops with the error in `closed`.
+   *
    * @example
    * await using worker = mails.work(async (job) => {
    *   await send(job.data.to, { idempotencyKey: job.id, signal: job.signal });
    * });
-   * @throws EngineError `INVALID_REQUEST` if an option is invalid; `CLOSED` if the engine is closing
+   * await using resizer = images.work(new URL("./resize.mjs", import.meta.url), { concurrency: 4 });
+   * @throws EngineError `INVALID_REQUEST` if an option is invalid, or `handler` is a file and d-engine
+   *   is bundled; `CLOSED` if the engine is closing
    */
-  work(handler: JobHandler<Data, Result>, options?: WorkOptions<Data>): Worker {
-    checkWork({ handler, options });
-    const handlers = inlineHandlers(handler, options?.concurrency ?? 1);
+  work(handler: JobHandler<Data, Result> | URL | string, options?: WorkOptions<Data>): Worker {
+    checkWork(handler, options);
+    const handlers =
+      typeof handler === "function"
+        ? inlineHandlers(handler, options?.concurrency ?? 1)
+        : new IsolatedHandlers<Data>(handler, options);
     return new QueueWorker(this.#store, {
       options: { ...options },
       handlers,

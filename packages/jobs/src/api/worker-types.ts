@@ -9,6 +9,21 @@ export interface WorkOptions<Data> {
    */
   readonly concurrency?: number;
   /**
+   * Where a handler that is given as a file runs. Each thread or process runs one job at a time, and
+   * exits after 30 seconds without one. It is killed 250 ms after a timeout, a cancellation, a lost
+   * lease or the end of draining. If it crashes, only its own attempt fails.
+   *
+   * A process takes longer to start. Choose it for native code, for `execSync`, which keeps a thread
+   * from being killed, and for jobs that may run out of memory.
+   *
+   * An `onComplete` function may take 30 seconds. Its `tx` cannot be passed to the methods of a queue.
+   *
+   * @example
+   * videos.work(new URL("./encode.mjs", import.meta.url), { isolation: "process" });
+   * @defaultValue "thread"
+   */
+  readonly isolation?: "thread" | "process";
+  /**
    * The TTL of the worker's lease in milliseconds, from 1,000 to one day. The jobs of a frozen or
    * unreachable worker run again after this long. If you set it, so do those of a worker whose event
    * loop is blocked. By default such a worker keeps its jobs, unless it uses `connect` or a cluster.

@@ -1,17 +1,36 @@
 import type { JobHandler } from "../api/handler-types.js";
 import type { AttemptPort } from "./steps/attempt-port.js";
 import { runHandler } from "./steps/run-handler.js";
+import type { WorkerReports } from "./worker-reports.js";
+
+/** What `Handlers` may need from their worker. */
+export interface HandlersHost {
+  readonly reports: Pick<WorkerReports<never>, "misuse" | "trouble">;
+  /** Called when `room` has grown although no job has ended. */
+  onRoom(): void;
+}
 
 /** Runs the user's code for a worker's jobs. */
 export interface Handlers<Data> {
   /** The most jobs that the worker runs at once. */
   readonly slots: number;
+  /** Called once, before any other method. */
+  attach?(host: HandlersHost): void;
+  /**
+   * Prepares `run`, before the job's timeout starts. A rejection means that no job can run, so the
+   * worker hands this one back and stops.
+   */
+  reserve?(attempt: AttemptPort<Data>): Promise<void>;
   /** Resolves to the job's result. */
   run(attempt: AttemptPort<Data>): Promise<unknown>;
   /** Returns how many more jobs could start now, if that can be fewer than the free slots. */
   room?(): number;
   /** Called when the worker stops claiming jobs. */
   onDrain?(): void;
+  /** Called when an attempt is recorded or lost, so that its writes will not run again. */
+  release?(attempt: AttemptPort<Data>): void;
+  /** Called when the worker has stopped. Never rejects. */
+  close?(): Promise<void>;
 }
 
 /** Calls `handler` on this thread. */

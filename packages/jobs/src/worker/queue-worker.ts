@@ -66,6 +66,8 @@ export class QueueWorker<Data> implements Worker {
   /** Whether a closing worker still cares for jobs that may have been claimed without its hearing. */
   #mindsDoubt = true;
   #state: "running" | "draining" | "releasing" | "closed" = "running";
+  /** The error for which the worker is draining, if it was not closed. */
+  #breakage: unknown;
   #onDrained!: (error?: unknown) => void;
 
   constructor(store: QueueStore, setup: WorkerSetup<Data>) {
@@ -82,8 +84,10 @@ export class QueueWorker<Data> implements Worker {
       store,
       reports: this.#reports,
       onEnded: (job) => this.#onEnded(job),
+      onBroken: (error) => this.#onBroken(error),
       onFull: (job, error) => this.#onFull(job, error),
     };
+    setup.handlers.attach?.({ reports: this.#reports, onRoom: () => this.#turnSoon() });
     const onError = (error: unknown): void => this.#onTrouble(error);
     this.#exchanges = new Chore(clock, () => this.#exchange(), onError);
     this.#cancellations = new Chore(clock, () => this.#abortCanceled(), onError);
@@ -348,6 +352,7 @@ export class QueueWorker<Data> implements Worker {
     const wasRunning = this.#jobs.delete(job);
     invariant(wasRunning, `the attempt at job ${job.claim.job.id} has ended twice`);
     this.#waitingForRoom.delete(job);
+    this.#setup.handlers.release?.(job);
     if (job.claim.isSuspect) {
       this.#claimer.runsSuspect = false;
       this.#claimer.reset();
@@ -398,6 +403,14 @@ export class QueueWorker<Data> implements Worker {
     }
   }
 
+  /** Jobs that are running already may finish. */
+  #onBroken(error: unknown): void {
+    if (this.#state === "closed" || this.#breakage !== undefined) return;
+    this.#breakage = error;
+    this.#reports.trouble("a worker has stopped", error);
+    if (this.#state === "running") this.#drain(closeTimeoutMs);
+  }
+
   #drain(timeoutMs: number): void {
     if (this.#state === "closed") return;
     if (this.#state === "running") this.#state = "draining";
@@ -435,7 +448,7 @@ export class QueueWorker<Data> implements Worker {
     this.#stop(error);
   }
 
-  #stop(error?: unknown): void {
+  #stop(error = this.#breakage): void {
     this.#state = "closed";
     this.#exchanges.stop();
     this.#intake.stop();
@@ -451,6 +464,7 @@ export class QueueWorker<Data> implements Worker {
     this.#maintenance.stop();
     this.#resumption?.cancel();
     await this.#presence.close();
+    await this.#setup.handlers.close?.();
     for (const cleanup of this.#cleanups) cleanup();
     return error;
   }

@@ -15,6 +15,7 @@ import type { QueueStore } from "../store/queue-store.js";
 import type { Claim } from "./claims.js";
 import type { Handlers } from "./handlers.js";
 import { ProgressWriter } from "./progress-writer.js";
+import { resultJson } from "./result-json.js";
 import type { AttemptPort, Write } from "./steps/attempt-port.js";
 import { AttemptStore } from "./steps/attempt-store.js";
 import type { WorkerReports } from "./worker-reports.js";
@@ -24,6 +25,8 @@ export interface AttemptHost<Data> {
   readonly store: QueueStore;
   readonly reports: WorkerReports<Data>;
   onEnded(job: RunningJob<Data>): void;
+  /** Called when the handler cannot be started for any job. */
+  onBroken(error: unknown): void;
   /** Called with the store's refusal when a job starts to wait for free space, and without when it ends. */
   onFull(job: RunningJob<Data>, error: unknown): void;
 }
@@ -104,10 +107,14 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
   /** Never rejects. */
   async run(handlers: Handlers<Data>, check: Check<Data> | undefined): Promise<void> {
     const { timeoutMs } = this.claim.job.record;
-    if (timeoutMs !== undefined)
-      this.#timer = this.clock.setTimer(timeoutMs, () => this.#timeOut(timeoutMs));
     try {
       this.#decode(check);
+      if (handlers.reserve !== undefined) {
+        await handlers.reserve(this).catch((error: unknown) => this.#handBack(error));
+        if (this.outcome !== undefined) return;
+      }
+      if (timeoutMs !== undefined)
+        this.#timer = this.clock.setTimer(timeoutMs, () => this.#timeOut(timeoutMs));
       const result = await handlers.run(this);
       if (this.outcome === undefined)
         this.#end({ kind: "completed", result: this.#jsonOf(result) });
@@ -182,6 +189,12 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
     this.error = error;
   }
 
+  #handBack(error: unknown): void {
+    if (this.outcome !== undefined) return;
+    this.#host.onBroken(error);
+    this.skip();
+  }
+
   #decode(check: Check<Data> | undefined): void {
     try {
       const { job, data } = this.claim;
@@ -241,14 +254,4 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
 export function attemptOf<Data>({ id, record }: ClaimedJob, data: Data): JobAttempt<Data> {
   const { group, attempts, attemptsMax } = record;
   return { id, data, group, attempt: attempts + 1, attemptsMax };
-}
-
-/** A retry would repeat the job's effects and return the same thing, so the failure is permanent. */
-function resultJson(result: unknown): string | undefined {
-  try {
-    return JSON.stringify(result);
-  } catch (cause) {
-    const message = `the handler's result cannot be stored as JSON: ${describeError(cause).message}`;
-    throw new PermanentFailure(message, { cause });
-  }
 }

@@ -1,0 +1,13 @@
+/* The entry point of a thread or child process that runs a handler file. */
+import { isMainThread } from "node:worker_threads";
+import { RunnerService } from "./runner-service.js";
+import { processLink, threadLink } from "./worker-link.js";
+
+// The all-in-one package compiles all other modules itself, and `import()` does not work in those.
+const service = new RunnerService(
+  isMainThread ? processLink() : threadLink(),
+  (url) => import(url),
+);
+
+// A thread's uncaught exception reaches the worker anyway.
+if (isMainThread) process.on("uncaughtExceptionMonitor", (error) => service.onUncaught(error));

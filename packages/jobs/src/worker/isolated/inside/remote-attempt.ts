@@ -1,0 +1,133 @@
+import { LazySignal } from "@d-engine/coordination/internal";
+import { type Clock, EngineError } from "@d-engine/core";
+import type { JobAttempt, JobHandler } from "../../../api/handler-types.js";
+import type { OpenWait } from "../../../store/outcome.js";
+import { resultJson } from "../../result-json.js";
+import type { AttemptPort, StepStore, Write } from "../../steps/attempt-port.js";
+import { runHandler } from "../../steps/run-handler.js";
+import type { Peer } from "../peer.js";
+import {
+  type AttemptStart,
+  COMPLETION_WRITE,
+  type HandlerEnd,
+  type PlainStepCall,
+  type TxChange,
+  type WorkerCalls,
+} from "../protocol.js";
+import { ProgressSender } from "./progress-sender.js";
+import { RemoteTransaction } from "./remote-transaction.js";
+
+/** What all attempts in a runner share. */
+export interface RunnerPorts {
+  readonly peer: Peer<WorkerCalls>;
+  /** Shows the worker's date. */
+  readonly clock: Clock;
+  readonly isBacklogged: () => boolean;
+}
+
+/** Stands in for the worker's `RunningJob` inside a runner. */
+export class RemoteAttempt implements AttemptPort {
+  readonly attempt: JobAttempt<unknown>;
+  readonly token: number;
+  readonly queue: string;
+  readonly clock: Clock;
+  readonly steps: StepStore;
+  isOver = false;
+  readonly #number: number;
+  readonly #peer: Peer<WorkerCalls>;
+  readonly #signal = new LazySignal();
+  readonly #progress: ProgressSender;
+  readonly #completion: Write[] = [];
+  /** The functions that the worker may call, by the number of the write. */
+  readonly #writes = new Map<number, readonly Write[]>([[COMPLETION_WRITE, this.#completion]]);
+  #lastWrite = COMPLETION_WRITE;
+  #onParked: ((end: HandlerEnd) => void) | undefined;
+
+  constructor(start: AttemptStart, { peer, clock, isBacklogged }: RunnerPorts) {
+    this.attempt = start.attempt;
+    this.token = start.token;
+    this.queue = start.queue;
+    this.clock = clock;
+    this.#number = start.number;
+    this.#peer = peer;
+    this.#progress = new ProgressSender(clock, isBacklogged, (json) => {
+      peer.notify("progress", start.number, json);
+    });
+    const call = (method: PlainStepCall, ...args: unknown[]) =>
+      peer.call("steps", start.number, method, args) as Promise<never>;
+    this.steps = {
+      load: () => call("load"),
+      save: (name, json, write) => this.#save(name, json, write),
+      recheck: (wait) => call("recheck", wait),
+      addChildren: (children) => call("addChildren", children),
+      recheckChildren: (step) => call("recheckChildren", step),
+    };
+  }
+
+  get signal(): AbortSignal {
+    return this.#signal.signal;
+  }
+
+  async run(handler: JobHandler<unknown, unknown>): Promise<HandlerEnd> {
+    try {
+      return await new Promise<HandlerEnd>((resolve, reject) => {
+        this.#onParked = resolve;
+        this.#callHandler(handler).then(resolve, reject);
+      });
+    } finally {
+      this.isOver = true;
+      this.#progress.flush();
+    }
+  }
+
+  /** See `RunnerCalls.write`. */
+  async write(attempt: number, write: number, tx: number): Promise<TxChange[]> {
+    const writes = attempt === this.#number ? this.#writes.get(write) : undefined;
+    if (writes === undefined) throw new EngineError("LOCK_LOST", "the attempt is over");
+    return await RemoteTransaction.run(writes, (...read) => this.#peer.call("read", tx, ...read));
+  }
+
+  abort(reason: unknown): void {
+    if (this.isOver) return;
+    // The handler may not yield again before it is killed.
+    this.#progress.flush();
+    this.#signal.abort(() => reason);
+  }
+
+  addWrite(write: Write): void {
+    if (!this.isOver) return void this.#completion.push(write);
+    const message = `the attempt at job ${JSON.stringify(this.attempt.id)} is over, so its writes are refused`;
+    throw new EngineError("LOCK_LOST", message);
+  }
+
+  report(json: string): void {
+    if (!this.isOver) this.#progress.report(json);
+  }
+
+  park(waits: readonly OpenWait[]): void {
+    if (this.isOver) return;
+    this.isOver = true;
+    this.#onParked?.({ kind: "parked", waits });
+    this.#signal.abort(() => new EngineError("LOCK_LOST", "the job has given up its slot to wait"));
+  }
+
+  warn(message: string): void {
+    this.#peer.notify("warn", this.attempt.id, message);
+  }
+
+  async #callHandler(handler: JobHandler<unknown, unknown>): Promise<HandlerEnd> {
+    const json = resultJson(await runHandler(this, handler));
+    this.isOver = true;
+    return { kind: "returned", json, hasWrites: this.#completion.length > 0 };
+  }
+
+  async #save(name: string, json: string | undefined, write: Write | undefined): Promise<void> {
+    const number = ++this.#lastWrite;
+    if (write !== undefined) this.#writes.set(number, [write]);
+    try {
+      await this.#peer.call("save", this.#number, name, json, write && number);
+    } finally {
+      this.#writes.delete(number);
+    }
+  }
+}

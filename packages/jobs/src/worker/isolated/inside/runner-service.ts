@@ -1,0 +1,72 @@
+import { systemClock } from "@d-engine/client/internal";
+import { type Clock, realTime } from "@d-engine/core";
+import type { JobHandler } from "../../../api/handler-types.js";
+import { tracer } from "../../../api/trace-context.js";
+import { type PackedError, packError, unpackError } from "../packed-errors.js";
+import { Peer } from "../peer.js";
+import type { AttemptStart, HandlerEnd, RunnerCalls, TxChange, WorkerCalls } from "../protocol.js";
+import { RemoteAttempt, type RunnerPorts } from "./remote-attempt.js";
+import type { WorkerLink } from "./worker-link.js";
+
+type Import = (url: string) => Promise<{ readonly default?: unknown }>;
+
+/** Serves the worker's calls inside a thread or child process. */
+export class RunnerService implements RunnerCalls {
+  readonly #ports: RunnerPorts;
+  readonly #import: Import;
+  readonly #inTrace = tracer();
+  #handler: JobHandler<unknown, unknown> | undefined;
+  #attempt: RemoteAttempt | undefined;
+  #running: Promise<unknown> | undefined;
+  #dateShiftMs = 0;
+
+  constructor(link: WorkerLink, importModule: Import) {
+    const peer = new Peer<WorkerCalls>((dEngineMessage) => link.send({ dEngineMessage }), this);
+    const clock: Clock = { ...systemClock, dateShiftMs: () => this.#dateShiftMs };
+    this.#ports = { peer, clock, isBacklogged: link.isBacklogged };
+    this.#import = importModule;
+    link.listen(({ message, dateShiftMs }) => {
+      this.#dateShiftMs = dateShiftMs;
+      peer.receive(message);
+    });
+  }
+
+  async load(url: string): Promise<void> {
+    const { default: exported } = await this.#import(url);
+    // A CommonJS module that was compiled from an ES module has `exports.default`.
+    const handler = typeof exported === "function" ? exported : Object(exported).default;
+    if (typeof handler !== "function") {
+      const advice = "export the handler with `export default` or `module.exports =`";
+      throw new TypeError(`its default export is not a function; ${advice}`);
+    }
+    this.#handler = handler;
+  }
+
+  run(start: AttemptStart): Promise<HandlerEnd> {
+    const attempt = new RemoteAttempt(start, this.#ports);
+    const running = this.#inTrace(start.trace, () => attempt.run(this.#handler!));
+    this.#attempt = attempt;
+    this.#running = running;
+    return running;
+  }
+
+  write(attempt: number, write: number, tx: number): Promise<TxChange[]> {
+    return this.#attempt!.write(attempt, write, tx);
+  }
+
+  async end(reason: PackedError): Promise<void> {
+    this.#attempt?.abort(unpackError(reason));
+    await this.#running?.catch(() => undefined);
+    for (const stream of [process.stdout, process.stderr])
+      await new Promise((resolve) => stream.write("", resolve));
+    // Let the response to `run` go first.
+    realTime.setImmediate(() => process.exit());
+  }
+
+  onUncaught(error: unknown): void {
+    const isHandled =
+      process.listenerCount("uncaughtException") > 0 ||
+      process.hasUncaughtExceptionCaptureCallback();
+    if (!isHandled) this.#ports.peer.notify("crashed", packError(error));
+  }
+}

@@ -1,0 +1,193 @@
+import type { Transaction } from "@d-engine/coordination";
+import { dateMsOf } from "@d-engine/coordination/internal";
+import { type Clock, EngineError, realTime, type Timer } from "@d-engine/core";
+import { describeError, PermanentFailure } from "../../api/job-errors.js";
+import { currentTrace } from "../../api/trace-context.js";
+import type { AttemptPort } from "../steps/attempt-port.js";
+import { type Launched, launchProcess, launchThread } from "./launch.js";
+import { LentTransaction } from "./lent-transaction.js";
+import { packError, unpackError } from "./packed-errors.js";
+import { type Message, Peer } from "./peer.js";
+import {
+  COMPLETION_WRITE,
+  type HandlerEnd,
+  type RunnerCalls,
+  type WorkerCalls,
+} from "./protocol.js";
+
+export interface RunnerSetup {
+  readonly isolation: "thread" | "process";
+  /** The path of the runner's entry point. */
+  readonly entry: string;
+  /** The URL of the handler's file. */
+  readonly url: string;
+  /** A runner lives in real time, even if the worker's clock is simulated. */
+  readonly clock: Clock;
+}
+
+export interface RunnerListener {
+  onMisuse(jobId: string, message: string): void;
+  /** Called once, when the runner becomes unusable. */
+  onEnding(error: unknown): void;
+  onExit(): void;
+}
+
+/** The time between the abort of a handler's signal and the kill. */
+export const KILL_GRACE_MS = 250;
+export const LOAD_MS_MAX = 60_000;
+/** The limit for one call of an `onComplete` function. The job's own timeout ends before it. */
+export const WRITE_MS_MAX = 30_000;
+
+/** The worker's end of a thread or child process that runs one job at a time. */
+export class Runner {
+  /** Rejects if the file provides no handler. */
+  readonly loaded: Promise<void>;
+  readonly #setup: RunnerSetup;
+  readonly #listener: RunnerListener;
+  readonly #launched: Launched;
+  readonly #peer = new Peer<RunnerCalls>((message) => this.#send(message), this.#calls());
+  readonly #transactions = new Map<number, LentTransaction>();
+  readonly #onAbort = (): void => this.end(this.#port!.signal.reason);
+  /** The attempt that has the number `#attempts`, until it is released. */
+  #port: AttemptPort | undefined;
+  #attempts = 0;
+  #lastTx = 0;
+  /** Why the runner is ending or has exited. */
+  #end: { readonly error: unknown } | undefined;
+  #killTimer: Timer | undefined;
+
+  constructor(setup: RunnerSetup, listener: RunnerListener) {
+    this.#setup = setup;
+    this.#listener = listener;
+    const launch = setup.isolation === "thread" ? launchThread : launchProcess;
+    this.#launched = launch(setup.entry, {
+      onMessage: (message) => this.#peer.receive(message),
+      onExit: (how, uncaught) => this.#onExit(how, uncaught),
+    });
+    this.loaded = this.#load();
+    // The job for which it was started may be gone before the failure.
+    this.loaded.catch(() => undefined);
+  }
+
+  get isUsable(): boolean {
+    return this.#end === undefined;
+  }
+
+  /** Runs the handler. Until `release`, an abort of the attempt's signal ends the runner. */
+  async run(port: AttemptPort): Promise<HandlerEnd> {
+    const { attempt, token, queue, signal } = port;
+    signal.throwIfAborted();
+    this.#port = port;
+    signal.addEventListener("abort", this.#onAbort);
+    const start = { number: ++this.#attempts, attempt, token, queue, trace: currentTrace() };
+    try {
+      // Without `await`, this catches only the failure to send.
+      return this.#peer.call("run", start);
+    } catch (cause) {
+      const what = `the job's data cannot be passed to a ${this.#setup.isolation}`;
+      const advice = "make the queue's check return plain data";
+      throw new PermanentFailure(`${what}: ${describeError(cause).message}; ${advice}`, { cause });
+    }
+  }
+
+  /** Calls the functions that the handler has given to `job.onComplete`. */
+  writeCompletion(tx: Transaction): Promise<void> {
+    return this.#write(this.#attempts, COMPLETION_WRITE, tx);
+  }
+
+  release(): void {
+    this.#port?.signal.removeEventListener("abort", this.#onAbort);
+    this.#port = undefined;
+  }
+
+  /** Aborts the handler's signal, and kills the runner unless it exits soon. */
+  end(reason: unknown): void {
+    if (this.#end !== undefined) return;
+    this.#end = { error: reason };
+    this.#listener.onEnding(reason);
+    this.#peer.notify("end", packError(reason));
+    this.#killTimer = this.#setup.clock.setTimer(KILL_GRACE_MS, () => {
+      this.#launched.kill();
+      // A thread that is inside a native call exits only when that returns.
+      this.#peer.close(reason);
+    });
+  }
+
+  async #load(): Promise<void> {
+    const { url, clock } = this.#setup;
+    const timer = clock.setTimer(LOAD_MS_MAX, () => {
+      this.end(new Error(`its import did not finish in ${LOAD_MS_MAX} ms`));
+    });
+    try {
+      await this.#peer.call("load", url);
+      if (this.#end !== undefined) throw this.#end.error;
+    } catch (cause) {
+      this.end(cause);
+      const message = `the handler file ${url} cannot be loaded: ${describeError(cause).message}`;
+      throw new EngineError("INVALID_REQUEST", message, { cause });
+    } finally {
+      timer.cancel();
+    }
+  }
+
+  async #write(attempt: number, write: number, tx: Transaction): Promise<void> {
+    const [number, lent] = [++this.#lastTx, new LentTransaction(tx)];
+    this.#transactions.set(number, lent);
+    const timer = this.#setup.clock.setTimer(WRITE_MS_MAX, () => {
+      this.end(new EngineError("WAIT_TIMEOUT", `onComplete did not finish in ${WRITE_MS_MAX} ms`));
+    });
+    try {
+      lent.apply(await this.#peer.call("write", attempt, write, number));
+    } finally {
+      timer.cancel();
+      this.#transactions.delete(number);
+    }
+  }
+
+  #calls(): WorkerCalls {
+    return {
+      steps: (attempt, method, args) => {
+        const { steps } = this.#portOf(attempt);
+        return Reflect.apply(steps[method], steps, args);
+      },
+      save: (attempt, name, json, write) => {
+        const call = (tx: Transaction) => this.#write(attempt, write!, tx);
+        return this.#portOf(attempt).steps.save(name, json, write === undefined ? write : call);
+      },
+      read: (tx, changes, method, args) => {
+        const lent = this.#transactions.get(tx);
+        if (lent === undefined) throw new EngineError("INVALID_REQUEST", "the transaction is over");
+        return lent.read(changes, method, args);
+      },
+      progress: (attempt, json) => {
+        if (attempt === this.#attempts) this.#port?.report(json);
+      },
+      warn: (jobId, message) => this.#listener.onMisuse(jobId, message),
+      crashed: (error) => this.end(this.#crashOf(unpackError(error))),
+    };
+  }
+
+  #portOf(attempt: number): AttemptPort {
+    if (attempt === this.#attempts && this.#port !== undefined) return this.#port;
+    throw new EngineError("LOCK_LOST", "the attempt is over, so its steps are refused");
+  }
+
+  #send(message: Message): void {
+    const clock = this.#port?.clock;
+    const dateShiftMs = clock === undefined ? 0 : dateMsOf(clock) - realTime.wallMs();
+    this.#launched.send({ message, dateShiftMs });
+  }
+
+  #onExit(how: string, uncaught: { readonly error: unknown } | undefined): void {
+    const what = `the handler's ${this.#setup.isolation} ${how}`;
+    this.end(uncaught ? this.#crashOf(uncaught.error) : new Error(what));
+    this.#killTimer?.cancel();
+    this.#peer.close(this.#end!.error);
+    this.#listener.onExit();
+  }
+
+  #crashOf(cause: unknown): Error {
+    const what = `the handler's ${this.#setup.isolation} crashed`;
+    return new Error(`${what}: ${describeError(cause).message}`, { cause });
+  }
+}
