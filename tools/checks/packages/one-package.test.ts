@@ -182,11 +182,15 @@ describe("a project that installed the archive", () => {
           const imported = await import("d-engine/client");
           const shared = await engine.SharedEngine.start("./required");
           const token = await withLock(shared.client(), "a", async (lock) => lock.token);
+          const jobs = require("d-engine/jobs").queue(shared.client(), "q");
+          jobs.work("./double.cjs");
+          console.log(await jobs.result((await jobs.add(21)).id));
           await shared.close();
           console.log(process.version, token > 0, imported.EngineError === engine.EngineError);
         })();`);
       writeFileSync(join(project, "main.cjs"), code);
-      expect(await run(project, node, "main.cjs")).toBe("v20.15.0 true true\n");
+      writeFileSync(join(project, "double.cjs"), "module.exports = (job) => 2 * job.data;");
+      expect(await run(project, node, "main.cjs")).toBe("42\nv20.15.0 true true\n");
     },
     timeoutMs,
   );

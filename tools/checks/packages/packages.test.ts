@@ -143,6 +143,7 @@ describe("a program bundled into one file", () => {
       writeFileSync(
         main,
         `import { EmbeddedEngine, ThreadedEngine } from "d-engine";
+        import { queue } from "d-engine/jobs";
         const engine = await EmbeddedEngine.start("./embedded");
         await engine.client().put("k", "v");
         console.log(await engine.client().getString("k"));
@@ -152,6 +153,7 @@ describe("a program bundled into one file", () => {
           () => EmbeddedEngine.start({ dataDir: "./embedded", adminListen }),
           () => EmbeddedEngine.start({ dataDir: "./embedded", listen: adminListen, etcd: true }),
           () => ThreadedEngine.start("./threaded"),
+          async () => queue(engine.client(), "q").work("./handler.mjs"),
         ]) await start().catch(({ code, message }) => console.log(code, message));`,
       );
       const file = join(folder, "one-file", "main.mjs");
@@ -164,6 +166,7 @@ describe("a program bundled into one file", () => {
         ),
         expect.stringMatching(/^INVALID_REQUEST the etcd API .* mark d-engine as external/),
         expect.stringMatching(/^INVALID_REQUEST a threaded engine .* mark d-engine as external/),
+        expect.stringMatching(/^INVALID_REQUEST work: .* mark d-engine as external/),
         "",
       ]);
     },

@@ -14,7 +14,8 @@ export interface WorkOptions<Data> {
    * lease or the end of draining. If it crashes, only its own attempt fails.
    *
    * A process takes longer to start. Choose it for native code, for `execSync`, which keeps a thread
-   * from being killed, and for jobs that may run out of memory.
+   * from being killed, for jobs that may run out of memory, and for tsx on Node.js 20. Programs that
+   * a process has started are killed with it, except on Windows.
    *
    * An `onComplete` function may take 30 seconds. Its `tx` cannot be passed to the methods of a queue.
    *

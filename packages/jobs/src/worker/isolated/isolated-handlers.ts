@@ -11,7 +11,7 @@ import { KILL_GRACE_MS, Runner, type RunnerSetup } from "./runner.js";
 /** A runner without a job exits after this long. */
 export const IDLE_MS_MAX = 30_000;
 /** How long `close` waits. A thread that is inside a native call cannot be killed. */
-const exitMsMax = KILL_GRACE_MS + 2_000;
+const exitMsMax = KILL_GRACE_MS + 1_000;
 
 /** Runs a handler file in a pool of threads or child processes. */
 export class IsolatedHandlers<Data> implements Handlers<Data> {
@@ -93,7 +93,7 @@ export class IsolatedHandlers<Data> implements Handlers<Data> {
     if (this.#runners.size === 0) return;
     for (const runner of this.#runners) this.#retire(runner);
     if (await settlesWithin(this.#setup.clock, empty, exitMsMax)) return;
-    const why = "it is blocked in a native call, such as execSync; use isolation: 'process'";
+    const why = "it cannot be killed while it is blocked in a native call";
     this.#host?.reports.trouble("a handler is still running after its worker has closed", why);
   }
 

@@ -124,10 +124,17 @@ export class Runner {
     } catch (cause) {
       this.end(cause);
       const message = `the handler file ${url} cannot be loaded: ${describeError(cause).message}`;
-      throw new EngineError("INVALID_REQUEST", message, { cause });
+      throw new EngineError("INVALID_REQUEST", message + this.#loaderAdvice(cause), { cause });
     } finally {
       timer.cancel();
     }
+  }
+
+  /** On Node.js 20, tsx registers itself only on the main thread. */
+  #loaderAdvice(cause: unknown): string {
+    const lacksLoader = Object(cause).code === "ERR_UNKNOWN_FILE_EXTENSION";
+    if (!lacksLoader || this.#setup.isolation !== "thread") return "";
+    return "; if your loader does not work in threads, set isolation to 'process'";
   }
 
   async #write(attempt: number, write: number, tx: Transaction): Promise<void> {
