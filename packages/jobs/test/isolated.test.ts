@@ -1,12 +1,12 @@
 import { existsSync, readFileSync, rmSync } from "node:fs";
-import { pathToFileURL } from "node:url";
+import { fileURLToPath, pathToFileURL } from "node:url";
 import { systemClock } from "@d-engine/client/internal";
 import type { Clock } from "@d-engine/core";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { JobFailedError, PermanentFailure, queue, type WorkOptions } from "../src/index.js";
 import { QueueStore } from "../src/store/queue-store.js";
 import { IDLE_MS_MAX, IsolatedHandlers } from "../src/worker/isolated/isolated-handlers.js";
-import { LOAD_MS_MAX, WRITE_MS_MAX } from "../src/worker/isolated/runner.js";
+import { KILL_GRACE_MS, LOAD_MS_MAX, WRITE_MS_MAX } from "../src/worker/isolated/runner.js";
 import { QueueWorker } from "../src/worker/queue-worker.js";
 import { testEngine } from "./engine-bed.js";
 import { fileWith, handlerWith, isAlive, shipped } from "./isolated-bed.js";
@@ -16,7 +16,10 @@ import { fileWith, handlerWith, isAlive, shipped } from "./isolated-bed.js";
 type Data = { readonly do: string; readonly [field: string]: unknown };
 const often = { interval: 5 };
 
-/** Starts a worker on `file`. Timers of half a minute or more fire only through `expire`. */
+/** The all-in-one package's runner starts several times faster than the workspace's. */
+const entry = fileURLToPath(new URL("../../../lib/job-runner.cjs", import.meta.url));
+
+/** Starts a worker on `file`. The timers of its pool fire only through `expire`. */
 async function start(file: string, options: WorkOptions<Data> = {}) {
   const { client, warnings } = await testEngine();
   const jobs = queue<Data>(client, "q", { defaults: { attempts: 1 } });
@@ -24,7 +27,6 @@ async function start(file: string, options: WorkOptions<Data> = {}) {
   const clock: Clock = {
     ...systemClock,
     setTimer(delayMs, callback) {
-      if (delayMs < 30_000) return systemClock.setTimer(delayMs, callback);
       timers.set(callback, delayMs);
       return { cancel: () => timers.delete(callback) };
     },
@@ -32,7 +34,7 @@ async function start(file: string, options: WorkOptions<Data> = {}) {
   const errors = new Map<string, unknown>();
   const worker = new QueueWorker<Data>(new QueueStore(client, "q"), {
     options: { onError: (error, { id }) => errors.set(id, error), ...options },
-    handlers: new IsolatedHandlers(file, options, clock),
+    handlers: new IsolatedHandlers(file, options, { clock, entry }),
     check: undefined,
   });
   const add = async (...args: Parameters<typeof jobs.add>) => (await jobs.add(...args)).id;
@@ -50,7 +52,9 @@ async function start(file: string, options: WorkOptions<Data> = {}) {
     async expire(delayMs: number) {
       const find = () => [...timers].find(([, ms]) => ms === delayMs)?.[0];
       await expect.poll(find, often).toBeDefined();
-      find()!();
+      const callback = find()!;
+      timers.delete(callback);
+      callback();
     },
   };
 }
@@ -166,6 +170,8 @@ describe.each(["thread", "process"] as const)("a handler in a %s", (isolation) =
     await bed.until(nap, { state: "delayed" });
     expect(Number((await jobs.get(nap))!.runAt)).toBeGreaterThan(Date.now());
     expect(await bed.run({ do: "where" })).toBe(where);
+    await bed.worker.close();
+    if (isolation === "process") expect(isAlive(where)).toBe(false);
     expect(bed.warnings).toEqual([]);
   });
 
@@ -179,6 +185,7 @@ describe.each(["thread", "process"] as const)("a handler in a %s", (isolation) =
     const { where } = (await bed.jobs.get(spinning))!.progress as { where: string };
     const crashing = await bed.add({ do: "crash" });
     await bed.jobs.cancel(spinning);
+    await bed.expire(KILL_GRACE_MS);
     const crashed = await bed.errorOf(crashing);
     expect(crashed.message).toBe(`the handler's ${isolation} crashed: boom`);
     expect(crashed.cause).toMatchObject({ code: "E" });
@@ -215,6 +222,7 @@ describe("a handler file", () => {
     const hanging = await bed.add({ do: "hang", flag });
     await expect.poll(() => existsSync(flag), often).toBe(true);
     await bed.expire(WRITE_MS_MAX);
+    await bed.expire(KILL_GRACE_MS);
     expect((await bed.errorOf(hanging)).message).toBe("onComplete did not finish in 30000 ms");
   });
 
@@ -225,34 +233,39 @@ describe("a handler file", () => {
       return process.pid;
     };`;
     const bed = await start(fileWith(source, "handler.cjs"), { isolation: "process" });
-    const id = await bed.add({ do: "spin" }, { timeoutMs: 60 });
+    const id = await bed.add({ do: "spin" }, { timeoutMs: 1 });
     const next = await bed.add({ do: "where" });
     expect(await bed.errorOf(id)).toMatchObject({ code: "WAIT_TIMEOUT" });
+    // The old process keeps its slot until it has exited.
+    expect(await bed.jobs.get(next)).toMatchObject({ state: "waiting" });
+    await bed.expire(KILL_GRACE_MS);
     const idle = await bed.jobs.result(next);
-    expect(isAlive((await bed.jobs.get(id))!.progress)).toBe(false);
     await bed.expire(IDLE_MS_MAX);
     await expect.poll(() => isAlive(idle), often).toBe(false);
 
     const last = await bed.add({ do: "spin" });
     await bed.until(last, { progress: expect.any(Number) });
     const { progress: pid } = (await bed.jobs.get(last))!;
-    await bed.worker.close({ timeoutMs: 0 });
+    await Promise.all([bed.worker.close({ timeoutMs: 0 }), bed.expire(KILL_GRACE_MS)]);
     expect(isAlive(pid)).toBe(false);
     expect(await bed.jobs.get(last)).toMatchObject({ state: "waiting", attempts: 0 });
     expect(bed.warnings).toEqual([]);
   });
 
-  it.each([
-    { name: "exits", source: "process.exit(7);", message: /thread exited with code 7/ },
-    { name: "exports no function", source: "export const a = 1;", message: /is not a function/ },
-  ])("stops the worker and keeps the jobs if it $name", async ({ source, message }) => {
+  it("stops the worker if it exits during its import", async () => {
+    const bed = await start(fileWith("process.exit(7);"), { isolation: "process" });
+    await bed.add({ do: "where" });
+    expect(String(await bed.worker.closed)).toMatch(/loaded: .* process exited with code 7/);
+  });
+
+  it("stops the worker and keeps the jobs if it exports no function", async () => {
     const { client, warnings } = await testEngine();
     const jobs = queue(client, "q");
     const added = await jobs.addMany([{ data: 1 }, { data: 2 }]);
-    const error = await jobs.work(pathToFileURL(fileWith(source))).closed;
+    const error = await jobs.work(pathToFileURL(fileWith("export const a = 1;"))).closed;
     expect(error).toMatchObject({
       code: "INVALID_REQUEST",
-      message: expect.stringMatching(message),
+      message: expect.stringMatching(/is not a function/),
     });
     expect(warnings).toEqual([expect.stringMatching(/has stopped: .* cannot be loaded/)]);
     for (const { id } of added)
@@ -260,9 +273,13 @@ describe("a handler file", () => {
   });
 
   it("stops the worker if its import never ends, which does not count for a timeout", async () => {
-    const bed = await start(fileWith("for (;;);"));
+    const source = 'require("node:fs").writeFileSync(__filename + ".flag", ""); for (;;);';
+    const file = fileWith(source, "handler.cjs");
+    const bed = await start(file);
     const id = await bed.add({ do: "where" }, { timeoutMs: 1 });
+    await expect.poll(() => existsSync(`${file}.flag`), often).toBe(true);
     await bed.expire(LOAD_MS_MAX);
+    await bed.expire(KILL_GRACE_MS);
     expect(String(await bed.worker.closed)).toMatch(/its import did not finish/);
     expect(await bed.jobs.get(id)).toMatchObject({ state: "waiting", attempts: 0 });
   });

@@ -1,7 +1,7 @@
 import { pathToFileURL } from "node:url";
 import { systemClock } from "@d-engine/client/internal";
 import { settlesWithin } from "@d-engine/coordination/internal";
-import { type Clock, EngineError, type Timer } from "@d-engine/core";
+import { EngineError, type Timer } from "@d-engine/core";
 import type { WorkOptions } from "../../api/worker-types.js";
 import type { Handlers, HandlersHost } from "../handlers.js";
 import type { AttemptPort } from "../steps/attempt-port.js";
@@ -30,12 +30,12 @@ export class IsolatedHandlers<Data> implements Handlers<Data> {
   constructor(
     file: URL | string,
     options: Pick<WorkOptions<Data>, "concurrency" | "isolation"> | undefined,
-    clock: Clock = systemClock,
+    ports: Pick<RunnerSetup, "clock" | "entry"> = { clock: systemClock, entry: runnerEntry() },
   ) {
     const isPath = typeof file === "string" && !file.startsWith("file:");
     const url = isPath ? pathToFileURL(file).href : String(file);
     this.slots = options?.concurrency ?? 1;
-    this.#setup = { isolation: options?.isolation ?? "thread", entry: runnerEntry(), url, clock };
+    this.#setup = { isolation: options?.isolation ?? "thread", url, ...ports };
   }
 
   attach(host: HandlersHost): void {
