@@ -1,3 +1,4 @@
+import { once } from "node:events";
 import { transact } from "@d-engine/coordination";
 import { describe, expect, it } from "vitest";
 import type { Job } from "../src/index.js";
@@ -304,7 +305,7 @@ describe("sleep and waitFor", () => {
     const { jobs, warnings } = await testQueue();
     const continued = gate();
     jobs.work(async (job) => {
-      await Promise.race([job.waitFor("a"), afterIo()]);
+      await Promise.race([job.waitFor("a"), once(job.signal, "abort")]);
       void job.step("late", forever);
       continued.open();
     });
