@@ -1,6 +1,6 @@
 import { once } from "node:events";
 import { transact } from "@d-engine/coordination";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import type { Job } from "../src/index.js";
 import { fillStore, gate, testQueue } from "./engine-bed.js";
 import { forever, numbers, withQueue } from "./queue-bed.js";
@@ -203,6 +203,17 @@ describe("sleep and waitFor", () => {
       expect(await keys()).toEqual([]);
     },
   );
+
+  it("follow fake timers", async () => {
+    vi.useFakeTimers();
+    onTestFinished(() => void vi.useRealTimers());
+    const { jobs, until } = await testQueue();
+    jobs.work((job) => job.sleep("nap", dayMs).then(() => "rested"));
+    const { id } = await jobs.add(null);
+    await until(id, "delayed");
+    vi.advanceTimersByTime(dayMs);
+    expect(await jobs.result(id, { timeoutMs: 5_000 })).toBe("rested");
+  });
 
   it("times out once, and then refuses the signal", async () => {
     const { jobs, engine, until } = await testQueue();

@@ -29,7 +29,7 @@ export class TestDate {
     this.#clock = clock;
   }
 
-  /** Gives the clock of an in-memory engine a test date for good. */
+  /** Gives the clock of an in-memory engine a test date that it keeps. */
   static attach(clock: Clock): TestDate {
     const date = new TestDate(clock);
     attached.set(clock, date);

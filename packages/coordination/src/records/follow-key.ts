@@ -7,7 +7,7 @@ import { portsOf } from "../recipe-ports.js";
 
 /**
  * Yields the record of `key`, or `undefined` if there is none, and then again after each change. If
- * the history has been compacted, it goes on with the current record. Ends when the client closes.
+ * the history has been compacted, it continues with the current record. Ends when the client closes.
  */
 export async function* followKey(
   client: CoordinationClient,

@@ -161,6 +161,6 @@ export type BatchHandler<Data, Result> = (
   jobs: BatchJob<Data>[],
 ) => Promise<BatchResults<Result>> | BatchResults<Result>;
 
-/** What a `BatchHandler` returns. */
+/** The return value of a `BatchHandler`. */
 // biome-ignore lint/suspicious/noConfusingVoidType: a handler without a return statement must fit
 export type BatchResults<Result> = readonly (Result | Error)[] | void;

@@ -13,7 +13,7 @@ export interface PreparedJob {
   readonly record: JobRecord;
 }
 
-/** What a `Queue` applies to the jobs that are added through it. */
+/** The check and defaults that a `Queue` applies to the jobs that are added through it. */
 export interface AddRules {
   readonly check: Check<unknown> | undefined;
   readonly defaults: JobDefaults | undefined;

@@ -3,7 +3,7 @@ import type { AttemptPort } from "./steps/attempt-port.js";
 import { runHandler } from "./steps/run-handler.js";
 import type { WorkerReports } from "./worker-reports.js";
 
-/** What `Handlers` may need from their worker. */
+/** The parts of a worker that its `Handlers` may use. */
 export interface HandlersHost {
   readonly reports: Pick<WorkerReports<never>, "misuse" | "trouble">;
   /** Called when `room` has grown although no job has ended. */

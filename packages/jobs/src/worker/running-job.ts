@@ -20,7 +20,7 @@ import type { AttemptPort, Write } from "./steps/attempt-port.js";
 import { AttemptStore } from "./steps/attempt-store.js";
 import type { WorkerReports } from "./worker-reports.js";
 
-/** What an attempt needs from its worker. */
+/** The parts of a worker that its attempts use. */
 export interface AttemptHost<Data> {
   readonly store: QueueStore;
   readonly reports: WorkerReports<Data>;
@@ -41,7 +41,7 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
   readonly claim: Claim;
   readonly writes: Write[] = [];
   outcome: Outcome | undefined;
-  /** What the handler threw, if the outcome is `failed` or `crashed`. */
+  /** The thrown value, if the outcome is `failed` or `crashed`. */
   error: unknown;
   readonly #signal = new LazySignal();
   readonly #host: AttemptHost<Data>;

@@ -6,7 +6,7 @@ import { EXIT, type ExitCode } from "../exit-codes.js";
 import { type RemoteOptions, withClient } from "../remote-options.js";
 import { notFound, queueNotFound } from "./job-output.js";
 
-/** What a command does to one job, or to all in a state. */
+/** A command's change to one job, or to all in a state. */
 interface Repair {
   /** The word for it in the output. */
   readonly done: string;

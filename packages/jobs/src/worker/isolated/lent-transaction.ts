@@ -11,7 +11,7 @@ export class LentTransaction {
   }
 
   /**
-   * Once a change is refused, every call throws. The handler has gone on as if the change had been
+   * Once a change is refused, every call throws. The handler has continued as if the change had been
    * made, so the transaction must not commit, even if the handler catches the error of a read.
    */
   apply(changes: readonly TxChange[]): void {

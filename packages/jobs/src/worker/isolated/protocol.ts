@@ -11,7 +11,7 @@ import type { StepStore } from "../steps/attempt-port.js";
 import type { PackedError } from "./packed-errors.js";
 import type { Message } from "./peer.js";
 
-/** What a worker asks of a runner. */
+/** The calls from a worker to a runner. */
 export interface RunnerCalls {
   load(url: string): Promise<void>;
   /** Rejects with what the handler throws. */
@@ -22,7 +22,7 @@ export interface RunnerCalls {
   end(reason: PackedError): void;
 }
 
-/** What a runner asks of its worker. */
+/** The calls from a runner to its worker. */
 export interface WorkerCalls {
   steps(attempt: number, method: PlainStepCall, args: unknown[]): Promise<unknown>;
   save(

@@ -18,7 +18,7 @@ import { isWorthRetrying, WRITE_RETRIES_MAX } from "../retries.js";
 import type { Children, LoadedSteps, NewChildren, StepStore, Write } from "./attempt-port.js";
 import { readChildren, readSteps } from "./read-steps.js";
 
-/** What an `AttemptStore` needs to know about its attempt. */
+/** An attempt, as its `AttemptStore` sees it. */
 export interface StoringAttempt {
   readonly claim: Claim;
   readonly isOver: boolean;

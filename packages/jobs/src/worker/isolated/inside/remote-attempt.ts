@@ -17,7 +17,7 @@ import {
 import { ProgressSender } from "./progress-sender.js";
 import { RemoteTransaction } from "./remote-transaction.js";
 
-/** What all attempts in a runner share. */
+/** The state that all attempts in a runner share. */
 export interface RunnerPorts {
   readonly peer: Peer<WorkerCalls>;
   /** Shows the worker's date. */
