@@ -1,4 +1,5 @@
 import { closeSync, fstatSync, openSync, readSync, writeSync } from "node:fs";
+import { join } from "node:path";
 import { parseObject } from "@d-engine/harness";
 import { machineMs } from "../ownership/engine-process.js";
 
@@ -47,28 +48,29 @@ export type Event =
   | { readonly kind: "reported"; readonly code: string; readonly message: string }
   | { readonly kind: "violation"; readonly rule: string; readonly message: string };
 
-export type Entry = Event & { readonly pid: number; readonly atMs: number };
+export type Stamped<Written> = Written & { readonly pid: number; readonly atMs: number };
+export type Entry = Stamped<Event>;
 
 /**
  * A file of JSON lines to which all processes of a round append. An event is written before the
  * process continues, so the file has the true order of events, and a kill loses none.
  */
-export class Journal implements Disposable {
+export class Journal<Written extends object = Event> implements Disposable {
   readonly #file: number;
   #readBytes = 0;
 
-  constructor(path: string) {
-    this.#file = openSync(path, "a+");
+  constructor(folder: string) {
+    this.#file = openSync(join(folder, "journal.jsonl"), "a+");
   }
 
-  write(event: Event): void {
-    const entry: Entry = { ...event, pid: process.pid, atMs: Math.round(machineMs()) };
+  write(event: Written): void {
+    const entry = { ...event, pid: process.pid, atMs: Math.round(machineMs()) };
     // A kill can cut a write at a page boundary. The first line break keeps the next entry whole.
     writeSync(this.#file, `\n${JSON.stringify(entry)}\n`);
   }
 
   /** Returns the entries since the last call. */
-  read(): Entry[] {
+  read(): Stamped<Written>[] {
     const buffer = Buffer.alloc(fstatSync(this.#file).size - this.#readBytes);
     const read = buffer.subarray(
       0,
@@ -77,7 +79,7 @@ export class Journal implements Disposable {
     const whole = read.subarray(0, read.lastIndexOf("\n") + 1);
     this.#readBytes += whole.length;
     const lines = whole.toString().split("\n").filter(Boolean);
-    return lines.flatMap((line) => (parseObject(line) as Entry | undefined) ?? []);
+    return lines.flatMap((line) => (parseObject(line) as Stamped<Written> | undefined) ?? []);
   }
 
   [Symbol.dispose](): void {

@@ -1,19 +1,23 @@
-// Runs a `Participant` for the parent process, which sends calls as JSON lines.
+// Runs a `Participant` or an `Actor` for the parent process, which sends calls as JSON lines.
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { eachLine } from "@d-engine/harness";
 import type * as Engines from "d-engine";
 import { bullmqApi } from "./bullmq-api.js";
+import { ProcessActor } from "./features/process-actor.js";
 import { Journal } from "./journal.js";
 import { HandlerError, Participant } from "./participant.js";
 import type { Call, ParticipantSetup, Reply } from "./participant-process.js";
 import { drawPlan } from "./plan.js";
 import { queueApi } from "./queue-api.js";
 
-const { build, folder, mayHost, planOptions } = JSON.parse(process.argv[2]!) as ParticipantSetup;
-const plan = drawPlan(planOptions);
-const journal = new Journal(join(folder, "journal.jsonl"));
+const setup = JSON.parse(process.argv[2]!) as ParticipantSetup;
+const { build, folder, mayHost, planOptions } = setup;
+const plan = planOptions.round === "features" ? undefined : drawPlan(planOptions);
+const journal = new Journal(folder);
+/** The checks of the round `features` replay the whole history. */
+const wholeHistory = { historyEventsMax: 10_000_000, historyBytesMax: 1_024 ** 3 };
 // The root of a checkout is the published package, so its own name resolves to `lib/`.
 const load = createRequire(join(build, "package.json"));
 
@@ -26,7 +30,7 @@ function onError(error: unknown): void {
 /** Tries again while the host is blocked, or while there is none and this process may not host. */
 async function startEngine(): Promise<Engines.SharedEngine> {
   const { SharedEngine } = load("d-engine") as typeof Engines;
-  const settings = { mayHost, storeBytesMax: plan.storeBytesMax };
+  const settings = { mayHost, ...(plan ? { storeBytesMax: plan.storeBytesMax } : wholeHistory) };
   for (;;) {
     try {
       return await SharedEngine.start(join(folder, "data"), settings);
@@ -37,14 +41,26 @@ async function startEngine(): Promise<Engines.SharedEngine> {
   }
 }
 
-async function start(): Promise<Participant> {
+function roleOf(engine: Engines.SharedEngine): object {
+  if (plan === undefined) return new ProcessActor(engine, setup, load);
+  const apiSetup = { plan, client: engine.client(), load, onError };
+  const api = plan.api === "queue" ? queueApi(apiSetup) : bullmqApi(apiSetup);
+  return new Participant(engine, api, plan, journal);
+}
+
+function block(forMs: number, computes: boolean): void {
+  const endMs = performance.now() + forMs;
+  if (!computes) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, forMs);
+  while (performance.now() < endMs);
+}
+
+/** Returns the round's role, with the calls that all rounds share. */
+async function start(): Promise<object> {
   const engine = await startEngine();
   void engine.closed.then((error) => {
-    throw new Error("the engine has closed", { cause: error });
+    if (error !== undefined) throw new Error("the engine has closed", { cause: error });
   });
-  const setup = { plan, client: engine.client(), load, onError };
-  const api = plan.api === "queue" ? queueApi(setup) : bullmqApi(setup);
-  return new Participant(engine, api, plan, journal);
+  return Object.assign(roleOf(engine), { hostPid: () => engine.host?.pid, block });
 }
 
 const started = start();
@@ -56,7 +72,7 @@ eachLine(process.stdin, async (line) => {
   const participant = await started;
   let reply: Reply;
   try {
-    reply = { id, result: await Reflect.apply(participant[name], participant, args) };
+    reply = { id, result: await Reflect.apply(Reflect.get(participant, name), participant, args) };
   } catch (error) {
     reply = { id, error: `${Object(error).code ?? "error"}: ${Object(error).message}` };
   }

@@ -1,21 +1,37 @@
 import type { ChildProcess } from "node:child_process";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { eachLine, parseObject, spawnScript } from "@d-engine/harness";
 import { compiled } from "../clients/site.js";
-import type { Participant } from "./participant.js";
+import type { FeatureOptions } from "./features/feature-plan.js";
 import type { PlanOptions } from "./plan.js";
 
-export interface ParticipantSetup {
+export interface RoundSetup<Options = PlanOptions | FeatureOptions> {
   /** The built checkout under test. */
   readonly build: string;
+  /** A new folder for the data directory and the journal. */
   readonly folder: string;
+  readonly planOptions: Options;
+}
+
+export interface ParticipantSetup extends RoundSetup {
   readonly mayHost: boolean;
-  readonly planOptions: PlanOptions;
+}
+
+type ArgumentsOf<Method> = Method extends (...args: infer Arguments) => unknown ? Arguments : never;
+type ResultOf<Method> = Method extends (...args: never) => infer Result ? Awaited<Result> : never;
+
+/** Calls the methods of an object that may be in another process. */
+export interface Calls<Role> {
+  call<Name extends keyof Role & string>(
+    name: Name,
+    ...args: ArgumentsOf<Role[Name]>
+  ): Promise<ResultOf<Role[Name]>>;
 }
 
 export interface Call {
   readonly id: number;
-  readonly name: keyof Participant;
+  readonly name: string;
   readonly args: readonly unknown[];
 }
 
@@ -28,8 +44,8 @@ export interface Reply {
 const script = compiled(join(import.meta.dirname, "participant-main.js"));
 const outputCharsMax = 2_000;
 
-/** A child process that shares the round's directory, and runs a `Participant`. */
-export class ParticipantProcess {
+/** A child process that shares the round's directory, and runs the `Role` of that round. */
+export class ParticipantProcess<Role> implements Calls<Role> {
   /** Whether `kill` was called. */
   isKilled = false;
   readonly #child: ChildProcess;
@@ -67,15 +83,35 @@ export class ParticipantProcess {
   }
 
   /** Calls a method of the participant, once its engine has started. */
-  call<Name extends keyof Participant>(
+  call<Name extends keyof Role & string>(
     name: Name,
-    ...args: Parameters<Participant[Name]>
-  ): Promise<Awaited<ReturnType<Participant[Name]>>> {
+    ...args: ArgumentsOf<Role[Name]>
+  ): Promise<ResultOf<Role[Name]>> {
+    return this.#call(name, args);
+  }
+
+  hostPid(): Promise<number | undefined> {
+    return this.#call("hostPid", []);
+  }
+
+  /** Blocks the event loop, with a computation or a synchronous call. */
+  block(forMs: number, computes: boolean): Promise<void> {
+    return this.#call("block", [forMs, computes]);
+  }
+
+  /** Suspends all threads of the process. */
+  async freeze(forMs: number): Promise<void> {
+    this.#child.kill("SIGSTOP");
+    await sleep(forMs);
+    this.#child.kill("SIGCONT");
+  }
+
+  #call<Result>(name: string, args: readonly unknown[]): Promise<Result> {
     const id = this.#nextId++;
     return new Promise((resolve, reject) => {
       const end = ({ result, error }: Reply): void => {
         this.#calls.delete(id);
-        if (error === undefined) resolve(result as Awaited<ReturnType<Participant[Name]>>);
+        if (error === undefined) resolve(result as Result);
         else reject(new Error(`${name} failed in process ${this.pid}: ${error}`));
       };
       if (this.#hasExited) return end({ id, error: "the process has exited" });

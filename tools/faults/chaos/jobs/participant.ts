@@ -28,10 +28,6 @@ export class Participant {
     this.#jobs = jobsOf(plan);
   }
 
-  hostPid(): number | undefined {
-    return this.#engine.host?.pid;
-  }
-
   configure(): Promise<void> {
     return this.#api.configure();
   }
@@ -53,12 +49,6 @@ export class Participant {
 
   releaseCues(names: readonly string[]): void {
     for (const name of names) this.#releasedCues.add(name);
-  }
-
-  block(forMs: number, computes: boolean): void {
-    const endMs = performance.now() + forMs;
-    if (!computes) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, forMs);
-    while (performance.now() < endMs);
   }
 
   /** Journals those of the jobs that are finished or gone, and returns the states of all. */

@@ -1,4 +1,6 @@
 import { Prng } from "@d-engine/harness";
+import { logUniformInteger, times } from "./draws.js";
+import type { FeatureOptions } from "./features/feature-plan.js";
 
 export const APIS = ["queue", "bullmq"] as const;
 export type Api = (typeof APIS)[number];
@@ -94,9 +96,13 @@ export function drawPlan(options: PlanOptions): Plan {
   return new Planner(options).plan();
 }
 
-export function replayCommand({ seed, api, round, hasLongBlock }: PlanOptions): string {
-  const options = `--seed ${seed} --api ${api} --round ${round}${hasLongBlock ? "" : " --quick"}`;
-  return `npm run job-faults -- ${options}`;
+export function replayCommand(options: PlanOptions | FeatureOptions): string {
+  const { seed, round } = options;
+  const [api, isQuick] =
+    round === "features"
+      ? ["queue", options.scale === "quick"]
+      : [options.api, !options.hasLongBlock];
+  return `npm run job-faults -- --seed ${seed} --api ${api} --round ${round}${isQuick ? " --quick" : ""}`;
 }
 
 export function jobsOf({ backlog, faults }: Plan): Map<string, PlannedJob> {
@@ -308,15 +314,10 @@ class Planner {
     ]);
   }
 
-  /** Draws a log-uniform integer from `min` to `max`. */
   #size(min: number, max: number): number {
-    return Math.round(this.#random.logUniform(min + 1, max + 1)) - 1;
+    return logUniformInteger(this.#random, min, max);
   }
 }
 
 /** Jobs of this shape stay next to each other in the queue. */
 const plain: Shape = { failures: 0, backoffMs: 0, delayMs: 0, priority: 0, group: undefined };
-
-function times<T>(count: number, make: () => T): T[] {
-  return Array.from({ length: count }, make);
-}

@@ -13,6 +13,11 @@ interface Outcome {
   readonly durationMs: number;
 }
 
+interface Reported {
+  readonly code: string;
+  readonly message: string;
+}
+
 const examplesMax = 3;
 /** The plan of every round has more jobs than this that are sure to be accepted. */
 const jobsRunMin = 50;
@@ -31,10 +36,7 @@ export function reportOf(
       plan.round !== "roomy" && !history.wasProbeRefused && signsOfFull === 0,
   };
   const missed = Object.entries(floors).flatMap(([what, isMissed]) => (isMissed ? what : []));
-  const failures =
-    violations.length > 0
-      ? [...byRule(violations), ...reportedErrors(history)]
-      : missed.map((what) => `the round proves too little: ${what}`);
+  const failures = failuresOf(violations, history.reports, missed);
   const struck = plan.faults.map((fault) =>
     fault.kind === "kill" ? `kill ${fault.target}` : `block ${fault.target} ${fault.forMs} ms`,
   );
@@ -43,6 +45,16 @@ export function reportOf(
     `${figures.ran} jobs in ${figures.runs} runs, ${figures.compared} outcomes compared, ` +
     `${figures.refused} adds refused, ${figures.dropped} results dropped, ${figures.cut} errors cut`;
   return { summary, failures };
+}
+
+/** `missed` lists what the round was meant to reach, but has not. */
+export function failuresOf(
+  violations: readonly Violation[],
+  reports: readonly Reported[],
+  missed: readonly string[],
+): string[] {
+  if (violations.length > 0) return [...byRule(violations), ...reportedErrors(reports)];
+  return missed.map((what) => `the round proves too little: ${what}`);
 }
 
 function figuresOf(history: History) {
@@ -69,7 +81,7 @@ function byRule(violations: readonly Violation[]): string[] {
 }
 
 /** The errors that workers have reported often explain a violation. */
-function reportedErrors({ reports }: History): string[] {
+function reportedErrors(reports: readonly Reported[]): string[] {
   const texts = reports.map(({ code, message }) => `${code} ${message}`.trim());
   const kinds = new Map(texts.map((text) => [text.replaceAll(/\S*\d\S*/g, ""), text]));
   return kinds.size === 0

@@ -1,26 +1,20 @@
 import { mkdirSync } from "node:fs";
-import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { machineMs } from "../ownership/engine-process.js";
 import { checkJobs, findWaiting } from "./check-jobs.js";
-import { History, isFinal, type JobHistory, type Violation } from "./history.js";
+import { Crew } from "./crew.js";
+import { History, isFinal, type JobHistory } from "./history.js";
 import { Journal } from "./journal.js";
-import { ParticipantProcess } from "./participant-process.js";
+import type { Participant } from "./participant.js";
+import type { ParticipantProcess, RoundSetup } from "./participant-process.js";
 import { drawPlan, type Fault, type Plan, type PlanOptions, type Wave } from "./plan.js";
+import { RoundControl } from "./round-control.js";
 import { type RoundReport, reportOf } from "./round-report.js";
-
-export interface RoundOptions extends PlanOptions {
-  /** The built checkout under test. */
-  readonly build: string;
-  /** A new folder for the data directory and the journal. */
-  readonly folder: string;
-}
 
 /** A job may be due for this long beside an idle worker, not counting faults. */
 const waitMsMax = 20_000;
 /** Ends a round that hangs in any other way. */
 const roundMsMax = 240_000;
-const pollMs = 20;
 const inspectEveryMs = 100;
 const inspectedAtOnceMax = 200;
 
@@ -28,24 +22,18 @@ const inspectedAtOnceMax = 200;
  * Runs one plan with real processes on a shared directory, and judges its journal. All processes
  * are gone when this resolves.
  */
-export async function runRound(options: RoundOptions): Promise<RoundReport> {
-  mkdirSync(options.folder, { recursive: true });
-  await using round = new RoundRun(options);
+export async function runRound(setup: RoundSetup<PlanOptions>): Promise<RoundReport> {
+  mkdirSync(setup.folder, { recursive: true });
+  await using round = new RoundRun(setup);
   return await round.run();
 }
 
 class RoundRun implements AsyncDisposable {
-  readonly #options: RoundOptions;
   readonly #plan: Plan;
   readonly #journal: Journal;
   readonly #history: History;
-  readonly #processes: ParticipantProcess[] = [];
-  /** The current process for each entry of the plan's `slots`. */
-  readonly #workers: ParticipantProcess[];
-  /** Reads and adds jobs. It never hosts, and no fault strikes it. */
-  readonly #observer: ParticipantProcess;
-  /** Aborts when the round is over, with the violation that has cut it short, if any. */
-  readonly #over = new AbortController();
+  readonly #control = new RoundControl(sleep);
+  readonly #crew: Crew<Participant>;
   readonly #usedCues = new Set<string>();
   readonly #releasedCues: string[] = [];
   #isDrained = false;
@@ -53,55 +41,49 @@ class RoundRun implements AsyncDisposable {
   #calmSinceMs = 0;
   #faultsDone = 0;
 
-  constructor(options: RoundOptions) {
-    this.#options = options;
-    this.#plan = drawPlan(options);
-    this.#journal = new Journal(join(options.folder, "journal.jsonl"));
+  constructor(setup: RoundSetup<PlanOptions>) {
+    this.#plan = drawPlan(setup.planOptions);
+    this.#journal = new Journal(setup.folder);
     this.#history = new History(this.#plan);
-    this.#workers = this.#plan.slots.map(() => this.#spawn(true));
-    this.#observer = this.#spawn(false);
+    this.#crew = new Crew(setup, this.#plan.slots.length, this.#control);
   }
 
   async run(): Promise<RoundReport> {
     const startMs = machineMs();
-    const { signal } = this.#over;
-    const over = new Promise((resolve) => signal.addEventListener("abort", resolve));
     const late = `the round has not ended in ${roundMsMax} ms`;
-    const timer = setTimeout(() => this.#stop("the queue drains", late), roundMsMax);
-    this.#inBackground(this.#play().then(() => this.#over.abort(null)));
-    await over;
+    const timer = setTimeout(() => this.#control.stop("the queue drains", late), roundMsMax);
+    const cutShort = await this.#control.run(this.#play());
     clearTimeout(timer);
-    await this.#killAll();
+    await this.#crew.killAll();
     const history = this.#read();
-    const cutShort = signal.reason === null ? [] : [signal.reason as Violation];
     const violations = [...history.violations, ...checkJobs(history), ...cutShort];
     const durationMs = machineMs() - startMs;
     return reportOf(history, { violations, faults: this.#faultsDone, durationMs });
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.#killAll();
+    await this.#crew.killAll();
     this.#journal[Symbol.dispose]();
   }
 
   async #play(): Promise<void> {
     const { backlog, faults, startsAlone } = this.#plan;
-    const observer = this.#observer;
+    const observer = this.#crew.observer;
     await observer.call("configure");
     // BullMQ's queues write their settings when they start, which a full store may refuse.
-    await Promise.all(this.#workers.map((worker) => worker.call("configure")));
+    await Promise.all(this.#crew.workers.map((worker) => worker.call("configure")));
     for (const wave of backlog) await this.#add(wave);
-    const notStarted = [...this.#workers.keys()];
+    const notStarted = [...this.#crew.workers.keys()];
     await this.#startWorkers(startsAlone ? notStarted.splice(0, 1) : notStarted.splice(0));
-    this.#inBackground(this.#observe());
+    this.#control.inBackground(this.#observe());
     const inFlight: Promise<void>[] = [];
     for (const fault of faults) {
-      const cue = await this.#until(() => this.#runningCue());
+      const cue = await this.#control.until(() => this.#runningCue());
       await this.#startWorkers(notStarted.splice(0));
-      inFlight.push(this.#inBackground(this.#add(fault.wave)));
+      inFlight.push(this.#control.inBackground(this.#add(fault.wave)));
       await sleep(fault.leadMs);
-      const at = await this.#until(() => this.#findTarget(fault));
-      const striking = this.#inBackground(this.#strike(fault, at, cue));
+      const at = await this.#control.until(() => this.#findTarget(fault));
+      const striking = this.#control.inBackground(this.#strike(fault, at, cue));
       inFlight.push(striking);
       if (fault.kind === "kill" || !fault.overlaps) await striking;
     }
@@ -111,11 +93,13 @@ class RoundRun implements AsyncDisposable {
   }
 
   async #startWorkers(indexes: readonly number[]): Promise<void> {
-    await Promise.all(indexes.map((at) => this.#workers[at]!.call("work", this.#plan.slots[at]!)));
+    await Promise.all(
+      indexes.map((at) => this.#crew.workers[at]!.call("work", this.#plan.slots[at]!)),
+    );
   }
 
   async #add({ jobs, from, isBulk }: Wave): Promise<void> {
-    const producer = from === undefined ? this.#observer : this.#workers[from]!;
+    const producer = from === undefined ? this.#crew.observer : this.#crew.workers[from]!;
     const names = jobs.map(({ name }) => name);
     await unlessKilled(producer, producer.call("add", names, isBulk));
   }
@@ -127,7 +111,10 @@ class RoundRun implements AsyncDisposable {
       return planned.isCue && !this.#usedCues.has(planned.name);
     });
     if (cues.every(({ add, seen }) => add?.kind !== "added" || seen !== undefined)) {
-      this.#stop("every fault meets a job", "the remaining cues were refused, or have ended early");
+      this.#control.stop(
+        "every fault meets a job",
+        "the remaining cues were refused, or have ended early",
+      );
     }
     const isRunning = ({ runs }: JobHistory) => runs.some(({ pid }) => !history.wasKilled(pid));
     return cues.find(isRunning)?.planned.name;
@@ -135,28 +122,29 @@ class RoundRun implements AsyncDisposable {
 
   /** Returns the index of the worker to strike, unless the directory is between two hosts. */
   async #findTarget({ target }: Fault): Promise<number | undefined> {
-    const hostPid = await this.#observer.call("hostPid");
-    const host = this.#workers.findIndex(({ pid }) => pid === hostPid);
-    if (host === -1) return undefined;
-    return target === "host" ? host : (host + 1) % this.#workers.length;
+    const host = await this.#crew.findHost();
+    if (host === undefined) return undefined;
+    return target === "host" ? host : (host + 1) % this.#crew.workers.length;
   }
 
   async #strike(fault: Fault, at: number, cue: string): Promise<void> {
-    const victim = this.#workers[at]!;
+    const victim = this.#crew.workers[at]!;
     this.#usedCues.add(cue);
     this.#faultsInFlight += 1;
     if (fault.kind === "block") {
-      await unlessKilled(victim, victim.call("block", fault.forMs, fault.computes));
+      await unlessKilled(victim, victim.block(fault.forMs, fault.computes));
     } else {
       this.#journal.write({ kind: "killing", victim: victim.pid });
       await victim.kill();
       this.#journal.write({ kind: "killed", victim: victim.pid });
-      this.#workers[at] = this.#spawn(true);
+      this.#crew.replace(at);
       await this.#startWorkers([at]);
     }
     this.#releasedCues.push(cue);
-    for (const worker of this.#workers) {
-      this.#inBackground(unlessKilled(worker, worker.call("releaseCues", this.#releasedCues)));
+    for (const worker of this.#crew.workers) {
+      this.#control.inBackground(
+        unlessKilled(worker, worker.call("releaseCues", this.#releasedCues)),
+      );
     }
     this.#faultsInFlight -= 1;
     this.#faultsDone += 1;
@@ -176,14 +164,14 @@ class RoundRun implements AsyncDisposable {
         if (this.#read().killsBetween(startMs - waitMsMax, machineMs()) === 0) throw error;
         this.#journal.write({ kind: "reported", code: "", message: Object(error).message });
       }
-      await sleep(inspectEveryMs, undefined, { signal: this.#over.signal });
+      await sleep(inspectEveryMs, undefined, { signal: this.#control.signal });
     }
   }
 
   /** Looks for proof that the store has been full. */
   async #probe(): Promise<void> {
     if (this.#plan.round === "roomy" || this.#read().wasProbeRefused) return;
-    await this.#observer.call("probe");
+    await this.#crew.observer.call("probe");
   }
 
   async #inspect(isWanted: (job: JobHistory) => boolean): Promise<void> {
@@ -193,7 +181,7 @@ class RoundRun implements AsyncDisposable {
         return id !== undefined || hasOwnId ? [{ name, id: id ?? name }] : [];
       });
     while (jobs.length > 0) {
-      await this.#observer.call("inspect", jobs.splice(0, inspectedAtOnceMax));
+      await this.#crew.observer.call("inspect", jobs.splice(0, inspectedAtOnceMax));
     }
   }
 
@@ -204,10 +192,10 @@ class RoundRun implements AsyncDisposable {
     if (found === undefined) return;
     const { name } = found.job.planned;
     // Kills may have used up its attempts, which only the store knows.
-    const [state] = await this.#observer.call("inspect", [{ name, id: found.job.id! }]);
+    const [state] = await this.#crew.observer.call("inspect", [{ name, id: found.job.id! }]);
     if (this.#read().jobs.get(name)!.seen !== undefined) return;
-    const left = await this.#observer.call("countUnfinished");
-    this.#stop(
+    const left = await this.#crew.observer.call("countUnfinished");
+    this.#control.stop(
       "no job waits beside an idle worker",
       `${name} is still ${state}, and process ${found.pid} has had a free slot and no work for ` +
         `${waitMsMax} ms; ${left} jobs are unfinished`,
@@ -215,9 +203,9 @@ class RoundRun implements AsyncDisposable {
   }
 
   async #drain(): Promise<void> {
-    const observer = this.#observer;
+    const observer = this.#crew.observer;
     // BullMQ may count each state at another moment, so the jobs themselves have the last word.
-    await this.#until(async () => {
+    await this.#control.until(async () => {
       if ((await observer.call("countUnfinished")) > 0) return undefined;
       await this.#inspect(() => true);
       const jobs = [...this.#read().jobs.values()];
@@ -228,31 +216,13 @@ class RoundRun implements AsyncDisposable {
   }
 
   async #checkKeys(): Promise<void> {
-    await this.#observer.call("removeFinished");
-    await Promise.all(this.#workers.map((worker) => worker.call("closeWorker")));
+    await this.#crew.observer.call("removeFinished");
+    await Promise.all(this.#crew.workers.map((worker) => worker.call("closeWorker")));
     const endMs = machineMs() + waitMsMax;
-    await this.#until(async () => {
-      const keys = await this.#observer.call("leftoverKeys");
-      if (keys.length > 0 && machineMs() > endMs) {
-        const message = `${keys.length} keys are left: ${keys.slice(0, 5).join(", ")}`;
-        this.#stop("an empty queue leaves no keys behind", message);
-      }
-      return keys.length === 0 || undefined;
-    });
-  }
-
-  #spawn(mayHost: boolean): ParticipantProcess {
-    this.#over.signal.throwIfAborted();
-    const { build, folder, ...planOptions } = this.#options;
-    const spawned = new ParticipantProcess({ build, folder, mayHost, planOptions }, (message) =>
-      this.#stop("no process stops by itself", message),
+    await this.#control.untilNoKeys(
+      () => this.#crew.observer.call("leftoverKeys"),
+      () => machineMs() > endMs,
     );
-    this.#processes.push(spawned);
-    return spawned;
-  }
-
-  async #killAll(): Promise<void> {
-    await Promise.all(this.#processes.map((each) => each.kill()));
   }
 
   /** Brings the history up to date. */
@@ -260,29 +230,12 @@ class RoundRun implements AsyncDisposable {
     for (const entry of this.#journal.read()) this.#history.apply(entry);
     return this.#history;
   }
-
-  /** Polls until `find` returns something. Rejects when the round is over. */
-  async #until<T>(find: () => T | undefined | Promise<T | undefined>): Promise<T> {
-    for (;;) {
-      this.#over.signal.throwIfAborted();
-      const found = await find();
-      if (found !== undefined) return found;
-      await sleep(pollMs);
-    }
-  }
-
-  /** Ends the round if `work` rejects. */
-  #inBackground(work: Promise<void>): Promise<void> {
-    return work.catch((error) => this.#stop("calls succeed", Object(error).message));
-  }
-
-  /** Only the first reason to stop counts. */
-  #stop(rule: string, message: string): void {
-    this.#over.abort({ rule, message } satisfies Violation);
-  }
 }
 
-async function unlessKilled(callee: ParticipantProcess, call: Promise<void>): Promise<void> {
+async function unlessKilled(
+  callee: ParticipantProcess<Participant>,
+  call: Promise<void>,
+): Promise<void> {
   try {
     await call;
   } catch (error) {
