@@ -4,7 +4,7 @@ import { repeats } from "../../../tools/checks/thorough.js";
 import { isEngineError } from "../../core/src/index.js";
 import { type SimulatedCluster, simulateSeeds } from "../../testing/src/index.js";
 import { type Job, queue } from "../src/index.js";
-import { forever, numbers, QueueBed } from "./queue-bed.js";
+import { CLUSTER_FAULTS, forever, numbers, QueueBed } from "./queue-bed.js";
 
 const prefix = "_coordination/jobs/q/";
 const groups = ["a", "b", "c"];
@@ -159,18 +159,8 @@ it("loses no job, completes none twice, and keeps limits and order under faults"
   timeout: 600_000,
 }, async () => {
   let workerFaults = 0;
-  const faults = [
-    "crash",
-    "clusterCrash",
-    "pause",
-    "partition",
-    "messageLoss",
-    "messageDuplication",
-    "messageDelay",
-    "slowDisk",
-  ] as const;
   await simulateSeeds(
-    { from: 1, to: repeats(10), faults, electionTimeoutMs: 200 },
+    { from: 1, to: repeats(10), faults: CLUSTER_FAULTS, electionTimeoutMs: 200 },
     async (cluster) => {
       const scenario = new Scenario(cluster);
       for (let isSet = false; !isSet; ) {

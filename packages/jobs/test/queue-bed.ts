@@ -51,5 +51,16 @@ export function withQueue(test: (bed: QueueBed) => Promise<void>, nodes = 1) {
   return async () => void (await simulate(options, (cluster) => test(new QueueBed(cluster))));
 }
 
+export const CLUSTER_FAULTS = [
+  "crash",
+  "clusterCrash",
+  "pause",
+  "partition",
+  "messageLoss",
+  "messageDuplication",
+  "messageDelay",
+  "slowDisk",
+] as const;
+
 export const forever = () => new Promise<never>(() => undefined);
 export const numbers = (count: number) => Array.from({ length: count }, (_, at) => at);
