@@ -147,6 +147,8 @@ class FeaturePlanner {
       this.#job([[writer.step()], [writer.sleep(DAY_MS)]]),
       this.#job([[writer.retryLater(true)], [writer.step(300)]], { reportsProgress: true }),
       this.#job([[writer.wait(writer.size(50, 500))], [writer.race()], [writer.sleep()]]),
+      // Beside a step, a race is decided in the slot. The sleep makes the job replay it.
+      this.#job([[writer.race(), writer.race(), writer.step(700)], [writer.sleep(50)]]),
       // The step keeps the job in its slot, so the signal often comes just before the job is parked.
       this.#job(times(3, () => [writer.wait(undefined), writer.step(random.between(50, 300))])),
     ];
