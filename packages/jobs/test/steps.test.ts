@@ -277,6 +277,30 @@ describe("sleep and waitFor", () => {
     expect([await jobs.result(id), warnings]).toEqual(["first", []]);
   });
 
+  it("gives a race beside a running step to the wait that has ended first, as a replay does", async () => {
+    const { jobs, until, engine } = await testQueue();
+    const [running, decided] = [gate(), gate()];
+    const verdicts: unknown[] = [];
+    jobs.work(async (job) => {
+      const race = Promise.race([job.waitFor("yes"), job.sleep("deadline", 400)]);
+      const slow = job.step("slow", () => {
+        running.open();
+        return decided.opened;
+      });
+      verdicts.push(await race);
+      decided.open();
+      await slow;
+      await job.sleep("nap", dayMs);
+    });
+    const { id } = await jobs.add(null);
+    await running.opened;
+    await jobs.send(id, "yes", "signal");
+    await until(id, "delayed");
+    await engine.skipTime(dayMs);
+    await jobs.result(id);
+    expect(verdicts).toEqual([verdicts[0], verdicts[0]]);
+  });
+
   it("waits for all of several, and only once they are awaited", async () => {
     const { jobs, until, warnings } = await testQueue();
     const same = (value: unknown) => value;

@@ -16,6 +16,8 @@ export interface StoredStep {
   readonly result?: unknown;
   /** The deadline of a wait that the handler has reached. */
   readonly until?: number;
+  /** A time at which a signal had not come. It counts as later, whatever the clock of its sender says. */
+  readonly openAt?: number;
   /** The number of children. */
   readonly count?: number;
 }
@@ -77,7 +79,7 @@ export async function sendSignal(
   }
   if (stored === undefined) await checkSignalCount(change, id);
   change.mayEvict = true;
-  draft.put(key, finishedStep(store.now(), json));
+  draft.put(key, finishedStep(Math.max(store.now(), (stored?.openAt ?? 0) + 1), json));
   if (record.version === EXTENDED) endWait(change, job, "signal", name);
   else {
     await change.extend(job);

@@ -61,7 +61,7 @@ export interface StepStore {
   /** Stores the result of a step, as JSON, together with the writes. */
   save(name: string, json: string | undefined, write: Write | undefined): Promise<void>;
   /** Reads a sleep or signal again. If `until` has come and it has not ended, it stores that it has. */
-  recheck(wait: OpenWait): Promise<StoredStep | undefined>;
+  recheck(wait: OpenWait & Pick<StoredStep, "openAt">): Promise<StoredStep | undefined>;
   addChildren(children: NewChildren): Promise<void>;
   /** Resolves to `undefined` while some are unfinished. */
   recheckChildren(step: string): Promise<Children | undefined>;

@@ -80,19 +80,22 @@ export class AttemptStore implements StepStore {
     await this.#change(false, async ({ draft }) => draft.put(key, json));
   }
 
-  recheck({ kind, name, until }: OpenWait): Promise<StoredStep | undefined> {
+  recheck(wait: OpenWait & Pick<StoredStep, "openAt">): Promise<StoredStep | undefined> {
     const store = this.#store;
+    const { kind, name, until, openAt } = wait;
     const key = store.keys.step(this.#job.id, `${kind}/${name}`);
     return this.#persist(async () => {
-      if (until > store.now()) {
+      const isDue = until <= store.now();
+      if (!isDue && openAt === undefined) {
         const [stored] = await store.values([key]);
         return stored && parse<StoredStep>(stored);
       }
       return await this.#change(true, async (change) => {
         const stored = await change.value<StoredStep>(key);
         if (stored?.at !== undefined) return stored;
-        change.draft.put(key, JSON.stringify({ at: until, until }));
-        return { at: until };
+        const step = isDue ? { at: until, until } : { ...stored, until, openAt: openAt! };
+        change.draft.put(key, JSON.stringify(step));
+        return step;
       });
     });
   }

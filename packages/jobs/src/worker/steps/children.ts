@@ -75,9 +75,14 @@ function outcomeOf(step: string, { returns }: ChildrenCall, { ended }: Children)
       if (one.error === undefined) return { status: "fulfilled", value: resultOf(one) };
       return { status: "rejected", reason: failedChild(one.id, one.error, step) };
     });
-    return { at, value: settled };
+    return { at, name: step, value: settled };
   }
   const failed = results.find(({ error }) => error !== undefined);
-  if (failed !== undefined) return { at, error: failedChild(failed.id, failed.error!, step) };
-  return { at, value: returns === "one" ? resultOf(results[0]!) : results.map(resultOf) };
+  if (failed !== undefined)
+    return { at, name: step, error: failedChild(failed.id, failed.error!, step) };
+  return {
+    at,
+    name: step,
+    value: returns === "one" ? resultOf(results[0]!) : results.map(resultOf),
+  };
 }

@@ -3,13 +3,12 @@ import { EngineError, type Timer } from "@d-engine/core";
 import { checkSleep, checkStep, checkWaitFor } from "../../api/argument-checks.js";
 import type { StepOptions, WaitForOptions } from "../../api/handler-types.js";
 import { NEVER } from "../../store/job-record.js";
-import type { OpenWait } from "../../store/outcome.js";
 import { storableJson } from "../../store/prepare-job.js";
 import { RESULT_BYTES_MAX, STEPS_MAX, type StoredStep } from "../../store/waits.js";
 import type { AttemptPort, LoadedSteps } from "./attempt-port.js";
 import { Awaited } from "./awaited.js";
 import { type ChildrenCall, reachChildren } from "./children.js";
-import { type Ended, type Reached, refused, refusing } from "./reached.js";
+import { type Ended, type Open, type Reached, refused, refusing } from "./reached.js";
 
 /** The results of all steps of a job. */
 const resultsBytesMax = 16 * 1_048_576;
@@ -27,13 +26,15 @@ export class JobSteps {
   readonly #names = new Set<string>();
   /** The steps that are not stored, but are included in `#count`. */
   readonly #counted = new Set<string>();
-  readonly #waits = new Map<Awaited<unknown>, { wait: OpenWait; timer: Timer }>();
+  readonly #waits = new Map<Awaited<unknown>, Open & { timer: Timer }>();
   /** Stored outcomes, which the handler gets in the order in which they first came about. */
   readonly #replays: { promise: Awaited<unknown>; ended: Ended }[] = [];
   #loading: Promise<LoadedSteps> | undefined;
   #count = 0;
   #bytes = 0;
   #busy = 0;
+  /** The waits that are being read or written. Any of them may turn out to have ended first. */
+  readonly #unknown = new Set<Awaited<unknown>>();
   #isTurnDeferred = false;
   #state: "running" | "parked" | "ended" = "running";
   #onIdle: (() => void) | undefined;
@@ -101,6 +102,7 @@ export class JobSteps {
     const promise = new Awaited<unknown>(() => this.#turnSoon());
     if (this.#state === "parked") this.#warnOfEarlyPark();
     else {
+      if (kind !== "step") this.#unknown.add(promise);
       void this.#settle(promise, recheckMs.first, async () => {
         refusing(check);
         this.#checkRunning();
@@ -124,20 +126,26 @@ export class JobSteps {
     this.#busy += 1;
     const reached = await reach().catch((error: unknown): Reached => ({ error }));
     this.#busy -= 1;
+    this.#unknown.delete(promise);
     if (!("wait" in reached)) {
       if (reached.at === undefined) deliver(promise, reached);
       else this.#replays.push({ promise, ended: reached });
     } else if (this.#state === "running") {
-      const { wait, recheck } = reached;
       const { clock } = this.#port;
-      const timer = atDate(clock, Math.min(wait.until, dateMsOf(clock) + nextMs), () => {
-        this.#waits.delete(promise);
-        void this.#settle(promise, Math.min(2 * nextMs, recheckMs.max), recheck);
+      const timer = atDate(clock, Math.min(reached.wait.until, dateMsOf(clock) + nextMs), () => {
+        this.#recheck(promise, Math.min(2 * nextMs, recheckMs.max), reached.recheck);
       });
-      this.#waits.set(promise, { wait, timer });
+      this.#waits.set(promise, { ...reached, timer });
     }
     if (this.#busy === 0) this.#onIdle?.();
     this.#turnSoon();
+  }
+
+  #recheck(promise: Awaited<unknown>, nextMs: number, recheck: () => Promise<Reached>): void {
+    this.#waits.get(promise)?.timer.cancel();
+    this.#waits.delete(promise);
+    this.#unknown.add(promise);
+    void this.#settle(promise, nextMs, recheck);
   }
 
   async #reach(kind: "sleep" | "signal", name: string, forMs: number, { steps }: LoadedSteps) {
@@ -146,8 +154,11 @@ export class JobSteps {
     const until = stored?.until ?? Math.min(NEVER, Math.ceil(Math.floor(now()) + forMs));
     const wait = { kind, name, until };
     const reachedBy = (step: StoredStep | undefined): Reached =>
-      step?.at === undefined ? { wait, recheck } : { ...step, at: step.at, value: step.result };
-    const recheck = async () => reachedBy(await this.#port.steps.recheck(wait));
+      step?.at === undefined
+        ? { wait, recheck, openAt: kind === "sleep" ? until - 1 : step?.openAt }
+        : { at: step.at, name, value: step.result };
+    const recheck = async (openAt?: number) =>
+      reachedBy(await this.#port.steps.recheck(openAt ? { ...wait, openAt } : wait));
     if (stored?.at !== undefined || until > now()) return reachedBy(stored);
     // A signal may still arrive, so the store must decide that its wait has timed out.
     if (kind === "signal" || stored === undefined) return await recheck();
@@ -211,13 +222,28 @@ export class JobSteps {
 
   #replayFirst(): void {
     this.#replays.sort(
-      ({ ended: a }, { ended: b }) => b.at! - a.at! || (b.revision ?? 0) - (a.revision ?? 0),
+      ({ ended: a }, { ended: b }) =>
+        b.at! - a.at! ||
+        (b.revision ?? 0) - (a.revision ?? 0) ||
+        ((a.name ?? "") < (b.name ?? "") ? 1 : -1),
     );
+    if (this.#unknown.size === 0) this.#recheckRivals(this.#replays.at(-1)!.ended.at!);
+    if (this.#unknown.size > 0) return;
     const { promise, ended } = this.#replays.pop()!;
     // The handler may await a child that has failed only after some other step.
     promise.markHandled();
     deliver(promise, ended);
     this.#turnSoon();
+  }
+
+  /** A wait that has ended unnoticed by `at` would lose a race in this run, and win it in the next. */
+  #recheckRivals(at: number): void {
+    const openAt = Math.max(at, Math.floor(dateMsOf(this.#port.clock)));
+    for (const [promise, rival] of this.#waits) {
+      if ((rival.openAt ?? 0) >= at) continue;
+      const recheck = async () => ({ ...(await rival.recheck(openAt)), openAt });
+      this.#recheck(promise, recheckMs.first, recheck);
+    }
   }
 
   #parkIfBlocked(): void {
