@@ -68,3 +68,12 @@ it("replaces a batch whose jobs have timed out, and starts a partial one when it
   await worker.close();
   expect(await jobs.counts()).toMatchObject({ failed: 2, completed: 1 });
 });
+
+it("takes the results of Promise.allSettled", async () => {
+  const { jobs, onError } = await testQueue();
+  const [good, bad] = await jobs.addMany([{ data: 1 }, { data: 0, attempts: 1 }]);
+  const send = async ({ data }: { data: number }) => data || Promise.reject("bounced");
+  jobs.workInBatches((batch) => Promise.allSettled(batch.map(send)), { size: 2, onError });
+  expect(await jobs.result(good!.id)).toBe(1);
+  await expect(jobs.result(bad!.id)).rejects.toThrow("bounced");
+});

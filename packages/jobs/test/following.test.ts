@@ -121,3 +121,19 @@ it("says so if events are no longer in the history, and continues", async () => 
   expect((await events.next()).value).toEqual({ kind: "waiting", id: "a" });
   await events.return!();
 });
+
+it(
+  "does not repeat a report whose write is in flight when the job ends",
+  withQueue(async (bed) => {
+    const events = bed.jobs.events();
+    await events.ready();
+    bed.work(async (job) => {
+      job.progress(1);
+      await bed.cluster.advance(0.001);
+    });
+    await bed.jobs.add(null);
+    const kinds = [];
+    for await (const { kind } of events) if (kinds.push(kind) && kind === "completed") break;
+    expect(kinds).toEqual(["waiting", "active", "progress", "completed"]);
+  }),
+);

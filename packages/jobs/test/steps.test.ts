@@ -79,6 +79,12 @@ describe("step", () => {
       (job) => Promise.all(numbers(18).map((n) => job.step(`s${n}`, () => "x".repeat(999_000)))),
     ],
     ["sleep: delayMs must be", (job) => job.sleep("a", Number.NaN)],
+    ["waitFor: options must be an object", (job) => job.waitFor("a", 100 as never)],
+    [
+      'the writes of step "a" cannot be stored',
+      (job) =>
+        job.step("a", () => ({}), { onComplete: (tx, value) => tx.put("k", value as never) }),
+    ],
     ["waitFor: name must be", (job) => job.waitFor("")],
   ])("fails the job at once with: %s", async (message, handler) => {
     const { jobs, onError } = await testQueue();
@@ -86,6 +92,18 @@ describe("step", () => {
     const { id } = await jobs.add(null);
     await expect(jobs.result(id)).rejects.toThrow(message);
     expect((await jobs.get(id))!.attempts).toBe(1);
+  });
+
+  it("warns about job.onComplete inside it, but not after it", async () => {
+    const { jobs, warnings } = await testQueue();
+    jobs.work(async (job) => {
+      await job.step("a", () => job.data && job.onComplete(() => undefined));
+      job.onComplete(() => undefined);
+    });
+    await jobs.result((await jobs.add(false)).id);
+    expect(warnings).toEqual([]);
+    await jobs.result((await jobs.add(true)).id);
+    expect(warnings).toEqual([expect.stringContaining("use the step's onComplete option")]);
   });
 
   it("is refused once the job is canceled", async () => {

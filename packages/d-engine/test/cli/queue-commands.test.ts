@@ -150,7 +150,7 @@ describe("queue retry, remove, pause and resume", () => {
     ["pause none", 3, 'queue "none" not found'],
     ["retry none --all", 3, 'queue "none" not found'],
     ["delete none", 3, 'queue "none" not found'],
-    ["run mails done", 3, 'has no delayed or sleeping job "done"'],
+    ["run mails done", 3, 'has no scheduled, backing-off or sleeping job "done"'],
     ["remove mails", 2, "either a job id or --state"],
     ["retry mails", 2, "either a job id or --all"],
     ["retry mails failed --all", 2, "either a job id or --all"],

@@ -204,9 +204,14 @@ export const checkStep = declareCall("step", {
   options: isOptions<StepOptions<unknown>>({ onComplete: isFunction }),
 });
 export const checkSleep = declareCall("sleep", { name: isName, delayMs: isDelay });
+const isWaitForOptions = isOptions<WaitForOptions>({ timeoutMs: isDelay });
 export const checkWaitFor = declareCall("waitFor", {
   name: isName,
-  options: isOptions<WaitForOptions>({ timeoutMs: isDelay }),
+  // Ignoring a number here would make the job wait forever.
+  options: (value, call, name) => {
+    isObject(value ?? {}, call, name);
+    isWaitForOptions(value, call, name);
+  },
 });
 const isQueue = checkOf("a Queue, or the name of one", (value) => {
   return typeof value === "string" || typeof Object(value).addMany === "function";

@@ -49,7 +49,7 @@ export interface Job<Data> extends BatchJob<Data> {
    *
    * @example
    * const receipt = await job.step("charge", () => charge(job.data.card), {
-   *   onComplete: (tx, receipt) => tx.put(`receipts/${job.id}`, receipt),
+   *   onComplete: (tx, receipt) => tx.put(`receipts/${job.id}`, JSON.stringify(receipt)),
    * });
    * @throws what `work` or `onComplete` throws
    */
@@ -116,7 +116,7 @@ export interface Job<Data> extends BatchJob<Data> {
 export interface StepOptions<Value> {
   /**
    * Adds writes to the transaction that stores the result, so they happen exactly once. It may run
-   * several times, like the function of `transact`.
+   * several times, like the function of `transact`. If it throws, the result is not stored either.
    */
   readonly onComplete?: (tx: Transaction, result: Value) => unknown;
 }
@@ -155,12 +155,15 @@ export type JobHandler<Data, Result> = (job: Job<Data>) => Promise<Result> | Res
 
 /**
  * Runs a batch, and returns one result for each job, in order. An `Error` in the list fails that job
- * alone. Returning nothing completes all jobs, and throwing fails them all.
+ * alone. The list may also come from `Promise.allSettled`. Returning nothing completes all jobs, and
+ * throwing fails them all.
  */
 export type BatchHandler<Data, Result> = (
   jobs: BatchJob<Data>[],
 ) => Promise<BatchResults<Result>> | BatchResults<Result>;
 
 /** The return value of a `BatchHandler`. */
-// biome-ignore lint/suspicious/noConfusingVoidType: a handler without a return statement must fit
-export type BatchResults<Result> = readonly (Result | Error)[] | void;
+export type BatchResults<Result> =
+  | readonly (Result | Error | PromiseSettledResult<Result>)[]
+  // biome-ignore lint/suspicious/noConfusingVoidType: a handler without a return statement must fit
+  | void;

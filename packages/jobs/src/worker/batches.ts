@@ -83,9 +83,9 @@ export class Batches<Data> implements Handlers<Data> {
         );
       }
       for (const [at, { resolve, reject }] of batch.entries()) {
-        const result: unknown = results?.[at];
-        if (result instanceof Error || isNativeError(result)) reject(result);
-        else resolve(result);
+        const outcome = outcomeOf(results?.[at]);
+        if (outcome.status === "rejected") reject(outcome.reason);
+        else resolve(outcome.value);
       }
     } catch (error) {
       for (const { reject } of batch) reject(error);
@@ -98,4 +98,18 @@ export class Batches<Data> implements Handlers<Data> {
     // Without a timer, the jobs that are left have waited long enough.
     if (this.#timer === undefined) this.#start();
   }
+}
+
+function outcomeOf(result: unknown): PromiseSettledResult<unknown> {
+  if (result instanceof Error || isNativeError(result))
+    return { status: "rejected", reason: result };
+  const fields = typeof result === "object" && result !== null ? Object.keys(result).join() : "";
+  const { status } = Object(result) as { status?: unknown };
+  const isSettled =
+    status === "rejected"
+      ? fields === "status,reason"
+      : status === "fulfilled" && fields === "status,value";
+  return isSettled
+    ? (result as PromiseSettledResult<unknown>)
+    : { status: "fulfilled", value: result };
 }

@@ -150,10 +150,7 @@ async function record<Data>(
   }
   change.draft.require({ key: claim.membership.key, exists: true });
   if (detail !== "whole") change.useReserve();
-  else if (unsavedProgress !== undefined && !change.hasErased(id)) {
-    await change.extend((await change.load(id))!);
-    change.draft.put(change.store.keys.progress(id), unsavedProgress);
-  }
+  else if (unsavedProgress !== undefined) await saveProgress(change, id, unsavedProgress);
   // The writes may have changed the job, or even removed that of a dead worker.
   const job = (await change.load(id)) as ClaimedJob | undefined;
   progress.hasCommitted = true;
@@ -164,6 +161,15 @@ async function record<Data>(
   if (outcome.kind === "postponed" && outcome.pausesQueue) await pauseUntil(change, outcome.runAt);
   change.wakeIfLimited();
   return job.claim.entry.isCanceled ? "canceled" : "recorded";
+}
+
+async function saveProgress(change: QueueChange, id: string, json: string): Promise<void> {
+  const key = change.store.keys.progress(id);
+  const [job, stored] = await Promise.all([change.load(id), change.value(key)]);
+  // The report's own write may have been in flight when the attempt ended.
+  if (job === undefined || JSON.stringify(stored) === json) return;
+  await change.extend(job);
+  change.draft.put(key, json);
 }
 
 async function pauseUntil(change: QueueChange, pausedUntil: number): Promise<void> {

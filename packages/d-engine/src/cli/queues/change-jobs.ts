@@ -28,7 +28,7 @@ export const RETRY: JobRepair = {
 
 export const RUN_NOW: JobRepair = {
   done: "started",
-  kind: "delayed or sleeping job",
+  kind: "scheduled, backing-off or sleeping job",
   one: (jobs, id) => jobs.runNow(id),
   all: (jobs) => jobs.runAllNow(),
 };

@@ -232,8 +232,7 @@ export class AttemptStore implements StepStore {
         const hasTriedEnough = progress.isInWrites && ++failedWrites > WRITE_RETRIES_MAX;
         // Reading many results may take longer than the history lasts.
         const isPassing = isWorthRetrying(error, progress) || isEngineError(error, "COMPACTED");
-        if (hasTriedEnough || !isPassing)
-          throw progress.isInWrites ? error : refusalOf(error, what);
+        if (hasTriedEnough || !isPassing) throw refusalOf(error, what);
         if (isFull(error)) attempt.onFull(error);
         await sleep(this.#store.clock, backoff.nextMs(), { signal: lost }).catch(() => undefined);
         attempt.onFull(undefined);
@@ -251,6 +250,6 @@ function overError(id: string): EngineError {
 /** An invalid write, such as too large a result, would be refused again. */
 function refusalOf(cause: unknown, what: string): unknown {
   if (!isEngineError(cause, "INVALID_REQUEST")) return cause;
-  const message = `the store has refused ${what}: ${cause.message}`;
+  const message = `${what} cannot be stored: ${cause.message}`;
   return asPermanent(new EngineError("INVALID_REQUEST", message, { cause }));
 }

@@ -33,6 +33,7 @@ export class JobSteps {
   #count = 0;
   #bytes = 0;
   #busy = 0;
+  #working = 0;
   /** The waits that are being read or written. Any of them may turn out to have ended first. */
   readonly #unknown = new Set<Awaited<unknown>>();
   #isTurnDeferred = false;
@@ -48,7 +49,7 @@ export class JobSteps {
     return this.#begin("step", name, check, async ({ steps }) => {
       const stored = steps.get(`step/${name}`);
       if (stored !== undefined) return { ...stored, at: stored.at!, value: stored.result };
-      const returned = await work();
+      const returned = await this.#perform(work);
       const json = returned === undefined ? undefined : this.#jsonOf(name, returned);
       // A later attempt gets the result from JSON, so this one does too.
       const value = json === undefined ? undefined : JSON.parse(json);
@@ -80,6 +81,15 @@ export class JobSteps {
     return this.#begin("children", name, check, (loaded) => {
       return reachChildren(this.#port, name, call, loaded);
     });
+  }
+
+  /** Called by `job.onComplete`. A stored step is skipped, and so is any such call inside it. */
+  checkOutsideSteps(): void {
+    if (this.#working === 0) return;
+    const why = "its writes are lost if the step is stored and the handler runs again";
+    this.#port.warn(
+      `job.onComplete was called during a step, and ${why}; use the step's onComplete option`,
+    );
   }
 
   /** Called when the handler has returned or thrown. */
@@ -163,6 +173,15 @@ export class JobSteps {
     // A signal may still arrive, so the store must decide that its wait has timed out.
     if (kind === "signal" || stored === undefined) return await recheck();
     return reachedBy({ ...stored, at: until });
+  }
+
+  async #perform(work: () => unknown): Promise<unknown> {
+    this.#working += 1;
+    try {
+      return await work();
+    } finally {
+      this.#working -= 1;
+    }
   }
 
   #load(): Promise<LoadedSteps> {

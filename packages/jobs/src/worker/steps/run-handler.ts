@@ -16,20 +16,24 @@ export async function runHandler<Data>(
   port: AttemptPort<Data>,
   handler: JobHandler<Data, unknown>,
 ): Promise<unknown> {
-  // Most jobs have no steps.
-  let steps: JobSteps | undefined;
-  const stepsOf = (): JobSteps => {
-    steps ??= new JobSteps(port);
-    return steps;
-  };
+  const run: Run = { steps: undefined };
   try {
-    return await handler(jobOf(port, stepsOf));
+    return await handler(jobOf(port, run));
   } finally {
-    if (steps !== undefined) await steps.end();
+    if (run.steps !== undefined) await run.steps.end();
   }
 }
 
-function jobOf<Data>(port: AttemptPort<Data>, steps: () => JobSteps): Job<Data> {
+/** Most jobs have no steps, so these are made on first use. */
+interface Run {
+  steps: JobSteps | undefined;
+}
+
+function jobOf<Data>(port: AttemptPort<Data>, run: Run): Job<Data> {
+  const steps = (): JobSteps => {
+    run.steps ??= new JobSteps(port);
+    return run.steps;
+  };
   const { id, data, group, attempt, attemptsMax } = port.attempt;
   return {
     id,
@@ -43,6 +47,7 @@ function jobOf<Data>(port: AttemptPort<Data>, steps: () => JobSteps): Job<Data> 
     },
     onComplete(write) {
       checkOnComplete({ write });
+      run.steps?.checkOutsideSteps();
       port.addWrite(write);
     },
     progress(value) {
