@@ -145,7 +145,9 @@ class FeaturePlanner {
       this.#job([[writer.step()]], { ...doomed, failure: "throw" }),
       this.#job([[writer.step(0)]], { ...doomed, failure: "timeout", timeoutMs }),
       this.#job([[writer.step()], [writer.sleep(DAY_MS)]]),
-      this.#job([[writer.retryLater(true)], [writer.step(300)]], { reportsProgress: true }),
+      this.#job([[writer.retryLater(true)], [writer.step(300)], [writer.retryLater(false)]], {
+        reportsProgress: true,
+      }),
       this.#job([[writer.wait(writer.size(50, 500))], [writer.race()], [writer.sleep()]]),
       // Beside a step, a race is decided in the slot. The sleep makes the job replay it.
       this.#job([[writer.race(), writer.race(), writer.step(700)], [writer.sleep(50)]]),
