@@ -1,4 +1,5 @@
 import { expect, it, vi } from "vitest";
+import type { Job } from "../src/index.js";
 import { gate, testQueue } from "./engine-bed.js";
 import { numbers, withQueue } from "./queue-bed.js";
 
@@ -136,4 +137,25 @@ it(
     for await (const { kind } of events) if (kinds.push(kind) && kind === "completed") break;
     expect(kinds).toEqual(["waiting", "active", "progress", "completed"]);
   }),
+);
+
+it(
+  "does not warn about progress that was in flight when its worker lost its lease",
+  withQueue(async (bed) => {
+    const { cluster } = bed;
+    using warn = vi.spyOn(process, "emitWarning").mockImplementation(() => undefined);
+    let signal: AbortSignal | undefined;
+    const report = async (job: Job<unknown>) => {
+      signal = job.signal;
+      for (let done = 0; done < 100; done++)
+        await cluster.advance(50).then(() => job.progress(done));
+    };
+    bed.work(report, { at: 1, ttlMs: 1_000 });
+    await bed.jobs.add(null);
+    await cluster.until(() => signal !== undefined);
+    await cluster.advance(300);
+    await cluster.isolate(1);
+    await cluster.advance(3_000);
+    expect([signal!.aborted, warn.mock.calls]).toEqual([true, []]);
+  }, 3),
 );

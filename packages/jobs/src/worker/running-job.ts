@@ -134,7 +134,10 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
     this.#progress ??= new ProgressWriter(
       this.clock,
       (newest) => this.steps.saveProgress(newest),
-      (error) => this.#host.reports.unsavedProgress(error),
+      (error) => {
+        // The lost lease is reported with the end of the attempt.
+        if (!this.claim.membership.lease.lost.aborted) this.#host.reports.unsavedProgress(error);
+      },
     );
     this.#progress.report(json);
   }
