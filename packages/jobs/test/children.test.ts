@@ -111,7 +111,7 @@ it.each(["cancel", "cancel in a transaction", "complete", "fail"])(
       if (job.data === "nested") return await job.child("grandkid", grandkids, null);
       running.open();
       await new Promise((resolve) => job.signal.addEventListener("abort", resolve));
-      aborted.open();
+      return aborted.open();
     });
     const { id } = await jobs.add(null);
     await Promise.all([running.opened, until(id, "delayed")]);

@@ -111,3 +111,20 @@ it.each([
 ])("refuses %o", async (options, message) => {
   await expect((await testQueue()).jobs.add(1, options)).rejects.toThrow(message);
 });
+
+it("ends with the newest data when failed jobs are retried", async () => {
+  const { jobs, onError } = await testQueue();
+  const failing = jobs.work(() => Promise.reject(new Error("no")), { onError });
+  const ids = [];
+  for (const data of [1, 2, 3, 4]) {
+    ids.push((await jobs.add(data, { dedupe: "k", attempts: 1 })).id);
+    await expect(jobs.result(ids.at(-1)!)).rejects.toThrow("no");
+  }
+  await failing.close();
+  expect([await jobs.retry(ids[1]!), await jobs.retry(ids[0]!)]).toEqual([true, false]);
+  expect(await jobs.retryAll()).toBe(2);
+  const seen: unknown[] = [];
+  jobs.work((job) => seen.push(job.data), { concurrency: 4 });
+  await jobs.result(ids[3]!);
+  expect(seen).toEqual([2, 4]);
+});

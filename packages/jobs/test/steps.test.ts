@@ -14,7 +14,7 @@ describe("step", () => {
     const { jobs, client, onError, keys } = await testQueue();
     const ran: string[] = [];
     const step = (job: Job<unknown>, name: string) =>
-      job.step(name, () => ran.push(name) && { name, at: new Date(0) }, {
+      job.step(name, () => ({ name, at: new Date(ran.push(name)) }), {
         onComplete: async (tx, result) =>
           tx.put(name, `${(await tx.getString(name)) ?? ""}${result.name}`),
       });
@@ -162,7 +162,7 @@ describe("sleep and waitFor", () => {
         await job.sleep("nap", 365 * dayMs);
         return await job.waitFor("go");
       } catch {
-        seen.push("catch");
+        return seen.push("catch");
       } finally {
         seen.push("finally");
       }

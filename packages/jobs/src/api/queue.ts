@@ -291,7 +291,7 @@ export class Queue<Data = unknown, Result = unknown> {
   /**
    * Puts a failed job at the back of the queue with all its attempts, even if the queue is full. It
    * keeps its finished steps, and children that have made it fail run again. Resolves to false if there
-   * is no failed job with this id.
+   * is no failed job with this id, or an unfinished job with its `dedupe` key has newer data.
    */
   retry(id: string): Promise<boolean> {
     return this.#changeJob("retry", id, retryJob);

@@ -12,7 +12,10 @@ async function jobsOf(change: QueueChange, key: string): Promise<StoredJob[]> {
   const ids = (await change.value<string[]>(change.store.keys.dedupe(key))) ?? [];
   const jobs = await Promise.all(ids.map((id) => change.load(id)));
   // The others have ended in this transaction, or in one that it will conflict with.
-  return jobs.filter((job): job is StoredJob => job?.record.dedupe?.key === key);
+  return jobs.filter(
+    (job): job is StoredJob =>
+      job?.record.dedupe?.key === key && job.record.finishedAt === undefined,
+  );
 }
 
 function store(change: QueueChange, key: string, ids: readonly string[]): void {
@@ -48,12 +51,18 @@ export async function addDeduped(change: QueueChange, job: PreparedJob): Promise
   const jobs = await jobsOf(change, key);
   const old = await replaceable(change, jobs);
   if (old !== undefined) {
+    // A retried job that waits behind another may have the steps of its old data.
+    if (old.record.startedAt !== undefined) change.deleteSteps(old.id, old.record);
     await replace(change, old, job);
     return { id: old.id, added: false };
   }
   const [ahead] = jobs;
-  const held = ahead && changed(record, { runAt: NEVER, waits: [{ kind: "job", name: ahead.id }] });
-  const id = change.insert(undefined, held ?? record, json);
+  const dedupe = { ...record.dedupe!, order: change.order() };
+  const id = change.insert(
+    undefined,
+    changed(record, { dedupe, ...(ahead && heldBy(ahead)) }),
+    json,
+  );
   store(change, key, ahead === undefined ? [id] : [ahead.id, id]);
   return { id, added: true };
 }
@@ -61,17 +70,20 @@ export async function addDeduped(change: QueueChange, job: PreparedJob): Promise
 async function replace(change: QueueChange, old: StoredJob, job: PreparedJob): Promise<void> {
   const { bytes, trace } = job.record;
   const { dedupe, runAt, waits, startedAt } = old.record;
+  const renewed = { ...dedupe!, order: change.order() };
   // The new data gets all its attempts.
-  let fields: Partial<JobRecord> = { bytes, trace, attempts: 0, crashes: undefined };
+  let fields: Partial<JobRecord> = {
+    bytes,
+    trace,
+    dedupe: renewed,
+    attempts: 0,
+    crashes: undefined,
+  };
   const wanted = job.record.dedupe!;
   if (wanted.latestAt !== undefined && runAt !== undefined && startedAt === undefined) {
     const latestAt = dedupe!.latestAt ?? wanted.latestAt;
     const dueAt = Math.min(wanted.dueAt ?? 0, latestAt);
-    fields = {
-      ...fields,
-      dedupe: { key: wanted.key, dueAt, latestAt },
-      runAt: waits ? runAt : dueAt,
-    };
+    fields = { ...fields, dedupe: { ...renewed, dueAt, latestAt }, runAt: waits ? runAt : dueAt };
   }
   change.draft.put(change.store.keys.data(old.id), job.json);
   await change.extend(old, fields);
@@ -91,4 +103,20 @@ export async function releaseDeduped(change: QueueChange, { record }: Departure)
   const { dueAt } = first.record.dedupe!;
   const runAt = dueAt !== undefined && dueAt > change.store.now() ? dueAt : undefined;
   change.reschedule(first, changed(first.record, { waits: undefined, runAt }));
+}
+
+/** Revives a failed job as the last of its key. Returns false if an unfinished job has newer data. */
+export async function reviveDeduped(change: QueueChange, job: StoredJob): Promise<boolean> {
+  const { key, order } = job.record.dedupe!;
+  const [ahead, behind] = await jobsOf(change, key);
+  const last = behind ?? ahead;
+  if (last !== undefined && last.record.dedupe!.order! > order!) return false;
+  if (behind !== undefined) await change.remove(behind);
+  change.revive(job, ahead && heldBy(ahead));
+  store(change, key, ahead === undefined ? [job.id] : [ahead.id, job.id]);
+  return true;
+}
+
+function heldBy({ id }: StoredJob): Partial<JobRecord> {
+  return { runAt: NEVER, waits: [{ kind: "job", name: id }] };
 }

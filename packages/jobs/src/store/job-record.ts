@@ -45,7 +45,6 @@ export interface JobRecord {
   readonly isResultDropped?: true | undefined;
   /** Set while the job is delayed until one of these ends, or until `runAt`. */
   readonly waits?: readonly JobWait[] | undefined;
-  /** Set until the job has finished. */
   readonly dedupe?: Dedupe | undefined;
   readonly parent?: Parent | undefined;
   /** Names the children that the job has added since it was added or revived. */
@@ -56,6 +55,8 @@ export interface JobRecord {
 
 export interface Dedupe {
   readonly key: string;
+  /** Sorts the jobs of a key by when they got their data. Set when the job is stored. */
+  readonly order?: string;
   /** When the job is due once no other with its key is ahead of it. */
   readonly dueAt?: number | undefined;
   /** The latest time to which debouncing may move the job. */

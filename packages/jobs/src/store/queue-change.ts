@@ -136,8 +136,8 @@ export class QueueChange {
   }
 
   /** Makes a delayed job wait for a worker. */
-  promote(job: StoredJob, fields?: Partial<JobRecord>): void {
-    this.reschedule(job, changed(job.record, { ...fields, runAt: undefined, waits: undefined }));
+  promote(job: StoredJob): void {
+    this.reschedule(job, changed(job.record, { runAt: undefined, waits: undefined }));
   }
 
   /** Gives a job that is neither active nor waiting a new record, and the place that its `runAt` calls for. */
@@ -147,9 +147,10 @@ export class QueueChange {
     this.#place(id, record);
   }
 
-  /** Gives a failed job a new set of attempts. */
-  revive(job: StoredJob): void {
-    this.promote(job, { attempts: 0, crashes: undefined, finishedAt: undefined });
+  /** Gives a failed job a new set of attempts. It is ready, unless `fields` delay it. */
+  revive(job: StoredJob, fields?: Partial<JobRecord>): void {
+    const fresh = { attempts: 0, crashes: undefined, finishedAt: undefined, ...fields };
+    this.reschedule(job, changed(job.record, fresh));
   }
 
   /** Changes fields of an unfinished job that do not affect its place, and makes it `EXTENDED`. */
@@ -374,7 +375,6 @@ export class QueueChange {
       finishedAt,
       hasSlot: undefined,
       trace: undefined,
-      dedupe: undefined,
       brood: undefined,
     });
     this.#leaveGroup(id, record);

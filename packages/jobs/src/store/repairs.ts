@@ -3,6 +3,7 @@ import { isPassing, runningOn } from "@d-engine/coordination/internal";
 import { isEngineError } from "@d-engine/core";
 import type { JobState } from "../api/job-types.js";
 import type { Bulk, Repair } from "./bulk.js";
+import { reviveDeduped } from "./dedupe.js";
 import { cancelOrphans } from "./orphans.js";
 import type { QueueChange } from "./queue-change.js";
 import { type ConfigChange, changedConfig, parseConfig, type QueueConfig } from "./queue-config.js";
@@ -20,9 +21,11 @@ export const cancelJob: Repair = (change, job) => {
   return job.record.finishedAt === undefined && removeJob(change, job);
 };
 
-export const retryJob: Repair = (change, job) => {
-  if (job.record.state === "failed") change.revive(job);
-  return job.record.state === "failed";
+export const retryJob: Repair = async (change, job) => {
+  if (job.record.state !== "failed") return false;
+  if (job.record.dedupe !== undefined) return await reviveDeduped(change, job);
+  change.revive(job);
+  return true;
 };
 
 /** Applies `repair` to one job, in `tx` or in a transaction of its own. */
