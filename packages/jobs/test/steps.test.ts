@@ -21,7 +21,7 @@ describe("step", () => {
     jobs.work(
       async (job) => {
         const results = [];
-        for (const name of job.attempt === 1 ? ["a", "b"] : ["new", "b", "a"])
+        for (const name of job.attempt === 1 ? ["a", "ü/\0✓"] : ["new", "ü/\0✓", "a"])
           results.push(await step(job, name));
         if (job.attempt === 1) throw new Error("again");
         return results.map(({ name, at }) => `${name} ${typeof at}`);
@@ -29,9 +29,9 @@ describe("step", () => {
       { onError },
     );
     const { id } = await jobs.add(null, quickly);
-    expect(await jobs.result(id)).toEqual(["new string", "b string", "a string"]);
-    expect(ran).toEqual(["a", "b", "new"]);
-    expect([await client.getString("a"), await client.getString("b")]).toEqual(["a", "b"]);
+    expect(await jobs.result(id)).toEqual(["new string", "ü/\0✓ string", "a string"]);
+    expect(ran).toEqual(["a", "ü/\0✓", "new"]);
+    expect([await client.getString("a"), await client.getString("new")]).toEqual(["a", "new"]);
     await jobs.remove(id);
     expect(await keys()).toEqual([]);
   });
@@ -368,19 +368,20 @@ describe("sleep and waitFor", () => {
   });
 });
 
-it(
-  "refuses the step of an attempt whose job has passed to another",
-  withQueue(async (bed) => {
-    bed.work((job) => job.step("a", () => bed.cluster.advance(2_000)));
-    const { id } = await bed.jobs.add(null);
-    await bed.cluster.advance(500);
-    // This is what a recovery does, before the worker has noticed.
-    const active = `_coordination/jobs/q/open/active/${id}`;
-    const entry = (await bed.client.get(active))!;
-    await bed.client.delete(active);
-    await bed.client.put(active, entry);
-    await bed.cluster.advance(2_000);
-    expect((await bed.keys()).filter((key) => key.startsWith("step/"))).toEqual([]);
-    expect(bed.failures).toMatchObject([{ error: { code: "LOCK_LOST" } }]);
-  }),
+it.each([{}, { dedupe: "k" }])(
+  "refuses the step of an attempt whose job has passed to another, with %o",
+  (options) =>
+    withQueue(async (bed) => {
+      bed.work((job) => job.step("a", () => bed.cluster.advance(2_000)));
+      const { id } = await bed.jobs.add(null, options);
+      await bed.cluster.advance(500);
+      // This is what a recovery does, before the worker has noticed.
+      const active = `_coordination/jobs/q/open/active/${id}`;
+      const entry = (await bed.client.get(active))!;
+      await bed.client.delete(active);
+      await bed.client.put(active, entry);
+      await bed.cluster.advance(2_000);
+      expect((await bed.keys()).filter((key) => key.startsWith("step/"))).toEqual([]);
+      expect(bed.failures).toMatchObject([{ error: { code: "LOCK_LOST" } }]);
+    })(),
 );

@@ -80,8 +80,10 @@ export class QueueWorker<Data> implements Worker {
     this.#store = store;
     this.#setup = setup;
     this.#reports = new WorkerReports(store, options);
+    this.#claimer = new Claimer(store, { hidesClaims: hasHook });
     this.#host = {
       store,
+      support: this.#claimer.support,
       reports: this.#reports,
       onEnded: (job) => this.#onEnded(job),
       onBroken: (error) => this.#onBroken(error),
@@ -101,7 +103,6 @@ export class QueueWorker<Data> implements Worker {
       onChanges: (changes, revision) => this.#onChanges(changes, revision),
       onFailure: (error) => this.#fail(error),
     });
-    this.#claimer = new Claimer(store, { hidesClaims: hasHook });
     this.#intake = new Intake({
       store,
       presence: this.#presence,

@@ -9,6 +9,7 @@ import {
   isRetryLater,
   PermanentFailure,
 } from "../api/job-errors.js";
+import type { ExchangeSupport } from "../core/exchanges.js";
 import { type ClaimedJob, isLinked, missingPart, parse } from "../store/job-record.js";
 import { isFinalFailure, type OpenWait, type Outcome } from "../store/outcome.js";
 import type { QueueStore } from "../store/queue-store.js";
@@ -24,6 +25,7 @@ import type { WorkerReports } from "./worker-reports.js";
 export interface AttemptHost<Data> {
   readonly store: QueueStore;
   readonly reports: WorkerReports<Data>;
+  readonly support: ExchangeSupport;
   onEnded(job: RunningJob<Data>): void;
   /** Called when the handler cannot be started for any job. */
   onBroken(error: unknown): void;
@@ -79,6 +81,10 @@ export class RunningJob<Data = unknown> implements AttemptPort<Data> {
   get steps(): AttemptStore {
     this.#steps ??= new AttemptStore(this.#host.store, this);
     return this.#steps;
+  }
+
+  get support(): ExchangeSupport {
+    return this.#host.support;
   }
 
   get isOver(): boolean {

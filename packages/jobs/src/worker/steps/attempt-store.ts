@@ -1,9 +1,10 @@
 import type { TxnCondition, TxnStep } from "@d-engine/client";
-import { isFull, txnParts } from "@d-engine/client/internal";
+import { exchange, isFull, txnParts } from "@d-engine/client/internal";
 import type { Transaction } from "@d-engine/coordination";
 import { retryBackoff } from "@d-engine/coordination/internal";
 import { EngineError, isEngineError, sleep } from "@d-engine/core";
 import { asPermanent } from "../../api/job-errors.js";
+import { type ExchangeSupport, unchanged } from "../../core/exchanges.js";
 import { sortable } from "../../core/sortable.js";
 import { addJobs } from "../../store/add-jobs.js";
 import type { ChildResult, OpenChild } from "../../store/family.js";
@@ -11,6 +12,7 @@ import { batchesOf } from "../../store/job-adder.js";
 import { type ClaimedJob, changed, EXTENDED, parse } from "../../store/job-record.js";
 import type { OpenWait } from "../../store/outcome.js";
 import type { QueueChange } from "../../store/queue-change.js";
+import { RELATIVE_KEYS } from "../../store/queue-keys.js";
 import type { QueueStore } from "../../store/queue-store.js";
 import { finishedStep, RESULT_BYTES_MAX, type StoredStep } from "../../store/waits.js";
 import type { Claim } from "../claims.js";
@@ -22,6 +24,7 @@ import { readChildren, readSteps } from "./read-steps.js";
 export interface StoringAttempt {
   readonly claim: Claim;
   readonly isOver: boolean;
+  readonly support: ExchangeSupport;
   /** Called with the store's refusal when a write starts to wait for free space, and without when it ends. */
   onFull(error: unknown): void;
 }
@@ -161,12 +164,44 @@ export class AttemptStore implements StepStore {
 
   /** Puts a key of the job in one round trip. Resolves to false if that takes `#change`. */
   async #putAtOnce(key: string, value: string): Promise<boolean> {
-    if (this.#job.record.version === EXTENDED) return await this.#put(key, value);
+    if (this.#job.record.version === EXTENDED)
+      return (await this.#putByExchange(key, value)) || (await this.#put(key, value));
     if (this.#extending !== undefined)
       return await this.#extending.then(() => this.#put(key, value));
     const first = this.#put(key, value);
     this.#extending = Promise.allSettled([first]);
     return await first;
+  }
+
+  /** Costs half as much as a transaction, but fails once a signal or `cancel` has rewritten the claim. */
+  async #putByExchange(key: string, value: string): Promise<boolean> {
+    const { keys, session } = this.#store;
+    const { support, claim } = this.#attempt;
+    if (!support.isAvailable) return false;
+    const {
+      id,
+      claim: { token },
+    } = claim.job;
+    const writes = [{ key: keys.relative(key), value, ttlMs: 0 }];
+    const conditions = [unchanged(RELATIVE_KEYS.active(id), token)];
+    const changes = [{ conditions, writes, hasRevision: false }];
+    const command = {
+      kind: "exchange",
+      waitMs: 0,
+      prefix: keys.prefix,
+      conditions: [],
+      changes,
+      trims: [],
+      take: undefined,
+    } as const;
+    const options = { signal: claim.membership.lease.lostCheaply };
+    try {
+      const { detail } = await session.use((one) => exchange(one, command, options));
+      return detail.applied[0] === true;
+    } catch (error) {
+      if (support.refused(error)) return false;
+      throw error;
+    }
   }
 
   async #put(key: string, value: string): Promise<boolean> {
