@@ -156,9 +156,10 @@ function readStep(reader: Reader): ExchangeStep {
     ttlMs: 0,
     isOptional: false,
   };
+  let action = 0;
   while (reader.position < reader.limit) {
     const tag = reader.tag("Exchange.Step");
-    if (tag === 0x08) step.action = actionOf(reader.uint32("Exchange.Step.action"));
+    if (tag === 0x08) action = reader.uint32("Exchange.Step.action");
     else if (tag === 0x12) step.key = readText(reader, "Exchange.Step.key");
     else if (tag === 0x1a) step.value = readText(reader, "Exchange.Step.value");
     else if (tag === 0x22) step.field = readText(reader, "Exchange.Step.field");
@@ -167,6 +168,7 @@ function readStep(reader: Reader): ExchangeStep {
     else refuseUnknownField(reader, "Exchange.Step", tag, tag >>> 3 <= 6);
   }
   reader.leave(outer);
+  step.action = actionOf(action);
   return step;
 }
 

@@ -59,7 +59,7 @@ export function readExchangeResult(reader: Reader, first: ExchangeResult): Excha
     else if (tag === 0x0a) readFlags(reader, applied);
     else if (tag === 0x10) result.isTrimBehind = reader.flag("ExchangeResult.is_trim_behind");
     else if (tag === 0x1a) taken.push(readTaken(reader));
-    else if (tag === 0x20) result.stop = readStop(reader);
+    else if (tag === 0x20) result.stop = EXCHANGE_STOPS[reader.uint32("ExchangeResult.stop")]!;
     else if (tag === 0x2a) result.peeked = readText(reader, "ExchangeResult.peeked");
     else if (tag === 0x30) result.timeMs = reader.uint64("ExchangeResult.time_ms");
     else reader.skipUnknown("ExchangeResult", tag, tag >>> 3 <= 6);
@@ -73,9 +73,9 @@ function readFlags(reader: Reader, flags: boolean[]): void {
   reader.leave(outer);
 }
 
-function readStop(reader: Reader): ExchangeResult["stop"] {
-  const number = reader.uint32("ExchangeResult.stop");
-  return EXCHANGE_STOPS[number] ?? reader.fail("ExchangeResult.stop", `unknown value ${number}`);
+/** Refuses an unknown `stop`. Call it at the end of the input, because a field's last value counts. */
+export function checkedStop(reader: Reader, result: ExchangeResult): ExchangeResult {
+  return result.stop === undefined ? reader.fail("ExchangeResult.stop", "unknown value") : result;
 }
 
 function readTaken(reader: Reader): TakenEntry {
