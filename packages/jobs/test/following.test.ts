@@ -1,3 +1,4 @@
+import { AbstractKvClient } from "@d-engine/client/internal";
 import { expect, it, vi } from "vitest";
 import type { Job } from "../src/index.js";
 import { gate, testQueue } from "./engine-bed.js";
@@ -159,3 +160,18 @@ it(
     expect([signal!.aborted, warn.mock.calls]).toEqual([true, []]);
   }, 3),
 );
+
+it("lets the process exit once the engine has closed, even if a follower was left unread", async () => {
+  const { jobs, engine, client } = await testQueue();
+  const { id } = await jobs.add(null);
+  const holds = new Set<object>();
+  vi.spyOn(AbstractKvClient.clockOf(client), "keepProcess").mockImplementation(() => {
+    const hold = { cancel: () => void holds.delete(hold) };
+    holds.add(hold);
+    return hold;
+  });
+  await jobs.follow(id).next();
+  expect(holds.size).toBeGreaterThan(0);
+  await engine.close();
+  expect(holds.size).toBe(0);
+});

@@ -167,7 +167,7 @@ export async function startMemoryNode(
   const storage = new MemoryStorage(nodeClock, { snapshotsKept: 1 });
   const diskSpace = new DiskSpace(undefined, nodeClock.nowMs);
   // Skipped time is kept per clock, so each node in memory needs its own.
-  const clock = { ...nodeClock };
+  const clock: typeof nodeClock = Object.create(nodeClock);
   const started = await assembleKvNode({ storage, diskSpace, clock }, settings, hooks);
   return { ...started, diskSpace, logCounters: new LogCounters() };
 }

@@ -28,15 +28,5 @@ export function towardDate(
 ): Timer {
   const leftMs = timeMs - dateMsOf(clock);
   const delayMs = leftMs <= 0 ? 0 : Math.max(1, Math.min(leftMs, delayMsMax));
-  const testDate = TestDate.of(clock);
-  if (testDate === undefined) return clock.setTimer(delayMs, callback);
-  const cancel = (): void => {
-    for (const timer of timers) timer.cancel();
-  };
-  const finish = (): void => {
-    cancel();
-    callback();
-  };
-  const timers = [clock.setTimer(delayMs, finish), testDate.at(timeMs, finish)];
-  return { cancel };
+  return TestDate.of(clock)?.at(timeMs, delayMs, callback) ?? clock.setTimer(delayMs, callback);
 }

@@ -3,9 +3,29 @@ import type { Clock, Timer } from "@d-engine/core";
 /** Fake timers do not report that they have moved `Date`, so a test date compares it this often. */
 const pollMs = 10;
 
-interface Alarm {
+/** A timer that also fires when the date jumps. It is a class because each schedule holds one. */
+class Alarm implements Timer {
   readonly timeMs: number;
-  readonly callback: () => void;
+  readonly #date: TestDate;
+  readonly #callback: () => void;
+  readonly #timer: Timer;
+
+  constructor(date: TestDate, timeMs: number, delayMs: number, callback: () => void) {
+    this.timeMs = timeMs;
+    this.#date = date;
+    this.#callback = callback;
+    this.#timer = date.clock.setTimer(delayMs, this.fire.bind(this));
+  }
+
+  fire(): void {
+    this.cancel();
+    this.#callback();
+  }
+
+  cancel(): void {
+    this.#timer.cancel();
+    this.#date.forget(this);
+  }
 }
 
 /** Returns the time that `Date.now()` shows the program, which follows fake timers. */
@@ -20,13 +40,13 @@ const attached = new WeakMap<Clock, TestDate>();
  * after a jump. The clocks of a production process have none, so they never poll.
  */
 export class TestDate {
-  readonly #clock: Clock;
+  readonly clock: Clock;
   readonly #alarms = new Set<Alarm>();
   #skippedMs = 0;
   #poll: Timer | undefined;
 
   private constructor(clock: Clock) {
-    this.#clock = clock;
+    this.clock = clock;
   }
 
   /** Gives the clock of an in-memory engine a test date that it keeps. */
@@ -52,23 +72,23 @@ export class TestDate {
     this.#check();
   }
 
-  /** Calls `callback` soon after the date has reached `timeMs`, however it got there. */
-  at(timeMs: number, callback: () => void): Timer {
-    const alarm = { timeMs, callback };
+  /** Calls `callback` after `delayMs`, or soon after the date has reached `timeMs` if that is earlier. */
+  at(timeMs: number, delayMs: number, callback: () => void): Timer {
+    const alarm = new Alarm(this, timeMs, delayMs, callback);
     this.#alarms.add(alarm);
     this.#pollIfNeeded();
-    return {
-      cancel: () => {
-        this.#alarms.delete(alarm);
-        this.#pollIfNeeded();
-      },
-    };
+    return alarm;
+  }
+
+  forget(alarm: Alarm): void {
+    this.#alarms.delete(alarm);
+    this.#pollIfNeeded();
   }
 
   #check(): void {
-    const nowMs = programDateMsOf(this.#clock) + this.#skippedMs;
+    const nowMs = programDateMsOf(this.clock) + this.#skippedMs;
     for (const alarm of [...this.#alarms]) {
-      if (alarm.timeMs <= nowMs && this.#alarms.delete(alarm)) alarm.callback();
+      if (alarm.timeMs <= nowMs && this.#alarms.has(alarm)) alarm.fire();
     }
     this.#pollIfNeeded();
   }
@@ -79,7 +99,7 @@ export class TestDate {
       this.#poll = undefined;
       return;
     }
-    this.#poll ??= this.#clock.setTimer(pollMs, () => {
+    this.#poll ??= this.clock.setTimer(pollMs, () => {
       this.#poll = undefined;
       this.#check();
     });

@@ -36,6 +36,12 @@ async function* statesOf(
   left.addEventListener("abort", () => bounds.end(left.reason));
   const { signal } = bounds;
   const changes = new JobWatch(store, id, (error) => bounds.end(error));
+  const release = (): void => {
+    changes.close();
+    bounds.release();
+  };
+  // A reader that has stopped calling `next` would never reach the `finally`.
+  signal.addEventListener("abort", release);
   let last: JobInfo | undefined;
   try {
     for (;;) {
@@ -54,10 +60,9 @@ async function* statesOf(
       last = job;
     }
   } catch (error) {
-    if (!left.aborted) throw error;
+    if (!left.aborted) throw signal.aborted ? signal.reason : error;
   } finally {
-    changes.close();
-    bounds.release();
+    release();
   }
 }
 
