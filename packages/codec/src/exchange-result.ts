@@ -53,17 +53,19 @@ function writeText(writer: Writer, tag: number, text: string): void {
 export function readExchangeResult(reader: Reader, first: ExchangeResult): ExchangeResult {
   const [applied, taken] = [first.applied as boolean[], first.taken as TakenEntry[]];
   const result: Draft<ExchangeResult> = first;
+  let stop = EXCHANGE_STOPS.indexOf(first.stop);
   while (reader.position < reader.limit) {
     const tag = reader.tag("ExchangeResult");
     if (tag === 0x08) applied.push(reader.flag("ExchangeResult.applied"));
     else if (tag === 0x0a) readFlags(reader, applied);
     else if (tag === 0x10) result.isTrimBehind = reader.flag("ExchangeResult.is_trim_behind");
     else if (tag === 0x1a) taken.push(readTaken(reader));
-    else if (tag === 0x20) result.stop = EXCHANGE_STOPS[reader.uint32("ExchangeResult.stop")]!;
+    else if (tag === 0x20) stop = reader.uint32("ExchangeResult.stop");
     else if (tag === 0x2a) result.peeked = readText(reader, "ExchangeResult.peeked");
     else if (tag === 0x30) result.timeMs = reader.uint64("ExchangeResult.time_ms");
     else reader.skipUnknown("ExchangeResult", tag, tag >>> 3 <= 6);
   }
+  result.stop = EXCHANGE_STOPS[stop] ?? reader.fail("ExchangeResult.stop", `unknown value ${stop}`);
   return result;
 }
 
@@ -71,11 +73,6 @@ function readFlags(reader: Reader, flags: boolean[]): void {
   const outer = reader.enter("ExchangeResult.applied");
   while (reader.position < reader.limit) flags.push(reader.flag("ExchangeResult.applied"));
   reader.leave(outer);
-}
-
-/** Refuses an unknown `stop`. Call it at the end of the input, because a field's last value counts. */
-export function checkedStop(reader: Reader, result: ExchangeResult): ExchangeResult {
-  return result.stop === undefined ? reader.fail("ExchangeResult.stop", "unknown value") : result;
 }
 
 function readTaken(reader: Reader): TakenEntry {

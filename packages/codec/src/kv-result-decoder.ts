@@ -1,6 +1,6 @@
 import { decodeEnqueueResult } from "./enqueue-result.js";
 import { asDetail, type ExchangeResult, emptyExchange } from "./exchange.js";
-import { checkedStop, readExchangeResult } from "./exchange-result.js";
+import { readExchangeResult } from "./exchange-result.js";
 import type { CommandResult, TxnOperationResult } from "./kv-command.js";
 import {
   newRangeResult,
@@ -50,7 +50,7 @@ export function decodeCommandResult(bytes: Uint8Array): CommandResult {
         reader.skipUnknown("CommandResult", tag, tag >>> 3 <= 4);
     }
   }
-  if (result?.kind === "exchange") return asDetail(checkedStop(reader, result));
+  if (result?.kind === "exchange") return asDetail(result);
   return result ?? reader.fail("CommandResult", "no result of a known type");
 }
 
