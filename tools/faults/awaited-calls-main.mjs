@@ -224,6 +224,8 @@ const ofEngine = {
   metrics: (e) => e.metrics(),
   leaderChangeNotifier: (e) => e.leaderChangeNotifier(),
   watchMembership: (e) => e.watchMembership(),
+  // An engine in a thread has no such method.
+  skipTime: (e) => e.skipTime?.(1),
 };
 
 listFunctions();
