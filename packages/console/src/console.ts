@@ -5,6 +5,7 @@ import {
   type AdminSite,
   ANONYMOUS,
   Callers,
+  EmbeddedAdmin,
   type Logger,
   type StartedKvNode,
 } from "@d-engine/server";
@@ -15,7 +16,7 @@ import { type Asset, readAssets } from "./assets.js";
 import { Overview } from "./cluster/overview.js";
 import { hostName, isLocal, isLoopback } from "./http/checks.js";
 import { Site } from "./site.js";
-import { nodeStore } from "./store/node-store.js";
+import { nodeStore, timeoutOf } from "./store/node-store.js";
 
 /** Console levels, from least to most access. */
 export const CONSOLE_LEVELS: readonly ConsoleLevel[] = ["off", "status", "readOnly", "full"];
@@ -107,7 +108,22 @@ export class Console implements AdminSite {
         ? "this node requires TLS, but the console port does not support it: connect through a " +
           "tunnel or a proxy on the same machine"
         : undefined;
-    return { started, level, caller, token, closed, store: nodeStore(started, { caller, token }) };
+    const actor = { caller, token };
+    const { node, security } = started;
+    return {
+      ...{ started, level, closed, ...actor },
+      store: nodeStore(started, actor),
+      async withAdmin(use) {
+        await using admin = new EmbeddedAdmin(
+          node,
+          node.driver,
+          security,
+          timeoutOf(started),
+          actor,
+        );
+        return await use(admin);
+      },
+    };
   }
 
   #checkLevel({ from }: Call, { level, closed }: CallContext): void {

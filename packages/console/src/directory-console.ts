@@ -2,6 +2,7 @@ import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
+import type { ClusterAdmin } from "@d-engine/client";
 import { EngineError, type NodeIdentity } from "@d-engine/core";
 import { parseHostPort } from "@d-engine/rpc";
 import type { Logger } from "@d-engine/server";
@@ -21,6 +22,7 @@ export interface DirectoryConsoleOptions {
   readonly directory: LockDirectory;
   readonly identity: Pick<NodeIdentity, "nodeId" | "clusterId">;
   readonly store: Store;
+  readonly admin: ClusterAdmin;
   readonly level: "readOnly" | "full";
   /** The `host:port` to listen on. Port 0 picks a free port. */
   readonly listen: string;
@@ -82,7 +84,7 @@ async function openSite(
   options: DirectoryConsoleOptions,
   token: string,
 ): Promise<Site<StoreContext>> {
-  const { path, directory, identity, store, level, listen, logger } = options;
+  const { path, directory, identity, store, admin, level, listen, logger } = options;
   const { nodeId, clusterId } = identity;
   const anonymous = { asksForUsers: false, user: null, closed: null };
   const session: SessionAnswer = { level, nodeId, clusterId, ...anonymous, directory: path };
@@ -101,7 +103,7 @@ async function openSite(
     names: new Set([hostName(listen)]),
     authenticate: (request) => checkToken(request, token),
     admit: (_, { from }) => {
-      if (from !== "full" || level === "full") return { store };
+      if (from !== "full" || level === "full") return { store, withAdmin: (use) => use(admin) };
       const message = "this console cannot change anything; start it without --read-only";
       throw new EngineError("PERMISSION_DENIED", message);
     },

@@ -12,6 +12,7 @@ import { closedState, type LoginView, loginView } from "./login.js";
 import type { Page, View } from "./page.js";
 import { processesView } from "./processes-view.js";
 import { queuesView } from "./queues-view.js";
+import { currentRoute } from "./route.js";
 import { schedulesView } from "./schedules-view.js";
 
 const VIEWS = {
@@ -31,6 +32,7 @@ const noticeMs = 6_000;
 class Console implements Page {
   session: SessionAnswer;
   readonly live: Live;
+  route = currentRoute();
   #view: View | undefined;
   /** Set while the view is the login form. */
   #login: LoginView | undefined;
@@ -69,7 +71,8 @@ class Console implements Page {
   /** Opens the view named in the URL fragment. */
   show(reason = ""): void {
     const names = viewsOf(this.session);
-    const name = names.find((one) => `#${one}` === location.hash) ?? names[0];
+    this.route = currentRoute();
+    const name = names.find((one) => one === this.route.path[0]) ?? names[0];
     const needsLogin = this.#needsLogin(name);
     // Several requests may learn at once that a login is needed. The form must keep what was typed.
     if (!needsLogin || this.#login === undefined) {

@@ -1,17 +1,20 @@
 import type { SessionAnswer } from "../src/api-types.js";
 import type { Live } from "./live.js";
+import type { Route } from "./route.js";
 
 /** The page services that are available to views. */
 export interface Page {
   readonly session: SessionAnswer;
   readonly live: Live;
+  /** The URL of the view. */
+  readonly route: Route;
   /** Shows the outcome of a user action. */
   say(text: string, kind?: "good" | "bad"): void;
   /** Runs a button's action. Shows any error, and prompts for a login if one is needed. */
   attempt(work: () => Promise<void>): void;
 }
 
-/** A view, created each time its tab is opened. */
+/** A view, created each time its URL is opened. */
 export interface View {
   readonly root: HTMLElement;
   /** Called when new cluster status arrives. */

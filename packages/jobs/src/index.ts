@@ -16,6 +16,15 @@ export type {
   StepOptions,
   WaitForOptions,
 } from "./api/handler-types.js";
+export type {
+  AttemptInfo,
+  ChildInfo,
+  JobDetails,
+  QueueMinute,
+  QueueStatus,
+  StepInfo,
+  WorkerInfo,
+} from "./api/inspection-types.js";
 export { JobFailedError, PermanentFailure, RetryLater } from "./api/job-errors.js";
 export type {
   AddManyOptions,
@@ -31,6 +40,7 @@ export type {
   JobInfo,
   JobOptions,
   JobPage,
+  JobReason,
   JobState,
   JobWait,
   JobWorker,

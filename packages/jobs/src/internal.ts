@@ -5,5 +5,23 @@ export { LIVE, type Membership, Presence, WORKERS } from "./core/presence.js";
 export { sessionOf } from "./core/queue-session.js";
 export { LEAN_CHARS_MAX, usingReserve } from "./core/reserve.js";
 export { newOrder, numberAt, sortable } from "./core/sortable.js";
+export type {
+  InspectedDetails,
+  InspectedJob,
+  InspectedState,
+  QueueInspector,
+} from "./inspect/queue-inspector.js";
+export { readWorkers } from "./inspect/read-workers.js";
+export {
+  type Capacity,
+  capacityReason,
+  childrenReason,
+  counted,
+  delayReason,
+  failedReason,
+  overdueReason,
+  rateText,
+  timeText,
+} from "./inspect/reasons.js";
 export { type BullmqSummary, readBullmqQueues } from "./store/read-bullmq-queues.js";
 export { type QueueSummary, readQueue, readQueues } from "./store/read-queues.js";

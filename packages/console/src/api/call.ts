@@ -1,3 +1,4 @@
+import type { ClusterAdmin } from "@d-engine/client";
 import type { Actor, StartedKvNode } from "@d-engine/server";
 import type { ConsoleLevel } from "../api-types.js";
 import type { EventStream } from "../http/event-stream.js";
@@ -7,6 +8,8 @@ import type { Store } from "../store/store.js";
 /** The context that every console passes to a call. */
 export interface StoreContext {
   readonly store: Store;
+  /** Runs `use` with the administration of the node or host, with the caller's rights. */
+  withAdmin<Result>(use: (admin: ClusterAdmin) => Promise<Result>): Promise<Result>;
 }
 
 /** The caller of an API call and the node that serves it. */

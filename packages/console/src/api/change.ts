@@ -1,9 +1,7 @@
 import type { TxnOperation } from "@d-engine/codec";
 import { EngineError } from "@d-engine/core";
-import { EmbeddedAdmin } from "@d-engine/server";
 import type { ChangeAnswer } from "../api-types.js";
 import type { Fields } from "../http/read-json.js";
-import { timeoutOf } from "../store/node-store.js";
 import type { CallContext, StoreContext } from "./call.js";
 import { bytesOf, flagOf, integerOf } from "./fields.js";
 
@@ -40,16 +38,16 @@ export async function transferLeadership(
   fields: Fields,
   context: CallContext,
 ): Promise<ChangeAnswer> {
-  await using admin = adminFor(context);
-  await admin.transferLeadership(integerOf(fields, "id", memberIds));
+  const id = integerOf(fields, "id", memberIds);
+  await context.withAdmin((admin) => admin.transferLeadership(id));
   return { changed: true };
 }
 
 /** Removes a member if the membership is unchanged since the page loaded it (`version`). */
 export async function removeMember(fields: Fields, context: CallContext): Promise<ChangeAnswer> {
   const version = integerOf(fields, "version", { ...ids, min: 0 });
-  await using admin = adminFor(context);
-  await admin.removeMember(integerOf(fields, "id", memberIds), { version });
+  const id = integerOf(fields, "id", memberIds);
+  await context.withAdmin((admin) => admin.removeMember(id, { version }));
   return { changed: true };
 }
 
@@ -69,11 +67,6 @@ async function changeKey(
   if (succeeded) return;
   const message = "the key has changed since you loaded it; reload it and try again";
   throw new EngineError("VERSION_CONFLICT", message);
-}
-
-function adminFor(context: CallContext): EmbeddedAdmin {
-  const { node, security } = context.started;
-  return new EmbeddedAdmin(node, node.driver, security, timeoutOf(context.started), context);
 }
 
 const noBytes = new Uint8Array(0);

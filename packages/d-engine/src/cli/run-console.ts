@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { resolve } from "node:path";
 import { inspect } from "node:util";
-import { connect } from "@d-engine/client";
+import { connect, connectAdmin } from "@d-engine/client";
 import { clientStore, DirectoryConsole } from "@d-engine/console/internal";
 import type { Logger } from "@d-engine/server";
 import type { CliIo } from "./cli-io.js";
@@ -25,8 +25,9 @@ export function runConsole(options: ConsoleCommandOptions, io: CliIo): Promise<E
     withDirectory(dataDir, async (endpoint, lost, { directory, explain }) => {
       const bounds = { timeoutMs: timeout, readyTimeoutMs: timeout, signal };
       await using client = await connect([endpoint], bounds);
+      await using admin = connectAdmin([endpoint], { timeoutMs: timeout });
       await using served = await DirectoryConsole.start({
-        ...{ path, directory, listen },
+        ...{ path, directory, listen, admin },
         // `withDirectory` has found the store.
         identity: (await directory.identity())!,
         store: clientStore(client, explain),

@@ -134,7 +134,13 @@ export const checkAddMany = declareCall("addMany", {
 export const isNewJob = isNested<NewJob<unknown>>({ ...jobChecks, data: isAnything });
 export const checkList = declareCall("list", {
   state: isState,
-  options: isOptions<ListOptions>({ ...CALL_CHECKS, limit: isIntegerIn(1, 1_000), after: isText }),
+  options: isOptions<ListOptions>({
+    ...CALL_CHECKS,
+    limit: isIntegerIn(1, 1_000),
+    after: isText,
+    group: isName,
+    explain: isBoolean,
+  }),
 });
 export const checkCounts = declareOptions<CallOptions>("counts", CALL_CHECKS);
 export const checkConfigure = declareCall("configure", {

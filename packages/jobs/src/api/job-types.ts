@@ -160,6 +160,43 @@ export interface JobInfo<Data = unknown, Result = unknown> {
   readonly waitingFor?: readonly JobWait[];
   /** The job that has added this one as its child. */
   readonly parent?: { readonly queue: string; readonly id: string };
+  /** Why the job is not running. Set only by `inspect`, and by `list` with `explain`. */
+  readonly reason?: JobReason;
+}
+
+/** Why a job is not running, or why the waiting jobs of a queue do not start. */
+export interface JobReason {
+  /**
+   * - `no-worker`, `paused`: nothing takes jobs from the queue.
+   * - `busy`: every slot of every worker has a job.
+   * - `concurrency`, `rate`: the queue is at that limit.
+   * - `group`, `job`: another job with the same `group` or `dedupe` key comes first.
+   * - `scheduled`, `backoff`, `sleep`: the job waits for a time.
+   * - `signal`, `children`: a step of the job waits for these.
+   * - `ready`: nothing holds the job back, and a worker has a free slot.
+   * - `failed`: the job has no attempt left.
+   */
+  readonly kind:
+    | "no-worker"
+    | "paused"
+    | "busy"
+    | "concurrency"
+    | "rate"
+    | "group"
+    | "job"
+    | "scheduled"
+    | "backoff"
+    | "sleep"
+    | "signal"
+    | "children"
+    | "ready"
+    | "failed";
+  /** The reason as a sentence, with times in UTC. Its wording may change in any release. */
+  readonly message: string;
+  /** When the reason ends by itself, in milliseconds since the epoch. */
+  readonly until?: number;
+  /** The id of the job in the same queue that comes first. */
+  readonly behind?: string;
 }
 
 /** Something that a delayed job waits for. */
@@ -200,6 +237,10 @@ export interface ListOptions extends CallOptions {
   readonly limit?: number;
   /** The `next` of the previous page. */
   readonly after?: string;
+  /** Lists only the unfinished jobs of this group. */
+  readonly group?: string;
+  /** Gives each job its `reason`, at the cost of a few more reads. */
+  readonly explain?: boolean;
 }
 
 /** A page of jobs. */

@@ -20,9 +20,17 @@ export interface Membership {
   readonly id: string;
   /** The key that exists for as long as the registration does. Claims must depend on it. */
   readonly key: string;
+  /** The key's value, which a fence writes again. */
+  readonly value: string;
   /** The key's mod revision, as far as the worker knows. */
   revision: number;
   readonly lease: LeaseShare;
+}
+
+/** The value of a worker's key, as JSON. Workers of 0.3.0 leave the value empty. */
+export interface WorkerCard {
+  /** How many jobs the worker runs at once. */
+  readonly slots: number;
 }
 
 export interface PresenceSetup {
@@ -30,6 +38,8 @@ export interface PresenceSetup {
   /** The queue's key prefix. */
   readonly prefix: string;
   readonly terms: LeaseTerms;
+  /** Describes the worker to operators. */
+  readonly card?: WorkerCard;
   /** Called after each registration, once `rank` is known. */
   readonly onJoined: () => void;
   /** Called when a registration ends, before any other worker can take its jobs. */
@@ -126,13 +136,14 @@ export class Presence {
 
   /** Resolves when the registration has ended. */
   async #register(): Promise<void> {
-    const { client, prefix, terms, onLost } = this.#setup;
+    const { client, prefix, terms, card, onLost } = this.#setup;
     const { signal } = this.#closing;
     const lease = await LeaseShare.take(client, terms, signal);
     // Only real clocks have a date shift. A simulation must not depend on where it runs.
     const label = this.#clock.dateShiftMs === undefined ? "" : processLabel();
     const id = lease.id + label;
-    const membership = { id, key: prefix + WORKERS + id, revision: 0, lease };
+    const value = card === undefined ? "" : JSON.stringify(card);
+    const membership = { id, key: prefix + WORKERS + id, value, revision: 0, lease };
     const lost = new Promise<void>((resolve) => {
       const end = (): void => {
         const hadJoined = this.#membership === membership;
@@ -145,7 +156,7 @@ export class Presence {
     });
     this.#registered = membership;
     try {
-      await abortable(lease.put(membership.key, ""), signal);
+      await abortable(lease.put(membership.key, value), signal);
       await abortable(lost, signal);
     } finally {
       await lease.leave();

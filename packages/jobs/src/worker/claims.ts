@@ -59,14 +59,11 @@ export async function findUnheardClaims(
   permit: Claim["permit"],
 ): Promise<Claim[]> {
   const { keys, session } = store;
-  const { id: worker, key, lease } = membership;
+  const { id: worker, key, value, lease } = membership;
   const known = new Set(
     Array.from(running, ({ claim: { job } }) => `${job.claim.token} ${job.id}`),
   );
-  const fence = txnParts(
-    [{ key, exists: true }],
-    [{ kind: "put", key, value: "", keepLease: true }],
-  );
+  const fence = txnParts([{ key, exists: true }], [{ kind: "put", key, value, keepLease: true }]);
   const options = { signal: lease.lost };
   const { succeeded, revision } = await session.use((one) => one.txn().of(fence).commit(options));
   if (!succeeded) return [];

@@ -97,6 +97,7 @@ export class QueueWorker<Data> implements Worker {
       client,
       prefix: keys.prefix,
       terms: { ttlMs, outlastsBlocks: (options.ttlMs ?? undefined) === undefined },
+      card: { slots: setup.handlers.slots },
       onJoined: () => this.#catchUp(),
       onDeparture: () => this.#catchUp(),
       onLost: (membership) => this.#onLost(membership),

@@ -1,0 +1,23 @@
+import type { EngineClient } from "@d-engine/client";
+import { processOf } from "@d-engine/coordination/internal";
+import type { QueueStatus } from "../api/inspection-types.js";
+import { WORKERS, type WorkerCard } from "../core/presence.js";
+import { parse, textOf } from "../store/job-record.js";
+
+const workersMax = 100;
+
+/** Lists the registered workers of the queue whose keys start with `queuePrefix`. */
+export async function readWorkers(
+  client: EngineClient,
+  queuePrefix: string,
+): Promise<Pick<QueueStatus, "workers" | "workerCount">> {
+  const prefix = queuePrefix + WORKERS;
+  const { entries, count } = await client.range({ prefix }, { limit: workersMax });
+  const workers = entries.map(({ key, value }) => {
+    const id = textOf(key).slice(prefix.length);
+    const process = processOf(id);
+    const slots = value.length === 0 ? undefined : parse<WorkerCard>(value).slots;
+    return { id, ...(process && { process }), slots };
+  });
+  return { workers, workerCount: count };
+}
