@@ -1,7 +1,8 @@
 /** Internals shared with the BullMQ backend, the console and the command line. Not for applications. */
+export { isListOptions } from "./api/argument-checks.js";
 export { atMost, ExchangeSupport, step, unchanged, variable } from "./core/exchanges.js";
 export { LeaseShare, type LeaseTerms } from "./core/lease-share.js";
-export { LIVE, type Membership, Presence, WORKERS } from "./core/presence.js";
+export { LIVE, type Membership, Presence, WORKERS, type WorkerCard } from "./core/presence.js";
 export { sessionOf } from "./core/queue-session.js";
 export { LEAN_CHARS_MAX, usingReserve } from "./core/reserve.js";
 export { newOrder, numberAt, sortable } from "./core/sortable.js";
@@ -18,7 +19,9 @@ export {
   childrenReason,
   counted,
   delayReason,
+  failedChildReason,
   failedReason,
+  lostWorkerReason,
   overdueReason,
   rateText,
   timeText,

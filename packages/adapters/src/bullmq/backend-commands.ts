@@ -12,7 +12,7 @@ import { BackendQueries } from "./backend-queries.js";
 import { changeEach, clean, drain, keysUpTo, obliterate } from "./bulk.js";
 import { unsupported } from "./errors.js";
 import { trimEvents } from "./event-trimming.js";
-import { emit, publish, wake } from "./events.js";
+import { publish, wake } from "./events.js";
 import { add, addFlow, optsText, requestOf } from "./jobs/add.js";
 import { release } from "./jobs/deduplication.js";
 import { addLog, trimLogs } from "./jobs/logs.js";
@@ -28,7 +28,7 @@ import {
 } from "./jobs/transitions.js";
 import { numberOf } from "./numbers.js";
 import { sortKey } from "./queue-keys.js";
-import { changeMeta, type RateWindow, rateWindowOf } from "./queue-meta.js";
+import { changeMeta, type RateWindow, rateWindowOf, setPaused } from "./queue-meta.js";
 import { removeFamily } from "./remove-family.js";
 import { readEntries } from "./store/reads.js";
 
@@ -205,10 +205,7 @@ export class BackendCommands extends BackendQueries {
   }
 
   pause(isPaused: boolean): Promise<void> {
-    return this.store.move(this.queue, (draft) => {
-      changeMeta(draft, this.queue, { paused: isPaused ? "1" : undefined });
-      emit(draft, this.queue, { event: isPaused ? "paused" : "resumed" });
-    });
+    return this.store.move(this.queue, (draft) => setPaused(draft, this.queue, isPaused));
   }
 
   drain(withDelayed: boolean): Promise<void> {

@@ -1,7 +1,9 @@
 import { processLabel, processOf } from "@d-engine/coordination/internal";
 import { isEngineError } from "@d-engine/core";
-import type { LeaseShare } from "@d-engine/jobs/internal";
+import type { LeaseShare, WorkerCard } from "@d-engine/jobs/internal";
+import type { WorkerOptions } from "bullmq";
 import type { QueueKeys } from "./queue-keys.js";
+import { rateOf } from "./queue-meta.js";
 import type { Batcher } from "./store/batcher.js";
 import { readEntries } from "./store/reads.js";
 
@@ -11,6 +13,12 @@ interface Listed {
   readonly label: string;
   /** When the client was listed, in Unix time. */
   readonly since: number;
+}
+
+/** Describes a worker. BullMQ does not tell its backend if `worker.concurrency` is set later. */
+export function cardOf({ concurrency = 1, limiter }: Partial<WorkerOptions>): WorkerCard {
+  const rate = rateOf(limiter?.max, limiter?.duration);
+  return { slots: Math.ceil(concurrency), ...(rate && { rate }) };
 }
 
 /** Lists a worker or an event listener for as long as `lease` lasts. */

@@ -38,6 +38,11 @@ export function isLockGone(error: unknown): boolean {
   return [-1, -2, -3, -6].includes(Reflect.get(Object(error), "code"));
 }
 
+/** Whether the error says that the job does not exist, or is in another state. */
+export function isJobElsewhere(error: unknown): boolean {
+  return [-1, -3].includes(Reflect.get(Object(error), "code"));
+}
+
 /** A retry would repeat the job's effects and return the same value. */
 export function resultRefused(id: string, cause: EngineError): Error {
   const message = `the return value of job ${id} cannot be stored: ${cause.message}`;

@@ -3,5 +3,12 @@
  * @module @d-engine/adapters/bullmq
  */
 
+export type {
+  InspectedDetails,
+  InspectedJob,
+  InspectedState,
+  QueueInspector,
+} from "@d-engine/jobs/internal";
 export type { BullmqBackendOptions } from "./bullmq-backend.js";
 export { bullmqBackend } from "./bullmq-backend.js";
+export { inspectQueue } from "./inspect/inspect-queue.js";

@@ -31,8 +31,7 @@ export class QueueKeys {
 
   constructor(qualifiedName: string) {
     this.qualifiedName = qualifiedName;
-    const [prefix, name] = splitLast(qualifiedName);
-    const root = recipePrefix("bullmq", prefix === DEFAULT_PREFIX && name ? name : qualifiedName);
+    const root = recipePrefix("bullmq", listedName(qualifiedName));
     this.root = root;
     const indexes = INDEXES.map((index) => [index, `${root}${index}/`]);
     this.index = Object.fromEntries(indexes) as Record<Index, string>;
@@ -58,6 +57,12 @@ export class QueueKeys {
   metrics(state: string): string {
     return `${this.root}metrics/${state}/`;
   }
+}
+
+/** Returns the name by which operators know a queue. It leaves out the default prefix. */
+export function listedName(qualifiedName: string): string {
+  const [prefix, name] = splitLast(qualifiedName);
+  return prefix === DEFAULT_PREFIX && name ? name : qualifiedName;
 }
 
 /** Splits `PREFIX:NAME`, or a job key `PREFIX:NAME:ID`, at its last colon. */

@@ -1,4 +1,4 @@
-import { wake } from "./events.js";
+import { emit, wake } from "./events.js";
 import type { QueueKeys } from "./queue-keys.js";
 import type { Draft } from "./store/draft.js";
 
@@ -26,9 +26,23 @@ export function changeMeta(draft: Draft, queue: QueueKeys, fields: Meta): number
   return changed.filter((name) => meta[name] === undefined || fields[name] === undefined).length;
 }
 
+export function setPaused(draft: Draft, queue: QueueKeys, isPaused: boolean): void {
+  changeMeta(draft, queue, { paused: isPaused ? "1" : undefined });
+  emit(draft, queue, { event: isPaused ? "paused" : "resumed" });
+}
+
 /** Whether a pause, a global concurrency or a global rate limit restricts claims. */
 export function hasLimits({ paused, concurrency, max }: Meta): boolean {
   return (paused ?? concurrency ?? max) !== undefined;
+}
+
+/** Reads BullMQ's `max` and `duration`, which may be text, as a claim does. */
+export function rateOf(
+  max: unknown,
+  duration: unknown,
+): { max: number; perMs: number } | undefined {
+  const rate = { max: Number(max), perMs: Math.abs(Number(duration ?? 0)) };
+  return Number.isFinite(rate.max + rate.perMs) ? rate : undefined;
 }
 
 /** Whether as many jobs are active as the queue's global concurrency allows. */

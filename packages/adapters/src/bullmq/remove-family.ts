@@ -20,17 +20,20 @@ const interrupted = "the removal of this job and its children was interrupted";
 
 /**
  * Removes a job's family in one transaction or, if it is too large for that, from the leaves up.
- * Resolves to `false` if `scope` is `all` and the job or an unprocessed descendant is locked.
+ * Resolves to `false` if `scope` is `all` and the job or an unprocessed descendant is locked, or if
+ * `isToGo` declines the job.
  */
 export async function removeFamily(
   store: Batcher,
   queue: QueueKeys,
   id: string,
   scope: Scope,
+  isToGo: (job: StoredJob) => boolean = () => true,
 ): Promise<boolean> {
   try {
     return await store.move(queue, (draft) => {
       const job = new StoredJob(draft, queue, id);
+      if (!isToGo(job)) return false;
       if (scope === "all") return remove(job, true);
       removeUnprocessedChildren(job);
       return true;

@@ -132,16 +132,14 @@ export const checkAddMany = declareCall("addMany", {
   options: isOptions<AddManyOptions>({ tx: isTransaction }),
 });
 export const isNewJob = isNested<NewJob<unknown>>({ ...jobChecks, data: isAnything });
-export const checkList = declareCall("list", {
-  state: isState,
-  options: isOptions<ListOptions>({
-    ...CALL_CHECKS,
-    limit: isIntegerIn(1, 1_000),
-    after: isText,
-    group: isName,
-    explain: isBoolean,
-  }),
+export const isListOptions = isOptions<ListOptions>({
+  ...CALL_CHECKS,
+  limit: isIntegerIn(1, 1_000),
+  after: isText,
+  group: isName,
+  explain: isBoolean,
 });
+export const checkList = declareCall("list", { state: isState, options: isListOptions });
 export const checkCounts = declareOptions<CallOptions>("counts", CALL_CHECKS);
 export const checkConfigure = declareCall("configure", {
   settings: isNested<QueueSettings>({

@@ -63,6 +63,8 @@ export interface JobDetails<Data = unknown, Result = unknown> extends JobInfo<Da
 export interface WorkerInfo extends JobWorker {
   /** How many jobs it runs at once. `undefined` for a worker of 0.3.0. */
   readonly slots: number | undefined;
+  /** The `limiter` of a BullMQ worker, if it has one. */
+  readonly rate?: { readonly max: number; readonly perMs: number };
 }
 
 /** The state of a queue. Times are in milliseconds since the epoch. */

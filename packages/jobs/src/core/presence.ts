@@ -31,6 +31,8 @@ export interface Membership {
 export interface WorkerCard {
   /** How many jobs the worker runs at once. */
   readonly slots: number;
+  /** The `limiter` of a BullMQ worker. */
+  readonly rate?: { readonly max: number; readonly perMs: number };
 }
 
 export interface PresenceSetup {

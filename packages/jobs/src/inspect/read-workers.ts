@@ -16,8 +16,8 @@ export async function readWorkers(
   const workers = entries.map(({ key, value }) => {
     const id = textOf(key).slice(prefix.length);
     const process = processOf(id);
-    const slots = value.length === 0 ? undefined : parse<WorkerCard>(value).slots;
-    return { id, ...(process && { process }), slots };
+    const { slots, rate }: Partial<WorkerCard> = value.length === 0 ? {} : parse(value);
+    return { id, ...(process && { process }), slots, ...(rate && { rate }) };
   });
   return { workers, workerCount: count };
 }

@@ -122,3 +122,19 @@ function errorText({ name, message }: JobError): string {
   const isLong = chars.length > errorChars;
   return `${JSON.stringify(chars.slice(0, errorChars).join("") + (isLong ? "…" : ""))}.`;
 }
+
+/** Explains an active job whose worker is no longer registered. */
+export function lostWorkerReason(): JobReason {
+  const message = "Its worker has gone. It stays active until another worker recovers it.";
+  return { kind: "no-worker", message };
+}
+
+/** Explains a BullMQ parent, which by default keeps waiting for a child that has failed. */
+export function failedChildReason(
+  awaited: number,
+  child: { readonly queue: string; readonly id: string },
+): JobReason {
+  const reason = childrenReason(awaited);
+  const which = `Job ${JSON.stringify(child.id)} of queue ${JSON.stringify(child.queue)}`;
+  return { ...reason, message: `${reason.message} ${which} has failed; retry or remove it.` };
+}

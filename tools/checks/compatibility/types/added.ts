@@ -16,6 +16,13 @@ export const ADDED: Readonly<Record<string, readonly string[]>> = {
     "openFileStorage",
     "OpenStorageOptions",
   ],
+  "d-engine/adapters/bullmq": [
+    "InspectedDetails",
+    "InspectedJob",
+    "InspectedState",
+    "inspectQueue",
+    "QueueInspector",
+  ],
   "d-engine/client": ["BackedUp", "BackUpOptions"],
   "d-engine/coordination": ["RecordListOptions", "Validator"],
   "d-engine/jobs": [

@@ -1,3 +1,4 @@
+import { dateMsOf } from "@d-engine/coordination/internal";
 import { WORKERS } from "@d-engine/jobs/internal";
 import { refusals } from "../errors.js";
 import { emit, wake } from "../events.js";
@@ -8,8 +9,7 @@ import { endOf } from "../store/cache.js";
 import type { Draft } from "../store/draft.js";
 import { checkAtCommit } from "./check-job.js";
 import type { JobRecord } from "./job-record.js";
-
-const digits = "0123456789abcdefghijklmnopqrstuvwxyz";
+import { readyPosition } from "./ready-position.js";
 
 /** A job as a draft sees it. Keeps the record and the index in step. */
 export class StoredJob {
@@ -106,9 +106,8 @@ export class StoredJob {
 
   /** Puts the job behind the ready jobs of its priority, or before them. */
   makeReady({ priority = this.record.priority, isFirst = false } = {}): void {
-    const order = this.draft.newOrder();
-    const inLine = isFirst ? `0${reversed(order)}` : `1${order}`;
-    this.moveTo("ready", sortKey(priority, "priority") + inLine);
+    const place = { priority, isFirst, order: this.draft.newOrder() };
+    this.moveTo("ready", readyPosition(place, dateMsOf(this.draft.attempt.clock)));
     this.draft.hasQueued = true;
     wake(this.draft, this.queue);
   }
@@ -145,9 +144,4 @@ const missingRecord: JobRecord = { name: "", opts: "{}", timestamp: 0, delay: 0,
 
 export function queueNamed(draft: Draft, qualifiedName: string): QueueKeys {
   return draft.attempt.cache.memo(`:${qualifiedName}`, () => new QueueKeys(qualifiedName));
-}
-
-/** Returns a key part that sorts in the opposite order. */
-function reversed(order: string): string {
-  return Array.from(order, (digit) => digits.at(-1 - digits.indexOf(digit))).join("");
 }

@@ -14,6 +14,9 @@ import { StoredJob } from "./stored-job.js";
 /** With this token, BullMQ neither takes nor checks a lock. */
 export const NO_TOKEN = "0";
 
+/** The `failedReason` of a job that has completed without its return value. */
+export const RESULT_DROPPED = "the return value was not stored, because the store was full";
+
 export interface Finish {
   readonly state: "completed" | "failed";
   /** The return value as JSON, or the reason for the failure. */
@@ -53,8 +56,7 @@ export function fittedFinish({ draft, id, record }: StoredJob, whole: Finish): F
   }
   if (how.outcome.length <= LEAN_CHARS_MAX) return how;
   if (!isFull(refusal)) throw resultRefused(id, refusal);
-  const failedReason = "the return value was not stored, because the store was full";
-  return { ...how, outcome: "null", failure: { failedReason } };
+  return { ...how, outcome: "null", failure: { failedReason: RESULT_DROPPED } };
 }
 
 export function finish(job: StoredJob, how: Finish): void {

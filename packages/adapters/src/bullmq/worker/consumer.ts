@@ -3,7 +3,7 @@ import { isPassing, scopeOf, settlesWithin } from "@d-engine/coordination/intern
 import { EngineError, isEngineError, type Timer } from "@d-engine/core";
 import { Presence } from "@d-engine/jobs/internal";
 import type { WorkerOptions } from "bullmq";
-import { listClient } from "../clients.js";
+import { cardOf, listClient } from "../clients.js";
 import { connectionClosed, isLockGone } from "../errors.js";
 import { StoredJob } from "../jobs/stored-job.js";
 import { endGrace, giveBack, NO_TOKEN } from "../jobs/transitions.js";
@@ -340,7 +340,7 @@ export class Consumer {
   }
 
   #register(name: string): Presence {
-    const { store, queue } = this.#setup;
+    const { store, queue, options } = this.#setup;
     const scope = scopeOf(store.client);
     if (scope?.stopReason !== undefined) throw scope.stopReason;
     this.#forgetEngine = scope?.onStop((_, timeoutMs) => {
@@ -350,6 +350,7 @@ export class Consumer {
       client: store.client,
       prefix: queue.root,
       terms: this.#lockTerms.lease,
+      card: cardOf(options),
       onJoined: () => {
         const { lease } = presence.membership ?? {};
         this.#listed = lease && listClient(store, queue, name, lease).catch(this.#report);

@@ -1,0 +1,79 @@
+import type { EngineClient } from "@d-engine/client";
+import { checkOf, declareCall, isOneOf } from "@d-engine/client/internal";
+import { isClient } from "@d-engine/coordination/internal";
+import { EngineError } from "@d-engine/core";
+import { isListOptions, type QueueInspector } from "@d-engine/jobs/internal";
+import { DEFAULT_PREFIX, listedName, QueueKeys } from "../queue-keys.js";
+import { QueueReader } from "./queue-reader.js";
+import { inspectJob, listJobs } from "./read-jobs.js";
+import { readStatus, STATES } from "./read-status.js";
+import { Repairs } from "./repairs.js";
+
+const isName = checkOf("a string that is not empty", (value) => {
+  return typeof value === "string" && value !== "";
+});
+const isState = isOneOf(...STATES);
+const checkQueue = declareCall("inspectQueue", { client: isClient, name: isName });
+const checkList = declareCall("list", { state: isState, options: isListOptions });
+
+/**
+ * Examines and repairs a BullMQ queue with the calls that d-engine's own queues have. It does not need
+ * the `bullmq` package, and never creates the queue. `name` is the queue's name, or `PREFIX:NAME` if its
+ * prefix is not `bull`. The calls that only read need no permission to write.
+ *
+ * Changes follow BullMQ's rules, and emit its events:
+ * - `retry` gives a job one more attempt, as `job.retry()` does.
+ * - `cancel` and `remove` take the job's children along. They reject with `INVALID_REQUEST` if a worker
+ *   has locked the job or a child, or the job is the next run of a job scheduler.
+ * - `removeAll` works like `queue.clean`, and spares such jobs. It rejects if there are only those.
+ * - `pause`, `resume` and the calls for all jobs reject with `KEY_NOT_FOUND` if the queue does not
+ *   exist. The latter reject with `OUTCOME_UNKNOWN` if they stop halfway.
+ *
+ * @example
+ * const mails = inspectQueue(engine.client(), "mails");
+ * console.log((await mails.status())?.reason?.message); // "The queue has no worker."
+ * await mails.retryAll();
+ * @throws EngineError `INVALID_REQUEST` if the name is empty or too long
+ */
+export function inspectQueue(client: EngineClient, name: string): QueueInspector {
+  checkQueue({ client, name });
+  const queue = new QueueKeys(name.includes(":") ? name : `${DEFAULT_PREFIX}:${name}`);
+  const listed = listedName(queue.qualifiedName);
+  const reader = new QueueReader(client, queue);
+  const repairs = new Repairs(reader);
+  return {
+    name: listed,
+    status: () => readStatus(reader, listed),
+    async list(state, options) {
+      checkList({ state, options });
+      const { limit, after, explain, group, ...bounds } = options ?? {};
+      if ((group ?? undefined) !== undefined)
+        throw new EngineError(
+          "INVALID_REQUEST",
+          "list: a BullMQ queue has no groups; leave out group",
+        );
+      return await listJobs(new QueueReader(client, queue, bounds), state, options ?? {});
+    },
+    inspect: withId("inspect", (id) => inspectJob(reader, id)),
+    history: () => Promise.reject(new EngineError("UNIMPLEMENTED", "history is not recorded yet")),
+    retry: withId("retry", (id) => repairs.retry(id)),
+    runNow: withId("runNow", (id) => repairs.runNow(id)),
+    cancel: withId("cancel", (id) => repairs.remove("cancel", id)),
+    remove: withId("remove", (id) => repairs.remove("remove", id)),
+    retryAll: () => repairs.retryAll(),
+    runAllNow: () => repairs.runAllNow(),
+    async removeAll(state) {
+      isState(state, "removeAll", "state");
+      return await repairs.removeAll(state);
+    },
+    pause: () => repairs.pause(true),
+    resume: () => repairs.pause(false),
+  };
+}
+
+function withId<T>(call: string, run: (id: string) => Promise<T>): (id: string) => Promise<T> {
+  return async (id) => {
+    isName(id, call, "id");
+    return await run(id);
+  };
+}

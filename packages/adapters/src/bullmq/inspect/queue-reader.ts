@@ -1,0 +1,61 @@
+import type {
+  CallOptions,
+  EngineClient,
+  KeyRange,
+  KeySelection,
+  RangeOptions,
+} from "@d-engine/client";
+import { AbstractKvClient } from "@d-engine/client/internal";
+import { programDateMsOf } from "@d-engine/coordination/internal";
+import type { Clock } from "@d-engine/core";
+import type { InspectedState } from "@d-engine/jobs/internal";
+import type { QueueKeys } from "../queue-keys.js";
+import { textOf } from "../store/cache.js";
+
+/** A job can take 2 MiB, and its index key does not say how much, so only a few are read at once. */
+export const JOBS_PER_READ = 8;
+
+/** Linearizable reads of one queue. Unlike a `Batcher`, it never sends a transaction. */
+export class QueueReader {
+  readonly client: EngineClient;
+  readonly queue: QueueKeys;
+  readonly clock: Clock;
+  readonly #options: RangeOptions;
+
+  constructor(client: EngineClient, queue: QueueKeys, bounds?: CallOptions) {
+    this.client = client;
+    this.queue = queue;
+    this.clock = AbstractKvClient.clockOf(client);
+    this.#options = { ...bounds, consistency: "linearizable" };
+  }
+
+  /** The time by which BullMQ decides that a job is due. */
+  now(): number {
+    return programDateMsOf(this.clock);
+  }
+
+  /** The prefix of the index of a state. */
+  index(state: InspectedState): string {
+    return this.queue.index[state === "waiting" ? "ready" : state];
+  }
+
+  range(keys: KeySelection, options?: RangeOptions): Promise<KeyRange> {
+    return this.client.range(keys, { ...options, ...this.#options });
+  }
+
+  async count(prefix: string, options?: RangeOptions): Promise<number> {
+    return (await this.range({ prefix }, { ...options, countOnly: true })).count;
+  }
+
+  /** Returns the first or last key of a selection. */
+  async edge(keys: KeySelection, order: "ascending" | "descending"): Promise<string | undefined> {
+    const [entry] = (await this.range(keys, { limit: 1, keysOnly: true, order })).entries;
+    return entry && textOf(entry.key);
+  }
+
+  /** Reads keys at one revision. */
+  async texts(keys: readonly string[]): Promise<(string | undefined)[]> {
+    const values = await this.client.getMulti(keys, this.#options);
+    return values.map((value) => value && textOf(value));
+  }
+}

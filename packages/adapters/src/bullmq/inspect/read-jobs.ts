@@ -1,0 +1,141 @@
+import { EngineError } from "@d-engine/core";
+import type { JobReason, ListOptions } from "@d-engine/jobs";
+import {
+  type Capacity,
+  capacityReason,
+  childrenReason,
+  delayReason,
+  failedChildReason,
+  failedReason,
+  type InspectedDetails,
+  type InspectedJob,
+  type InspectedState,
+  lostWorkerReason,
+  overdueReason,
+} from "@d-engine/jobs/internal";
+import { dataMissing } from "../errors.js";
+import type { JobRecord } from "../jobs/job-record.js";
+import { logKey } from "../jobs/logs.js";
+import { endOf, entriesOf } from "../store/cache.js";
+import { attemptsOf, describeJob, isBackingOff } from "./describe-job.js";
+import { JOBS_PER_READ, type QueueReader } from "./queue-reader.js";
+import { readChildren } from "./read-children.js";
+import { readCapacity } from "./read-status.js";
+
+interface Found {
+  readonly job: InspectedJob;
+  readonly record: JobRecord;
+  readonly bytes: number;
+}
+
+const pageBytesMax = 2 * 1024 * 1024;
+const logLinesMax = 100;
+
+export async function listJobs(
+  reader: QueueReader,
+  state: InspectedState,
+  { limit, after, explain }: Pick<ListOptions, "limit" | "after" | "explain">,
+): Promise<{ jobs: InspectedJob[]; next: string | undefined }> {
+  const { root } = reader.queue;
+  const { span, order } = pageOf(reader, state, after ?? undefined);
+  const page = await reader.range(span, { order, limit: limit ?? 100 });
+  const entries = entriesOf(page);
+  const found: Found[] = [];
+  let [taken, bytes] = [0, 0];
+  while (taken < entries.length && bytes < pageBytesMax) {
+    const part = entries.slice(taken, taken + JOBS_PER_READ);
+    for (const one of await Promise.all(part.map(({ text }) => readJob(reader, text)))) {
+      if (bytes >= pageBytesMax) break;
+      taken += 1;
+      bytes += one?.bytes ?? 0;
+      if (one?.job.state === state) found.push(one);
+    }
+  }
+  const next = taken < page.count ? entries[taken - 1]?.key.slice(root.length) : undefined;
+  if (!explain || found.length === 0) return { jobs: found.map(({ job }) => job), next };
+  const capacity = await readCapacity(reader);
+  const jobs = found.map(async (one) => withReason(one.job, await reasonOf(reader, one, capacity)));
+  return { jobs: await Promise.all(jobs), next };
+}
+
+export async function inspectJob(
+  reader: QueueReader,
+  id: string,
+): Promise<InspectedDetails | undefined> {
+  const found = await readJob(reader, id);
+  if (found === undefined) return undefined;
+  const { job, record } = found;
+  const [capacity, children, logs] = await Promise.all([
+    readCapacity(reader),
+    readChildren(reader, record),
+    readLogs(reader, record),
+  ]);
+  const reason =
+    job.state === "waiting-children" && children?.blocker !== undefined
+      ? failedChildReason(children.awaited, children.blocker)
+      : await reasonOf(reader, found, capacity);
+  const steps = children === undefined ? [] : [children.step];
+  return { ...withReason(job, reason), attemptLog: attemptsOf(record), steps, logs };
+}
+
+function pageOf(reader: QueueReader, state: InspectedState, after: string | undefined) {
+  const prefix = reader.index(state);
+  const order = state === "completed" || state === "failed" ? "descending" : "ascending";
+  const span = { start: prefix, end: endOf(prefix) };
+  if (after === undefined) return { span, order } as const;
+  const key = reader.queue.root + after;
+  if (!key.startsWith(prefix) || key === prefix) {
+    const message = `list: after must be the next of an earlier page of ${state} jobs`;
+    throw new EngineError("INVALID_REQUEST", message);
+  }
+  const rest = order === "ascending" ? { start: `${key}\0` } : { end: key };
+  return { span: { ...span, ...rest }, order } as const;
+}
+
+async function readJob(reader: QueueReader, id: string): Promise<Found | undefined> {
+  const { queue } = reader;
+  const [text, data] = await reader.texts([queue.of("job", id), queue.of("data", id)]);
+  if (text === undefined) return undefined;
+  if (data === undefined) throw dataMissing(id);
+  const record = JSON.parse(text) as JobRecord;
+  const bytes = Buffer.byteLength(text) + Buffer.byteLength(data);
+  return { job: describeJob(id, record, data), record, bytes };
+}
+
+/** Reads backward, so that a response that is cut off for its size has the newest lines. */
+async function readLogs(reader: QueueReader, { extra, logs }: JobRecord): Promise<string[]> {
+  const [from, to] = logs ?? [0, 0];
+  if (extra === undefined || from === to) return [];
+  const prefix = reader.queue.extra(extra);
+  const span = { start: logKey(prefix, from), end: logKey(prefix, to) };
+  const page = await reader.range(span, { order: "descending", limit: logLinesMax });
+  return entriesOf(page)
+    .map(({ text }) => text)
+    .reverse();
+}
+
+function withReason(job: InspectedJob, reason: JobReason | undefined): InspectedJob {
+  return reason === undefined ? job : { ...job, reason };
+}
+
+async function reasonOf(
+  reader: QueueReader,
+  { job, record }: Found,
+  capacity: Capacity,
+): Promise<JobReason | undefined> {
+  const { state, runAt, attempts: attempt, attemptsMax, error, worker } = job;
+  if (state === "waiting") return capacityReason(capacity);
+  if (state === "failed") return failedReason(attempt, error);
+  if (state === "waiting-children") {
+    const { extra = "" } = record;
+    return childrenReason(await reader.count(`${reader.queue.extra(extra)}unprocessed/`));
+  }
+  if (runAt !== undefined) {
+    if (runAt <= reader.now()) return overdueReason(runAt, capacity);
+    const failure = error && isBackingOff(record) ? { attempt, attemptsMax, error } : undefined;
+    return delayReason(runAt, failure);
+  }
+  const { workers, workerCount } = capacity;
+  if (worker === undefined || workers.length < workerCount) return undefined;
+  return workers.some(({ id }) => id === worker.id) ? undefined : lostWorkerReason();
+}

@@ -1,0 +1,170 @@
+import { EngineError, isEngineError } from "@d-engine/core";
+import type { InspectedState } from "@d-engine/jobs/internal";
+import type { JobsOptions } from "bullmq";
+import { isJobElsewhere } from "../errors.js";
+import { emit } from "../events.js";
+import { isUpcoming, purge } from "../jobs/remove.js";
+import { StoredJob } from "../jobs/stored-job.js";
+import { promote, reprocess } from "../jobs/transitions.js";
+import { listedName, type QueueKeys } from "../queue-keys.js";
+import { setPaused } from "../queue-meta.js";
+import { removeFamily } from "../remove-family.js";
+import { type Batcher, batcherOf } from "../store/batcher.js";
+import { endOf, entriesOf, textOf } from "../store/cache.js";
+import type { QueueReader } from "./queue-reader.js";
+
+const jobsPerStep = 250;
+
+/** An operator's changes to a queue, made with the operations that BullMQ's own calls use. */
+export class Repairs {
+  readonly #reader: QueueReader;
+  readonly #store: Batcher;
+  readonly #queue: QueueKeys;
+
+  constructor(reader: QueueReader) {
+    this.#reader = reader;
+    this.#store = batcherOf(reader.client);
+    this.#queue = reader.queue;
+  }
+
+  retry(id: string): Promise<boolean> {
+    return isFound(this.#change(id, retry));
+  }
+
+  runNow(id: string): Promise<boolean> {
+    return isFound(this.#change(id, promote));
+  }
+
+  async remove(call: "cancel" | "remove", id: string): Promise<boolean> {
+    let isMeant = false;
+    let refusal: EngineError | undefined;
+    const isToGo = (job: StoredJob): boolean => {
+      isMeant = job.exists && (call === "remove" || job.record.finishedOn === undefined);
+      refusal = isUpcoming(job) ? unremovable(call, job) : undefined;
+      return isMeant && refusal === undefined;
+    };
+    if (await removeFamily(this.#store, this.#queue, id, "all", isToGo)) return true;
+    if (!isMeant) return false;
+    throw refusal ?? locked(call, `job ${JSON.stringify(id)} or one of its children`);
+  }
+
+  retryAll(): Promise<number> {
+    return this.#each("retryAll", "failed", retry);
+  }
+
+  runAllNow(): Promise<number> {
+    return this.#each("runAllNow", "delayed", promote);
+  }
+
+  /** Works like `queue.clean`. It fails only if it has had to spare every job. */
+  async removeAll(state: InspectedState): Promise<number> {
+    const [call, store, queue] = ["removeAll", this.#store, this.#queue];
+    let refusal: EngineError | undefined;
+    const removeUnlessSpared = (job: StoredJob): boolean => {
+      const isSpared = job.lockToken !== undefined || isUpcoming(job);
+      if (isSpared) refusal ??= unremovable(call, job);
+      else purge(job);
+      return !isSpared;
+    };
+    const announce = (count: number) =>
+      store.move(queue, (draft) => emit(draft, queue, { event: "cleaned", count }));
+    const count = await this.#each(call, state, removeUnlessSpared, announce);
+    if (count === 0 && refusal !== undefined) throw refusal;
+    return count;
+  }
+
+  async pause(isPaused: boolean): Promise<void> {
+    await this.#requireQueue(isPaused ? "pause" : "resume");
+    await this.#store.move(this.#queue, (draft) => setPaused(draft, this.#queue, isPaused));
+  }
+
+  #change<T>(id: string, change: (job: StoredJob) => T): Promise<T> {
+    const queue = this.#queue;
+    return this.#store.move(queue, (draft) => change(new StoredJob(draft, queue, id)));
+  }
+
+  async #requireQueue(call: string): Promise<void> {
+    const { root, qualifiedName } = this.#queue;
+    if ((await this.#reader.count(root)) > 0) return;
+    const name = JSON.stringify(listedName(qualifiedName));
+    throw new EngineError(
+      "KEY_NOT_FOUND",
+      `${call}: there is no BullMQ queue ${name}; check its name`,
+    );
+  }
+
+  /** Changes the jobs that are in `state` now. Resolves to the number for which `change` is not false. */
+  async #each(
+    call: string,
+    state: InspectedState,
+    change: (job: StoredJob) => unknown,
+    afterChanges?: (count: number) => Promise<void>,
+  ): Promise<number> {
+    await this.#requireQueue(call);
+    let count = 0;
+    try {
+      for await (const entries of this.#pages(state)) {
+        const outcomes = await Promise.allSettled(
+          entries.map(({ key, text }) =>
+            this.#change(text, (job) => job.isAt(key) && change(job) !== false),
+          ),
+        );
+        count += outcomes.filter((one) => one.status === "fulfilled" && one.value).length;
+        const errors = outcomes.flatMap((one) => (one.status === "rejected" ? [one.reason] : []));
+        if (errors.length > 0) throw errors.find(isInDoubt) ?? errors[0];
+      }
+      if (count > 0) await afterChanges?.(count);
+      return count;
+    } catch (cause) {
+      if (count === 0 || !isEngineError(cause)) throw cause;
+      const message = `${call} stopped after ${count} jobs: ${cause.message}. Call it again for the rest`;
+      throw new EngineError("OUTCOME_UNKNOWN", message, { cause });
+    }
+  }
+
+  /** Leaves out jobs that arrive meanwhile, such as a retried one that fails again. */
+  async *#pages(state: InspectedState) {
+    const prefix = this.#reader.index(state);
+    const newest = await this.#reader.range({ prefix }, { limit: 1, order: "descending" });
+    const last = newest.entries[0] && textOf(newest.entries[0].key);
+    for (let start = prefix; last !== undefined && start <= last; ) {
+      const span = { start, end: `${last}\0` };
+      const { entries, more } = await this.#reader.range(span, { limit: jobsPerStep });
+      yield entriesOf({ entries: entries.filter((one) => one.modRevision <= newest.revision) });
+      start = more ? `${textOf(entries.at(-1)!.key)}\0` : endOf(prefix);
+    }
+  }
+}
+
+/** Does what `job.retry()` does. */
+function retry(job: StoredJob): void {
+  const { lifo } = JSON.parse(job.record.opts) as JobsOptions;
+  reprocess(job, "failed", { lifo: Boolean(lifo) });
+}
+
+async function isFound(change: Promise<void>): Promise<boolean> {
+  try {
+    await change;
+    return true;
+  } catch (error) {
+    if (isJobElsewhere(error)) return false;
+    throw error;
+  }
+}
+
+function isInDoubt(error: unknown): boolean {
+  return isEngineError(error) && error.outcome === "unknown";
+}
+
+function unremovable(call: string, job: StoredJob): EngineError {
+  const which = `job ${JSON.stringify(job.id)}`;
+  if (!isUpcoming(job)) return locked(call, which);
+  const scheduler = `job scheduler ${JSON.stringify(job.record.repeatJobKey)}`;
+  const message = `${call}: ${which} is the next run of ${scheduler}; remove that with queue.removeJobScheduler`;
+  return new EngineError("INVALID_REQUEST", message);
+}
+
+function locked(call: string, which: string): EngineError {
+  const message = `${call}: ${which} is locked by a worker, and BullMQ cannot remove a running job; wait until it ends, or stop the worker`;
+  return new EngineError("INVALID_REQUEST", message);
+}

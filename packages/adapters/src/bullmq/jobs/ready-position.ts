@@ -1,0 +1,38 @@
+/*
+ * The position of a ready job: `PRIORITY` `1` `ORDER` `.SINCE`. A job that goes to the front has `0` and
+ * its order reversed instead. The time is in the key so that the age of many jobs can be told without
+ * their records. Version 0.3.0 leaves it out, and ignores it.
+ */
+import { numberAt, sortable } from "@d-engine/jobs/internal";
+import { sortKey } from "../queue-keys.js";
+
+const digits = "0123456789abcdefghijklmnopqrstuvwxyz";
+
+export function readyPosition(
+  { priority, isFirst, order }: { priority: number; isFirst: boolean; order: string },
+  now: number,
+): string {
+  const inLine = isFirst ? `0${reversed(order)}` : `1${order}`;
+  return `${sortKey(priority, "priority")}${inLine}.${sortable(Math.max(0, Math.floor(now)))}`;
+}
+
+/** Returns when the job at this position became ready, unless 0.3.0 has put it there. */
+export function readySince(position: string): number | undefined {
+  const at = position.lastIndexOf(".");
+  return at < 0 ? undefined : numberAt(position, at + 1);
+}
+
+/** Returns the start of a position. Jobs that share it are sorted by age, in one direction or the other. */
+export function laneOf(position: string): string {
+  return position.slice(0, sortable(numberAt(position, 0)).length + 1);
+}
+
+/** Whether the newest job of the lane comes first. */
+export function isReversed(lane: string): boolean {
+  return lane.endsWith("0");
+}
+
+/** Returns a key part that sorts in the opposite order. */
+function reversed(order: string): string {
+  return Array.from(order, (digit) => digits.at(-1 - digits.indexOf(digit))).join("");
+}
