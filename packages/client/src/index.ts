@@ -25,6 +25,7 @@ export type {
   Verification,
   VerifiedMember,
 } from "./api/admin/cluster-admin.js";
+export type { StoreUsage } from "./api/admin/space-types.js";
 export { type AsText, asText } from "./api/as-text.js";
 export type {
   Bytes,

@@ -109,5 +109,6 @@ export { sealedBackup } from "./remote/admin/backup.js";
 export { connectPeerAdmin } from "./remote/admin/remote-admin.js";
 export { connectAuthPort } from "./remote/admin/remote-auth.js";
 export { replaceMember } from "./remote/admin/replace-member.js";
+export { wireUsage } from "./remote/admin/space-messages.js";
 export { connectLazilyOver, connectOver } from "./remote/connect.js";
 export type { ClientPorts } from "./remote/remote-backend.js";

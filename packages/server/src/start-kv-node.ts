@@ -27,6 +27,7 @@ import { settingAdvice } from "./settings/setting-conflicts.js";
 import { lowered, ownQuota, watchHeap } from "./settings/store-quota.js";
 import { keepingStoredFiles } from "./settings/stored-files.js";
 import { raiseCommand } from "./snapshots/restored-revision.js";
+import { usageOf } from "./space/store-usage.js";
 import {
   givenAddresses,
   joinTransport,
@@ -209,6 +210,7 @@ async function assembleKvNode(
   const { features, diagnostics, lease } = started;
   const node = new KvNode(driver, store, features, settings.watch, peers.admission.guard);
   onNode?.(node);
+  node.space = { usage: () => usageOf(node, diskSpace) };
   node.integrity = started.integrity;
   node.refusals = () => peers.refusals;
   node.shareLimits(started.limits);

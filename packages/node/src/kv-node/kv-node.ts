@@ -79,6 +79,8 @@ export class KvNode implements LocalNode {
   backupReport?: () => NonNullable<LocalNodeStatus["backups"]>;
   /** @internal */
   backUp: LocalNode["backUp"];
+  /** @internal */
+  space: LocalNode["space"];
   /** Set by a server: the members that refuse its connections, and why. @internal */
   refusals?: () => ReadonlyMap<number, string>;
   integrity: DataIntegrity | undefined;

@@ -1,4 +1,10 @@
-import type { BackupReport, DivergenceReport, KeyValue, Verification } from "@d-engine/client";
+import type {
+  BackupReport,
+  DivergenceReport,
+  KeyValue,
+  StoreUsage,
+  Verification,
+} from "@d-engine/client";
 import type { KvQuery, KvQueryResult } from "@d-engine/codec";
 import type {
   CancelSignal,
@@ -80,6 +86,12 @@ export interface DataIntegrity {
   };
 }
 
+/** Tells what takes up a node's memory and disk. @internal */
+export interface NodeSpace {
+  /** Takes constant time. */
+  usage(): StoreUsage;
+}
+
 export interface WriteRequestOptions extends DeadlineOptions {
   /** Shortens the time for which a waiting exchange is held. @internal */
   readonly waitMsMax?: number | undefined;
@@ -140,6 +152,8 @@ export interface LocalNode {
   readonly integrity?: DataIntegrity | undefined;
   /** Set by a server with `backupTo`. Resolves to a revision that the target has. @internal */
   readonly backUp?: ((isFull: boolean, signal: AbortSignal) => Promise<number>) | undefined;
+  /** Set by a server. @internal */
+  readonly space?: NodeSpace | undefined;
   leaderHint(): LeaderHint | undefined;
   /** Validates, appends and applies an encoded `WriteCommand`, taking ownership of its bytes. */
   write(command: Uint8Array, options?: WriteRequestOptions): Promise<WriteOutcome>;

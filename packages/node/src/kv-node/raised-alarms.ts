@@ -77,7 +77,8 @@ export function logAlarms<Result>(driver: Driver<Result>, logger: Logger = silen
   });
 }
 
-function gravestOf(alarms: readonly Alarm[]): Alarm["type"] | undefined {
+/** Returns the alarm that forbids the most. */
+export function gravestOf(alarms: readonly Alarm[]): Alarm["type"] | undefined {
   return alarms.some(({ type }) => type === "CORRUPT") ? "CORRUPT" : alarms[0]?.type;
 }
 

@@ -93,7 +93,7 @@ export class EmbeddedAdmin implements ClusterAdmin {
   async status(options?: CallOptions): Promise<NodeReport> {
     ADMIN_CALLS.status(options);
     this.#admin.checkServing?.();
-    return reportOf(this.#node.status());
+    return reportOf(this.#node.status(), this.#node.space?.usage());
   }
 
   async addMember(member: NewMember, options?: ChangeOptions): Promise<MembersChanged> {

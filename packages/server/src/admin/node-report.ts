@@ -1,9 +1,9 @@
-import type { NodeReport } from "@d-engine/client";
+import type { NodeReport, StoreUsage } from "@d-engine/client";
 import type { LocalNodeStatus } from "@d-engine/node";
 import { VERSION } from "../version.js";
 
 /** Converts a node's status to the report that the admin API returns. */
-export function reportOf(status: LocalNodeStatus): NodeReport {
+export function reportOf(status: LocalNodeStatus, space?: StoreUsage): NodeReport {
   const { nodeId, clusterId, role, term, leaderId, leaderReady, peers } = status;
   const { lastLogIndex, commitIndex, lastApplied, revision, keys, logBytes } = status;
   const { snapshotBytes, leases, watches, uptimeMs } = status;
@@ -14,6 +14,7 @@ export function reportOf(status: LocalNodeStatus): NodeReport {
     ...{ snapshotBytes, leases, watches, uptimeMs, version: VERSION },
     ...{ authEnabled, lacksClusterSecret, limitWarnings },
     ...(status.backups && { backups: status.backups }),
+    ...(space && { space }),
     ...(status.divergence && { divergence: status.divergence }),
     peers: peers.map(({ id, matchIndex, silentMs }) => ({ id, matchIndex, silentMs })),
   };

@@ -1,3 +1,4 @@
+import { wireUsage } from "@d-engine/client/internal";
 import type { RoleKind } from "@d-engine/core";
 import type { LocalNode, ServeUnary } from "@d-engine/node";
 import { decodeRequest } from "@d-engine/node";
@@ -38,6 +39,7 @@ export function status(node: LocalNode): ServeUnary {
           ...(now.backups.lagMs !== undefined && { lagMs: BigInt(now.backups.lagMs) }),
         },
       }),
+      ...(node.space && { space: wireUsage(node.space.usage()) }),
       ...(divergence && { divergence: { ...divergence, members: [...divergence.members] } }),
       peers: peers.map(({ id, matchIndex, silentMs }) => ({
         nodeId: id,

@@ -10,8 +10,8 @@ export const ADDED: Readonly<Record<string, readonly string[]>> = {
     "FileStorageOptions",
     "MemoryStorage",
     "MemoryStorageOptions",
-    "NodeFileStorageOptions",
     "nodeFileStorage",
+    "NodeFileStorageOptions",
     "OpenedStorage",
     "openFileStorage",
     "OpenStorageOptions",
@@ -23,7 +23,7 @@ export const ADDED: Readonly<Record<string, readonly string[]>> = {
     "inspectQueue",
     "QueueInspector",
   ],
-  "d-engine/client": ["BackedUp", "BackUpOptions"],
+  "d-engine/client": ["BackedUp", "BackUpOptions", "StoreUsage"],
   "d-engine/coordination": ["RecordListOptions", "Validator"],
   "d-engine/jobs": [
     "BatchHandler",

@@ -1,5 +1,6 @@
 import type { LogId, NodeId, RoleKind } from "@d-engine/core";
 import type { CallOptions, MemberInfo } from "../client-types.js";
+import type { StoreUsage } from "./space-types.js";
 
 /** The cluster membership, as seen by the responding node. */
 export interface ClusterMembers {
@@ -51,6 +52,8 @@ export interface NodeReport {
   readonly limitWarnings?: readonly string[];
   /** The state of scheduled backups. Absent if the node has no `backupTo` setting. */
   readonly backups?: BackupReport;
+  /** How full the store and the disk are. Nodes older than 0.4.0 do not report it. */
+  readonly space?: StoreUsage;
   /** Set while the data of some member is known to differ from this node's. */
   readonly divergence?: DivergenceReport | undefined;
   /** The leader's view of its peers. Empty unless this node is the leader. */

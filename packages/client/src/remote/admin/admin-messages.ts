@@ -30,6 +30,7 @@ import type {
 } from "../../api/admin/cluster-admin.js";
 import { engineCodeOfSessionNumber, leaderHintOf } from "../../protocol/wire-errors.js";
 import { roleOfWire } from "../../protocol/wire-messages.js";
+import { usageOf } from "./space-messages.js";
 
 /** Validates a new member and builds the change that adds it. @internal */
 export function additionOf({ id, address, status = "promotable" }: NewMember): MembershipChange {
@@ -120,6 +121,7 @@ export function decodeStatus(body: Uint8Array): NodeReport {
         ...(status.backups.lagMs !== undefined && { lagMs: Number(status.backups.lagMs) }),
       },
     }),
+    ...(status.space && { space: usageOf(status.space) }),
     ...(status.divergence && { divergence: divergenceOf(status.divergence) }),
     peers: peers.map((peer) => ({
       id: checkedId(peer.nodeId),

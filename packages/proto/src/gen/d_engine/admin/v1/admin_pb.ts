@@ -14,7 +14,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file d_engine/admin/v1/admin.proto.
  */
 export const file_d_engine_admin_v1_admin: GenFile = /*@__PURE__*/
-  fileDesc("Ch1kX2VuZ2luZS9hZG1pbi92MS9hZG1pbi5wcm90bxIRZF9lbmdpbmUuYWRtaW4udjEiDwoNU3RhdHVzUmVxdWVzdCLNBAoOU3RhdHVzUmVzcG9uc2USDwoHbm9kZV9pZBgBIAEoDRInCgRyb2xlGAIgASgOMhkuZF9lbmdpbmUuY29tbW9uLk5vZGVSb2xlEgwKBHRlcm0YAyABKAQSEQoJbGVhZGVyX2lkGAQgASgNEhQKDGxlYWRlcl9yZWFkeRgFIAEoCBIWCg5sYXN0X2xvZ19pbmRleBgGIAEoBBIUCgxjb21taXRfaW5kZXgYByABKAQSFQoNYXBwbGllZF9pbmRleBgIIAEoBBIQCghyZXZpc2lvbhgJIAEoBBIMCgRrZXlzGAogASgEEhEKCWxvZ19ieXRlcxgLIAEoBBIsCgVwZWVycxgMIAMoCzIdLmRfZW5naW5lLmFkbWluLnYxLlBlZXJTdGF0dXMSFgoOc25hcHNob3RfYnl0ZXMYDSABKAQSDgoGbGVhc2VzGA4gASgEEg8KB3dhdGNoZXMYDyABKAQSEQoJdXB0aW1lX21zGBAgASgEEg8KB3ZlcnNpb24YESABKAkSFAoMYXV0aF9lbmFibGVkGBIgASgIEhwKFGxhY2tzX2NsdXN0ZXJfc2VjcmV0GBMgASgIEjIKCmRpdmVyZ2VuY2UYggEgASgLMh0uZF9lbmdpbmUuYWRtaW4udjEuRGl2ZXJnZW5jZRIXCg5saW1pdF93YXJuaW5ncxiMASADKAkSMQoHYmFja3VwcxiWASABKAsyHy5kX2VuZ2luZS5hZG1pbi52MS5CYWNrdXBTdGF0dXMSEwoKY2x1c3Rlcl9pZBigASABKAkiZwoMQmFja3VwU3RhdHVzEhUKDWN1cnJlbnRfYXRfbXMYASABKAQSDwoHZmFpbHVyZRgCIAEoCRIPCgdvdmVyZHVlGAMgASgIEhMKBmxhZ19tcxgEIAEoBEgAiAEBQgkKB19sYWdfbXMiHQoNQmFja1VwUmVxdWVzdBIMCgRmdWxsGAEgASgIIiIKDkJhY2tVcFJlc3BvbnNlEhAKCHJldmlzaW9uGAEgASgEIkQKCkRpdmVyZ2VuY2USDwoHbWVtYmVycxgBIAMoDRIUCgxpc191bmRlY2lkZWQYAiABKAgSDwoHbWVzc2FnZRgDIAEoCSIPCg1WZXJpZnlSZXF1ZXN0IlMKDlZlcmlmeVJlc3BvbnNlEg0KBWluZGV4GAEgASgEEjIKB21lbWJlcnMYAiADKAsyIS5kX2VuZ2luZS5hZG1pbi52MS5WZXJpZmllZE1lbWJlciJgCg5WZXJpZmllZE1lbWJlchIPCgdub2RlX2lkGAEgASgNEgwKBGhhc2gYAiABKAkSLwoHbWlzc2luZxgDIAEoDjIeLmRfZW5naW5lLmFkbWluLnYxLk1pc3NpbmdIYXNoIkUKClBlZXJTdGF0dXMSDwoHbm9kZV9pZBgBIAEoDRITCgttYXRjaF9pbmRleBgCIAEoBBIRCglzaWxlbnRfbXMYAyABKAQiLgoZVHJhbnNmZXJMZWFkZXJzaGlwUmVxdWVzdBIRCgl0YXJnZXRfaWQYASABKA0iHAoaVHJhbnNmZXJMZWFkZXJzaGlwUmVzcG9uc2UiJwoTU2F2ZVNuYXBzaG90UmVxdWVzdBIQCghldmVudHVhbBgBIAEoCCJJChRTYXZlU25hcHNob3RSZXNwb25zZRIxCghzbmFwc2hvdBgBIAEoCzIfLmRfZW5naW5lLmFkbWluLnYxLlNuYXBzaG90SW5mbyIrChdEb3dubG9hZFNuYXBzaG90UmVxdWVzdBIQCghldmVudHVhbBgBIAEoCCJeCgxTbmFwc2hvdEluZm8SLQoNbGFzdF9pbmNsdWRlZBgBIAEoCzIWLmRfZW5naW5lLmNvbW1vbi5Mb2dJZBIQCghjaGVja3N1bRgCIAEoDBINCgVieXRlcxgDIAEoBCJQCg1TbmFwc2hvdFBpZWNlEjEKCHNuYXBzaG90GAEgASgLMh8uZF9lbmdpbmUuYWRtaW4udjEuU25hcHNob3RJbmZvEgwKBGRhdGEYAiABKAwqhgEKC01pc3NpbmdIYXNoEhwKGE1JU1NJTkdfSEFTSF9VTlNQRUNJRklFRBAAEhwKGE1JU1NJTkdfSEFTSF9VTlJFQUNIQUJMRRABEh4KGk1JU1NJTkdfSEFTSF9PVEhFUl9WRVJTSU9OEAISGwoXTUlTU0lOR19IQVNIX1VORklOSVNIRUQQAzKzBAoMQWRtaW5TZXJ2aWNlEk0KBlN0YXR1cxIgLmRfZW5naW5lLmFkbWluLnYxLlN0YXR1c1JlcXVlc3QaIS5kX2VuZ2luZS5hZG1pbi52MS5TdGF0dXNSZXNwb25zZRJxChJUcmFuc2ZlckxlYWRlcnNoaXASLC5kX2VuZ2luZS5hZG1pbi52MS5UcmFuc2ZlckxlYWRlcnNoaXBSZXF1ZXN0Gi0uZF9lbmdpbmUuYWRtaW4udjEuVHJhbnNmZXJMZWFkZXJzaGlwUmVzcG9uc2USTQoGVmVyaWZ5EiAuZF9lbmdpbmUuYWRtaW4udjEuVmVyaWZ5UmVxdWVzdBohLmRfZW5naW5lLmFkbWluLnYxLlZlcmlmeVJlc3BvbnNlEk0KBkJhY2tVcBIgLmRfZW5naW5lLmFkbWluLnYxLkJhY2tVcFJlcXVlc3QaIS5kX2VuZ2luZS5hZG1pbi52MS5CYWNrVXBSZXNwb25zZRJfCgxTYXZlU25hcHNob3QSJi5kX2VuZ2luZS5hZG1pbi52MS5TYXZlU25hcHNob3RSZXF1ZXN0GicuZF9lbmdpbmUuYWRtaW4udjEuU2F2ZVNuYXBzaG90UmVzcG9uc2USYgoQRG93bmxvYWRTbmFwc2hvdBIqLmRfZW5naW5lLmFkbWluLnYxLkRvd25sb2FkU25hcHNob3RSZXF1ZXN0GiAuZF9lbmdpbmUuYWRtaW4udjEuU25hcHNob3RQaWVjZTABYgZwcm90bzM", [file_common]);
+  fileDesc("Ch1kX2VuZ2luZS9hZG1pbi92MS9hZG1pbi5wcm90bxIRZF9lbmdpbmUuYWRtaW4udjEiDwoNU3RhdHVzUmVxdWVzdCL8BAoOU3RhdHVzUmVzcG9uc2USDwoHbm9kZV9pZBgBIAEoDRInCgRyb2xlGAIgASgOMhkuZF9lbmdpbmUuY29tbW9uLk5vZGVSb2xlEgwKBHRlcm0YAyABKAQSEQoJbGVhZGVyX2lkGAQgASgNEhQKDGxlYWRlcl9yZWFkeRgFIAEoCBIWCg5sYXN0X2xvZ19pbmRleBgGIAEoBBIUCgxjb21taXRfaW5kZXgYByABKAQSFQoNYXBwbGllZF9pbmRleBgIIAEoBBIQCghyZXZpc2lvbhgJIAEoBBIMCgRrZXlzGAogASgEEhEKCWxvZ19ieXRlcxgLIAEoBBIsCgVwZWVycxgMIAMoCzIdLmRfZW5naW5lLmFkbWluLnYxLlBlZXJTdGF0dXMSFgoOc25hcHNob3RfYnl0ZXMYDSABKAQSDgoGbGVhc2VzGA4gASgEEg8KB3dhdGNoZXMYDyABKAQSEQoJdXB0aW1lX21zGBAgASgEEg8KB3ZlcnNpb24YESABKAkSFAoMYXV0aF9lbmFibGVkGBIgASgIEhwKFGxhY2tzX2NsdXN0ZXJfc2VjcmV0GBMgASgIEjIKCmRpdmVyZ2VuY2UYggEgASgLMh0uZF9lbmdpbmUuYWRtaW4udjEuRGl2ZXJnZW5jZRIXCg5saW1pdF93YXJuaW5ncxiMASADKAkSMQoHYmFja3VwcxiWASABKAsyHy5kX2VuZ2luZS5hZG1pbi52MS5CYWNrdXBTdGF0dXMSEwoKY2x1c3Rlcl9pZBigASABKAkSLQoFc3BhY2UYqgEgASgLMh0uZF9lbmdpbmUuYWRtaW4udjEuU3RvcmVVc2FnZSKFAQoKU3RvcmVVc2FnZRISCgp1c2VkX2J5dGVzGAEgASgEEhMKC3F1b3RhX2J5dGVzGAIgASgEEg0KBWxldmVsGAMgASgJEg0KBWFsYXJtGAQgASgJEhwKD2Rpc2tfZnJlZV9ieXRlcxgFIAEoBEgAiAEBQhIKEF9kaXNrX2ZyZWVfYnl0ZXMiZwoMQmFja3VwU3RhdHVzEhUKDWN1cnJlbnRfYXRfbXMYASABKAQSDwoHZmFpbHVyZRgCIAEoCRIPCgdvdmVyZHVlGAMgASgIEhMKBmxhZ19tcxgEIAEoBEgAiAEBQgkKB19sYWdfbXMiHQoNQmFja1VwUmVxdWVzdBIMCgRmdWxsGAEgASgIIiIKDkJhY2tVcFJlc3BvbnNlEhAKCHJldmlzaW9uGAEgASgEIkQKCkRpdmVyZ2VuY2USDwoHbWVtYmVycxgBIAMoDRIUCgxpc191bmRlY2lkZWQYAiABKAgSDwoHbWVzc2FnZRgDIAEoCSIPCg1WZXJpZnlSZXF1ZXN0IlMKDlZlcmlmeVJlc3BvbnNlEg0KBWluZGV4GAEgASgEEjIKB21lbWJlcnMYAiADKAsyIS5kX2VuZ2luZS5hZG1pbi52MS5WZXJpZmllZE1lbWJlciJgCg5WZXJpZmllZE1lbWJlchIPCgdub2RlX2lkGAEgASgNEgwKBGhhc2gYAiABKAkSLwoHbWlzc2luZxgDIAEoDjIeLmRfZW5naW5lLmFkbWluLnYxLk1pc3NpbmdIYXNoIkUKClBlZXJTdGF0dXMSDwoHbm9kZV9pZBgBIAEoDRITCgttYXRjaF9pbmRleBgCIAEoBBIRCglzaWxlbnRfbXMYAyABKAQiLgoZVHJhbnNmZXJMZWFkZXJzaGlwUmVxdWVzdBIRCgl0YXJnZXRfaWQYASABKA0iHAoaVHJhbnNmZXJMZWFkZXJzaGlwUmVzcG9uc2UiJwoTU2F2ZVNuYXBzaG90UmVxdWVzdBIQCghldmVudHVhbBgBIAEoCCJJChRTYXZlU25hcHNob3RSZXNwb25zZRIxCghzbmFwc2hvdBgBIAEoCzIfLmRfZW5naW5lLmFkbWluLnYxLlNuYXBzaG90SW5mbyIrChdEb3dubG9hZFNuYXBzaG90UmVxdWVzdBIQCghldmVudHVhbBgBIAEoCCJeCgxTbmFwc2hvdEluZm8SLQoNbGFzdF9pbmNsdWRlZBgBIAEoCzIWLmRfZW5naW5lLmNvbW1vbi5Mb2dJZBIQCghjaGVja3N1bRgCIAEoDBINCgVieXRlcxgDIAEoBCJQCg1TbmFwc2hvdFBpZWNlEjEKCHNuYXBzaG90GAEgASgLMh8uZF9lbmdpbmUuYWRtaW4udjEuU25hcHNob3RJbmZvEgwKBGRhdGEYAiABKAwqhgEKC01pc3NpbmdIYXNoEhwKGE1JU1NJTkdfSEFTSF9VTlNQRUNJRklFRBAAEhwKGE1JU1NJTkdfSEFTSF9VTlJFQUNIQUJMRRABEh4KGk1JU1NJTkdfSEFTSF9PVEhFUl9WRVJTSU9OEAISGwoXTUlTU0lOR19IQVNIX1VORklOSVNIRUQQAzKzBAoMQWRtaW5TZXJ2aWNlEk0KBlN0YXR1cxIgLmRfZW5naW5lLmFkbWluLnYxLlN0YXR1c1JlcXVlc3QaIS5kX2VuZ2luZS5hZG1pbi52MS5TdGF0dXNSZXNwb25zZRJxChJUcmFuc2ZlckxlYWRlcnNoaXASLC5kX2VuZ2luZS5hZG1pbi52MS5UcmFuc2ZlckxlYWRlcnNoaXBSZXF1ZXN0Gi0uZF9lbmdpbmUuYWRtaW4udjEuVHJhbnNmZXJMZWFkZXJzaGlwUmVzcG9uc2USTQoGVmVyaWZ5EiAuZF9lbmdpbmUuYWRtaW4udjEuVmVyaWZ5UmVxdWVzdBohLmRfZW5naW5lLmFkbWluLnYxLlZlcmlmeVJlc3BvbnNlEk0KBkJhY2tVcBIgLmRfZW5naW5lLmFkbWluLnYxLkJhY2tVcFJlcXVlc3QaIS5kX2VuZ2luZS5hZG1pbi52MS5CYWNrVXBSZXNwb25zZRJfCgxTYXZlU25hcHNob3QSJi5kX2VuZ2luZS5hZG1pbi52MS5TYXZlU25hcHNob3RSZXF1ZXN0GicuZF9lbmdpbmUuYWRtaW4udjEuU2F2ZVNuYXBzaG90UmVzcG9uc2USYgoQRG93bmxvYWRTbmFwc2hvdBIqLmRfZW5naW5lLmFkbWluLnYxLkRvd25sb2FkU25hcHNob3RSZXF1ZXN0GiAuZF9lbmdpbmUuYWRtaW4udjEuU25hcHNob3RQaWVjZTABYgZwcm90bzM", [file_common]);
 
 /**
  * @generated from message d_engine.admin.v1.StatusRequest
@@ -175,6 +175,13 @@ export type StatusResponse = Message<"d_engine.admin.v1.StatusResponse"> & {
    * @generated from field: string cluster_id = 160;
    */
   clusterId: string;
+
+  /**
+   * How full the store and the disk are.
+   *
+   * @generated from field: d_engine.admin.v1.StoreUsage space = 170;
+   */
+  space?: StoreUsage | undefined;
 };
 
 /**
@@ -183,6 +190,51 @@ export type StatusResponse = Message<"d_engine.admin.v1.StatusResponse"> & {
  */
 export const StatusResponseSchema: GenMessage<StatusResponse> = /*@__PURE__*/
   messageDesc(file_d_engine_admin_v1_admin, 1);
+
+/**
+ * @generated from message d_engine.admin.v1.StoreUsage
+ */
+export type StoreUsage = Message<"d_engine.admin.v1.StoreUsage"> & {
+  /**
+   * The store's memory and its quota, for the heap or in total, whichever is closer to its limit.
+   *
+   * @generated from field: uint64 used_bytes = 1;
+   */
+  usedBytes: bigint;
+
+  /**
+   * @generated from field: uint64 quota_bytes = 2;
+   */
+  quotaBytes: bigint;
+
+  /**
+   * "ample", "scarce" or "full".
+   *
+   * @generated from field: string level = 3;
+   */
+  level: string;
+
+  /**
+   * "NOSPACE" or "CORRUPT" while such an alarm is raised; otherwise empty.
+   *
+   * @generated from field: string alarm = 4;
+   */
+  alarm: string;
+
+  /**
+   * Unset without a recent reading.
+   *
+   * @generated from field: optional uint64 disk_free_bytes = 5;
+   */
+  diskFreeBytes?: bigint | undefined;
+};
+
+/**
+ * Describes the message d_engine.admin.v1.StoreUsage.
+ * Use `create(StoreUsageSchema)` to create a new message.
+ */
+export const StoreUsageSchema: GenMessage<StoreUsage> = /*@__PURE__*/
+  messageDesc(file_d_engine_admin_v1_admin, 2);
 
 /**
  * @generated from message d_engine.admin.v1.BackupStatus
@@ -222,7 +274,7 @@ export type BackupStatus = Message<"d_engine.admin.v1.BackupStatus"> & {
  * Use `create(BackupStatusSchema)` to create a new message.
  */
 export const BackupStatusSchema: GenMessage<BackupStatus> = /*@__PURE__*/
-  messageDesc(file_d_engine_admin_v1_admin, 2);
+  messageDesc(file_d_engine_admin_v1_admin, 3);
 
 /**
  * @generated from message d_engine.admin.v1.BackUpRequest
@@ -241,7 +293,7 @@ export type BackUpRequest = Message<"d_engine.admin.v1.BackUpRequest"> & {
  * Use `create(BackUpRequestSchema)` to create a new message.
  */
 export const BackUpRequestSchema: GenMessage<BackUpRequest> = /*@__PURE__*/
-  messageDesc(file_d_engine_admin_v1_admin, 3);
+  messageDesc(file_d_engine_admin_v1_admin, 4);
 
 /**
  * @generated from message d_engine.admin.v1.BackUpResponse
@@ -260,7 +312,7 @@ export type BackUpResponse = Message<"d_engine.admin.v1.BackUpResponse"> & {
  * Use `create(BackUpResponseSchema)` to create a new message.
  */
 export const BackUpResponseSchema: GenMessage<BackUpResponse> = /*@__PURE__*/
-  messageDesc(file_d_engine_admin_v1_admin, 4);
+  messageDesc(file_d_engine_admin_v1_admin, 5);
 
 /**
  * @generated from message d_engine.admin.v1.Divergence
@@ -293,7 +345,7 @@ export type Divergence = Message<"d_engine.admin.v1.Divergence"> & {
  * Use `create(DivergenceSchema)` to create a new message.
  */
 export const DivergenceSchema: GenMessage<Divergence> = /*@__PURE__*/
-  messageDesc(file_d_engine_admin_v1_admin, 5);
+  messageDesc(file_d_engine_admin_v1_admin, 6);
 
 /**
  * @generated from message d_engine.admin.v1.VerifyRequest
@@ -306,7 +358,7 @@ export type VerifyRequest = Message<"d_engine.admin.v1.VerifyRequest"> & {
  * Use `create(VerifyRequestSchema)` to create a new message.
  */
 export const VerifyRequestSchema: GenMessage<VerifyRequest> = /*@__PURE__*/
-  messageDesc(file_d_engine_admin_v1_admin, 6);
+  messageDesc(file_d_engine_admin_v1_admin, 7);
 
 /**
  * @generated from message d_engine.admin.v1.VerifyResponse
@@ -330,7 +382,7 @@ export type VerifyResponse = Message<"d_engine.admin.v1.VerifyResponse"> & {
  * Use `create(VerifyResponseSchema)` to create a new message.
  */
 export const VerifyResponseSchema: GenMessage<VerifyResponse> = /*@__PURE__*/
-  messageDesc(file_d_engine_admin_v1_admin, 7);
+  messageDesc(file_d_engine_admin_v1_admin, 8);
 
 /**
  * @generated from message d_engine.admin.v1.VerifiedMember
@@ -359,7 +411,7 @@ export type VerifiedMember = Message<"d_engine.admin.v1.VerifiedMember"> & {
  * Use `create(VerifiedMemberSchema)` to create a new message.
  */
 export const VerifiedMemberSchema: GenMessage<VerifiedMember> = /*@__PURE__*/
-  messageDesc(file_d_engine_admin_v1_admin, 8);
+  messageDesc(file_d_engine_admin_v1_admin, 9);
 
 /**
  * @generated from message d_engine.admin.v1.PeerStatus
@@ -390,7 +442,7 @@ export type PeerStatus = Message<"d_engine.admin.v1.PeerStatus"> & {
  * Use `create(PeerStatusSchema)` to create a new message.
  */
 export const PeerStatusSchema: GenMessage<PeerStatus> = /*@__PURE__*/
-  messageDesc(file_d_engine_admin_v1_admin, 9);
+  messageDesc(file_d_engine_admin_v1_admin, 10);
 
 /**
  * @generated from message d_engine.admin.v1.TransferLeadershipRequest
@@ -407,7 +459,7 @@ export type TransferLeadershipRequest = Message<"d_engine.admin.v1.TransferLeade
  * Use `create(TransferLeadershipRequestSchema)` to create a new message.
  */
 export const TransferLeadershipRequestSchema: GenMessage<TransferLeadershipRequest> = /*@__PURE__*/
-  messageDesc(file_d_engine_admin_v1_admin, 10);
+  messageDesc(file_d_engine_admin_v1_admin, 11);
 
 /**
  * @generated from message d_engine.admin.v1.TransferLeadershipResponse
@@ -420,7 +472,7 @@ export type TransferLeadershipResponse = Message<"d_engine.admin.v1.TransferLead
  * Use `create(TransferLeadershipResponseSchema)` to create a new message.
  */
 export const TransferLeadershipResponseSchema: GenMessage<TransferLeadershipResponse> = /*@__PURE__*/
-  messageDesc(file_d_engine_admin_v1_admin, 11);
+  messageDesc(file_d_engine_admin_v1_admin, 12);
 
 /**
  * @generated from message d_engine.admin.v1.SaveSnapshotRequest
@@ -440,7 +492,7 @@ export type SaveSnapshotRequest = Message<"d_engine.admin.v1.SaveSnapshotRequest
  * Use `create(SaveSnapshotRequestSchema)` to create a new message.
  */
 export const SaveSnapshotRequestSchema: GenMessage<SaveSnapshotRequest> = /*@__PURE__*/
-  messageDesc(file_d_engine_admin_v1_admin, 12);
+  messageDesc(file_d_engine_admin_v1_admin, 13);
 
 /**
  * @generated from message d_engine.admin.v1.SaveSnapshotResponse
@@ -457,7 +509,7 @@ export type SaveSnapshotResponse = Message<"d_engine.admin.v1.SaveSnapshotRespon
  * Use `create(SaveSnapshotResponseSchema)` to create a new message.
  */
 export const SaveSnapshotResponseSchema: GenMessage<SaveSnapshotResponse> = /*@__PURE__*/
-  messageDesc(file_d_engine_admin_v1_admin, 13);
+  messageDesc(file_d_engine_admin_v1_admin, 14);
 
 /**
  * @generated from message d_engine.admin.v1.DownloadSnapshotRequest
@@ -476,7 +528,7 @@ export type DownloadSnapshotRequest = Message<"d_engine.admin.v1.DownloadSnapsho
  * Use `create(DownloadSnapshotRequestSchema)` to create a new message.
  */
 export const DownloadSnapshotRequestSchema: GenMessage<DownloadSnapshotRequest> = /*@__PURE__*/
-  messageDesc(file_d_engine_admin_v1_admin, 14);
+  messageDesc(file_d_engine_admin_v1_admin, 15);
 
 /**
  * @generated from message d_engine.admin.v1.SnapshotInfo
@@ -507,7 +559,7 @@ export type SnapshotInfo = Message<"d_engine.admin.v1.SnapshotInfo"> & {
  * Use `create(SnapshotInfoSchema)` to create a new message.
  */
 export const SnapshotInfoSchema: GenMessage<SnapshotInfo> = /*@__PURE__*/
-  messageDesc(file_d_engine_admin_v1_admin, 15);
+  messageDesc(file_d_engine_admin_v1_admin, 16);
 
 /**
  * @generated from message d_engine.admin.v1.SnapshotPiece
@@ -533,7 +585,7 @@ export type SnapshotPiece = Message<"d_engine.admin.v1.SnapshotPiece"> & {
  * Use `create(SnapshotPieceSchema)` to create a new message.
  */
 export const SnapshotPieceSchema: GenMessage<SnapshotPiece> = /*@__PURE__*/
-  messageDesc(file_d_engine_admin_v1_admin, 16);
+  messageDesc(file_d_engine_admin_v1_admin, 17);
 
 /**
  * @generated from enum d_engine.admin.v1.MissingHash

@@ -1,0 +1,23 @@
+import type { StoreUsage } from "@d-engine/client";
+import { invariant } from "@d-engine/core";
+import type { KvNode } from "@d-engine/node";
+import { gravestOf } from "@d-engine/node/internal";
+import type { DiskSpace } from "../observability/disk-space.js";
+
+/** Reads how full the store and the disk are, in constant time and without waiting for the disk. */
+export function usageOf({ store, driver }: KvNode, diskSpace: DiskSpace): StoreUsage {
+  const { room } = store;
+  invariant(room !== undefined, "the store of a server has no quota");
+  const { used, max, level } = room;
+  const isHeap = used.heapBytes / max.heapBytes > used.totalBytes / max.totalBytes;
+  const part = isHeap ? "heapBytes" : "totalBytes";
+  const alarm = gravestOf(driver.alarms.raised);
+  const disk = diskSpace.read();
+  return {
+    usedBytes: Math.round(used[part]),
+    quotaBytes: Math.min(Math.round(max[part]), Number.MAX_SAFE_INTEGER),
+    level,
+    ...(alarm && { alarm }),
+    ...(disk && { diskFreeBytes: disk.freeBytes }),
+  };
+}
