@@ -117,7 +117,10 @@ function stepOf(step: ExchangeStep): string {
 }
 
 function text(tag: number, value: string): string {
-  return value === "" ? "" : delimited(tag, bytesOf(value));
+  if (value === "") return "";
+  // Nearly all texts are short ASCII keys, and a job has about ten of them.
+  const isPlain = value.length < 0x80 && !nonAscii.test(value);
+  return isPlain ? String.fromCharCode(tag, value.length) + value : delimited(tag, bytesOf(value));
 }
 
 function bytesOf(value: string): string {
