@@ -8,7 +8,7 @@ import {
   Worker,
   type WorkerOptions,
 } from "bullmq";
-import { onTestFinished } from "vitest";
+import { onTestFinished, vi } from "vitest";
 import { clientStore } from "../../console/src/store/client-store.js";
 import { StoreClient } from "../../console/src/store/store-client.js";
 import { EmbeddedEngine } from "../../d-engine/src/index.js";
@@ -76,4 +76,10 @@ export function emitted(worker: Worker, event: "active" | "completed" | "failed"
   return new Promise<void>((resolve, reject) => {
     worker.on("error", reject).on(event, () => --left === 0 && resolve());
   });
+}
+
+/** Moves `Date` forward, and stops it there for the rest of the test. */
+export function moveDate(ms: number): void {
+  onTestFinished(() => void vi.useRealTimers());
+  vi.setSystemTime(Date.now() + ms);
 }

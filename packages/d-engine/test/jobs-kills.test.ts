@@ -87,6 +87,24 @@ class GroupedLoad {
 
 // Windows has neither SIGSTOP nor a SIGTERM that a process can handle.
 describe.skipIf(isWindows)("workers in real processes", () => {
+  it("keep a queue's history through a takeover, both stored figures and pending ones", async () => {
+    const store = sharedStore();
+    await using processes = new JobProcesses({ store, ...BUSY });
+    const hosts = await Promise.all([1, 2].map(() => processes.start()));
+    await using guest = await SharedEngine.start({ ...store, mayHost: false });
+    const mails = queue(guest.client(), "mails");
+    const runOne = async () => await mails.result((await mails.add("mail")).id);
+    const first = mails.work(() => 1);
+    await runOne();
+    await first.close();
+    const second = mails.work(() => 1);
+    await runOne();
+    await processes.kill(hosts.find(({ pid }) => pid === guest.host?.pid)!);
+    await runOne();
+    await second.close();
+    expect((await mails.history()).reduce((sum, { completed }) => sum + completed, 0)).toBe(3);
+  });
+
   it("complete each job once, in order and within the limit, under kills and a freeze", async () => {
     const store = sharedStore();
     await using processes = new JobProcesses({ store, ...BUSY });

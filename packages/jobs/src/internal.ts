@@ -6,6 +6,9 @@ export { LIVE, type Membership, Presence, WORKERS, type WorkerCard } from "./cor
 export { sessionOf } from "./core/queue-session.js";
 export { LEAN_CHARS_MAX, usingReserve } from "./core/reserve.js";
 export { newOrder, numberAt, sortable } from "./core/sortable.js";
+export { HistoryRecorder } from "./history/history-recorder.js";
+export { readHistory } from "./history/read-history.js";
+export type { HistorySource } from "./history/stored-history.js";
 export type {
   InspectedDetails,
   InspectedJob,

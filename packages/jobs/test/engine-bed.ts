@@ -61,12 +61,12 @@ export async function testQueue(settings?: Parameters<typeof testEngine>[0]) {
       for await (const job of of.follow(id)) if (job.state === state) return job;
       throw new Error(`job ${id} has finished without being ${state}`);
     },
-    /** The keys of all queues, apart from those that workers watch. */
+    /** The keys of all queues, apart from their histories and those that workers watch. */
     async keys(): Promise<string[]> {
       const prefix = "_coordination/jobs/";
       const { entries } = await client.range({ prefix }, { keysOnly: true });
       const keys = entries.map(({ key }) => Buffer.from(key).toString().slice(prefix.length));
-      return keys.filter((key) => !key.includes("/live/"));
+      return keys.filter((key) => !key.includes("/live/") && !key.includes("/history/"));
     },
   };
 }

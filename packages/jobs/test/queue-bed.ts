@@ -38,11 +38,12 @@ export class QueueBed {
     }
   }
 
-  /** The queue's keys, without their prefix. */
+  /** The queue's keys without their prefix, apart from its history. */
   async keys(): Promise<string[]> {
     const prefix = "_coordination/jobs/q/";
     const { entries } = await this.client.range({ prefix }, { keysOnly: true });
-    return entries.map(({ key }) => Buffer.from(key).toString().slice(prefix.length));
+    const keys = entries.map(({ key }) => Buffer.from(key).toString().slice(prefix.length));
+    return keys.filter((key) => !key.startsWith("history/"));
   }
 }
 

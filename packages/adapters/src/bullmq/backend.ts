@@ -307,6 +307,7 @@ export class Backend extends BackendCommands implements IQueueBackend {
       return claim;
     };
     const next = await this.#thenClaim(id, token, fetchNext, endAndClaim, ending);
+    this.#consumer.history?.finished(state);
     if (state === "completed" && stored.outcome !== how.outcome) {
       const message = `job ${id} has completed, but ${stored.failure.failedReason}`;
       this.emit(

@@ -141,6 +141,7 @@ export const isListOptions = isOptions<ListOptions>({
 });
 export const checkList = declareCall("list", { state: isState, options: isListOptions });
 export const checkCounts = declareOptions<CallOptions>("counts", CALL_CHECKS);
+export const checkHistory = declareOptions<CallOptions>("history", CALL_CHECKS);
 export const checkConfigure = declareCall("configure", {
   settings: isNested<QueueSettings>({
     concurrency: isIntegerIn(1, 1_000_000),

@@ -2,9 +2,11 @@ import type { CallOptions, EngineClient } from "@d-engine/client";
 import { traced } from "@d-engine/client/internal";
 import type { Check, Transaction } from "@d-engine/coordination";
 import { checkIn, runningOn } from "@d-engine/coordination/internal";
+import { readHistory } from "../history/read-history.js";
 import { addJobs } from "../store/add-jobs.js";
 import { Bulk, type Repair } from "../store/bulk.js";
 import { followJob } from "../store/follow-job.js";
+import { historySourceOf } from "../store/history-source.js";
 import { JobAdder } from "../store/job-adder.js";
 import {
   type AddRules,
@@ -40,6 +42,7 @@ import {
   checkCounts,
   checkEvents,
   checkFollow,
+  checkHistory,
   checkId,
   checkList,
   checkQueue,
@@ -50,6 +53,7 @@ import {
   isNewJob,
 } from "./argument-checks.js";
 import type { BatchHandler, JobHandler } from "./handler-types.js";
+import type { QueueMinute } from "./inspection-types.js";
 import type {
   AddManyOptions,
   AddOptions,
@@ -272,6 +276,27 @@ export class Queue<Data = unknown, Result = unknown> {
   async counts(options?: CallOptions): Promise<JobCounts> {
     checkCounts(options);
     return await countJobs(this.#store, options);
+  }
+
+  /**
+   * Returns the figures of the last 60 minutes, oldest first and ending with the current one. Workers
+   * store them within three seconds, so they cover all processes, survive restarts, and include jobs
+   * that are no longer kept. An idle queue stores nothing.
+   *
+   * - A worker that is killed loses its last seconds. While the store is full, figures may be held back.
+   * - Workers of 0.3.0 record nothing. While one is registered, past values of `waiting` are mostly
+   *   `undefined`.
+   * - Past values of `waiting` may leave out jobs that were removed before they started.
+   * - If over 5,000 jobs are waiting, past values of `waiting` are interpolated, and may be off by a
+   *   tenth of that number. They may be `undefined` if the jobs have more than a few priorities or groups.
+   *
+   * @example
+   * const failed = (await mails.history()).reduce((sum, minute) => sum + minute.failed, 0);
+   * @throws EngineError `INVALID_REQUEST` if an option is invalid, or any error of a read
+   */
+  async history(options?: CallOptions): Promise<QueueMinute[]> {
+    checkHistory(options);
+    return await readHistory(historySourceOf(this.#store), options);
   }
 
   /**

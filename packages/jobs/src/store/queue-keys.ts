@@ -18,6 +18,7 @@
  *   step/ID/result/NAME/INDEX  the `ChildResult` of a child that has ended
  *   child/BROOD/NAME/INDEX     a child that has not; see family.ts
  *   orphans/BROOD              children that are to be canceled
+ *   history/N                  ten minutes of figures; see history/stored-history.ts
  *   use-reserve                never written; see `usingReserve`
  *   live/config                the settings
  *   live/worker/WORKER         a worker, bound to its lease

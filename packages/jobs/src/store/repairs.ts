@@ -2,6 +2,7 @@ import type { Transaction } from "@d-engine/coordination";
 import { isPassing, runningOn } from "@d-engine/coordination/internal";
 import { isEngineError } from "@d-engine/core";
 import type { JobState } from "../api/job-types.js";
+import { HISTORY } from "../history/stored-history.js";
 import type { Bulk, Repair } from "./bulk.js";
 import { reviveDeduped } from "./dedupe.js";
 import { cancelOrphans } from "./orphans.js";
@@ -75,6 +76,7 @@ export async function deleteQueue(bulk: Bulk): Promise<void> {
       draft.delete(key);
     draft.clear(keys.unique(""));
     draft.clear(keys.permits);
+    draft.clear(keys.prefix + HISTORY);
   });
 }
 

@@ -110,7 +110,8 @@ export async function claimByTxn(
     if (!bid.succeeded) return [];
     const values = (bid.results.slice(0, 2) as KeyRange[]).map(({ entries }) => entries[0]?.value);
     const claim = { entry: entries[at]!, token };
-    return [claimOf(jobs[at]!.entry.id, claim, values, membership, permits?.at(at, 0))];
+    const { id, since } = jobs[at]!.entry;
+    return [claimOf(id, claim, values, membership, { permit: permits?.at(at, 0), since })];
   });
 }
 

@@ -21,6 +21,8 @@ export interface Traded {
   /** For each ended attempt, whether its outcome was recorded. */
   readonly recorded: readonly boolean[];
   readonly isTrimBehind: boolean;
+  /** When the exchange was sent, in milliseconds since the epoch. */
+  readonly sentAt: number;
   /** Returns the new claims, or `undefined` if the response lacks some of their values. */
   readonly claims: () => Claim[] | undefined;
 }
@@ -161,8 +163,8 @@ export class Claimer {
     const resets = this.#resets;
     const permits = count === 0 ? undefined : this.#permits();
     const demand = this.#demand(membership, count);
-    const take =
-      count === 0 ? undefined : takeOf(demand, store.now(), permits, waitMs === longWaitMs);
+    const sentAt = store.now();
+    const take = count === 0 ? undefined : takeOf(demand, sentAt, permits, waitMs === longWaitMs);
     const leavesSlots = ended.length > count || (ended.length > 0 && this.runsSuspect);
     const wakes = leavesSlots && this.config.concurrency !== null;
     const basis = { config: this.config, revision: this.#revision };
@@ -178,14 +180,14 @@ export class Claimer {
       const all: Claim[] = [];
       for (const { key: from, value, values } of taken) {
         if (values.length === 0) return undefined;
-        const { id, bytes } = parse<WaitingEntry>(value);
+        const { id, bytes, since } = parse<WaitingEntry>(value);
         const entry = { id, bytes, worker: membership.id, from, startedAt };
         const permit = permits?.at(all.length, waitedMs);
-        all.push(claimOf(id, { entry, token: revision }, values, membership, permit));
+        all.push(claimOf(id, { entry, token: revision }, values, membership, { permit, since }));
       }
       return all;
     };
-    return { recorded, isTrimBehind, claims };
+    return { recorded, isTrimBehind, sentAt, claims };
   }
 
   #noteStop(stop: Exchanged["detail"]["stop"], revision: number, waitMs: number): void {

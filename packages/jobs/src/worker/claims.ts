@@ -22,6 +22,8 @@ export interface Claim {
   readonly data: Uint8Array | undefined;
   readonly membership: Membership;
   readonly isSuspect: boolean;
+  /** When the job began to wait, if the worker has seen its ready entry. */
+  readonly since?: number | undefined;
   /** Under a rate limit: the key of the job's permit, and the time by which it must start. */
   readonly permit: { readonly key: string | undefined; readonly startByMs: number } | undefined;
 }
@@ -37,14 +39,14 @@ export function claimOf(
   claim: Claim["job"]["claim"],
   [stored, data]: readonly (Uint8Array | undefined)[],
   membership: Membership,
-  permit: Claim["permit"],
+  { permit, since }: Pick<Claim, "permit" | "since">,
 ): Claim {
   if (stored === undefined) throw missingPart(id, "record");
   const record = parseRecord(stored);
   checkRecord(id, record);
   invariant(record.state === "waiting", `job ${id} was ready although it is ${record.state}`);
   const job = { id, record, claim };
-  return { job, data, membership, isSuspect: isSuspect(record) === true, permit };
+  return { job, data, membership, isSuspect: isSuspect(record) === true, permit, since };
 }
 
 /**
@@ -75,7 +77,7 @@ export async function findUnheardClaims(
       const [id, entry] = [store.idOf({ key: textOf(active), value }), parse<ActiveEntry>(value)];
       if (entry.worker !== worker || known.has(`${token} ${id}`)) continue;
       const values = await store.values([keys.job(id), keys.data(id)], options);
-      claims.push(claimOf(id, { entry, token }, values, membership, permit));
+      claims.push(claimOf(id, { entry, token }, values, membership, { permit }));
     }
   }
   return claims;

@@ -15,6 +15,8 @@ import { checkClose } from "../api/argument-checks.js";
 import { tracer } from "../api/trace-context.js";
 import type { Worker, WorkerStats, WorkOptions } from "../api/worker-types.js";
 import { type Membership, Presence } from "../core/presence.js";
+import { HistoryRecorder } from "../history/history-recorder.js";
+import { historySourceOf } from "../store/history-source.js";
 import { type ActiveEntry, parse } from "../store/job-record.js";
 import type { QueueStore } from "../store/queue-store.js";
 import { Chore } from "./chore.js";
@@ -47,6 +49,7 @@ export class QueueWorker<Data> implements Worker {
   readonly #claimer: Claimer;
   readonly #maintenance: Maintenance;
   readonly #reports: WorkerReports<Data>;
+  readonly #history: HistoryRecorder;
   readonly #intake: Intake;
   readonly #exchanges: Chore;
   readonly #cancellations: Chore;
@@ -80,6 +83,9 @@ export class QueueWorker<Data> implements Worker {
     this.#store = store;
     this.#setup = setup;
     this.#reports = new WorkerReports(store, options);
+    this.#history = new HistoryRecorder(historySourceOf(store), (error) =>
+      this.#reports.trouble("its history cannot be stored", error),
+    );
     this.#claimer = new Claimer(store, { hidesClaims: hasHook });
     this.#host = {
       store,
@@ -179,6 +185,7 @@ export class QueueWorker<Data> implements Worker {
       } else if (key === keys.delay) this.#maintenance.onDelayed();
       else if (key === keys.orphaned) this.#maintenance.onOrphaned();
       else if (key === keys.cancel) this.#cancellations.request();
+      else if (key === keys.wake && after === undefined) this.#history.discard();
       const isOwn = key !== keys.wake && key === this.#presence.membership?.key;
       if (isOwn) this.#claimer.reset();
       // A deleted key is an expired permit, or a worker that has left.
@@ -224,7 +231,7 @@ export class QueueWorker<Data> implements Worker {
       const traded = await claimer.exchange(membership, ended, count);
       this.#maintenance.onExchanged(traded.isTrimBehind);
       for (let at = 0; at < ended.length; at++) {
-        if (traded.recorded[at]) this.#onRecorded(ended[at]!, "recorded");
+        if (traded.recorded[at]) this.#onRecorded(ended[at]!, "recorded", traded.sentAt);
         else void this.#endAlone(ended[at]!);
       }
       intake.take(membership, traded);
@@ -259,7 +266,14 @@ export class QueueWorker<Data> implements Worker {
   #onClaims(claims: readonly Claim[], lost: number): void {
     this.#stats.claimed += claims.length;
     this.#stats.lostClaims += lost;
-    for (const claim of claims) this.#start(claim);
+    for (const claim of claims) {
+      const { since } = claim;
+      const { startedAt } = claim.job.claim.entry;
+      // A waiting exchange counts its time from before any jump of the date.
+      if (since !== undefined)
+        this.#history.started(since, since > startedAt ? undefined : startedAt);
+      this.#start(claim);
+    }
   }
 
   /** Takes the next turn once the handlers that end in this iteration have ended. */
@@ -299,6 +313,7 @@ export class QueueWorker<Data> implements Worker {
   #onCrashed({ job, error, data, isFinal, isRecorded }: Crash): void {
     const { membership } = this.#presence;
     if (isRecorded) {
+      if (isFinal) this.#history.finished("failed");
       void this.#reports.failure(error, attemptOf(job, (data && parse(data)) as Data), isFinal);
     } else if (membership !== undefined && this.#state !== "closed") {
       const isSame = (one: RunningJob<Data>) =>
@@ -350,7 +365,7 @@ export class QueueWorker<Data> implements Worker {
     this.#turnSoon();
   }
 
-  #onRecorded(job: RunningJob<Data>, ending: Ending): void {
+  #onRecorded(job: RunningJob<Data>, ending: Ending, at?: number): void {
     const wasRunning = this.#jobs.delete(job);
     invariant(wasRunning, `the attempt at job ${job.claim.job.id} has ended twice`);
     this.#waitingForRoom.delete(job);
@@ -360,6 +375,8 @@ export class QueueWorker<Data> implements Worker {
       this.#claimer.reset();
     }
     const outcome = job.outcome!;
+    if (ending === "recorded" && (outcome.kind === "completed" || job.isFinalFailure))
+      this.#history.finished(outcome.kind === "completed" ? "completed" : "failed", at);
     if (outcome.kind === "crashed") {
       // Otherwise another worker has recovered the job, or will.
       if (ending === "recorded") void this.#reports.failure(job.error, job.attempt, true);
@@ -465,7 +482,7 @@ export class QueueWorker<Data> implements Worker {
     }
     this.#maintenance.stop();
     this.#resumption?.cancel();
-    await this.#presence.close();
+    await Promise.all([this.#history.close(), this.#presence.close()]);
     await this.#setup.handlers.close?.();
     for (const cleanup of this.#cleanups) cleanup();
     return error;

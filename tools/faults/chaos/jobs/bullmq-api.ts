@@ -15,7 +15,7 @@ export function bullmqApi({ plan, client, load, onError }: ApiSetup): JobApi {
     isBulkAtomic: false,
     keys: {
       prefix: "_coordination/bullmq/",
-      permanent: /^work\/(meta|last-id|limiter|live\/wake|(events|metrics)\/.*)$/,
+      permanent: /^work\/(meta|last-id|limiter|live\/wake|(events|metrics|history)\/.*)$/,
     },
     configure: async () => void (await queue.waitUntilReady()),
     add: async (job) => (await queue.add(job.name, dataOf(job), optionsOf(job, plan))).id!,

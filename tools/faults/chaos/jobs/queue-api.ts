@@ -13,7 +13,10 @@ export function queueApi({ plan, client, load, onError }: ApiSetup): JobApi {
     );
   return {
     isBulkAtomic: true,
-    keys: { prefix: "_coordination/jobs/", permanent: /^work\/live\/(config|wake|delay|cancel)$/ },
+    keys: {
+      prefix: "_coordination/jobs/",
+      permanent: /^work\/(live\/(config|wake|delay|cancel)|history\/[0-6])$/,
+    },
     configure() {
       const { groupConcurrency, keep } = plan;
       const [completed, failed] = [retentionOf(keep.completed), retentionOf(keep.failed)];

@@ -1,9 +1,9 @@
 import { once } from "node:events";
 import { EngineError } from "@d-engine/core";
 import { Queue, QueueEvents } from "bullmq";
-import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { describe, expect, it } from "vitest";
 import { StoreClient } from "../../../../console/src/store/store-client.js";
-import { bullmqBed, emitted } from "../../../test/bullmq-bed.js";
+import { bullmqBed, emitted, moveDate } from "../../../test/bullmq-bed.js";
 import { inspectQueue, type QueueInspector } from "../index.js";
 
 const connection = {};
@@ -22,11 +22,6 @@ async function waitingReason(mails: QueueInspector) {
   expect((await mails.status())?.reason).toEqual(job?.reason);
   expect((await mails.inspect(job!.id))?.reason).toEqual(job?.reason);
   return job?.reason;
-}
-
-function moveDate(ms: number): void {
-  onTestFinished(() => void vi.useRealTimers());
-  vi.setSystemTime(Date.now() + ms);
 }
 
 describe("the reason of a BullMQ job", () => {

@@ -2,7 +2,8 @@ import type { EngineClient } from "@d-engine/client";
 import { checkOf, declareCall, isOneOf } from "@d-engine/client/internal";
 import { isClient } from "@d-engine/coordination/internal";
 import { EngineError } from "@d-engine/core";
-import { isListOptions, type QueueInspector } from "@d-engine/jobs/internal";
+import { isListOptions, type QueueInspector, readHistory } from "@d-engine/jobs/internal";
+import { historySourceOf } from "../history-source.js";
 import { DEFAULT_PREFIX, listedName, QueueKeys } from "../queue-keys.js";
 import { QueueReader } from "./queue-reader.js";
 import { inspectJob, listJobs } from "./read-jobs.js";
@@ -19,7 +20,8 @@ const checkList = declareCall("list", { state: isState, options: isListOptions }
 /**
  * Examines and repairs a BullMQ queue with the calls that d-engine's own queues have. It does not need
  * the `bullmq` package, and never creates the queue. `name` is the queue's name, or `PREFIX:NAME` if its
- * prefix is not `bull`. The calls that only read need no permission to write.
+ * prefix is not `bull`. The calls that only read need no permission to write. `history` has the
+ * limits of `Queue.history`.
  *
  * Changes follow BullMQ's rules, and emit its events:
  * - `retry` gives a job one more attempt, as `job.retry()` does.
@@ -55,7 +57,7 @@ export function inspectQueue(client: EngineClient, name: string): QueueInspector
       return await listJobs(new QueueReader(client, queue, bounds), state, options ?? {});
     },
     inspect: withId("inspect", (id) => inspectJob(reader, id)),
-    history: () => Promise.reject(new EngineError("UNIMPLEMENTED", "history is not recorded yet")),
+    history: () => readHistory(historySourceOf(client, queue)),
     retry: withId("retry", (id) => repairs.retry(id)),
     runNow: withId("runNow", (id) => repairs.runNow(id)),
     cancel: withId("cancel", (id) => repairs.remove("cancel", id)),

@@ -2,6 +2,7 @@ import { invariant } from "@d-engine/core";
 import { type Membership, numberAt } from "@d-engine/jobs/internal";
 import type { WorkerOptions } from "bullmq";
 import type { JobRecord } from "../jobs/job-record.js";
+import { readySince } from "../jobs/ready-position.js";
 import { StoredJob } from "../jobs/stored-job.js";
 import { NO_TOKEN, promote } from "../jobs/transitions.js";
 import { type QueueKeys, sortKey } from "../queue-keys.js";
@@ -18,6 +19,8 @@ export type Claim =
       /** `undefined` if the response lacked it. */
       readonly record: JobRecord | undefined;
       readonly data: Fetched;
+      /** When the job became ready, unless 0.3.0 has made it so. */
+      readonly since: number | undefined;
     }
   /** The rate limit allows no job for `forMs`. */
   | { readonly kind: "limited"; readonly forMs: number }
@@ -71,6 +74,7 @@ export function claim(draft: Draft, claimant: Claimant): Claim {
   invariant(isReady, `job ${job.jobKey} is claimed, but is not ready`);
   const graceMs = (membership && terms.graceMs) || undefined;
   const until = wallMs + terms.lockMs + (graceMs ?? 0);
+  const since = readySince(job.record.position ?? "");
   job.moveTo("active", draft.newOrder(), {
     lock: token === NO_TOKEN ? undefined : { token, until, graceMs, worker: membership?.id },
     processedOn: now,
@@ -79,7 +83,7 @@ export function claim(draft: Draft, claimant: Claimant): Claim {
   });
   job.emit("active", { prev: "waiting" });
   const { id, record } = job;
-  return { kind: "job", id, record, data: draft.readAtCommit(queue.of("data", id)) };
+  return { kind: "job", id, record, since, data: draft.readAtCommit(queue.of("data", id)) };
 }
 
 /** Makes the delayed jobs ready that are due at `now`, up to a limit per batch. */

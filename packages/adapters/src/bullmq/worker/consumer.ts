@@ -1,10 +1,12 @@
 import { RELEASE_TIMEOUT_MS } from "@d-engine/client/internal";
 import { isPassing, scopeOf, settlesWithin } from "@d-engine/coordination/internal";
 import { EngineError, isEngineError, type Timer } from "@d-engine/core";
-import { Presence } from "@d-engine/jobs/internal";
+import { HistoryRecorder, Presence } from "@d-engine/jobs/internal";
 import type { WorkerOptions } from "bullmq";
+import { warn } from "../../warn.js";
 import { cardOf, listClient } from "../clients.js";
 import { connectionClosed, isLockGone } from "../errors.js";
+import { historySourceOf } from "../history-source.js";
 import { StoredJob } from "../jobs/stored-job.js";
 import { endGrace, giveBack, NO_TOKEN } from "../jobs/transitions.js";
 import type { QueueKeys } from "../queue-keys.js";
@@ -51,6 +53,7 @@ export class Consumer {
   readonly #held: HeldJobs;
   #terms: LockTerms | undefined;
   #presence: Presence | undefined;
+  #history: HistoryRecorder | undefined;
   #forgetEngine: (() => void) | undefined;
   /** Whether the engine is closing or closed. BullMQ's worker then idles until it is closed too. */
   #isStopping = false;
@@ -81,6 +84,16 @@ export class Consumer {
 
   get rank(): number {
     return this.#presence?.rank ?? 0;
+  }
+
+  /** Records the jobs that this backend starts and finishes. `undefined` once it has closed. */
+  get history(): HistoryRecorder | undefined {
+    if (this.#isClosed) return undefined;
+    const { store, queue } = this.#setup;
+    this.#history ??= new HistoryRecorder(historySourceOf(store.client, queue), (error) =>
+      warn(`cannot store the history of ${queue.qualifiedName}`, error),
+    );
+    return this.#history;
   }
 
   /** Whether this is a worker that is neither pausing nor closing. */
@@ -165,7 +178,9 @@ export class Consumer {
       if (!wantsNext) return undefined;
       this.#idle = result?.kind === "idle" && wakes === this.#wakes ? result : undefined;
       if (result?.kind === "idle") this.#dueAt = result.dueAt ?? Number.POSITIVE_INFINITY;
-      if (result?.kind === "job") this.#hold(result, token, this.#lockTerms.lockMs);
+      if (result?.kind !== "job") return result;
+      this.#hold(result, token, this.#lockTerms.lockMs);
+      if (result.since !== undefined) this.history?.started(result.since);
       return result;
     } catch (error) {
       // The claim may have been applied, but BullMQ will never run the job.
@@ -254,7 +269,7 @@ export class Consumer {
   async #leave(): Promise<void> {
     this.#recoveryTimer?.cancel();
     await this.#recovery;
-    await this.#presence?.close();
+    await Promise.all([this.#history?.close(), this.#presence?.close()]);
   }
 
   /** Lets the running jobs finish while the engine closes, and hands back those that take too long. */
@@ -359,7 +374,9 @@ export class Consumer {
       },
       onLost: () => this.#wake(),
       onDeparture: () => this.#recoverSoon(),
-      onChanges: (_, revision) => {
+      onChanges: (changes, revision) => {
+        if (changes.some(({ key, after }) => after === undefined && key === queue.wake))
+          this.#history?.discard();
         this.#wakeRevision = revision;
         this.#wake();
       },

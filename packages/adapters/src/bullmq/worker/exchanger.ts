@@ -9,6 +9,7 @@ import { runningOn } from "@d-engine/coordination/internal";
 import { isEngineError } from "@d-engine/core";
 import { ExchangeSupport, numberAt, sessionOf } from "@d-engine/jobs/internal";
 import type { JobRecord } from "../jobs/job-record.js";
+import { readySince } from "../jobs/ready-position.js";
 import type { QueueKeys } from "../queue-keys.js";
 import { hasLimits, type Meta } from "../queue-meta.js";
 import type { Batcher } from "../store/batcher.js";
@@ -179,7 +180,8 @@ export class Exchanger {
     cache.shrink();
   }
 
-  #claimOf({ value, values }: Exchanged["detail"]["taken"][number], revision: number): Claim {
+  #claimOf(taken: Exchanged["detail"]["taken"][number], revision: number): Claim {
+    const { value, values } = taken;
     const { cache, clock } = this.#store;
     const id = textOf(value);
     const key = this.#queue.of("job", id);
@@ -188,7 +190,7 @@ export class Exchanger {
     if (text === undefined) cache.forget(key);
     else cache.setWritten(key, { text, value: record }, revision, clock.nowMs());
     const fetched = { key: this.#queue.of("data", id), isRead: text !== undefined, text: data };
-    return { kind: "job", id, record, data: fetched };
+    return { kind: "job", id, record, since: readySince(taken.key), data: fetched };
   }
 }
 

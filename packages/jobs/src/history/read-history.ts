@@ -1,0 +1,50 @@
+import type { CallOptions } from "@d-engine/client";
+import { AbstractKvClient } from "@d-engine/client/internal";
+import { dateMsOf } from "@d-engine/coordination/internal";
+import type { QueueMinute } from "../api/inspection-types.js";
+import { WORKERS } from "../core/presence.js";
+import {
+  HISTORY,
+  type HistorySource,
+  MINUTE_MS,
+  MINUTES,
+  minuteOf,
+  Tallies,
+} from "./stored-history.js";
+import { countOlder, type ReadRange } from "./waiting-ages.js";
+
+/** Returns the last 60 minutes of a queue, oldest first. See `HistoryRecorder` for the method. */
+export async function readHistory(
+  source: HistorySource,
+  bounds?: CallOptions,
+): Promise<QueueMinute[]> {
+  const { client, prefix } = source;
+  const read: ReadRange = (keys, options) =>
+    client.range(keys, { ...bounds, ...options, consistency: "linearizable" });
+  const [stored, workers, { count }] = await Promise.all([
+    read({ prefix: prefix + HISTORY }),
+    read({ prefix: prefix + WORKERS }),
+    read(source.waiting, { countOnly: true }),
+  ]);
+  const tallies = Tallies.from(stored);
+  const current = minuteOf(dateMsOf(AbstractKvClient.clockOf(client)));
+  const minutes = Array.from({ length: MINUTES }, (_, at) => current - MINUTES + 1 + at);
+  const ends = minutes.slice(1).map((minute) => minute * MINUTE_MS);
+  // A worker of 0.3.0 takes jobs without recording that they have waited.
+  const isRecorded = workers.entries.every(({ value }) => value.length > 0);
+  // The index is read after the tallies, so that a job which starts in between is not in both.
+  const older = isRecorded ? await countOlder(read, source, count, ends) : [];
+  return minutes.map((minute, at) => {
+    const { completed, failed, started, waitedMs, backlog, sample } = tallies.at(minute);
+    const still = older[at];
+    // Only the sample includes jobs that have since been removed without starting.
+    const past = still === undefined ? sample : Math.max(still + backlog, sample ?? 0);
+    return {
+      at: minute * MINUTE_MS,
+      completed,
+      failed,
+      waiting: minute === current ? count : past,
+      waitMs: started === 0 ? undefined : Math.round(waitedMs / started),
+    };
+  });
+}

@@ -1,0 +1,187 @@
+import { ClientSession, type EngineClient } from "@d-engine/client";
+import { AbstractKvClient } from "@d-engine/client/internal";
+import { dateMsOf } from "@d-engine/coordination/internal";
+import { EngineError } from "@d-engine/core";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { HistoryRecorder } from "../src/history/history-recorder.js";
+import { PermanentFailure, type QueueMinute, queue } from "../src/index.js";
+import { historySourceOf } from "../src/store/history-source.js";
+import { QueueStore } from "../src/store/queue-store.js";
+import { fillStore, gate, testQueue } from "./engine-bed.js";
+import { forever, numbers, withQueue } from "./queue-bed.js";
+
+const minuteMs = 60_000;
+const prefix = "_coordination/jobs/q/";
+
+function total(minutes: readonly QueueMinute[], field: "completed" | "failed"): number {
+  return minutes.reduce((sum, minute) => sum + minute[field], 0);
+}
+
+function recorderOf(client: EngineClient): HistoryRecorder {
+  return new HistoryRecorder(historySourceOf(new QueueStore(client, "q")), (error) => {
+    throw error;
+  });
+}
+
+/** A queue whose date is at the start of a minute, so that the test does not cross into the next. */
+async function minuteBed(settings?: Parameters<typeof testQueue>[0]) {
+  const bed = await testQueue(settings);
+  const { engine, client, jobs } = bed;
+  const now = () => dateMsOf(AbstractKvClient.clockOf(client));
+  await engine.skipTime(Math.ceil(minuteMs - (now() % minuteMs)));
+  return {
+    ...bed,
+    now,
+    add: (count: number, options = (_at: number) => ({})) =>
+      jobs.addMany(numbers(count).map((data) => ({ data, ...options(data) }))),
+    depths: async (last: number) => (await jobs.history()).slice(-last).map((one) => one.waiting),
+    /** Runs `count` jobs with a worker of their own. */
+    async run(count: number) {
+      const done = gate();
+      let left = count;
+      const worker = jobs.work(() => void (--left === 0 && done.open()), { concurrency: 50 });
+      await done.opened;
+      await worker.close();
+    },
+  };
+}
+
+describe("history", () => {
+  it(
+    "sums the workers within seconds, counts removed jobs, and then leaves the store alone",
+    withQueue(async (bed) => {
+      const { jobs, cluster, client } = bed;
+      await jobs.configure({ keep: { completed: { count: 0 } } });
+      for (const _ of numbers(3))
+        bed.work(({ data, attempt }) => {
+          if (data === 0) throw new PermanentFailure("never");
+          if (data === 1 && attempt === 1) throw new Error("not yet");
+        });
+      await jobs.addMany(numbers(12).map((data) => ({ data, backoff: { fixedMs: 0 } })));
+      await bed.drained();
+      await cluster.advance(3_100);
+      const minutes = await jobs.history();
+      expect([minutes.length, total(minutes, "completed"), total(minutes, "failed")]).toEqual([
+        60, 11, 1,
+      ]);
+      expect((await jobs.counts()).completed).toBe(0);
+      const before = (await client.range(prefix)).revision;
+      const reads = vi.spyOn(AbstractKvClient.prototype, "range");
+      await cluster.advance(7_000);
+      const calls = reads.mock.calls.length;
+      reads.mockRestore();
+      expect([calls, (await client.range(prefix)).revision]).toEqual([0, before]);
+    }),
+  );
+
+  it(
+    "counts a job that fails because its worker has died",
+    withQueue(async (bed) => {
+      await bed.jobs.add(1, { attempts: 1 });
+      const doomed = bed.work(forever, { ttlMs: 2_000 });
+      await bed.cluster.advance(500);
+      await doomed.client.close();
+      bed.work(forever);
+      await bed.drained();
+      await bed.cluster.advance(3_100);
+      expect(total(await bed.jobs.history(), "failed")).toBe(1);
+    }),
+  );
+
+  it("shows jobs piling up without a worker, and still does when they have run", async () => {
+    const { engine, jobs, add, depths, run, now } = await minuteBed();
+    await add(2, (at) => ({ priority: at }));
+    await engine.skipTime(2 * minuteMs);
+    await add(3, () => ({ group: "g" }));
+    await engine.skipTime(minuteMs);
+    expect(await depths(5)).toEqual([0, 2, 2, 5, 5]);
+    await run(5);
+    expect(await depths(5)).toEqual([0, 2, 2, 5, 0]);
+    const [idle, last] = (await jobs.history()).slice(-2);
+    expect(idle).toMatchObject({ completed: 0, waitMs: undefined });
+    expect(last).toMatchObject({ at: now() - (now() % minuteMs), completed: 5 });
+    expect(last!.waitMs! / minuteMs).toBeCloseTo((2 * 3 + 3 * 1) / 5, 1);
+  });
+
+  it("keeps a depth that a worker has counted, when the jobs are then removed", async () => {
+    const { engine, jobs, add, depths } = await minuteBed();
+    await add(4);
+    await engine.skipTime(51_000);
+    const started = gate();
+    const worker = jobs.work(() => jobs.pause().then(started.open));
+    await started.opened;
+    await worker.close();
+    await engine.skipTime(minuteMs);
+    await jobs.removeAll("waiting");
+    expect(await depths(2)).toEqual([3, 0]);
+  });
+
+  it("has no past depth while a worker of 0.3.0 is registered", async () => {
+    const { client, add, depths } = await minuteBed();
+    await add(1);
+    await client.put(`${prefix}live/worker/old`, "");
+    expect(await depths(2)).toEqual([undefined, 1]);
+  });
+
+  it("stays in seven keys, and forgets what is older than an hour", async () => {
+    const { engine, client, jobs, add } = await minuteBed();
+    await add(1);
+    for (const _ of numbers(18)) {
+      await engine.skipTime(5 * minuteMs);
+      const recorders = numbers(3).map(() => recorderOf(client));
+      for (const recorder of recorders) recorder.finished("completed");
+      await Promise.all(recorders.map((recorder) => recorder.close()));
+    }
+    const { entries } = await client.range({ prefix: `${prefix}history/` });
+    const minutes = entries.flatMap(({ value }) =>
+      Object.keys(JSON.parse(String(Buffer.from(value)))),
+    );
+    expect([entries.length, minutes.length <= 14]).toEqual([7, true]);
+    expect(total(await jobs.history(), "completed")).toBe(12 * 3);
+  });
+
+  it("goes with its queue, and does not bring that back", async () => {
+    const { client, jobs, add, run } = await minuteBed();
+    await Promise.all([add(1), run(1)]);
+    const late = recorderOf(client);
+    late.finished("completed");
+    await jobs.delete();
+    await late.close();
+    expect((await client.range({ prefix })).count).toBe(0);
+    const worker = jobs.work(() => undefined);
+    await jobs.result((await jobs.add("old")).id);
+    await jobs.delete();
+    await jobs.result((await jobs.add("new")).id);
+    await worker.close();
+    expect(total(await jobs.history(), "completed")).toBe(1);
+  });
+
+  it("lets a worker run and close in a full store", async () => {
+    const { client, jobs, add, run, warnings } = await minuteBed({ storeBytesMax: 1_048_576 });
+    await add(3);
+    await fillStore(client);
+    await run(3);
+    expect([(await jobs.counts()).completed, warnings]).toEqual([3, []]);
+    expect(total(await jobs.history(), "completed")).toBe(0);
+  });
+
+  it.each([
+    { outcome: "unknown", code: "OUTCOME_UNKNOWN", isApplied: true },
+    { outcome: "rejected", code: "CLUSTER_UNAVAILABLE", isApplied: false },
+  ] as const)("counts once if a write's outcome is $outcome", ({ code, outcome, isApplied }) =>
+    withQueue(async ({ jobs, client, cluster }) => {
+      await jobs.add(1);
+      const { execute } = ClientSession.prototype;
+      const spy = vi.spyOn(ClientSession.prototype, "execute");
+      onTestFinished(() => spy.mockRestore());
+      spy.mockImplementationOnce(async function (this: ClientSession, ...given) {
+        if (isApplied) await execute.apply(this, given);
+        throw new EngineError(code, "injected", { outcome });
+      });
+      recorderOf(client).finished("completed");
+      await cluster.advance(7_000);
+      expect(spy).toHaveBeenCalledTimes(isApplied ? 1 : 2);
+      expect(total(await queue(client, "q").history(), "completed")).toBe(1);
+    })(),
+  );
+});
