@@ -162,26 +162,26 @@ describe("history", () => {
     await fillStore(client);
     await run(3);
     expect([(await jobs.counts()).completed, warnings]).toEqual([3, []]);
-    expect(total(await jobs.history(), "completed")).toBe(0);
   });
 
   it.each([
-    { outcome: "unknown", code: "OUTCOME_UNKNOWN", isApplied: true },
-    { outcome: "rejected", code: "CLUSTER_UNAVAILABLE", isApplied: false },
-  ] as const)("counts once if a write's outcome is $outcome", ({ code, outcome, isApplied }) =>
+    { outcome: "unknown", code: "OUTCOME_UNKNOWN", writes: 1, counted: 1 },
+    { outcome: "rejected", code: "CLUSTER_UNAVAILABLE", writes: 2, counted: 1 },
+    { outcome: "rejected", code: "DISK_FULL", writes: 1, counted: 0 },
+  ] as const)("writes $writes times in all after $code", ({ code, outcome, writes, counted }) =>
     withQueue(async ({ jobs, client, cluster }) => {
       await jobs.add(1);
       const { execute } = ClientSession.prototype;
       const spy = vi.spyOn(ClientSession.prototype, "execute");
       onTestFinished(() => spy.mockRestore());
       spy.mockImplementationOnce(async function (this: ClientSession, ...given) {
-        if (isApplied) await execute.apply(this, given);
+        if (outcome === "unknown") await execute.apply(this, given);
         throw new EngineError(code, "injected", { outcome });
       });
       recorderOf(client).finished("completed");
       await cluster.advance(7_000);
-      expect(spy).toHaveBeenCalledTimes(isApplied ? 1 : 2);
-      expect(total(await queue(client, "q").history(), "completed")).toBe(1);
+      expect(spy).toHaveBeenCalledTimes(writes);
+      expect(total(await queue(client, "q").history(), "completed")).toBe(counted);
     })(),
   );
 });

@@ -99,7 +99,7 @@ export const exchangeMutations: readonly Mutation[] = [
     name: "worker-keeps-late-claim-alive",
     breaks: "a request that a worker has given up on claims no job",
     file: "packages/jobs/src/worker/claims.ts",
-    find: '[{ kind: "put", key, value: "", keepLease: true }]',
+    find: '[{ kind: "put", key, value, keepLease: true }]',
     replace: '[{ kind: "range", keys: key }]',
     tests: workerTests,
   },
