@@ -136,6 +136,8 @@ export interface PlaceEntry {
    * shows when it began to wait. `null` for a client before version 0.4.0.
    */
   readonly since: number | null;
+  /** The time from `since` to this response. */
+  readonly elapsedMs: number | null;
   readonly lease: number;
   /** Time until the lease expires unless renewed; `null` if it has expired or there is no lease. */
   readonly remainingMs: number | null;
@@ -154,6 +156,8 @@ export interface QueueEntry {
   readonly places: readonly PlaceEntry[];
   /** Number of further holders and waiters that are not listed. */
   readonly hidden: number;
+  /** Whether callers wait while every holder has held it for a minute. Never for an election. */
+  readonly stuck: boolean;
 }
 
 /** Response of `/api/locks`. */
@@ -176,8 +180,12 @@ export interface ScheduleEntry {
   readonly state: "running" | "done" | "failed" | "timed out" | "stopped" | "never" | "unreadable";
   /** The scheduled time of the last run. */
   readonly latest: number | null;
+  /** Whether the last run was started by hand. `latest` is then its start. */
+  readonly manual: boolean;
   /** A later scheduled time that no process could run. */
   readonly leftOut: number | null;
+  /** The first scheduled time since the last run that is over a minute ago and has not run. */
+  readonly missedAt: number | null;
   readonly next: number | null;
   /** Why the last finished run failed or timed out, or why the record is unreadable. */
   readonly error: string | null;
@@ -190,6 +198,14 @@ export interface SchedulesAnswer {
   readonly schedules: readonly ScheduleEntry[];
   /** Whether the list of schedules was truncated. */
   readonly more: boolean;
+}
+
+/** Response of `/api/run-schedule`. */
+export interface RunScheduleAnswer {
+  /** Why no run was started; `null` if one was. */
+  readonly problem: string | null;
+  /** The process that took the run. */
+  readonly process: ProcessEntry | null;
 }
 
 /** A job queue; times are milliseconds since the epoch. */

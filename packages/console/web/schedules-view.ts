@@ -1,6 +1,7 @@
-import type { ScheduleEntry, SchedulesAnswer } from "../src/api-types.js";
+import type { RunScheduleAnswer, ScheduleEntry, SchedulesAnswer } from "../src/api-types.js";
 import { call } from "./api.js";
-import { element, emptyState, table, update } from "./element.js";
+import { confirmed } from "./confirm.js";
+import { button, element, emptyState, table, update } from "./element.js";
 import { nameLabel, oneLine } from "./escapes.js";
 import { time } from "./format.js";
 import type { Page, View } from "./page.js";
@@ -16,36 +17,65 @@ export function schedulesView(page: Page): View {
       update(root, emptyState("Nothing is scheduled", element("p", {}, text)));
       return;
     }
-    const names = ["Schedule", "Times", "Last run", "Scheduled for", "Skipped", "Next"];
+    const names = ["Schedule", "Times", "Last run", "Scheduled for", "Skipped", "Next", ""];
     update(
       root,
-      table(names, schedules.map(scheduleRow), "rows schedules"),
+      table(
+        names,
+        schedules.map((entry) => scheduleRow(entry, page)),
+        "rows schedules",
+      ),
       more ? element("p", { class: "note" }, "The list is truncated.") : "",
     );
   });
 }
 
-function scheduleRow(entry: ScheduleEntry): HTMLElement {
-  const { name, cron, timezone, state, latest, leftOut, next } = entry;
+function scheduleRow(entry: ScheduleEntry, page: Page): HTMLElement {
+  const { name, cron, timezone, state, latest, leftOut, missedAt, next } = entry;
+  const run = button("Run now…", () => page.attempt(() => runNow(name, page)));
+  run.disabled = state === "running" || state === "unreadable";
   return element(
     "tr",
-    { class: state === "running" ? "holds" : undefined },
-    element("td", { class: "name" }, nameLabel(name)),
+    { class: state === "running" ? "holds" : undefined, "data-key": name },
+    element(
+      "td",
+      { class: "name" },
+      nameLabel(name),
+      missedAt !== null && missedNote(missedAt, state),
+    ),
     element("td", { "data-label": "times" }, cron === null ? "–" : `${cron} (${timezone})`),
     lastRunCell(entry),
     element("td", { class: "number", "data-label": "scheduled for" }, time(latest)),
     element("td", { class: "number", "data-label": "skipped" }, time(leftOut)),
     element("td", { class: "number", "data-label": "next" }, time(next)),
+    element("td", {}, page.session.level === "full" && run),
   );
 }
 
-function lastRunCell({ state, process, error }: ScheduleEntry): HTMLElement {
+function missedNote(missedAt: number, state: ScheduleEntry["state"]): HTMLElement {
+  const why = state === "running" ? "The last run is still going." : "No process ran it.";
+  const badge = element("span", { class: "state bad" }, "missed");
+  return element("p", { class: "error missed" }, badge, ` ${time(missedAt)}. ${why}`);
+}
+
+async function runNow(name: string, page: Page): Promise<void> {
+  const text = "One of its processes will run it once. The regular times stay as they are.";
+  const question = { title: "Run this schedule now?", text, action: "Run now" };
+  if (!(await confirmed({ ...question, subject: nameLabel(name) }))) return;
+  page.say("Waiting for a process to take the run …");
+  const { problem, process } = await call<RunScheduleAnswer>("run-schedule", { name });
+  if (problem === null) page.say(`The run has started in ${processLabel(process).textContent}.`);
+  else page.say(`Not started: ${problem}.`, "bad");
+}
+
+function lastRunCell({ state, manual, process, error }: ScheduleEntry): HTMLElement {
   const isWell = state === "running" || state === "done" || state === "never";
   const isOwnError = state === "failed" || state === "timed out" || state === "unreadable";
   return element(
     "td",
     { class: "last-run" },
     element("span", { class: isWell ? "state" : "state bad" }, state),
+    manual && element("span", { class: "note" }, " started by hand"),
     state === "running" && element("p", {}, processLabel(process)),
     state === "stopped" && element("p", { class: "note" }, "Its process ended during the run."),
     error !== null &&

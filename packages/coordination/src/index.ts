@@ -15,9 +15,14 @@ export type { Leadership } from "./election/leadership.js";
 export { observe } from "./election/observe.js";
 export type { LeadershipLoss, RunAsLeaderOptions } from "./election/run-as-leader.js";
 export { runAsLeader } from "./election/run-as-leader.js";
+export type { ListingOptions } from "./listing-options.js";
 export type { AcquireOptions } from "./lock/acquire.js";
+export type { BreakLockOptions, BrokenLock } from "./lock/break-lock.js";
+export { breakLock } from "./lock/break-lock.js";
 export type { Held, Lock } from "./lock/held.js";
 export type { HeldTxn } from "./lock/held-txn.js";
+export type { LockEntry, LockInfo, LockKind, LockList } from "./lock/list-locks.js";
+export { listLocks } from "./lock/list-locks.js";
 export { acquireLock, tryLock, withLock } from "./lock/lock.js";
 export type { Check, Codec, Parser } from "./map/codec.js";
 export { jsonCodec } from "./map/codec.js";
@@ -36,6 +41,7 @@ export type { OnceOptions } from "./once/once.js";
 export { once } from "./once/once.js";
 export type { OnlyOneOptions } from "./only-one/only-one.js";
 export { onlyOne } from "./only-one/only-one.js";
+export type { ProcessInfo } from "./ownership/process-label.js";
 export type {
   RecordEntry,
   RecordEvent,
@@ -54,6 +60,11 @@ export type { RegistrationState } from "./registry/registration.js";
 export { Registration } from "./registry/registration.js";
 export type { RegisterOptions, Services } from "./registry/registry.js";
 export { discover, register } from "./registry/registry.js";
+export type { ScheduleList } from "./schedule/list-schedules.js";
+export { listSchedules } from "./schedule/list-schedules.js";
+export type { ScheduleInfo } from "./schedule/read-schedules.js";
+export type { RunNowOptions, RunNowResult } from "./schedule/run-schedule-now.js";
+export { runScheduleNow } from "./schedule/run-schedule-now.js";
 export type { ScheduleOptions } from "./schedule/schedule.js";
 export { schedule } from "./schedule/schedule.js";
 export type { ScheduledRun } from "./schedule/scheduled-run.js";

@@ -68,8 +68,8 @@ export const coordinationMutations: readonly Mutation[] = [
     name: "schedule-claims-what-was-run",
     breaks: "each scheduled time runs once in the cluster",
     file: `${recipes}/src/schedule/run-keys.ts`,
-    find: "          .if({ key: this.record, modRevision })\n",
-    replace: "",
+    find: ".if({ key: this.record, modRevision }, ...stillWanted)",
+    replace: ".if(...stillWanted)",
     tests: [`${recipes}/test/schedule.test.ts`],
   },
   {

@@ -7,10 +7,9 @@ import { listKeys, readKey } from "./keys.js";
 import { listLeases } from "./leases.js";
 import { listProcesses } from "./processes.js";
 import { listQueues, retryJob } from "./queues.js";
+import { breakShownLock, runSchedule } from "./recipe-actions.js";
 import { openSession, readSession } from "./session.js";
 import { watchKeys } from "./watch.js";
-
-const locksShown = { prefix: "", queuesMax: 100, placesMax: 20 };
 
 /** The calls that need only the store, which both kinds of console serve. */
 export const STORE_CALLS: ReadonlyMap<string, Call<StoreContext>> = new Map<
@@ -21,8 +20,10 @@ export const STORE_CALLS: ReadonlyMap<string, Call<StoreContext>> = new Map<
   ["/api/key", answer("readOnly", readKey)],
   ["/api/watch", { kind: "stream", from: "readOnly", open: watchKeys }],
   ["/api/leases", answer("readOnly", listLeases)],
-  ["/api/locks", answer("readOnly", (_, { store }) => readLocks(store, locksShown))],
+  ["/api/locks", answer("readOnly", (_, { store }) => readLocks(store))],
+  ["/api/break-lock", answer("full", breakShownLock)],
   ["/api/schedules", answer("readOnly", (_, { store }) => readScheduleList(store, ""))],
+  ["/api/run-schedule", answer("full", runSchedule)],
   ["/api/queues", answer("readOnly", listQueues)],
   ["/api/retry-job", answer("full", retryJob)],
   ["/api/put", answer("full", putKey)],

@@ -16,9 +16,9 @@ const expected = {
   name: "clean up",
   cron: "0 * * * *",
   timezone: "Europe/Berlin",
-  latestMs: at(3),
-  leftOutMs: undefined,
-  nextMs: at(5),
+  lastAt: at(3),
+  isManual: false,
+  nextAt: at(5),
 };
 
 it.each<{ how: string; state: Partial<ScheduleState>; told: object; isRunning?: boolean }>([
@@ -29,12 +29,12 @@ it.each<{ how: string; state: Partial<ScheduleState>; told: object; isRunning?: 
   {
     how: "skipped a time after its last run",
     state: { leftOut: { slotMs: at(4), atMs: at(4) } },
-    told: { state: "done", leftOutMs: at(4) },
+    told: { state: "done", skippedAt: at(4) },
   },
   {
     how: "has never run",
     state: { runs: [] },
-    told: { state: "never", latestMs: undefined },
+    told: { state: "never", lastAt: undefined },
   },
 ])("reports a schedule that $how", ({ state, told, isRunning }) => {
   const pairs = [pair("clean%20up/record", encodeRecord({ ...ran, ...state }))];
@@ -49,7 +49,7 @@ it("reads the shorter records of version 0.1, and skips keys that no schedule ca
     pair("other/key", "something else"),
   ];
   expect(readSchedules(pairs, at(4))).toMatchObject([
-    { name: "old", state: "done", latestMs: at(3), cron: undefined, nextMs: undefined },
+    { name: "old", state: "done", lastAt: at(3), cron: undefined, nextAt: undefined },
   ]);
 });
 
@@ -62,6 +62,11 @@ it.each([
   },
 ])("reports a schedule whose record $how as unreadable", ({ record, says }) => {
   expect(readSchedules([pair("clean%20up/record", record)], at(4))).toEqual([
-    { name: "clean up", state: "unreadable", error: expect.stringContaining(says) },
+    {
+      name: "clean up",
+      state: "unreadable",
+      isManual: false,
+      error: expect.stringContaining(says),
+    },
   ]);
 });

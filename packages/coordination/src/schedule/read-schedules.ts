@@ -8,8 +8,11 @@ import { decodeRecord, type ScheduleRecord } from "./schedule-record.js";
 /** Key prefix of all schedules. */
 export const schedulesRoot = `${recipesRoot}schedule/`;
 
-/** The status of a schedule, for display. */
-export interface ScheduleStanding {
+/** The default of `graceMs`. The record does not say which value the processes use. */
+const missedAfterMs = 60_000;
+
+/** The status of a schedule. Times are in Unix milliseconds. */
+export interface ScheduleInfo {
   readonly name: string;
   /**
    * `undefined` until a process that records its cron expression has joined the schedule. Older
@@ -26,11 +29,18 @@ export interface ScheduleStanding {
   readonly error?: string;
   /** The process that is running the job, if it names itself. */
   readonly process?: ProcessInfo;
-  /** Scheduled time of the last run, in milliseconds since the epoch. */
-  readonly latestMs: number | undefined;
-  /** The most recent scheduled time that was skipped. */
-  readonly leftOutMs: number | undefined;
-  readonly nextMs: number | undefined;
+  /** The scheduled time of the last run, or its start if it was manual. */
+  readonly lastAt: number | undefined;
+  /** Whether `runScheduleNow` started the last run. */
+  readonly isManual: boolean;
+  /** The most recent scheduled time that a process has skipped since the last regular run. */
+  readonly skippedAt: number | undefined;
+  /**
+   * The first scheduled time since the last run that is over a minute ago and has not run: no
+   * process was up, or the last run is still going. Any later run clears it, also a manual one.
+   */
+  readonly missedAt: number | undefined;
+  readonly nextAt: number | undefined;
 }
 
 interface Pair {
@@ -40,7 +50,7 @@ interface Pair {
 }
 
 /** Parses the keys under `schedulesRoot`, ignoring any that no schedule can have. */
-export function readSchedules(pairs: readonly Pair[], nowMs: number): ScheduleStanding[] {
+export function readSchedules(pairs: readonly Pair[], nowMs: number): ScheduleInfo[] {
   const running = new Map(
     pairs.filter(({ key }) => key.endsWith("/run")).map((one) => [one.key, one.value]),
   );
@@ -66,9 +76,11 @@ const unreadable = {
   state: "unreadable",
   cron: undefined,
   timezone: undefined,
-  latestMs: undefined,
-  leftOutMs: undefined,
-  nextMs: undefined,
+  lastAt: undefined,
+  isManual: false,
+  skippedAt: undefined,
+  missedAt: undefined,
+  nextAt: undefined,
 } as const;
 
 function nameOf(escaped: string): string | undefined {
@@ -83,22 +95,36 @@ function nameOf(escaped: string): string | undefined {
 
 function statusOf(
   name: string,
-  { plan, runs, slotMs, isDone, outcome, leftOut }: ScheduleRecord,
+  record: ScheduleRecord,
   isRunning: boolean,
   nowMs: number,
-): ScheduleStanding {
+): ScheduleInfo {
+  const { plan, runs, slotMs, isDone, outcome, leftOut, manual } = record;
   const [, timezone, cron] = /^(\S+) (.+)$/s.exec(plan ?? "") ?? [];
   const times: CronTimes | undefined = cron && timezone ? cronTimes(cron, timezone) : undefined;
   const hasRun = runs.length > 0;
-  const ended = isDone ? (outcome ?? "done") : "stopped";
+  const last = manual ?? (hasRun ? { atMs: slotMs, isDone } : undefined);
+  const ended = last?.isDone ? (outcome ?? "done") : "stopped";
   return {
     name,
     cron,
     timezone,
-    state: isRunning ? "running" : hasRun ? ended : "never",
-    latestMs: hasRun ? slotMs : undefined,
-    leftOutMs:
+    state: isRunning ? "running" : last ? ended : "never",
+    lastAt: last?.atMs,
+    isManual: manual !== undefined,
+    skippedAt:
       hasRun && leftOut !== undefined && leftOut.slotMs > slotMs ? leftOut.slotMs : undefined,
-    nextMs: times && nextOpen(runs, times, nowMs),
+    missedAt: times && firstMissed(record, times, nowMs),
+    nextAt: times && nextOpen(runs, times, nowMs),
   };
+}
+
+function firstMissed(
+  { runs, slotMs, manual, plannedMs = 0 }: ScheduleRecord,
+  times: CronTimes,
+  nowMs: number,
+): number | undefined {
+  const settledMs = Math.max(slotMs, plannedMs, manual?.atMs ?? 0);
+  const dueMs = settledMs < nowMs ? nextOpen(runs, times, settledMs) : undefined;
+  return dueMs !== undefined && nowMs - dueMs > missedAfterMs ? dueMs : undefined;
 }

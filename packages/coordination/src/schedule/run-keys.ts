@@ -1,4 +1,4 @@
-import type { TxnResult } from "@d-engine/client";
+import type { TxnResult, TxnStep } from "@d-engine/client";
 import { RELEASE_TIMEOUT_MS } from "@d-engine/client/internal";
 import { isEngineError, sleep, type Timer } from "@d-engine/core";
 import { keyString } from "../follow/prefix-follower.js";
@@ -7,14 +7,21 @@ import { retryBackoff } from "../internal/retry-backoff.js";
 import type { SharedLease } from "../ownership/shared-lease.js";
 import type { SharedLeasePool } from "../ownership/shared-lease-pool.js";
 import type { RecipePorts } from "../recipe-ports.js";
+import { encodeRequest, REQUEST_LINGER_MS, type StoredRequest } from "./run-request.js";
 import type { FollowedKeys } from "./schedule-followers.js";
 import { encodeRecord, type ScheduleState } from "./schedule-record.js";
 
 /** A successful claim on a run. */
 export interface Claim {
-  readonly state: ScheduleState;
   readonly token: number;
   readonly ownership: SharedLease;
+}
+
+/** A compare-and-swap: the `modRevision`s that it expected, and the revision of its result. */
+interface Swap {
+  readonly modRevision: number;
+  readonly requestRevision?: number | undefined;
+  readonly revision: number;
 }
 
 export interface RunKeysSetup {
@@ -24,16 +31,16 @@ export interface RunKeysSetup {
 }
 
 /**
- * The two keys of a schedule. `record` stores which occurrences have run and whether the last run
+ * The keys of a schedule. `record` stores which occurrences have run and whether the last run
  * finished. `run` is attached to the lease of the running process. A process claims a run with a
  * compare-and-swap against the version of `record` that it read while nothing was running, so only
  * one of two competing claims wins. Finishing requires the claimant's own `run` key to still exist,
  * so a lost run cannot be marked as finished. Each `ended` signal aborts when the schedule ends.
+ * For the key `request`, see `run-request.ts`.
  */
 export class RunKeys {
   readonly #setup: RunKeysSetup;
-  /** The `modRevision` that our latest compare-and-swap expected, and the revision of its result. */
-  #swap: { readonly modRevision: number; readonly revision: number } | undefined;
+  #swap: Swap | undefined;
 
   constructor(setup: RunKeysSetup) {
     this.#setup = setup;
@@ -47,15 +54,22 @@ export class RunKeys {
     return `${this.#setup.prefix}run`;
   }
 
+  get request(): string {
+    return `${this.#setup.prefix}request`;
+  }
+
   /**
-   * Whether `keys` are unread, or older than our latest compare-and-swap. The record changes whether
-   * that wins or loses. Comparing revisions is not enough: the result of a lost swap may have the
-   * revision of an unrelated write, which the watch never reports.
+   * Whether `keys` are unread, or older than our latest compare-and-swap. One of the keys that it
+   * compared changes whether it wins or loses. Comparing revisions is not enough: the result of a
+   * lost swap may have the revision of an unrelated write, which the watch never reports.
    */
   isStale({ revision, records }: FollowedKeys): boolean {
     if (revision === undefined) return true;
     if (this.#swap === undefined || revision >= this.#swap.revision) return false;
-    return (records.get(this.record)?.modRevision ?? 0) === this.#swap.modRevision;
+    const { modRevision, requestRevision } = this.#swap;
+    if ((records.get(this.record)?.modRevision ?? 0) !== modRevision) return false;
+    if (requestRevision === undefined) return true;
+    return records.get(this.request)?.modRevision === requestRevision;
   }
 
   /** Records a skipped occurrence. Resolves to whether this process's write won. */
@@ -72,31 +86,39 @@ export class RunKeys {
 
   /**
    * Claims a run, retrying while the outcome is unknown. The first attempt to arrive changes the
-   * record, so later ones have no effect, and the `run` key identifies the winner.
+   * record, so later ones have no effect, and the `run` key identifies the winner. A claim for
+   * a `request` also requires that the request has not been withdrawn, and marks it as taken.
    */
   async claim(
     modRevision: number,
     state: ScheduleState,
     ended: AbortSignal,
+    request?: StoredRequest,
   ): Promise<Claim | undefined> {
     const { ports, ownerships } = this.#setup;
     const ownership = await ownerships.enter(ended);
     const id = ownership.newId();
     const backoff = retryBackoff(ports.clock);
+    const key = this.request;
+    const stillWanted = request ? [{ key, modRevision: request.modRevision }] : [];
+    const value = request && encodeRequest({ ...request, takenBy: id });
+    const taken: TxnStep[] = value ? [{ kind: "put", key, value, ttlMs: REQUEST_LINGER_MS }] : [];
     for (;;) {
       try {
         const result = await ports.client
           .txn()
-          .if({ key: this.record, modRevision })
+          .if({ key: this.record, modRevision }, ...stillWanted)
           .then(
             { kind: "put", key: this.record, value: encodeRecord(state) },
             { kind: "put", key: this.run, value: id, lease: ownership.lease.id },
+            ...taken,
           )
           .else({ kind: "range", keys: this.run })
           .commit({ signal: ended });
-        this.#swap = { modRevision, revision: result.revision };
+        const requestRevision = request?.modRevision;
+        this.#swap = { modRevision, requestRevision, revision: result.revision };
         const token = tokenOf(result, id);
-        if (token !== undefined && ownership.lease.isHeld) return { state, token, ownership };
+        if (token !== undefined && ownership.lease.isHeld) return { token, ownership };
         if (token !== undefined) ownership.retire();
         ownership.leave();
         return undefined;
@@ -117,6 +139,20 @@ export class RunKeys {
   }
 
   /**
+   * Records the start of another run under the same claim, so that no other process sees the
+   * schedule idle in between. Resolves to that run's fencing token, or to `undefined` if the claim
+   * was lost or the schedule has ended. The caller must still call `finish`.
+   */
+  async extend(
+    claim: Claim,
+    state: ScheduleState,
+    ended: AbortSignal,
+  ): Promise<number | undefined> {
+    const result = await this.#writeIfHeld(claim, state, [], ended);
+    return result?.succeeded && claim.ownership.lease.isHeld ? result.revision : undefined;
+  }
+
+  /**
    * Marks the run as finished, unless the claim was lost. Resolves when the outcome is known, or a
    * second or two after the schedule closes. Rejects with the cluster's error. Retries continue in
    * the background until the lease ends, because another lock in this process may keep the lease
@@ -126,7 +162,8 @@ export class RunKeys {
     const { ownership } = claim;
     const deadline = this.#closeDeadline(ended);
     try {
-      const finished = this.#finish(claim, state).then(() => true);
+      const release = { kind: "delete", keys: this.run } as const;
+      const finished = this.#writeIfHeld(claim, state, [release]).then(() => true);
       if (!(await Promise.race([finished, deadline.over]))) ownership.retire();
     } catch (error) {
       ownership.retire();
@@ -137,30 +174,32 @@ export class RunKeys {
     }
   }
 
-  async #finish({ ownership, token }: Claim, state: ScheduleState): Promise<void> {
+  /** Writes the record if the claim still holds. Retries until its lease is lost or `ended` aborts. */
+  async #writeIfHeld(
+    { ownership, token }: Claim,
+    state: ScheduleState,
+    steps: readonly TxnStep[],
+    ended?: AbortSignal,
+  ): Promise<TxnResult | undefined> {
     const { client, clock } = this.#setup.ports;
     const backoff = retryBackoff(clock);
     const over = new AbortController();
     const forget = ownership.onLost(() => over.abort());
+    const signal = ended ? AbortSignal.any([over.signal, ended]) : over.signal;
     try {
-      while (!over.signal.aborted) {
+      while (!signal.aborted) {
         try {
-          await client
+          return await client
             .txn()
             .if({ key: this.run, createRevision: token })
-            .then(
-              { kind: "put", key: this.record, value: encodeRecord(state) },
-              { kind: "delete", keys: this.run },
-            )
-            .commit({ signal: over.signal });
-          return;
+            .then({ kind: "put", key: this.record, value: encodeRecord(state) }, ...steps)
+            .commit({ signal });
         } catch (error) {
-          if (!over.signal.aborted && !isPassing(error)) throw error;
+          if (!signal.aborted && !isPassing(error)) throw error;
         }
-        await sleep(clock, backoff.nextMs(), { signal: over.signal, ref: false }).catch(
-          () => undefined,
-        );
+        await sleep(clock, backoff.nextMs(), { signal, ref: false }).catch(() => undefined);
       }
+      return undefined;
     } finally {
       forget();
     }

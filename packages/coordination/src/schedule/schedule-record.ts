@@ -21,6 +21,10 @@ export interface ScheduleState {
   readonly outcome?: RunOutcome | undefined;
   /** Why that run failed or timed out. */
   readonly error?: string | undefined;
+  /** The last run, if `runScheduleNow` started it. Versions before 0.4.0 drop this field. */
+  readonly manual?: { readonly atMs: number; readonly isDone: boolean } | undefined;
+  /** Occurrences up to this one precede `plan`, so they were not missed. Unset by the next run. */
+  readonly plannedMs?: number | undefined;
 }
 
 export interface ScheduleRecord extends ScheduleState {
@@ -32,13 +36,15 @@ export interface ScheduleRecord extends ScheduleState {
  * other fields as JSON.
  */
 export function encodeRecord({ slotMs, isDone, ...rest }: ScheduleState): string {
-  const { runs, leftOut, plan, outcome, error } = rest;
+  const { runs, leftOut, plan, outcome, error, manual, plannedMs } = rest;
   const more = {
     runs: runs.map(({ fromMs, toMs }) => [fromMs, toMs]),
     leftOut: leftOut && [leftOut.slotMs, leftOut.atMs],
     plan,
     outcome,
     error,
+    manual: manual && [manual.atMs, Number(manual.isDone)],
+    planned: plannedMs,
   };
   return `${slotMs} ${isDone ? "done" : "begun"} ${JSON.stringify(more)}`;
 }
@@ -66,6 +72,8 @@ type Written = Partial<{
   plan: unknown;
   outcome: unknown;
   error: unknown;
+  manual: unknown;
+  planned: unknown;
 }>;
 
 function moreOf(text: string): Omit<ScheduleState, "slotMs" | "isDone"> | undefined {
@@ -75,7 +83,7 @@ function moreOf(text: string): Omit<ScheduleState, "slotMs" | "isDone"> | undefi
   } catch {
     return undefined;
   }
-  const { runs, leftOut, plan, outcome, error } = written;
+  const { runs, leftOut, plan, outcome, error, manual, planned } = written;
   if (!Array.isArray(runs) || !runs.every(isPair)) return undefined;
   return {
     runs: runs.map(([fromMs, toMs]) => ({ fromMs, toMs })),
@@ -83,6 +91,8 @@ function moreOf(text: string): Omit<ScheduleState, "slotMs" | "isDone"> | undefi
     plan: typeof plan === "string" ? plan : undefined,
     outcome: outcome === "failed" || outcome === "timed out" ? outcome : "done",
     ...(typeof error === "string" && { error }),
+    ...(isPair(manual) && { manual: { atMs: manual[0], isDone: manual[1] === 1 } }),
+    ...(typeof planned === "number" && { plannedMs: planned }),
   };
 }
 

@@ -11,10 +11,11 @@ import type { CronTimes } from "./cron-times.js";
 import { type Decision, decide, nextOpen } from "./decide.js";
 import { type Claim, RunKeys } from "./run-keys.js";
 import type { RunReports } from "./run-reports.js";
+import { openRequest, type StoredRequest } from "./run-request.js";
 import { withRun } from "./run-times.js";
 import { runWork } from "./run-work.js";
 import { type FollowedSchedule, followersOf } from "./schedule-followers.js";
-import { decodeRecord, type ScheduleRecord } from "./schedule-record.js";
+import { decodeRecord, type ScheduleRecord, type ScheduleState } from "./schedule-record.js";
 import type { ScheduledRun } from "./scheduled-run.js";
 
 /** A schedule that this process takes part in. */
@@ -43,6 +44,13 @@ export interface SchedulerSetup {
   readonly signal: AbortSignal | undefined;
   readonly replace: boolean;
 }
+
+type RegularRun = Extract<Decision, { kind: "run" }>;
+
+/** A write that this process has decided on. */
+type Action =
+  | Exclude<Decision, { kind: "wait" }>
+  | { readonly kind: "manual"; readonly request: StoredRequest };
 
 /** How often to recheck the wall clock, in case it is adjusted. */
 const pollMsMax = 30_000;
@@ -158,20 +166,21 @@ export class Scheduler implements Schedule {
       graceMs,
       ...this.#localSituation(record, nowMs),
     });
-    if (decision.kind === "wait") return this.#idle(decision.untilMs);
-    return runningOn(ports.client, () => this.#act(decision, record, nowMs));
+    const act = (action: Action) => runningOn(ports.client, () => this.#act(action, record, nowMs));
+    if (decision.kind !== "wait") return act(decision);
+    // The regular times come first.
+    const request = openRequest(keys.records.get(this.#keys.request), nowMs);
+    if (request === undefined || isRunning) return this.#idle(decision.untilMs);
+    return act({ kind: "manual", request });
   }
 
-  async #act(
-    decision: Exclude<Decision, { kind: "wait" }>,
-    record: ScheduleRecord | undefined,
-    nowMs: number,
-  ): Promise<void> {
+  async #act(action: Action, record: ScheduleRecord | undefined, nowMs: number): Promise<void> {
     this.#acting = new AbortController();
     const { signal } = this.#acting;
     try {
-      if (decision.kind === "run") await this.#claim(record!, decision, signal);
-      else await this.#skip(record, decision, nowMs, signal);
+      if (action.kind === "run") await this.#runRegular(record!, action, signal);
+      else if (action.kind === "manual") await this.#runManual(record!, action.request, signal);
+      else await this.#skip(record, action, nowMs, signal);
     } finally {
       this.#acting = undefined;
     }
@@ -224,7 +233,8 @@ export class Scheduler implements Schedule {
     const { plan, reports } = this.#setup;
     const before = record ?? { slotMs, isDone: true, runs: [] };
     const leftOut = { slotMs, atMs: Math.floor(nowMs) };
-    const state = { ...before, leftOut, plan };
+    const isReplanned = kind === "begin" && record !== undefined;
+    const state = { ...before, leftOut, plan, ...(isReplanned && { plannedMs: slotMs }) };
     const isOurs = await this.#keys.note(record?.modRevision ?? 0, state, ended);
     if (!isOurs) return;
     this.#isPlanned = true;
@@ -232,47 +242,94 @@ export class Scheduler implements Schedule {
     if (kind === "skip") reports.missed(slotMs);
   }
 
-  async #claim(
-    record: ScheduleRecord,
-    { slotMs, isLate }: Extract<Decision, { kind: "run" }>,
-    ended: AbortSignal,
-  ): Promise<void> {
-    const { plan, times, ports } = this.#setup;
-    const runs = withRun(record.runs, slotMs, times, dateMsOf(ports.clock));
-    const state = { ...record, slotMs, isDone: false, runs, plan };
-    const claim = await this.#keys.claim(record.modRevision, state, ended);
+  async #runRegular(record: ScheduleRecord, run: RegularRun, ended: AbortSignal): Promise<void> {
+    const begun = this.#begun(record, run.slotMs);
+    const claim = await this.#keys.claim(record.modRevision, begun, ended);
     if (claim === undefined) return;
     this.#isPlanned = true;
-    await this.#work(claim, isLate, ended);
+    const started = { at: new Date(run.slotMs), isLate: run.isLate, token: claim.token };
+    await this.#finish(claim, { ...begun, ...(await this.#work(claim, started, ended)) }, ended);
   }
 
-  async #work(claim: Claim, isLate: boolean, ended: AbortSignal): Promise<void> {
+  /** Leaves the record of the regular times as it is. Every version waits for the `run` key. */
+  async #runManual(
+    record: ScheduleRecord,
+    request: StoredRequest,
+    ended: AbortSignal,
+  ): Promise<void> {
+    const atMs = Math.floor(dateMsOf(this.#setup.ports.clock));
+    const begun = { ...record, manual: { atMs, isDone: false } };
+    const claim = await this.#keys.claim(record.modRevision, begun, ended, request);
+    if (claim === undefined) return;
+    const started = { at: new Date(atMs), isLate: false, isManual: true, token: claim.token };
+    const { isDone, ...result } = await this.#work(claim, started, ended);
+    const done = { ...record, ...result, manual: { atMs, isDone } };
+    await this.#finish(claim, (await this.#runDelayed(claim, done, ended)) ?? done, ended);
+  }
+
+  /**
+   * Runs the regular time that came due during a manual run, if any, and returns the state after it.
+   * It keeps the claim, because any other process would skip that time once `graceMs` has passed.
+   */
+  async #runDelayed(
+    claim: Claim,
+    record: ScheduleRecord,
+    ended: AbortSignal,
+  ): Promise<ScheduleState | undefined> {
+    const { times, graceMs, ports, reports } = this.#setup;
+    const nowMs = dateMsOf(ports.clock);
+    const run = decide({
+      ...{ record: { ...record, isDone: true }, isRunning: false, missed: "run" },
+      ...{ nowMs, times, graceMs, ...this.#localSituation(record, nowMs) },
+    });
+    if (run.kind !== "run") return undefined;
+    const begun = this.#begun(record, run.slotMs);
+    const token = await this.#keys
+      .extend(claim, begun, ended)
+      .catch((failure: unknown) => void reports.failed("starting a delayed run", failure));
+    if (token === undefined) return undefined;
+    this.#isPlanned = true;
+    const started = { at: new Date(run.slotMs), isLate: run.isLate, token };
+    return { ...begun, ...(await this.#work(claim, started, ended)) };
+  }
+
+  /** Returns the state in which the regular run at `slotMs` has begun. */
+  #begun({ manual: _, plannedMs: __, ...record }: ScheduleState, slotMs: number): ScheduleState {
+    const { plan, times, ports } = this.#setup;
+    const runs = withRun(record.runs, slotMs, times, dateMsOf(ports.clock));
+    return { ...record, slotMs, isDone: false, runs, plan };
+  }
+
+  async #work(
+    { token, ownership }: Claim,
+    run: Omit<ScheduledRun, "signal">,
+    ended: AbortSignal,
+  ): Promise<Pick<ScheduleState, "isDone" | "outcome" | "error">> {
     const { ports, work, reports, times, graceMs, timeoutMs } = this.#setup;
-    const { state, token, ownership } = claim;
     const over = new AbortController();
     const forget = ownership.onLost(() => over.abort(ownership.lease.lost.reason));
     this.#running = { token, over };
     this.#abortIfRunIsGone();
     const nowMs = dateMsOf(ports.clock);
-    const { outcome, error, isInterrupted } = await runWork(
-      { at: new Date(state.slotMs), isLate, token },
-      {
-        clock: ports.clock,
-        work,
-        timeoutMs,
-        holdsUpAfterMs: (times.next(nowMs) ?? Number.POSITIVE_INFINITY) - nowMs + graceMs,
-        reports,
-        signal: AbortSignal.any([over.signal, ended]),
-      },
-    );
+    const { outcome, error, isInterrupted } = await runWork(run, {
+      clock: ports.clock,
+      work,
+      timeoutMs,
+      holdsUpAfterMs: (times.next(nowMs) ?? Number.POSITIVE_INFINITY) - nowMs + graceMs,
+      reports,
+      signal: AbortSignal.any([over.signal, ended]),
+    });
     forget();
     this.#running = undefined;
     // A run that `close` has cut short does not count as finished.
-    const isDone = !(isInterrupted && ended.aborted);
+    return { isDone: !(isInterrupted && ended.aborted), outcome, error };
+  }
+
+  async #finish(claim: Claim, state: ScheduleState, ended: AbortSignal): Promise<void> {
     try {
-      await this.#keys.finish(claim, { ...state, isDone, outcome, error }, ended);
+      await this.#keys.finish(claim, state, ended);
     } catch (failure) {
-      reports.failed("recording the end of a run", failure);
+      this.#setup.reports.failed("recording the end of a run", failure);
     }
   }
 

@@ -1,4 +1,4 @@
-import { QUEUE_KINDS } from "@d-engine/console/internal";
+import { LOCK_KINDS } from "@d-engine/coordination/internal";
 import { type Command, Option } from "commander";
 import type { CliIo } from "../cli-io.js";
 import type { Finish } from "../finish.js";
@@ -7,6 +7,7 @@ import { listSchedules } from "../listings/list-schedules.js";
 import { readCount } from "../numbers.js";
 import { type ReleaseOptions, releaseLock } from "../release-lock.js";
 import { addRemoteOptions, type RemoteOptions } from "../remote-options.js";
+import { runSchedule } from "../run-schedule.js";
 
 const LOCKS_HELP = `
 Examples:
@@ -14,8 +15,9 @@ Examples:
   d-engine locks invoice/ --endpoints 10.0.0.1:9081 --json
 
 Prints one line per holder and waiter, in the order in which they get the lock. SINCE is when the process
-began to hold or to wait, in UTC. With --data-dir, it also lists the host and its guests. It reads up to
-10,000 keys for each kind of lock, and says if there are more.`;
+began to hold or to wait, in UTC, and FOR is how long ago that is. A lock that has waiters and has been
+held for a minute is marked "stuck?". With --data-dir, it also lists the host and its guests. It reads up
+to 10,000 keys for each kind of lock, and says if there are more.`;
 
 const RELEASE_HELP = `
 Examples:
@@ -30,8 +32,17 @@ Examples:
   d-engine schedules --data-dir ./data
   d-engine schedules --json | jq '.schedules[] | select(.error)'
 
-Times are in UTC. With --data-dir, it also lists the host and its guests. It reads up to 2,000 keys, and
-says if there are more.`;
+Times are in UTC. MISSED is the first time since the last run that is over a minute ago and has not run.
+With --data-dir, it also lists the host and its guests. It reads up to 2,000 keys, and says if there are
+more.`;
+
+const RUN_HELP = `
+Examples:
+  d-engine schedules run cleanup --data-dir ./data
+
+One of the processes that have the schedule runs it once, and the regular times stay as they are. The
+command returns when the run has started. The exit code is 3 if the schedule does not exist or is running,
+or if no process takes the run within --timeout. It then does not run later either.`;
 
 export function addLocksCommand(program: Command, io: CliIo, finish: Finish): void {
   const description = "show which processes hold and wait for locks, semaphores and elections";
@@ -43,7 +54,7 @@ export function addLocksCommand(program: Command, io: CliIo, finish: Finish): vo
     .description("take a lock, permit or leadership away from its holder")
     .usage("[options] <name>")
     .argument("[name]", "name of the lock, semaphore or election")
-    .addOption(new Option("--kind <kind>", "release only this kind").choices(QUEUE_KINDS))
+    .addOption(new Option("--kind <kind>", "release only this kind").choices(LOCK_KINDS))
     .addOption(
       new Option("--fencing-token <token>", "release only the holder with this token").argParser(
         readCount,
@@ -62,10 +73,22 @@ export function addLocksCommand(program: Command, io: CliIo, finish: Finish): vo
 
 export function addSchedulesCommand(program: Command, io: CliIo, finish: Finish): void {
   const description = "show each schedule's last and next run, and why a run failed";
-  addListing(program, "schedules", description, SCHEDULES_HELP).action(
-    (prefix: string, options: RemoteOptions) =>
-      finish("reads", options, () => listSchedules(prefix, options, io)),
-  );
+  const list = (prefix: string, options: RemoteOptions): Promise<void> =>
+    finish("reads", options, () => listSchedules(prefix, options, io));
+  const run = addListing(program, "schedules", description, SCHEDULES_HELP)
+    .action(list)
+    .command("run")
+    .description("start one extra run of a schedule now")
+    .usage("[options] <name>")
+    .argument("[name]", "name of the schedule");
+  addRemoteOptions(run)
+    .addHelpText("after", RUN_HELP)
+    .action((name: string | undefined) => {
+      const options = run.optsWithGlobals<RemoteOptions>();
+      // Without a name, "run" is the prefix of a listing, as it was before 0.4.0.
+      if (name === undefined) return list("run", options);
+      return finish("writes", options, () => runSchedule(name, options, io));
+    });
 }
 
 function addListing(program: Command, name: string, description: string, help: string): Command {

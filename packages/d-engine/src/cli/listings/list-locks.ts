@@ -1,4 +1,4 @@
-import { type PlaceEntry, type QueueEntry, readLocks } from "@d-engine/console/internal";
+import { type LockEntry, type LockInfo, listLocks as readLocks } from "@d-engine/coordination";
 import type { CliIo } from "../cli-io.js";
 import type { ExitCode } from "../exit-codes.js";
 import { jsonBytes, textOf } from "../printable.js";
@@ -8,58 +8,66 @@ import { table, timeCell } from "./table.js";
 
 const TITLES = [
   ...["KIND", "NAME", "STATE", ...PROCESS_TITLES],
-  ...["TOKEN", "LEASE", "EXPIRES", "SINCE", "VALUE"],
+  ...["TOKEN", "LEASE", "EXPIRES", "FOR", "SINCE", "VALUE"],
 ];
-/** `readLocks` already limits the keys that it reads. */
-export const everything = {
-  queuesMax: Number.POSITIVE_INFINITY,
-  placesMax: Number.POSITIVE_INFINITY,
-};
+/** Longer values are left out, so that a script never gets a part of one. */
+const valueBytesMax = 160;
 
 export function listLocks(prefix: string, options: RemoteOptions, io: CliIo): Promise<ExitCode> {
-  return printListing(options, io, async (store) => {
-    const { queues, more } = await readLocks(store, { prefix, ...everything });
-    const rows = queues.flatMap((queue) => queue.places.map((place) => rowOf(queue, place)));
+  return printListing(options, io, async (client) => {
+    const { locks, more } = await readLocks(client, { prefix });
+    const rows = locks.flatMap((lock) => [
+      ...lock.holders.map((entry) => rowOf(lock, entry, holdingOf(lock))),
+      ...lock.waiters.map((entry) => rowOf(lock, entry, "waits")),
+    ]);
     const none = more ? "no locks among the keys that were read" : "nothing is held";
     const lines = rows.length === 0 ? [none] : table(TITLES, rows);
-    return { json: { locks: queues.map(jsonQueue) }, lines, more };
+    return { json: { locks: locks.map(jsonLock) }, lines, more };
   });
 }
 
-function rowOf({ kind, name, limit }: QueueEntry, place: PlaceEntry): readonly string[] {
-  const { holds, since, process, token, lease, remainingMs, valueBytes } = place;
-  const value = Buffer.from(place.value, "base64");
-  const isWhole = value.length === valueBytes;
+function holdingOf({ kind, isStuck, waiters }: LockInfo): string {
+  if (kind === "election") return "leads";
+  return isStuck ? `holds (stuck? ${waiters.length} waiting)` : "holds";
+}
+
+function rowOf({ kind, name, limit }: LockInfo, entry: LockEntry, state: string): string[] {
+  const { since, elapsedMs, process, token, lease, remainingMs, value } = entry;
   return [
     kind === "semaphore" ? `${kind}(${limit})` : kind,
     name,
-    holds ? (kind === "election" ? "leads" : "holds") : "waits",
-    ...processCells(process),
+    state,
+    ...processCells(process ?? null),
     String(token),
     String(lease),
-    remainingMs === null ? "" : `in ${Math.ceil(remainingMs / 1_000)}s`,
-    timeCell(since),
-    (isWhole ? textOf(value) : undefined) ?? `(${valueBytes} bytes)`,
+    remainingMs === undefined ? "" : `in ${Math.ceil(remainingMs / 1_000)}s`,
+    elapsedMs === undefined ? "" : elapsedCell(elapsedMs),
+    timeCell(since ?? null),
+    (value.length <= valueBytesMax ? textOf(value) : undefined) ?? `(${value.length} bytes)`,
   ];
 }
 
-function jsonQueue({ kind, name, limit, places }: QueueEntry): object {
-  const holders = places.filter(({ holds }) => holds).map(jsonPlace);
-  return { kind, name, limit, holders, waiters: places.slice(holders.length).map(jsonPlace) };
+/** Formats a duration like `45s`, `12m` or `3h`. */
+function elapsedCell(ms: number): string {
+  if (ms < 120_000) return `${Math.floor(ms / 1_000)}s`;
+  return ms < 7_200_000 ? `${Math.floor(ms / 60_000)}m` : `${Math.floor(ms / 3_600_000)}h`;
 }
 
-export function jsonPlace(place: PlaceEntry): object {
-  const { process, since, token, lease, remainingMs, value, valueBytes } = place;
-  const bytes = Buffer.from(value, "base64");
-  // Omit a long value rather than give a script a part of it.
-  const whole = bytes.length === valueBytes ? jsonBytes("value", bytes) : {};
+function jsonLock({ kind, name, limit, holders, waiters, isStuck }: LockInfo): object {
+  const entries = { holders: holders.map(jsonEntry), waiters: waiters.map(jsonEntry) };
+  return { kind, name, limit, ...entries, stuck: isStuck };
+}
+
+export function jsonEntry(entry: LockEntry): object {
+  const { process, since, elapsedMs, token, lease, remainingMs, value } = entry;
   return {
-    process,
-    since: since === null ? null : new Date(since).toISOString(),
+    process: process ?? null,
+    since: since === undefined ? null : new Date(since).toISOString(),
+    elapsedMs: elapsedMs ?? null,
     token,
     lease,
-    remainingMs,
-    valueBytes,
-    ...whole,
+    remainingMs: remainingMs ?? null,
+    valueBytes: value.length,
+    ...(value.length <= valueBytesMax && jsonBytes("value", value)),
   };
 }

@@ -1,4 +1,4 @@
-import { readScheduleList, type ScheduleEntry } from "@d-engine/console/internal";
+import { clientStore, readScheduleList, type ScheduleEntry } from "@d-engine/console/internal";
 import type { CliIo } from "../cli-io.js";
 import type { ExitCode } from "../exit-codes.js";
 import type { RemoteOptions } from "../remote-options.js";
@@ -11,6 +11,7 @@ const TITLES = [
   "STATE",
   "LAST",
   "SKIPPED",
+  "MISSED",
   "NEXT",
   ...PROCESS_TITLES,
   "LAST ERROR",
@@ -21,8 +22,8 @@ export function listSchedules(
   options: RemoteOptions,
   io: CliIo,
 ): Promise<ExitCode> {
-  return printListing(options, io, async (store) => {
-    const { schedules, more } = await readScheduleList(store, prefix);
+  return printListing(options, io, async (client) => {
+    const { schedules, more } = await readScheduleList(clientStore(client), prefix);
     const rows = schedules.map(rowOf);
     const none = more ? "no schedules among the keys that were read" : "nothing is scheduled";
     const lines = rows.length === 0 ? [none] : table(TITLES, rows);
@@ -31,18 +32,25 @@ export function listSchedules(
 }
 
 function rowOf(entry: ScheduleEntry): readonly string[] {
-  const { name, cron, timezone, state, latest, leftOut, next, process, error } = entry;
+  const { name, cron, timezone, state, latest, leftOut, missedAt, next, process, error } = entry;
   return [
     name,
     cron === null ? "" : `${cron} (${timezone})`,
-    state,
-    ...[latest, leftOut, next].map(timeCell),
+    entry.manual ? `${state} (manual)` : state,
+    ...[latest, leftOut, missedAt, next].map(timeCell),
     ...processCells(process),
     error ?? "",
   ];
 }
 
-function jsonSchedule({ latest, leftOut, next, ...rest }: ScheduleEntry): object {
+function jsonSchedule(entry: ScheduleEntry): object {
+  const { latest, leftOut, missedAt, next, ...rest } = entry;
   const time = (ms: number | null): string | null => timeCell(ms) || null;
-  return { ...rest, last: time(latest), skipped: time(leftOut), next: time(next) };
+  return {
+    ...rest,
+    last: time(latest),
+    skipped: time(leftOut),
+    missedAt: time(missedAt),
+    next: time(next),
+  };
 }

@@ -1,10 +1,5 @@
-import {
-  clientStore,
-  type ProcessEntry,
-  type ProcessesAnswer,
-  readProcesses,
-  type Store,
-} from "@d-engine/console/internal";
+import type { RemoteClient } from "@d-engine/client";
+import { type ProcessEntry, type ProcessesAnswer, readProcesses } from "@d-engine/console/internal";
 import type { CliIo } from "../cli-io.js";
 import { EXIT, type ExitCode } from "../exit-codes.js";
 import { type RemoteOptions, withClient } from "../remote-options.js";
@@ -28,14 +23,11 @@ export function processCells(process: ProcessEntry | null): readonly string[] {
 export async function printListing(
   options: RemoteOptions,
   io: CliIo,
-  read: (store: Store) => Promise<Listing>,
+  read: (client: RemoteClient) => Promise<Listing>,
 ): Promise<ExitCode> {
   const { dataDir } = options;
   const [{ json, lines, more }, processes] = await withClient(options, (client) =>
-    Promise.all([
-      read(clientStore(client)),
-      dataDir === undefined ? undefined : otherProcesses(dataDir),
-    ]),
+    Promise.all([read(client), dataDir === undefined ? undefined : otherProcesses(dataDir)]),
   );
   if (options.json) {
     io.out(`${JSON.stringify({ ...json, more, ...(processes && jsonProcesses(processes)) })}\n`);

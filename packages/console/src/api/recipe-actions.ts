@@ -1,0 +1,34 @@
+import { breakLock, runScheduleNow } from "@d-engine/coordination";
+import { LOCK_KINDS } from "@d-engine/coordination/internal";
+import type { ChangeAnswer, RunScheduleAnswer } from "../api-types.js";
+import type { Fields } from "../http/read-json.js";
+import { invalid } from "../http/refusal.js";
+import { StoreClient } from "../store/store-client.js";
+import type { StoreContext } from "./call.js";
+import { integerOf, textOf } from "./fields.js";
+
+/** Removes the holder with the fencing `token` that the page has shown, and never a later one. */
+export async function breakShownLock(
+  fields: Fields,
+  { store }: StoreContext,
+): Promise<ChangeAnswer> {
+  const kind = LOCK_KINDS.find((one) => one === fields.kind);
+  if (kind === undefined) throw invalid(`kind must be one of ${LOCK_KINDS.join(", ")}`);
+  const token = integerOf(fields, "token", { min: 1, max: Number.MAX_SAFE_INTEGER });
+  await using client = new StoreClient(store);
+  return {
+    changed: (await breakLock(client, textOf(fields, "name"), { kind, token })) !== undefined,
+  };
+}
+
+/** Asks for a run of a schedule, and responds once a process has taken it or none did. */
+export async function runSchedule(
+  fields: Fields,
+  { store }: StoreContext,
+): Promise<RunScheduleAnswer> {
+  await using client = new StoreClient(store);
+  const result = await runScheduleNow(client, textOf(fields, "name"));
+  return result.started
+    ? { problem: null, process: result.process ?? null }
+    : { problem: result.message, process: null };
+}

@@ -1,0 +1,43 @@
+import type { CoordinationClient } from "../coordination-client.js";
+import { keyString } from "../follow/prefix-follower.js";
+import { checkListing, escapedPrefix, type ListingOptions } from "../listing-options.js";
+import { dateMsOf, portsOf } from "../recipe-ports.js";
+import { readSchedules, type ScheduleInfo, schedulesRoot } from "./read-schedules.js";
+
+/** The result of `listSchedules`. */
+export interface ScheduleList {
+  readonly schedules: readonly ScheduleInfo[];
+  /** Whether the list was truncated. A longer `prefix` shows the rest. */
+  readonly more: boolean;
+}
+
+/** A schedule has one key while it is idle, and at most three. */
+const keysMax = 2_000;
+
+const check = checkListing("listSchedules");
+
+/**
+ * Lists the schedules of all processes, sorted by name, with their last, next and missed times. It
+ * reads up to 2,000 keys, and an idle schedule has one.
+ *
+ * @example
+ * const { schedules } = await listSchedules(client);
+ * const missed = schedules.filter(({ missedAt }) => missedAt !== undefined);
+ * @throws EngineError `PERMISSION_DENIED` unless the user may read `_coordination/schedule/PREFIX`
+ */
+export async function listSchedules(
+  client: CoordinationClient,
+  options: ListingOptions = {},
+): Promise<ScheduleList> {
+  check({ client, options });
+  const { prefix, signal } = options;
+  const { entries, more } = await client.range(
+    { prefix: schedulesRoot + escapedPrefix(prefix) },
+    { limit: keysMax, ...(signal && { signal }) },
+  );
+  const pairs = entries.map((entry) => ({ ...entry, key: keyString(entry.key) }));
+  // Without its `run` key, which comes last, a running schedule would look stopped.
+  if (more && pairs.at(-1)?.key.endsWith("/request")) pairs.pop();
+  if (more && pairs.at(-1)?.key.endsWith("/record")) pairs.pop();
+  return { schedules: readSchedules(pairs, dateMsOf(portsOf(client).clock)), more };
+}

@@ -1,0 +1,30 @@
+import { runScheduleNow } from "@d-engine/coordination";
+import { EngineError } from "@d-engine/core";
+import type { CliIo } from "./cli-io.js";
+import { EXIT, type ExitCode } from "./exit-codes.js";
+import { visibleLine } from "./printable.js";
+import { type RemoteOptions, withClient } from "./remote-options.js";
+import { onStopSignal } from "./stop-signals.js";
+
+/** The longest wait that `runScheduleNow` accepts. */
+const waitMsMax = 600_000;
+
+/** Asks for one run of a schedule. Ctrl-C withdraws the request. */
+export function runSchedule(name: string, options: RemoteOptions, io: CliIo): Promise<ExitCode> {
+  const timeoutMs = Math.min(Math.ceil(options.timeout), waitMsMax);
+  return withClient(options, async (client) => {
+    const stop = new AbortController();
+    const unlisten = onStopSignal(() => {
+      stop.abort(new EngineError("CLOSED", "stopped before a process took the run"));
+    });
+    const { signal } = stop;
+    const result = await runScheduleNow(client, name, { timeoutMs, signal }).finally(unlisten);
+    if (options.json) io.out(`${JSON.stringify({ name, ...result })}\n`);
+    else if (result.started) {
+      const { process } = result;
+      const where = process && ` in process ${process.pid} (${process.name}) on ${process.machine}`;
+      io.out(`${visibleLine(`started schedule "${name}"${where ?? ""}`)}\n`);
+    } else io.err(`d-engine: ${result.message}`);
+    return result.started ? EXIT.ok : EXIT.negative;
+  });
+}
