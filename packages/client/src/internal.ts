@@ -106,7 +106,7 @@ export { decodeQuery, policyOf } from "./protocol/wire-messages.js";
 export { AdminCaller } from "./remote/admin/admin-caller.js";
 export { additionOf, checkedId, promotionOf, removalOf } from "./remote/admin/admin-messages.js";
 export { sealedBackup } from "./remote/admin/backup.js";
-export { connectPeerAdmin } from "./remote/admin/remote-admin.js";
+export { connectAdminLike, connectPeerAdmin } from "./remote/admin/remote-admin.js";
 export { connectAuthPort } from "./remote/admin/remote-auth.js";
 export { replaceMember } from "./remote/admin/replace-member.js";
 export { wireUsage } from "./remote/admin/space-messages.js";

@@ -24,8 +24,10 @@ export interface SessionAnswer {
   readonly user: string | null;
   /** The reason why keys are hidden from all users on this connection; `null` if visible. */
   readonly closed: string | null;
-  /** The data directory, if `d-engine console` serves the page instead of a node. */
+  /** The data directory, if there is one and the page is not served by a node. */
   readonly directory?: string;
+  /** Set if an application serves the page. With a remote cluster, `nodeId` is then 0. */
+  readonly mounted?: true;
 }
 
 /** Response of `/api/login`. */

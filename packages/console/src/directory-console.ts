@@ -6,9 +6,7 @@ import type { ClusterAdmin } from "@d-engine/client";
 import { EngineError, type NodeIdentity } from "@d-engine/core";
 import { parseHostPort } from "@d-engine/rpc";
 import type { Logger } from "@d-engine/server";
-import { answer, type Call, type StoreContext } from "./api/call.js";
-import { STORE_CALLS } from "./api/calls.js";
-import type { SessionAnswer } from "./api-types.js";
+import { type ClientContext, clientCallsOf } from "./api/client-calls.js";
 import { readAssets } from "./assets.js";
 import { sendBody } from "./http/answer.js";
 import { checkToken, hostName, isLoopback } from "./http/checks.js";
@@ -41,9 +39,9 @@ export class DirectoryConsole implements AsyncDisposable {
   /** The address of the page. The token is in the fragment, which browsers do not send. */
   readonly url: string;
   readonly #server: Server;
-  readonly #site: Site<StoreContext>;
+  readonly #site: Site<ClientContext>;
 
-  private constructor(server: Server, site: Site<StoreContext>, url: string) {
+  private constructor(server: Server, site: Site<ClientContext>, url: string) {
     this.#server = server;
     this.#site = site;
     this.url = url;
@@ -83,27 +81,20 @@ export class DirectoryConsole implements AsyncDisposable {
 async function openSite(
   options: DirectoryConsoleOptions,
   token: string,
-): Promise<Site<StoreContext>> {
+): Promise<Site<ClientContext>> {
   const { path, directory, identity, store, admin, level, listen, logger } = options;
   const { nodeId, clusterId } = identity;
-  const anonymous = { asksForUsers: false, user: null, closed: null };
-  const session: SessionAnswer = { level, nodeId, clusterId, ...anonymous, directory: path };
-  return new Site<StoreContext>({
+  return new Site<ClientContext>({
     assets: await readAssets(),
-    calls: new Map<string, Call<StoreContext>>([
-      ["/api/session", answer("status", async () => session)],
-      // This stream stays idle. Its end tells the page that the console has stopped.
-      [
-        "/api/overview",
-        { kind: "stream", from: "status", open: () => (to) => to.send("open", {}) },
-      ],
-      ["/api/processes", answer("readOnly", () => readProcesses(directory))],
-      ...STORE_CALLS,
-    ]),
+    calls: clientCallsOf({
+      session: { nodeId, clusterId, directory: path },
+      processes: () => readProcesses(directory),
+    }),
     names: new Set([hostName(listen)]),
     authenticate: (request) => checkToken(request, token),
     admit: (_, { from }) => {
-      if (from !== "full" || level === "full") return { store, withAdmin: (use) => use(admin) };
+      if (from !== "full" || level === "full")
+        return { store, level, withAdmin: (use) => use(admin) };
       const message = "this console cannot change anything; start it without --read-only";
       throw new EngineError("PERMISSION_DENIED", message);
     },
@@ -111,7 +102,7 @@ async function openSite(
   });
 }
 
-function serverFor(site: Site<StoreContext>): Server {
+function serverFor(site: Site<ClientContext>): Server {
   const limits = { requestTimeout: slowRequestMs, connectionsCheckingInterval: slowRequestMs };
   const server = createServer(limits, (request, response) => {
     const [path = "/"] = (request.url ?? "/").split("?", 1);

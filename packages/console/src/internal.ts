@@ -5,6 +5,7 @@ export type {
   ScheduleEntry,
 } from "./api-types.js";
 export { DirectoryConsole } from "./directory-console.js";
+export { MountedConsole } from "./mounted/mounted-console.js";
 export { QUEUE_METRICS, queueGauges } from "./queue-metrics.js";
 export { clientStore } from "./store/client-store.js";
 export { readProcesses } from "./store/read-processes.js";

@@ -19,7 +19,15 @@ export class NoAnswer extends Error {
   }
 }
 
-const tokenKey = "d-engine.token";
+/** Whether the login of the application that serves the page has ended. Only a reload renews it. */
+export let isLoggedOut = false;
+
+export const LOGGED_OUT = "Your login to the application has ended";
+
+/** Several consoles may share an origin, and with it the session storage. */
+const storageSuffix = location.pathname === "/" ? "" : location.pathname;
+
+const tokenKey = `d-engine.token${storageSuffix}`;
 
 /** The login token, kept for the tab's lifetime. Sent in a header, so other sites cannot use it. */
 export const token = {
@@ -28,7 +36,7 @@ export const token = {
   forget: (): void => sessionStorage.removeItem(tokenKey),
 };
 
-const urlTokenKey = "d-engine.console-token";
+const urlTokenKey = `d-engine.console-token${storageSuffix}`;
 
 /**
  * Keeps the token from the URL that `d-engine console` prints, and removes it from the address bar.
@@ -50,11 +58,14 @@ export async function call<Answer>(path: string, fields: object = {}): Promise<A
 
 /** Sends an API call and returns the response with its body unread. */
 export async function send(path: string, fields: object, signal?: AbortSignal): Promise<Response> {
+  // With HTTP Basic, each further call would make the browser ask for the password.
+  if (isLoggedOut) throw loggedOut();
   const known = token.get();
   const urlToken = sessionStorage.getItem(urlTokenKey);
   let response: Response;
   try {
-    response = await fetch(`/api/${path}`, {
+    // The page's URL may have a user and password, which `fetch` refuses.
+    response = await fetch(new URL(`api/${path}`, location.origin + location.pathname), {
       method: "POST",
       headers: {
         "content-type": "application/json",
@@ -63,7 +74,10 @@ export async function send(path: string, fields: object, signal?: AbortSignal): 
         ...(known === null ? {} : { authorization: `Bearer ${known}` }),
       },
       body: JSON.stringify(fields),
-      credentials: "omit",
+      credentials: "same-origin",
+      redirect: "manual",
+      // With the page's `no-referrer`, some browsers would send `Origin: null`.
+      referrerPolicy: "same-origin",
       cache: "no-store",
       ...(signal === undefined ? {} : { signal }),
     });
@@ -71,8 +85,28 @@ export async function send(path: string, fields: object, signal?: AbortSignal): 
     if (signal?.aborted) throw error;
     throw new NoAnswer();
   }
-  if (response.ok) return response;
-  const refusal = await response.json().catch(() => undefined);
-  if (refusal === undefined) throw new NoAnswer();
-  throw new ApiError(refusal as Refusal);
+  const isPage = response.headers.get("content-type")?.startsWith("text/html");
+  if (response.ok && !isPage) return response;
+  throw await errorOf(response);
+}
+
+/** The response may come from the application or a proxy instead of the console. */
+async function errorOf(response: Response): Promise<Error> {
+  const { ok, status, type } = response;
+  const body: Partial<Refusal> | null = await response.json().catch(() => null);
+  if (body?.outcome === "rejected" || body?.outcome === "unknown") {
+    return new ApiError(body as Refusal);
+  }
+  if (ok || status === 401 || type === "opaqueredirect") {
+    isLoggedOut = true;
+    return loggedOut();
+  }
+  if (status >= 500) return new NoAnswer();
+  const hint = status === 403 ? "; if your login has ended, reload the page" : "";
+  const message = `the server in front of the console refused the request with status ${status}${hint}`;
+  return new ApiError({ code: "REFUSED", message, outcome: "rejected" });
+}
+
+function loggedOut(): ApiError {
+  return new ApiError({ code: "LOGGED_OUT", message: LOGGED_OUT, outcome: "rejected" });
 }

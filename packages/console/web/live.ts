@@ -30,12 +30,18 @@ export class Live {
 
   async #read(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
+      // A console inside an application ends its streams regularly, to have the login checked.
+      let isRenewed = false;
+      const renew = (): void => {
+        isRenewed = true;
+      };
       try {
-        await readEvents("overview", {}, this.#listeners, signal);
+        await readEvents("overview", {}, { ...this.#listeners, renew }, signal);
       } catch {
         // On any error, show that the connection is lost and retry.
       }
       if (signal.aborted) return;
+      if (isRenewed) continue;
       this.lostSinceMs ??= Date.now();
       this.#changed();
       await new Promise((resolve) => setTimeout(resolve, retryMs));

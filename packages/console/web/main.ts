@@ -1,5 +1,5 @@
 import type { SessionAnswer } from "../src/api-types.js";
-import { ApiError, call, NoAnswer, takeUrlToken, token } from "./api.js";
+import { ApiError, call, isLoggedOut, LOGGED_OUT, NoAnswer, takeUrlToken, token } from "./api.js";
 import { clusterView } from "./cluster-view.js";
 import { button, byId, element, update } from "./element.js";
 import { nameLabel } from "./escapes.js";
@@ -58,6 +58,7 @@ class Console implements Page {
   attempt(work: () => Promise<void>): void {
     work().catch((error: unknown) => {
       if (!(error instanceof ApiError || error instanceof NoAnswer)) throw error;
+      if (isLoggedOut) return this.#showNotice();
       if (error instanceof ApiError && error.code === "UNAUTHENTICATED") {
         void this.#requireLogin("Your login has expired. Log in again.");
         return;
@@ -129,12 +130,15 @@ class Console implements Page {
   #showNotice(): void {
     const { lostSinceMs, cluster } = this.live;
     const notices: HTMLElement[] = [];
-    if (lostSinceMs !== undefined) {
+    if (isLoggedOut) {
+      const logIn = button("Log in again", () => location.reload());
+      notices.push(element("p", { class: "bad" }, `${LOGGED_OUT}. `, logIn));
+    } else if (lostSinceMs !== undefined) {
       const since = duration(Date.now() - lostSinceMs);
-      const { directory, nodeId } = this.session;
+      const { directory, nodeId, mounted } = this.session;
       const problem =
-        directory === undefined
-          ? `Node ${nodeId} has not responded for ${since}`
+        mounted || directory === undefined
+          ? `${mounted ? "The application" : `Node ${nodeId}`} has not responded for ${since}`
           : "d-engine console has stopped";
       const text = `${problem}. This page shows stale data.`;
       notices.push(element("p", { class: "bad" }, text));
@@ -149,7 +153,7 @@ class Console implements Page {
     }
     if (this.#said) notices.push(element("p", { class: this.#said.kind }, this.#said.text));
     update(byId("notice"), ...notices);
-    document.body.classList.toggle("stale", lostSinceMs !== undefined);
+    document.body.classList.toggle("stale", isLoggedOut || lostSinceMs !== undefined);
   }
 
   #showWho(): void {
@@ -164,12 +168,14 @@ class Console implements Page {
 }
 
 /** The tabs, of which the first is the default. Only a node measures the cluster. */
-function viewsOf({ directory }: SessionAnswer): readonly [ViewName, ...ViewName[]] {
-  const shared = ["processes", "keys", "locks", "schedules", "queues", "leases"] as const;
-  return directory === undefined ? ["cluster", ...shared] : shared;
+function viewsOf({ directory, mounted }: SessionAnswer): readonly [ViewName, ...ViewName[]] {
+  const shared = ["keys", "locks", "schedules", "queues", "leases"] as const;
+  if (directory !== undefined) return ["processes", ...shared];
+  return mounted ? shared : ["cluster", "processes", ...shared];
 }
 
-function subjectOf({ directory, nodeId }: SessionAnswer): string {
+function subjectOf({ directory, nodeId, mounted }: SessionAnswer): string {
+  if (mounted && directory === undefined) return nodeId === 0 ? "remote cluster" : "in memory";
   return directory === undefined ? `node ${nodeId}` : nameLabel(directory);
 }
 
@@ -189,7 +195,7 @@ async function start(): Promise<void> {
     new Console(await readSession()).show();
   } catch (error) {
     const message = error instanceof Error ? error.message : String(error);
-    const again = button("Try again", () => void start(), "primary");
+    const again = button("Try again", () => location.reload(), "primary");
     const root = element("section", { class: "empty" }, element("h2", {}, message), again);
     byId("view").replaceChildren(root);
   }

@@ -8,7 +8,7 @@ import { processLabel } from "./process-label.js";
 
 /** Lists the host of the data directory and its guests. */
 export function processesView(page: Page): View {
-  const isCommand = page.session.directory !== undefined;
+  const isCommand = page.session.directory !== undefined && !page.session.mounted;
   return pollingView(page, async (root) => {
     const answer = await call<ProcessesAnswer>("processes");
     const { host, guests, more } = answer;
@@ -22,7 +22,9 @@ export function processesView(page: Page): View {
           {},
           processLabel(process),
           " ",
-          self && isCommand && element("span", { class: "self" }, "this console"),
+          self &&
+            page.session.directory !== undefined &&
+            element("span", { class: "self" }, isCommand ? "this console" : "serves this page"),
         ),
         element("td", { class: "number", "data-label": "since" }, since !== null && time(since)),
       );

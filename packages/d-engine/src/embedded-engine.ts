@@ -34,12 +34,13 @@ import {
   type DirectoryClaim,
   EngineFailure,
   InProcessStandby,
+  LOCK_NAME,
   startMemoryNode,
 } from "@d-engine/server/internal";
 import { CustomEngine, type CustomEngineParts } from "./custom-engine.js";
 import { driverView, elected } from "./driver-view.js";
 import type { Engine } from "./engine.js";
-import { EngineHandle } from "./engine-handle.js";
+import { type DirectoryAccess, EngineHandle } from "./engine-handle.js";
 import { etcdLimitsOf, withEtcdDefaults } from "./etcd-limits.js";
 import { limitsOf } from "./limits-in-force.js";
 import {
@@ -286,6 +287,13 @@ export class EmbeddedEngine extends EngineHandle implements Engine {
 
   /** Runs the admin, auth and metrics calls of other threads and processes. @internal */
   readonly control: ControlPort = (request, signal) => this.#control.call(request, signal);
+
+  /** @internal */
+  override get directoryAccess(): DirectoryAccess | undefined {
+    if (this.#started.directory === undefined) return undefined;
+    const { path, system } = this.#started.directory;
+    return { path, system, lockDirectory: `${path}/${LOCK_NAME}` };
+  }
 
   #newClient(): ForwardingClient {
     const { node, security } = this.#started;

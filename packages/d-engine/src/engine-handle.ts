@@ -1,10 +1,17 @@
 import type { LeaderInfo, MembershipSnapshot } from "@d-engine/client";
 import { type ChangeSource, Changes } from "@d-engine/client/internal";
 import type { NodeIdentity } from "@d-engine/core";
-import { type NodeState, ProcessRef } from "@d-engine/server";
+import { type LocalSystem, type NodeState, ProcessRef } from "@d-engine/server";
 import { statusPart } from "@d-engine/server/internal";
 import type { NodeView } from "./node-view.js";
 import { type WaitReadyOptions, waitReady } from "./wait-ready.js";
+
+/** What it takes to list the processes of a data directory. @internal */
+export interface DirectoryAccess {
+  readonly path: string;
+  readonly lockDirectory: string;
+  readonly system: LocalSystem;
+}
 
 /** The API that all running engines share, wherever their node runs and whatever it stores. */
 export abstract class EngineHandle implements AsyncDisposable {
@@ -41,6 +48,11 @@ export abstract class EngineHandle implements AsyncDisposable {
    */
   get leaderInfo(): LeaderInfo | undefined {
     return this.#node.leader.current;
+  }
+
+  /** `undefined` if the engine has no data directory. @internal */
+  get directoryAccess(): DirectoryAccess | undefined {
+    return undefined;
   }
 
   /** @internal */

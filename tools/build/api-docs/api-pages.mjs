@@ -14,6 +14,7 @@ const pages = {
   client: { file: "client.md", title: "Client" },
   coordination: { file: "coordination.md", title: "Coordination" },
   jobs: { file: "jobs.md", title: "Jobs" },
+  console: { file: "console.md", title: "Console" },
   adapters: { file: "adapters.md", title: "Adapters" },
   testing: { file: "testing.md", title: "Testing" },
 };

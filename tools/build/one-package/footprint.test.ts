@@ -114,6 +114,16 @@ describe("the all-in-one package", () => {
     expect(await next()).toBeLessThan(5_000);
   });
 
+  it("serves the console from its own entry", async () => {
+    const { next } = start(`
+      const engine = await EmbeddedEngine.startInMemory();
+      const { consoleHandler } = require(${JSON.stringify(join(lib, "console.cjs"))});
+      const server = require("node:http").createServer(consoleHandler(engine));
+      await new Promise((listening) => server.listen(0, "127.0.0.1", listening));
+      say((await fetch("http://127.0.0.1:" + server.address().port + "/console/main.js")).status);`);
+    expect(await next()).toBe(200);
+  });
+
   it("runs the command line", () => {
     const args = ["--max-old-space-size=64", join(lib, "cli.cjs"), "config", "--help"];
     expect(execFileSync(process.execPath, args, { encoding: "utf8" })).toContain("Usage:");

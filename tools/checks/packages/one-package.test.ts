@@ -185,6 +185,7 @@ describe("a project that installed the archive", () => {
           const jobs = require("d-engine/jobs").queue(shared.client(), "q");
           jobs.work("./double.cjs");
           console.log(await jobs.result((await jobs.add(21)).id));
+          require("d-engine/console").consoleHandler(shared, { origins: ["http://ops.test"] });
           await shared.close();
           console.log(process.version, token > 0, imported.EngineError === engine.EngineError);
         })();`);

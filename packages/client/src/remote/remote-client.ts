@@ -23,15 +23,20 @@ import { type ClientPorts, RemoteBackend } from "./remote-backend.js";
  * response rejects with `OUTCOME_UNKNOWN` and is never resent, unless it belongs to a session.
  */
 export class RemoteClient extends PrimaryClient implements EngineClient {
+  readonly #options: ResolvedConnectOptions;
   readonly #backend: RemoteBackend;
-  readonly #endpoints: readonly string[];
   readonly #watchesOf = new WeakMap<object, Set<{ close(): void }>>();
 
   constructor(options: ResolvedConnectOptions, ports: ClientPorts) {
     const backend = new RemoteBackend(options, ports);
     super(backend);
     this.#backend = backend;
-    this.#endpoints = options.endpoints;
+    this.#options = options;
+  }
+
+  /** A getter, so that logging the client does not show its credentials. @internal */
+  get connectOptions(): ResolvedConnectOptions {
+    return this.#options;
   }
 
   /**
@@ -71,7 +76,7 @@ export class RemoteClient extends PrimaryClient implements EngineClient {
 
   /** Simulated clients stand for separate processes, so only real ones count as alike. @internal */
   override get storeKey(): unknown {
-    return this.clock === systemClock ? this.#endpoints.join() : this;
+    return this.clock === systemClock ? this.#options.endpoints.join() : this;
   }
 
   /** Takes the endpoints from `source` instead of the list given at construction. @internal */

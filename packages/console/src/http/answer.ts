@@ -41,6 +41,8 @@ export function beginEvents(response: ServerResponse): void {
   response.writeHead(200, {
     ...PAGE_HEADERS,
     "content-type": "text/event-stream; charset=utf-8",
+    // Compression middleware would hold events back.
+    "cache-control": "no-store, no-transform",
     // Otherwise nginx and similar proxies buffer events until they have a few KiB.
     "x-accel-buffering": "no",
   });

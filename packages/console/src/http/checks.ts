@@ -3,7 +3,7 @@ import type { IncomingMessage } from "node:http";
 import { isIP } from "node:net";
 import { HttpRefusal } from "./refusal.js";
 
-/** A cross-origin page cannot send this header without a CORS preflight, which is never granted. */
+/** A cross-origin page cannot send this header without a CORS preflight, which we never grant. */
 export const CONSOLE_HEADER = "x-d-engine-console";
 
 /**
@@ -46,6 +46,21 @@ export function checkCall({ method, headers }: IncomingMessage): void {
   if (type.trim().toLowerCase() !== "application/json") {
     throw new HttpRefusal(415, "the request's content type must be application/json");
   }
+}
+
+/**
+ * Rejects calls from other origins where `checkCall` cannot: an application's CORS middleware may
+ * grant the preflight, and browsers send `Sec-Fetch-Site` only over HTTPS and to localhost. They do
+ * send `Origin` with every POST. `X-Forwarded-Host` proves nothing, because such a page can set it.
+ */
+export function checkOrigin({ headers }: IncomingMessage, origins: ReadonlySet<string>): void {
+  const { origin, host = headers[":authority"] } = headers;
+  if (origin === undefined || headers["sec-fetch-site"] === "same-origin") return;
+  if (origins.has(origin) || (URL.canParse(origin) && new URL(origin).host === host)) return;
+  const message =
+    `cross-site requests are not allowed: the page is at ${origin}, but the request's Host is ` +
+    `${host}; if a proxy has changed it, add the page's origin to the option origins`;
+  throw new HttpRefusal(403, message);
 }
 
 const TOKEN_HEADER = "x-d-engine-console-token";

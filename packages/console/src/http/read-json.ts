@@ -13,7 +13,24 @@ export type Fields = Readonly<Record<string, unknown>>;
 
 /** Reads and parses a request body, enforcing the size limits. */
 export async function readJson(request: IncomingMessage): Promise<Fields> {
-  const body = await readBody(request);
+  return fieldsOf(await readBody(request));
+}
+
+/** Applies the same limits to a body that the application has read, and perhaps parsed. */
+export function parsedJson(body: unknown): Fields {
+  if (body === undefined) {
+    throw new HttpRefusal(
+      500,
+      "the application has read the request body, but not set request.body",
+    );
+  }
+  const isRaw = typeof body === "string" || body instanceof Uint8Array;
+  const bytes = Buffer.from(isRaw ? body : JSON.stringify(body));
+  if (bytes.length > bodyBytesMax) throw tooLarge();
+  return fieldsOf(bytes);
+}
+
+function fieldsOf(body: Buffer): Fields {
   checkCounts(body);
   let value: unknown;
   try {
@@ -51,5 +68,9 @@ async function readBody(request: IncomingMessage): Promise<Buffer> {
     throw new HttpRefusal(400, "the request ended before its body was complete");
   }
   if (bytes <= bodyBytesMax) return Buffer.concat(pieces);
-  throw new HttpRefusal(413, `the request body can have at most ${bodyBytesMax} bytes`);
+  throw tooLarge();
+}
+
+function tooLarge(): HttpRefusal {
+  return new HttpRefusal(413, `the request body can have at most ${bodyBytesMax} bytes`);
 }

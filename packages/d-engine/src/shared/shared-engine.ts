@@ -4,6 +4,7 @@ import type { EngineError } from "@d-engine/core";
 import { ENGINE_DEFAULTS, type NodeState, nodeClock } from "@d-engine/server";
 import type { EngineConfig } from "../embedded-engine.js";
 import type { Engine } from "../engine.js";
+import type { DirectoryAccess } from "../engine-handle.js";
 import { EngineProxy } from "../engine-proxy.js";
 import { explainLimit, limitsOf } from "../limits-in-force.js";
 import { type StartArgument, startConfigOf } from "../start-config.js";
@@ -96,6 +97,14 @@ export class SharedEngine extends EngineProxy implements Engine {
    */
   client(): EngineClient {
     return this.#recipes.bind(this.#newClient());
+  }
+
+  /** @internal */
+  override get directoryAccess(): DirectoryAccess | undefined {
+    const { directory } = this.#election;
+    if (directory === undefined) return undefined;
+    const { ref, lockDirectory, system } = directory;
+    return { path: ref.realPath, lockDirectory, system };
   }
 
   #newClient(): AbstractKvClient {

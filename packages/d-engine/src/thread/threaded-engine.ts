@@ -5,6 +5,7 @@ import { EngineError, type NodeIdentity } from "@d-engine/core";
 import {
   ENGINE_DEFAULTS,
   guardedLogger,
+  localSystem,
   nodeClock,
   ThreadClient,
   ThreadLink,
@@ -12,6 +13,7 @@ import {
 import { DirectoryStandby, EngineFailure, LOCK_NAME } from "@d-engine/server/internal";
 import type { EngineConfig } from "../embedded-engine.js";
 import type { Engine } from "../engine.js";
+import type { DirectoryAccess } from "../engine-handle.js";
 import { EngineProxy } from "../engine-proxy.js";
 import { isAlone } from "../shared/host-status.js";
 import { type StartArgument, startConfigOf } from "../start-config.js";
@@ -50,10 +52,12 @@ export class ThreadedEngine extends EngineProxy implements Engine {
   readonly #recipes = new RecipeScope(() => this.#newClient());
   readonly #standby: DirectoryStandby;
   readonly #closeTimeoutMs: number;
+  readonly #path: string;
 
   private constructor(thread: ThreadView, config: ThreadedConfig) {
     super(thread);
     this.#thread = thread;
+    this.#path = resolve(config.dataDir);
     this.#closeTimeoutMs = config.closeTimeoutMs ?? ENGINE_DEFAULTS.closeTimeoutMs;
     this.#standby = new DirectoryStandby({
       lockDirectory: resolve(config.dataDir, LOCK_NAME),
@@ -102,6 +106,11 @@ export class ThreadedEngine extends EngineProxy implements Engine {
   /** Returns a client. Clients are cheap and need not be closed. See `Engine.client`. */
   client(): ThreadClient {
     return this.#recipes.bind(this.#newClient());
+  }
+
+  /** @internal */
+  override get directoryAccess(): DirectoryAccess {
+    return { path: this.#path, lockDirectory: resolve(this.#path, LOCK_NAME), system: localSystem };
   }
 
   #newClient(): ThreadClient {

@@ -24,6 +24,13 @@ export const ADDED: Readonly<Record<string, readonly string[]>> = {
     "QueueInspector",
   ],
   "d-engine/client": ["BackedUp", "BackUpOptions", "StoreUsage"],
+  "d-engine/console": [
+    "consoleHandler",
+    "ConsoleHandler",
+    "ConsoleHandlerOptions",
+    "ConsoleRequest",
+    "ConsoleResponse",
+  ],
   "d-engine/coordination": [
     "breakLock",
     "BreakLockOptions",

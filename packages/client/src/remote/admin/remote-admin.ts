@@ -63,6 +63,13 @@ export function connectAdmin(
   return new RemoteAdmin(resolved, clusterPorts(resolved));
 }
 
+/** Like `connectAdmin`, with the endpoints, TLS settings and user of a client. @internal */
+export function connectAdminLike(client: {
+  readonly connectOptions: ResolvedConnectOptions;
+}): ClusterAdmin {
+  return new RemoteAdmin(client.connectOptions, clusterPorts(client.connectOptions));
+}
+
 /** Like `connectAdmin`, but asks `endpoints` for the addresses at each attempt. @internal */
 export function connectPeerAdmin(
   endpoints: () => readonly string[],

@@ -1,0 +1,150 @@
+import { inspect } from "node:util";
+import type { ClusterAdmin, RemoteClient } from "@d-engine/client";
+import { type AbstractKvClient, connectAdminLike } from "@d-engine/client/internal";
+import { MountedConsole } from "@d-engine/console/internal";
+import { EngineError } from "@d-engine/core";
+import { guardedLogger, type Logger } from "@d-engine/server";
+import type { Engine } from "./engine.js";
+import type { EngineHandle } from "./engine-handle.js";
+
+/** A request of `node:http`, `node:http2`, Express or Fastify. */
+export interface ConsoleRequest {
+  readonly url?: string | undefined;
+  readonly headers: Readonly<Record<string, string | string[] | undefined>>;
+}
+
+/** A response of `node:http`, `node:http2` or Express, or Fastify's reply. */
+export interface ConsoleResponse {
+  statusCode: number;
+}
+
+/** Serves the console. For any other path, it calls `next` or else responds with 404. */
+export type ConsoleHandler<Request = ConsoleRequest> = (
+  request: Request,
+  response: ConsoleResponse,
+  next?: () => void,
+) => void;
+
+/** Options for `consoleHandler`. */
+export interface ConsoleHandlerOptions<Request = ConsoleRequest> {
+  /**
+   * The console's path as your server receives it, such as `/admin/jobs`. Not needed with Express's
+   * `use` or a Fastify route that ends in `*`.
+   * @defaultValue where the handler is mounted, or else `/`
+   */
+  readonly basePath?: string | undefined;
+  /**
+   * Whether to refuse all changes. A function decides for each request, and gets the request object
+   * that the handler got. Only `false` allows changes: if the function throws or returns anything
+   * else, the request is read-only.
+   * @defaultValue false
+   */
+  readonly readOnly?: boolean | ((request: Request) => boolean | Promise<boolean>) | undefined;
+  /**
+   * The origins in the browser's address bar, such as `http://ops.internal:8080`. Needed only for
+   * plain HTTP behind a proxy that changes the `Host` header.
+   * @defaultValue only the origin that `Host` names
+   */
+  readonly origins?: readonly string[] | undefined;
+  /**
+   * Receives the errors of `readOnly` and of the console itself.
+   * @defaultValue emits process warnings
+   */
+  readonly logger?: Logger | undefined;
+}
+
+/**
+ * Returns a request handler that serves the web console from your own Express, Fastify, `node:http`
+ * or `node:http2` server. **It has no login, so put yours in front of it.** With an engine, it can
+ * read and change the whole store. With a client from `connect`, it has that user's permissions.
+ *
+ * It refuses calls from other sites, whatever CORS headers your application sends. It needs no
+ * closing: open pages are disconnected when the server, the engine or the client closes.
+ *
+ * @example
+ * app.use("/admin/jobs", requireLogin, consoleHandler(engine)); // Express
+ * fastify.all("/admin/jobs*", { onRequest: requireLogin }, consoleHandler(engine));
+ * @throws EngineError `INVALID_REQUEST` if `source` or an option is invalid, or an option is unknown
+ */
+export function consoleHandler<Request extends ConsoleRequest = ConsoleRequest>(
+  source: Engine | RemoteClient,
+  options: ConsoleHandlerOptions<Request> = {},
+): ConsoleHandler<Request> {
+  const settings = settingsOf(options);
+  const close = (): void => mounted.close();
+  const mounted = new MountedConsole<Request>({ ...settings, ...accessTo(source, close) });
+  return (request, response, next) => mounted.handle(request, response, next);
+}
+
+/** Avoids `instanceof`, because a development server may load this package twice. */
+function accessTo(source: Engine | RemoteClient, onClose: () => void) {
+  if ("connectOptions" in Object(source)) return remoteAccess(source as RemoteClient, onClose);
+  if (typeof Object(source).client !== "function") {
+    throw invalid("pass an engine, or a client from connect(), but not engine.client()");
+  }
+  const engine = source as Engine & Pick<EngineHandle, "directoryAccess">;
+  const client = engine.client() as AbstractKvClient;
+  // `closed` reports a failure. It stays pending while other handles share the directory.
+  client.recipeScope?.onStop(onClose);
+  void engine.closed.then(onClose);
+  const { identity, directoryAccess: directory } = engine;
+  return { client, admin: () => engine.admin, identity, directory };
+}
+
+function remoteAccess(client: RemoteClient, onClose: () => void) {
+  let opened: ClusterAdmin | undefined;
+  client.onClose(() => {
+    onClose();
+    void opened?.close();
+  });
+  const admin = (): ClusterAdmin => {
+    opened ??= connectAdminLike(client);
+    return opened;
+  };
+  return { client, admin, identity: undefined, directory: undefined };
+}
+
+function settingsOf<Request>(options: ConsoleHandlerOptions<Request>) {
+  if (typeof options !== "object" || options === null) throw invalid("options must be an object");
+  const { basePath, readOnly = false, origins = [], logger, ...others } = options;
+  // Elsewhere this is only a warning, but a misspelled `readOnly` would allow changes.
+  const [unknown] = Object.keys(others);
+  if (unknown !== undefined) {
+    throw invalid(
+      `unknown option ${unknown}; the options are basePath, readOnly, origins and logger`,
+    );
+  }
+  if (basePath !== undefined && !(typeof basePath === "string" && pathPattern.test(basePath))) {
+    throw invalid(`basePath must be a URL path such as "/admin/jobs", got ${inspect(basePath)}`);
+  }
+  if (typeof readOnly !== "boolean" && typeof readOnly !== "function") {
+    throw invalid(`readOnly must be true, false or a function, got ${inspect(readOnly)}`);
+  }
+  if (!Array.isArray(origins) || !origins.every(isOrigin)) {
+    throw invalid(`origins must be like ["http://ops.internal:8080"], got ${inspect(origins)}`);
+  }
+  if (logger !== undefined && typeof logger?.error !== "function") {
+    throw invalid("logger must have the methods of a Logger");
+  }
+  return {
+    basePath: basePath?.replace(/\/$/, ""),
+    readOnly: typeof readOnly === "function" ? readOnly : () => readOnly,
+    origins: new Set<string>(origins),
+    logger: logger === undefined ? warnings : guardedLogger(logger),
+  };
+}
+
+const pathPattern = /^(?:\/[\w.~%@!$&'()+,;=:-]+)*\/?$/;
+
+function isOrigin(text: unknown): boolean {
+  return typeof text === "string" && URL.canParse(text) && new URL(text).origin === text;
+}
+
+const warnings: Pick<Logger, "error"> = {
+  error: (message, fields) =>
+    process.emitWarning(message, { code: "D_ENGINE_CONSOLE", detail: inspect(fields?.error) }),
+};
+
+function invalid(message: string): EngineError {
+  return new EngineError("INVALID_REQUEST", `consoleHandler: ${message}`);
+}
