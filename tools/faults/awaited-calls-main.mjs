@@ -119,6 +119,10 @@ const ofAdmin = {
   transferLeadership: (a) => a.transferLeadership(2, timeout),
   verify: (a) => a.verify(timeout),
   backUp: (a) => a.backUp(timeout),
+  space: (a) => a.space(timeout),
+  compact: (a) => a.compact(timeout),
+  listKeys: (a) => a.listKeys(timeout),
+  describeKey: (a) => a.describeKey("k", timeout),
   close,
 };
 

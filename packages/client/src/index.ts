@@ -25,7 +25,23 @@ export type {
   Verification,
   VerifiedMember,
 } from "./api/admin/cluster-admin.js";
-export type { StoreUsage } from "./api/admin/space-types.js";
+export type {
+  Compacted,
+  CompactOptions,
+  DescribeKeyOptions,
+  DirectorySpace,
+  KeyDescription,
+  KeyFolder,
+  KeyListing,
+  KeysSize,
+  ListKeysOptions,
+  PrefixSpace,
+  QueueSpace,
+  SpaceContents,
+  SpaceOptions,
+  SpaceReport,
+  StoreUsage,
+} from "./api/admin/space-types.js";
 export { type AsText, asText } from "./api/as-text.js";
 export type {
   Bytes,

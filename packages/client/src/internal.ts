@@ -15,6 +15,17 @@ export {
   NO_CLUSTER_SECRET_WARNING,
   noClusterSecretWarning,
 } from "./api/admin/cluster-secret-warning.js";
+export {
+  COMPACT_TIMEOUT_MS,
+  compactRevisionOf,
+  explainOlderNode,
+  keyRequestOf,
+  type ListRequest,
+  listRequestOf,
+  SPACE_TIMEOUT_MS,
+  type SpaceRequest,
+  spaceRequestOf,
+} from "./api/admin/space-requests.js";
 export { briefCopy, keyArgument } from "./api/argument-bytes.js";
 export {
   checkOf,
@@ -106,9 +117,14 @@ export { decodeQuery, policyOf } from "./protocol/wire-messages.js";
 export { AdminCaller } from "./remote/admin/admin-caller.js";
 export { additionOf, checkedId, promotionOf, removalOf } from "./remote/admin/admin-messages.js";
 export { sealedBackup } from "./remote/admin/backup.js";
-export { connectAdminLike, connectPeerAdmin } from "./remote/admin/remote-admin.js";
+export { connectAdminLike, connectPeerAdmin, type PeerAdmin } from "./remote/admin/remote-admin.js";
 export { connectAuthPort } from "./remote/admin/remote-auth.js";
 export { replaceMember } from "./remote/admin/replace-member.js";
-export { wireUsage } from "./remote/admin/space-messages.js";
+export {
+  encodeCompacted,
+  encodeListing,
+  encodeSpace,
+  wireUsage,
+} from "./remote/admin/space-messages.js";
 export { connectLazilyOver, connectOver } from "./remote/connect.js";
 export type { ClientPorts } from "./remote/remote-backend.js";

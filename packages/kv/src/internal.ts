@@ -8,4 +8,6 @@ export {
   RESTORED_CLUSTER_LEVEL,
 } from "./commands.js";
 export { PlainLock } from "./plain-lock.js";
+export { valueBytes } from "./records/record.js";
 export type { KvBackupTransformOptions } from "./snapshot/restore-backup.js";
+export type { IndexedState } from "./store-state.js";

@@ -30,7 +30,7 @@ import { takeable } from "./exchange/candidates.js";
 import { execute, executeMarkedPut } from "./execute.js";
 import { applyPlainPut } from "./handlers/put.js";
 import { compactionDue } from "./history/compaction-due.js";
-import type { EventVisitor } from "./history/kv-event.js";
+import { type EventVisitor, eventAllowance } from "./history/kv-event.js";
 import type { RevisionEvents } from "./history/revision-events.js";
 import { compacted } from "./history/revision-refusals.js";
 import { type KvReader, type KvScan, readMulti, readPrefix, readValue } from "./kv-reader.js";
@@ -126,6 +126,12 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
   /** Total size of all keys and values, excluding memory overhead. */
   get bytes(): number {
     return this.#inProgress?.bytes ?? this.#store.bytes;
+  }
+
+  /** The size of the keys and earlier values in the history, without overhead. @internal */
+  get historyBytes(): number {
+    const { events, bytes } = this.#store.history.size;
+    return bytes - events * eventAllowance;
   }
 
   /** The store's memory use and quota; `undefined` if it has no quota. */

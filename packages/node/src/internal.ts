@@ -3,6 +3,7 @@
 export { LeaderLink, peerAddresses } from "./clients/leader-link.js";
 export type { LogHold, LogTap } from "./driver/log-tap.js";
 export type { Alarm } from "./driver/membership/system-command.js";
+export { accessOf, throwDenial } from "./kv-node/caller.js";
 export { RESTORED_CLUSTER_LEVEL } from "./kv-node/feature-gate.js";
 export type { NodeSpace } from "./kv-node/local-node.js";
 export { changeAlarm, gravestOf, isSameAlarm } from "./kv-node/raised-alarms.js";

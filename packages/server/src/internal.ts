@@ -29,6 +29,7 @@ export {
   isMissing,
   LOCK_NAME,
   livingHolder,
+  measureFiles,
   refuseGarbledPath,
   removeHolderSync,
   storageError,

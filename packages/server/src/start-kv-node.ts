@@ -27,7 +27,7 @@ import { settingAdvice } from "./settings/setting-conflicts.js";
 import { lowered, ownQuota, watchHeap } from "./settings/store-quota.js";
 import { keepingStoredFiles } from "./settings/stored-files.js";
 import { raiseCommand } from "./snapshots/restored-revision.js";
-import { usageOf } from "./space/store-usage.js";
+import { StoreSpace } from "./space/store-space.js";
 import {
   givenAddresses,
   joinTransport,
@@ -142,7 +142,14 @@ async function openKvNode(
     hooks.onProgress?.(progress);
   };
   const diskSpace = new DiskSpace(owned.realPath, nodeClock.nowMs);
-  const files = { storage, joinInstanceId, directory, fileSystem, diskSpace };
+  const files = {
+    storage,
+    joinInstanceId,
+    directory,
+    fileSystem,
+    diskSpace,
+    realPath: owned.realPath,
+  };
   const onNode = (node: KvNode): void => honorRenewalFiles(node, owned);
   const started = await assembleKvNode(files, settings, { ...hooks, onProgress }, onNode);
   marker?.remove();
@@ -173,14 +180,13 @@ export async function startMemoryNode(
   return { ...started, diskSpace, logCounters: new LogCounters() };
 }
 
-type NodeFiles = Pick<StartedKvNode, "diskSpace"> &
-  Pick<
+type NodeFiles = Pick<StartedKvNode, "diskSpace"> & { readonly realPath?: string } & Pick<
     StartNodeSetup<unknown>,
     "storage" | "joinInstanceId" | "directory" | "fileSystem" | "clock"
   >;
 
 async function assembleKvNode(
-  { diskSpace, ...files }: NodeFiles,
+  { diskSpace, realPath, ...files }: NodeFiles,
   settings: ResolvedSettings,
   hooks: StartSurroundings,
   /** Called before the node can expire a lease. */
@@ -210,7 +216,7 @@ async function assembleKvNode(
   const { features, diagnostics, lease } = started;
   const node = new KvNode(driver, store, features, settings.watch, peers.admission.guard);
   onNode?.(node);
-  node.space = { usage: () => usageOf(node, diskSpace) };
+  node.space = new StoreSpace(node, diskSpace, realPath);
   node.integrity = started.integrity;
   node.refusals = () => peers.refusals;
   node.shareLimits(started.limits);

@@ -88,6 +88,13 @@ export interface LogStore {
    * keep `spareBytes` of the freed space for later writes.
    */
   purge(upTo: LogId, spareBytes?: number): Promise<void>;
+  /**
+   * Gives up the space that the store has set aside for later writes, except for the reserve for a
+   * full disk, and lets a later `purge` free the entries written so far. Removes no entry. Calls
+   * must not overlap.
+   * @internal
+   */
+  shrink?(): Promise<void>;
   /** Returns the disk space used by the durable entries after `index`, including padding. */
   bytesAfter?(index: LogIndex): number;
   /** Bytes written to preallocate space since the log was opened. */

@@ -20,6 +20,8 @@ export interface SnapshotStore {
    * newest snapshot and open ones stay.
    */
   removeDisplaced?(): Promise<void>;
+  /** Removes every snapshot except the newest and open ones. @internal */
+  removeOlder?(): Promise<void>;
   /**
    * Starts receiving a snapshot, or resumes one with the same label from `writer.bytes`. A partial
    * snapshot with a different label is discarded.

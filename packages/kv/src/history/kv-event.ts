@@ -31,4 +31,4 @@ export function eventBytes(keyBytes: number, previousBytes: number): number {
 }
 
 /** Fixed overhead per event, counted even for an empty value. */
-const eventAllowance = 128;
+export const eventAllowance = 128;

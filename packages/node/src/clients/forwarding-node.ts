@@ -58,6 +58,11 @@ export class ForwardingNode implements LocalNode {
     return this.#node.backUp;
   }
 
+  /** @internal */
+  get space(): LocalNode["space"] {
+    return this.#node.space;
+  }
+
   status(): LocalNodeStatus {
     return this.#node.status();
   }

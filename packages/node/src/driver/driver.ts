@@ -38,6 +38,7 @@ import type {
   MembershipChangeOptions,
 } from "./request-options.js";
 import type { ProposalOptions, Requests } from "./requests.js";
+import type { LogKeptFor } from "./snapshots/log-purger.js";
 import type { TickFeed } from "./tick-feed.js";
 import { TICK_WITHIN_MS } from "./ticker.js";
 import type { Admission } from "./writes/admission-control.js";
@@ -366,6 +367,12 @@ export class Driver<Result> {
     this.checkServing();
     options.signal?.throwIfAborted();
     return abortable(this.#parts.snapshots.save(), options.signal);
+  }
+
+  /** See `SpaceReleaser.release`. Rejects like `saveSnapshot`. @internal */
+  async releaseSpace(): Promise<LogKeptFor | undefined> {
+    this.checkServingData();
+    return await this.#parts.snapshots.releaseSpace();
   }
 
   /** Opens the newest snapshot, saving one if needed. The file is retained until it is closed. */

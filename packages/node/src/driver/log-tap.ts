@@ -10,6 +10,8 @@ export interface LogHold {
 export interface LogTap {
   /** Called before a purge, from the node's first tick on (rule: log-retention). */
   hold(): LogHold | undefined;
+  /** Asks the reader to catch up now, because an operator waits for a purge. Must not block. */
+  hurry?(): void;
   /** Called after each slice of applied entries. Must not throw or block. */
   applied(): void;
   /** Called when the node has stopped serving. The log stays readable until this resolves. */

@@ -1,10 +1,14 @@
 import type {
   BackupReport,
+  Compacted,
   DivergenceReport,
+  KeyListing,
   KeyValue,
+  SpaceReport,
   StoreUsage,
   Verification,
 } from "@d-engine/client";
+import type { ListRequest, SpaceRequest } from "@d-engine/client/internal";
 import type { KvQuery, KvQueryResult } from "@d-engine/codec";
 import type {
   CancelSignal,
@@ -90,6 +94,12 @@ export interface DataIntegrity {
 export interface NodeSpace {
   /** Takes constant time. */
   usage(): StoreUsage;
+  report(request: SpaceRequest, options: ReadRequestOptions): Promise<SpaceReport>;
+  list(request: ListRequest, options: ReadRequestOptions): Promise<KeyListing>;
+  /** Compacts up to `revision`, or the current one for 0. Writes through `via`, which may forward. */
+  compactHistory(revision: number, via: LocalNode, options: ReadRequestOptions): Promise<void>;
+  /** Returns this node's unused disk space to the file system. */
+  release(options: ReadRequestOptions): Promise<Compacted>;
 }
 
 export interface WriteRequestOptions extends DeadlineOptions {

@@ -1,16 +1,25 @@
 import type {
   BackedUp,
   BackUpOptions,
+  Bytes,
   CallOptions,
   ChangeOptions,
   ClusterAdmin,
   ClusterMembers,
+  Compacted,
+  CompactOptions,
+  DescribeKeyOptions,
+  KeyDescription,
+  KeyListing,
+  ListKeysOptions,
   MembersChanged,
   NewMember,
   NodeReport,
   ReplaceOptions,
   SnapshotInfo,
   SnapshotOptions,
+  SpaceOptions,
+  SpaceReport,
   Verification,
 } from "@d-engine/client";
 import {
@@ -18,11 +27,17 @@ import {
   additionOf,
   BACK_UP_TIMEOUT_MS,
   checkedId,
+  compactRevisionOf,
   connectPeerAdmin,
+  keyRequestOf,
+  type ListRequest,
+  listRequestOf,
+  type PeerAdmin,
   promotionOf,
   removalOf,
   replaceMember,
   sealedBackup,
+  spaceRequestOf,
 } from "@d-engine/client/internal";
 import {
   EngineError,
@@ -32,13 +47,14 @@ import {
   type RoleKind,
   type SnapshotLabel,
 } from "@d-engine/core";
-import type { Caller, LocalNode } from "@d-engine/node";
+import type { Caller, LocalNode, ReadRequestOptions } from "@d-engine/node";
 import { type AdminNode, saveFreshSnapshot, usableLeader } from "@d-engine/node";
 import type { LeaderLink } from "@d-engine/node/internal";
 import { nodeClock } from "@d-engine/storage";
 import { adminLink } from "../node-client.js";
 import type { NodeSecurity } from "../security/node-security.js";
 import { backUpNow } from "../services/back-up.js";
+import { spaceOf } from "../services/space.js";
 import { verifyMembers } from "../services/verify.js";
 import { reportOf } from "./node-report.js";
 
@@ -57,7 +73,7 @@ export class EmbeddedAdmin implements ClusterAdmin {
   readonly #admin: AdminNode;
   readonly #timeoutMs: number;
   readonly #caller: Caller | undefined;
-  readonly #link: LeaderLink<ClusterAdmin>;
+  readonly #link: LeaderLink<PeerAdmin>;
 
   /** Without `actor`, calls run as the embedding program, which has full access. */
   constructor(
@@ -177,6 +193,30 @@ export class EmbeddedAdmin implements ClusterAdmin {
     );
   }
 
+  async space(options?: SpaceOptions): Promise<SpaceReport> {
+    return await spaceOf(this.#node).report(spaceRequestOf(options), this.#bounds(options));
+  }
+
+  async compact(options?: CompactOptions): Promise<Compacted> {
+    const revision = compactRevisionOf(options);
+    const space = spaceOf(this.#node);
+    await this.#link.atLeader(
+      () => space.compactHistory(revision, this.#node, this.#bounds(options)),
+      (admin, rest) => admin.spaceCalls.compactHistory(revision, rest),
+      options,
+    );
+    return await space.release(this.#bounds(options));
+  }
+
+  async listKeys(options?: ListKeysOptions): Promise<KeyListing> {
+    return await this.#list(listRequestOf(options), options);
+  }
+
+  async describeKey(key: Bytes, options?: DescribeKeyOptions): Promise<KeyDescription | undefined> {
+    const { entries } = await this.#list(keyRequestOf(key, options), options);
+    return entries.find((entry) => entry.kind === "key");
+  }
+
   async saveSnapshot(options?: SnapshotOptions): Promise<SnapshotInfo> {
     ADMIN_CALLS.saveSnapshot(options);
     return infoOf(await this.#save(options ?? {}));
@@ -200,6 +240,18 @@ export class EmbeddedAdmin implements ClusterAdmin {
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
+  }
+
+  #list(request: ListRequest, options: CallOptions | undefined): Promise<KeyListing> {
+    return this.#link.atLeader(
+      () => spaceOf(this.#node).list(request, this.#bounds(options)),
+      (admin, rest) => admin.spaceCalls.list(request, rest),
+      options,
+    );
+  }
+
+  #bounds(options: CallOptions | undefined): ReadRequestOptions {
+    return { caller: this.#caller, signal: options?.signal, timeoutMs: options?.timeoutMs };
   }
 
   async #save({ consistency, signal, timeoutMs }: SnapshotOptions): Promise<SnapshotLabel> {

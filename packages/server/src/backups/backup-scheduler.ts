@@ -92,6 +92,12 @@ export class BackupScheduler {
     if (this.#state === "running") this.#leading()?.tick();
   }
 
+  /** Starts an upload before `backupLagMs` asks for one. `report` tells if it fails. @internal */
+  hurry(): void {
+    const tenure = this.#leading();
+    if (tenure?.continuous?.pending !== undefined) void tenure.uploads?.flight.run();
+  }
+
   /** See `ClusterAdmin.backUp`. Resolves to a revision that the target has. */
   async backUp(isFull: boolean, signal: AbortSignal): Promise<number> {
     const { node } = this.#setup;

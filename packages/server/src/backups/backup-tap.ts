@@ -44,6 +44,10 @@ export class BackupTap implements LogTap {
     return { index, bytesMax: Math.min(wantedBytes, (freeBytes + node.logBytes()) / 4) };
   }
 
+  hurry(): void {
+    this.#node?.backups.hurry();
+  }
+
   applied(): void {
     const { lastApplied: index, revision, auth } = this.#store;
     this.#node?.backups.applied({ index, revision, authRevision: auth.revision });

@@ -30,6 +30,10 @@ export const ADMIN_METHODS: Methods<ClusterAdmin> = {
   transferLeadership: "write",
   verify: "read",
   backUp: "write",
+  space: "read",
+  compact: "write",
+  listKeys: "read",
+  describeKey: "read",
   saveSnapshot: "read",
 };
 

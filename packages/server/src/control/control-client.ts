@@ -1,5 +1,5 @@
 import type { AuthAdmin, ClusterAdmin, SnapshotOptions } from "@d-engine/client";
-import { ADMIN_CALLS, isSignal, traced } from "@d-engine/client/internal";
+import { ADMIN_CALLS, explainOlderNode, isSignal, traced } from "@d-engine/client/internal";
 import {
   ADMIN_METHODS,
   AUTH_METHODS,
@@ -11,7 +11,15 @@ import {
 /** Returns a `ClusterAdmin` whose calls run in the engine behind `port`. */
 export function adminOver(port: ControlPort): ClusterAdmin {
   const admin = methodsOf(port, "admin", ADMIN_METHODS) as ClusterAdmin;
-  return { ...admin, downloadSnapshot: (options) => download(port, options) };
+  return {
+    ...admin,
+    space: (options) => admin.space(options).catch(explainOlderNode("space")),
+    compact: (options) => admin.compact(options).catch(explainOlderNode("compact")),
+    listKeys: (options) => admin.listKeys(options).catch(explainOlderNode("listKeys")),
+    describeKey: (key, options) =>
+      admin.describeKey(key, options).catch(explainOlderNode("describeKey")),
+    downloadSnapshot: (options) => download(port, options),
+  };
 }
 
 /** Returns an `AuthAdmin` whose calls run in the engine behind `port`. */

@@ -26,7 +26,9 @@ const slackMs = 1_000;
 const longCallMs = 600_000;
 const longCalls: ReadonlySet<string> = new Set([
   "admin.backUp",
+  "admin.compact",
   "admin.saveSnapshot",
+  "admin.space",
   "admin.verify",
   "readDownload",
 ]);

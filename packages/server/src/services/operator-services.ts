@@ -15,6 +15,7 @@ import { type Authentication, logIn } from "../auth/log-in.js";
 import { backUp } from "./back-up.js";
 import { downloadSnapshot } from "./download-snapshot.js";
 import { saveSnapshot } from "./save-snapshot.js";
+import { spaceMethods } from "./space.js";
 import { status } from "./status.js";
 import { verify } from "./verify.js";
 
@@ -24,6 +25,7 @@ export function adminService(node: LocalNode, admin: AdminNode | undefined): Ser
   if (admin === undefined) {
     const unary = {
       Status: status(node),
+      ...spaceMethods(node),
       Verify: unimplemented("Verify"),
       BackUp: unimplemented("BackUp"),
       TransferLeadership: unimplemented("TransferLeadership"),
@@ -33,6 +35,7 @@ export function adminService(node: LocalNode, admin: AdminNode | undefined): Ser
   }
   const unary = {
     Status: status(node),
+    ...spaceMethods(node),
     Verify: verify(node),
     BackUp: backUp(node),
     TransferLeadership: transferLeadership(node, admin),

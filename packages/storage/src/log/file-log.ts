@@ -137,6 +137,19 @@ export class FileLog implements LogStore {
     });
   }
 
+  /**
+   * Deletes the spares, and continues in segments of the smallest size, so that a purge can remove
+   * a large current one. A crash leaves what a crash during any switch of segments leaves.
+   * @internal
+   */
+  async shrink(): Promise<void> {
+    if (this.#closing !== undefined) return;
+    await this.#reader.exclusively(() => this.#pool.removeSpares());
+    await this.#pool.shrink(async () => {
+      if (this.#room.mayLeaveSegment) await this.#writer.roll();
+    });
+  }
+
   close(): Promise<void> {
     this.#closing ??= this.#close();
     return this.#closing;

@@ -52,6 +52,17 @@ export class LogRoom {
     return bytes + Math.max(nextBytes, 2 * current.bytes) <= this.#measure();
   }
 
+  /**
+   * Whether it is worth leaving a large current segment early, and safe. The prepared segment is the
+   * reserve for a full disk, so another one must fit (rule: disk-full).
+   */
+  get mayLeaveSegment(): boolean {
+    const { segmentBytesMin } = this.#context;
+    if (this.#map.current.bytes <= segmentBytesMin) return false;
+    this.#measuredMs = Number.NEGATIVE_INFINITY;
+    return this.#measure() >= segmentBytesMin;
+  }
+
   #measure(): number {
     const { clock, fileSystem, directory } = this.#context;
     const nowMs = clock.nowMs();

@@ -7,6 +7,7 @@ import {
   type LogWrite,
   type Timer,
 } from "@d-engine/core";
+import { SECTOR_BYTES } from "../format/log-format.js";
 import type { BatchAppender } from "./batch-appender.js";
 import type { BatchQueue, FilledBatch } from "./batch-queue.js";
 import type { LogContext } from "./log-context.js";
@@ -52,6 +53,8 @@ export class LogWriter {
   #commitTimer: Timer | undefined;
   #commitDue = false;
   #lastWriteMs = 0;
+  /** Resolves the promise of a `roll` that has not begun. */
+  #rollDue: (() => void) | undefined;
 
   constructor(parts: WriterParts) {
     this.#parts = parts;
@@ -87,6 +90,20 @@ export class LogWriter {
   committed(index: LogIndex): void {
     this.#parts.queue.committed(index);
     this.#scheduleCommit();
+  }
+
+  /**
+   * Continues in the prepared segment before the current one is full, if that is of the smallest
+   * size. A failure is reported to the listener, like that of any write.
+   */
+  async roll(): Promise<void> {
+    if (this.#state !== "open") return;
+    const rolled = new Promise<void>((resolve) => {
+      this.#rollDue = resolve;
+    });
+    this.#wake();
+    // The loop ends without the roll if an earlier write fails.
+    await Promise.race([rolled, this.#run]);
   }
 
   /** Stops writing permanently. The listener is notified asynchronously. */
@@ -132,8 +149,10 @@ export class LogWriter {
       for (;;) {
         // Start the next write before reporting the previous one, so that the listener's work
         // overlaps with the I/O.
-        const filled = queue.take();
-        const written = filled ? this.#append(filled) : (this.#seal() ?? this.#recordCommit());
+        const rolled = this.#rollDue && this.#roll(this.#rollDue);
+        const filled = rolled ? undefined : queue.take();
+        const written =
+          rolled ?? (filled ? this.#append(filled) : (this.#seal() ?? this.#recordCommit()));
         if (landed?.batch !== undefined) this.#listener?.persisted(landed.batch);
         if (written === undefined && landed === undefined) break;
         await written;
@@ -156,6 +175,18 @@ export class LogWriter {
     this.#skipsSeal = !filled.needsSeal;
     queue.refill();
     return written;
+  }
+
+  async #roll(done: () => void): Promise<void> {
+    const { appender, pool } = this.#parts;
+    this.#rollDue = undefined;
+    if (this.#state === "open" && pool.holdsSmallest) {
+      await appender.roll(pool, SECTOR_BYTES);
+      // After a purge, only this segment's first batch holds the term and vote. Unsealed, damage to
+      // it would look like a torn write. The queue's commit index may cover unwritten entries.
+      await appender.seal(appender.commitIndex);
+    }
+    done();
   }
 
   #seal(): Promise<void> | undefined {

@@ -48,6 +48,10 @@ export class SegmentPool {
   #closed = false;
   #failure: Error | undefined;
   #wake: (() => void) | undefined;
+  /** While set, new segments are as small as possible, whatever the size of the log. */
+  #isShrinking = false;
+  /** Called when an attempt to prepare a segment fails for lack of space or resources. */
+  #onSetback: (() => void) | undefined;
 
   /** `usedBytes` returns the size of all batches in the log. */
   constructor(context: LogContext, spares: readonly Spare[], usedBytes: () => number) {
@@ -97,6 +101,10 @@ export class SegmentPool {
   prepare(ordinal: number): void {
     if (this.#isPreparing || this.#closed) return;
     if (this.#isHeldEnough && this.#held!.bytes <= oversizeFactor * this.#newBytes) return;
+    this.#startPreparing(ordinal);
+  }
+
+  #startPreparing(ordinal: number): void {
     this.#isPreparing = true;
     this.#preparation = this.#prepareUntilDone(ordinal);
   }
@@ -130,6 +138,49 @@ export class SegmentPool {
     const totalBytes = Math.max(spareBytes, 4 * segmentBytes);
     await this.#spares.add(segment, { totalBytes, segmentBytes });
     this.#wake?.();
+  }
+
+  /** Deletes all spares. Must not overlap with `recycle`. */
+  async removeSpares(): Promise<void> {
+    await this.#spares.clear();
+    this.#wake?.();
+  }
+
+  /**
+   * Replaces the prepared segment by one of the smallest size, and then calls `use`, during which
+   * new segments are small too. It never waits for disk space, and keeps the prepared segment if
+   * there is no room for another.
+   */
+  async shrink(use: () => Promise<void>): Promise<void> {
+    this.#isShrinking = true;
+    try {
+      await this.#prepared();
+      const held = this.#held;
+      const isIdle = !this.#isPreparing && !this.#closed;
+      if (isIdle && held !== undefined && held.bytes > this.#newBytes) {
+        this.#startPreparing(held.ordinal);
+        await this.#prepared();
+      }
+      await use();
+      await this.#prepared();
+    } finally {
+      this.#isShrinking = false;
+    }
+  }
+
+  /** Whether `take` would return a segment of the smallest size without waiting. */
+  get holdsSmallest(): boolean {
+    const { segmentBytesMin } = this.#context;
+    return !this.#isPreparing && this.#held !== undefined && this.#held.bytes <= segmentBytesMin;
+  }
+
+  /** Resolves when no segment is being prepared, or the preparation has to wait for the disk. */
+  async #prepared(): Promise<void> {
+    if (!this.#isPreparing || this.#isStuck) return;
+    const setback = new Promise<void>((resolve) => {
+      this.#onSetback = resolve;
+    });
+    await Promise.race([this.#preparation, setback]);
   }
 
   /** Stops callers from waiting for disk space from now on. */
@@ -171,6 +222,7 @@ export class SegmentPool {
       if (this.#isHeldEnough) break;
       if (!this.#isShortOfResources) this.#reportSpace(false);
       if (this.#draining) this.#rejectTaker();
+      this.#onSetback?.();
       // Reusing a spare file avoids the need for free space, but only if this segment's file has
       // not been created yet.
       const hasRemedy = !this.#isShortOfResources && this.#named?.ordinal !== ordinal;
@@ -295,6 +347,7 @@ export class SegmentPool {
   }
 
   get #newBytes(): number {
+    if (this.#isShrinking) return Math.max(this.#context.segmentBytesMin, this.#neededBytes);
     const logBytes = this.#usedBytes() + this.#spares.bytes;
     // A leader with larger limits may have logged an entry that exceeds `segmentBytes`.
     return Math.max(segmentBytesFor(this.#context, logBytes, this.#batchBytes), this.#neededBytes);

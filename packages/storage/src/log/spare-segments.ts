@@ -73,6 +73,12 @@ export class SpareSegments {
     return undefined;
   }
 
+  /** Deletes all spares. They hold no data, so it is harmless if a crash brings some back. */
+  clear(): Promise<void> {
+    const trim = () => this.#trim({ totalBytes: 0, segmentBytes: 0 });
+    return naming("removing spare files from", this.#context.directory, trim);
+  }
+
   /** Deletes the spares that were kept under earlier limits. */
   async #trim(limits: SpareLimits): Promise<void> {
     const all = this.#spares;

@@ -68,6 +68,12 @@ export class FileSnapshotStore implements SnapshotStore {
     await this.#catalog.removeDisplaced();
   }
 
+  /** @internal */
+  async removeOlder(): Promise<void> {
+    this.#checkOpen();
+    await this.#catalog.removeOlder();
+  }
+
   receive(label: SnapshotLabel): Promise<SnapshotWriter> {
     const result = this.#receiving.then(() => this.#receive(label));
     this.#receiving = result.catch(() => undefined);

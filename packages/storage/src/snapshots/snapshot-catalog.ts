@@ -87,6 +87,11 @@ export class SnapshotCatalog {
     });
   }
 
+  /** Deletes all snapshots but the newest. */
+  async removeOlder(): Promise<void> {
+    await this.#tasks.take(() => this.#removeOlderThan(1));
+  }
+
   /**
    * Runs an operation that needs disk space. If the disk is full, deletes all snapshots but the
    * newest and retries once before rejecting with `DISK_FULL` (rule: disk-full).

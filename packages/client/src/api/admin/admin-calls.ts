@@ -1,4 +1,4 @@
-import { isBoolean, isNumber, isOneOf, isOptions, isText } from "../arguments/checks.js";
+import { isBoolean, isBytes, isNumber, isOneOf, isOptions, isText } from "../arguments/checks.js";
 import { declareCall, declareOptions } from "../arguments/declare-call.js";
 import { CALL_CHECKS, type CallOptions } from "../client-types.js";
 import type {
@@ -8,6 +8,12 @@ import type {
   ReplaceOptions,
   SnapshotOptions,
 } from "./cluster-admin.js";
+import type {
+  CompactOptions,
+  DescribeKeyOptions,
+  ListKeysOptions,
+  SpaceOptions,
+} from "./space-types.js";
 
 const changeChecks = { ...CALL_CHECKS, version: isNumber };
 const snapshotChecks = { ...CALL_CHECKS, consistency: isOneOf("linearizable", "eventual") };
@@ -37,6 +43,23 @@ export const ADMIN_CALLS = {
   transferLeadership: declareOptions<CallOptions>("transferLeadership", CALL_CHECKS),
   verify: declareOptions<CallOptions>("verify", CALL_CHECKS),
   backUp: declareOptions<BackUpOptions>("backUp", { ...CALL_CHECKS, full: isBoolean }),
+  space: declareOptions<SpaceOptions>("space", {
+    ...CALL_CHECKS,
+    prefix: isBytes,
+    limit: isNumber,
+    totalsOnly: isBoolean,
+  }),
+  compact: declareOptions<CompactOptions>("compact", { ...CALL_CHECKS, revision: isNumber }),
+  listKeys: declareOptions<ListKeysOptions>("listKeys", {
+    ...snapshotChecks,
+    prefix: isBytes,
+    after: isBytes,
+    limit: isNumber,
+    recursive: isBoolean,
+    hideInternal: isBoolean,
+  }),
+  key: declareCall("describeKey", { key: isBytes }),
+  describeKey: declareOptions<DescribeKeyOptions>("describeKey", snapshotChecks),
   saveSnapshot: declareOptions<SnapshotOptions>("saveSnapshot", snapshotChecks),
   downloadSnapshot: declareOptions<SnapshotOptions>("downloadSnapshot", snapshotChecks),
 } as const;

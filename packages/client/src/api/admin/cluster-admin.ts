@@ -1,6 +1,16 @@
 import type { LogId, NodeId, RoleKind } from "@d-engine/core";
-import type { CallOptions, MemberInfo } from "../client-types.js";
-import type { StoreUsage } from "./space-types.js";
+import type { Bytes, CallOptions, MemberInfo } from "../client-types.js";
+import type {
+  Compacted,
+  CompactOptions,
+  DescribeKeyOptions,
+  KeyDescription,
+  KeyListing,
+  ListKeysOptions,
+  SpaceOptions,
+  SpaceReport,
+  StoreUsage,
+} from "./space-types.js";
 
 /** The cluster membership, as seen by the responding node. */
 export interface ClusterMembers {
@@ -269,6 +279,58 @@ export interface ClusterAdmin extends AsyncDisposable {
    * console.log(`if the migration goes wrong, restore with --until ${revision}`);
    */
   backUp(options?: BackUpOptions): Promise<BackedUp>;
+  /**
+   * Tells where a node's space goes: its directory by part, and its live data by prefix and queue.
+   * A remote client asks the first endpoint. The node visits every key under `prefix` in short
+   * steps, and keeps serving meanwhile. The default timeout is one minute.
+   *
+   * @throws EngineError `UNAUTHENTICATED` or `PERMISSION_DENIED` unless the caller may read all keys
+   *   under `prefix`, or sets `totalsOnly`; `RATE_LIMITED` if 8 such calls are running;
+   *   `UNIMPLEMENTED` if the node is older than 0.4.0
+   * @example
+   * const { directory, contents } = await engine.admin.space({ prefix: "cache/" });
+   * console.log(`${contents?.bytes} of ${directory?.totalBytes} bytes are cached values`);
+   */
+  space(options?: SpaceOptions): Promise<SpaceReport>;
+  /**
+   * Discards the history, and returns a node's unused disk space to the file system. The node writes
+   * a snapshot, and removes older snapshots, the log before it, and spare files. Reads and writes
+   * continue, but a watch that is behind ends with `COMPACTED`. A remote client frees the space of
+   * the first endpoint, so call each member of a cluster. The default timeout is ten minutes.
+   *
+   * The newest revision always keeps the values that it replaced. If those are large, the call first
+   * writes and deletes the key `_coordination/compact`.
+   *
+   * @throws EngineError `PERMISSION_DENIED` without the `root` role; `INVALID_REQUEST` for a future
+   *   revision; `DISK_FULL` if the snapshot does not fit; `OUTCOME_UNKNOWN` after the timeout, when
+   *   the work continues; `UNIMPLEMENTED` if the node is older than 0.4.0
+   * @example
+   * const { bytesBefore, bytesAfter } = await engine.admin.compact();
+   * console.log(`freed ${bytesBefore - bytesAfter} bytes`);
+   */
+  compact(options?: CompactOptions): Promise<Compacted>;
+  /**
+   * Lists keys like a folder of files: those with another `/` after the prefix become one entry with
+   * their number. The time depends on `limit`, not on the number of keys.
+   *
+   * @throws EngineError `UNAUTHENTICATED` or `PERMISSION_DENIED` unless the caller may read all keys
+   *   under `prefix`; `UNIMPLEMENTED` if the node is older than 0.4.0
+   * @example
+   * const { entries } = await engine.admin.listKeys({ prefix: "users/" });
+   * const folders = entries.filter(({ kind }) => kind === "folder");
+   */
+  listKeys(options?: ListKeysOptions): Promise<KeyListing>;
+  /**
+   * Tells a key's size, its revisions and when it expires. Resolves to `undefined` if there is no
+   * such key.
+   *
+   * @throws EngineError `UNAUTHENTICATED` or `PERMISSION_DENIED` unless the caller may read the key;
+   *   `UNIMPLEMENTED` if the node is older than 0.4.0
+   * @example
+   * const session = await engine.admin.describeKey("sessions/42");
+   * console.log(`expires in ${session?.expiresInMs} ms`);
+   */
+  describeKey(key: Bytes, options?: DescribeKeyOptions): Promise<KeyDescription | undefined>;
   /** Saves a snapshot in a node's data directory, which allows the node to compact its log. */
   saveSnapshot(options?: SnapshotOptions): Promise<SnapshotInfo>;
   /**

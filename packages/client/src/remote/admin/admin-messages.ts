@@ -241,7 +241,11 @@ const STATUSES: Readonly<Record<NodeStatus | "unspecified", common.NodeStatus>> 
   active: common.NodeStatus.ACTIVE,
 };
 
-function decode<Desc extends DescMessage>(schema: Desc, body: Uint8Array): MessageShape<Desc> {
+/** @throws EngineError `INVALID_RESPONSE` */
+export function decode<Desc extends DescMessage>(
+  schema: Desc,
+  body: Uint8Array,
+): MessageShape<Desc> {
   try {
     return fromBinary(schema, body);
   } catch (cause) {

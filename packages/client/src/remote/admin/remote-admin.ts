@@ -16,7 +16,23 @@ import type {
   SnapshotOptions,
   Verification,
 } from "../../api/admin/cluster-admin.js";
-import type { CallOptions } from "../../api/client-types.js";
+import {
+  compactRevisionOf,
+  keyRequestOf,
+  listRequestOf,
+  spaceRequestOf,
+} from "../../api/admin/space-requests.js";
+import type {
+  Compacted,
+  CompactOptions,
+  DescribeKeyOptions,
+  KeyDescription,
+  KeyListing,
+  ListKeysOptions,
+  SpaceOptions,
+  SpaceReport,
+} from "../../api/admin/space-types.js";
+import type { Bytes, CallOptions } from "../../api/client-types.js";
 import {
   type ConnectOptions,
   type ResolvedConnectOptions,
@@ -46,6 +62,7 @@ import {
 import { sealedBackup } from "./backup.js";
 import { downloadFrom } from "./download.js";
 import { replaceMember } from "./replace-member.js";
+import { SpaceCalls } from "./space-calls.js";
 
 /**
  * Creates an admin client for the cluster at `endpoints`. The client connects on the first call.
@@ -70,16 +87,22 @@ export function connectAdminLike(client: {
   return new RemoteAdmin(client.connectOptions, clusterPorts(client.connectOptions));
 }
 
+/** The admin client through which a node reaches its leader. @internal */
+export interface PeerAdmin extends ClusterAdmin {
+  readonly spaceCalls: SpaceCalls;
+}
+
 /** Like `connectAdmin`, but asks `endpoints` for the addresses at each attempt. @internal */
 export function connectPeerAdmin(
   endpoints: () => readonly string[],
   options: ConnectOptions,
-): ClusterAdmin {
+): PeerAdmin {
   const resolved = resolveConnectOptions(endpoints(), options);
   return new RemoteAdmin(resolved, clusterPorts(resolved), endpoints);
 }
 
-class RemoteAdmin implements ClusterAdmin {
+class RemoteAdmin implements PeerAdmin {
+  readonly spaceCalls: SpaceCalls;
   readonly #options: ResolvedConnectOptions;
   readonly #ports: ConnectionPorts;
   readonly #caller: AdminCaller;
@@ -92,6 +115,7 @@ class RemoteAdmin implements ClusterAdmin {
     this.#options = options;
     this.#ports = ports;
     this.#caller = new AdminCaller(options, ports, endpoints);
+    this.spaceCalls = new SpaceCalls(this.#caller);
   }
 
   async members(options?: CallOptions): Promise<ClusterMembers> {
@@ -219,6 +243,24 @@ class RemoteAdmin implements ClusterAdmin {
       },
       { ...options, timeoutMs: options?.timeoutMs ?? BACK_UP_TIMEOUT_MS },
     );
+  }
+
+  async space(options?: SpaceOptions): Promise<SpaceReport> {
+    return await this.spaceCalls.report(spaceRequestOf(options), options);
+  }
+
+  async compact(options?: CompactOptions): Promise<Compacted> {
+    await this.spaceCalls.compactHistory(compactRevisionOf(options), options);
+    return await this.spaceCalls.release(options);
+  }
+
+  async listKeys(options?: ListKeysOptions): Promise<KeyListing> {
+    return await this.spaceCalls.list(listRequestOf(options), options);
+  }
+
+  async describeKey(key: Bytes, options?: DescribeKeyOptions): Promise<KeyDescription | undefined> {
+    const { entries } = await this.spaceCalls.list(keyRequestOf(key, options), options);
+    return entries.find((entry) => entry.kind === "key");
   }
 
   async saveSnapshot(options?: SnapshotOptions): Promise<SnapshotInfo> {

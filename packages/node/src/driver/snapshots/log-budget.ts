@@ -133,6 +133,11 @@ export class LogBudget {
     return grows ? Math.max(logTailBytes, this.#newestBytes) : logTailBytes;
   }
 
+  /** The tail that the user has asked for, or 0. */
+  get configuredTailBytes(): number {
+    return this.#unset.has("logTailBytes") ? 0 : this.#setup.options.logTailBytes;
+  }
+
   /** The log size at which writes are rejected. */
   get logBytesMax(): number {
     const { logBytesMax } = this.#setup.options;

@@ -13,12 +13,18 @@ import type { Counters } from "../metrics/metrics.js";
 import { Cooldown } from "./cooldown.js";
 import type { LogBudget } from "./log-budget.js";
 
+/** Who needs log that a snapshot covers: a member that lags, continuous backup, or `logTailBytes`. */
+export type LogKeptFor = "member" | "backup" | "setting";
+
 export interface LogPurgerSetup {
   readonly node: RaftNode;
   readonly log: LogStore;
   readonly snapshots: SnapshotStore;
   readonly clock: Clock;
-  readonly budget: Pick<LogBudget, "tailBytes" | "logBytesMax" | "spareBytes">;
+  readonly budget: Pick<
+    LogBudget,
+    "tailBytes" | "configuredTailBytes" | "logBytesMax" | "spareBytes"
+  >;
   readonly logger: Logger;
   readonly counters: Counters;
   /** Last index of the oldest snapshot being sent. Its receiver will need the entries after it. */
@@ -67,6 +73,43 @@ export class LogPurger {
     if (atLimit && this.#snapshotWouldHelp) this.#setup.makeSnapshot();
   }
 
+  /**
+   * Purges now, for an operator. Unless `logTailBytes` is set, only the part of the tail stays that
+   * a follower of this leader still lacks. The holds apply as always. Rejects if the purge fails.
+   */
+  async purgeAll(): Promise<void> {
+    while (this.#running !== undefined) await this.#running;
+    if (this.#closed) return;
+    const base = this.#deepestPoint();
+    if (base !== undefined) await this.#purgeTo(base);
+  }
+
+  /** Why `purgeAll` would leave files that the newest snapshot covers, if it would. */
+  get keptFor(): LogKeptFor | undefined {
+    const { log, hold, logTap, budget } = this.#setup;
+    const covered = this.#covered();
+    const all = log.purgePoint(covered, 0)?.index ?? 0;
+    if (all <= (this.#deepestPoint()?.index ?? 0)) return undefined;
+    if ((hold() ?? covered) < all || this.#slowestIndex < all) return "member";
+    if ((logTap?.hold()?.index ?? covered) < all) return "backup";
+    return budget.configuredTailBytes > 0 ? "setting" : undefined;
+  }
+
+  #deepestPoint(): LogId | undefined {
+    const { hold, budget } = this.#setup;
+    const covered = this.#covered();
+    const held = Math.min(covered, hold() ?? covered) as LogIndex;
+    const usual = this.#purgePoint(held);
+    const unneeded = Math.min(held, this.#slowestIndex) as LogIndex;
+    const deep = this.#purgePoint(unneeded, budget.configuredTailBytes);
+    return (deep?.index ?? 0) > (usual?.index ?? 0) ? deep : usual;
+  }
+
+  /** The last entry that every follower has. Only a leader knows of followers. */
+  get #slowestIndex(): number {
+    return Math.min(...this.#setup.node.status().peers.map(({ matchIndex }) => matchIndex));
+  }
+
   /** Resolves once any running purge has finished. */
   async close(): Promise<void> {
     this.#closed = true;
@@ -92,16 +135,16 @@ export class LogPurger {
     if (least === undefined) return;
     if (least.index !== base?.index) counters.logTailsDropped += 1;
     if (least.index > held) counters.transferHoldsDropped += 1;
-    this.#purgeTo(least);
+    void this.#purgeTo(least);
   }
 
-  #purgePoint(upTo: LogIndex): LogId | undefined {
-    const { log, budget, logTap } = this.#setup;
-    const base = log.purgePoint(upTo, budget.tailBytes);
+  #purgePoint(upTo: LogIndex, tailBytes = this.#setup.budget.tailBytes): LogId | undefined {
+    const { log, logTap } = this.#setup;
+    const base = log.purgePoint(upTo, tailBytes);
     const hold = base && logTap?.hold();
     if (hold === undefined || hold.index >= upTo) return base;
-    const unneeded = log.purgePoint(hold.index, budget.tailBytes);
-    const excess = log.purgePoint(upTo, Math.max(budget.tailBytes, hold.bytesMax));
+    const unneeded = log.purgePoint(hold.index, tailBytes);
+    const excess = log.purgePoint(upTo, Math.max(tailBytes, hold.bytesMax));
     return (excess?.index ?? 0) > (unneeded?.index ?? 0) ? excess : unneeded;
   }
 
@@ -117,12 +160,13 @@ export class LogPurger {
     return Math.min(newest, appliedIndex, durableIndex) as LogIndex;
   }
 
-  #purgeTo(base: LogId): void {
+  /** A failure is logged and counted here, so the result may be ignored. */
+  #purgeTo(base: LogId): Promise<void> {
     const { post, log, budget, counters, logger } = this.#setup;
     // Update the core first, so that it does not request entries that are being deleted.
     post({ kind: "compact", base });
-    this.#running = log
-      .purge(base, budget.spareBytes)
+    const purged = log.purge(base, budget.spareBytes);
+    this.#running = purged
       .then(() => {
         this.#backOff.succeeded();
         counters.logPurges += 1;
@@ -138,6 +182,7 @@ export class LogPurger {
         this.#running = undefined;
         this.check();
       });
+    return purged;
   }
 
   #setFull(full: boolean): void {

@@ -28,11 +28,12 @@ import type { DriverObserver } from "../observer.js";
 import type { ResolvedDriverOptions } from "../options.js";
 import type { BuiltSnapshot } from "./incoming-snapshot.js";
 import { LogBudget } from "./log-budget.js";
-import { LogPurger } from "./log-purger.js";
+import { type LogKeptFor, LogPurger } from "./log-purger.js";
 import type { Applied } from "./replay-cost.js";
 import { SnapshotMaker, type SnapshotSource } from "./snapshot-maker.js";
 import { SnapshotReceiver } from "./snapshot-receiver.js";
 import { SnapshotSender } from "./snapshot-sender.js";
+import { SpaceReleaser } from "./space-releaser.js";
 
 export interface SnapshotsSetup {
   readonly self: NodeId;
@@ -72,6 +73,7 @@ interface Parts {
   readonly purger: LogPurger;
   readonly sender: SnapshotSender;
   readonly receiver: SnapshotReceiver;
+  readonly releaser: SpaceReleaser;
 }
 
 /**
@@ -114,7 +116,8 @@ export class Snapshots {
       restore: () => stateMachine.restore(),
       install: (built) => this.#install(built),
     });
-    this.#parts = { store, budget, maker, purger, sender, receiver };
+    const releaser = new SpaceReleaser({ ...shared, maker, purger });
+    this.#parts = { store, budget, maker, purger, sender, receiver, releaser };
   }
 
   /** The reason for rejecting writes while the log is at its size limit. */
@@ -143,6 +146,11 @@ export class Snapshots {
   /** See `SnapshotMaker.save`. */
   save(): Promise<SnapshotLabel> {
     return this.#parts?.maker.save() ?? Promise.reject(unsupported());
+  }
+
+  /** See `SpaceReleaser.release`. */
+  releaseSpace(): Promise<LogKeptFor | undefined> {
+    return this.#parts?.releaser.release() ?? Promise.reject(unsupported());
   }
 
   /** Opens the newest snapshot, taking one if there is none. The caller must close it. */
@@ -224,9 +232,9 @@ export class Snapshots {
 
   /** Aborts all snapshot work and resolves once no file is in use. */
   async close(): Promise<void> {
-    const { maker, sender, receiver, purger } = this.#parts ?? {};
+    const { maker, sender, receiver, purger, releaser } = this.#parts ?? {};
     const all = [maker?.close(), sender?.close(), receiver?.close(), purger?.close()];
-    await Promise.all(all);
+    await Promise.all([...all, releaser?.close()]);
   }
 
   /** Runs synchronously after the core accepts the snapshot, so no entry is applied in between. */

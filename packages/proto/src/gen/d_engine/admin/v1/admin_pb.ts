@@ -14,7 +14,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file d_engine/admin/v1/admin.proto.
  */
 export const file_d_engine_admin_v1_admin: GenFile = /*@__PURE__*/
-  fileDesc("Ch1kX2VuZ2luZS9hZG1pbi92MS9hZG1pbi5wcm90bxIRZF9lbmdpbmUuYWRtaW4udjEiDwoNU3RhdHVzUmVxdWVzdCL8BAoOU3RhdHVzUmVzcG9uc2USDwoHbm9kZV9pZBgBIAEoDRInCgRyb2xlGAIgASgOMhkuZF9lbmdpbmUuY29tbW9uLk5vZGVSb2xlEgwKBHRlcm0YAyABKAQSEQoJbGVhZGVyX2lkGAQgASgNEhQKDGxlYWRlcl9yZWFkeRgFIAEoCBIWCg5sYXN0X2xvZ19pbmRleBgGIAEoBBIUCgxjb21taXRfaW5kZXgYByABKAQSFQoNYXBwbGllZF9pbmRleBgIIAEoBBIQCghyZXZpc2lvbhgJIAEoBBIMCgRrZXlzGAogASgEEhEKCWxvZ19ieXRlcxgLIAEoBBIsCgVwZWVycxgMIAMoCzIdLmRfZW5naW5lLmFkbWluLnYxLlBlZXJTdGF0dXMSFgoOc25hcHNob3RfYnl0ZXMYDSABKAQSDgoGbGVhc2VzGA4gASgEEg8KB3dhdGNoZXMYDyABKAQSEQoJdXB0aW1lX21zGBAgASgEEg8KB3ZlcnNpb24YESABKAkSFAoMYXV0aF9lbmFibGVkGBIgASgIEhwKFGxhY2tzX2NsdXN0ZXJfc2VjcmV0GBMgASgIEjIKCmRpdmVyZ2VuY2UYggEgASgLMh0uZF9lbmdpbmUuYWRtaW4udjEuRGl2ZXJnZW5jZRIXCg5saW1pdF93YXJuaW5ncxiMASADKAkSMQoHYmFja3VwcxiWASABKAsyHy5kX2VuZ2luZS5hZG1pbi52MS5CYWNrdXBTdGF0dXMSEwoKY2x1c3Rlcl9pZBigASABKAkSLQoFc3BhY2UYqgEgASgLMh0uZF9lbmdpbmUuYWRtaW4udjEuU3RvcmVVc2FnZSKFAQoKU3RvcmVVc2FnZRISCgp1c2VkX2J5dGVzGAEgASgEEhMKC3F1b3RhX2J5dGVzGAIgASgEEg0KBWxldmVsGAMgASgJEg0KBWFsYXJtGAQgASgJEhwKD2Rpc2tfZnJlZV9ieXRlcxgFIAEoBEgAiAEBQhIKEF9kaXNrX2ZyZWVfYnl0ZXMiZwoMQmFja3VwU3RhdHVzEhUKDWN1cnJlbnRfYXRfbXMYASABKAQSDwoHZmFpbHVyZRgCIAEoCRIPCgdvdmVyZHVlGAMgASgIEhMKBmxhZ19tcxgEIAEoBEgAiAEBQgkKB19sYWdfbXMiHQoNQmFja1VwUmVxdWVzdBIMCgRmdWxsGAEgASgIIiIKDkJhY2tVcFJlc3BvbnNlEhAKCHJldmlzaW9uGAEgASgEIkQKCkRpdmVyZ2VuY2USDwoHbWVtYmVycxgBIAMoDRIUCgxpc191bmRlY2lkZWQYAiABKAgSDwoHbWVzc2FnZRgDIAEoCSIPCg1WZXJpZnlSZXF1ZXN0IlMKDlZlcmlmeVJlc3BvbnNlEg0KBWluZGV4GAEgASgEEjIKB21lbWJlcnMYAiADKAsyIS5kX2VuZ2luZS5hZG1pbi52MS5WZXJpZmllZE1lbWJlciJgCg5WZXJpZmllZE1lbWJlchIPCgdub2RlX2lkGAEgASgNEgwKBGhhc2gYAiABKAkSLwoHbWlzc2luZxgDIAEoDjIeLmRfZW5naW5lLmFkbWluLnYxLk1pc3NpbmdIYXNoIkUKClBlZXJTdGF0dXMSDwoHbm9kZV9pZBgBIAEoDRITCgttYXRjaF9pbmRleBgCIAEoBBIRCglzaWxlbnRfbXMYAyABKAQiLgoZVHJhbnNmZXJMZWFkZXJzaGlwUmVxdWVzdBIRCgl0YXJnZXRfaWQYASABKA0iHAoaVHJhbnNmZXJMZWFkZXJzaGlwUmVzcG9uc2UiJwoTU2F2ZVNuYXBzaG90UmVxdWVzdBIQCghldmVudHVhbBgBIAEoCCJJChRTYXZlU25hcHNob3RSZXNwb25zZRIxCghzbmFwc2hvdBgBIAEoCzIfLmRfZW5naW5lLmFkbWluLnYxLlNuYXBzaG90SW5mbyIrChdEb3dubG9hZFNuYXBzaG90UmVxdWVzdBIQCghldmVudHVhbBgBIAEoCCJeCgxTbmFwc2hvdEluZm8SLQoNbGFzdF9pbmNsdWRlZBgBIAEoCzIWLmRfZW5naW5lLmNvbW1vbi5Mb2dJZBIQCghjaGVja3N1bRgCIAEoDBINCgVieXRlcxgDIAEoBCJQCg1TbmFwc2hvdFBpZWNlEjEKCHNuYXBzaG90GAEgASgLMh8uZF9lbmdpbmUuYWRtaW4udjEuU25hcHNob3RJbmZvEgwKBGRhdGEYAiABKAwqhgEKC01pc3NpbmdIYXNoEhwKGE1JU1NJTkdfSEFTSF9VTlNQRUNJRklFRBAAEhwKGE1JU1NJTkdfSEFTSF9VTlJFQUNIQUJMRRABEh4KGk1JU1NJTkdfSEFTSF9PVEhFUl9WRVJTSU9OEAISGwoXTUlTU0lOR19IQVNIX1VORklOSVNIRUQQAzKzBAoMQWRtaW5TZXJ2aWNlEk0KBlN0YXR1cxIgLmRfZW5naW5lLmFkbWluLnYxLlN0YXR1c1JlcXVlc3QaIS5kX2VuZ2luZS5hZG1pbi52MS5TdGF0dXNSZXNwb25zZRJxChJUcmFuc2ZlckxlYWRlcnNoaXASLC5kX2VuZ2luZS5hZG1pbi52MS5UcmFuc2ZlckxlYWRlcnNoaXBSZXF1ZXN0Gi0uZF9lbmdpbmUuYWRtaW4udjEuVHJhbnNmZXJMZWFkZXJzaGlwUmVzcG9uc2USTQoGVmVyaWZ5EiAuZF9lbmdpbmUuYWRtaW4udjEuVmVyaWZ5UmVxdWVzdBohLmRfZW5naW5lLmFkbWluLnYxLlZlcmlmeVJlc3BvbnNlEk0KBkJhY2tVcBIgLmRfZW5naW5lLmFkbWluLnYxLkJhY2tVcFJlcXVlc3QaIS5kX2VuZ2luZS5hZG1pbi52MS5CYWNrVXBSZXNwb25zZRJfCgxTYXZlU25hcHNob3QSJi5kX2VuZ2luZS5hZG1pbi52MS5TYXZlU25hcHNob3RSZXF1ZXN0GicuZF9lbmdpbmUuYWRtaW4udjEuU2F2ZVNuYXBzaG90UmVzcG9uc2USYgoQRG93bmxvYWRTbmFwc2hvdBIqLmRfZW5naW5lLmFkbWluLnYxLkRvd25sb2FkU25hcHNob3RSZXF1ZXN0GiAuZF9lbmdpbmUuYWRtaW4udjEuU25hcHNob3RQaWVjZTABYgZwcm90bzM", [file_common]);
+  fileDesc("Ch1kX2VuZ2luZS9hZG1pbi92MS9hZG1pbi5wcm90bxIRZF9lbmdpbmUuYWRtaW4udjEiDwoNU3RhdHVzUmVxdWVzdCL8BAoOU3RhdHVzUmVzcG9uc2USDwoHbm9kZV9pZBgBIAEoDRInCgRyb2xlGAIgASgOMhkuZF9lbmdpbmUuY29tbW9uLk5vZGVSb2xlEgwKBHRlcm0YAyABKAQSEQoJbGVhZGVyX2lkGAQgASgNEhQKDGxlYWRlcl9yZWFkeRgFIAEoCBIWCg5sYXN0X2xvZ19pbmRleBgGIAEoBBIUCgxjb21taXRfaW5kZXgYByABKAQSFQoNYXBwbGllZF9pbmRleBgIIAEoBBIQCghyZXZpc2lvbhgJIAEoBBIMCgRrZXlzGAogASgEEhEKCWxvZ19ieXRlcxgLIAEoBBIsCgVwZWVycxgMIAMoCzIdLmRfZW5naW5lLmFkbWluLnYxLlBlZXJTdGF0dXMSFgoOc25hcHNob3RfYnl0ZXMYDSABKAQSDgoGbGVhc2VzGA4gASgEEg8KB3dhdGNoZXMYDyABKAQSEQoJdXB0aW1lX21zGBAgASgEEg8KB3ZlcnNpb24YESABKAkSFAoMYXV0aF9lbmFibGVkGBIgASgIEhwKFGxhY2tzX2NsdXN0ZXJfc2VjcmV0GBMgASgIEjIKCmRpdmVyZ2VuY2UYggEgASgLMh0uZF9lbmdpbmUuYWRtaW4udjEuRGl2ZXJnZW5jZRIXCg5saW1pdF93YXJuaW5ncxiMASADKAkSMQoHYmFja3VwcxiWASABKAsyHy5kX2VuZ2luZS5hZG1pbi52MS5CYWNrdXBTdGF0dXMSEwoKY2x1c3Rlcl9pZBigASABKAkSLQoFc3BhY2UYqgEgASgLMh0uZF9lbmdpbmUuYWRtaW4udjEuU3RvcmVVc2FnZSKFAQoKU3RvcmVVc2FnZRISCgp1c2VkX2J5dGVzGAEgASgEEhMKC3F1b3RhX2J5dGVzGAIgASgEEg0KBWxldmVsGAMgASgJEg0KBWFsYXJtGAQgASgJEhwKD2Rpc2tfZnJlZV9ieXRlcxgFIAEoBEgAiAEBQhIKEF9kaXNrX2ZyZWVfYnl0ZXMiZwoMQmFja3VwU3RhdHVzEhUKDWN1cnJlbnRfYXRfbXMYASABKAQSDwoHZmFpbHVyZRgCIAEoCRIPCgdvdmVyZHVlGAMgASgIEhMKBmxhZ19tcxgEIAEoBEgAiAEBQgkKB19sYWdfbXMiHQoNQmFja1VwUmVxdWVzdBIMCgRmdWxsGAEgASgIIiIKDkJhY2tVcFJlc3BvbnNlEhAKCHJldmlzaW9uGAEgASgEIkQKCkRpdmVyZ2VuY2USDwoHbWVtYmVycxgBIAMoDRIUCgxpc191bmRlY2lkZWQYAiABKAgSDwoHbWVzc2FnZRgDIAEoCSIPCg1WZXJpZnlSZXF1ZXN0IlMKDlZlcmlmeVJlc3BvbnNlEg0KBWluZGV4GAEgASgEEjIKB21lbWJlcnMYAiADKAsyIS5kX2VuZ2luZS5hZG1pbi52MS5WZXJpZmllZE1lbWJlciJgCg5WZXJpZmllZE1lbWJlchIPCgdub2RlX2lkGAEgASgNEgwKBGhhc2gYAiABKAkSLwoHbWlzc2luZxgDIAEoDjIeLmRfZW5naW5lLmFkbWluLnYxLk1pc3NpbmdIYXNoIkUKClBlZXJTdGF0dXMSDwoHbm9kZV9pZBgBIAEoDRITCgttYXRjaF9pbmRleBgCIAEoBBIRCglzaWxlbnRfbXMYAyABKAQiLgoZVHJhbnNmZXJMZWFkZXJzaGlwUmVxdWVzdBIRCgl0YXJnZXRfaWQYASABKA0iHAoaVHJhbnNmZXJMZWFkZXJzaGlwUmVzcG9uc2UiJwoTU2F2ZVNuYXBzaG90UmVxdWVzdBIQCghldmVudHVhbBgBIAEoCCJJChRTYXZlU25hcHNob3RSZXNwb25zZRIxCghzbmFwc2hvdBgBIAEoCzIfLmRfZW5naW5lLmFkbWluLnYxLlNuYXBzaG90SW5mbyIrChdEb3dubG9hZFNuYXBzaG90UmVxdWVzdBIQCghldmVudHVhbBgBIAEoCCJeCgxTbmFwc2hvdEluZm8SLQoNbGFzdF9pbmNsdWRlZBgBIAEoCzIWLmRfZW5naW5lLmNvbW1vbi5Mb2dJZBIQCghjaGVja3N1bRgCIAEoDBINCgVieXRlcxgDIAEoBCJQCg1TbmFwc2hvdFBpZWNlEjEKCHNuYXBzaG90GAEgASgLMh8uZF9lbmdpbmUuYWRtaW4udjEuU25hcHNob3RJbmZvEgwKBGRhdGEYAiABKAwiQgoMU3BhY2VSZXF1ZXN0Eg4KBnByZWZpeBgBIAEoDBINCgVsaW1pdBgCIAEoDRITCgt0b3RhbHNfb25seRgDIAEoCCLxAQoNU3BhY2VSZXNwb25zZRIPCgdub2RlX2lkGAEgASgNEiwKBXVzYWdlGAIgASgLMh0uZF9lbmdpbmUuYWRtaW4udjEuU3RvcmVVc2FnZRIMCgRrZXlzGAMgASgEEhIKCmxpdmVfYnl0ZXMYBCABKAQSFQoNaGlzdG9yeV9ieXRlcxgFIAEoBBI0CglkaXJlY3RvcnkYBiABKAsyIS5kX2VuZ2luZS5hZG1pbi52MS5EaXJlY3RvcnlTcGFjZRIyCghjb250ZW50cxgHIAEoCzIgLmRfZW5naW5lLmFkbWluLnYxLlNwYWNlQ29udGVudHMiwAEKDkRpcmVjdG9yeVNwYWNlEhMKC3RvdGFsX2J5dGVzGAEgASgEEhIKCmxpdmVfYnl0ZXMYAiABKAQSFQoNaGlzdG9yeV9ieXRlcxgDIAEoBBIWCg5zbmFwc2hvdF9ieXRlcxgEIAEoBBIRCglsb2dfYnl0ZXMYBSABKAQSEwoLc3BhcmVfYnl0ZXMYBiABKAQSEwoLb3RoZXJfYnl0ZXMYByABKAQSGQoRcmVjbGFpbWFibGVfYnl0ZXMYCCABKAQijQEKDVNwYWNlQ29udGVudHMSDAoEa2V5cxgBIAEoBBINCgVieXRlcxgCIAEoBBIwCghwcmVmaXhlcxgDIAMoCzIeLmRfZW5naW5lLmFkbWluLnYxLlByZWZpeFNwYWNlEi0KBnF1ZXVlcxgEIAMoCzIdLmRfZW5naW5lLmFkbWluLnYxLlF1ZXVlU3BhY2UiOgoLUHJlZml4U3BhY2USDgoGcHJlZml4GAEgASgMEgwKBGtleXMYAiABKAQSDQoFYnl0ZXMYAyABKAQiXAoKUXVldWVTcGFjZRIMCgRraW5kGAEgASgJEgwKBG5hbWUYAiABKAkSDAoEa2V5cxgDIAEoBBINCgVieXRlcxgEIAEoBBIVCg1maW5pc2hlZF9qb2JzGAUgASgEIikKFUNvbXBhY3RIaXN0b3J5UmVxdWVzdBIQCghyZXZpc2lvbhgBIAEoBCIYChZDb21wYWN0SGlzdG9yeVJlc3BvbnNlIhUKE1JlbGVhc2VTcGFjZVJlcXVlc3QigQEKFFJlbGVhc2VTcGFjZVJlc3BvbnNlEg8KB25vZGVfaWQYASABKA0SFwoPb2xkZXN0X3JldmlzaW9uGAIgASgEEhQKDGJ5dGVzX2JlZm9yZRgDIAEoBBITCgtieXRlc19hZnRlchgEIAEoBBIUCgxsb2dfa2VwdF9mb3IYBSABKAkinAEKD0xpc3RLZXlzUmVxdWVzdBIOCgZwcmVmaXgYASABKAwSDQoFYWZ0ZXIYAiABKAwSDQoFbGltaXQYAyABKA0SEQoJcmVjdXJzaXZlGAQgASgIEhUKDWhpZGVfaW50ZXJuYWwYBSABKAgSDQoFZXhhY3QYBiABKAgSFQoIZXZlbnR1YWwYByABKAhIAIgBAUILCglfZXZlbnR1YWwihAEKEExpc3RLZXlzUmVzcG9uc2USLQoHZW50cmllcxgBIAMoCzIcLmRfZW5naW5lLmFkbWluLnYxLkxpc3RlZEtleRIMCgRtb3JlGAIgASgIEgwKBGtleXMYAyABKAQSEwoLaGlkZGVuX2tleXMYBCABKAQSEAoIcmV2aXNpb24YBSABKAQizQEKCUxpc3RlZEtleRILCgNrZXkYASABKAwSDAoEa2V5cxgCIAEoBBITCgt2YWx1ZV9zdGFydBgDIAEoDBITCgt2YWx1ZV9ieXRlcxgEIAEoBBIXCg9jcmVhdGVfcmV2aXNpb24YBSABKAQSFAoMbW9kX3JldmlzaW9uGAYgASgEEg8KB3ZlcnNpb24YByABKAQSDQoFbGVhc2UYCCABKAQSGgoNZXhwaXJlc19pbl9tcxgJIAEoBEgAiAEBQhAKDl9leHBpcmVzX2luX21zKoYBCgtNaXNzaW5nSGFzaBIcChhNSVNTSU5HX0hBU0hfVU5TUEVDSUZJRUQQABIcChhNSVNTSU5HX0hBU0hfVU5SRUFDSEFCTEUQARIeChpNSVNTSU5HX0hBU0hfT1RIRVJfVkVSU0lPThACEhsKF01JU1NJTkdfSEFTSF9VTkZJTklTSEVEEAMynAcKDEFkbWluU2VydmljZRJNCgZTdGF0dXMSIC5kX2VuZ2luZS5hZG1pbi52MS5TdGF0dXNSZXF1ZXN0GiEuZF9lbmdpbmUuYWRtaW4udjEuU3RhdHVzUmVzcG9uc2UScQoSVHJhbnNmZXJMZWFkZXJzaGlwEiwuZF9lbmdpbmUuYWRtaW4udjEuVHJhbnNmZXJMZWFkZXJzaGlwUmVxdWVzdBotLmRfZW5naW5lLmFkbWluLnYxLlRyYW5zZmVyTGVhZGVyc2hpcFJlc3BvbnNlEk0KBlZlcmlmeRIgLmRfZW5naW5lLmFkbWluLnYxLlZlcmlmeVJlcXVlc3QaIS5kX2VuZ2luZS5hZG1pbi52MS5WZXJpZnlSZXNwb25zZRJNCgZCYWNrVXASIC5kX2VuZ2luZS5hZG1pbi52MS5CYWNrVXBSZXF1ZXN0GiEuZF9lbmdpbmUuYWRtaW4udjEuQmFja1VwUmVzcG9uc2USSgoFU3BhY2USHy5kX2VuZ2luZS5hZG1pbi52MS5TcGFjZVJlcXVlc3QaIC5kX2VuZ2luZS5hZG1pbi52MS5TcGFjZVJlc3BvbnNlEmUKDkNvbXBhY3RIaXN0b3J5EiguZF9lbmdpbmUuYWRtaW4udjEuQ29tcGFjdEhpc3RvcnlSZXF1ZXN0GikuZF9lbmdpbmUuYWRtaW4udjEuQ29tcGFjdEhpc3RvcnlSZXNwb25zZRJfCgxSZWxlYXNlU3BhY2USJi5kX2VuZ2luZS5hZG1pbi52MS5SZWxlYXNlU3BhY2VSZXF1ZXN0GicuZF9lbmdpbmUuYWRtaW4udjEuUmVsZWFzZVNwYWNlUmVzcG9uc2USUwoITGlzdEtleXMSIi5kX2VuZ2luZS5hZG1pbi52MS5MaXN0S2V5c1JlcXVlc3QaIy5kX2VuZ2luZS5hZG1pbi52MS5MaXN0S2V5c1Jlc3BvbnNlEl8KDFNhdmVTbmFwc2hvdBImLmRfZW5naW5lLmFkbWluLnYxLlNhdmVTbmFwc2hvdFJlcXVlc3QaJy5kX2VuZ2luZS5hZG1pbi52MS5TYXZlU25hcHNob3RSZXNwb25zZRJiChBEb3dubG9hZFNuYXBzaG90EiouZF9lbmdpbmUuYWRtaW4udjEuRG93bmxvYWRTbmFwc2hvdFJlcXVlc3QaIC5kX2VuZ2luZS5hZG1pbi52MS5TbmFwc2hvdFBpZWNlMAFiBnByb3RvMw", [file_common]);
 
 /**
  * @generated from message d_engine.admin.v1.StatusRequest
@@ -588,6 +588,487 @@ export const SnapshotPieceSchema: GenMessage<SnapshotPiece> = /*@__PURE__*/
   messageDesc(file_d_engine_admin_v1_admin, 17);
 
 /**
+ * @generated from message d_engine.admin.v1.SpaceRequest
+ */
+export type SpaceRequest = Message<"d_engine.admin.v1.SpaceRequest"> & {
+  /**
+   * @generated from field: bytes prefix = 1;
+   */
+  prefix: Uint8Array;
+
+  /**
+   * The most prefixes, and the most queues, to list: 1 to 1,000.
+   *
+   * @generated from field: uint32 limit = 2;
+   */
+  limit: number;
+
+  /**
+   * Leave out `contents`.
+   *
+   * @generated from field: bool totals_only = 3;
+   */
+  totalsOnly: boolean;
+};
+
+/**
+ * Describes the message d_engine.admin.v1.SpaceRequest.
+ * Use `create(SpaceRequestSchema)` to create a new message.
+ */
+export const SpaceRequestSchema: GenMessage<SpaceRequest> = /*@__PURE__*/
+  messageDesc(file_d_engine_admin_v1_admin, 18);
+
+/**
+ * @generated from message d_engine.admin.v1.SpaceResponse
+ */
+export type SpaceResponse = Message<"d_engine.admin.v1.SpaceResponse"> & {
+  /**
+   * @generated from field: uint32 node_id = 1;
+   */
+  nodeId: number;
+
+  /**
+   * @generated from field: d_engine.admin.v1.StoreUsage usage = 2;
+   */
+  usage?: StoreUsage | undefined;
+
+  /**
+   * @generated from field: uint64 keys = 3;
+   */
+  keys: bigint;
+
+  /**
+   * The size of all current keys and values.
+   *
+   * @generated from field: uint64 live_bytes = 4;
+   */
+  liveBytes: bigint;
+
+  /**
+   * The size of the overwritten and deleted values that can still be read, and of their keys.
+   *
+   * @generated from field: uint64 history_bytes = 5;
+   */
+  historyBytes: bigint;
+
+  /**
+   * Unset for a node without a directory.
+   *
+   * @generated from field: d_engine.admin.v1.DirectorySpace directory = 6;
+   */
+  directory?: DirectorySpace | undefined;
+
+  /**
+   * @generated from field: d_engine.admin.v1.SpaceContents contents = 7;
+   */
+  contents?: SpaceContents | undefined;
+};
+
+/**
+ * Describes the message d_engine.admin.v1.SpaceResponse.
+ * Use `create(SpaceResponseSchema)` to create a new message.
+ */
+export const SpaceResponseSchema: GenMessage<SpaceResponse> = /*@__PURE__*/
+  messageDesc(file_d_engine_admin_v1_admin, 19);
+
+/**
+ * Fields 2 to 7 add up to the total. Live data and history count against the snapshots and the log.
+ *
+ * @generated from message d_engine.admin.v1.DirectorySpace
+ */
+export type DirectorySpace = Message<"d_engine.admin.v1.DirectorySpace"> & {
+  /**
+   * @generated from field: uint64 total_bytes = 1;
+   */
+  totalBytes: bigint;
+
+  /**
+   * @generated from field: uint64 live_bytes = 2;
+   */
+  liveBytes: bigint;
+
+  /**
+   * @generated from field: uint64 history_bytes = 3;
+   */
+  historyBytes: bigint;
+
+  /**
+   * @generated from field: uint64 snapshot_bytes = 4;
+   */
+  snapshotBytes: bigint;
+
+  /**
+   * @generated from field: uint64 log_bytes = 5;
+   */
+  logBytes: bigint;
+
+  /**
+   * @generated from field: uint64 spare_bytes = 6;
+   */
+  spareBytes: bigint;
+
+  /**
+   * @generated from field: uint64 other_bytes = 7;
+   */
+  otherBytes: bigint;
+
+  /**
+   * An estimate of what CompactHistory and ReleaseSpace would free.
+   *
+   * @generated from field: uint64 reclaimable_bytes = 8;
+   */
+  reclaimableBytes: bigint;
+};
+
+/**
+ * Describes the message d_engine.admin.v1.DirectorySpace.
+ * Use `create(DirectorySpaceSchema)` to create a new message.
+ */
+export const DirectorySpaceSchema: GenMessage<DirectorySpace> = /*@__PURE__*/
+  messageDesc(file_d_engine_admin_v1_admin, 20);
+
+/**
+ * @generated from message d_engine.admin.v1.SpaceContents
+ */
+export type SpaceContents = Message<"d_engine.admin.v1.SpaceContents"> & {
+  /**
+   * @generated from field: uint64 keys = 1;
+   */
+  keys: bigint;
+
+  /**
+   * @generated from field: uint64 bytes = 2;
+   */
+  bytes: bigint;
+
+  /**
+   * Both largest first.
+   *
+   * @generated from field: repeated d_engine.admin.v1.PrefixSpace prefixes = 3;
+   */
+  prefixes: PrefixSpace[];
+
+  /**
+   * @generated from field: repeated d_engine.admin.v1.QueueSpace queues = 4;
+   */
+  queues: QueueSpace[];
+};
+
+/**
+ * Describes the message d_engine.admin.v1.SpaceContents.
+ * Use `create(SpaceContentsSchema)` to create a new message.
+ */
+export const SpaceContentsSchema: GenMessage<SpaceContents> = /*@__PURE__*/
+  messageDesc(file_d_engine_admin_v1_admin, 21);
+
+/**
+ * @generated from message d_engine.admin.v1.PrefixSpace
+ */
+export type PrefixSpace = Message<"d_engine.admin.v1.PrefixSpace"> & {
+  /**
+   * @generated from field: bytes prefix = 1;
+   */
+  prefix: Uint8Array;
+
+  /**
+   * @generated from field: uint64 keys = 2;
+   */
+  keys: bigint;
+
+  /**
+   * @generated from field: uint64 bytes = 3;
+   */
+  bytes: bigint;
+};
+
+/**
+ * Describes the message d_engine.admin.v1.PrefixSpace.
+ * Use `create(PrefixSpaceSchema)` to create a new message.
+ */
+export const PrefixSpaceSchema: GenMessage<PrefixSpace> = /*@__PURE__*/
+  messageDesc(file_d_engine_admin_v1_admin, 22);
+
+/**
+ * @generated from message d_engine.admin.v1.QueueSpace
+ */
+export type QueueSpace = Message<"d_engine.admin.v1.QueueSpace"> & {
+  /**
+   * "jobs" or "bullmq".
+   *
+   * @generated from field: string kind = 1;
+   */
+  kind: string;
+
+  /**
+   * @generated from field: string name = 2;
+   */
+  name: string;
+
+  /**
+   * @generated from field: uint64 keys = 3;
+   */
+  keys: bigint;
+
+  /**
+   * @generated from field: uint64 bytes = 4;
+   */
+  bytes: bigint;
+
+  /**
+   * @generated from field: uint64 finished_jobs = 5;
+   */
+  finishedJobs: bigint;
+};
+
+/**
+ * Describes the message d_engine.admin.v1.QueueSpace.
+ * Use `create(QueueSpaceSchema)` to create a new message.
+ */
+export const QueueSpaceSchema: GenMessage<QueueSpace> = /*@__PURE__*/
+  messageDesc(file_d_engine_admin_v1_admin, 23);
+
+/**
+ * @generated from message d_engine.admin.v1.CompactHistoryRequest
+ */
+export type CompactHistoryRequest = Message<"d_engine.admin.v1.CompactHistoryRequest"> & {
+  /**
+   * The oldest revision to keep, or 0 for the current one.
+   *
+   * @generated from field: uint64 revision = 1;
+   */
+  revision: bigint;
+};
+
+/**
+ * Describes the message d_engine.admin.v1.CompactHistoryRequest.
+ * Use `create(CompactHistoryRequestSchema)` to create a new message.
+ */
+export const CompactHistoryRequestSchema: GenMessage<CompactHistoryRequest> = /*@__PURE__*/
+  messageDesc(file_d_engine_admin_v1_admin, 24);
+
+/**
+ * @generated from message d_engine.admin.v1.CompactHistoryResponse
+ */
+export type CompactHistoryResponse = Message<"d_engine.admin.v1.CompactHistoryResponse"> & {
+};
+
+/**
+ * Describes the message d_engine.admin.v1.CompactHistoryResponse.
+ * Use `create(CompactHistoryResponseSchema)` to create a new message.
+ */
+export const CompactHistoryResponseSchema: GenMessage<CompactHistoryResponse> = /*@__PURE__*/
+  messageDesc(file_d_engine_admin_v1_admin, 25);
+
+/**
+ * @generated from message d_engine.admin.v1.ReleaseSpaceRequest
+ */
+export type ReleaseSpaceRequest = Message<"d_engine.admin.v1.ReleaseSpaceRequest"> & {
+};
+
+/**
+ * Describes the message d_engine.admin.v1.ReleaseSpaceRequest.
+ * Use `create(ReleaseSpaceRequestSchema)` to create a new message.
+ */
+export const ReleaseSpaceRequestSchema: GenMessage<ReleaseSpaceRequest> = /*@__PURE__*/
+  messageDesc(file_d_engine_admin_v1_admin, 26);
+
+/**
+ * @generated from message d_engine.admin.v1.ReleaseSpaceResponse
+ */
+export type ReleaseSpaceResponse = Message<"d_engine.admin.v1.ReleaseSpaceResponse"> & {
+  /**
+   * @generated from field: uint32 node_id = 1;
+   */
+  nodeId: number;
+
+  /**
+   * @generated from field: uint64 oldest_revision = 2;
+   */
+  oldestRevision: bigint;
+
+  /**
+   * @generated from field: uint64 bytes_before = 3;
+   */
+  bytesBefore: bigint;
+
+  /**
+   * @generated from field: uint64 bytes_after = 4;
+   */
+  bytesAfter: bigint;
+
+  /**
+   * "member", "backup" or "setting" if log files had to stay; otherwise empty.
+   *
+   * @generated from field: string log_kept_for = 5;
+   */
+  logKeptFor: string;
+};
+
+/**
+ * Describes the message d_engine.admin.v1.ReleaseSpaceResponse.
+ * Use `create(ReleaseSpaceResponseSchema)` to create a new message.
+ */
+export const ReleaseSpaceResponseSchema: GenMessage<ReleaseSpaceResponse> = /*@__PURE__*/
+  messageDesc(file_d_engine_admin_v1_admin, 27);
+
+/**
+ * @generated from message d_engine.admin.v1.ListKeysRequest
+ */
+export type ListKeysRequest = Message<"d_engine.admin.v1.ListKeysRequest"> & {
+  /**
+   * @generated from field: bytes prefix = 1;
+   */
+  prefix: Uint8Array;
+
+  /**
+   * The last key or folder of the previous page.
+   *
+   * @generated from field: bytes after = 2;
+   */
+  after: Uint8Array;
+
+  /**
+   * 1 to 1,000.
+   *
+   * @generated from field: uint32 limit = 3;
+   */
+  limit: number;
+
+  /**
+   * List every key instead of folders.
+   *
+   * @generated from field: bool recursive = 4;
+   */
+  recursive: boolean;
+
+  /**
+   * Leave out the keys under "_coordination/", unless the prefix names them.
+   *
+   * @generated from field: bool hide_internal = 5;
+   */
+  hideInternal: boolean;
+
+  /**
+   * List only the key that equals the prefix.
+   *
+   * @generated from field: bool exact = 6;
+   */
+  exact: boolean;
+
+  /**
+   * Unset for the node's default consistency; false for linearizable.
+   *
+   * @generated from field: optional bool eventual = 7;
+   */
+  eventual?: boolean | undefined;
+};
+
+/**
+ * Describes the message d_engine.admin.v1.ListKeysRequest.
+ * Use `create(ListKeysRequestSchema)` to create a new message.
+ */
+export const ListKeysRequestSchema: GenMessage<ListKeysRequest> = /*@__PURE__*/
+  messageDesc(file_d_engine_admin_v1_admin, 28);
+
+/**
+ * @generated from message d_engine.admin.v1.ListKeysResponse
+ */
+export type ListKeysResponse = Message<"d_engine.admin.v1.ListKeysResponse"> & {
+  /**
+   * @generated from field: repeated d_engine.admin.v1.ListedKey entries = 1;
+   */
+  entries: ListedKey[];
+
+  /**
+   * @generated from field: bool more = 2;
+   */
+  more: boolean;
+
+  /**
+   * The number of keys with the prefix, apart from hidden ones.
+   *
+   * @generated from field: uint64 keys = 3;
+   */
+  keys: bigint;
+
+  /**
+   * @generated from field: uint64 hidden_keys = 4;
+   */
+  hiddenKeys: bigint;
+
+  /**
+   * @generated from field: uint64 revision = 5;
+   */
+  revision: bigint;
+};
+
+/**
+ * Describes the message d_engine.admin.v1.ListKeysResponse.
+ * Use `create(ListKeysResponseSchema)` to create a new message.
+ */
+export const ListKeysResponseSchema: GenMessage<ListKeysResponse> = /*@__PURE__*/
+  messageDesc(file_d_engine_admin_v1_admin, 29);
+
+/**
+ * @generated from message d_engine.admin.v1.ListedKey
+ */
+export type ListedKey = Message<"d_engine.admin.v1.ListedKey"> & {
+  /**
+   * @generated from field: bytes key = 1;
+   */
+  key: Uint8Array;
+
+  /**
+   * The number of keys in a folder, which has no other fields; 0 for a key.
+   *
+   * @generated from field: uint64 keys = 2;
+   */
+  keys: bigint;
+
+  /**
+   * @generated from field: bytes value_start = 3;
+   */
+  valueStart: Uint8Array;
+
+  /**
+   * @generated from field: uint64 value_bytes = 4;
+   */
+  valueBytes: bigint;
+
+  /**
+   * @generated from field: uint64 create_revision = 5;
+   */
+  createRevision: bigint;
+
+  /**
+   * @generated from field: uint64 mod_revision = 6;
+   */
+  modRevision: bigint;
+
+  /**
+   * @generated from field: uint64 version = 7;
+   */
+  version: bigint;
+
+  /**
+   * @generated from field: uint64 lease = 8;
+   */
+  lease: bigint;
+
+  /**
+   * @generated from field: optional uint64 expires_in_ms = 9;
+   */
+  expiresInMs?: bigint | undefined;
+};
+
+/**
+ * Describes the message d_engine.admin.v1.ListedKey.
+ * Use `create(ListedKeySchema)` to create a new message.
+ */
+export const ListedKeySchema: GenMessage<ListedKey> = /*@__PURE__*/
+  messageDesc(file_d_engine_admin_v1_admin, 30);
+
+/**
  * @generated from enum d_engine.admin.v1.MissingHash
  */
 export enum MissingHash {
@@ -665,6 +1146,46 @@ export const AdminService: GenService<{
     methodKind: "unary";
     input: typeof BackUpRequestSchema;
     output: typeof BackUpResponseSchema;
+  },
+  /**
+   * Tells where the node's space goes. Without `totals_only`, requires read permission for the prefix.
+   *
+   * @generated from rpc d_engine.admin.v1.AdminService.Space
+   */
+  space: {
+    methodKind: "unary";
+    input: typeof SpaceRequestSchema;
+    output: typeof SpaceResponseSchema;
+  },
+  /**
+   * Discards the history of all members. Must be called on the leader.
+   *
+   * @generated from rpc d_engine.admin.v1.AdminService.CompactHistory
+   */
+  compactHistory: {
+    methodKind: "unary";
+    input: typeof CompactHistoryRequestSchema;
+    output: typeof CompactHistoryResponseSchema;
+  },
+  /**
+   * Returns the node's unused disk space to the file system.
+   *
+   * @generated from rpc d_engine.admin.v1.AdminService.ReleaseSpace
+   */
+  releaseSpace: {
+    methodKind: "unary";
+    input: typeof ReleaseSpaceRequestSchema;
+    output: typeof ReleaseSpaceResponseSchema;
+  },
+  /**
+   * Lists keys as folders, with their expiry. Requires read permission for the prefix.
+   *
+   * @generated from rpc d_engine.admin.v1.AdminService.ListKeys
+   */
+  listKeys: {
+    methodKind: "unary";
+    input: typeof ListKeysRequestSchema;
+    output: typeof ListKeysResponseSchema;
   },
   /**
    * Saves a snapshot in the node's data directory.

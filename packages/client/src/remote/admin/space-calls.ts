@@ -1,0 +1,74 @@
+import { admin } from "@d-engine/proto";
+import { pathOf } from "@d-engine/rpc";
+import {
+  COMPACT_TIMEOUT_MS,
+  explainOlderNode,
+  type ListRequest,
+  SPACE_TIMEOUT_MS,
+  type SpaceRequest,
+} from "../../api/admin/space-requests.js";
+import type { Compacted, KeyListing, SpaceReport } from "../../api/admin/space-types.js";
+import type { CallOptions } from "../../api/client-types.js";
+import type { AdminCaller } from "./admin-caller.js";
+import { decode } from "./admin-messages.js";
+import {
+  compactedOf,
+  encodeCompactHistory,
+  encodeListRequest,
+  encodeSpaceRequest,
+  listingOf,
+  spaceOf,
+} from "./space-messages.js";
+
+const { method } = admin.AdminService;
+
+/** The RPCs behind `space`, `compact`, `listKeys` and `describeKey`. @internal */
+export class SpaceCalls {
+  readonly #caller: AdminCaller;
+
+  constructor(caller: AdminCaller) {
+    this.#caller = caller;
+  }
+
+  report(request: SpaceRequest, options?: CallOptions): Promise<SpaceReport> {
+    const call = {
+      ...({ operation: "read", route: "any", path: pathOf(method.space) } as const),
+      body: encodeSpaceRequest(request),
+      decode: (body: Uint8Array) => spaceOf(decode(admin.SpaceResponseSchema, body)),
+    };
+    const timed = { ...options, timeoutMs: options?.timeoutMs ?? SPACE_TIMEOUT_MS };
+    return this.#caller.run(call, timed).catch(explainOlderNode("space"));
+  }
+
+  compactHistory(revision: number, options?: CallOptions): Promise<void> {
+    const call = {
+      ...({ operation: "write", route: "leader", path: pathOf(method.compactHistory) } as const),
+      body: encodeCompactHistory(revision),
+      decode: () => undefined,
+    };
+    return this.#caller.run(call, options).catch(explainOlderNode("compact"));
+  }
+
+  release(options?: CallOptions): Promise<Compacted> {
+    const call = {
+      // As a read, a snapshot that fails would be repeated until the timeout.
+      ...({ operation: "write", route: "any", path: pathOf(method.releaseSpace) } as const),
+      body: new Uint8Array(0),
+      decode: (body: Uint8Array) => compactedOf(decode(admin.ReleaseSpaceResponseSchema, body)),
+    };
+    const timed = { ...options, timeoutMs: options?.timeoutMs ?? COMPACT_TIMEOUT_MS };
+    return this.#caller.run(call, timed).catch(explainOlderNode("compact"));
+  }
+
+  list(request: ListRequest, options?: CallOptions): Promise<KeyListing> {
+    const call = {
+      operation: "read",
+      route: request.consistency === "eventual" ? "any" : "leader",
+      path: pathOf(method.listKeys),
+      body: encodeListRequest(request),
+      decode: (body: Uint8Array) => listingOf(decode(admin.ListKeysResponseSchema, body)),
+    } as const;
+    const name = request.exact ? "describeKey" : "listKeys";
+    return this.#caller.run(call, options).catch(explainOlderNode(name));
+  }
+}

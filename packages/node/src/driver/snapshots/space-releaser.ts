@@ -1,0 +1,105 @@
+import {
+  type Clock,
+  EngineError,
+  type LogStore,
+  type SnapshotLabel,
+  type SnapshotStore,
+  sleep,
+} from "@d-engine/core";
+import type { LogTap } from "../log-tap.js";
+import type { LogKeptFor, LogPurger } from "./log-purger.js";
+import type { SnapshotMaker } from "./snapshot-maker.js";
+
+export interface SpaceReleaserSetup {
+  readonly log: LogStore;
+  readonly snapshots: SnapshotStore;
+  readonly clock: Clock;
+  readonly logTap?: Pick<LogTap, "hurry"> | undefined;
+  readonly maker: Pick<SnapshotMaker, "save">;
+  readonly purger: Pick<LogPurger, "purgeAll" | "keptFor">;
+}
+
+/** How long to wait until continuous backup has uploaded the entries that it holds. */
+const backupWaitMs = 5_000;
+const pollMs = 50;
+const pieceBytes = 256 * 1024;
+
+/**
+ * Returns disk space to the file system when an operator asks for it. Every step is one that a node
+ * also takes by itself, so a crash between any two loses nothing (rule: log-replay).
+ */
+export class SpaceReleaser {
+  readonly #setup: SpaceReleaserSetup;
+  /** Settles when the latest run has ended, and never rejects. */
+  #ended: Promise<unknown> = Promise.resolve();
+  /** The run that has not begun, which all new callers share. */
+  #next: Promise<LogKeptFor | undefined> | undefined;
+  #closed = false;
+
+  constructor(setup: SpaceReleaserSetup) {
+    this.#setup = setup;
+  }
+
+  /** Resolves with the reason why some of the covered log had to stay, if there is one. */
+  release(): Promise<LogKeptFor | undefined> {
+    if (this.#next !== undefined) return this.#next;
+    const run = this.#ended.then(() => {
+      this.#next = undefined;
+      return this.#run();
+    });
+    this.#next = run;
+    this.#ended = Promise.allSettled([run]);
+    return run;
+  }
+
+  /** Resolves once no file is in use. */
+  async close(): Promise<void> {
+    this.#closed = true;
+    await this.#ended;
+  }
+
+  async #run(): Promise<LogKeptFor | undefined> {
+    const { snapshots, maker, purger } = this.#setup;
+    // This makes room for the snapshot, and sends the writes that follow it to another segment.
+    await this.#shrink();
+    await this.#verify(await maker.save());
+    await snapshots.removeOlder?.();
+    await this.#awaitBackup();
+    await purger.purgeAll();
+    await this.#shrink();
+    // On a full disk, the log could leave its segment only now.
+    await purger.purgeAll();
+    await this.#shrink();
+    return purger.keptFor;
+  }
+
+  async #shrink(): Promise<void> {
+    this.#checkOpen();
+    await this.#setup.log.shrink?.();
+    this.#checkOpen();
+  }
+
+  /** The snapshot becomes the only copy of the data, and may be an old file if nothing has changed. */
+  async #verify(saved: SnapshotLabel): Promise<void> {
+    const { snapshots } = this.#setup;
+    const file = await snapshots.open((snapshots.newest ?? saved).lastIncluded);
+    try {
+      for await (const _ of file.pieces(pieceBytes)) this.#checkOpen();
+    } finally {
+      await file.close();
+    }
+  }
+
+  async #awaitBackup(): Promise<void> {
+    const { clock, purger, logTap } = this.#setup;
+    logTap?.hurry?.();
+    for (let ms = 0; ms < backupWaitMs && purger.keptFor === "backup"; ms += pollMs) {
+      this.#checkOpen();
+      await sleep(clock, pollMs);
+    }
+  }
+
+  #checkOpen(): void {
+    if (this.#closed) throw new EngineError("CLOSED", "the engine closed during the compaction");
+  }
+}

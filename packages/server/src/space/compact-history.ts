@@ -1,0 +1,47 @@
+import { encodeKvWrite, type KvCommand, Slab, stringToKey } from "@d-engine/codec";
+import { isEngineError } from "@d-engine/core";
+import type { KvNode, LocalNode, ReadRequestOptions } from "@d-engine/node";
+
+/** The newest revision may keep this much. Less is not worth two more revisions. */
+const newestRevisionBytesMax = 64 * 1024;
+const scratchKey = stringToKey("_coordination/compact");
+
+/** See `NodeSpace.compactHistory`. */
+export async function compactHistory(
+  node: KvNode,
+  via: LocalNode,
+  revision: number,
+  options: ReadRequestOptions,
+): Promise<void> {
+  const { store } = node;
+  const write = async (command: KvCommand): Promise<void> => {
+    await via.write(encodeKvWrite(new Slab(), command), options);
+    await catchUp(node, options);
+  };
+  const compactTo = async (wanted: number): Promise<void> => {
+    if (wanted <= store.oldestRevision) return;
+    await write({ kind: "compact", revision: wanted }).catch((error: unknown) => {
+      // The leader's own compaction got there first.
+      if (!isEngineError(error, "COMPACTED")) throw error;
+    });
+  };
+  node.auth.checkRoot(options.caller, "compact the history");
+  await catchUp(node, options);
+  await compactTo(revision === 0 ? store.revision : revision);
+  if (revision !== 0 || store.historyBytes <= newestRevisionBytesMax) return;
+  // A revision keeps the values that it replaced, such as those of a prefix that was just deleted.
+  try {
+    await write({ kind: "put", key: scratchKey, value: new Uint8Array(0), lease: 0, ttlMs: 0 });
+    await write({ kind: "deleteRange", key: scratchKey, rangeEnd: undefined });
+  } catch (error) {
+    // A full store refuses the put. The log and the snapshots can still be made smaller.
+    if (!isEngineError(error, "DISK_FULL")) throw error;
+  }
+  await compactTo(store.revision);
+}
+
+/** Resolves once the node has applied all acknowledged writes, if its settings allow such a read. */
+export async function catchUp(node: KvNode, options: ReadRequestOptions): Promise<void> {
+  const consistency = node.driver.options.allowClientOverride ? "linearizable" : undefined;
+  await node.read([], { ...options, consistency });
+}

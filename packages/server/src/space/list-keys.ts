@@ -1,0 +1,103 @@
+import type { KeyDescription, KeyFolder, KeyListing } from "@d-engine/client";
+import type { ListRequest } from "@d-engine/client/internal";
+import { keyToString, stringToKey } from "@d-engine/codec";
+import {
+  type KeyRange,
+  type KvRecord,
+  lowestByte,
+  prefixRange,
+  type RecordReader,
+  recordValue,
+  shortBound,
+  visibleLease,
+} from "@d-engine/kv";
+import type { IndexedState } from "@d-engine/kv/internal";
+
+const internalRoot = "_coordination/";
+const valueStartBytes = 160;
+/** Keeps a page of long keys within the size of a message. */
+const pageKeyBytesMax = 512 * 1024;
+
+/** The two clocks that deadlines refer to. */
+export interface Times {
+  readonly clusterMs: number;
+  readonly wallMs: number;
+}
+
+/** Returns the keys that a request may reveal. */
+export function listedRange({ prefix, exact }: ListRequest): KeyRange {
+  const from = keyToString(shortBound(prefix));
+  return exact ? { from, to: from + lowestByte } : prefixRange(from);
+}
+
+/** Lists one page. A folder is counted and skipped, so the time does not depend on its size. */
+export function listKeys(state: IndexedState, request: ListRequest, times: Times): KeyListing {
+  const { records, revision } = state;
+  const range = listedRange(request);
+  const prefix = range.from;
+  const hides = request.hideInternal && surroundsInternal(prefix);
+  const folderOf = (key: string): string | undefined => {
+    if (hides && key.startsWith(internalRoot)) return internalRoot;
+    const slash = request.recursive ? -1 : key.indexOf("/", prefix.length);
+    return slash < 0 ? undefined : key.slice(0, slash + 1);
+  };
+  const firstAfter = (key: string) => {
+    if (key === "" || key < prefix) return firstOf(records, range);
+    const folder = folderOf(key);
+    const from = folder === undefined ? key + lowestByte : prefixRange(folder).to;
+    return firstOf(records, { from, to: range.to });
+  };
+  const entries: (KeyFolder | KeyDescription)[] = [];
+  let keyBytes = 0;
+  let next = firstAfter(keyToString(shortBound(request.after)));
+  for (; next !== undefined; next = firstAfter(next.key)) {
+    const folder = folderOf(next.key);
+    if (hides && folder === internalRoot) continue;
+    if (entries.length === request.limit || keyBytes >= pageKeyBytesMax) break;
+    keyBytes += next.key.length;
+    if (folder === undefined) entries.push(descriptionOf(next.key, next.record, state, times));
+    else
+      entries.push({
+        kind: "folder",
+        key: stringToKey(folder),
+        keys: records.count(prefixRange(folder)),
+      });
+  }
+  const hiddenKeys = hides ? records.count(prefixRange(internalRoot)) : 0;
+  const keys = records.count(range) - hiddenKeys;
+  return { entries, more: next !== undefined, keys, hiddenKeys, revision };
+}
+
+/** Whether the prefix covers the internal keys without naming them. */
+function surroundsInternal(prefix: string): boolean {
+  return prefix.length < internalRoot.length - 1 && internalRoot.startsWith(prefix);
+}
+
+function firstOf(records: RecordReader, range: KeyRange) {
+  let first: { readonly key: string; readonly record: KvRecord } | undefined;
+  records.walk(range, (key, record) => {
+    first = { key, record };
+    return false;
+  });
+  return first;
+}
+
+function descriptionOf(
+  key: string,
+  record: KvRecord,
+  { leases }: IndexedState,
+  { clusterMs, wallMs }: Times,
+): KeyDescription {
+  const { createRevision, modRevision, version } = record;
+  const value = recordValue(record);
+  const lease = record.lease === 0 ? undefined : leases.get?.(record.lease);
+  const nowMs = lease?.wallClock ? wallMs : Math.max(clusterMs, leases.clock.nowMs);
+  return {
+    kind: "key",
+    key: stringToKey(key),
+    valueStart: value.slice(0, valueStartBytes),
+    ...{ valueBytes: value.length, createRevision, modRevision, version },
+    lease: visibleLease(record.lease),
+    ...(lease && { expiresInMs: Math.max(0, Math.round(lease.deadlineMs - nowMs)) }),
+  };
+}
