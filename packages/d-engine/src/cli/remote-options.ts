@@ -98,6 +98,20 @@ export function withAdmin<Result>(
   return withConnection(options, connectAdmin, use);
 }
 
+/** Like `withClient`, with an admin client for the same nodes. */
+export function withClientAndAdmin<Result>(
+  options: RemoteOptions,
+  use: (client: RemoteClient, admin: ClusterAdmin) => Promise<Result>,
+): Promise<Result> {
+  const open = async (endpoints: readonly string[], given: ConnectOptions) => {
+    const client = await connect(endpoints, { ...given, readyTimeoutMs: options.timeout });
+    const admin = connectAdmin(endpoints, given);
+    const close = async () => void (await Promise.all([client.close(), admin.close()]));
+    return { client, admin, [Symbol.asyncDispose]: close };
+  };
+  return withConnection(options, open, ({ client, admin }) => use(client, admin));
+}
+
 /** Like `withClient`, for managing users and roles. */
 export function withAuth<Result>(
   options: RemoteOptions,

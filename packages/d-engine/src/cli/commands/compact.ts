@@ -1,32 +1,78 @@
+import { type Compacted, type CompactOptions, isEngineError } from "@d-engine/client";
 import type { Command } from "commander";
 import type { CliIo } from "../cli-io.js";
 import { EXIT, type ExitCode } from "../exit-codes.js";
 import type { Finish } from "../finish.js";
 import { readRevision } from "../numbers.js";
-import { addRemoteOptions, type RemoteOptions, withClient } from "../remote-options.js";
+import { addRemoteOptions, type RemoteOptions, withClientAndAdmin } from "../remote-options.js";
+import { shownBytes } from "../space/space-output.js";
 
 const EXAMPLES = `
 Examples:
+  d-engine compact --data-dir ./data
   d-engine compact 1200
 
-Values that were overwritten or deleted before this revision can no longer be read or watched.
-Current values are kept. The leader also compacts automatically when the history is large or old.`;
+Values that were overwritten or deleted before the revision can no longer be read or watched.
+Current values are kept. The leader also compacts automatically when the history is large or old.
+
+The node then writes a snapshot, and removes older snapshots, the log before it, and spare files.
+It keeps serving meanwhile. That may take ten minutes, unless you give --timeout. In a cluster, this
+frees the disk of the first endpoint, so run the command for each member.`;
+
+const KEPT_FOR = {
+  member: "a member that has not caught up",
+  backup: "the backup, which has not uploaded it yet",
+  setting: "the setting log_tail_bytes",
+} as const;
 
 export function addCompactCommand(program: Command, io: CliIo, finish: Finish): void {
   const command = program
     .command("compact")
-    .description("delete the history before a revision")
-    .argument("<revision>", "the oldest revision to keep", readRevision);
+    .description("delete the history, and return unused disk space to the file system")
+    .argument("[revision]", "the oldest revision to keep (default: the current one)", readRevision);
   addRemoteOptions(command)
     .addHelpText("after", EXAMPLES)
-    .action((revision: number, options: RemoteOptions) =>
-      finish("writes", options, () => compact(revision, options, io)),
-    );
+    .action((revision: number | undefined, options: RemoteOptions) => {
+      const isTimed = command.getOptionValueSource("timeout") !== "default";
+      const asked = { revision, ...(isTimed && { timeoutMs: options.timeout }) };
+      return finish("writes", options, () => compact(asked, options, io));
+    });
 }
 
-async function compact(revision: number, options: RemoteOptions, io: CliIo): Promise<ExitCode> {
-  await withClient(options, (client) => client.compact(revision));
-  if (options.json) io.out(`${JSON.stringify({ oldestRevision: revision })}\n`);
-  else io.out(`ok, the oldest revision is ${revision}\n`);
+async function compact(
+  asked: CompactOptions,
+  options: RemoteOptions,
+  io: CliIo,
+): Promise<ExitCode> {
+  const { revision } = asked;
+  const result = await withClientAndAdmin(options, async (client, admin) => {
+    if (revision === undefined) return await admin.compact(asked);
+    // With a revision, only the history decides the exit code, as it did up to 0.3.0.
+    await client.compact(revision);
+    return await admin.compact(asked).catch((error: unknown) => {
+      if (!isEngineError(error)) throw error;
+      io.err(
+        `d-engine: the history is compacted, but returning disk space failed: ${error.message}`,
+      );
+    });
+  });
+  const oldestRevision = revision ?? result?.oldestRevision;
+  if (options.json) {
+    io.out(`${JSON.stringify({ ...result, oldestRevision })}\n`);
+    return EXIT.ok;
+  }
+  io.out(`ok, the oldest revision is ${oldestRevision}\n`);
+  for (const line of result === undefined ? [] : sizeLines(result)) {
+    // Scripts that give a revision may rely on the single line that stdout has always had.
+    if (revision === undefined) io.out(`${line}\n`);
+    else io.err(`d-engine: ${line}`);
+  }
   return EXIT.ok;
+}
+
+function sizeLines({ nodeId, bytesBefore, bytesAfter, logKeptFor }: Compacted): readonly string[] {
+  if (bytesBefore === 0) return [];
+  const sizes = `took ${shownBytes(bytesBefore)}, and now takes ${shownBytes(bytesAfter)}`;
+  const kept = logKeptFor === undefined ? [] : [`some log stays for ${KEPT_FOR[logKeptFor]}`];
+  return [`the directory of node ${nodeId} ${sizes}`, ...kept];
 }

@@ -37,7 +37,7 @@ Examples:
   d-engine get "" --prefix --count-only
 
 For a prefix or range, prints one line per key, as scan does. --json also shows revisions and
-leases. The exit code is 3 if a single key does not exist.`;
+leases. The exit code is 3 if a single key does not exist. "d-engine ls KEY" shows when a key expires.`;
 
 /** Options that return a list of keys and so conflict with the single-value output formats. */
 const shapes = ["prefix", "rangeEnd", "limit", "order", "keysOnly", "countOnly"] as const;

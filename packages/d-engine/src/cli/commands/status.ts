@@ -9,6 +9,7 @@ import { addRemoteOptions, ENDPOINT_HINT } from "../remote-options.js";
 import { backupLines, jsonBackups, leaderReport } from "../status/backup-status.js";
 import { clusterWarnings, jsonWarnings, nodeReports } from "../status/cluster-warnings.js";
 import { DirectoryHost } from "../status/directory-host.js";
+import { spaceStatus } from "../status/space-status.js";
 import { type WatchStatusOptions, watchStatus } from "../status/watch-status.js";
 import { readTls } from "../tls-options.js";
 import { openStoreDirectory } from "../with-directory.js";
@@ -28,7 +29,9 @@ interface StatusOptions extends WatchStatusOptions {
 }
 
 export function addStatusCommand(program: Command, io: CliIo, finish: Finish): void {
-  const command = program.command("status").description("show the leader and all nodes");
+  const command = program
+    .command("status")
+    .description("show the leader, all nodes, and where the space goes");
   addRemoteOptions(command)
     .option(
       "-w, --watch",
@@ -84,10 +87,12 @@ async function status(options: StatusOptions, io: CliIo): Promise<ExitCode> {
     reports.push(...(await nodeReports([leader.address], { ...connection, timeoutMs })));
   }
   const warnings = clusterWarnings(reports);
+  const space = await spaceStatus(options, { answered, reports, connection });
   if (options.json) {
     const more = {
       ...(host && { host: host.json }),
       ...jsonBackups(reports),
+      ...space.json,
       ...jsonWarnings(warnings),
     };
     io.out(`${JSON.stringify({ ...jsonStatus(view, probes), ...more })}\n`);
@@ -96,6 +101,7 @@ async function status(options: StatusOptions, io: CliIo): Promise<ExitCode> {
       ...humanStatus(view, probes),
       ...(host?.line === undefined ? [] : [`host       ${host.line}`]),
       ...backupLines(reports),
+      ...space.lines,
       ...warnings.map((line) => `warning    ${line}`),
     ];
     io.out(`${lines.join("\n")}\n`);

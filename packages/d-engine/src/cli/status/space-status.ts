@@ -1,0 +1,106 @@
+import {
+  type ConnectOptions,
+  connectAdmin,
+  isEngineError,
+  type NodeReport,
+  type SpaceOptions,
+  type SpaceReport,
+} from "@d-engine/client";
+import { measureFiles } from "@d-engine/server/internal";
+import { readCredentials } from "../credential-options.js";
+import type { RemoteOptions } from "../remote-options.js";
+import {
+  adviceLines,
+  commandFor,
+  contentLines,
+  jsonSpace,
+  labeled,
+  shownBytes,
+  sizeLine,
+  totalLines,
+} from "../space/space-output.js";
+
+/** The part of `d-engine status` that tells where the space goes. */
+export interface SpaceStatus {
+  readonly lines: readonly string[];
+  readonly json: { readonly space?: object };
+}
+
+/** The endpoints that have answered, and the reports of their nodes. */
+export interface AskedNodes {
+  readonly answered: readonly string[];
+  readonly reports: readonly NodeReport[];
+  readonly connection: ConnectOptions;
+}
+
+const shownMax = 5;
+
+/**
+ * Asks the first node that has answered, or else measures the files of `--data-dir`. A failure
+ * becomes a line of the output, because `status` must work when little else does.
+ */
+export async function spaceStatus(
+  options: RemoteOptions,
+  { answered: [endpoint], reports, connection }: AskedNodes,
+): Promise<SpaceStatus> {
+  try {
+    if (endpoint === undefined) return await filesStatus(options);
+    // A node that is older than 0.4.0, or not ours, does not tell.
+    if (reports.every(({ space }) => space === undefined)) return { lines: [], json: {} };
+    const asksForUsers = reports.some(({ authEnabled }) => authEnabled);
+    return await nodeStatus({ ...options, endpoints: [endpoint] }, connection, asksForUsers);
+  } catch (error) {
+    if (!isEngineError(error)) throw error;
+    const problem = error.message;
+    return { lines: [labeled("space", `unknown: ${problem}`)], json: { space: { problem } } };
+  }
+}
+
+async function nodeStatus(
+  options: RemoteOptions,
+  connection: ConnectOptions,
+  asksForUsers: boolean,
+): Promise<SpaceStatus> {
+  const ask = async (given: ConnectOptions, what: SpaceOptions): Promise<SpaceReport> => {
+    await using admin = connectAdmin(options.endpoints, given);
+    return await admin.space({ ...what, timeoutMs: options.timeout });
+  };
+  let report: SpaceReport;
+  let problem: string | undefined;
+  try {
+    const credentials = asksForUsers ? await readCredentials(options) : {};
+    report = await ask({ ...connection, ...credentials }, { limit: shownMax });
+  } catch (error) {
+    if (!isEngineError(error)) throw error;
+    const isDenied = error.code === "UNAUTHENTICATED" || error.code === "PERMISSION_DENIED";
+    problem = isDenied ? "it takes a --user or --token-file that may read all keys" : error.message;
+    report = await ask(connection, { totalsOnly: true });
+  }
+  const { contents, directory } = report;
+  const deeper = `${commandFor("space PREFIX", options)} looks inside a prefix`;
+  const lines = [
+    ...totalLines(report),
+    ...(contents ? contentLines(contents) : [labeled("prefix", `not shown: ${problem}`)]),
+    ...(contents?.prefixes.some(({ keys }) => keys > 1) ? [labeled("", deeper)] : []),
+    ...adviceLines(directory, options),
+  ];
+  return { lines, json: { space: { ...jsonSpace(report), ...(problem && { problem }) } } };
+}
+
+async function filesStatus(options: RemoteOptions): Promise<SpaceStatus> {
+  if (options.dataDir === undefined) return { lines: [], json: {} };
+  const files = await measureFiles(options.dataDir);
+  const totalBytes = Object.values(files).reduce((sum, bytes) => sum + bytes);
+  const lines = [
+    labeled("space", `${shownBytes(totalBytes)} in the directory`),
+    sizeLine("", files.logBytes, "log files"),
+    sizeLine("", files.snapshotBytes, "snapshot files"),
+    sizeLine("", files.spareBytes, "spare files"),
+    sizeLine("", files.otherBytes, "other"),
+    labeled(
+      "",
+      `${commandFor("space", options)} shows the live data, history and prefixes in them`,
+    ),
+  ];
+  return { lines, json: { space: { files: { totalBytes, ...files } } } };
+}
