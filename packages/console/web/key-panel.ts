@@ -1,4 +1,5 @@
 import type { ChangeEntry, KeyAnswer, KeyEntry } from "../src/api-types.js";
+import type { ExpiringKeyAnswer } from "../src/space-api-types.js";
 import { call } from "./api.js";
 import {
   asHex,
@@ -14,7 +15,7 @@ import {
 import { confirmed } from "./confirm.js";
 import { button, element, update } from "./element.js";
 import { escaped, needsEscapes, unescaped } from "./escapes.js";
-import { bytes, count, duration } from "./format.js";
+import { bytes, count, duration, time } from "./format.js";
 import type { Page } from "./page.js";
 
 const FORMS: readonly (readonly [ValueForm, string])[] = [
@@ -30,17 +31,28 @@ export class KeyPanel {
   readonly root = element("aside", { class: "panel", "aria-label": "Selected key", hidden: true });
   readonly #page: Page;
   readonly #written: () => void;
+  readonly #moved: () => void;
   #key: string | undefined;
   #form: ValueForm | undefined;
   #isEditing = false;
+  /** When the key expires, by the clock of this browser. */
+  #expiresAt: number | undefined;
 
-  constructor(page: Page, written: () => void) {
+  /** `moved` is called when the user opens or closes a key. */
+  constructor(page: Page, written: () => void, moved: () => void) {
+    this.#moved = moved;
     this.#page = page;
     this.#written = written;
   }
 
+  /** The key that is shown. */
+  get key(): string | undefined {
+    return this.#key;
+  }
+
   open(key: string): void {
     this.#key = key;
+    this.#moved();
     this.#form = undefined;
     this.#isEditing = false;
     this.#load(true);
@@ -49,6 +61,7 @@ export class KeyPanel {
   /** Shows the form for a new key. */
   create(prefix: string): void {
     this.#key = undefined;
+    this.#moved();
     const name = element("input", { value: prefix, autocomplete: "off", spellcheck: "false" });
     this.#edit("New key", element("label", {}, "Key", name), "", () => ({
       key: textToBase64(name.value),
@@ -79,8 +92,10 @@ export class KeyPanel {
     if (focus) this.root.inert = true;
     this.#page.attempt(async () => {
       try {
-        const answer = await call<KeyAnswer>("key", { key });
+        const answer = await call<ExpiringKeyAnswer>("key", { key });
         if (this.#key !== key || this.#isEditing) return;
+        const { expiresInMs } = answer;
+        this.#expiresAt = expiresInMs === undefined ? undefined : Date.now() + expiresInMs;
         this.#draw(key, answer);
       } finally {
         if (this.#key === key) this.root.inert = false;
@@ -92,7 +107,10 @@ export class KeyPanel {
   #draw(key: string, answer: KeyAnswer): void {
     const { entry, lease } = answer;
     const title = element("h2", { tabindex: "-1" }, keyLabel(key));
-    const close = button("Close", () => this.close());
+    const close = button("Close", () => {
+      this.close();
+      this.#moved();
+    });
     this.root.hidden = false;
     if (entry === null) {
       const gone = element("p", {}, "This key no longer exists.");
@@ -105,9 +123,11 @@ export class KeyPanel {
       ["Created", `at revision ${count(entry.createRevision)}`],
       ["Written", entry.version === 1 ? "once" : `${count(entry.version)} times`],
     ];
+    const at = this.#expiresAt;
+    const expiry = at === undefined ? [] : [["Expires", time(at)] as const];
     const ends =
       lease === null ? "" : `${lease.id}, expires in ${duration(lease.remainingMs)} unless renewed`;
-    const list = lease === null ? facts : [...facts, ["Lease", ends] as const];
+    const list = lease === null ? [...facts, ...expiry] : [...facts, ["Lease", ends] as const];
     update(
       this.root,
       title,

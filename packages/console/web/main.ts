@@ -14,6 +14,7 @@ import { processesView } from "./processes-view.js";
 import { queuesView } from "./queues-view.js";
 import { currentRoute } from "./route.js";
 import { schedulesView } from "./schedules-view.js";
+import { storageView } from "./storage-view.js";
 
 const VIEWS = {
   cluster: { title: "Cluster", open: clusterView, hasKeys: false },
@@ -23,6 +24,7 @@ const VIEWS = {
   schedules: { title: "Schedules", open: schedulesView, hasKeys: true },
   queues: { title: "Queues", open: queuesView, hasKeys: true },
   leases: { title: "Leases", open: leasesView, hasKeys: true },
+  storage: { title: "Storage", open: storageView, hasKeys: true },
 } as const;
 
 type ViewName = keyof typeof VIEWS;
@@ -169,7 +171,7 @@ class Console implements Page {
 
 /** The tabs, of which the first is the default. Only a node measures the cluster. */
 function viewsOf({ directory, mounted }: SessionAnswer): readonly [ViewName, ...ViewName[]] {
-  const shared = ["keys", "locks", "schedules", "queues", "leases"] as const;
+  const shared = ["keys", "locks", "schedules", "queues", "leases", "storage"] as const;
   if (directory !== undefined) return ["processes", ...shared];
   return mounted ? shared : ["cluster", "processes", ...shared];
 }

@@ -174,6 +174,7 @@ describe("d-engine console next to an application", () => {
       await client.put("orders/1", '{"id":12345678901234567890,"by":"a\u2066b"}');
       await open("Keys");
       await page.getByText("2 keys · internal keys are hidden").waitFor();
+      await page.getByLabel("Folders").uncheck();
       await page.getByRole("button", { name: "orders/1" }).click();
       await page.locator(".whole-value", { hasText: '"id": 12345678901234567890,' }).waitFor();
       await picture("keys");
@@ -227,6 +228,7 @@ describe("d-engine console next to an application", () => {
     it("keeps showing changes when the host is killed", async () => {
       const { page } = browser;
       await open("Keys");
+      await page.getByLabel("Folders").uncheck();
       await row("orders/1").waitFor();
       await ended(app.host, "SIGKILL");
       await app.guest.client().put("orders/1", "after the takeover");

@@ -3,12 +3,14 @@ import { readLocks } from "../store/read-locks.js";
 import { readScheduleList } from "../store/read-schedule-list.js";
 import { answer, type Call, type StoreContext } from "./call.js";
 import { deleteKey, putKey, removeMember, revokeLease, transferLeadership } from "./change.js";
-import { listKeys, readKey } from "./keys.js";
+import { listFolder, readExpiringKey } from "./folders.js";
+import { listKeys } from "./keys.js";
 import { listLeases } from "./leases.js";
 import { listProcesses } from "./processes.js";
 import { listQueues, retryJob } from "./queues.js";
 import { breakShownLock, runSchedule } from "./recipe-actions.js";
 import { openSession, readSession } from "./session.js";
+import { compactStore, readSpace } from "./space.js";
 import { watchKeys } from "./watch.js";
 
 /** The calls that need only the store, which both kinds of console serve. */
@@ -17,7 +19,10 @@ export const STORE_CALLS: ReadonlyMap<string, Call<StoreContext>> = new Map<
   Call<StoreContext>
 >([
   ["/api/keys", answer("readOnly", listKeys)],
-  ["/api/key", answer("readOnly", readKey)],
+  ["/api/key", answer("readOnly", readExpiringKey)],
+  ["/api/folder", answer("readOnly", listFolder)],
+  ["/api/space", answer("readOnly", readSpace)],
+  ["/api/compact", answer("full", compactStore)],
   ["/api/watch", { kind: "stream", from: "readOnly", open: watchKeys }],
   ["/api/leases", answer("readOnly", listLeases)],
   ["/api/locks", answer("readOnly", (_, { store }) => readLocks(store))],

@@ -23,6 +23,7 @@ export function nodeStore(started: StartedKvNode, actor: Actor): Store {
   const { caller } = actor;
   const consistency = node.driver.options.allowClientOverride ? "eventual" : undefined;
   return {
+    consistency,
     async query<Query extends KvQuery>(query: Query, bytesMax?: number) {
       return (await node.query(query, { consistency, caller, bytesMax })) as ResultOf<Query>;
     },

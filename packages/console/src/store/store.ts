@@ -20,6 +20,8 @@ export interface ClientStore {
 
 /** The store as one caller may use it: in the node that serves the page, or through a client. */
 export interface Store extends ClientStore {
+  /** Set if reads use the node's applied state, and so work without a leader. */
+  readonly consistency?: "eventual" | undefined;
   write(command: KvCommand): Promise<{ readonly succeeded: boolean }>;
   /** Prepares a watch. The returned function delivers its changes until the sink ends. */
   watch(prefix: Uint8Array, fromRevision: number): (sink: ChangeSink) => void;

@@ -1,0 +1,53 @@
+import type { KeyDescription, KeyFolder } from "@d-engine/client";
+import { isEngineError } from "@d-engine/core";
+import type { Fields } from "../http/read-json.js";
+import type { ExpiringKeyAnswer, FolderAnswer } from "../space-api-types.js";
+import type { StoreContext } from "./call.js";
+import { base64, bytesOf, flagOf } from "./fields.js";
+import { listKeys, readKey } from "./keys.js";
+
+const pageEntries = 50;
+
+/** Returns one page of the folders and keys with `prefix`, or with `recursive` only of the keys. */
+export async function listFolder(fields: Fields, context: StoreContext): Promise<FolderAnswer> {
+  const options = {
+    ...{ prefix: bytesOf(fields, "prefix"), after: bytesOf(fields, "after"), limit: pageEntries },
+    ...{ recursive: flagOf(fields, "recursive"), hideInternal: flagOf(fields, "hideInternal") },
+    consistency: context.store.consistency,
+  };
+  const listing = await context.withAdmin((admin) => admin.listKeys(options)).catch(unlessOlder);
+  if (listing === undefined) {
+    const page = await listKeys({ ...fields, limit: pageEntries }, context);
+    const { count } = await listKeys({ ...fields, after: "", limit: 1 }, context);
+    return { ...page, count };
+  }
+  const { entries, keys, hiddenKeys, more, revision } = listing;
+  return { entries: entries.map(entryOf), count: keys, hidden: hiddenKeys, more, revision };
+}
+
+/** Like `readKey`, with the time until a key without a lease expires. */
+export async function readExpiringKey(
+  fields: Fields,
+  context: StoreContext,
+): Promise<ExpiringKeyAnswer> {
+  const answer = await readKey(fields, context);
+  if (answer.entry?.lease !== 0) return answer;
+  const { consistency } = context.store;
+  const described = await context
+    .withAdmin((admin) => admin.describeKey(bytesOf(fields, "key"), { consistency }))
+    .catch(unlessOlder);
+  const expiresInMs = described?.expiresInMs;
+  return expiresInMs === undefined ? answer : { ...answer, expiresInMs };
+}
+
+function entryOf(entry: KeyFolder | KeyDescription): FolderAnswer["entries"][number] {
+  if (entry.kind === "folder") return { key: base64(entry.key), keys: entry.keys };
+  const { kind: _, key, valueStart, ...facts } = entry;
+  return { ...facts, key: base64(key), preview: base64(valueStart) };
+}
+
+/** The host of a directory may be older than 0.4.0, and know neither folders nor expiry. */
+function unlessOlder(error: unknown): undefined {
+  if (isEngineError(error, "UNIMPLEMENTED")) return undefined;
+  throw error;
+}
