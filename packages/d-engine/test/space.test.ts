@@ -195,6 +195,26 @@ describe("compact", () => {
     expect(Object.keys(restored)).toHaveLength(written);
   });
 
+  it("does not wait for a backup that has every write, and lets the next start continue it", async () => {
+    const [dataDir, backupTo] = [temporaryDirectory(), temporaryDirectory()];
+    const settings = { backupTo, backupLagMs: 3_600_000 };
+    const engine = await engineIn(dataDir, settings);
+    await fill(engine, 3);
+    await engine.admin.backUp();
+    await engine.client().put("b", "2");
+    // Only the first run has something to upload. A wait for the backup would last 5 s.
+    for (const _ of [1, 2]) {
+      const { code, out } = await run("compact", "--timeout", "4s", "--data-dir", dataDir);
+      expect([code, out]).toEqual([0, expect.stringContaining("the backup, which continues")]);
+      expect((await engine.admin.status()).backups).toMatchObject({ lagMs: 0 });
+    }
+    await engine.close();
+    const again = await engineIn(dataDir, settings);
+    await again.client().put("c", "3");
+    await again.admin.backUp();
+    expect(readdirSync(backupTo).filter((name) => name.includes(".snapshot"))).toHaveLength(1);
+  });
+
   it("removes nothing if the newest snapshot is damaged", async () => {
     const dataDir = temporaryDirectory();
     const engine = await engineIn(dataDir);

@@ -10,8 +10,11 @@ export interface LogHold {
 export interface LogTap {
   /** Called before a purge, from the node's first tick on (rule: log-retention). */
   hold(): LogHold | undefined;
-  /** Asks the reader to catch up now, because an operator waits for a purge. Must not block. */
-  hurry?(): void;
+  /**
+   * Asks the reader to catch up now, because an operator waits for a purge. Returns whether it is
+   * still behind. If not, waiting will not move its hold. Called repeatedly, and must not block.
+   */
+  hurry?(): boolean;
   /** Called after each slice of applied entries. Must not throw or block. */
   applied(): void;
   /** Called when the node has stopped serving. The log stays readable until this resolves. */

@@ -92,10 +92,16 @@ export class BackupScheduler {
     if (this.#state === "running") this.#leading()?.tick();
   }
 
-  /** Starts an upload before `backupLagMs` asks for one. `report` tells if it fails. @internal */
-  hurry(): void {
-    const tenure = this.#leading();
-    if (tenure?.continuous?.pending !== undefined) void tenure.uploads?.flight.run();
+  /**
+   * Starts an upload before `backupLagMs` asks for one, and returns whether the target still lacks
+   * a change. A failed upload keeps its backoff, and `report` has the reason. @internal
+   */
+  hurry(): boolean {
+    const { continuous, uploads } = this.#leading() ?? {};
+    if (continuous?.pending === undefined || uploads === undefined) return false;
+    const { flight, failure } = uploads;
+    if (flight.pending === undefined && failure === undefined) void flight.run();
+    return true;
   }
 
   /** See `ClusterAdmin.backUp`. Resolves to a revision that the target has. */

@@ -44,8 +44,8 @@ export class BackupTap implements LogTap {
     return { index, bytesMax: Math.min(wantedBytes, (freeBytes + node.logBytes()) / 4) };
   }
 
-  hurry(): void {
-    this.#node?.backups.hurry();
+  hurry(): boolean {
+    return this.#node?.backups.hurry() ?? false;
   }
 
   applied(): void {

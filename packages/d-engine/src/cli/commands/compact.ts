@@ -21,7 +21,7 @@ frees the disk of the first endpoint, so run the command for each member.`;
 
 const KEPT_FOR = {
   member: "a member that has not caught up",
-  backup: "the backup, which has not uploaded it yet",
+  backup: "the backup, which continues from the last write that it has uploaded",
   setting: "the setting log_tail_bytes",
 } as const;
 

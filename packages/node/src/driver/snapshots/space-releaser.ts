@@ -90,10 +90,11 @@ export class SpaceReleaser {
     }
   }
 
+  /** A backup that has caught up still holds its last entry, from which the next start continues. */
   async #awaitBackup(): Promise<void> {
     const { clock, purger, logTap } = this.#setup;
-    logTap?.hurry?.();
-    for (let ms = 0; ms < backupWaitMs && purger.keptFor === "backup"; ms += pollMs) {
+    for (let ms = 0; ms < backupWaitMs; ms += pollMs) {
+      if (!logTap?.hurry?.() || purger.keptFor !== "backup") return;
       this.#checkOpen();
       await sleep(clock, pollMs);
     }
