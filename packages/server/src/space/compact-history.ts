@@ -27,17 +27,19 @@ export async function compactHistory(
   };
   node.auth.checkRoot(options.caller, "compact the history");
   await catchUp(node, options);
-  await compactTo(revision === 0 ? store.revision : revision);
-  if (revision !== 0 || store.historyBytes <= newestRevisionBytesMax) return;
-  // A revision keeps the values that it replaced, such as those of a prefix that was just deleted.
+  if (revision !== 0) return await compactTo(revision);
   try {
+    await compactTo(store.revision);
+    if (store.historyBytes <= newestRevisionBytesMax) return;
+    // A revision keeps the values that it replaced, such as those of a prefix that was just deleted.
     await write({ kind: "put", key: scratchKey, value: new Uint8Array(0), lease: 0, ttlMs: 0 });
     await write({ kind: "deleteRange", key: scratchKey, rangeEnd: undefined });
+    await compactTo(store.revision);
   } catch (error) {
-    // A full store refuses the put. The log and the snapshots can still be made smaller.
+    // A full disk refuses every write, and a full store refuses the put. The caller must still get
+    // to remove files, which is what makes room.
     if (!isEngineError(error, "DISK_FULL")) throw error;
   }
-  await compactTo(store.revision);
 }
 
 /** Resolves once the node has applied all acknowledged writes, if its settings allow such a read. */

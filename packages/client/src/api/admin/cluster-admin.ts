@@ -299,7 +299,8 @@ export interface ClusterAdmin extends AsyncDisposable {
    * the first endpoint, so call each member of a cluster. The default timeout is ten minutes.
    *
    * The newest revision always keeps the values that it replaced. If those are large, the call first
-   * writes and deletes the key `_coordination/compact`.
+   * writes and deletes the key `_coordination/compact`. If a full disk refuses these writes, a call
+   * without `revision` keeps the history and still removes files; call it again afterwards.
    *
    * @throws EngineError `PERMISSION_DENIED` without the `root` role; `INVALID_REQUEST` for a future
    *   revision; `DISK_FULL` if the snapshot does not fit; `OUTCOME_UNKNOWN` after the timeout, when
