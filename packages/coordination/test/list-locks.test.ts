@@ -50,6 +50,12 @@ describe("breakLock", () => {
     expect(next.value?.isHeld).toBe(true);
   });
 
+  it("leaves a lock alone whose name only starts with the given one", async () => {
+    for (const name of ["ab", "a/b"]) await settled(acquireLock(client, name));
+    expect(await settled(breakLock(client, "a"))).toBeUndefined();
+    expect((await settled(listLocks(client))).locks).toHaveLength(2);
+  });
+
   it("refuses to choose among several holders", async () => {
     const permits = semaphore(client, "a", 2);
     await settled(Promise.all([permits.tryAcquire(), permits.tryAcquire()]));

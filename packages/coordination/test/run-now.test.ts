@@ -108,6 +108,19 @@ describe("runScheduleNow", () => {
     expect(calls).toHaveLength(3);
   });
 
+  it("leaves a request alone while another process runs a regular time", async () => {
+    const [first, second] = [start({ regularMs: 20_000 }), start()];
+    await until(minute - 200);
+    for (const { client } of [first, second]) client.stop();
+    const result = runScheduleNow(operator, "job");
+    await until(minute + 200);
+    first.client.resume();
+    await until(minute + 400);
+    second.client.resume();
+    expect(await settled(result)).toMatchObject({ started: false, reason: "running" });
+    expect({ runs, overlaps }).toEqual({ runs: [1], overlaps: 0 });
+  });
+
   it.each([
     { how: "in time", abort: false },
     { how: "before an abort", abort: true },

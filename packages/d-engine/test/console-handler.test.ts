@@ -154,6 +154,7 @@ describe("consoleHandler", () => {
     expect(await statusOf({ origin: "http://a.test", "x-forwarded-host": "a.test" })).toBe(403);
     expect(await statusOf({ origin: "http://127.0.0.1:1" })).toBe(403);
     expect(await statusOf({ origin: "null" })).toBe(403);
+    expect(await statusOf({ "sec-fetch-site": "cross-site" })).toBe(403);
   });
 
   it.each([

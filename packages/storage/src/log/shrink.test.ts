@@ -1,5 +1,6 @@
 import type { LogIndex, Term } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
+import { BATCH_HEADER_BYTES, SECTOR_BYTES } from "../format/log-format.js";
 import { CrashPoint } from "../testing/crash-points.js";
 import { commandEntries, entryText, hardStateOf, type LogSession } from "../testing/log-session.js";
 import { SimulatedStorage, settled } from "../testing/simulated-storage.js";
@@ -46,6 +47,19 @@ describe("FileLog.shrink", () => {
     await compact(session);
     expect(sizes(storage)).toEqual([4, 4]);
     expect(session.opened.snapshots?.retained).toHaveLength(1);
+  });
+
+  it("seals the new segment, whose first batch is the only copy of the vote", async () => {
+    const storage = new SimulatedStorage(4);
+    await compact(await grown(storage));
+    const { disk } = storage;
+    disk.kill();
+    const paths = disk.paths().filter((path) => path.startsWith("/data/log/"));
+    const current = paths.sort()[0]!;
+    const second = disk.contentOf(current).subarray(SECTOR_BYTES, SECTOR_BYTES + 4);
+    expect(new TextDecoder().decode(second)).toBe("DELW");
+    disk.flip(current, BATCH_HEADER_BYTES);
+    await expect(storage.open({}, tuning)).rejects.toMatchObject({ code: "DATA_CORRUPTION" });
   });
 
   it("keeps the reserve, and does not wait, if the disk is full", async () => {
