@@ -15,6 +15,7 @@ export type {
   InspectedState,
   QueueInspector,
 } from "./inspect/queue-inspector.js";
+export { startedAttempts } from "./inspect/queue-inspector.js";
 export { readWorkers } from "./inspect/read-workers.js";
 export {
   type Capacity,
@@ -29,5 +30,6 @@ export {
   rateText,
   timeText,
 } from "./inspect/reasons.js";
+export { queueNames } from "./store/queue-names.js";
 export { type BullmqSummary, readBullmqQueues } from "./store/read-bullmq-queues.js";
-export { type QueueSummary, readQueue, readQueues } from "./store/read-queues.js";
+export { type QueueSummary, readQueues } from "./store/read-queues.js";

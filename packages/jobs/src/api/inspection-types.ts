@@ -18,8 +18,11 @@ export interface StepInfo {
   readonly kind: "step" | "sleep" | "signal" | "children";
   /** The name that the handler has given to the step. */
   readonly name: string;
-  /** A step appears once it is `done`. Only a signal can time out, and only children can fail. */
-  readonly state: "waiting" | "done" | "timed-out" | "failed";
+  /**
+   * A step appears once it is `done`. Only a signal can time out, and only children can fail. A wait
+   * is `abandoned` if the job has finished without it.
+   */
+  readonly state: "waiting" | "done" | "timed-out" | "failed" | "abandoned";
   /** When the handler reached the step. `undefined` for a signal that came before that. */
   readonly startedAt: number | undefined;
   /** When the step ended. */

@@ -169,7 +169,8 @@ function oneLine(text: string, limit: number): string {
   return truncated(text, limit).replaceAll(/\s+/g, " ");
 }
 
-function truncated(text: string, limit: number): string {
+/** Cuts a text to `limit` bytes of JSON, and marks the cut. */
+export function truncated(text: string, limit: number): string {
   let kept = text.slice(0, limit);
   while (jsonBytes(kept) > limit) kept = kept.slice(0, kept.length * 0.8);
   return kept.length < text.length ? `${kept}…` : kept;

@@ -237,7 +237,10 @@ export interface ListOptions extends CallOptions {
   readonly limit?: number;
   /** The `next` of the previous page. */
   readonly after?: string;
-  /** Lists only the unfinished jobs of this group. */
+  /**
+   * Lists only the jobs of this group. A page of delayed or finished jobs searches up to 2,000 others,
+   * so it can be empty and still have a `next`.
+   */
   readonly group?: string;
   /** Gives each job its `reason`, at the cost of a few more reads. */
   readonly explain?: boolean;

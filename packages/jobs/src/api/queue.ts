@@ -3,6 +3,7 @@ import { traced } from "@d-engine/client/internal";
 import type { Check, Transaction } from "@d-engine/coordination";
 import { checkIn, runningOn } from "@d-engine/coordination/internal";
 import { readHistory } from "../history/read-history.js";
+import { inspectJob, listPage, readStatus } from "../inspect/inspect-queue.js";
 import { addJobs } from "../store/add-jobs.js";
 import { Bulk, type Repair } from "../store/bulk.js";
 import { followJob } from "../store/follow-job.js";
@@ -19,7 +20,7 @@ import type { QueueChange } from "../store/queue-change.js";
 import type { ConfigChange } from "../store/queue-config.js";
 import { QueueEvents } from "../store/queue-events.js";
 import { QueueStore } from "../store/queue-store.js";
-import { awaitResult, countJobs, listJobs, readJobs } from "../store/read-jobs.js";
+import { awaitResult, countJobs, readJobs } from "../store/read-jobs.js";
 import {
   cancelJob,
   changeJob,
@@ -53,7 +54,7 @@ import {
   isNewJob,
 } from "./argument-checks.js";
 import type { BatchHandler, JobHandler } from "./handler-types.js";
-import type { QueueMinute } from "./inspection-types.js";
+import type { JobDetails, QueueMinute, QueueStatus } from "./inspection-types.js";
 import type {
   AddManyOptions,
   AddOptions,
@@ -225,6 +226,30 @@ export class Queue<Data = unknown, Result = unknown> {
   }
 
   /**
+   * Like `get`, with the reason why the job is not running, its attempts and its steps.
+   *
+   * @example
+   * const job = await mails.inspect("welcome-ann");
+   * console.log(job?.reason?.message); // The queue has no worker.
+   */
+  async inspect(id: string): Promise<JobDetails<Data, Result> | undefined> {
+    checkId("inspect", id);
+    return (await inspectJob(this.#store, id)) as JobDetails<Data, Result> | undefined;
+  }
+
+  /**
+   * Returns the queue's counts, workers and limits, and why its waiting jobs do not start. Resolves to
+   * `undefined` if the queue has never been used.
+   *
+   * @example
+   * const status = await mails.status();
+   * if (status?.reason?.kind === "no-worker") alert(status.reason.message);
+   */
+  status(): Promise<QueueStatus | undefined> {
+    return readStatus(this.#store);
+  }
+
+  /**
    * Waits until a job has finished, and returns what its handler returned. By default it waits
    * without a time limit.
    *
@@ -269,7 +294,7 @@ export class Queue<Data = unknown, Result = unknown> {
    */
   async list(state: JobState, options?: ListOptions): Promise<JobPage<Data, Result>> {
     checkList({ state, options });
-    return (await listJobs(this.#store, state, options ?? {})) as JobPage<Data, Result>;
+    return (await listPage(this.#store, state, options ?? {})) as JobPage<Data, Result>;
   }
 
   /** Counts the jobs in each state. The cost does not depend on their number. */

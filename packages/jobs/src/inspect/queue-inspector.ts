@@ -55,3 +55,11 @@ export interface QueueInspector {
   /** Undoes `pause`. */
   resume(): Promise<void>;
 }
+
+/** Counts the attempts that have started. `attempts` leaves out one that has given up its slot to wait. */
+export function startedAttempts({
+  attempts,
+  waitingFor,
+}: Pick<JobInfo, "attempts" | "waitingFor">): number {
+  return attempts + Number(waitingFor?.some(({ kind }) => kind !== "job") ?? false);
+}

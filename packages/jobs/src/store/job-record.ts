@@ -39,6 +39,9 @@ export interface JobRecord {
   readonly startedAt?: number | undefined;
   readonly finishedAt?: number | undefined;
   readonly error?: JobError | undefined;
+  /** The attempt that ended with `error`, and the failed ones before it. See failure-log.ts. */
+  readonly failure?: Omit<EarlierFailure, "error"> | undefined;
+  readonly earlier?: readonly EarlierFailure[] | undefined;
   /** The handler's result, as JSON. */
   readonly result?: string | undefined;
   /** Set if the store had no room for the result. */
@@ -51,6 +54,14 @@ export interface JobRecord {
   readonly brood?: string | undefined;
   /** The step whose failed children have failed the job. They run again once it is revived. */
   readonly failedStep?: string | undefined;
+}
+
+export interface EarlierFailure {
+  readonly attempt: number;
+  readonly startedAt?: number | undefined;
+  readonly endedAt?: number | undefined;
+  /** Left out if it equals that of the failure before. */
+  readonly error?: JobError | undefined;
 }
 
 export interface Dedupe {

@@ -6,6 +6,8 @@ import type { JobRecord } from "./job-record.js";
 export interface OpenWait {
   readonly kind: "sleep" | "signal" | "children";
   readonly name: string;
+  /** When the handler first reached the wait. */
+  readonly since?: number;
   /** The deadline, or `NEVER`. */
   readonly until: number;
 }

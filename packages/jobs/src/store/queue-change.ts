@@ -1,9 +1,11 @@
 import { spread } from "@d-engine/coordination/internal";
 import { assertNever, backoffMs, invariant } from "@d-engine/core";
+import type { JobError } from "../api/job-types.js";
 import { usingReserve } from "../core/reserve.js";
 import { newOrder, sortable } from "../core/sortable.js";
 import { checkRecord } from "./check-record.js";
 import { type Basis, Draft, type QueueReader } from "./draft.js";
+import { withFailure } from "./failure-log.js";
 import { GroupChange } from "./group-change.js";
 import {
   type ActiveEntry,
@@ -44,6 +46,8 @@ export class QueueChange {
   mayEvict = false;
   /** Whether the transaction also runs the user's code, which may take any time and read anything. */
   isShared = false;
+  /** Whether jobs that end an attempt drop their earlier failures, to save space. */
+  forgetsFailures = false;
   readonly departures: Departure[] = [];
   /** The new jobs. They get their places in the index when the transaction commits. */
   readonly added = new Map<string, JobRecord>();
@@ -63,7 +67,7 @@ export class QueueChange {
 
   /** Lets the change use a full store's job reserve, and so drops results and long errors. */
   useReserve(): void {
-    this.#isLean = true;
+    this.#isLean = this.forgetsFailures = true;
     this.draft.require(usingReserve(this.store.keys.prefix));
   }
 
@@ -202,13 +206,13 @@ export class QueueChange {
         return this.#enqueue(id, record, keys.prefix + claim.entry.from);
       case "crashed": {
         const crashes = (record.crashes ?? 0) + 1;
-        const crashed = changed(record, { error: outcome.error, crashes });
+        const crashed = this.#failed(record, outcome.error, { crashes });
         if (isFinal) return this.#finish(id, crashed, "failed");
         return this.#enqueue(id, crashed, keys.prefix + claim.entry.from);
       }
       case "failed": {
         const failedStep = isFinal ? outcome.step : record.failedStep;
-        const failed = changed(record, { error: outcome.error, failedStep });
+        const failed = this.#failed(record, outcome.error, { failedStep });
         if (isFinal) return this.#finish(id, failed, "failed");
         const delayMs = outcome.delayMs ?? retryDelayMs(record, claim);
         return this.#delay(id, failed, this.store.now() + Math.ceil(delayMs));
@@ -243,7 +247,13 @@ export class QueueChange {
       hasSlot: record.group === undefined ? undefined : true,
       startedAt: claim.entry.startedAt,
       attempts: record.attempts + attempts,
+      earlier: this.forgetsFailures ? undefined : record.earlier,
     });
+  }
+
+  #failed(record: JobRecord, error: JobError, fields: Partial<JobRecord>): JobRecord {
+    const failed = changed(record, { ...fields, ...withFailure(record, error, this.store.now()) });
+    return this.forgetsFailures ? changed(failed, { earlier: undefined }) : failed;
   }
 
   /** Tells the waiting workers that an active job has ended, if a limit holds them back. */
@@ -433,7 +443,7 @@ export class QueueChange {
 }
 
 /** Whether a job waits for its first start in its group. */
-function isHeldBack({ group, state, hasSlot }: JobRecord): boolean {
+export function isHeldBack({ group, state, hasSlot }: JobRecord): boolean {
   return group !== undefined && state === "waiting" && !hasSlot;
 }
 

@@ -22,7 +22,7 @@
  *   use-reserve                never written; see `usingReserve`
  *   live/config                the settings
  *   live/worker/WORKER         a worker, bound to its lease
- *   live/permit/ORDER          an attempt that counts toward the rate limit, with a TTL
+ *   live/permit/ORDER          the start of an attempt that counts toward the rate limit, with a TTL
  *   live/{wake,delay,cancel}   written when a job becomes ready, is delayed, or is canceled
  *   live/orphans               written with an `orphans/` key
  *

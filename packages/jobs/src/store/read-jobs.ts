@@ -2,7 +2,7 @@ import type { CallOptions } from "@d-engine/client";
 import { processOf, scopeOf, WaitBounds } from "@d-engine/coordination/internal";
 import { EngineError, isEngineError } from "@d-engine/core";
 import { JobFailedError } from "../api/job-errors.js";
-import type { JobCounts, JobInfo, JobPage, JobState, ListOptions } from "../api/job-types.js";
+import type { JobCounts, JobInfo, JobState, ListOptions } from "../api/job-types.js";
 import {
   type ActiveEntry,
   type Entry,
@@ -13,11 +13,30 @@ import {
   parse,
   parseRecord,
 } from "./job-record.js";
+import type { QueueKeys, Span } from "./queue-keys.js";
 import type { QueueStore } from "./queue-store.js";
 import { readIndex, wholeIndex } from "./read-index.js";
 
 const states = ["waiting", "delayed", "active", "completed", "failed"] as const;
-const pageBytesMax = 2 * 1024 * 1024;
+/** A page ends after this much data. */
+export const PAGE_BYTES_MAX = 2 * 1024 * 1024;
+
+/** A job without its data. */
+export interface JobHead {
+  readonly id: string;
+  readonly record: JobRecord;
+  readonly active: ActiveEntry | undefined;
+}
+
+/** A job as it is stored, and as users see it. */
+export interface ReadJob extends JobHead {
+  readonly info: JobInfo;
+}
+
+export interface ReadPage {
+  readonly jobs: readonly ReadJob[];
+  readonly next: string | undefined;
+}
 
 /** Reads jobs at one revision. */
 export async function readJobs(
@@ -25,22 +44,58 @@ export async function readJobs(
   ids: readonly string[],
   options?: CallOptions,
 ): Promise<(JobInfo | undefined)[]> {
+  return (await readWholeJobs(store, ids, options)).map((job) => job?.info);
+}
+
+export async function readWholeJobs(
+  store: QueueStore,
+  ids: readonly string[],
+  options?: CallOptions,
+): Promise<(ReadJob | undefined)[]> {
   if (ids.length === 0) return [];
   const { keys } = store;
   const wanted = ids.flatMap((id) => [
     keys.job(id),
-    keys.data(id),
     keys.active(id),
+    keys.data(id),
     keys.progress(id),
   ]);
   const values = await store.values(wanted, options);
   return ids.map((id, at) => {
-    const [record, data, active, progress] = values.slice(4 * at, 4 * at + 4);
-    if (record === undefined) return undefined;
+    const [record, active, data, progress] = values.slice(4 * at, 4 * at + 4);
+    const head = headOf(id, record, active);
+    if (head === undefined) return undefined;
     if (data === undefined) throw missingPart(id, "data");
-    const info = infoOf(id, parseRecord(record), parse(data), active && parse<ActiveEntry>(active));
-    return progress === undefined ? info : { ...info, progress: parse(progress) };
+    const info = infoOf(id, head.record, parse(data), head.active);
+    return {
+      ...head,
+      info: progress === undefined ? info : { ...info, progress: parse(progress) },
+    };
   });
+}
+
+export async function readHeads(
+  store: QueueStore,
+  ids: readonly string[],
+  options?: CallOptions,
+): Promise<(JobHead | undefined)[]> {
+  if (ids.length === 0) return [];
+  const { keys } = store;
+  const values = await store.values(
+    ids.flatMap((id) => [keys.job(id), keys.active(id)]),
+    options,
+  );
+  return ids.map((id, at) => headOf(id, values[2 * at], values[2 * at + 1]));
+}
+
+function headOf(id: string, record?: Uint8Array, active?: Uint8Array): JobHead | undefined {
+  return (
+    record && { id, record: parseRecord(record), active: active && parse<ActiveEntry>(active) }
+  );
+}
+
+export function stateOf({ record, active }: Omit<JobHead, "id">): JobState {
+  return active === undefined ? record.state : "active";
 }
 
 export function infoOf(
@@ -53,7 +108,7 @@ export function infoOf(
   const process = active && processOf(active.worker);
   return {
     id,
-    state: active === undefined ? record.state : "active",
+    state: stateOf({ record, active }),
     data,
     priority: record.priority,
     group: record.group,
@@ -80,38 +135,35 @@ export async function listJobs(
   store: QueueStore,
   state: JobState,
   { limit, after, ...bounds }: ListOptions,
-): Promise<JobPage> {
+): Promise<ReadPage> {
   const { keys } = store;
-  let { start, end } = keys.index(state);
-  const order = state === "completed" || state === "failed" ? "descending" : "ascending";
-  if (after !== undefined && after !== null) {
-    const key = keys.prefix + after;
-    if (key < start || key >= end) {
-      const message = `list: after must be the next of an earlier page of ${state} jobs`;
-      throw new EngineError("INVALID_REQUEST", message);
-    }
-    if (order === "ascending") start = `${key}\u0000`;
-    else end = key;
-  }
-  const page = await readIndex(store, keys, state, {
-    ...bounds,
-    start,
-    end,
-    order,
-    limit: limit ?? 100,
-  });
+  const span = pageSpan(keys, state, keys.index(state), after);
+  const page = await readIndex(store, keys, state, { ...bounds, ...span, limit: limit ?? 100 });
   const ids: string[] = [];
-  for (let bytes = 0; ids.length < page.entries.length && bytes < pageBytesMax; ) {
+  for (let bytes = 0; ids.length < page.entries.length && bytes < PAGE_BYTES_MAX; ) {
     const entry = page.entries[ids.length]!;
     ids.push(store.idOf(entry));
     bytes += parse<Entry>(entry.value).bytes;
   }
   const hasMore = ids.length < page.count;
-  const jobs = await readJobs(store, ids, bounds);
+  const jobs = await readWholeJobs(store, ids, bounds);
   return {
-    jobs: jobs.filter((job): job is JobInfo => job?.state === state),
+    jobs: jobs.flatMap((job) => (job?.info.state === state ? job : [])),
     next: hasMore ? keys.relative(page.entries[ids.length - 1]!.position) : undefined,
   };
+}
+
+/** Returns the part of `whole` that follows the cursor `after`, and the order in which it is listed. */
+export function pageSpan(keys: QueueKeys, state: JobState, whole: Span, after: string | undefined) {
+  const order = state === "completed" || state === "failed" ? "descending" : "ascending";
+  if (after === undefined || after === null) return { ...whole, order } as const;
+  const key = keys.prefix + after;
+  if (key < whole.start || key >= whole.end) {
+    const message = `list: after must be the next of an earlier page of ${state} jobs`;
+    throw new EngineError("INVALID_REQUEST", message);
+  }
+  const rest = order === "ascending" ? { start: `${key}\u0000` } : { end: key };
+  return { ...whole, ...rest, order } as const;
 }
 
 /** Counts the jobs at one revision, so that none is missed or counted twice. */

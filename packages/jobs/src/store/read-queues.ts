@@ -37,17 +37,7 @@ export async function readQueues(
   return summaries;
 }
 
-/** Summarizes one queue, unless it has never been used. */
-export async function readQueue(
-  client: EngineClient,
-  name: string,
-): Promise<QueueSummary | undefined> {
-  const store = new QueueStore(client, name);
-  const { count } = await store.read({ prefix: store.keys.prefix }, { countOnly: true });
-  return count === 0 ? undefined : await summarize(store);
-}
-
-async function summarize(store: QueueStore): Promise<QueueSummary> {
+export async function summarize(store: QueueStore): Promise<QueueSummary> {
   const [counts, [config], workers, oldestWaitingAt, lastFailedAt] = await Promise.all([
     countJobs(store),
     store.values([store.keys.config]),

@@ -18,13 +18,21 @@ export interface StoredStep {
   readonly until?: number;
   /** A time at which a signal had not come. It counts as later, whatever the clock of its sender says. */
   readonly openAt?: number;
-  /** The number of children. */
+  /** When the handler reached the step. Only operators read it. */
+  readonly since?: number | undefined;
+  /** The number of children, and their queue. */
   readonly count?: number;
+  readonly queue?: string;
 }
 
 /** Returns a `StoredStep` as JSON. `result` is JSON already. */
-export function finishedStep(at: number, result: string | undefined): string {
-  return result === undefined ? `{"at":${at}}` : `{"at":${at},"result":${result}}`;
+export function finishedStep(
+  since: number | undefined,
+  at: number,
+  result: string | undefined,
+): string {
+  const times = since === undefined ? `"at":${at}` : `"since":${since},"at":${at}`;
+  return result === undefined ? `{${times}}` : `{${times},"result":${result}}`;
 }
 
 /** Makes a job ready if it is delayed by this wait. */
@@ -44,7 +52,7 @@ export async function park(
 ): Promise<void> {
   const { store, draft } = change;
   const record = await change.extend({ id, claim, ...job });
-  const ended = waits.map(async ({ kind, name, until }) => {
+  const ended = waits.map(async ({ kind, name, since, until }) => {
     if (kind === "children") {
       const open = { prefix: store.keys.children(record.brood!, name) };
       const { count } = await store.read(open, { countOnly: true });
@@ -53,7 +61,7 @@ export async function park(
     }
     const key = store.keys.step(id, `${kind}/${name}`);
     const stored = await change.value<StoredStep>(key);
-    if (stored === undefined) draft.put(key, JSON.stringify({ until }));
+    if (stored === undefined) draft.put(key, JSON.stringify({ since, until }));
     return stored?.at !== undefined;
   });
   const isOver = (await Promise.all(ended)).includes(true);
@@ -79,7 +87,8 @@ export async function sendSignal(
   }
   if (stored === undefined) await checkSignalCount(change, id);
   change.mayEvict = true;
-  draft.put(key, finishedStep(Math.max(store.now(), (stored?.openAt ?? 0) + 1), json));
+  const at = Math.max(store.now(), (stored?.openAt ?? 0) + 1);
+  draft.put(key, finishedStep(stored?.since, at, json));
   if (record.version === EXTENDED) endWait(change, job, "signal", name);
   else {
     await change.extend(job);
@@ -100,14 +109,16 @@ async function checkSignalCount({ store }: QueueChange, id: string): Promise<voi
 }
 
 /** Starts a delayed job now, and cuts its sleeps short. Returns false if it waits for anything else. */
-export function runNow(change: QueueChange, job: StoredJob): boolean {
+export async function runNow(change: QueueChange, job: StoredJob): Promise<boolean> {
   const { store, draft } = change;
   const { state, waits } = job.record;
   const sleeps = waits?.filter(({ kind }) => kind === "sleep");
   if (state !== "delayed" || sleeps?.length === 0) return false;
-  const ended: StoredStep = { at: store.now() };
-  for (const { name } of sleeps ?? [])
-    draft.put(store.keys.step(job.id, `sleep/${name}`), JSON.stringify(ended));
+  for (const { name } of sleeps ?? []) {
+    const key = store.keys.step(job.id, `sleep/${name}`);
+    const stored = await change.value<StoredStep>(key);
+    draft.put(key, finishedStep(stored?.since, store.now(), undefined));
+  }
   change.promote(job);
   return true;
 }

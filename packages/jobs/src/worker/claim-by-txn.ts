@@ -95,7 +95,12 @@ export async function claimByTxn(
     ];
     if (group !== undefined) steps.push({ kind: "delete", keys: keys.next(group) });
     if (permits !== undefined)
-      steps.push({ kind: "put", key: permits.at(at, 0).key, value: "", ttlMs: permits.ttlMs });
+      steps.push({
+        kind: "put",
+        key: permits.at(at, 0).key,
+        value: String(store.now()),
+        ttlMs: permits.ttlMs,
+      });
     return { kind: "txn", ...txnParts([{ key, modRevision }], steps) };
   });
   const commit = (all: TxnCondition[]) =>

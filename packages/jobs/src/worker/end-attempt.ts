@@ -19,10 +19,14 @@ import type { Write } from "./steps/attempt-port.js";
 export type Ending = "recorded" | "canceled" | "lost" | "unknown";
 
 /**
- * How much of an outcome is stored: all of it, what the job reserve of a full store covers, or only the
- * `onComplete` writes, for which the finished job itself gives way.
+ * How much of an outcome is stored: all of it, all but the job's earlier failures, what the job reserve
+ * of a full store covers, or only the `onComplete` writes, for which the finished job itself gives way.
  */
-type Detail = "whole" | "lean" | "writes";
+type Detail = "whole" | "latest" | "lean" | "writes";
+
+function isLean(detail: Detail): boolean {
+  return detail === "lean" || detail === "writes";
+}
 
 interface Progress {
   isInWrites: boolean;
@@ -104,7 +108,9 @@ async function recordWhatFits<Data>(
   const { running } = end;
   const isCompleted = running.outcome?.kind === "completed";
   const hasWrites = isCompleted && running.writes.length > 0;
-  const details: Detail[] = hasWrites ? ["whole", "lean", "writes"] : ["whole", "lean"];
+  const hasFailedBefore = running.claim.job.record.error !== undefined;
+  const details: Detail[] = hasFailedBefore ? ["whole", "latest", "lean"] : ["whole", "lean"];
+  if (hasWrites) details.push("writes");
   for (let at = 0; ; at++) {
     const detail = details[at]!;
     try {
@@ -112,11 +118,12 @@ async function recordWhatFits<Data>(
         (change, tx) => record(end, { change, changes: store.changesIn(tx), tx, detail }, progress),
         running.claim.membership.lease.lost,
       );
-      if (detail !== "whole") running.outcome = leanOutcome(running.outcome!);
+      if (isLean(detail)) running.outcome = leanOutcome(running.outcome!);
       return ending;
     } catch (error) {
       // The store's limit on values may be too low for an error's stack.
-      const isTooLarge = !isCompleted && isEngineError(error, "INVALID_REQUEST");
+      const mayShrink = !isCompleted || details[at + 1] === "latest";
+      const isTooLarge = mayShrink && isEngineError(error, "INVALID_REQUEST");
       const mayFitWithLess = !progress.isInWrites && (isFull(error) || isTooLarge);
       if (!mayFitWithLess || at === details.length - 1) throw error;
     }
@@ -149,7 +156,8 @@ async function record<Data>(
     change.mayEvict = true;
   }
   change.draft.require({ key: claim.membership.key, exists: true });
-  if (detail !== "whole") change.useReserve();
+  change.forgetsFailures = detail !== "whole";
+  if (isLean(detail)) change.useReserve();
   else if (unsavedProgress !== undefined) await saveProgress(change, id, unsavedProgress);
   // The writes may have changed the job, or even removed that of a dead worker.
   const job = (await change.load(id)) as ClaimedJob | undefined;

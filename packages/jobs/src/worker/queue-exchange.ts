@@ -83,7 +83,7 @@ export function takeOf(
   let steps = claimSteps.get(demand.membership) ?? newClaimSteps(demand);
   if (permits !== undefined) {
     const key = keys.permits + permits.order + variable.asText("position");
-    steps = [...steps, step("put", key, { ttlMs: permits.ttlMs })];
+    steps = [...steps, step("put", key, { value: variable.asJson("time"), ttlMs: permits.ttlMs })];
   }
   return {
     index: keys.ready,

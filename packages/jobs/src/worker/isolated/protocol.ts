@@ -7,7 +7,7 @@ import type { MessagePort } from "node:worker_threads";
 import type { JobAttempt } from "../../api/handler-types.js";
 import type { TraceCarrier } from "../../api/trace-context.js";
 import type { OpenWait } from "../../store/outcome.js";
-import type { StepStore } from "../steps/attempt-port.js";
+import type { DoneStep, StepStore } from "../steps/attempt-port.js";
 import type { PackedError } from "./packed-errors.js";
 import type { Message } from "./peer.js";
 
@@ -25,12 +25,7 @@ export interface RunnerCalls {
 /** The calls from a runner to its worker. */
 export interface WorkerCalls {
   steps(attempt: number, method: PlainStepCall, args: unknown[]): Promise<unknown>;
-  save(
-    attempt: number,
-    name: string,
-    json: string | undefined,
-    write: number | undefined,
-  ): Promise<void>;
+  save(attempt: number, step: DoneStep, write: number | undefined): Promise<void>;
   /** Applies the changes, and then reads. */
   read(tx: number, changes: TxChange[], method: TxRead, args: unknown[]): Promise<unknown>;
   progress(attempt: number, json: string): void;

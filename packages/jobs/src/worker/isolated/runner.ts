@@ -157,9 +157,9 @@ export class Runner {
         const { steps } = this.#portOf(attempt);
         return Reflect.apply(steps[method], steps, args);
       },
-      save: (attempt, name, json, write) => {
+      save: (attempt, step, write) => {
         const call = (tx: Transaction) => this.#write(attempt, write!, tx);
-        return this.#portOf(attempt).steps.save(name, json, write === undefined ? write : call);
+        return this.#portOf(attempt).steps.save(step, write === undefined ? write : call);
       },
       read: (tx, changes, method, args) => {
         const lent = this.#transactions.get(tx);

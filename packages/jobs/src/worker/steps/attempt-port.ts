@@ -1,7 +1,7 @@
 import type { Transaction } from "@d-engine/coordination";
 import type { Clock } from "@d-engine/core";
 import type { JobAttempt } from "../../api/handler-types.js";
-import type { ChildResult } from "../../store/family.js";
+import type { ChildResult, OpenChild } from "../../store/family.js";
 import type { OpenWait } from "../../store/outcome.js";
 import type { PreparedJob } from "../../store/prepare-job.js";
 import type { StoredStep } from "../../store/waits.js";
@@ -36,7 +36,7 @@ export interface LoadedStep extends StoredStep {
 
 /** The children of one step, by their index. */
 export interface Children {
-  readonly open: Set<number>;
+  readonly open: Map<number, OpenChild>;
   readonly ended: Map<number, ChildResult>;
 }
 
@@ -55,11 +55,20 @@ export interface NewChildren {
   readonly jobs: readonly { readonly index: number; readonly job: PreparedJob }[];
 }
 
+/** A step that has just returned. */
+export interface DoneStep {
+  readonly name: string;
+  /** When it started. */
+  readonly since: number;
+  /** Its result. */
+  readonly json: string | undefined;
+}
+
 /** The stored steps of a running job. Each call retries until it succeeds or the attempt is over. */
 export interface StepStore {
   load(): Promise<LoadedSteps>;
-  /** Stores the result of a step, as JSON, together with the writes. */
-  save(name: string, json: string | undefined, write: Write | undefined): Promise<void>;
+  /** Stores the result of a step together with the writes. */
+  save(step: DoneStep, write: Write | undefined): Promise<void>;
   /** Reads a sleep or signal again. If `until` has come and it has not ended, it stores that it has. */
   recheck(wait: OpenWait & Pick<StoredStep, "openAt">): Promise<StoredStep | undefined>;
   addChildren(children: NewChildren): Promise<void>;

@@ -17,7 +17,14 @@ import type { QueueStore } from "../../store/queue-store.js";
 import { finishedStep, RESULT_BYTES_MAX, type StoredStep } from "../../store/waits.js";
 import type { Claim } from "../claims.js";
 import { isWorthRetrying, WRITE_RETRIES_MAX } from "../retries.js";
-import type { Children, LoadedSteps, NewChildren, StepStore, Write } from "./attempt-port.js";
+import type {
+  Children,
+  DoneStep,
+  LoadedSteps,
+  NewChildren,
+  StepStore,
+  Write,
+} from "./attempt-port.js";
 import { readChildren, readSteps } from "./read-steps.js";
 
 /** An attempt, as its `AttemptStore` sees it. */
@@ -32,7 +39,7 @@ export interface StoringAttempt {
 /** The results of the children of one step. */
 const childResultsBytesMax = 32 * 1_048_576;
 /** A step with up to this many characters may use the job reserve of a full store. */
-const leanStepChars = 300;
+const leanStepChars = 322;
 
 /** Writes for a running attempt. Each commit checks that the attempt still holds its job. */
 export class AttemptStore implements StepStore {
@@ -56,9 +63,9 @@ export class AttemptStore implements StepStore {
     return this.#persist(() => readSteps(this.#store, this.#job));
   }
 
-  async save(name: string, json: string | undefined, write: Write | undefined): Promise<void> {
+  async save({ name, since, json }: DoneStep, write: Write | undefined): Promise<void> {
     const key = this.#store.keys.step(this.#job.id, `step/${name}`);
-    const value = finishedStep(this.#store.now(), json);
+    const value = finishedStep(since, this.#store.now(), json);
     const isLean = write === undefined && value.length <= leanStepChars;
     await this.#persist(
       async (progress) => {
@@ -85,7 +92,7 @@ export class AttemptStore implements StepStore {
 
   recheck(wait: OpenWait & Pick<StoredStep, "openAt">): Promise<StoredStep | undefined> {
     const store = this.#store;
-    const { kind, name, until, openAt } = wait;
+    const { kind, name, since, until, openAt } = wait;
     const key = store.keys.step(this.#job.id, `${kind}/${name}`);
     return this.#persist(async () => {
       const isDue = until <= store.now();
@@ -96,7 +103,9 @@ export class AttemptStore implements StepStore {
       return await this.#change(true, async (change) => {
         const stored = await change.value<StoredStep>(key);
         if (stored?.at !== undefined) return stored;
-        const step = isDue ? { at: until, until } : { ...stored, until, openAt: openAt! };
+        const step = isDue
+          ? { since, at: until, until }
+          : { since, ...stored, until, openAt: openAt! };
         change.draft.put(key, JSON.stringify(step));
         return step;
       });
@@ -158,7 +167,9 @@ export class AttemptStore implements StepStore {
         change.draft.put(open + sortable(index), JSON.stringify(entry));
         if (step === record.failedStep) change.draft.delete(results + sortable(index));
       }
-      change.draft.put(keys.step(id, `children/${step}`), JSON.stringify({ count }));
+      const key = keys.step(id, `children/${step}`);
+      const since = (await change.value<StoredStep>(key))?.since ?? store.now();
+      change.draft.put(key, JSON.stringify({ since, count, queue }));
     });
   }
 

@@ -23,7 +23,7 @@ export async function reachChildren(
   loaded: LoadedSteps,
 ): Promise<Reached> {
   const count = loaded.steps.get(`children/${step}`)?.count ?? call.jobs.length;
-  const known: Children = loaded.children.get(step) ?? { open: new Set(), ended: new Map() };
+  const known: Children = loaded.children.get(step) ?? { open: new Map(), ended: new Map() };
   if (known.ended.size === count) return outcomeOf(step, call, known);
   const missing: number[] = [];
   for (let index = 0; index < count; index++)

@@ -49,14 +49,14 @@ export class JobSteps {
     return this.#begin("step", name, check, async ({ steps }) => {
       const stored = steps.get(`step/${name}`);
       if (stored !== undefined) return { ...stored, at: stored.at!, value: stored.result };
+      const since = Math.floor(dateMsOf(this.#port.clock));
       const returned = await this.#perform(work);
       const json = returned === undefined ? undefined : this.#jsonOf(name, returned);
       // A later attempt gets the result from JSON, so this one does too.
       const value = json === undefined ? undefined : JSON.parse(json);
       const onComplete = options?.onComplete;
       await this.#port.steps.save(
-        name,
-        json,
+        { name, since, json },
         onComplete ? (tx) => onComplete(tx, value) : undefined,
       );
       return { value };
@@ -162,7 +162,7 @@ export class JobSteps {
     const now = () => dateMsOf(this.#port.clock);
     const stored = steps.get(`${kind}/${name}`);
     const until = stored?.until ?? Math.min(NEVER, Math.ceil(Math.floor(now()) + forMs));
-    const wait = { kind, name, until };
+    const wait = { kind, name, since: stored?.since ?? Math.floor(now()), until };
     const reachedBy = (step: StoredStep | undefined): Reached =>
       step?.at === undefined
         ? { wait, recheck, openAt: kind === "sleep" ? until - 1 : step?.openAt }

@@ -1,6 +1,6 @@
 import type { KeyRecord } from "@d-engine/client";
 import { numberAt } from "../../core/sortable.js";
-import type { ChildResult } from "../../store/family.js";
+import type { ChildResult, OpenChild } from "../../store/family.js";
 import { EXTENDED, parse, type StoredJob, textOf } from "../../store/job-record.js";
 import type { QueueStore } from "../../store/queue-store.js";
 import type { StoredStep } from "../../store/waits.js";
@@ -28,14 +28,14 @@ export async function readChildren(
   const all = new Map<string, Children>();
   const placeOf = (key: string) => {
     const step = only ?? stepIn(key);
-    if (!all.has(step)) all.set(step, { open: new Set(), ended: new Map() });
+    if (!all.has(step)) all.set(step, { open: new Map(), ended: new Map() });
     return { step, children: all.get(step)!, index: numberAt(key, key.lastIndexOf("/") + 1) };
   };
   // A child moves from the first range to the second, so this order misses none.
   if (brood !== undefined) {
-    await forEach(store, keys.children(brood, only), (key) => {
+    await forEach(store, keys.children(brood, only), (key, { value }) => {
       const { children, index } = placeOf(key);
-      children.open.add(index);
+      children.open.set(index, parse<OpenChild>(value));
     });
   }
   await forEach(store, keys.results(id, only), (key, { value }) => {

@@ -3,7 +3,7 @@ import { type Clock, EngineError } from "@d-engine/core";
 import type { JobAttempt, JobHandler } from "../../../api/handler-types.js";
 import type { OpenWait } from "../../../store/outcome.js";
 import { resultJson } from "../../result-json.js";
-import type { AttemptPort, StepStore, Write } from "../../steps/attempt-port.js";
+import type { AttemptPort, DoneStep, StepStore, Write } from "../../steps/attempt-port.js";
 import { runHandler } from "../../steps/run-handler.js";
 import type { Peer } from "../peer.js";
 import {
@@ -57,7 +57,7 @@ export class RemoteAttempt implements AttemptPort {
       peer.call("steps", start.number, method, args) as Promise<never>;
     this.steps = {
       load: () => call("load"),
-      save: (name, json, write) => this.#save(name, json, write),
+      save: (step, write) => this.#save(step, write),
       recheck: (wait) => call("recheck", wait),
       addChildren: (children) => call("addChildren", children),
       recheckChildren: (step) => call("recheckChildren", step),
@@ -121,11 +121,11 @@ export class RemoteAttempt implements AttemptPort {
     return { kind: "returned", json, hasWrites: this.#completion.length > 0 };
   }
 
-  async #save(name: string, json: string | undefined, write: Write | undefined): Promise<void> {
+  async #save(step: DoneStep, write: Write | undefined): Promise<void> {
     const number = ++this.#lastWrite;
     if (write !== undefined) this.#writes.set(number, [write]);
     try {
-      await this.#peer.call("save", this.#number, name, json, write && number);
+      await this.#peer.call("save", this.#number, step, write && number);
     } finally {
       this.#writes.delete(number);
     }

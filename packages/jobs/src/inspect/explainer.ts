@@ -1,0 +1,192 @@
+import type { CallOptions } from "@d-engine/client";
+import { assertNever } from "@d-engine/core";
+import type { JobReason, JobWait } from "../api/job-types.js";
+import { numberAt } from "../core/sortable.js";
+import {
+  EXTENDED,
+  type JobRecord,
+  NEVER,
+  type NextEntry,
+  parse,
+  textOf,
+} from "../store/job-record.js";
+import { isHeldBack } from "../store/queue-change.js";
+import { spanOf } from "../store/queue-keys.js";
+import type { QueueStore } from "../store/queue-store.js";
+import { readIndex } from "../store/read-index.js";
+import { type JobHead, readHeads } from "../store/read-jobs.js";
+import type { QueueCapacity } from "./read-capacity.js";
+import {
+  capacityReason,
+  childrenReason,
+  delayReason,
+  failedReason,
+  lostWorkerReason,
+  overdueReason,
+  timeText,
+} from "./reasons.js";
+
+/** The jobs that a group has admitted. */
+interface GroupFront {
+  /** The job that may start as soon as a worker takes it. */
+  readonly nextId: string | undefined;
+  /** A job that the others wait for. */
+  readonly holder: JobHead | undefined;
+}
+
+/**
+ * Says why the jobs of a queue are not running. It reads each group once, so use one for a single
+ * request. Its reads are not from one revision: a reason may be a moment older than its job.
+ */
+export class Explainer {
+  readonly #store: QueueStore;
+  readonly #capacity: QueueCapacity;
+  readonly #options: CallOptions | undefined;
+  readonly #groups = new Map<string, Promise<GroupFront>>();
+
+  constructor(store: QueueStore, capacity: QueueCapacity, options?: CallOptions) {
+    this.#store = store;
+    this.#capacity = capacity;
+    this.#options = options;
+  }
+
+  /** Resolves to `undefined` for a job that is running or has completed. */
+  async ofJob({ id, record, active }: JobHead): Promise<JobReason | undefined> {
+    if (active !== undefined) {
+      const { workers, workerCount } = this.#capacity;
+      const isGone =
+        workers.length === workerCount && workers.every((one) => one.id !== active.worker);
+      return isGone ? lostWorkerReason() : undefined;
+    }
+    switch (record.state) {
+      case "completed":
+        return undefined;
+      case "failed":
+        return failedReason(record.attempts, record.error);
+      case "delayed":
+        return await this.#ofDelayed(record);
+      case "waiting": {
+        const held = isHeldBack(record) ? await this.#ofGroup(id, record.group!) : undefined;
+        return held ?? this.#ofReady(record.version);
+      }
+      default:
+        return assertNever(record.state);
+    }
+  }
+
+  /** Explains the job that is next in line. Resolves to `undefined` if none is waiting or overdue. */
+  async ofQueue(): Promise<JobReason | undefined> {
+    const store = this.#store;
+    const { keys } = store;
+    const first = { ...this.#options, limit: 1 };
+    const [[waiting], [delayed]] = await Promise.all([
+      readIndex(store, keys, "waiting", first).then(({ entries }) => entries),
+      readIndex(store, keys, "delayed", first).then(({ entries }) => entries),
+    ]);
+    const { isPaused, workerCount, active } = this.#capacity;
+    if (waiting === undefined) {
+      const isOverdue = delayed && numberAt(delayed.position, keys.delayed.length) <= store.now();
+      return (isOverdue || active > 0) && workerCount === 0
+        ? capacityReason(this.#capacity)
+        : undefined;
+    }
+    const isReady = waiting.position < spanOf(keys.ready).end;
+    if (isReady || isPaused || workerCount === 0)
+      return this.#ofReady(waiting.isInTwin ? EXTENDED : undefined);
+    const [job] = await readHeads(store, [store.idOf(waiting)], this.#options);
+    const reason = job && (await this.ofJob(job));
+    if (reason?.kind !== "group") return capacityReason(this.#capacity);
+    const one = reason.message.replace(/^It/, `Job ${JSON.stringify(job!.id)}`);
+    return { ...reason, message: `Every waiting job is held back by its group. ${one}` };
+  }
+
+  #ofReady(version: number | undefined): JobReason {
+    const { workers, isPaused } = this.#capacity;
+    const areOld = workers.length > 0 && workers.every(({ slots }) => slots === undefined);
+    if (version !== EXTENDED || !areOld || isPaused) return capacityReason(this.#capacity);
+    const message = "The job needs a worker of 0.4.0 or later, but the queue has only older ones.";
+    return { kind: "no-worker", message };
+  }
+
+  async #ofDelayed(record: JobRecord): Promise<JobReason> {
+    const { runAt = NEVER, waits, attempts, attemptsMax, error, failure, startedAt } = record;
+    if (runAt <= this.#store.now()) return overdueReason(runAt, this.#capacity);
+    if (waits !== undefined) {
+      const [first, ...rest] = await Promise.all(
+        waits.slice(0, 3).map((one) => this.#ofWait(record, one)),
+      );
+      const others = rest.map(({ message }) => message.replace(/^It is/, "It is also"));
+      return { ...first!, message: [first!.message, ...others].join(" ") };
+    }
+    // `RetryLater` delays a job that has started since its last failure.
+    const isPostponed = failure?.attempt === attempts && failure.startedAt !== startedAt;
+    if (error === undefined || attempts === 0 || isPostponed) return delayReason(runAt);
+    return delayReason(runAt, { attempt: attempts, attemptsMax, error });
+  }
+
+  async #ofWait({ runAt = NEVER, waits, brood }: JobRecord, wait: JobWait): Promise<JobReason> {
+    const name = JSON.stringify(wait.name);
+    // `runAt` is the earliest deadline, and the record does not say whose.
+    const ownsDeadline = waits!.filter(({ kind }) => kind !== "children").length === 1;
+    const deadline = runAt < NEVER ? { until: runAt } : {};
+    const until = runAt < NEVER && ownsDeadline ? ` until ${timeText(runAt)}` : "";
+    switch (wait.kind) {
+      case "sleep":
+        return { kind: "sleep", message: `It is sleeping in step ${name}${until}.`, ...deadline };
+      case "signal":
+        return {
+          kind: "signal",
+          message: `It is waiting for the signal ${name}${until}.`,
+          ...deadline,
+        };
+      case "job": {
+        const message = `It is behind job ${name}, which has the same dedupe key.`;
+        return { kind: "job", message, behind: wait.name };
+      }
+      case "children": {
+        const prefix = this.#store.keys.children(brood!, wait.name);
+        const { count } = await this.#store.read({ prefix }, { ...this.#options, countOnly: true });
+        return { ...childrenReason(count, wait.name), ...deadline };
+      }
+      default:
+        return assertNever(wait.kind);
+    }
+  }
+
+  /** Resolves to `undefined` if the group does not hold the job back. */
+  async #ofGroup(id: string, group: string): Promise<JobReason | undefined> {
+    if (!this.#groups.has(group)) this.#groups.set(group, this.#readFront(group));
+    const { nextId, holder } = await this.#groups.get(group)!;
+    if (nextId === id || holder === undefined || holder.id === id) return undefined;
+    const { record, active } = holder;
+    const cause =
+      active === undefined && record.state === "delayed"
+        ? await this.#ofDelayed(record)
+        : undefined;
+    const place = `It is behind job ${JSON.stringify(holder.id)} of its group ${JSON.stringify(group)}`;
+    let rest = "That job is active.";
+    if (cause !== undefined) rest = cause.message.replace(/^It/, "That job");
+    else if (active === undefined)
+      rest = `That job is waiting too. ${this.#ofReady(record.version).message}`;
+    const until = cause?.until === undefined ? {} : { until: cause.until };
+    return { kind: "group", message: `${place}. ${rest}`, behind: holder.id, ...until };
+  }
+
+  async #readFront(group: string): Promise<GroupFront> {
+    const store = this.#store;
+    const prefix = store.keys.slots(group);
+    const [[next], slots] = await Promise.all([
+      store.values([store.keys.next(group)], this.#options),
+      store.read({ prefix }, { ...this.#options, limit: 1, keysOnly: true }),
+    ]);
+    const nextId = next && parse<NextEntry>(next).id;
+    const holderId =
+      nextId ?? (slots.entries[0] && textOf(slots.entries[0].key).slice(prefix.length));
+    const [holder] = await readHeads(
+      store,
+      holderId === undefined ? [] : [holderId],
+      this.#options,
+    );
+    return { nextId, holder };
+  }
+}

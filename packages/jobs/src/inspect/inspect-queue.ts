@@ -1,0 +1,97 @@
+import type { CallOptions } from "@d-engine/client";
+import type { AttemptInfo, JobDetails, QueueStatus, StepInfo } from "../api/inspection-types.js";
+import type { JobInfo, JobPage, JobState, ListOptions } from "../api/job-types.js";
+import { readFailures } from "../store/failure-log.js";
+import { listGroup } from "../store/list-group.js";
+import type { QueueStore } from "../store/queue-store.js";
+import { listJobs, type ReadJob, readWholeJobs } from "../store/read-jobs.js";
+import { summarize } from "../store/read-queues.js";
+import { Explainer } from "./explainer.js";
+import { startedAttempts } from "./queue-inspector.js";
+import { readCapacity } from "./read-capacity.js";
+import { readStepLog } from "./read-step-log.js";
+
+/** A reason may take a few reads, and a page may have 1,000 jobs. */
+const explainedAtOnce = 25;
+
+/** Resolves to `undefined` if the queue has no keys. */
+export async function readStatus(store: QueueStore): Promise<QueueStatus | undefined> {
+  const { count } = await store.read({ prefix: store.keys.prefix }, { countOnly: true });
+  if (count === 0) return undefined;
+  const [summary, capacity] = await Promise.all([summarize(store), readCapacity(store)]);
+  const { name, counts, oldestWaitingAt, lastFailedAt } = summary;
+  const { isPaused, workerCount, workers } = capacity;
+  const { concurrency, rate, groupConcurrency, jobsMax } = capacity.config;
+  return {
+    ...{ name, counts, isPaused, workerCount, workers, oldestWaitingAt, lastFailedAt },
+    limits: { concurrency, rate, groupConcurrency, jobsMax },
+    reason: await new Explainer(store, capacity).ofQueue(),
+  };
+}
+
+export async function listPage(
+  store: QueueStore,
+  state: JobState,
+  { group, explain, ...options }: ListOptions,
+): Promise<JobPage> {
+  const { jobs, next } = await (typeof group === "string"
+    ? listGroup(store, state, group, options)
+    : listJobs(store, state, options));
+  const { limit, after, ...bounds } = options;
+  return {
+    jobs: explain ? await explained(store, jobs, bounds) : jobs.map(({ info }) => info),
+    next,
+  };
+}
+
+export async function inspectJob(store: QueueStore, id: string): Promise<JobDetails | undefined> {
+  const [job] = await readWholeJobs(store, [id]);
+  if (job === undefined) return undefined;
+  const [[info], steps] = await Promise.all([explained(store, [job]), readStepLog(store, job)]);
+  return { ...info!, attemptLog: attemptsOf(job, steps), steps };
+}
+
+async function explained(
+  store: QueueStore,
+  jobs: readonly ReadJob[],
+  options?: CallOptions,
+): Promise<JobInfo[]> {
+  if (jobs.length === 0) return [];
+  const explainer = new Explainer(store, await readCapacity(store), options);
+  const all: JobInfo[] = [];
+  for (let at = 0; at < jobs.length; at += explainedAtOnce) {
+    const part = jobs.slice(at, at + explainedAtOnce).map(async (job) => {
+      const reason = await explainer.ofJob(job);
+      return reason === undefined ? job.info : { ...job.info, reason };
+    });
+    all.push(...(await Promise.all(part)));
+  }
+  return all;
+}
+
+function attemptsOf({ record, active, info }: ReadJob, steps: readonly StepInfo[]): AttemptInfo[] {
+  const attempts = readFailures(record);
+  const startedAt = active?.startedAt ?? record.startedAt;
+  if (record.state === "completed") {
+    attempts.push({
+      attempt: record.attempts,
+      startedAt,
+      endedAt: record.finishedAt,
+      error: undefined,
+    });
+  } else if (startedAttempts(info) > record.attempts) {
+    attempts.push({
+      attempt: record.attempts + 1,
+      startedAt,
+      endedAt: undefined,
+      error: undefined,
+    });
+  }
+  // An attempt continues after a wait, but only the start of its last part is stored.
+  return attempts.map((attempt, at) => {
+    const from = attempt.attempt === 1 && at === 0 ? 0 : attempts[at - 1]?.endedAt;
+    if (from === undefined || attempt.startedAt === undefined) return attempt;
+    const first = steps.find((step) => (step.startedAt ?? -1) > from)?.startedAt;
+    return { ...attempt, startedAt: Math.min(attempt.startedAt, first ?? attempt.startedAt) };
+  });
+}
