@@ -20,6 +20,7 @@ export async function readAssets(): Promise<ReadonlyMap<string, Asset>> {
   const files: readonly (readonly [path: string, contentType: string, file: string])[] = [
     ["/", "text/html; charset=utf-8", join(sources, "index.html")],
     ["/console/style.css", style, join(sources, "style.css")],
+    ["/console/queues.css", style, join(sources, "queues.css")],
     ["/console/icon.svg", "image/svg+xml", join(sources, "icon.svg")],
     ["/console/uplot.css", style, join(charts, "uPlot.min.css")],
     ["/console/uplot.js", script, join(charts, "uPlot.iife.min.js")],

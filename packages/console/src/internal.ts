@@ -1,12 +1,25 @@
 /** Shared with the command line. Not a public API: it may change in any release. */
+
+export { signalValue } from "./api/queue-calls.js";
 export type {
   ProcessEntry,
   ProcessesAnswer,
   ScheduleEntry,
 } from "./api-types.js";
 export { DirectoryConsole } from "./directory-console.js";
+export type { Health, Problem } from "./health/health-types.js";
+export { storeProblems } from "./health/problems.js";
+export { readHealth } from "./health/read-health.js";
 export { MountedConsole } from "./mounted/mounted-console.js";
 export { QUEUE_METRICS, queueGauges } from "./queue-metrics.js";
+export type { AnyQueueStatus, QueueKind, QueueRef } from "./queue-types.js";
+export {
+  inspectorOf,
+  misspellingHint,
+  QUEUE_STATES,
+  readQueueList,
+  readQueueStatus,
+} from "./queues/queue-catalog.js";
 export { clientStore } from "./store/client-store.js";
 export { readProcesses } from "./store/read-processes.js";
 export { readScheduleList } from "./store/read-schedule-list.js";

@@ -14,6 +14,7 @@ import {
 import { escaped, unescaped } from "../web/escapes.js";
 import { bytes, duration, roughly } from "../web/format.js";
 import { summarizeMember } from "../web/member-summary.js";
+import { timeAxis } from "../web/time-axis.js";
 
 const utf8 = (text: string): string => Buffer.from(text).toString("base64");
 
@@ -212,5 +213,22 @@ describe("summarizeMember", () => {
     const standing = summarizeMember({ ...member, ...given }, leader);
     expect(standing.tone).toBe(tone);
     expect(standing.lag).toContain(lag);
+  });
+});
+
+describe("the axis of a job's timeline", () => {
+  it("is proportional if the spans are alike", () => {
+    const axis = timeAxis([0, 4_000, 1_000, 1_000, 2_000]);
+    expect([axis.isShortened, ...[0, 1_000, 4_000].map(axis.percentOf)]).toEqual([
+      false,
+      0,
+      25,
+      100,
+    ]);
+  });
+
+  it("leaves room for the steps before a wait of a day", () => {
+    const axis = timeAxis([0, 500, 1_000, 1_500, 86_400_000]);
+    expect([axis.isShortened, axis.percentOf(1_500)]).toEqual([true, 50]);
   });
 });

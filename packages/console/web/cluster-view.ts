@@ -2,10 +2,11 @@ import type { ClusterEvent, MemberEntry, Sample } from "../src/api-types.js";
 import { call } from "./api.js";
 import { Charts } from "./charts.js";
 import { confirmed } from "./confirm.js";
-import { button, element, update } from "./element.js";
+import { button, element, tile, update } from "./element.js";
 import { bytes, count, counted, duration, roughly } from "./format.js";
 import { drawLinks } from "./links.js";
 import { summarizeMember } from "./member-summary.js";
+import { NODE_CHARTS } from "./node-charts.js";
 import type { Page, View } from "./page.js";
 
 /** Shows the members with their roles and lag, and the serving node's metrics. */
@@ -22,7 +23,7 @@ export function clusterView(page: Page): View {
     element("h2", {}, `Node ${page.session.nodeId}, the last ten minutes`),
     chartArea,
   );
-  const charts = new Charts(chartArea);
+  const charts = new Charts(chartArea, NODE_CHARTS);
   const redraw = new ResizeObserver(() => drawLinks(topology));
   redraw.observe(topology);
   const refresh = (): void => {
@@ -58,15 +59,7 @@ function tilesOf(cluster: ClusterEvent, sample: Sample | undefined): HTMLElement
     ["Keys", self?.keys == null ? "–" : roughly(self.keys), revisionNote(self)],
     ["Log", self?.logBytes == null ? "–" : bytes(self.logBytes), "on this node's disk"],
   ];
-  return tiles.map(([name, value, note]) =>
-    element(
-      "div",
-      {},
-      element("dt", {}, name),
-      element("dd", { class: "value" }, value),
-      element("dd", { class: "note" }, note),
-    ),
-  );
+  return tiles.map(([name, value, note]) => tile(name, value, note));
 }
 
 function latencyNote({ nodeId, leaderId }: ClusterEvent): string {

@@ -7,19 +7,33 @@ export interface Question {
   readonly subject?: string;
   /** Label of the confirm button. */
   readonly action: string;
+  /** Label of the other button, if "Cancel" would be ambiguous. */
+  readonly dismiss?: string;
+  /** Inputs that the user fills in. The dialog stays open while `isValid` returns false. */
+  readonly form?: { readonly fields: readonly HTMLElement[]; isValid(): boolean };
 }
 
 /** Asks the user to confirm a change. Resolves to true if they do; Escape cancels. */
-export function confirmed({ title, text, subject, action }: Question): Promise<boolean> {
+export function confirmed({
+  title,
+  text,
+  subject,
+  action,
+  dismiss,
+  form,
+}: Question): Promise<boolean> {
   return new Promise((resolve) => {
     const dialog = element("dialog", { "aria-labelledby": "question" });
-    const answer = (value: string) => (): void => dialog.close(value);
-    const no = button("Cancel", answer("no"));
+    const no = button(dismiss ?? "Cancel", () => dialog.close("no"));
+    const accept = (): void => {
+      if (form?.isValid() ?? true) dialog.close("yes");
+    };
     dialog.append(
       element("h2", { id: "question" }, title),
       element("p", {}, text),
       subject === undefined ? "" : element("pre", { class: "subject" }, subject),
-      element("div", { class: "actions" }, no, button(action, answer("yes"), "danger")),
+      ...(form?.fields ?? []),
+      element("div", { class: "actions" }, no, button(action, accept, form ? "primary" : "danger")),
     );
     dialog.addEventListener("close", () => {
       dialog.remove();
@@ -27,6 +41,6 @@ export function confirmed({ title, text, subject, action }: Question): Promise<b
     });
     document.body.append(dialog);
     dialog.showModal();
-    no.focus();
+    if (form === undefined) no.focus();
   });
 }

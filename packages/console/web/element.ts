@@ -1,6 +1,6 @@
 import { revealed } from "./escapes.js";
 
-type Child = Node | string | undefined | false;
+export type Child = Node | string | undefined | false;
 type Attributes = Readonly<Record<string, string | boolean | undefined>>;
 
 /**
@@ -34,6 +34,29 @@ export function button(text: string, onClick: () => void, className = ""): HTMLB
 /** The placeholder for a view that has no rows. */
 export function emptyState(title: string, ...more: readonly Child[]): HTMLElement {
   return element("section", { class: "empty" }, element("h2", {}, title), ...more);
+}
+
+export function note(...children: readonly Child[]): HTMLElement {
+  return element("p", { class: "note" }, ...children);
+}
+
+/** A headline figure, for a `dl` with the class `tiles`. */
+export function tile(name: string, value: Child, remark: Child): HTMLElement {
+  return element(
+    "div",
+    {},
+    element("dt", {}, name),
+    element("dd", { class: "value" }, value),
+    element("dd", { class: "note" }, remark),
+  );
+}
+
+/** A list of names and values, without the pairs that have no value. */
+export function facts(pairs: readonly (readonly [string, Child])[]): HTMLElement {
+  const items = pairs.flatMap(([name, value]) =>
+    value ? [element("dt", {}, name), element("dd", {}, value)] : [],
+  );
+  return element("dl", { class: "facts" }, ...items);
 }
 
 /** A table with a row of column titles. */
@@ -86,6 +109,8 @@ function updateNode(old: ChildNode, wanted: ChildNode): boolean {
   }
   if (!(old instanceof HTMLElement && wanted instanceof HTMLElement)) return false;
   if (old.tagName !== wanted.tagName || old.dataset.key !== wanted.dataset.key) return false;
+  // The user decides what is expanded.
+  if (old instanceof HTMLDetailsElement) wanted.toggleAttribute("open", old.open);
   for (const { name } of [...old.attributes]) {
     if (!wanted.hasAttribute(name)) old.removeAttribute(name);
   }

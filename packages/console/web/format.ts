@@ -35,15 +35,24 @@ export function duration(ms: number): string {
   if (ms < 10_000) return `${(ms / 1_000).toFixed(1)} s`;
   if (ms < 120_000) return `${Math.round(ms / 1_000)} s`;
   if (ms < 7_200_000) return `${Math.round(ms / 60_000)} min`;
-  return `${Math.round(ms / 3_600_000)} h`;
+  if (ms < 172_800_000) return `${Math.round(ms / 3_600_000)} h`;
+  return `${Math.round(ms / 86_400_000)} days`;
 }
 
 /** Formats a time like `2026-03-01 03:00:00 UTC`. */
-export function time(ms: number | null): string {
-  return ms === null
-    ? "–"
-    : new Date(ms)
-        .toISOString()
-        .replace("T", " ")
-        .replace(/\.\d+Z$/, " UTC");
+export function time(ms: number | null | undefined): string {
+  // Any client can write a job's record, so its times may be beyond the range of `Date`.
+  const date = new Date(ms ?? Number.NaN);
+  if (Number.isNaN(date.getTime())) return "–";
+  return date
+    .toISOString()
+    .replace("T", " ")
+    .replace(/\.\d+Z$/, " UTC");
+}
+
+/** Formats a time like `4 min ago` or `in 12 s`. */
+export function relative(ms: number, now = Date.now()): string {
+  if (Math.abs(now - ms) < 1_000) return "now";
+  const span = duration(Math.abs(now - ms)).replace(/\.\d/, "");
+  return ms < now ? `${span} ago` : `in ${span}`;
 }

@@ -73,7 +73,7 @@ class KeysView {
     this.#search.addEventListener("input", () => {
       clearTimeout(this.#typing);
       this.#prefix = textToBase64(this.#search.value);
-      this.#typing = setTimeout(restart, typingMs);
+      this.#typing = window.setTimeout(restart, typingMs);
     });
     const search = element("label", { class: "search" }, "Keys that start with", this.#search);
     const check = (box: HTMLElement, text: string): HTMLElement => {
@@ -209,7 +209,7 @@ class KeysView {
     this.#panel.changed(changes);
     // Only the node knows the keys of this page, their expiry and the sizes of the folders. Further
     // changes share this reload.
-    this.#reloadTimer ||= setTimeout(() => {
+    this.#reloadTimer ||= window.setTimeout(() => {
       this.#reloadTimer = 0;
       this.#load();
     }, retryMs);
@@ -259,7 +259,7 @@ class KeysView {
     const { preview, valueBytes, modRevision, lease, expiresInMs } = entry;
     const value = valueBytes === 0 ? "" : previewOf(preview, valueBytes);
     const leftMs = (expiresInMs ?? 0) - (performance.now() - this.#answeredMs);
-    const left = expiresInMs === undefined ? "" : `in ${duration(Math.max(1_000, leftMs))}`;
+    const left = expiresInMs === undefined ? "never" : `in ${duration(Math.max(1_000, leftMs))}`;
     return element(
       "tr",
       { class: this.#fresh.has(key) ? "fresh" : undefined, "data-key": key },

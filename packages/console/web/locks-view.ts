@@ -75,7 +75,7 @@ function placeRow(queue: QueueEntry, place: PlaceEntry, page: Page): HTMLElement
     element("td", { class: "number", "data-label": "lease" }, String(lease)),
     element(
       "td",
-      { class: "number", "data-label": "ends" },
+      { class: "number", "data-label": "unless renewed, ends" },
       remainingMs === null ? "–" : `in ${duration(remainingMs)}`,
     ),
     element(

@@ -9,14 +9,16 @@ import { leasesView } from "./leases-view.js";
 import { Live } from "./live.js";
 import { locksView } from "./locks-view.js";
 import { closedState, type LoginView, loginView } from "./login.js";
+import { overviewView } from "./overview-view.js";
 import type { Page, View } from "./page.js";
 import { processesView } from "./processes-view.js";
 import { queuesView } from "./queues-view.js";
-import { currentRoute } from "./route.js";
+import { currentRoute, type Route } from "./route.js";
 import { schedulesView } from "./schedules-view.js";
 import { storageView } from "./storage-view.js";
 
 const VIEWS = {
+  overview: { title: "Overview", open: overviewView, hasKeys: false },
   cluster: { title: "Cluster", open: clusterView, hasKeys: false },
   processes: { title: "Processes", open: processesView, hasKeys: true },
   keys: { title: "Keys", open: keysView, hasKeys: true },
@@ -44,13 +46,13 @@ class Console implements Page {
   constructor(session: SessionAnswer) {
     this.session = session;
     this.live = new Live(() => this.#onStatus());
-    addEventListener("hashchange", () => this.show());
+    addEventListener("hashchange", () => this.#onNavigation());
   }
 
   say(text: string, kind: "good" | "bad" = "good"): void {
     this.#said = { text, kind };
     clearTimeout(this.#timer);
-    this.#timer = setTimeout(() => {
+    this.#timer = window.setTimeout(() => {
       this.#said = undefined;
       this.#showNotice();
     }, noticeMs);
@@ -75,7 +77,7 @@ class Console implements Page {
   show(reason = ""): void {
     const names = viewsOf(this.session);
     this.route = currentRoute();
-    const name = names.find((one) => one === this.route.path[0]) ?? names[0];
+    const name = names.find((one) => one === tabOf(this.route)) ?? names[0];
     const needsLogin = this.#needsLogin(name);
     // Several requests may learn at once that a login is needed. The form must keep what was typed.
     if (!needsLogin || this.#login === undefined) {
@@ -96,6 +98,16 @@ class Console implements Page {
       ),
     );
     this.#showWho();
+  }
+
+  #onNavigation(): void {
+    const before = tabOf(this.route);
+    this.route = currentRoute();
+    if (before === tabOf(this.route) && this.#view?.navigate?.()) return;
+    this.show();
+    // The link that had the focus is gone. The Tab key continues in the new view.
+    if (document.activeElement === document.body) byId("view").focus({ preventScroll: true });
+    scrollTo(0, 0);
   }
 
   #needsLogin(name: ViewName): boolean {
@@ -169,11 +181,16 @@ class Console implements Page {
   }
 }
 
+/** The pages of BullMQ's queues belong to the Queues tab. */
+function tabOf({ path: [first] }: Route): string | undefined {
+  return first === "bullmq" ? "queues" : first;
+}
+
 /** The tabs, of which the first is the default. Only a node measures the cluster. */
 function viewsOf({ directory, mounted }: SessionAnswer): readonly [ViewName, ...ViewName[]] {
-  const shared = ["keys", "locks", "schedules", "queues", "leases", "storage"] as const;
-  if (directory !== undefined) return ["processes", ...shared];
-  return mounted ? shared : ["cluster", "processes", ...shared];
+  const shared = ["queues", "schedules", "locks", "keys", "storage", "leases"] as const;
+  if (directory !== undefined) return ["overview", ...shared, "processes"];
+  return mounted ? ["overview", ...shared] : ["overview", "cluster", ...shared, "processes"];
 }
 
 function subjectOf({ directory, nodeId, mounted }: SessionAnswer): string {

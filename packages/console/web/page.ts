@@ -19,5 +19,7 @@ export interface View {
   readonly root: HTMLElement;
   /** Called when new cluster status arrives. */
   refresh?(): void;
+  /** Called when the URL changes within the tab. Returns false if that takes a new view. */
+  navigate?(): boolean;
   close?(): void;
 }

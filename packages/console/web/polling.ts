@@ -1,28 +1,55 @@
-import { emptyState } from "./element.js";
+import { ApiError } from "./api.js";
+import { element, emptyState, update } from "./element.js";
 import type { Page, View } from "./page.js";
 
-const everyMs = 1_000;
+/** A reload that is slow is followed by a pause this many times as long, to spare the server. */
+const restFactor = 4;
+const restMsMax = 30_000;
 
-/** Creates a view that reloads once a second while the tab is visible. */
+export interface PollingView extends View {
+  /** Draws again as soon as possible. */
+  reload(): void;
+  close(): void;
+}
+
+/** Creates a view that reloads every `everyMs` while the tab is visible. */
 export function pollingView(
   page: Page,
   draw: (root: HTMLElement) => Promise<void>,
-): View & { readonly reload: () => void } {
+  everyMs = 1_000,
+): PollingView {
   const root = document.createElement("div");
   root.append(emptyState("Loading …"));
-  let isAsking = false;
-  const ask = (): void => {
-    if (isAsking || document.hidden) return;
-    isAsking = true;
-    page.attempt(async () => {
-      try {
-        await draw(root);
-      } finally {
-        isAsking = false;
-      }
-    });
+  let state: "resting" | "asking" | "outdated" | "closed" = "resting";
+  let timer = 0;
+  const ask = async (): Promise<void> => {
+    const startedMs = performance.now();
+    try {
+      if (!document.hidden) await draw(root).catch((error: unknown) => showRefusal(root, error));
+    } finally {
+      const restMs = Math.min(restMsMax, restFactor * (performance.now() - startedMs));
+      const delayMs = state === "outdated" ? 0 : Math.max(everyMs, restMs);
+      if (state !== "closed") [state, timer] = ["resting", window.setTimeout(reload, delayMs)];
+    }
   };
-  ask();
-  const timer = setInterval(ask, everyMs);
-  return { root, reload: ask, close: () => clearInterval(timer) };
+  const reload = (): void => {
+    if (state === "asking") state = "outdated";
+    if (state !== "resting") return;
+    clearTimeout(timer);
+    state = "asking";
+    page.attempt(ask);
+  };
+  const close = (): void => {
+    state = "closed";
+    clearTimeout(timer);
+  };
+  reload();
+  return { root, reload, close };
+}
+
+/** Replaces the view by an error that asking again will not cure. Rethrows all others. */
+function showRefusal(root: HTMLElement, error: unknown): void {
+  const lasting = ["PERMISSION_DENIED", "INVALID_REQUEST", "INVALID_RESPONSE", "VERSION_MISMATCH"];
+  if (!(error instanceof ApiError && lasting.includes(error.code))) throw error;
+  update(root, emptyState("This cannot be shown", element("p", {}, `${error.message}.`)));
 }

@@ -4,6 +4,7 @@ import { type AbstractKvClient, connectAdminLike } from "@d-engine/client/intern
 import { MountedConsole } from "@d-engine/console/internal";
 import { EngineError } from "@d-engine/core";
 import { guardedLogger, type Logger } from "@d-engine/server";
+import { isRemote } from "./check-health.js";
 import type { Engine } from "./engine.js";
 import type { EngineHandle } from "./engine-handle.js";
 
@@ -76,12 +77,8 @@ export function consoleHandler<Request extends ConsoleRequest = ConsoleRequest>(
   return (request, response, next) => mounted.handle(request, response, next);
 }
 
-/** Avoids `instanceof`, because a development server may load this package twice. */
 function accessTo(source: Engine | RemoteClient, onClose: () => void) {
-  if ("connectOptions" in Object(source)) return remoteAccess(source as RemoteClient, onClose);
-  if (typeof Object(source).client !== "function") {
-    throw invalid("pass an engine, or a client from connect(), but not engine.client()");
-  }
+  if (isRemote("consoleHandler", source)) return remoteAccess(source, onClose);
   const engine = source as Engine & Pick<EngineHandle, "directoryAccess">;
   const client = engine.client() as AbstractKvClient;
   // `closed` reports a failure. It stays pending while other handles share the directory.

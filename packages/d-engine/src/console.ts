@@ -1,8 +1,17 @@
 /**
- * The web console as a request handler for your own server. Start with {@link consoleHandler}.
+ * The web console as a request handler for your own server, and its overview as data. Start with
+ * {@link consoleHandler} or {@link checkHealth}.
  * @module d-engine/console
  */
 
+export type {
+  AnyQueueStatus,
+  Health,
+  Problem,
+  QueueKind,
+  QueueRef,
+} from "@d-engine/console/internal";
+export { checkHealth } from "./check-health.js";
 export type {
   ConsoleHandler,
   ConsoleHandlerOptions,

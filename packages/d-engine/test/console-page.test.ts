@@ -36,7 +36,7 @@ describe.skipIf(!hasChromium)("the console in a browser", () => {
       dialogs.push(dialog.message());
       void dialog.dismiss();
     });
-    await browser.page.goto(`http://${leader.adminAddress}/`);
+    await browser.page.goto(`http://${leader.adminAddress}/#cluster`);
   }, 120_000);
 
   afterAll(async () => {

@@ -165,10 +165,13 @@ describe("the console without authentication", () => {
   });
 });
 
+const job = { name: "mails", id: "none" };
+
 /** The access level and sample arguments of each call. `open` calls reveal nothing about keys. */
 const CALLS: Readonly<Record<string, readonly ["open" | "user" | "keys" | "root", object]>> = {
   session: ["open", {}],
   overview: ["open", {}],
+  health: ["open", {}],
   login: ["open", { user: "alice", password: "a" }],
   keys: ["keys", { prefix: base64("team/") }],
   key: ["keys", { key }],
@@ -180,9 +183,21 @@ const CALLS: Readonly<Record<string, readonly ["open" | "user" | "keys" | "root"
   locks: ["root", {}],
   "break-lock": ["root", { kind: "lock", name: "none", token: 1 }],
   schedules: ["root", {}],
-  "run-schedule": ["root", { name: "none" }],
   queues: ["root", {}],
-  "retry-job": ["root", { name: "mails", id: "none" }],
+  "queue-list": ["root", {}],
+  queue: ["root", job],
+  "queue-history": ["root", job],
+  job: ["root", job],
+  "retry-job": ["root", job],
+  "run-job": ["root", job],
+  "cancel-job": ["root", job],
+  "remove-job": ["root", job],
+  "retry-jobs": ["root", job],
+  "run-jobs": ["root", job],
+  "remove-jobs": ["root", { ...job, state: "completed" }],
+  "pause-queue": ["root", job],
+  "send-signal": ["root", { ...job, signal: "go", value: "" }],
+  "run-schedule": ["root", { name: "none" }],
   put: ["keys", { key, value: key, modRevision: 0 }],
   delete: ["keys", { key, modRevision: 1 }],
   "revoke-lease": ["user", { id: 123_456 }],
@@ -249,6 +264,40 @@ describe("the console with authentication", () => {
       }
     },
   );
+
+  it("names queues in the overview only to users who may read them", async () => {
+    await queue(leader.client(), "secret").add(null);
+    const overviewOf = async (user: string) =>
+      JSON.stringify((await consoleCall(leader.adminAddress, "health", {}, tokens.get(user))).body);
+    expect(await overviewOf("root")).toContain('"name":"secret"');
+    for (const user of ["anonymous", "alice"])
+      expect(await overviewOf(user)).not.toContain('"secret"');
+    expect(await overviewOf("alice")).toContain("The queues were not checked");
+  });
+
+  it("lets a user who may only read a queue see it, but change nothing", async () => {
+    const { auth } = leader;
+    await auth.grantPermission("bob", "read", { prefix: "_coordination/jobs/readable/" });
+    const jobs = queue(leader.client(), "readable");
+    await jobs.add(null, { id: "a" });
+    const fields = {
+      name: "readable",
+      id: "a",
+      state: "waiting",
+      paused: true,
+      signal: "go",
+      value: "",
+    };
+    const call = (path: string) =>
+      consoleCall(leader.adminAddress, path, fields, tokens.get("bob"));
+    expect((await call("job")).body).toMatchObject({ job: { reason: { kind: "no-worker" } } });
+    for (const path of ["cancel-job", "remove-jobs", "pause-queue", "send-signal"])
+      expect((await call(path)).body, path).toMatchObject({
+        code: "PERMISSION_DENIED",
+        outcome: "rejected",
+      });
+    expect(await jobs.status()).toMatchObject({ isPaused: false, counts: { waiting: 1 } });
+  });
 
   it("rejects a wrong password or forged token without echoing it", async () => {
     const at = leader.adminAddress;

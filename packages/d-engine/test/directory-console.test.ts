@@ -103,7 +103,8 @@ describe("d-engine console next to an application", () => {
 
   describe.skipIf(!hasChromium)("in a browser", () => {
     let browser: Browser;
-    const open = (tab: string) => browser.page.getByRole("link", { name: tab }).click();
+    const open = (tab: string) =>
+      browser.page.locator("#tabs").getByRole("link", { name: tab }).click();
     const row = (hasText: string | RegExp) => browser.page.locator("tr", { hasText });
 
     /** Takes a screenshot, and checks that the page fits and has no raw hidden character. */
@@ -123,6 +124,10 @@ describe("d-engine console next to an application", () => {
     afterAll(() => browser?.[Symbol.asyncDispose]());
 
     it("shows the host and its guests, and removes the token from the address bar", async () => {
+      await browser.page
+        .locator(".tiles", { hasText: `Hostshared-worker.mjspid ${app.host.pid}` })
+        .waitFor();
+      await open("Processes");
       await row(`hostshared-worker.mjs pid ${app.host.pid} on`).waitFor();
       await row(new RegExp(`^guest.* pid ${process.pid} on`)).waitFor();
       await row(new RegExp(`^guest.* pid ${running.child.pid} on .*this console`)).waitFor();
@@ -212,17 +217,16 @@ describe("d-engine console next to an application", () => {
       await using troubled = await troubledQueue(app.guest.client(), TRICKY, TRICKY);
       const shown = String.raw`<b>"\\\n\u001b[2J\u202e`;
       await open("Queues");
-      await page.getByRole("button", { name: shown }).click();
-      await page.getByRole("heading", { name: `Failed in ${shown}` }).waitFor();
+      await page.getByRole("link", { name: shown }).click();
       await row(new RegExp(`^running.* pid ${process.pid} on`)).waitFor();
       await row(`TypeError: ${shown}`).waitFor();
-      expect(await page.locator("main b").count()).toBe(0);
+      expect(await page.locator("main td b, h1 b").count()).toBe(0);
       await picture("queues");
       await page.getByRole("button", { name: "Retry…" }).click();
-      await page.getByRole("button", { name: "Retry", exact: true }).click();
-      await page.getByText("The job is back in its queue.").waitFor();
+      await page.getByRole("button", { name: "Retry job" }).click();
+      await page.getByText("The job was retried.").waitFor();
       expect((await troubled.jobs.get(TRICKY))?.state).toBe("waiting");
-      await row("TypeError").waitFor({ state: "detached" });
+      await row("TypeError").getByRole("button", { name: "Retry…" }).waitFor({ state: "detached" });
     });
 
     it("keeps showing changes when the host is killed", async () => {
@@ -239,6 +243,7 @@ describe("d-engine console next to an application", () => {
       await row(new RegExp(`^leads.* pid ${process.pid} on`)).waitFor();
       await picture("locks-phone");
       await open("Queues");
+      await page.getByRole("link", { name: "!first" }).click();
       await row("TypeError").waitFor();
       await picture("queues-phone");
       await open("Processes");

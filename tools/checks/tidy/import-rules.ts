@@ -35,7 +35,7 @@ export const ARROWS: Readonly<Record<string, readonly string[]>> = {
   etcd: ["core", "codec", "kv", "proto", "rpc", "client", "node"],
   server: ["core", "codec", "kv", "platform", "storage", "proto", "rpc", "client", "node"],
   // The console knows the recipes' key layout, which the server must not.
-  console: ["core", "codec", "kv", "rpc", "client", "coordination", "jobs", "server"],
+  console: ["core", "codec", "kv", "rpc", "client", "coordination", "jobs", "adapters", "server"],
   // Core's ids, errors and interfaces are public API. This package re-exports everything that users
   // need, such as `d-engine/testing`.
   "d-engine": [

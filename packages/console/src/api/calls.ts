@@ -4,10 +4,11 @@ import { readScheduleList } from "../store/read-schedule-list.js";
 import { answer, type Call, type StoreContext } from "./call.js";
 import { deleteKey, putKey, removeMember, revokeLease, transferLeadership } from "./change.js";
 import { listFolder, readExpiringKey } from "./folders.js";
+import { readNodeOverview } from "./health.js";
 import { listKeys } from "./keys.js";
 import { listLeases } from "./leases.js";
 import { listProcesses } from "./processes.js";
-import { listQueues, retryJob } from "./queues.js";
+import { QUEUE_CALLS } from "./queue-calls.js";
 import { breakShownLock, runSchedule } from "./recipe-actions.js";
 import { openSession, readSession } from "./session.js";
 import { compactStore, readSpace } from "./space.js";
@@ -28,9 +29,8 @@ export const STORE_CALLS: ReadonlyMap<string, Call<StoreContext>> = new Map<
   ["/api/locks", answer("readOnly", (_, { store }) => readLocks(store))],
   ["/api/break-lock", answer("full", breakShownLock)],
   ["/api/schedules", answer("readOnly", (_, { store }) => readScheduleList(store, ""))],
+  ...QUEUE_CALLS,
   ["/api/run-schedule", answer("full", runSchedule)],
-  ["/api/queues", answer("readOnly", listQueues)],
-  ["/api/retry-job", answer("full", retryJob)],
   ["/api/put", answer("full", putKey)],
   ["/api/delete", answer("full", deleteKey)],
   ["/api/revoke-lease", answer("full", revokeLease)],
@@ -41,6 +41,7 @@ export function callsOf(overview: Overview): ReadonlyMap<string, Call> {
   return new Map<string, Call>([
     ["/api/session", answer("status", readSession)],
     ["/api/overview", { kind: "stream", from: "status", open: () => (to) => overview.show(to) }],
+    ["/api/health", answer("status", (_, context) => readNodeOverview(context, overview))],
     ["/api/login", answer("readOnly", openSession)],
     ...STORE_CALLS,
     ["/api/transfer-leadership", answer("full", transferLeadership)],

@@ -1,6 +1,7 @@
 import type { ProcessesAnswer, SessionAnswer } from "../api-types.js";
 import { answer, type Call, type StoreContext } from "./call.js";
 import { STORE_CALLS } from "./calls.js";
+import { readOverview } from "./health.js";
 
 /** The context of a call to a console that uses the store through a client. */
 export interface ClientContext extends StoreContext {
@@ -26,6 +27,7 @@ export function clientCallsOf({
     ["/api/session", answer("status", readSession)],
     // This stream stays idle. Its end tells the page that the console has stopped.
     ["/api/overview", { kind: "stream", from: "status", open: () => (to) => to.send("open", {}) }],
+    ["/api/health", answer("readOnly", (_, context) => readOverview(context))],
     ...STORE_CALLS,
   ]);
   if (processes !== undefined) calls.set("/api/processes", answer("readOnly", processes));

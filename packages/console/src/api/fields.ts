@@ -8,6 +8,11 @@ export function textOf(fields: Fields, name: string): string {
   throw invalid(`${name} must be a string`);
 }
 
+/** Reads a string field; `undefined` if omitted or empty. */
+export function optionalTextOf(fields: Fields, name: string): string | undefined {
+  return fields[name] === undefined ? undefined : textOf(fields, name) || undefined;
+}
+
 /** Reads a base64 field; empty if omitted. */
 export function bytesOf(fields: Fields, name: string): Uint8Array {
   if (fields[name] === undefined) return new Uint8Array(0);

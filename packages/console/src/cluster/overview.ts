@@ -39,6 +39,13 @@ export class Overview {
     );
   }
 
+  /** Returns the latest report of the leader, if that is another node and a page is open. */
+  otherLeader(): NodeReport | undefined {
+    const { leaderId } = this.#started.node.status();
+    const heard = leaderId === undefined ? undefined : this.#others.lastResultOf(leaderId);
+    return heard?.kind === "report" ? heard.report : undefined;
+  }
+
   close(): void {
     this.#sampler.close();
     this.#others.close();

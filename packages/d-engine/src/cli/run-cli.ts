@@ -103,7 +103,7 @@ export async function runCli(args: readonly string[], streams: CliIo): Promise<E
 export function buildProgram(io: CliIo, finish: Finish): Command {
   const program = new Command("d-engine")
     .description(
-      "Locks, leader election, schedules and a strongly consistent key-value store. Runs a node, or connects to one.",
+      "Locks, leader election, schedules, jobs and a strongly consistent key-value store. Runs a node, or connects to one.",
     )
     .version(version())
     .showHelpAfterError("(use --help to see all options)")

@@ -1,7 +1,9 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
+import { bullmqBackend } from "@d-engine/adapters/bullmq";
 import { PermanentFailure, type Queue, queue } from "@d-engine/jobs";
+import { Queue as BullQueue } from "bullmq";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { runCli } from "../../src/cli/run-cli.js";
 import { EmbeddedEngine } from "../../src/index.js";
@@ -36,12 +38,14 @@ const time = expect.stringMatching(/^\d{4}-.*Z$/);
 describe("queue list and show", () => {
   it("counts the jobs of each queue", async () => {
     const counts = { waiting: 1, delayed: 1, active: 1, completed: 1, failed: 1 };
-    expect(await json("list")).toEqual({
+    expect(await json("list")).toMatchObject({
       queues: [{ name: "mails", paused: false, counts, workers: 1, waitingSince: time }],
       bullmq: [],
       more: false,
     });
-    expect((await run("list")).out).toMatch(/^NAME +WAITING .*\nmails( +1){6} +\d{4}-.*Z\n$/);
+    expect((await run("list")).out).toMatch(
+      /^NAME +WAITING .*\nmails( +1){6} +\d{4}-.*Z +All slots are busy.*\n$/,
+    );
   });
 
   it("lists the jobs with their workers and errors", async () => {
@@ -93,6 +97,90 @@ describe("queue list and show", () => {
       }
     }
     expect((await run("show", TRICKY, TRICKY)).out).toContain(`last error  TypeError: ${shown}\n`);
+  });
+});
+
+describe("why jobs wait", () => {
+  it("is printed with the limits, for the queue and for each job", async () => {
+    const jobs = queue(engine.client(), "limited");
+    await jobs.configure({ concurrency: 737, rate: { max: 1, perMs: 3_600_000 } });
+    await using _ = jobs.work(() => 1);
+    await jobs.addMany(["a", "b"].map((id) => ({ id, data: null })));
+    await jobs.result("a");
+    const { out } = await run("show", "limited");
+    expect(out).toMatch(/^why +The rate limit of 1 job per 1 h is used up until/m);
+    expect(out).toMatch(/^limits +concurrency 737, rate 1 job per 1 h,/m);
+    expect(out).toMatch(/^b +waiting .* The rate limit/m);
+    expect((await run("show", "limited", "b")).out).toMatch(/^why +The rate limit/m);
+    expect(await json("show", "limited")).toMatchObject({
+      limits: { concurrency: 737 },
+      reason: { kind: "rate", until: time },
+    });
+    const { minutes } = await json("history", "limited");
+    expect([minutes.length, minutes.at(-1)]).toMatchObject([60, { at: time, waiting: 1 }]);
+    expect((await run("history", "limited")).out).toMatch(/^MINUTE +COMPLETED +FAILED +WAITING/);
+  });
+
+  it("is in status, which points to a queue with a similar name", async () => {
+    await queue(engine.client(), "mials").add(null);
+    const { io, result } = capture();
+    expect(await runCli(["status", "--data-dir", folder], io)).toBe(0);
+    const line =
+      /^problem +queue "mials": 1 job is waiting. The queue has no worker. Queue "mails" has/m;
+    expect(result().out).toMatch(line);
+  });
+
+  it("is a signal, which send delivers, after the steps of an earlier attempt", async () => {
+    const jobs = queue(engine.client(), "stepped");
+    await jobs.add(null, { id: "a", backoff: { fixedMs: 5 } });
+    await using _ = jobs.work(
+      async (job) => {
+        await job.step("fetch", () => 7);
+        if (job.attempt === 1) throw new Error("first");
+        return await job.waitFor("approved");
+      },
+      { onError: () => undefined },
+    );
+    await expect.poll(async () => (await jobs.get("a"))?.waitingFor).toBeDefined();
+    const { out } = await run("show", "stepped", "a");
+    expect(out).toMatch(/^attempts +2 of 5$/m);
+    expect(out).toMatch(
+      /^attempt +1 +failed .*first\n +step +fetch +done .* 7\nattempt +2 +delayed .*\n +signal +approved +waiting/m,
+    );
+    expect(await run("send", "stepped", "a", "approved", "{")).toMatchObject({
+      code: 1,
+      err: expect.stringContaining("must be JSON"),
+    });
+    expect(await json("send", "stepped", "a", "approved", '{"by":"ann"}')).toEqual({ sent: true });
+    expect(await jobs.result("a")).toEqual({ by: "ann" });
+    expect((await run("send", "stepped", "a", "approved")).code).toBe(3);
+  });
+
+  it("is printed for BullMQ's jobs too, which the commands also change", async () => {
+    const backend = bullmqBackend(engine.client());
+    const bull = new BullQueue("orders", { connection: {} }, backend);
+    await bull.add("ship", { order: 7 });
+    expect((await run("show", "orders", "1")).out).toMatch(
+      /^name +ship\nstate +waiting\nwhy +The queue has no worker/m,
+    );
+    await queue(engine.client(), "orders").add(null, { id: "own" });
+    expect((await run("show", "orders", "1")).code).toBe(3);
+    expect(await json("cancel", "orders", "1", "--bullmq")).toEqual({ canceled: 1 });
+    expect(await bull.getWaitingCount()).toBe(0);
+    await bull.close();
+  });
+
+  it("pages through the jobs of a group", async () => {
+    const jobs = queue(engine.client(), "groups");
+    await jobs.addMany(["a1", "b1", "a2", "a3"].map((id) => ({ id, data: null, group: id[0]! })));
+    const args = ["show", "groups", "--group", "a", "--state", "waiting", "--limit", "2"];
+    const first = await json(...args);
+    expect(first.jobs).toMatchObject([{ id: "a1" }, { id: "a2", reason: { behind: "a1" } }]);
+    expect(await json(...args, "--after", first.next)).toMatchObject({
+      jobs: [{ id: "a3" }],
+      next: null,
+    });
+    expect(await json("cancel", "groups", "--state", "waiting")).toEqual({ canceled: 4 });
   });
 });
 
@@ -151,6 +239,8 @@ describe("queue retry, remove, pause and resume", () => {
     ["retry none --all", 3, 'queue "none" not found'],
     ["delete none", 3, 'queue "none" not found'],
     ["run mails done", 3, 'has no scheduled, backing-off or sleeping job "done"'],
+    ["cancel mails done", 3, 'has no unfinished job "done"'],
+    ["show mails --after x", 2, "--after needs --state"],
     ["remove mails", 2, "either a job id or --state"],
     ["retry mails", 2, "either a job id or --all"],
     ["retry mails failed --all", 2, "either a job id or --all"],

@@ -175,6 +175,7 @@ function expectNothingDisclosed(node: FullNode, text: string): void {
 
 const base64Key = Buffer.from(KEY).toString("base64");
 const change = { key: base64Key, value: "eA==", modRevision: 2 };
+const job = { name: "mail", id: "1" };
 
 /** The console's API. A `filtered` list shows users only what they may read. */
 const consoleRows: Readonly<Record<string, { right: Right; fields?: object; filtered?: true }>> = {
@@ -189,7 +190,28 @@ const consoleRows: Readonly<Record<string, { right: Right; fields?: object; filt
   processes: { right: "root" },
   schedules: { right: "root" },
   queues: { right: "root" },
-  "retry-job": { right: "root", fields: { name: "mail", id: "1" } },
+  health: { right: { public: "leaves out what the caller may not read" } },
+  folder: {
+    right: "keys",
+    fields: { prefix: "aw==", after: "", recursive: true, hideInternal: false },
+  },
+  space: { right: "keys", fields: { prefix: "aw==", totalsOnly: false } },
+  compact: { right: "root" },
+  "break-lock": { right: "root", fields: { kind: "lock", name: "a", token: 1 } },
+  "run-schedule": { right: "root", fields: { name: "a" } },
+  "queue-list": { right: "root" },
+  queue: { right: "root", fields: job },
+  "queue-history": { right: "root", fields: job },
+  job: { right: "root", fields: job },
+  "retry-job": { right: "root", fields: job },
+  "run-job": { right: "root", fields: job },
+  "cancel-job": { right: "root", fields: job },
+  "remove-job": { right: "root", fields: job },
+  "retry-jobs": { right: "root", fields: job },
+  "run-jobs": { right: "root", fields: job },
+  "remove-jobs": { right: "root", fields: { ...job, state: "failed" } },
+  "pause-queue": { right: "root", fields: { ...job, paused: true } },
+  "send-signal": { right: "root", fields: { ...job, signal: "go", value: "" } },
   put: { right: "keys", fields: change },
   delete: { right: "keys", fields: change },
   "revoke-lease": { right: "keys", fields: { id: Number(LEASE) } },

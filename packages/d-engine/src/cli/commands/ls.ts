@@ -72,7 +72,7 @@ function nameOf({ key }: KeyFolder | KeyDescription): string {
 function cellsOf(entry: KeyFolder | KeyDescription, nowMs: number): readonly string[] {
   if (entry.kind === "folder") return [nameOf(entry), String(entry.keys)];
   const { valueBytes, expiresInMs, lease } = entry;
-  const expires = timeCell(expiresInMs === undefined ? null : nowMs + expiresInMs);
+  const expires = expiresInMs === undefined ? "never" : timeCell(nowMs + expiresInMs);
   return [nameOf(entry), "", shownBytes(valueBytes), expires, lease === 0 ? "" : String(lease)];
 }
 

@@ -1,4 +1,5 @@
-import type { JobState } from "@d-engine/jobs";
+import { QUEUE_STATES } from "@d-engine/console/internal";
+import type { InspectedState } from "@d-engine/jobs/internal";
 import { type Command, Option } from "commander";
 import type { CliIo } from "../cli-io.js";
 import type { Finish } from "../finish.js";
@@ -6,80 +7,117 @@ import { readCount } from "../numbers.js";
 import {
   DELETE,
   RETRY,
+  type RepairOptions,
   RUN_NOW,
   removal,
   repairAll,
   repairJob,
+  sendSignal,
   setPaused,
 } from "../queues/change-jobs.js";
-import { JOB_STATES } from "../queues/job-output.js";
-import { listQueues, type ShowQueueOptions, showJob, showQueue } from "../queues/show-queues.js";
+import type { QueueOptions } from "../queues/find-queue.js";
+import {
+  listQueues,
+  type ShowQueueOptions,
+  showHistory,
+  showJob,
+  showQueue,
+} from "../queues/show-queues.js";
 import { addRemoteOptions, type RemoteOptions } from "../remote-options.js";
 
 const EXAMPLES = `
 Examples:
   d-engine queue list --data-dir ./data
   d-engine queue show mails --state failed --data-dir ./data
+  d-engine queue show mails --group customer-7 --data-dir ./data
   d-engine queue show mails receipt-7 --json --data-dir ./data
   d-engine queue retry mails --all --data-dir ./data
   d-engine queue run mails receipt-7 --data-dir ./data
+  d-engine queue send uploads upload-7 approved '{"by":"ann"}' --data-dir ./data
   d-engine queue remove mails --state completed --data-dir ./data
   d-engine queue pause mails --data-dir ./data
   d-engine queue remove mails receipt-7 --endpoints 10.0.0.1:9081
 
-TIME is when a job was added, is due, started or finished, depending on its state, in UTC. list prints
-up to 1,000 queues, and is the only command that includes those of the BullMQ backend.
+list and show say why jobs are not running. TIME is when a job was added, is due, started or finished,
+depending on its state, in UTC. list prints up to 1,000 queues. All commands but send and delete also work
+on the queues of the BullMQ backend.
 
 The exit code is 3 if the queue or job does not exist, or if the job is in the wrong state. A change
 to many jobs exits with 0 even if it finds none, and with 4 if an error interrupts it; run it again for
 the rest.`;
 
+const YES = [
+  "-y, --yes",
+  "do not ask before removing many jobs; only a terminal is asked",
+] as const;
+
 export function addQueueCommand(program: Command, io: CliIo, finish: Finish): void {
   const queue = program
     .command("queue")
-    .description("show, pause and delete job queues, and retry, run or remove jobs");
+    .description("show why jobs wait, retry, run or remove them, and pause or delete queues");
   queue.addHelpText("after", EXAMPLES);
   addRemoteOptions(
-    queue.command("list").description("print each queue with its jobs by state, and its workers"),
+    queue.command("list").description("print each queue with its jobs by state, and why they wait"),
   ).action((options: RemoteOptions) => finish("reads", options, () => listQueues(options, io)));
   addShow(queue, io, finish);
+  const history =
+    "print a queue's finished jobs, depth and waiting time for each minute of the last hour, up to now";
+  addRemoteOptions(subcommand(queue, "history", history)).action(
+    (name: string, options: QueueOptions) =>
+      finish("reads", options, () => showHistory(name, options, io)),
+  );
   addRestarts(queue, io, finish);
-  addRemove(queue, io, finish);
+  addSend(queue, io, finish);
+  addRemovals(queue, io, finish);
   addRemoteOptions(
     queue
       .command("delete")
       .description("remove all jobs and the settings of a queue; running jobs are canceled")
-      .argument("<name>", "name of the queue"),
-  ).action((name: string, options: RemoteOptions) =>
+      .argument("<name>", "name of the queue")
+      .option(...YES),
+  ).action((name: string, options: RepairOptions) =>
     finish("writes", options, () => repairAll(DELETE, name, options, io)),
   );
   for (const [verb, description] of [
     ["pause", "stop all workers from starting jobs; running jobs finish, and jobs can be added"],
     ["resume", "let the workers of a paused queue start jobs again"],
   ] as const) {
-    const command = queue.command(verb).description(description);
-    addRemoteOptions(command.argument("<name>", "name of the queue")).action(
-      (name: string, options: RemoteOptions) =>
+    addRemoteOptions(subcommand(queue, verb, description)).action(
+      (name: string, options: QueueOptions) =>
         finish("writes", options, () => setPaused(name, verb === "pause", options, io)),
     );
   }
 }
 
-function addShow(queue: Command, io: CliIo, finish: Finish): void {
-  const show = queue
-    .command("show")
-    .description("print a queue's counts and jobs, or everything about one job")
+/** Adds a command that works on either kind of queue. */
+function subcommand(queue: Command, verb: string, description: string): Command {
+  return queue
+    .command(verb)
+    .description(description)
     .argument("<name>", "name of the queue")
+    .option("--bullmq", "use BullMQ's queue, if one of d-engine/jobs has the same name");
+}
+
+function addShow(queue: Command, io: CliIo, finish: Finish): void {
+  const description =
+    "print a queue's limits, workers and jobs, or a job with its attempts and steps";
+  const show = subcommand(queue, "show", description)
     .argument("[id]", "job id")
     .addOption(
-      new Option("--state <state>", "list only the jobs in this state").choices(JOB_STATES),
+      new Option("--state <state>", "list only the jobs in this state").choices(
+        QUEUE_STATES.bullmq,
+      ),
     )
-    .option("--limit <count>", "jobs to list per state", readCount, 20);
+    .option("--group <group>", "list only the jobs of this group")
+    .option("--limit <count>", "jobs to list per state", readCount, 20)
+    .option("--after <cursor>", "with --state, continue where the last list has ended");
   addRemoteOptions(show).action(
     (name: string, id: string | undefined, options: ShowQueueOptions) => {
+      const { state, group, after } = options;
+      if (after !== undefined && state === undefined) show.error("error: --after needs --state");
       if (id === undefined) return finish("reads", options, () => showQueue(name, options, io));
-      if (options.state !== undefined || show.getOptionValueSource("limit") !== "default") {
-        show.error("error: --state and --limit cannot be used with a job id");
+      if ((state ?? group) !== undefined || show.getOptionValueSource("limit") !== "default") {
+        show.error("error: --state, --group and --limit cannot be used with a job id");
       }
       return finish("reads", options, () => showJob(name, id, options, io));
     },
@@ -96,25 +134,19 @@ const restarts = [
   {
     verb: "run",
     repair: RUN_NOW,
-    description: "put a delayed, backing-off or sleeping job at the back of its queue now",
+    description:
+      "put a delayed, backing-off or sleeping job at the back of its queue; it keeps its place in its group",
     all: "run every such job now",
   },
 ];
 
 function addRestarts(queue: Command, io: CliIo, finish: Finish): void {
   for (const { verb, repair, description, all } of restarts) {
-    const command = queue
-      .command(verb)
-      .description(description)
-      .argument("<name>", "name of the queue")
+    const command = subcommand(queue, verb, description)
       .argument("[id]", "job id")
       .option("--all", all, false);
     addRemoteOptions(command).action(
-      (
-        name: string,
-        id: string | undefined,
-        options: RemoteOptions & { readonly all: boolean },
-      ) => {
+      (name: string, id: string | undefined, options: QueueOptions & { readonly all: boolean }) => {
         if (options.all === (id !== undefined))
           command.error("error: give either a job id or --all");
         return finish("writes", options, () =>
@@ -127,27 +159,54 @@ function addRestarts(queue: Command, io: CliIo, finish: Finish): void {
   }
 }
 
-function addRemove(queue: Command, io: CliIo, finish: Finish): void {
-  const remove = queue
-    .command("remove")
-    .description("remove a job in any state; a running job is canceled first")
+function addSend(queue: Command, io: CliIo, finish: Finish): void {
+  const send = queue
+    .command("send")
+    .description("send a signal to a job, whether or not it waits for it yet")
     .argument("<name>", "name of the queue")
-    .argument("[id]", "job id")
-    .addOption(new Option("--state <state>", "remove every job in this state").choices(JOB_STATES));
-  addRemoteOptions(remove).action(
-    (
-      name: string,
-      id: string | undefined,
-      options: RemoteOptions & { readonly state?: JobState },
-    ) => {
-      if ((options.state === undefined) === (id === undefined))
-        remove.error("error: give either a job id or --state");
-      const repair = removal(options.state);
-      return finish("writes", options, () =>
-        id === undefined
-          ? repairAll(repair, name, options, io)
-          : repairJob(repair, { name, id }, options, io),
-      );
-    },
-  );
+    .argument("<id>", "job id")
+    .argument("<signal>", "name that the job passes to waitFor")
+    .argument("[value]", "value of the signal, as JSON", "null");
+  addRemoteOptions(send).action((name: string, id: string, signal: string, value: string) => {
+    const options = send.opts<RemoteOptions>();
+    return finish("writes", options, () => sendSignal({ name, id, signal, value }, options, io));
+  });
+}
+
+const removals = [
+  {
+    verb: "cancel",
+    description: "remove an unfinished job; the signal of a running job aborts",
+    states: ["waiting", "delayed", "active", "waiting-children"],
+  },
+  {
+    verb: "remove",
+    description: "remove a job in any state; a running job is canceled first",
+    states: QUEUE_STATES.bullmq,
+  },
+] as const;
+
+function addRemovals(queue: Command, io: CliIo, finish: Finish): void {
+  for (const { verb, description, states } of removals) {
+    const command = subcommand(queue, verb, description)
+      .argument("[id]", "job id")
+      .addOption(new Option("--state <state>", `${verb} every job in this state`).choices(states))
+      .option(...YES);
+    addRemoteOptions(command).action(
+      (
+        name: string,
+        id: string | undefined,
+        options: RepairOptions & { readonly state?: InspectedState },
+      ) => {
+        if ((options.state === undefined) === (id === undefined))
+          command.error("error: give either a job id or --state");
+        const repair = removal(verb, options.state);
+        return finish("writes", options, () =>
+          id === undefined
+            ? repairAll(repair, name, options, io)
+            : repairJob(repair, { name, id }, options, io),
+        );
+      },
+    );
+  }
 }

@@ -2,6 +2,7 @@ import { type ProbeResult, probeEndpoints } from "@d-engine/client";
 import type { ClusterView } from "@d-engine/client/internal";
 import { type Command, Option } from "commander";
 import type { CliIo } from "../cli-io.js";
+import { readCredentials } from "../credential-options.js";
 import { EXIT, type ExitCode } from "../exit-codes.js";
 import type { Finish } from "../finish.js";
 import { readDurationMs } from "../numbers.js";
@@ -9,6 +10,7 @@ import { addRemoteOptions, ENDPOINT_HINT } from "../remote-options.js";
 import { backupLines, jsonBackups, leaderReport } from "../status/backup-status.js";
 import { clusterWarnings, jsonWarnings, nodeReports } from "../status/cluster-warnings.js";
 import { DirectoryHost } from "../status/directory-host.js";
+import { problemStatus } from "../status/problem-status.js";
 import { spaceStatus } from "../status/space-status.js";
 import { type WatchStatusOptions, watchStatus } from "../status/watch-status.js";
 import { readTls } from "../tls-options.js";
@@ -31,7 +33,7 @@ interface StatusOptions extends WatchStatusOptions {
 export function addStatusCommand(program: Command, io: CliIo, finish: Finish): void {
   const command = program
     .command("status")
-    .description("show the leader, all nodes, and where the space goes");
+    .description("show the leader, all nodes, where the space goes, and what is wrong");
   addRemoteOptions(command)
     .option(
       "-w, --watch",
@@ -87,12 +89,17 @@ async function status(options: StatusOptions, io: CliIo): Promise<ExitCode> {
     reports.push(...(await nodeReports([leader.address], { ...connection, timeoutMs })));
   }
   const warnings = clusterWarnings(reports);
-  const space = await spaceStatus(options, { answered, reports, connection });
+  const asked = { answered, reports, connection, credentials: credentialsOnce(options) };
+  const [space, problems] = await Promise.all([
+    spaceStatus(options, asked),
+    problemStatus(options, asked),
+  ]);
   if (options.json) {
     const more = {
       ...(host && { host: host.json }),
       ...jsonBackups(reports),
       ...space.json,
+      ...problems.json,
       ...jsonWarnings(warnings),
     };
     io.out(`${JSON.stringify({ ...jsonStatus(view, probes), ...more })}\n`);
@@ -103,11 +110,21 @@ async function status(options: StatusOptions, io: CliIo): Promise<ExitCode> {
       ...backupLines(reports),
       ...space.lines,
       ...warnings.map((line) => `warning    ${line}`),
+      ...problems.lines,
     ];
     io.out(`${lines.join("\n")}\n`);
     if (answered.length === 0 && options.usesDefaultEndpoint) io.err(`d-engine: ${ENDPOINT_HINT}`);
   }
   return view?.leaderId === undefined ? EXIT.failed : EXIT.ok;
+}
+
+/** Reads the credentials when they are first needed, so that a password is asked for at most once. */
+function credentialsOnce(options: StatusOptions): () => ReturnType<typeof readCredentials> {
+  let reading: ReturnType<typeof readCredentials> | undefined;
+  return () => {
+    reading ??= readCredentials(options);
+    return reading;
+  };
 }
 
 /** Picks the cluster view with the newest configuration, preferring one that has a leader. */

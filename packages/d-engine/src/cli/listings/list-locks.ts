@@ -40,7 +40,7 @@ function rowOf({ kind, name, limit }: LockInfo, entry: LockEntry, state: string)
     ...processCells(process ?? null),
     String(token),
     String(lease),
-    remainingMs === undefined ? "" : `in ${Math.ceil(remainingMs / 1_000)}s`,
+    remainingMs === undefined ? "" : `in ${Math.ceil(remainingMs / 1_000)}s unless renewed`,
     elapsedMs === undefined ? "" : elapsedCell(elapsedMs),
     timeCell(since ?? null),
     (value.length <= valueBytesMax ? textOf(value) : undefined) ?? `(${value.length} bytes)`,

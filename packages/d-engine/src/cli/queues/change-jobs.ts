@@ -1,75 +1,98 @@
-import { isEngineError } from "@d-engine/core";
-import { type JobState, type Queue, queue } from "@d-engine/jobs";
-import { readQueue } from "@d-engine/jobs/internal";
+import { signalValue } from "@d-engine/console/internal";
+import { EngineError } from "@d-engine/core";
+import { queue } from "@d-engine/jobs";
+import type { InspectedState } from "@d-engine/jobs/internal";
+import { canAsk } from "../ask-secret.js";
 import type { CliIo } from "../cli-io.js";
+import { confirm } from "../confirm.js";
 import { EXIT, type ExitCode } from "../exit-codes.js";
+import { visibleLine } from "../printable.js";
 import { type RemoteOptions, withClient } from "../remote-options.js";
+import { type OpenedQueue, type QueueOptions, withQueue } from "./find-queue.js";
 import { notFound, queueNotFound } from "./job-output.js";
 
-/** A command's change to one job, or to all in a state. */
+export interface RepairOptions extends QueueOptions {
+  readonly yes?: boolean;
+}
+
+/** A command's change to all jobs in a state. */
 interface Repair {
   /** The word for it in the output. */
   readonly done: string;
   /** Names the jobs that it applies to. */
   readonly kind: string;
-  readonly all: (jobs: Queue) => Promise<number>;
+  /** Set if it loses jobs, so that a user at a terminal is asked first. */
+  readonly verb?: string;
+  readonly all: (queue: OpenedQueue) => Promise<number>;
 }
 
 interface JobRepair extends Repair {
-  readonly one: (jobs: Queue, id: string) => Promise<boolean>;
+  readonly one: "retry" | "runNow" | "cancel" | "remove";
 }
 
 export const RETRY: JobRepair = {
   done: "retried",
   kind: "failed job",
-  one: (jobs, id) => jobs.retry(id),
-  all: (jobs) => jobs.retryAll(),
+  one: "retry",
+  all: ({ jobs }) => jobs.retryAll(),
 };
 
 export const RUN_NOW: JobRepair = {
   done: "started",
   kind: "scheduled, backing-off or sleeping job",
-  one: (jobs, id) => jobs.runNow(id),
-  all: (jobs) => jobs.runAllNow(),
+  one: "runNow",
+  all: ({ jobs }) => jobs.runAllNow(),
 };
 
-export const DELETE: Repair = { done: "removed", kind: "job", all: (jobs) => jobs.delete() };
+export const DELETE: Repair = {
+  done: "removed",
+  kind: "job",
+  verb: "Remove",
+  all: ({ client, ref }) => {
+    if (ref.kind === "jobs") return queue(client, ref.name).delete();
+    const advice = "remove its jobs with queue remove --state, or call obliterate in BullMQ";
+    throw new EngineError("INVALID_REQUEST", `cannot delete a queue of BullMQ; ${advice}`);
+  },
+};
 
 /** Without a state, it applies only to one job. */
-export function removal(state: JobState | undefined): JobRepair {
+export function removal(one: "cancel" | "remove", state: InspectedState | undefined): JobRepair {
+  const scope = state ?? (one === "cancel" ? "unfinished" : undefined);
   return {
-    done: "removed",
-    kind: state === undefined ? "job" : `${state} job`,
-    one: (jobs, id) => jobs.remove(id),
-    all: (jobs) => jobs.removeAll(state!),
+    ...(one === "cancel"
+      ? { done: "canceled", verb: "Cancel" }
+      : { done: "removed", verb: "Remove" }),
+    kind: scope === undefined ? "job" : `${scope} job`,
+    one,
+    all: ({ jobs }) => jobs.removeAll(state!),
   };
 }
 
 export async function repairJob(
   { done, kind, one }: JobRepair,
   { name, id }: { readonly name: string; readonly id: string },
-  options: RemoteOptions,
+  options: QueueOptions,
   io: CliIo,
 ): Promise<ExitCode> {
-  const isChanged = await withClient(options, (client) => one(queue(client, name), id));
+  const isChanged = await withQueue(name, options, ({ jobs }) => jobs[one](id));
   printCount(done, Number(isChanged), options, io);
   return isChanged ? EXIT.ok : notFound(name, `${kind} ${JSON.stringify(id)}`, io);
 }
 
-export function repairAll(
+export async function repairAll(
   repair: Repair,
   name: string,
-  options: RemoteOptions,
+  options: RepairOptions,
   io: CliIo,
 ): Promise<ExitCode> {
-  return withClient(options, async (client) => {
-    let count: number;
-    try {
-      count = await repair.all(queue(client, name));
-    } catch (error) {
-      if (isEngineError(error, "KEY_NOT_FOUND")) return queueNotFound(name, io);
-      throw error;
-    }
+  const question = visibleLine(`${repair.verb} all ${repair.kind}s of queue "${name}"?`);
+  if (repair.verb !== undefined && !options.yes && canAsk() && !(await confirm(question))) {
+    io.err("d-engine: nothing was changed");
+    return EXIT.failed;
+  }
+  return await withQueue(name, options, async (opened) => {
+    if (!opened.exists) return queueNotFound(name, io);
+    const count = await repair.all(opened);
     printCount(repair.done, count, options, io);
     if (options.json) return EXIT.ok;
     if (repair === DELETE) io.out(`deleted queue ${JSON.stringify(name)}\n`);
@@ -81,18 +104,30 @@ export function repairAll(
 export function setPaused(
   name: string,
   paused: boolean,
-  options: RemoteOptions,
+  options: QueueOptions,
   io: CliIo,
 ): Promise<ExitCode> {
-  return withClient(options, async (client) => {
-    const jobs = queue(client, name);
+  return withQueue(name, options, async ({ jobs, exists }) => {
     // Pausing a misspelled name would create that queue, and leave the intended one running.
-    if ((await readQueue(client, name)) === undefined) return queueNotFound(name, io);
+    if (!exists) return queueNotFound(name, io);
     await (paused ? jobs.pause() : jobs.resume());
     const text = `${paused ? "paused" : "resumed"} queue ${JSON.stringify(name)}`;
     io.out(`${options.json ? JSON.stringify({ paused }) : text}\n`);
     return EXIT.ok;
   });
+}
+
+export async function sendSignal(
+  { name, id, signal, value }: Readonly<Record<"name" | "id" | "signal" | "value", string>>,
+  options: RemoteOptions,
+  io: CliIo,
+): Promise<ExitCode> {
+  const parsed = signalValue(value);
+  const sent = await withClient(options, (client) => queue(client, name).send(id, signal, parsed));
+  if (options.json) io.out(`${JSON.stringify({ sent })}\n`);
+  else if (sent) io.out(`sent signal ${JSON.stringify(signal)}\n`);
+  const what = `job ${JSON.stringify(id)} that can still get the signal ${JSON.stringify(signal)}`;
+  return sent ? EXIT.ok : notFound(name, what, io);
 }
 
 function printCount(verb: string, count: number, { json }: RemoteOptions, io: CliIo): void {

@@ -1,38 +1,13 @@
-import type { JobInfo, JobState, Queue } from "@d-engine/jobs";
+import type { JobError, JobReason, JobWorker } from "@d-engine/jobs";
+import { type InspectedJob, startedAttempts } from "@d-engine/jobs/internal";
 import type { CliIo } from "../cli-io.js";
 import { EXIT, type ExitCode } from "../exit-codes.js";
 import { PROCESS_TITLES, processCells } from "../listings/print-listing.js";
 import { table, timeCell } from "../listings/table.js";
 import { visibleLine } from "../printable.js";
 
-export const JOB_STATES: readonly JobState[] = [
-  "waiting",
-  "delayed",
-  "active",
-  "completed",
-  "failed",
-];
-
-const pageJobsMax = 1_000;
 /** Maximum length of a job's data or error in a table. */
 const cellChars = 60;
-
-/** Yields up to `limit` jobs in a state, in the order of `Queue.list`. */
-export async function* jobsIn(
-  jobs: Queue,
-  state: JobState,
-  limit = Number.POSITIVE_INFINITY,
-): AsyncGenerator<JobInfo> {
-  let after: string | undefined;
-  for (let left = limit; left > 0; ) {
-    const size = Math.min(left, pageJobsMax);
-    const page = await jobs.list(state, { limit: size, ...(after !== undefined && { after }) });
-    yield* page.jobs;
-    left -= page.jobs.length;
-    after = page.next;
-    if (after === undefined) return;
-  }
-}
 
 /** Reports that `what` does not exist in the queue `name`. */
 export function notFound(name: string, what: string, io: CliIo): ExitCode {
@@ -45,85 +20,93 @@ export function queueNotFound(name: string, io: CliIo): ExitCode {
   return EXIT.negative;
 }
 
-export function jsonJob(job: JobInfo): object {
-  const time = (ms: number | undefined): string | null => timeCell(ms ?? null) || null;
+export function jsonTime(ms: number | undefined): string | null {
+  return timeCell(ms ?? null) || null;
+}
+
+export function jsonReason(reason: JobReason | undefined): object | null {
+  return reason === undefined ? null : { ...reason, until: jsonTime(reason.until) };
+}
+
+export function jsonJob(job: InspectedJob): object {
   return {
     ...job,
     group: job.group ?? null,
-    addedAt: time(job.addedAt),
-    runAt: time(job.runAt),
-    startedAt: time(job.startedAt),
-    finishedAt: time(job.finishedAt),
+    addedAt: jsonTime(job.addedAt),
+    runAt: jsonTime(job.runAt),
+    startedAt: jsonTime(job.startedAt),
+    finishedAt: jsonTime(job.finishedAt),
     worker: job.worker ?? null,
     error: job.error ?? null,
     result: job.result ?? null,
+    reason: jsonReason(job.reason),
   };
 }
 
 /** Formats one line per job. `TIME` is when the job was added, is due, started or finished. */
-export function jobTable(jobs: readonly JobInfo[]): string[] {
-  const titles = ["ID", "STATE", "ATTEMPTS", "TIME", ...PROCESS_TITLES, "DATA", "LAST ERROR"];
+export function jobTable(jobs: readonly InspectedJob[]): string[] {
+  const titles = [
+    "ID",
+    "STATE",
+    "ATTEMPTS",
+    "TIME",
+    "GROUP",
+    ...PROCESS_TITLES,
+    "DATA",
+    "LAST ERROR",
+    "WHY",
+  ];
   const rows = jobs.map((job) => [
     job.id,
     job.state,
-    `${job.attempts}/${job.attemptsMax}`,
+    `${startedAttempts(job)}/${job.attemptsMax}`,
     timeCell(job[timeFields[job.state]] ?? null),
+    job.group ?? "",
     ...processCells(job.worker?.process ?? null),
-    shortened(JSON.stringify(job.data)),
-    shortened([errorText(job), ...causesOf(job).slice(-1)].join("; ")),
+    shortened(JSON.stringify(job.data) ?? ""),
+    shortened([errorText(job.error), ...causesOf(job).slice(-1)].join("; ")),
+    // The error says why a job has failed.
+    job.state === "failed" ? "" : (job.reason?.message ?? ""),
   ]);
   return table(titles, rows);
 }
 
 const timeFields = {
   waiting: "addedAt",
+  "waiting-children": "addedAt",
   delayed: "runAt",
   active: "startedAt",
   completed: "finishedAt",
   failed: "finishedAt",
 } as const;
 
-/** Formats a whole job. Data and result stay valid JSON, and no text can imitate a field. */
-export function jobLines(job: JobInfo): string[] {
-  const { machine, pid, name } = job.worker?.process ?? {};
-  const worker = name === undefined ? job.worker?.id : `${name}, pid ${pid} on ${machine}`;
-  const texts = {
-    id: job.id,
-    state: job.state,
-    group: job.group,
-    priority: String(job.priority),
-    attempts: `${job.attempts} of ${job.attemptsMax}`,
-    added: timeCell(job.addedAt),
-    due: timeCell(job.runAt ?? null),
-    started: timeCell(job.startedAt ?? null),
-    finished: timeCell(job.finishedAt ?? null),
-    "waits for": job.waitingFor
-      ?.map(({ kind, name }) => `${kind} ${JSON.stringify(name)}`)
-      .join(", "),
-    parent: job.parent && `${job.parent.id} in queue ${JSON.stringify(job.parent.queue)}`,
-    worker,
-    "last error": errorText(job),
-  };
-  const trace = job.error?.stack?.match(/^(?:[ \t]+at|Code:|Caused by:) .*/gm) ?? [];
-  const fields = [
-    ...Object.entries(texts).map(([title, text]) => [title, visibleLine(text ?? "")] as const),
-    ...trace.map((line) => ["", `  ${visibleLine(line.trim())}`] as const),
-    ["data", JSON.stringify(job.data)] as const,
-    ["progress", job.progress === undefined ? "" : JSON.stringify(job.progress)] as const,
-    ["result", job.result === undefined ? "" : JSON.stringify(job.result)] as const,
-  ];
-  return fields.filter(([, text]) => text !== "").map(([title, text]) => title.padEnd(12) + text);
+/** Formats one line for each field that has a text. No text can imitate a field. */
+export function fieldLines(fields: readonly (readonly [string, string | undefined])[]): string[] {
+  return fields.flatMap(([title, text]) => (text ? title.padEnd(12) + visibleLine(text) : []));
 }
 
-function errorText({ error }: JobInfo): string {
+export function workerText({ id, process }: JobWorker): string {
+  return process === undefined ? id : `${process.name}, pid ${process.pid} on ${process.machine}`;
+}
+
+export function errorText(error: JobError | undefined): string {
   return error === undefined ? "" : `${error.name}: ${error.message}`;
 }
 
-function causesOf({ error }: JobInfo): string[] {
+/** Formats a duration like `12 ms` or `3.5 min`. Returns "" if it is unknown. */
+export function durationCell(ms: number | undefined): string {
+  if (ms === undefined) return "";
+  if (ms < 1_000) return `${Math.max(0, Math.round(ms))} ms`;
+  const [unit, size] =
+    ms < 120_000 ? ["s", 1_000] : ms < 7_200_000 ? ["min", 60_000] : ["h", 3_600_000];
+  return `${(ms / size).toFixed(1)} ${unit}`;
+}
+
+function causesOf({ error }: InspectedJob): string[] {
   return error?.stack?.match(/(?<=^Caused by: )(?!…$).*/gm) ?? [];
 }
 
-function shortened(text: string): string {
+export function shortened(text: string): string {
   const chars = [...text.slice(0, 2 * cellChars + 1)];
   return chars.length <= cellChars ? text : `${chars.slice(0, cellChars - 1).join("")}…`;
 }

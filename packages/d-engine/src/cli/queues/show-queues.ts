@@ -1,104 +1,138 @@
-import { type JobInfo, type JobState, queue } from "@d-engine/jobs";
 import {
-  type BullmqSummary,
-  type QueueSummary,
-  readBullmqQueues,
-  readQueue,
-  readQueues,
-} from "@d-engine/jobs/internal";
+  misspellingHint,
+  QUEUE_STATES,
+  readQueueList,
+  readQueueStatus,
+} from "@d-engine/console/internal";
+import type { InspectedJob, InspectedState, QueueInspector } from "@d-engine/jobs/internal";
 import type { CliIo } from "../cli-io.js";
 import { EXIT, type ExitCode } from "../exit-codes.js";
-import { table, timeCell } from "../listings/table.js";
 import { type RemoteOptions, withClient } from "../remote-options.js";
-import {
-  JOB_STATES,
-  jobLines,
-  jobsIn,
-  jobTable,
-  jsonJob,
-  notFound,
-  queueNotFound,
-} from "./job-output.js";
+import { shellWord } from "../shell-word.js";
+import { type QueueOptions, withQueue } from "./find-queue.js";
+import { jobLines, jsonDetails } from "./job-details.js";
+import { jobTable, jsonJob, notFound, queueNotFound } from "./job-output.js";
+import { historyTable, jsonMinute, jsonQueue, queueLines, queueTable } from "./queue-output.js";
 
-export interface ShowQueueOptions extends RemoteOptions {
-  readonly state?: JobState;
+export interface ShowQueueOptions extends QueueOptions {
+  readonly state?: InspectedState;
   readonly limit: number;
+  readonly group?: string;
+  readonly after?: string;
 }
 
 const queuesMax = 1_000;
+const pageJobsMax = 1_000;
 
 export async function listQueues(options: RemoteOptions, io: CliIo): Promise<ExitCode> {
-  const bounds = { limit: queuesMax + 1 };
-  const [own, others] = await withClient(options, (client) =>
-    Promise.all([readQueues(client, bounds), readBullmqQueues(client, bounds)]),
+  const list = await withClient(options, (client) => readQueueList(client, queuesMax));
+  const { unreadable, denied, more } = list;
+  const [own = [], bullmq = []] = ["jobs", "bullmq"].map((kind) =>
+    list.queues.filter((one) => one.kind === kind),
   );
-  const [queues, bullmq] = [own.slice(0, queuesMax), others.slice(0, queuesMax)];
-  const more = Math.max(own.length, others.length) > queuesMax;
-  if (options.json) io.out(`${JSON.stringify({ queues: queues.map(jsonQueue), bullmq, more })}\n`);
+  if (options.json)
+    print(
+      [JSON.stringify({ queues: own.map(jsonQueue), bullmq: bullmq.map(jsonQueue), more })],
+      io,
+    );
   else {
-    const tables = [queueTable(queues), bullmqTable(bullmq)].filter((lines) => lines.length > 1);
-    io.out(`${tables.map((lines) => lines.join("\n")).join("\n\n") || "there are no queues"}\n`);
+    const tables = [own, bullmq].flatMap((queues) =>
+      queues.length > 0 ? queueTable(queues, true).join("\n") : [],
+    );
+    if (tables.length > 0 || unreadable.length === 0)
+      print([tables.join("\n\n") || "there are no queues"], io);
   }
+  for (const kind of denied)
+    io.err(`d-engine: you have no permission to list _coordination/${kind}/`);
+  for (const { name, message } of unreadable)
+    io.err(`d-engine: cannot read queue ${JSON.stringify(name)}: ${message}`);
   if (more) io.err(`d-engine: only the first ${queuesMax} queues are listed`);
-  return EXIT.ok;
+  return unreadable.length === 0 ? EXIT.ok : EXIT.failed;
 }
 
 export function showQueue(name: string, options: ShowQueueOptions, io: CliIo): Promise<ExitCode> {
   const { state, limit } = options;
-  const states = state === undefined ? JOB_STATES : [state];
-  return withClient(options, async (client) => {
-    const source = queue(client, name);
-    const summary = await readQueue(client, name);
-    if (summary === undefined) return queueNotFound(name, io);
-    const jobs: JobInfo[] = [];
-    for (const one of states) for await (const job of jobsIn(source, one, limit)) jobs.push(job);
-    const more = states.some((one) => summary.counts[one] > limit);
+  return withQueue(name, options, async ({ client, ref, jobs: source }) => {
+    const found = await readQueueStatus(client, ref);
+    if (found === undefined) return queueNotFound(name, io);
+    const pages = [];
+    for (const one of state === undefined ? QUEUE_STATES[ref.kind] : [state])
+      pages.push(await readJobs(source, one, options));
+    const listed = pages.flatMap((page) => page.jobs);
+    const hinted = await misspellingHint(client, ref, [found]);
+    const status = hinted(found);
+    const more = pages.some((page) => page.next !== undefined);
+    const next = state === undefined ? undefined : pages[0]?.next;
     if (options.json) {
-      io.out(`${JSON.stringify({ ...jsonQueue(summary), jobs: jobs.map(jsonJob), more })}\n`);
+      print(
+        [
+          JSON.stringify({
+            ...jsonQueue(status),
+            jobs: listed.map(jsonJob),
+            more,
+            next: next ?? null,
+          }),
+        ],
+        io,
+      );
     } else {
-      print([...queueTable([summary]), ...(jobs.length === 0 ? [] : ["", ...jobTable(jobs)])], io);
+      const jobs = listed.length === 0 ? [] : ["", ...jobTable(listed)];
+      print([...queueTable([status], false), "", ...queueLines(status), ...jobs], io);
     }
+    const paging =
+      next === undefined ? "choose a --state" : `continue with --after ${shellWord(next)}`;
     if (more)
-      io.err(`d-engine: only ${limit} jobs per state are listed; raise --limit to see more`);
+      io.err(`d-engine: only ${limit} jobs per state are listed; raise --limit, or ${paging}`);
     return EXIT.ok;
   });
 }
 
-export async function showJob(
+/** Reads up to `limit` jobs in a state, in the order of `Queue.list`. */
+async function readJobs(
+  source: QueueInspector,
+  state: InspectedState,
+  { limit, group, after }: ShowQueueOptions,
+) {
+  const jobs: InspectedJob[] = [];
+  let next = after;
+  do {
+    const size = Math.min(limit - jobs.length, pageJobsMax);
+    const selection = {
+      ...(group !== undefined && { group }),
+      ...(next !== undefined && { after: next }),
+    };
+    const page = await source.list(state, { limit: size, explain: true, ...selection });
+    jobs.push(...page.jobs);
+    next = page.next;
+  } while (next !== undefined && jobs.length < limit);
+  return { jobs, next };
+}
+
+export function showJob(
   name: string,
   id: string,
-  options: RemoteOptions,
+  options: QueueOptions,
   io: CliIo,
 ): Promise<ExitCode> {
-  const job = await withClient(options, (client) => queue(client, name).get(id));
-  if (job === undefined) return notFound(name, `job ${JSON.stringify(id)}`, io);
-  print(options.json ? [JSON.stringify(jsonJob(job))] : jobLines(job), io);
-  return EXIT.ok;
+  return withQueue(name, options, async ({ client, ref, jobs }) => {
+    const found = await jobs.inspect(id);
+    if (found === undefined) return notFound(name, `job ${JSON.stringify(id)}`, io);
+    const job = (await misspellingHint(client, ref, [found]))(found);
+    print(options.json ? [JSON.stringify(jsonDetails(job))] : jobLines(job), io);
+    return EXIT.ok;
+  });
 }
 
-function queueTable(queues: readonly QueueSummary[]): string[] {
-  const counted = JOB_STATES.map((state) => state.toUpperCase());
-  const rows = queues.map(({ name, counts, workers, oldestWaitingAt, isPaused }) => [
-    name,
-    ...JOB_STATES.map((state) => String(counts[state])),
-    String(workers),
-    timeCell(oldestWaitingAt ?? null),
-    isPaused ? "yes" : "",
-  ]);
-  return table(["NAME", ...counted, "WORKERS", "WAITING SINCE", "PAUSED"], rows);
-}
-
-function bullmqTable(queues: readonly BullmqSummary[]): string[] {
-  const states = [...JOB_STATES, "waiting-children"] as const;
-  return table(
-    ["BULLMQ QUEUE", ...states.map((state) => state.toUpperCase())],
-    queues.map(({ name, counts }) => [name, ...states.map((state) => String(counts[state]))]),
-  );
-}
-
-function jsonQueue({ name, isPaused, counts, workers, oldestWaitingAt }: QueueSummary): object {
-  const waitingSince = timeCell(oldestWaitingAt ?? null) || null;
-  return { name, paused: isPaused, counts, workers, waitingSince };
+export function showHistory(name: string, options: QueueOptions, io: CliIo): Promise<ExitCode> {
+  return withQueue(name, options, async ({ jobs, exists }) => {
+    if (!exists) return queueNotFound(name, io);
+    const minutes = await jobs.history();
+    print(
+      options.json ? [JSON.stringify({ minutes: minutes.map(jsonMinute) })] : historyTable(minutes),
+      io,
+    );
+    return EXIT.ok;
+  });
 }
 
 function print(lines: readonly string[], io: CliIo): void {

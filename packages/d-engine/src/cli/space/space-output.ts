@@ -78,7 +78,7 @@ export function contentLines({ prefixes, rest, queues }: SpaceContents): readonl
       ? []
       : [sizeLine("prefix", rest.bytes, `and ${counted(rest.keys, "other key")}`)]),
     ...queues.map(({ kind, name, bytes, finishedJobs }) => {
-      const kept = `${kind === "bullmq" ? "BullMQ, " : ""}keeps ${counted(finishedJobs, "finished job")}`;
+      const kept = `${kind === "bullmq" ? "BullMQ, " : ""}with ${counted(finishedJobs, "finished job")}`;
       return sizeLine("queue", bytes, `${visibleLine(name)}  (${kept})`);
     }),
   ];

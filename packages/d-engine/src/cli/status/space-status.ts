@@ -1,5 +1,6 @@
 import {
   type ConnectOptions,
+  type CredentialOptions,
   connectAdmin,
   isEngineError,
   type NodeReport,
@@ -7,7 +8,6 @@ import {
   type SpaceReport,
 } from "@d-engine/client";
 import { measureFiles } from "@d-engine/server/internal";
-import { readCredentials } from "../credential-options.js";
 import type { RemoteOptions } from "../remote-options.js";
 import {
   adviceLines,
@@ -31,6 +31,7 @@ export interface AskedNodes {
   readonly answered: readonly string[];
   readonly reports: readonly NodeReport[];
   readonly connection: ConnectOptions;
+  readonly credentials: () => Promise<CredentialOptions>;
 }
 
 const shownMax = 5;
@@ -41,14 +42,18 @@ const shownMax = 5;
  */
 export async function spaceStatus(
   options: RemoteOptions,
-  { answered: [endpoint], reports, connection }: AskedNodes,
+  { answered: [endpoint], reports, connection, credentials }: AskedNodes,
 ): Promise<SpaceStatus> {
   try {
     if (endpoint === undefined) return await filesStatus(options);
     // A node that is older than 0.4.0, or not ours, does not tell.
     if (reports.every(({ space }) => space === undefined)) return { lines: [], json: {} };
     const asksForUsers = reports.some(({ authEnabled }) => authEnabled);
-    return await nodeStatus({ ...options, endpoints: [endpoint] }, connection, asksForUsers);
+    return await nodeStatus(
+      { ...options, endpoints: [endpoint] },
+      connection,
+      asksForUsers ? credentials : undefined,
+    );
   } catch (error) {
     if (!isEngineError(error)) throw error;
     const problem = error.message;
@@ -59,7 +64,7 @@ export async function spaceStatus(
 async function nodeStatus(
   options: RemoteOptions,
   connection: ConnectOptions,
-  asksForUsers: boolean,
+  credentials: AskedNodes["credentials"] | undefined,
 ): Promise<SpaceStatus> {
   const ask = async (given: ConnectOptions, what: SpaceOptions): Promise<SpaceReport> => {
     await using admin = connectAdmin(options.endpoints, given);
@@ -68,8 +73,7 @@ async function nodeStatus(
   let report: SpaceReport;
   let problem: string | undefined;
   try {
-    const credentials = asksForUsers ? await readCredentials(options) : {};
-    report = await ask({ ...connection, ...credentials }, { limit: shownMax });
+    report = await ask({ ...connection, ...(await credentials?.()) }, { limit: shownMax });
   } catch (error) {
     if (!isEngineError(error)) throw error;
     const isDenied = error.code === "UNAUTHENTICATED" || error.code === "PERMISSION_DENIED";

@@ -155,7 +155,7 @@ describe("LogPurger", () => {
       log: log as unknown as LogStore,
       snapshots: new ManualSnapshots(disk, clock),
       clock,
-      budget: { tailBytes: 0, logBytesMax: 1_000, spareBytes: 0 },
+      budget: { tailBytes: 0, configuredTailBytes: 0, logBytesMax: 1_000, spareBytes: 0 },
       logger: silentLogger,
       counters: new Counters(),
       hold: () => undefined,

@@ -1,0 +1,41 @@
+import type { NodeReport } from "@d-engine/client";
+import { isEngineError } from "@d-engine/core";
+import type { Overview } from "../cluster/overview.js";
+import type { OverviewAnswer } from "../health/health-types.js";
+import { readHealth } from "../health/read-health.js";
+import { StoreClient } from "../store/store-client.js";
+import type { CallContext, StoreContext } from "./call.js";
+
+const timeoutMs = 3_000;
+
+/** Returns the overview. Without `showsKeys`, it has only what `/metrics` also exposes. */
+export async function readOverview(
+  { store, withAdmin }: StoreContext,
+  {
+    showsKeys = true,
+    leader,
+  }: { readonly showsKeys?: boolean; readonly leader?: NodeReport | undefined } = {},
+): Promise<OverviewAnswer> {
+  await using client = new StoreClient(store);
+  const status = async () => leader ?? (await withAdmin((admin) => admin.status({ timeoutMs })));
+  const [health, directoryBytes] = await Promise.all([
+    readHealth({ client: showsKeys ? client : undefined, status, timeoutMs }),
+    withAdmin((admin) => admin.space({ totalsOnly: true, timeoutMs })).then(
+      ({ directory }) => directory?.totalBytes,
+      (error: unknown) => {
+        // An older node does not tell, and one that does not respond is among the problems.
+        if (!isEngineError(error)) throw error;
+        return undefined;
+      },
+    ),
+  ]);
+  return { ...health, directoryBytes };
+}
+
+/** A node shows what its level and the caller's login allow, with the leader's view of the cluster. */
+export function readNodeOverview(context: CallContext, cluster: Overview): Promise<OverviewAnswer> {
+  const { started, level, closed, token } = context;
+  const lacksLogin = started.node.auth.state.enabled && token === undefined;
+  const showsKeys = level !== "status" && closed === undefined && !lacksLogin;
+  return readOverview(context, { showsKeys, leader: cluster.otherLeader() });
+}

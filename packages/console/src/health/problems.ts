@@ -1,0 +1,173 @@
+/* The rules that turn what was read into problems. */
+import type { NodeReport } from "@d-engine/client";
+import type { LockInfo, ScheduleInfo } from "@d-engine/coordination";
+import { counted, timeText } from "@d-engine/jobs/internal";
+import type { AnyQueueStatus } from "../queue-types.js";
+import type { Problem } from "./health-types.js";
+
+/** A queue is stuck once a job has waited this long, or is known to have to. */
+const stuckMs = 60_000;
+/** A queue is failing for this long after a job has run out of attempts. */
+const failingMs = 3_600_000;
+const backupLagMs = 60_000;
+/** A member that has not responded to the leader for this long is down, not just slow. */
+const downAfterMs = 3_000;
+
+export function nodeProblems(report: NodeReport): Problem[] {
+  const { leaderId, divergence, limitWarnings = [], peers } = report;
+  const silent = peers.filter(({ silentMs }) => silentMs >= downAfterMs);
+  return [
+    ...when(
+      leaderId === undefined,
+      "error",
+      "node",
+      "There is no leader, so nothing can be written.",
+    ),
+    ...when(divergence !== undefined, "error", "node", sentence(divergence?.message)),
+    ...silent.flatMap(({ id, silentMs }) =>
+      when(
+        true,
+        "error",
+        "node",
+        `Node ${id} has not responded to the leader for ${spanText(silentMs)}.`,
+      ),
+    ),
+    ...limitWarnings.flatMap((text) => when(true, "warning", "node", sentence(text))),
+    ...backupProblems(report),
+    ...storeProblems(report),
+  ];
+}
+
+function backupProblems({ backups }: NodeReport): Problem[] {
+  const { failure, isOverdue = false, lagMs = 0 } = backups ?? {};
+  return [
+    ...when(
+      failure !== undefined,
+      "error",
+      "backup",
+      sentence(`The last backup failed: ${failure}`),
+    ),
+    ...when(isOverdue, "error", "backup", "The backup is overdue."),
+    ...when(
+      lagMs >= backupLagMs,
+      "warning",
+      "backup",
+      `The backup lacks the writes of the last ${spanText(lagMs)}.`,
+    ),
+  ];
+}
+
+export function storeProblems({ space }: NodeReport): Problem[] {
+  if (space === undefined) return [];
+  const { level, alarm, usedBytes, quotaBytes } = space;
+  const share = `The store uses ${Math.round((100 * usedBytes) / quotaBytes)} % of its quota`;
+  return [
+    ...when(
+      level === "full",
+      "error",
+      "store",
+      `${share}, and refuses writes that would make it larger.`,
+    ),
+    ...when(level === "scarce", "warning", "store", `${share}.`),
+    ...when(
+      alarm !== undefined,
+      "error",
+      "store",
+      `An operator has raised the alarm ${alarm}, which refuses writes.`,
+    ),
+  ];
+}
+
+export function queueProblems(queue: AnyQueueStatus, now: number): Problem[] {
+  const { kind: area, name, counts, reason, oldestWaitingAt = now, lastFailedAt } = queue;
+  const problems: Problem[] = [];
+  const waitedMs = now - oldestWaitingAt;
+  const lacksWorker = reason?.kind === "no-worker";
+  const isStuck = Math.max(waitedMs, (reason?.until ?? now) - now) >= stuckMs;
+  if (reason !== undefined && (lacksWorker || isStuck || reason.kind === "paused")) {
+    const oldest = waitedMs >= stuckMs ? `, the oldest for ${spanText(waitedMs)}` : "";
+    const jobs =
+      counts.waiting > 0
+        ? `${counted(counts.waiting, "job is", "jobs are")} waiting${oldest}.`
+        : "A job is due.";
+    problems.push({
+      severity: lacksWorker ? "error" : "warning",
+      area,
+      name,
+      message: `${jobs} ${reason.message}`,
+    });
+  }
+  if (lastFailedAt !== undefined && now - lastFailedAt < failingMs) {
+    const jobs = counted(counts.failed, "job has", "jobs have");
+    problems.push({
+      severity: "warning",
+      area,
+      name,
+      message: `${jobs} failed, the latest ${spanText(now - lastFailedAt)} ago.`,
+    });
+  }
+  return problems;
+}
+
+export function scheduleProblems({ name, state, error, missedAt }: ScheduleInfo): Problem[] {
+  const cause =
+    state === "running" ? "The run before it is still going." : "No process has run it.";
+  const ends: Partial<Record<ScheduleInfo["state"], string>> = {
+    failed: `The last run failed: ${error}`,
+    "timed out": "The last run timed out",
+    stopped: "The process of the last run ended during it",
+    unreadable: `Its record cannot be read: ${error}`,
+  };
+  return [
+    ...when(
+      missedAt !== undefined,
+      "error",
+      "schedule",
+      `It has missed its time of ${timeText(missedAt ?? 0)}. ${cause}`,
+    ),
+    ...when(state in ends, "warning", "schedule", sentence(ends[state])),
+  ].map((problem) => ({ ...problem, name }));
+}
+
+/** Describes a lock that has waiters. An election normally has some. */
+export function contentionOf(
+  lock: LockInfo,
+): { readonly name: string; readonly message: string }[] {
+  const {
+    kind,
+    name,
+    holders: [holder],
+    waiters,
+  } = lock;
+  if (kind === "election" || holder === undefined || waiters.length === 0) return [];
+  const { process, elapsedMs } = holder;
+  const who = process ? `${process.name} (pid ${process.pid} on ${process.machine})` : "A process";
+  const holds = elapsedMs === undefined ? "holds it" : `has held it for ${spanText(elapsedMs)}`;
+  const waiting = counted(waiters.length, "caller is", "callers are");
+  return [{ name, message: `${who} ${holds}, and ${waiting} waiting.` }];
+}
+
+export function lockProblems(lock: LockInfo): Problem[] {
+  return lock.isStuck
+    ? contentionOf(lock).map((one) => ({ severity: "warning", area: "lock", ...one }))
+    : [];
+}
+
+function when(
+  holds: boolean,
+  severity: Problem["severity"],
+  area: Problem["area"],
+  message: string,
+): Problem[] {
+  return holds ? [{ severity, area, message }] : [];
+}
+
+/** Turns an error's message into a sentence. */
+export function sentence(text = ""): string {
+  return text.charAt(0).toUpperCase() + text.slice(1) + (text.endsWith(".") ? "" : ".");
+}
+
+function spanText(ms: number): string {
+  if (ms < 120_000) return `${Math.max(0, Math.floor(ms / 1_000))} s`;
+  return ms < 7_200_000 ? `${Math.floor(ms / 60_000)} min` : `${Math.floor(ms / 3_600_000)} h`;
+}

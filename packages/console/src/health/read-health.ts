@@ -1,0 +1,73 @@
+import type { EngineClient, NodeReport } from "@d-engine/client";
+import { AbstractKvClient, systemClock } from "@d-engine/client/internal";
+import { listLocks, listSchedules } from "@d-engine/coordination";
+import { dateMsOf, settlesWithin } from "@d-engine/coordination/internal";
+import { EngineError, isEngineError } from "@d-engine/core";
+import { QUEUES_LISTED, readQueueList } from "../queues/queue-catalog.js";
+import type { Health, Problem } from "./health-types.js";
+import {
+  contentionOf,
+  lockProblems,
+  nodeProblems,
+  queueProblems,
+  scheduleProblems,
+  sentence,
+} from "./problems.js";
+
+export interface HealthSource {
+  /** `undefined` if the caller may see no keys. */
+  readonly client: EngineClient | undefined;
+  /** `undefined` if the caller reports on the nodes itself. */
+  readonly status: (() => Promise<NodeReport>) | undefined;
+  /** A blocked host responds to nothing, which is just what an overview has to report. */
+  readonly timeoutMs: number;
+}
+
+/** Checks the node, the queues, the schedules and the locks. A part that fails leaves the others. */
+export async function readHealth({ client, status, timeoutMs }: HealthSource): Promise<Health> {
+  const problems: Problem[] = [];
+  const unchecked: string[] = [];
+  const part = async <Result>(what: string, reading: Promise<Result> | undefined) => {
+    try {
+      return reading && (await within(timeoutMs, reading));
+    } catch (error) {
+      if (!isEngineError(error)) throw error;
+      if (what === "node")
+        problems.push({ severity: "error", area: "node", message: sentence(error.message) });
+      else unchecked.push(sentence(`The ${what} were not checked: ${error.message}`));
+      return undefined;
+    }
+  };
+  const [node, list, schedules, locks] = await Promise.all([
+    part("node", status?.()),
+    part("queues", client && readQueueList(client, QUEUES_LISTED)),
+    part("schedules", client && listSchedules(client)),
+    part("locks", client && listLocks(client)),
+  ]);
+  for (const [what, one] of Object.entries({ queues: list, schedules, locks }))
+    if (one?.more) unchecked.push(`There are too many ${what} to check them all.`);
+  for (const kind of list?.denied ?? [])
+    unchecked.push(`You have no permission to list _coordination/${kind}/.`);
+  if (node?.backups !== undefined && node.role !== "leader")
+    unchecked.push("The backups were not checked: only the leader knows their state.");
+  const queues = list?.queues ?? [];
+  const now = dateMsOf(client === undefined ? systemClock : AbstractKvClient.clockOf(client));
+  problems.push(
+    ...(node === undefined ? [] : nodeProblems(node)),
+    ...(list?.unreadable ?? []).map(({ kind, name, message }): Problem => {
+      return { severity: "error", area: kind, name, message: sentence(message) };
+    }),
+    ...queues.flatMap((queue) => queueProblems(queue, now)),
+    ...(schedules?.schedules ?? []).flatMap(scheduleProblems),
+    ...(locks?.locks ?? []).flatMap(lockProblems),
+  );
+  problems.sort((a, b) => Number(b.severity === "error") - Number(a.severity === "error"));
+  const contended = (locks?.locks ?? []).filter(({ isStuck }) => !isStuck).flatMap(contentionOf);
+  return { problems, contended, unchecked, node, queues };
+}
+
+async function within<Result>(timeoutMs: number, reading: Promise<Result>): Promise<Result> {
+  const settled = Promise.allSettled([reading]).then(() => undefined);
+  if (await settlesWithin(systemClock, settled, timeoutMs)) return await reading;
+  throw new EngineError("WAIT_TIMEOUT", `the store has not responded within ${timeoutMs} ms`);
+}

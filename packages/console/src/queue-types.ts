@@ -1,0 +1,90 @@
+/** The JSON messages about job queues. They keep the shapes of the public API, without `undefined`. */
+import type { JobReason, QueueStatus, StepInfo } from "@d-engine/jobs";
+import type { InspectedDetails, InspectedJob, InspectedState } from "@d-engine/jobs/internal";
+
+export type { AttemptInfo, JobReason, QueueMinute } from "@d-engine/jobs";
+export type { InspectedState };
+
+/** A queue of `d-engine/jobs`, or of the BullMQ backend. Each kind has its own names. */
+export type QueueKind = "jobs" | "bullmq";
+
+/** Names a queue. */
+export interface QueueRef {
+  /** The library that the queue belongs to. */
+  readonly kind: QueueKind;
+  /** `PREFIX:NAME` for a BullMQ queue with a prefix other than the default. */
+  readonly name: string;
+}
+
+/** The status of either kind of queue. */
+export interface AnyQueueStatus extends QueueRef, Omit<QueueStatus, "counts"> {
+  /** The number of jobs in each state. Only BullMQ has `waiting-children`. */
+  readonly counts: QueueStatus["counts"] & { readonly "waiting-children"?: number };
+}
+
+/** Response of `/api/queue-list`. */
+export interface QueueList {
+  readonly queues: readonly AnyQueueStatus[];
+  /** The queues whose keys cannot be interpreted. */
+  readonly unreadable: readonly (QueueRef & { readonly message: string })[];
+  /** The kinds of queue that the caller has no permission to list. */
+  readonly denied: readonly QueueKind[];
+  /** Whether the list of queues was truncated. */
+  readonly more: boolean;
+}
+
+/** The start of a value, as JSON. */
+export interface JsonText {
+  readonly json: string;
+  /** The length of the whole text, if this is only its start. */
+  readonly wholeChars?: number;
+}
+
+/** A job in a list. Its error has no stack, and `attempts` includes one that is in a wait. */
+export interface JobRow extends Omit<InspectedJob, "data" | "result" | "progress"> {
+  readonly data: JsonText | undefined;
+  readonly result: JsonText | undefined;
+  readonly progress: JsonText | undefined;
+}
+
+export interface JobRows {
+  readonly state: InspectedState;
+  readonly jobs: readonly JobRow[];
+  /** The `after` that selects the next page. */
+  readonly next: string | undefined;
+}
+
+/** Response of `/api/queue`. */
+export interface QueueAnswer {
+  /** `null` if the queue does not exist. */
+  readonly status: AnyQueueStatus | null;
+  /** One list for the chosen state, or one for each state if none was chosen. */
+  readonly lists: readonly JobRows[];
+  /** The job whose id was asked for with `find`. */
+  readonly found: JobRow | undefined;
+}
+
+export interface StepRow extends Omit<StepInfo, "result"> {
+  readonly result: JsonText | undefined;
+}
+
+/** Response of `/api/job`. */
+export interface JobAnswer {
+  /** `null` if the job does not exist. */
+  readonly job:
+    | (JobRow &
+        Pick<InspectedDetails, "attemptLog" | "logs"> & { readonly steps: readonly StepRow[] })
+    | null;
+  /** The server's time, to which open steps and attempts are drawn. */
+  readonly now: number;
+}
+
+/** Response of a call that changes the jobs of a whole state. */
+export interface CountAnswer {
+  readonly count: number;
+}
+
+/** A job or queue with the reason why it waits. */
+export interface Explained {
+  readonly reason?: JobReason | undefined;
+}

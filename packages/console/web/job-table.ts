@@ -1,0 +1,130 @@
+import type {
+  AnyQueueStatus,
+  InspectedState,
+  JobRow,
+  JobRows,
+  JsonText,
+  QueueRef,
+} from "../src/queue-types.js";
+import { type Child, element, note, table } from "./element.js";
+import { nameLabel, oneLine, revealedJson } from "./escapes.js";
+import { count, relative, time } from "./format.js";
+import type { JobActions } from "./job-actions.js";
+import { processLabel } from "./process-label.js";
+import { groupLink, jobLink, queueHref, reasonText, type Selection } from "./queue-links.js";
+
+/** The time and the remark that matter most for the jobs in a state. */
+const COLUMNS: Readonly<
+  Record<
+    InspectedState,
+    readonly [title: string, field: `${"added" | "run" | "started" | "finished"}At`, remark: string]
+  >
+> = {
+  waiting: ["Added", "addedAt", "Why"],
+  "waiting-children": ["Added", "addedAt", "Why"],
+  delayed: ["Due", "runAt", "Why"],
+  active: ["Started", "startedAt", "Worker"],
+  completed: ["Finished", "finishedAt", "Result"],
+  failed: ["Failed", "finishedAt", "Error"],
+};
+
+/** Shows a page of the jobs in one state, with the actions for that state and links to more. */
+export function jobList(
+  status: AnyQueueStatus,
+  { state, jobs, next }: JobRows,
+  selection: Selection,
+  actions: JobActions,
+): HTMLElement {
+  const { find, after } = selection;
+  const total = status.counts[state] ?? 0;
+  const isOnly = selection.state === state;
+  const link = (text: string, from?: string) =>
+    element("a", { href: queueHref(status, { state, find, after: from }) }, text);
+  const onward = jobs.length === 0 ? "Search further" : "Next page";
+  const links = isOnly
+    ? [after !== undefined && link("First page"), next !== undefined && link(onward, next)]
+    : [next !== undefined && (jobs.length === 0 ? link(onward, next) : link(`More ${state} jobs`))];
+  const none = next === undefined ? "None." : "None among the jobs that were searched so far.";
+  const scope =
+    find === undefined
+      ? element("span", { class: "note" }, count(total))
+      : element(
+          "span",
+          { class: "note" },
+          "in group ",
+          element("bdi", { class: "name" }, nameLabel(find)),
+        );
+  return element(
+    "section",
+    { class: "jobs", "aria-label": `${state} jobs`, "data-key": state },
+    element(
+      "header",
+      { class: "heading" },
+      element("h2", {}, `${state} `, scope),
+      element(
+        "div",
+        { class: "actions" },
+        ...(find === undefined ? actions.ofState(state, total) : []),
+      ),
+    ),
+    jobs.length === 0 ? note(none) : jobTable(status, state, jobs, actions),
+    links.some(Boolean) &&
+      element("nav", { class: "pager", "aria-label": `Pages of ${state} jobs` }, ...links),
+  );
+}
+
+export function jobTable(
+  queue: QueueRef,
+  state: InspectedState,
+  jobs: readonly JobRow[],
+  actions: JobActions,
+): HTMLElement {
+  const [title, field, remark] = COLUMNS[state];
+  const rows = jobs.map((job) => {
+    const at = job[field];
+    return element(
+      "tr",
+      { "data-key": job.id },
+      element(
+        "td",
+        { class: "title" },
+        jobLink(queue, job.id),
+        job.name !== undefined && element("p", { class: "note name" }, nameLabel(job.name)),
+        job.group !== undefined && note("group ", groupLink(queue, job.group)),
+      ),
+      element("td", { class: "why" }, ...remarkOf(queue, job)),
+      element("td", { class: "data" }, jsonCode(job.data)),
+      element(
+        "td",
+        { class: "number", "data-label": "attempts" },
+        `${count(job.attempts)} of ${count(job.attemptsMax)}`,
+      ),
+      element(
+        "td",
+        { class: "number", "data-label": title.toLowerCase(), title: time(at) },
+        at === undefined ? "–" : relative(at),
+      ),
+      element("td", {}, element("div", { class: "actions" }, ...actions.ofJob(job))),
+    );
+  });
+  return table(["Job", remark, "Data", "Attempts", title, ""], rows, "rows job-rows");
+}
+
+function remarkOf(queue: QueueRef, job: JobRow): Child[] {
+  const { state, worker, progress, result, error, reason } = job;
+  if (state === "active" && reason === undefined)
+    return [
+      processLabel(worker?.process ?? null),
+      progress && note("progress ", jsonCode(progress)),
+    ];
+  if (state === "completed") return [jsonCode(result)];
+  if (state === "failed" && error)
+    return [
+      element("span", { class: "error clipped" }, oneLine(`${error.name}: ${error.message}`)),
+    ];
+  return [reason && reasonText(queue, reason)];
+}
+
+export function jsonCode(value: JsonText | undefined): Child {
+  return value && element("code", { class: "clipped" }, revealedJson(value.json));
+}

@@ -1,0 +1,65 @@
+import type { InspectedState, JobReason, QueueRef } from "../src/queue-types.js";
+import { type Child, element } from "./element.js";
+import { nameLabel } from "./escapes.js";
+import { hrefOf } from "./route.js";
+
+/** The part of a queue's page that its URL selects. */
+export interface Selection {
+  readonly state?: InspectedState | undefined;
+  readonly after?: string | undefined;
+  /** A job id or a group. */
+  readonly find?: string | undefined;
+}
+
+export function queueHref({ kind, name }: QueueRef, selection: Selection = {}): string {
+  return hrefOf([kind === "jobs" ? "queues" : kind, name], { ...selection });
+}
+
+export function queueLink(queue: QueueRef): HTMLElement {
+  return nameLink(queueHref(queue), queue.name);
+}
+
+export function jobLink({ kind, name }: QueueRef, id: string): HTMLElement {
+  return nameLink(hrefOf([kind === "jobs" ? "queues" : kind, name, id]), id);
+}
+
+export function groupLink(queue: QueueRef, group: string): HTMLElement {
+  return nameLink(queueHref(queue, { find: group }), group);
+}
+
+function nameLink(href: string, name: string): HTMLElement {
+  return element("a", { href, class: "name" }, element("bdi", {}, nameLabel(name)));
+}
+
+/** Marks a queue of BullMQ. */
+export function kindBadge({ kind }: QueueRef): Child {
+  return kind === "bullmq" && element("span", { class: "role" }, "BullMQ");
+}
+
+export function stateBadge(state: string): HTMLElement {
+  return element("span", { class: `state is-${state}` }, state);
+}
+
+/** Shows a reason, with a link to the job that comes first. */
+export function reasonText(queue: QueueRef, { kind, message, behind }: JobReason): HTMLElement {
+  const quoted = JSON.stringify(behind ?? "");
+  const at = behind === undefined ? -1 : message.indexOf(`behind job ${quoted}`);
+  const attributes = { class: `reason is-${kind}` };
+  if (at < 0) return element("span", attributes, message);
+  const start = at + "behind job ".length;
+  const [before, after] = [message.slice(0, start), message.slice(start + quoted.length)];
+  return element("span", attributes, before, jobLink(queue, behind!), after);
+}
+
+/** Shows a reason across the page. */
+export function reasonBanner(queue: QueueRef, title: string, reason: JobReason): HTMLElement {
+  const isBad = reason.kind === "no-worker" || reason.kind === "failed";
+  const tone = isBad ? "bad" : reason.kind === "ready" ? "" : "warn";
+  return element(
+    "p",
+    { class: `banner ${tone}` },
+    element("strong", {}, title),
+    " ",
+    reasonText(queue, reason),
+  );
+}

@@ -1,0 +1,66 @@
+import type { AnyQueueStatus } from "../src/queue-types.js";
+import { element, table } from "./element.js";
+import { count, duration } from "./format.js";
+import { kindBadge, queueHref, queueLink, reasonText } from "./queue-links.js";
+
+const states = ["waiting", "delayed", "active", "completed", "failed"] as const;
+
+/** Lists queues with their counts, and why their jobs wait. Those without a worker come first. */
+export function queueTable(queues: readonly AnyQueueStatus[]): HTMLElement {
+  const titles = ["Queue", "Waiting", "Delayed", "Active", "Completed", "Failed", "Workers"];
+  const sorted = [...queues].sort((a, b) => Number(lacksWorker(b)) - Number(lacksWorker(a)));
+  return table([...titles, "Oldest waiting", "Why jobs wait"], sorted.map(queueRow), "rows queues");
+}
+
+function lacksWorker({ reason }: AnyQueueStatus): boolean {
+  return reason?.kind === "no-worker";
+}
+
+function queueRow(queue: AnyQueueStatus): HTMLElement {
+  const { kind, name, isPaused, counts, workerCount, oldestWaitingAt, reason } = queue;
+  const cell = (label: string, ...content: (Node | string)[]) =>
+    element("td", { class: "number", "data-label": label }, ...content);
+  const countCell = (state: (typeof states)[number]) => {
+    const href = queueHref(queue, { state });
+    const link = element(
+      "a",
+      { href, class: `is-${state}`, title: `${state} jobs` },
+      count(counts[state]),
+    );
+    return cell(state, counts[state] === 0 ? "0" : link);
+  };
+  const parents = counts["waiting-children"] ?? 0;
+  return element(
+    "tr",
+    { "data-key": `${kind}/${name}`, class: lacksWorker(queue) ? "alarm" : undefined },
+    element(
+      "td",
+      { class: "title" },
+      queueLink(queue),
+      kindBadge(queue),
+      isPaused && element("span", { class: "state warn" }, "paused"),
+      lacksWorker(queue) && element("span", { class: "state is-alarm" }, "no worker"),
+    ),
+    ...states.map(countCell),
+    cell("workers", count(workerCount)),
+    cell(
+      "oldest waiting",
+      oldestWaitingAt === undefined ? "–" : duration(Math.max(0, Date.now() - oldestWaitingAt)),
+    ),
+    element(
+      "td",
+      { class: "why" },
+      reason && reasonText(queue, reason),
+      parents > 0 &&
+        element(
+          "p",
+          {},
+          element(
+            "a",
+            { href: queueHref(queue, { state: "waiting-children" }) },
+            `${count(parents)} waiting-children`,
+          ),
+        ),
+    ),
+  );
+}

@@ -1,0 +1,204 @@
+import type { AnyQueueStatus, InspectedState, QueueAnswer, QueueRef } from "../src/queue-types.js";
+import { call } from "./api.js";
+import { type Child, element, emptyState, facts, note, update } from "./element.js";
+import { nameLabel } from "./escapes.js";
+import { count, counted, duration, relative } from "./format.js";
+import { JobActions } from "./job-actions.js";
+import { jobList, jobTable } from "./job-table.js";
+import type { Page, View } from "./page.js";
+import { pollingView } from "./polling.js";
+import { processLabel } from "./process-label.js";
+import { queueCharts } from "./queue-charts.js";
+import { kindBadge, queueHref, reasonBanner, type Selection } from "./queue-links.js";
+
+const workersShown = 5;
+
+/** Shows a queue's limits, workers and last hour, and lists or finds its jobs. */
+export function queueView(page: Page, queue: QueueRef): View {
+  const [tab] = page.route.path;
+  const [head, tabs] = [
+    element("div", { class: "stack" }),
+    element("nav", { class: "states", "aria-label": "States" }),
+  ];
+  const search = searchForm(queue);
+  const charts = queueCharts(page, queue);
+  const bar = element("div", { class: "bar", hidden: true }, tabs, search.form);
+  const actions = new JobActions(page, queue, () => lists.reload());
+  const lists = pollingView(page, async (root) => {
+    const asked = page.route;
+    const selection = selectionOf(page);
+    const answer = await call<QueueAnswer>("queue", { ...queue, ...selection });
+    if (page.route !== asked) return;
+    const { status } = answer;
+    bar.hidden = status === null;
+    charts.root.classList.toggle("gone", status === null);
+    update(head, heading(queue, status, actions), ...(status ? summary(status) : []));
+    if (status === null)
+      return update(
+        root,
+        emptyState(
+          "There is no such queue",
+          note("It has never had a job or a worker, or it was deleted."),
+        ),
+      );
+    update(tabs, ...stateTabs(status, selection));
+    update(root, ...jobSections(status, answer, selection, actions));
+  });
+  lists.root.className = "stack";
+  search.show(selectionOf(page));
+  return {
+    root: element("div", { class: "stack" }, head, charts.root, bar, lists.root),
+    navigate: () => {
+      const [nextTab, name, id] = page.route.path;
+      if (nextTab !== tab || name !== queue.name || id) return false;
+      search.show(selectionOf(page));
+      lists.reload();
+      return true;
+    },
+    close: () => {
+      lists.close();
+      charts.close?.();
+    },
+  };
+}
+
+function selectionOf({ route: { params } }: Page): Selection {
+  const [state, after, find] = ["state", "after", "find"].map(
+    (name) => params.get(name) || undefined,
+  );
+  return { state: state as InspectedState | undefined, after, find };
+}
+
+function searchForm(queue: QueueRef) {
+  const label = queue.kind === "jobs" ? "Job id or group" : "Job id";
+  const input = element("input", { type: "search", "aria-label": label, placeholder: label });
+  const form = element(
+    "form",
+    { class: "find", role: "search" },
+    input,
+    element("button", {}, "Find"),
+  );
+  form.addEventListener("submit", (event) => {
+    event.preventDefault();
+    location.hash = queueHref(queue, { find: input.value });
+  });
+  const show = ({ find }: Selection): void => {
+    input.value = find ?? "";
+  };
+  return { form, show };
+}
+
+function heading(queue: QueueRef, status: AnyQueueStatus | null, actions: JobActions): HTMLElement {
+  return element(
+    "header",
+    { class: "heading" },
+    element(
+      "h1",
+      {},
+      element("a", { href: "#queues" }, "Queues"),
+      " / ",
+      element("bdi", { class: "name" }, nameLabel(queue.name)),
+    ),
+    kindBadge(queue),
+    status?.isPaused && element("span", { class: "state warn" }, "paused"),
+    element("div", { class: "actions" }, status !== null && actions.pause(status.isPaused)),
+  );
+}
+
+function summary(status: AnyQueueStatus): Child[] {
+  const { reason, counts, limits, oldestWaitingAt, lastFailedAt } = status;
+  const { concurrency, rate, groupConcurrency, jobsMax } = limits;
+  const title =
+    counts.waiting > 0
+      ? `${counted(counts.waiting, "job is", "jobs are")} waiting.`
+      : "A job is due.";
+  const pairs = [
+    ["Workers", workerList(status)],
+    ["Concurrency limit", concurrency === null ? "none" : counted(concurrency, "active job")],
+    [
+      "Rate limit",
+      rate === null ? "none" : `${counted(rate.max, "job")} per ${period(rate.perMs)}`,
+    ],
+    ["Per group", groupConcurrency !== null && `${counted(groupConcurrency, "job")} at a time`],
+    ["Size limit", jobsMax !== null && counted(jobsMax, "unfinished job")],
+    [
+      "Oldest waiting",
+      oldestWaitingAt !== undefined && duration(Math.max(0, Date.now() - oldestWaitingAt)),
+    ],
+    ["Last failure", lastFailedAt !== undefined && relative(lastFailedAt)],
+  ] as const;
+  return [
+    reason && reasonBanner(status, title, reason),
+    element("section", { class: "card wide" }, facts(pairs)),
+  ];
+}
+
+/** Formats the period of a rate limit exactly, unlike `duration`. */
+function period(ms: number): string {
+  const units = [
+    ["h", 3_600_000],
+    ["min", 60_000],
+    ["s", 1_000],
+  ] as const;
+  const [unit, size] = units.find(([, one]) => ms % one === 0) ?? ["ms", 1];
+  return `${count(ms / size)} ${unit}`;
+}
+
+function workerList({ workers, workerCount }: AnyQueueStatus): Child {
+  if (workerCount === 0) return "none";
+  const lines = workers
+    .slice(0, workersShown)
+    .map(({ process, slots }) =>
+      element(
+        "p",
+        {},
+        processLabel(process ?? null),
+        slots !== undefined && `, ${counted(slots, "slot")}`,
+      ),
+    );
+  const more = workerCount > lines.length && note(`and ${count(workerCount - lines.length)} more`);
+  return element("div", {}, ...lines, more);
+}
+
+function stateTabs(status: AnyQueueStatus, { state, find }: Selection): HTMLElement[] {
+  const tab = (one: InspectedState | undefined, ...content: Child[]) =>
+    element(
+      "a",
+      {
+        href: queueHref(status, { state: one }),
+        "aria-current": one === state && !find ? "page" : undefined,
+      },
+      ...content,
+    );
+  const states = Object.entries(status.counts) as [InspectedState, number][];
+  return [
+    tab(undefined, "all"),
+    ...states.map(([one, jobs]) => tab(one, `${one} `, element("b", {}, count(jobs)))),
+  ];
+}
+
+function jobSections(
+  status: AnyQueueStatus,
+  { lists, found }: QueueAnswer,
+  selection: Selection,
+  actions: JobActions,
+): Child[] {
+  const { state, find } = selection;
+  const shown = lists.filter(
+    ({ jobs, next }) => state !== undefined || jobs.length > 0 || next !== undefined,
+  );
+  const sections = shown.map((list) => jobList(status, list, selection, actions));
+  if (find === undefined) return sections.length > 0 ? sections : [note("The queue has no jobs.")];
+  const what = status.kind === "jobs" ? "the id or group" : "the id";
+  if (found === undefined && sections.length === 0)
+    return [note(`No job has ${what} `, element("bdi", {}, nameLabel(find)), ".")];
+  const byId =
+    found &&
+    element(
+      "section",
+      { class: "jobs", "aria-label": "Job with this id" },
+      element("h2", {}, "With this id: ", found.state),
+      jobTable(status, found.state, [found], actions),
+    );
+  return [byId, ...sections];
+}

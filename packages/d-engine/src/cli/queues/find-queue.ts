@@ -1,0 +1,53 @@
+import type { EngineClient } from "@d-engine/client";
+import { inspectorOf, type QueueRef } from "@d-engine/console/internal";
+import { recipePrefix } from "@d-engine/coordination/internal";
+import { isEngineError } from "@d-engine/core";
+import type { QueueInspector } from "@d-engine/jobs/internal";
+import { type RemoteOptions, withClient } from "../remote-options.js";
+
+export interface QueueOptions extends RemoteOptions {
+  readonly bullmq?: boolean;
+}
+
+export interface OpenedQueue {
+  readonly client: EngineClient;
+  readonly ref: QueueRef;
+  readonly jobs: QueueInspector;
+  readonly exists: boolean;
+}
+
+/** Runs `use` with the queue `name`. That is BullMQ's if only BullMQ has one, or with `--bullmq`. */
+export function withQueue<Result>(
+  name: string,
+  options: QueueOptions,
+  use: (queue: OpenedQueue) => Promise<Result>,
+): Promise<Result> {
+  return withClient(options, async (client) => {
+    const ref = await findQueue(client, name, options.bullmq);
+    return await use({
+      client,
+      ref,
+      jobs: inspectorOf(client, ref),
+      exists: await exists(client, ref),
+    });
+  });
+}
+
+async function findQueue(client: EngineClient, name: string, isBullmq = false): Promise<QueueRef> {
+  const [own, other] = [
+    { kind: "jobs", name },
+    { kind: "bullmq", name },
+  ] as const;
+  // A user may have permission for only one of the two.
+  const isFound = (ref: QueueRef) =>
+    exists(client, ref).catch((error: unknown) => {
+      if (isEngineError(error, "PERMISSION_DENIED")) return false;
+      throw error;
+    });
+  return isBullmq || (!(await isFound(own)) && (await isFound(other))) ? other : own;
+}
+
+async function exists(client: EngineClient, { kind, name }: QueueRef): Promise<boolean> {
+  const prefix = recipePrefix(kind, name, "queue");
+  return (await client.range({ prefix }, { countOnly: true })).count > 0;
+}

@@ -1,0 +1,119 @@
+import type { AttemptInfo, JobError, StepInfo } from "@d-engine/jobs";
+import { type InspectedDetails, startedAttempts } from "@d-engine/jobs/internal";
+import { table, timeCell } from "../listings/table.js";
+import {
+  durationCell,
+  errorText,
+  fieldLines,
+  jsonJob,
+  jsonTime,
+  shortened,
+  workerText,
+} from "./job-output.js";
+
+/** Formats a whole job. Data, progress and result stay valid JSON. */
+export function jobLines(job: InspectedDetails): string[] {
+  const fields = fieldLines([
+    ["id", job.id],
+    ["name", job.name],
+    ["state", job.state],
+    ["why", job.state === "failed" ? undefined : job.reason?.message],
+    ["group", job.group],
+    ["priority", String(job.priority)],
+    ["attempts", `${startedAttempts(job)} of ${job.attemptsMax}`],
+    ["added", timeCell(job.addedAt)],
+    ["due", timeCell(job.runAt ?? null)],
+    ["started", timeCell(job.attemptLog.at(-1)?.startedAt ?? job.startedAt ?? null)],
+    ["finished", timeCell(job.finishedAt ?? null)],
+    ["parent", job.parent && `${job.parent.id} in queue ${JSON.stringify(job.parent.queue)}`],
+    ["worker", job.worker && workerText(job.worker)],
+    ...job.attemptLog
+      .filter(({ error }) => error)
+      .slice(0, -1)
+      .flatMap(earlierFailure),
+    ["last error", errorText(job.error)],
+    ...traceOf(job.error),
+    ...(job.logs ?? []).map((line) => ["log", line] as const),
+  ]);
+  const values = (["data", "progress", "result"] as const).flatMap((title) =>
+    job[title] === undefined ? [] : title.padEnd(12) + JSON.stringify(job[title]),
+  );
+  const hasTimeline = job.steps.length > 0 || job.attemptLog.length > 1;
+  return [...fields, ...values, ...(hasTimeline ? ["", ...timelineTable(job)] : [])];
+}
+
+function earlierFailure({ attempt, endedAt, error }: AttemptInfo) {
+  const when = endedAt === undefined ? "" : ` at ${timeCell(endedAt)}`;
+  return [
+    [
+      `attempt ${attempt}`.padEnd(String(attempt).length + 9),
+      `failed${when}: ${errorText(error)}`,
+    ] as const,
+    ...traceOf(error),
+  ];
+}
+
+function traceOf(error: JobError | undefined) {
+  const lines = error?.stack?.match(/^(?:[ \t]+at|Code:|Caused by:) .*/gm) ?? [];
+  return lines.map((line) => [" ".repeat(14), line.trim()] as const);
+}
+
+/** Lists the attempts, steps and children in the order in which they started. */
+function timelineTable({ attemptLog, steps, state }: InspectedDetails): string[] {
+  const times = (from: number | undefined, to: number | undefined) => [
+    timeCell(from ?? null),
+    durationCell(from === undefined || to === undefined ? undefined : to - from),
+  ];
+  const attempts = attemptLog.map(({ attempt, startedAt, endedAt, error }) => {
+    const title = ["attempt", String(attempt), error === undefined ? state : "failed"];
+    const rows = [[...title, ...times(startedAt, endedAt), shortened(errorText(error))]];
+    return { at: startedAt ?? endedAt ?? 0, rows };
+  });
+  const parts = steps.map((step) => {
+    const { kind, name, startedAt, endedAt, children } = step;
+    const childRows = (children?.jobs ?? []).map((child) => [
+      ...["    child", `${child.id} in ${child.queue}`, child.state],
+      ...times(startedAt, child.endedAt),
+      shortened(errorText(child.error)),
+    ]);
+    const own = [`  ${kind}`, name, step.state, ...times(startedAt, endedAt), outcomeOf(step)];
+    return { at: startedAt ?? endedAt ?? 0, rows: [own, ...childRows] };
+  });
+  const rows = [...attempts, ...parts].sort((a, b) => a.at - b.at).flatMap((one) => one.rows);
+  return table(["KIND", "NAME", "STATE", "STARTED", "TOOK", "OUTCOME"], rows);
+}
+
+function outcomeOf({ state, until, result, children }: StepInfo): string {
+  if (children !== undefined) {
+    const { completed, failed, unfinished } = children;
+    return `${completed} completed, ${failed} failed, ${unfinished} unfinished`;
+  }
+  if (result !== undefined) return shortened(JSON.stringify(result));
+  return state === "waiting" && until !== undefined ? `until ${timeCell(until)}` : "";
+}
+
+export function jsonDetails(job: InspectedDetails): object {
+  const times = ({ startedAt, endedAt }: AttemptInfo | StepInfo) => ({
+    startedAt: jsonTime(startedAt),
+    endedAt: jsonTime(endedAt),
+    durationMs: startedAt === undefined || endedAt === undefined ? null : endedAt - startedAt,
+  });
+  const steps = job.steps.map((step) => {
+    const jobs = step.children?.jobs.map((child) => ({
+      ...child,
+      endedAt: jsonTime(child.endedAt),
+    }));
+    return {
+      ...step,
+      ...times(step),
+      until: jsonTime(step.until),
+      children: jobs && { ...step.children, jobs },
+    };
+  });
+  const attemptLog = job.attemptLog.map((one) => ({
+    ...one,
+    ...times(one),
+    error: one.error ?? null,
+  }));
+  return { ...jsonJob(job), attemptLog, steps };
+}

@@ -1,0 +1,89 @@
+import { type AnyQueueStatus, QUEUE_STATES } from "@d-engine/console/internal";
+import type { JobReason, QueueMinute } from "@d-engine/jobs";
+import { counted, rateText } from "@d-engine/jobs/internal";
+import { table, timeCell } from "../listings/table.js";
+import { durationCell, fieldLines, jsonReason, jsonTime, workerText } from "./job-output.js";
+
+const workersShown = 10;
+
+const changeLimit = "wait, or change the limit in the application, which has set it";
+const REMEDIES: Partial<Record<JobReason["kind"], string>> = {
+  "no-worker": "start a process with a worker for this name",
+  paused: 'run "d-engine queue resume"',
+  busy: 'start more workers, or end a job that hangs with "d-engine queue cancel"',
+  concurrency: changeLimit,
+  rate: changeLimit,
+  group: 'wait, or use "d-engine queue run" or "d-engine queue cancel" on the job that is ahead',
+};
+
+/** Formats queues of one kind. `withReasons` adds a column that says why their jobs wait. */
+export function queueTable(queues: readonly AnyQueueStatus[], withReasons: boolean): string[] {
+  const kind = queues[0]?.kind ?? "jobs";
+  const states = QUEUE_STATES[kind];
+  const rows = queues.map(({ name, counts, workerCount, oldestWaitingAt, isPaused, reason }) => [
+    name,
+    ...states.map((state) => String(counts[state])),
+    String(workerCount),
+    timeCell(oldestWaitingAt ?? null),
+    isPaused ? "yes" : "",
+    (withReasons && reason?.message) || "",
+  ]);
+  const titles = [
+    kind === "jobs" ? "NAME" : "BULLMQ QUEUE",
+    ...states.map((state) => state.toUpperCase()),
+  ];
+  return table([...titles, "WORKERS", "WAITING SINCE", "PAUSED", "WHY JOBS WAIT"], rows);
+}
+
+/** Formats why a queue's jobs wait, its limits and its workers. */
+export function queueLines({ reason, limits, workers, workerCount }: AnyQueueStatus): string[] {
+  const { concurrency, rate, groupConcurrency, jobsMax } = limits;
+  const all = [
+    `concurrency ${concurrency ?? "unlimited"}`,
+    `rate ${rate === null ? "unlimited" : rateText(rate)}`,
+    ...(groupConcurrency === null ? [] : [`${groupConcurrency} at a time in a group`]),
+    ...(jobsMax === null ? [] : [counted(jobsMax, "unfinished job")]),
+  ];
+  const shown = workers.slice(0, workersShown).map((worker) => {
+    const slots = worker.slots === undefined ? "" : `, ${counted(worker.slots, "slot")}`;
+    return ["worker", workerText(worker) + slots] as const;
+  });
+  const more = workerCount > shown.length ? `and ${workerCount - shown.length} more` : undefined;
+  return fieldLines([
+    ["why", reason?.message],
+    ["to fix it", reason && REMEDIES[reason.kind]],
+    ["limits", all.join(", ")],
+    ...shown,
+    ["", more],
+  ]);
+}
+
+export function jsonQueue(status: AnyQueueStatus): object {
+  const { name, isPaused, counts, workerCount, workers, limits, reason } = status;
+  return {
+    ...{ name, paused: isPaused, counts, workers: workerCount, workerList: workers, limits },
+    waitingSince: jsonTime(status.oldestWaitingAt),
+    lastFailedAt: jsonTime(status.lastFailedAt),
+    reason: jsonReason(reason),
+  };
+}
+
+/** Formats the minutes in which a queue had jobs. */
+export function historyTable(minutes: readonly QueueMinute[]): string[] {
+  const rows = minutes
+    .filter(
+      ({ completed, failed, waiting, waitMs }) =>
+        completed || failed || waiting || waitMs !== undefined,
+    )
+    .map(({ at, completed, failed, waiting, waitMs }) => [
+      timeCell(at),
+      ...[completed, failed, waiting ?? ""].map(String),
+      durationCell(waitMs),
+    ]);
+  if (rows.length === 0) return ["no job has waited, started or finished in the last hour"];
+  return table(["MINUTE", "COMPLETED", "FAILED", "WAITING", "AVERAGE WAIT"], rows);
+}
+
+export function jsonMinute({ at, waiting, waitMs, ...counts }: QueueMinute): object {
+  return { at: jsonTime(at), ...counts, waiting: waiting ?? null, waitMs: waitMs ?? null };
+}

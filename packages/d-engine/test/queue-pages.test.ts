@@ -1,0 +1,303 @@
+import { bullmqBackend } from "@d-engine/adapters/bullmq";
+import { type JobHandler, PermanentFailure, type Queue, queue } from "@d-engine/jobs";
+import { Queue as BullQueue, setDefaultBackendFactory, Worker } from "bullmq";
+import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { ensureBuilt } from "../../../tools/build/ensure-built.mjs";
+import { EmbeddedEngine } from "../src/index.js";
+import { type Browser, hasChromium, openBrowser } from "./chromium.js";
+import { addFailed } from "./troubled-queue.js";
+
+const hourMs = 3_600_000;
+const forever = () => new Promise<never>(() => undefined);
+const withIds = (...ids: string[]) => ids.map((id) => ({ id, data: null }));
+/** Markup, a direction override, and the characters that have a meaning in a URL. */
+const markup = (field: string) => `<img src=x onerror=alert(1)>${field}/?#%&\u202e`;
+const shown = (field: string) => markup(field).replace("\u202e", String.raw`\u202e`);
+
+describe.skipIf(!hasChromium)("the pages of queues and jobs", () => {
+  let engine: EmbeddedEngine;
+  let browser: Browser;
+  let page: Browser["page"];
+
+  beforeAll(async () => {
+    await ensureBuilt(["packages/console/web"]);
+    const config = { adminListen: "127.0.0.1:0", console: "full", closeTimeoutMs: 2 } as const;
+    [engine, browser] = await Promise.all([EmbeddedEngine.startInMemory(config), openBrowser()]);
+    page = browser.page;
+  }, 120_000);
+
+  afterEach(() => expect(browser.complaints).toEqual([]));
+
+  afterAll(async () => {
+    await browser?.[Symbol.asyncDispose]();
+    await engine?.close();
+  });
+
+  // biome-ignore lint/suspicious/noExplicitAny: the tests use all kinds of data
+  const named = (name: string) => queue<any, any>(engine.client(), name);
+  // biome-ignore lint/suspicious/noExplicitAny: as above
+  const work = (jobs: Queue, handler: JobHandler<any, any>, concurrency = 1) =>
+    jobs.work(handler, { concurrency, onError: () => undefined });
+  const reaches = (jobs: Queue, id: string, state: string) =>
+    expect.poll(async () => (await jobs.get(id))?.state, { interval: 10 }).toBe(state);
+  const open = (hash: string) => page.goto(`http://${engine.adminAddress}/#${hash}`);
+  const sees = (text: string | RegExp) => page.locator("main").getByText(text).first().waitFor();
+  const row = (id: string) => page.locator(`tr[data-key="${id}"]`);
+  const link = (name: string | RegExp) => page.getByRole("link", { name, exact: true }).first();
+  const button = (name: string) => page.getByRole("button", { name, exact: true });
+
+  /** Clicks a button, confirms, and waits for the notice. */
+  async function act(opener: ReturnType<typeof button>, action: string, notice: string) {
+    await opener.click();
+    await page.getByRole("dialog").getByRole("button", { name: action, exact: true }).click();
+    await page.getByRole("status").getByText(notice).waitFor();
+  }
+
+  /** Takes a screenshot, and checks that the page fits and that no text has become markup. */
+  async function picture(name: string): Promise<void> {
+    await browser.picture(`queues-${name}`);
+    expect(await page.evaluate("document.documentElement.scrollWidth - innerWidth")).toBe(0);
+    expect(await page.locator("main img, dialog img").count()).toBe(0);
+    expect(await page.locator("body").textContent()).not.toMatch(/(?![\n\t])[\p{Cc}\p{Cf}]/u);
+  }
+
+  it("opens with an overview that says when nothing is wrong, and notices when something is", async () => {
+    await open("");
+    await page.getByRole("heading", { name: "Nothing is wrong." }).waitFor();
+    await sees(/% full$/);
+    work(named("emails"), () => 1);
+    await named("emials").add(null, { id: "lost" });
+    await sees('1 job is waiting. The queue has no worker. Queue "emails" has workers; is one');
+    await page.locator("tr.alarm", { hasText: "emialsno worker" }).waitFor();
+    await link("Queue emials").click();
+    await row("lost").getByText("The queue has no worker.").waitFor();
+  });
+
+  const incidents: [string, RegExp, (jobs: Queue) => Promise<unknown>][] = [
+    ["paused", /The queue is paused\./, (jobs) => jobs.pause().then(() => work(jobs, forever))],
+    ["busy", /All slots are busy: 1 worker with 1 slot\./, async (jobs) => work(jobs, forever)],
+    [
+      "concurrency",
+      /concurrency limit of 1 active job/,
+      (jobs) => jobs.configure({ concurrency: 1 }).then(() => work(jobs, forever, 3)),
+    ],
+    [
+      "rate",
+      /rate limit of 1 job per 1 h is used up until/,
+      (jobs) => jobs.configure({ rate: { max: 1, perMs: hourMs } }).then(() => work(jobs, () => 1)),
+    ],
+    [
+      "backoff",
+      /backing off until 20\d\d-.* failed with "Error: down"/,
+      async (jobs) => work(jobs, () => Promise.reject(new Error("down"))),
+    ],
+    [
+      "sleep",
+      /sleeping in step "nap" until 20/,
+      async (jobs) => work(jobs, (job) => job.sleep("nap", hourMs)),
+    ],
+    [
+      "signal",
+      /waiting for the signal "approved"/,
+      async (jobs) => work(jobs, (job) => job.waitFor("approved")),
+    ],
+    [
+      "children",
+      /waiting for 1 child in step "part"/,
+      async (jobs) => work(jobs, (job) => job.child("part", "parts", 1)),
+    ],
+  ];
+
+  it.each(incidents)(
+    "gives the reason %s in the list and on the job's page",
+    async (name, reason, stage) => {
+      const jobs = named(name);
+      await jobs.addMany(
+        withIds("a", "b").map((job) => ({ ...job, backoff: { fixedMs: hourMs } })),
+      );
+      await stage(jobs);
+      await expect
+        .poll(async () => (await jobs.inspect("b"))?.reason?.kind, { interval: 10 })
+        .toBe(name);
+      await open(`queues/${name}`);
+      await row("b").getByText(reason).waitFor();
+      if (name === "rate") await picture("rate");
+      await link("b").click();
+      await page.locator(".banner", { hasText: "Why:" }).getByText(reason).waitFor();
+    },
+  );
+
+  it("leads from a job to the one before it in its group, and runs that one now", async () => {
+    const jobs = named("grouped");
+    const options = { group: "customer", backoff: { fixedMs: hourMs } };
+    await jobs.addMany(withIds("first", "second").map((job) => ({ ...job, ...options })));
+    work(
+      jobs,
+      ({ id, attempt }) => id !== "first" || attempt > 1 || Promise.reject(new Error("down")),
+    );
+    await reaches(jobs, "first", "delayed");
+    await open("overview");
+    await sees(
+      /Job "second" is behind job "first" of its group "customer"\. That job is backing off/,
+    );
+    await picture("overview");
+    await open("queues/grouped/second");
+    await page.locator(".banner").getByRole("link", { name: "first" }).click();
+    await act(button("Run now…"), "Run job now", "The job was moved to waiting.");
+    await jobs.result("second");
+    await page.locator(".heading .state", { hasText: "completed" }).waitFor();
+  });
+
+  it("pages through a state by URL, and finds jobs by id or group with the keyboard", async () => {
+    const ids = Array.from({ length: 30 }, (_, at) => `job${at}`);
+    await named("long").addMany([
+      ...withIds(...ids),
+      { id: "member", data: null, group: "job29", delayMs: hourMs },
+    ]);
+    await open("queues/long");
+    await link("waiting 30").click();
+    await row("job24").waitFor();
+    await link("Next page").click();
+    await row("job29").waitFor();
+    await page.reload();
+    await row("job25").waitFor();
+    expect(await page.locator("tbody tr").count()).toBe(5);
+    await page.getByRole("searchbox").focus();
+    await page.keyboard.type("job29\n");
+    await row("member").waitFor();
+    expect(await page.locator("tbody .title > a").allTextContents()).toEqual(["job29", "member"]);
+    await link("member").focus();
+    await page.keyboard.press("Enter");
+    await sees("It is delayed until");
+    await page.keyboard.press("Tab");
+    expect(await page.evaluate("document.activeElement.closest('main') !== null")).toBe(true);
+  });
+
+  it("retries, cancels and removes one job, but only after asking", async () => {
+    const jobs = named("single");
+    await addFailed(jobs, ["a", "b"]);
+    await open("queues/single");
+    const inRow = (id: string, name: string) => row(id).getByRole("button", { name });
+    await inRow("b", "Remove…").click();
+    await page.keyboard.press("Enter");
+    await act(inRow("a", "Retry…"), "Retry job", "The job was retried.");
+    expect(await jobs.counts()).toMatchObject({ waiting: 1, failed: 1 });
+    await act(inRow("a", "Cancel…"), "Cancel job", "The job was canceled.");
+    expect(await jobs.counts()).toMatchObject({ waiting: 0, failed: 1 });
+    await act(inRow("b", "Remove…"), "Remove job", "The job was removed.");
+    expect(await jobs.get("b")).toBeUndefined();
+  });
+
+  it("retries, runs, cancels and removes a whole state, and pauses and resumes", async () => {
+    const jobs = named("bulk");
+    await addFailed(jobs, ["a", "b"]);
+    await jobs.add(null, { delayMs: hourMs });
+    await open("queues/bulk");
+    await act(button("Retry all…"), "Retry all", "2 jobs were retried.");
+    await act(button("Run all now…"), "Run all now", "1 job was moved to waiting.");
+    await button("Pause").click();
+    await button("Resume").waitFor();
+    expect(await jobs.status()).toMatchObject({ isPaused: true, counts: { waiting: 3 } });
+    await act(button("Cancel all…"), "Cancel all", "3 jobs were canceled.");
+    await button("Resume").click();
+    await button("Pause").waitFor();
+    await addFailed(jobs, ["c"]);
+    await act(button("Remove all…"), "Remove all", "1 job was removed.");
+    expect(Object.values(await jobs.counts())).toEqual([0, 0, 0, 0, 0]);
+  });
+
+  it("shows a job's attempts, steps and children as text, and sends it a signal", async () => {
+    const [jobs, parts] = [named(markup("queue")), named(markup("parts"))];
+    const id = markup("id");
+    work(parts, () => Promise.reject(new PermanentFailure(markup("child"))));
+    work(jobs, async (job) => {
+      if (job.attempt === 1)
+        throw Object.assign(new Error(markup("error")), { stack: markup("stack") });
+      job.progress(markup("progress"));
+      await job.step(markup("step"), () => markup("outcome"));
+      await job.children(markup("children"), parts, [{ data: 1 }], { allSettled: true });
+      return await job.waitFor(markup("signal"));
+    });
+    await jobs.add(markup("data"), { id, group: markup("group"), backoff: { fixedMs: 0 } });
+    await expect.poll(async () => (await jobs.inspect(id))?.reason?.kind).toBe("signal");
+    await open("queues");
+    await link(shown("queue")).click();
+    await link(shown("group")).click();
+    await sees("in group");
+    await picture("markup-list");
+    await link(shown("id")).click();
+    for (const field of [
+      "data",
+      "progress",
+      "error",
+      "stack",
+      "step",
+      "outcome",
+      "children",
+      "parts",
+      "child",
+      "signal",
+    ])
+      await sees(shown(field));
+    await picture("markup-job");
+    await button("Send signal…").click();
+    await page.getByLabel("Value, as JSON").fill("not JSON");
+    await button("Send").click();
+    await page.getByLabel("Value, as JSON").fill(JSON.stringify(markup("result")));
+    await button("Send").click();
+    expect(await jobs.result(id)).toBe(markup("result"));
+    await page.getByRole("region", { name: "Result" }).getByText(shown("result")).waitFor();
+    await page.locator(".depth-2 a").click();
+    await link(shown("id")).waitFor();
+    await picture("markup-child");
+  });
+
+  it("shows and changes the jobs of BullMQ", async () => {
+    setDefaultBackendFactory(bullmqBackend(engine.client()));
+    onTestFinished(() => setDefaultBackendFactory());
+    const bull = new BullQueue("orders", { connection: {} });
+    const worker = new Worker(
+      "orders",
+      async (job) => {
+        await job.log(markup("log"));
+        throw new Error(markup("error"));
+      },
+      { connection: {} },
+    );
+    const failed = new Promise((resolve) => worker.once("failed", resolve));
+    await bull.add(markup("name"), markup("data"));
+    await failed;
+    await worker.close();
+    await open("queues");
+    await link("orders").click();
+    await row("1").getByText(shown("name")).waitFor();
+    await link("1").click();
+    for (const field of ["name", "data", "error", "log"]) await sees(shown(field));
+    await picture("bullmq");
+    await act(button("Retry…"), "Retry job", "The job was retried.");
+    await sees("The queue has no worker.");
+    expect(await bull.getJobState("1")).toBe("waiting");
+    await bull.close();
+  });
+
+  it("charts the last hour, and fits a phone", async () => {
+    await expect
+      .poll(async () => (await named("single").history()).some(({ failed }) => failed))
+      .toBe(true);
+    await page.setViewportSize({ width: 390, height: 844 });
+    await page.emulateMedia({ colorScheme: "dark" });
+    await open("queues/single");
+    await page.locator(".legend", { hasText: "completed 0failed 2in the last hour" }).waitFor();
+    expect(await page.locator("figure canvas").count()).toBe(3);
+    const job = `queues/${encodeURIComponent(markup("queue"))}/${encodeURIComponent(markup("id"))}`;
+    for (const [name, hash, text] of [
+      ["overview", "overview", "attention"],
+      ["queue", "queues/backoff", "backing off"],
+      ["job", job, "Timeline"],
+    ] as const) {
+      await open(hash);
+      await sees(text);
+      await picture(`phone-${name}`);
+    }
+  });
+});
