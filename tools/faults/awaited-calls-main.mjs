@@ -156,6 +156,10 @@ const ofRecipes = {
     await wait("a lock that is taken", () => recipes.acquireLock(c, "l", timeout));
     await lock.release();
   },
+  breakLock: (c) => recipes.breakLock(c, "free"),
+  listLocks: (c) => recipes.listLocks(c),
+  listSchedules: (c) => recipes.listSchedules(c),
+  runScheduleNow: (c) => recipes.runScheduleNow(c, "none", timeout),
   tryLock: async (c) => (await recipes.tryLock(c, "l"))?.release(),
   elect: async (c) => {
     const leadership = await recipes.elect(c, "e");

@@ -27,6 +27,10 @@ const calls: Readonly<Record<string, () => unknown>> = {
   transact: () => recipes.transact(client, work, wrong),
   records: () => recipes.records(client, "p/").update("k", work, wrong),
   counter: () => recipes.counter(client, "n").get(wrong),
+  breakLock: () => recipes.breakLock(client, "n", wrong),
+  listLocks: () => recipes.listLocks(client, wrong),
+  listSchedules: () => recipes.listSchedules(client, wrong),
+  runScheduleNow: () => recipes.runScheduleNow(client, "n", wrong),
 };
 
 const functions = Object.entries(recipes).filter(([, value]) => {

@@ -106,7 +106,7 @@ describe("the metrics of job queues", () => {
     }
     const { io, result } = capture();
     await runCli(["queue", "list", "--data-dir", dataDir], io);
-    expect(result().out).toMatch(/^BULLMQ QUEUE .*\nmails +4( +1){5}\n$/);
+    expect(result().out).toMatch(/^BULLMQ QUEUE .*\nmails +4( +1){6} .*All slots are busy.*\n$/);
   });
 
   it("cover at most 100 queues, and count as no reads", async () => {

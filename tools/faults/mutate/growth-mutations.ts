@@ -85,8 +85,8 @@ const states: readonly Mutation[] = [
     name: "transfer-hold-ignored",
     breaks: "the log is retained while a peer receives a snapshot",
     file: `${snapshots}/log-purger.ts`,
-    find: "const held = Math.min(covered, hold() ?? covered) as LogIndex;",
-    replace: "const held = covered;",
+    find: "return Math.min(covered, this.#setup.hold() ?? covered) as LogIndex;",
+    replace: "return covered;",
     tests: [`${snapshots}/snapshot-faults.test.ts`],
   },
 ];

@@ -49,7 +49,7 @@ const inputs = inputsOf(buildProgram(capture().io, async () => undefined));
 describe("every duration on the command line", () => {
   const durations = inputs.filter(
     ({ name, description }) =>
-      /<(?:time|ms|duration|seconds)>|-(?:ms|secs?|seconds|timeout|interval|ttl|wait|after|delay) /.test(
+      /<(?:time|ms|duration|seconds)>|\w-after |-(?:ms|secs?|seconds|timeout|interval|ttl|wait|delay) /.test(
         name,
       ) || /^how (?:long|often)|millisecond|\bseconds\b|such as \d+m?s/.test(description),
   );

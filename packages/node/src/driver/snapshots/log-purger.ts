@@ -96,13 +96,17 @@ export class LogPurger {
   }
 
   #deepestPoint(): LogId | undefined {
-    const { hold, budget } = this.#setup;
-    const covered = this.#covered();
-    const held = Math.min(covered, hold() ?? covered) as LogIndex;
+    const { budget } = this.#setup;
+    const held = this.#held(this.#covered());
     const usual = this.#purgePoint(held);
     const unneeded = Math.min(held, this.#slowestIndex) as LogIndex;
     const deep = this.#purgePoint(unneeded, budget.configuredTailBytes);
     return (deep?.index ?? 0) > (usual?.index ?? 0) ? deep : usual;
+  }
+
+  /** The last covered entry that no receiver of a snapshot will need. */
+  #held(covered: LogIndex): LogIndex {
+    return Math.min(covered, this.#setup.hold() ?? covered) as LogIndex;
   }
 
   /** The last entry that every follower has. Only a leader knows of followers. */
@@ -127,9 +131,9 @@ export class LogPurger {
   }
 
   #purge(atLimit: boolean): void {
-    const { log, counters, hold } = this.#setup;
+    const { log, counters } = this.#setup;
     const covered = this.#covered();
-    const held = Math.min(covered, hold() ?? covered) as LogIndex;
+    const held = this.#held(covered);
     const base = this.#purgePoint(held);
     const least = atLimit ? log.purgePoint(covered, 0) : base;
     if (least === undefined) return;
