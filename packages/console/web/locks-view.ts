@@ -94,7 +94,7 @@ async function breakLock(
 ): Promise<void> {
   const question = {
     title: `Take this ${kind === "once" ? "lock" : kind} from its holder?`,
-    text: "The next waiter starts at once. The holder is told within two seconds, so both may run until then.",
+    text: "The next waiter starts at once. The holder is notified within two seconds, so both may run until then.",
     subject: `${nameLabel(name)}\n${processLabel(process).textContent}, token ${token}`,
     action: "Break",
   };

@@ -6,7 +6,7 @@ import { statusPart } from "@d-engine/server/internal";
 import type { NodeView } from "./node-view.js";
 import { type WaitReadyOptions, waitReady } from "./wait-ready.js";
 
-/** What it takes to list the processes of a data directory. @internal */
+/** The handles needed to list the processes of a data directory. @internal */
 export interface DirectoryAccess {
   readonly path: string;
   readonly lockDirectory: string;

@@ -5,7 +5,7 @@ import { readOverview } from "./health.js";
 
 /** The context of a call to a console that uses the store through a client. */
 export interface ClientContext extends StoreContext {
-  /** What this caller may do. Only `/api/session` and calls that change something can rely on it. */
+  /** This caller's access. Only `/api/session` and calls that change something can rely on it. */
   readonly level: "readOnly" | "full";
 }
 

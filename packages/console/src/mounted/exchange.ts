@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 
-/** What Express and Fastify add to a request. */
+/** The fields that Express and Fastify add to a request. */
 interface FrameworkRequest {
   readonly raw?: IncomingMessage;
   readonly originalUrl?: string;

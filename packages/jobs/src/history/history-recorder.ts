@@ -31,7 +31,7 @@ const conflictsMax = 8;
  * out of the jobs' own transactions, where a shared counter would make workers conflict. Without
  * figures to store, it has no timer.
  *
- * Nobody samples the depth of a queue while its workers are gone or stuck. Instead, a job that starts
+ * No process samples the depth of a queue while its workers are gone or stuck. Instead, a job that starts
  * counts for each minute at whose end it was waiting, and `readHistory` adds the jobs that still wait.
  */
 export class HistoryRecorder {

@@ -20,7 +20,7 @@ export interface Children {
   readonly step: StepInfo;
   /** The number of children that the parent waits for. */
   readonly awaited: number;
-  /** A child that has failed without an option that lets its parent go on. */
+  /** A child that has failed without an option that lets its parent continue. */
   readonly blocker: ChildInfo | undefined;
 }
 

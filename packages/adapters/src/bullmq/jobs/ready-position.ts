@@ -1,6 +1,6 @@
 /*
  * The position of a ready job: `PRIORITY` `1` `ORDER` `.SINCE`. A job that goes to the front has `0` and
- * its order reversed instead. The time is in the key so that the age of many jobs can be told without
+ * its order reversed instead. The time is in the key so that the age of many jobs can be found without
  * their records. Version 0.3.0 leaves it out, and ignores it.
  */
 import { numberAt, sortable } from "@d-engine/jobs/internal";

@@ -167,7 +167,7 @@ export interface KeyDescription {
   readonly createRevision: number;
   readonly modRevision: number;
   readonly version: number;
-  /** The key's lease, or 0. A key with a lease expires only if nobody renews the lease. */
+  /** The key's lease, or 0. A key with a lease expires only if the lease is not renewed. */
   readonly lease: number;
   /** Milliseconds until the key's `ttlMs`, `expiresAt` or lease runs out. Absent if it has none. */
   readonly expiresInMs?: number;

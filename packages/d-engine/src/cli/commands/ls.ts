@@ -23,7 +23,7 @@ Examples:
   d-engine ls sessions/42 --json
 
 Keys with another "/" after the prefix are listed as one folder, with their number. A key with a lease
-expires only if nobody renews the lease.`;
+expires only if the lease is not renewed.`;
 
 export function addLsCommand(program: Command, io: CliIo, finish: Finish): void {
   const command = program

@@ -13,7 +13,7 @@ import type { Counters } from "../metrics/metrics.js";
 import { Cooldown } from "./cooldown.js";
 import type { LogBudget } from "./log-budget.js";
 
-/** Who needs log that a snapshot covers: a member that lags, continuous backup, or `logTailBytes`. */
+/** The reason to keep log that a snapshot covers: a member that lags, continuous backup, or `logTailBytes`. */
 export type LogKeptFor = "member" | "backup" | "setting";
 
 export interface LogPurgerSetup {
