@@ -87,7 +87,7 @@ describe("checkHealth", () => {
   it("reports a node that does not respond", async () => {
     const { problems } = await readHealth({ client: undefined, status: forever, timeoutMs: 1 });
     expect(problems).toMatchObject([
-      { area: "node", message: "The store has not responded within 1 ms." },
+      { area: "node", message: expect.stringContaining("has not responded within 1 ms") },
     ]);
   });
 

@@ -22,7 +22,8 @@ export function overviewView(page: Page): View {
       call<OverviewAnswer>("health"),
       directory === undefined ? undefined : call<ProcessesAnswer>("processes"),
     ]);
-    const { problems, contended, unchecked, queues } = health;
+    const { contended, unchecked, queues } = health;
+    const problems = withSilentHost(health, processes);
     const hidden = needsLogin
       ? note(
           element("a", { href: "#queues" }, "Log in"),
@@ -61,6 +62,17 @@ export function overviewView(page: Page): View {
   const view = pollingView(page, draw, everyMs);
   view.root.className = "stack";
   return view;
+}
+
+/** The directory's files show why a host does not respond, which a failed call does not. */
+function withSilentHost(
+  { problems, node }: Health,
+  processes: ProcessesAnswer | undefined,
+): readonly Problem[] {
+  const host = processes?.host;
+  if (node !== undefined || !host?.silent) return problems;
+  const message = `Process ${host.process?.pid} is suspended or blocked, so the calls of all other processes wait.`;
+  return problems.map((problem) => (problem.area === "node" ? { ...problem, message } : problem));
 }
 
 function lockSection(contended: Health["contended"]): HTMLElement {

@@ -73,6 +73,21 @@ describe.skipIf(!hasChromium)("the pages of queues and jobs", () => {
     await row("lost").getByText("The queue has no worker.").waitFor();
   });
 
+  it("names a host that is suspended", async () => {
+    const failure = { severity: "error", area: "node", message: "No connection." };
+    const answers = {
+      session: { level: "full", directory: "data", user: null, closed: null },
+      health: { problems: [failure], contended: [], unchecked: [], queues: [] },
+      processes: { host: { process: { name: "app", pid: 7 }, silent: true, since: 0 }, guests: [] },
+    };
+    const other = await page.context().newPage();
+    for (const [path, json] of Object.entries(answers))
+      await other.route(`**/api/${path}`, (route) => route.fulfill({ json }));
+    await other.goto(`http://${engine.adminAddress}/`);
+    await other.getByText("Process 7 is suspended or blocked, so the calls").waitFor();
+    await other.close();
+  });
+
   const incidents: [string, RegExp, (jobs: Queue) => Promise<unknown>][] = [
     ["paused", /The queue is paused\./, (jobs) => jobs.pause().then(() => work(jobs, forever))],
     ["busy", /All slots are busy: 1 worker with 1 slot\./, async (jobs) => work(jobs, forever)],

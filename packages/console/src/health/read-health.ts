@@ -33,7 +33,11 @@ export async function readHealth({ client, status, timeoutMs }: HealthSource): P
     } catch (error) {
       if (!isEngineError(error)) throw error;
       if (what === "node")
-        problems.push({ severity: "error", area: "node", message: sentence(error.message) });
+        problems.push({
+          severity: "error",
+          area: "node",
+          message: sentence(`The node has not reported its status: ${error.message}`),
+        });
       else unchecked.push(sentence(`The ${what} were not checked: ${error.message}`));
       return undefined;
     }
