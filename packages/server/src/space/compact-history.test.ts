@@ -1,4 +1,4 @@
-import { EngineError, type ErrorCode } from "@d-engine/core";
+import { EngineError, type EngineErrorCode } from "@d-engine/core";
 import type { KvNode, LocalNode } from "@d-engine/node";
 import { describe, expect, it } from "vitest";
 import { compactHistory } from "./compact-history.js";
@@ -6,7 +6,7 @@ import { compactHistory } from "./compact-history.js";
 /** Compacts a store at revision 9 whose node refuses every write with `code`. */
 function compactRefused(
   revision: number,
-  code: ErrorCode,
+  code: EngineErrorCode,
   checkRoot = (): void => undefined,
 ): Promise<void> {
   const node = {
