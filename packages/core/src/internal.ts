@@ -1,3 +1,14 @@
 /** Internals for this repository's packages, tests and tools. Applications must not use them. */
 export { BusyMap } from "./busy-map.js";
+export {
+  type ChangedPages,
+  type CheckpointReader,
+  type CleaningEffort,
+  type PagedState,
+  PageFailure,
+  type PageFileWriter,
+  type PageFlush,
+  type PageSource,
+  type PageStore,
+} from "./ports/page-store.js";
 export type { StoreOrigin } from "./ports/storage-engine.js";

@@ -17,7 +17,7 @@ import type { WriteOutcome } from "./write-outcome.js";
  * - The new revision's events are already in the history, but readers stop at the store's revision,
  *   and watches are notified only when it is complete.
  * - No other command is applied in between, so the steps have the same effect as a single apply. A
- *   crash leaves no partial state: the state is in memory, and the log is replayed.
+ *   crash leaves no partial state: no checkpoint is taken in between, and the log is replayed.
  */
 export class CommandInParts {
   /** The state before the command. */
@@ -25,10 +25,13 @@ export class CommandInParts {
   /** Statistics for the state before the command, which the view does not track. */
   readonly bytes: number;
   readonly leases: number;
+  /** Gives up the view's hold on its files. Call it when the command ends or is abandoned. */
+  readonly release: () => void;
   readonly #parts: InParts<WriteOutcome>;
 
   constructor(store: KvStore, command: WriteCommand, lastApplied: LogIndex) {
     this.view = new KvView(store.snapshot(), lastApplied);
+    this.release = this.view.hold();
     this.bytes = store.bytes;
     this.leases = store.leases.size;
     this.#parts = executeInParts(store, command, (lastApplied + 1) as LogIndex);

@@ -1,7 +1,7 @@
 import { keyToString, stringToKey } from "@d-engine/codec";
 import { prefixRange } from "./prefix-range.js";
-import type { RecordSource } from "./records/ordered-index.js";
 import { recordValue } from "./records/record.js";
+import type { RecordSource } from "./records/record-reader.js";
 
 export interface KvEntry {
   readonly key: Uint8Array;

@@ -5,6 +5,7 @@ import type {
   LeaseDeadline,
   WriteCommand,
 } from "@d-engine/codec";
+import { keyToString } from "@d-engine/codec";
 import type { ExchangeCommand } from "@d-engine/codec/internal";
 import {
   APPLY_AGAIN,
@@ -33,7 +34,7 @@ import { compactionDue } from "./history/compaction-due.js";
 import { type EventVisitor, eventAllowance } from "./history/kv-event.js";
 import type { RevisionEvents } from "./history/revision-events.js";
 import { compacted } from "./history/revision-refusals.js";
-import { type KvReader, type KvScan, readMulti, readPrefix, readValue } from "./kv-reader.js";
+import { type KvReader, type KvScan, readMulti, readPrefix } from "./kv-reader.js";
 import { KvStore } from "./kv-store.js";
 import { KvView } from "./kv-view.js";
 import { EXPIRE_LEASES_MAX } from "./leases/bounds.js";
@@ -41,6 +42,8 @@ import type { Lease } from "./leases/lease.js";
 import { OWN_LEASE_IDS_FROM } from "./leases/lease.js";
 import { overdueKeys } from "./leases/overdue-keys.js";
 import { type KvLimits, type LoweredLimits, resolveKvLimits } from "./limits.js";
+import { Forest } from "./pages/forest.js";
+import { Pager, type PageSizes } from "./pages/pager.js";
 import type { InParts } from "./parts.js";
 import { PlainLock } from "./plain-lock.js";
 import { PlainPut } from "./plain-put.js";
@@ -48,13 +51,15 @@ import { type KeyRange, spanRange } from "./prefix-range.js";
 import { answerQuery, recordsAt } from "./query/answer-query.js";
 import { QUERY_PART_KEYS } from "./query/select-in-parts.js";
 import { leaseListInParts, type RangeSource, rangeInParts } from "./query-in-parts.js";
-import type { IndexedRecords, RecordSource } from "./records/ordered-index.js";
 import { recordValue } from "./records/record.js";
+import type { IndexedRecords, RecordSource } from "./records/record-reader.js";
 import type { RoomReading } from "./room/memory-quota.js";
 import { readMarkedPut } from "./sessions/marked-put.js";
+import { CheckpointRestoration } from "./snapshot/checkpoint-root.js";
 import { KvRestoration } from "./snapshot/kv-restoration.js";
 import { KvSnapshot } from "./snapshot/kv-snapshot.js";
 import { type StateHash, stateHash } from "./state-hash.js";
+import { StorePages } from "./store-pages.js";
 import type { IndexedState, LeaseNames, ReadSource } from "./store-state.js";
 import type { WriteOutcome, WriteRefusal } from "./write-outcome.js";
 
@@ -96,7 +101,10 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
    * not block the event loop. Only set this in a driver that handles `APPLY_AGAIN`.
    */
   appliesInParts = false;
-  #store = new KvStore();
+  /** @internal */
+  readonly paged: StorePages;
+
+  #store: KvStore;
   #inProgress: CommandInParts | undefined;
   readonly #plainPut = new PlainPut();
   readonly #namedPut = new NamedPut(this.#plainPut);
@@ -105,7 +113,17 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
   #lastApplied = 0 as LogIndex;
 
   /** Throws `INVALID_REQUEST` listing every invalid limit. */
-  constructor(limits?: Partial<KvLimits>) {
+  constructor(limits?: Partial<KvLimits>);
+  /** @internal */
+  constructor(limits: Partial<KvLimits> | undefined, sizes: Partial<PageSizes>);
+  constructor(limits?: Partial<KvLimits>, sizes?: Partial<PageSizes>) {
+    const pager = new Pager(sizes);
+    this.#store = new KvStore({ forest: new Forest(pager) });
+    this.paged = new StorePages(pager, {
+      store: () => this.#store,
+      lastApplied: () => this.#lastApplied,
+      restoreCheckpoint: () => this.restoreCheckpoint(),
+    });
     this.limits = resolveKvLimits(limits);
     this.#admission = new CommandAdmission(this.limits);
   }
@@ -282,7 +300,7 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
-    return readValue(this.#records, key);
+    return this.getByString(keyToString(key));
   }
 
   /**
@@ -290,6 +308,7 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
    * strings already have this form, so their callers can skip encoding.
    */
   getByString(key: string): Uint8Array | undefined {
+    if (this.#inProgress === undefined) return this.#store.records.value(key);
     const record = this.#records.get(key);
     return record === undefined ? undefined : recordValue(record);
   }
@@ -479,7 +498,7 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
     return this.#inProgress === undefined && this.#store.reclaim();
   }
 
-  /** Returns an immutable view in microseconds. See `OrderedIndex` for the cost to writes. */
+  /** Returns an immutable view in microseconds. Later writes copy the pages that they change. */
   view(): KvView<IndexedState> {
     return this.#inProgress?.view ?? new KvView(this.#store.snapshot(), this.lastApplied);
   }
@@ -502,13 +521,22 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
 
   /** Starts restoring a snapshot. Views and snapshots taken before it finishes are unaffected. */
   restore(): StateRestoration {
-    return new KvRestoration((store, lastApplied) => {
-      this.#store = store;
-      this.#inProgress = undefined;
-      this.#lastApplied = lastApplied;
-      this.onReplaced?.();
-    });
+    return new KvRestoration(this.paged.pager, this.#install);
   }
+
+  /** Like `restore`, for the root of a checkpoint. @internal */
+  restoreCheckpoint(): StateRestoration {
+    return new CheckpointRestoration(this.paged.pager, this.#install);
+  }
+
+  readonly #install = (store: KvStore, lastApplied: LogIndex): void => {
+    this.#inProgress?.release();
+    this.#store.forest.space.close();
+    this.#store = store;
+    this.#inProgress = undefined;
+    this.#lastApplied = lastApplied;
+    this.onReplaced?.();
+  };
 
   /** Hashes the whole store. Nodes with the same `lastApplied` return the same hash. */
   stateHash(): StateHash {
@@ -537,7 +565,9 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
       this.#inProgress = new CommandInParts(this.#store, command, this.#lastApplied);
     }
     const outcome = this.#inProgress.next();
-    if (outcome !== undefined) this.#inProgress = undefined;
+    if (outcome === undefined) return undefined;
+    this.#inProgress.release();
+    this.#inProgress = undefined;
     return outcome;
   }
 

@@ -13,8 +13,8 @@ function isIntact(record: KvRecord | undefined): boolean {
   return record === undefined || valueAt(record.modRevision).equals(recordValue(record));
 }
 
-describe("KvStore.reclaim", () => {
-  it("moves values and rows without changing records, events or earlier views", () => {
+describe("KvStore", () => {
+  it("splits, merges and drops pages without changing records, events or earlier views", () => {
     const store = new KvStore();
     const model = new Map<string, number>();
     const views = [];
@@ -22,14 +22,13 @@ describe("KvStore.reclaim", () => {
     for (let step = 1; step <= 60_000; step++) {
       random = (random * 48_271) % 2_147_483_647;
       const key = `${random % keys}`;
-      const row = store.find(key);
       // Phases of mostly puts alternate with phases of mostly deletes.
       if (step % 30_000 > 12_000 && step % 16 !== 0) {
-        if (row !== undefined) store.remove(row);
+        store.remove(key);
         model.delete(key);
       } else {
         const value = valueAt(store.revision + 1);
-        store.set(key, row, value, 0, value.length);
+        store.set(key, value, 0, value.length);
         model.set(key, store.revision + 1);
       }
       store.commit();

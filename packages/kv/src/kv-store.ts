@@ -3,16 +3,18 @@ import { AuthState } from "./auth/auth-state.js";
 import { History } from "./history/history.js";
 import type { LeaseStore } from "./leases/lease-store.js";
 import { LeaseTable } from "./leases/lease-table.js";
-import { type IndexedRecords, OrderedIndex } from "./records/ordered-index.js";
-import { type KvRecord, nextRecord, valueBytes } from "./records/record.js";
-import type { Row } from "./records/record-rows.js";
-import type { ValueLocation } from "./records/value-slabs.js";
+import { NO_BYTES } from "./pages/bytes.js";
+import { Forest } from "./pages/forest.js";
+import type { Tree } from "./pages/tree.js";
+import { RecordParts } from "./records/record-parts.js";
+import { putRecord, TreeRecords } from "./records/tree-records.js";
 import { SessionTable } from "./sessions/session-table.js";
 import type { IndexedState } from "./store-state.js";
 
 /** A store's initial contents. The store takes ownership of them. */
 export interface StoreContents {
-  readonly index: OrderedIndex;
+  /** The trees, which the history and the leases must use too. */
+  readonly forest: Forest;
   readonly revision: number;
   /** Total size of all keys and values. */
   readonly bytes: number;
@@ -31,12 +33,16 @@ export interface StoreContents {
  * Invariant: a lease's key set contains exactly the keys whose records name that lease.
  */
 export class KvStore implements LeaseStore {
+  readonly forest: Forest;
+  readonly records: TreeRecords;
   readonly history: History;
   readonly leases: LeaseTable;
   readonly sessions: SessionTable;
   /** Users and roles. */
   auth: AuthState;
-  readonly #index: OrderedIndex;
+  readonly #tree: Tree;
+  readonly #next = new RecordParts();
+  readonly #previous = new RecordParts();
   #revision: number;
   #bytes: number;
   #keyBytes: number;
@@ -45,12 +51,14 @@ export class KvStore implements LeaseStore {
 
   /** Creates an empty store, or one with a snapshot's contents. */
   constructor(contents: Partial<StoreContents> = {}) {
-    this.#index = contents.index ?? new OrderedIndex();
+    this.forest = contents.forest ?? new Forest();
+    this.#tree = this.forest.trees.records;
+    this.records = new TreeRecords(this.#tree);
     this.#revision = contents.revision ?? 0;
     this.#bytes = contents.bytes ?? 0;
     this.#keyBytes = contents.keyBytes ?? 0;
-    this.history = contents.history ?? new History();
-    this.leases = contents.leases ?? new LeaseTable();
+    this.history = contents.history ?? new History(this.forest.trees.events);
+    this.leases = contents.leases ?? new LeaseTable(this.forest);
     this.sessions = contents.sessions ?? new SessionTable();
     this.auth = contents.auth ?? new AuthState();
   }
@@ -75,67 +83,59 @@ export class KvStore implements LeaseStore {
     return this.#keyBytes;
   }
 
-  get records(): IndexedRecords {
-    return this.#index;
-  }
-
-  /** Returns the row of `key` for the other methods. It is valid until `remove` or `commit`. */
-  find(key: string): Row | undefined {
-    return this.#index.find(key);
-  }
-
-  recordAt(row: Row): KvRecord {
-    return this.#index.recordAt(row);
+  has(key: string): boolean {
+    return this.#tree.find(key) !== undefined;
   }
 
   /**
    * Sets `key` to the slice [`from`, `to`) of `bytes` and attaches it to `lease`, which must exist
-   * (0 for none). `row` must come from `find`, and the command may change a key only once. The
-   * store may keep `bytes`, so they must not change.
+   * (0 for none). Returns whether the key existed. A command may change a key only once. The store
+   * may keep `bytes`, so they must not change.
    */
-  set(
-    key: string,
-    row: Row | undefined,
-    bytes: Uint8Array,
-    from: number,
-    to: number,
-    lease = 0,
-  ): void {
+  set(key: string, bytes: Uint8Array, from: number, to: number, lease = 0): boolean {
+    const tree = this.#tree;
     const revision = this.#revision + 1;
+    const previous = tree.seek(key) ? this.#readPrevious() : undefined;
+    const record = this.#next.setValue(tree.space, bytes, from, to, true);
+    record.modRevision = revision;
+    record.createRevision = previous === undefined ? revision : previous.createRevision;
+    record.version = previous === undefined ? 1 : previous.version + 1;
+    record.lease = lease;
     this.#changes++;
-    const previous = row === undefined ? undefined : this.#index.recordAt(row);
-    const { values } = this.history;
-    values.take(bytes, from, to, revision);
-    const record = nextRecord(previous, values.memory, values.from, values.to, revision, lease);
+    this.#bytes += to - from + (previous === undefined ? key.length : -previous.valueBytes);
+    if (previous === undefined) this.#keyBytes += key.length;
+    this.history.add(revision, tree.key, record, previous);
+    putRecord(tree, record);
+    // The command's buffer must not stay in memory.
+    record.bytes = NO_BYTES;
     const previousLease = previous === undefined ? 0 : previous.lease;
-    invariant((previous?.modRevision ?? 0) < revision, "a command changes a key twice");
-    if (row === undefined || previous === undefined) {
-      this.#bytes += key.length + to - from;
-      this.#keyBytes += key.length;
-      this.#index.insert(key, record);
-      this.history.add(revision, key, record, undefined);
-    } else {
-      this.#bytes += to - from - valueBytes(previous);
-      this.#index.replace(row, record);
-      this.history.add(revision, this.#index.keyAt(row), record, previous);
+    if (previousLease !== lease) {
+      if (previousLease !== 0) this.leases.detach(previousLease, key);
+      if (lease !== 0) this.leases.attach(lease, key);
     }
-    if (previousLease === lease) return;
-    if (previousLease !== 0) this.leases.detach(previousLease, key);
-    if (lease !== 0) this.leases.attach(lease, row === undefined ? key : this.#index.keyAt(row));
+    return previous !== undefined;
   }
 
-  /** Removes the key in `row`. The command must not have changed it already. */
-  remove(row: Row): void {
-    const revision = this.#revision + 1;
-    const key = this.#index.keyAt(row);
-    const record = this.#index.recordAt(row);
-    invariant(record.modRevision < revision, "a command changes a key twice");
+  /** Removes a key and returns whether it existed. The command must not have changed it already. */
+  remove(key: string): boolean {
+    const tree = this.#tree;
+    if (!tree.seek(key)) return false;
+    const record = this.#readPrevious();
     this.#changes++;
-    this.#bytes -= key.length + valueBytes(record);
+    this.#bytes -= key.length + record.valueBytes;
     this.#keyBytes -= key.length;
-    this.#index.remove(row);
-    this.history.add(revision, key, undefined, record);
+    this.history.add(this.#revision + 1, tree.key, undefined, record);
+    tree.remove();
     if (record.lease !== 0) this.leases.detach(record.lease, key);
+    return true;
+  }
+
+  /** Reads the record that a change is about to replace. Its leaf stays in memory until then. */
+  #readPrevious(): RecordParts {
+    const leaf = this.#tree.own();
+    const previous = this.#previous.readCell(this.#tree.cursor.cell(), leaf);
+    invariant(previous.modRevision <= this.#revision, "a command changes a key twice");
+    return previous;
   }
 
   /** Ends a command, advancing the revision if it changed anything. */
@@ -148,24 +148,12 @@ export class KvStore implements LeaseStore {
   }
 
   /**
-   * Frees the memory of compacted events, released values and deleted rows, faster than `changes`
-   * changed keys can use it up (rule: bounded-value-memory). Returns whether more may be left. Call
-   * it only between commands. The replicated state does not change.
+   * Drops compacted events, faster than `changes` changed keys can add new ones. Returns whether
+   * more are left. Call it only between commands. The replicated state does not change.
    */
   reclaim(changes = reclaimChangesMax): boolean {
-    const steps = stepsPerChange * Math.min(changes, reclaimChangesMax);
-    const hasEvents = this.history.sweep(steps);
-    for (let left = steps; left > 0; ) {
-      const moved = this.history.evacuateSlab(this.#moveValue) || this.#index.shrink();
-      if (moved === 0) return hasEvents;
-      left -= moved;
-    }
-    return true;
+    return this.history.sweep(stepsPerChange * Math.min(changes, reclaimChangesMax));
   }
-
-  readonly #moveValue = (row: Row, { memory, from, to }: ValueLocation): void => {
-    this.#index.replace(row, { ...this.#index.recordAt(row), memory, from, to });
-  };
 
   /** Moves a store at revision 0 to revision 1, without any events. */
   begin(): void {
@@ -182,18 +170,14 @@ export class KvStore implements LeaseStore {
   }
 
   removeKeys(keys: readonly string[]): void {
-    for (const key of keys) {
-      const row = this.find(key);
-      invariant(row !== undefined, "removing a key that does not exist");
-      this.remove(row);
-    }
+    for (const key of keys) invariant(this.remove(key), "removing a key that does not exist");
   }
 
   /** Returns the live state, valid until the next command. */
   present(): IndexedState {
     return {
       revision: this.#revision,
-      records: this.#index,
+      records: this.records,
       history: this.history,
       leases: this.leases.view(),
       sessions: this.sessions.view(),
@@ -203,9 +187,11 @@ export class KvStore implements LeaseStore {
 
   /** Returns an immutable copy of the current state. */
   snapshot(): IndexedState {
+    const { pin } = this.forest.space;
     return {
       ...this.present(),
-      records: this.#index.snapshot(),
+      records: new TreeRecords(this.#tree.frozen()),
+      hold: () => pin.hold(),
       history: this.history.view(),
     };
   }
@@ -213,5 +199,4 @@ export class KvStore implements LeaseStore {
 
 /** Limits one call of `reclaim` to a few milliseconds. */
 const reclaimChangesMax = 512;
-/** A slab is sparse at one unused byte in six, so winning back one value moves at most five. */
 const stepsPerChange = 6;

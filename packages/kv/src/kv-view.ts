@@ -1,11 +1,14 @@
 import type { LogIndex } from "@d-engine/core";
 import { type KvReader, type KvScan, readMulti, readPrefix, readValue } from "./kv-reader.js";
 import { prefixRange } from "./prefix-range.js";
-import type { RecordVisitor } from "./records/ordered-index.js";
+import type { RecordVisitor } from "./records/record-reader.js";
 import { type StateHash, stateHash } from "./state-hash.js";
 import type { StoreState } from "./store-state.js";
 
-/** An immutable view of the store. It needs no closing, but keeps overwritten data in memory. */
+/**
+ * An immutable view of the store. It needs no closing, but keeps overwritten data in memory. If the
+ * store is on disk, a read may fail with `COMPACTED` once the view has been unused for five seconds.
+ */
 export class KvView<State extends StoreState = StoreState> implements KvReader {
   readonly revision: number;
   /** Index of the last log entry reflected in the view. */
@@ -46,6 +49,11 @@ export class KvView<State extends StoreState = StoreState> implements KvReader {
    */
   walk(visit: RecordVisitor, after?: string): void {
     this.#state.records.walk(prefixRange("", after), visit);
+  }
+
+  /** Keeps the view readable, however long it is unused, until the returned function is called. @internal */
+  hold(): () => void {
+    return this.#state.hold?.() ?? (() => undefined);
   }
 
   stateHash(): StateHash {

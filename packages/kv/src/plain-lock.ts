@@ -59,15 +59,14 @@ export class PlainLock {
   }
 
   #enqueue(store: KvStore, bytes: Uint8Array): WriteOutcome {
-    if (store.find(keyToString(bytes, this.#unless.from, this.#unless.to)) !== undefined) {
+    if (store.has(keyToString(bytes, this.#unless.from, this.#unless.to))) {
       const detail = { kind: "txn", succeeded: false, results: [] } as const;
       return { succeeded: false, revision: store.revision, existed: false, detail };
     }
     const key = this.key(bytes);
     const refusal = store.leases.attachRefusal(this.#lease, [key]);
     if (refusal !== undefined) return refused(store, refusal);
-    const row = store.find(key);
-    store.set(key, row, noBytes, 0, 0, this.#lease);
+    const existed = store.set(key, noBytes, 0, 0, this.#lease);
     const count = store.records.count({
       from: keyToString(bytes, this.#start.from, this.#start.to),
       to: keyToString(bytes, this.#end.from, this.#end.to),
@@ -77,14 +76,13 @@ export class PlainLock {
     const { revision } = store;
     const counted = { kind: "range", entries: [], count, more: false, revision } as const;
     const detail = { kind: "txn", succeeded: true, results: [{ kind: "put" }, counted] } as const;
-    return { succeeded: true, revision, existed: row !== undefined, detail };
+    return { succeeded: true, revision, existed, detail };
   }
 
   #delete(store: KvStore, bytes: Uint8Array): WriteOutcome {
-    const row = store.find(this.key(bytes));
-    if (row !== undefined) store.remove(row);
+    const existed = store.remove(this.key(bytes));
     store.commit();
-    return { succeeded: true, revision: store.revision, existed: row !== undefined };
+    return { succeeded: true, revision: store.revision, existed };
   }
 
   #readDelete(bytes: Uint8Array): boolean {

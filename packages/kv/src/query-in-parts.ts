@@ -12,7 +12,7 @@ import type { InParts } from "./parts.js";
 import { entryBytes, readRange } from "./query/read-range.js";
 import { QUERY_PART_KEYS, type RecordsInParts, selectInParts } from "./query/select-in-parts.js";
 import { readRecords } from "./query/select-range.js";
-import type { RecordReader } from "./records/ordered-index.js";
+import type { RecordReader } from "./records/record-reader.js";
 import type { IndexedState } from "./store-state.js";
 
 /** The store that a range is read from. */

@@ -1,7 +1,7 @@
 import type { AuthState } from "./auth/auth-state.js";
 import type { History, HistoryEvents } from "./history/history.js";
 import type { LeaseTable, LeaseView } from "./leases/lease-table.js";
-import type { IndexedRecords, RecordReader, RecordSource } from "./records/ordered-index.js";
+import type { IndexedRecords, RecordReader, RecordSource } from "./records/record-reader.js";
 import type { SessionView } from "./sessions/session-table.js";
 
 /** The state that ranges and compares read. Valid until the next command. */
@@ -23,6 +23,8 @@ export interface StoreState {
   readonly leases: LeaseView;
   readonly sessions: SessionView;
   readonly auth: AuthState;
+  /** See `KvView.hold`. @internal */
+  readonly hold?: () => () => void;
 }
 
 /** A `StoreState` whose ranges can be counted without a scan. */

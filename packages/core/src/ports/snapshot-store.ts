@@ -1,4 +1,4 @@
-import type { LogId } from "../ids.js";
+import type { LogId, LogIndex } from "../ids.js";
 import type { SnapshotLabel } from "../message.js";
 
 /**
@@ -22,6 +22,9 @@ export interface SnapshotStore {
   removeDisplaced?(): Promise<void>;
   /** Removes every snapshot except the newest and open ones. @internal */
   removeOlder?(): Promise<void>;
+
+  /** Removes the snapshots that end at or before `index`, except open ones. @internal */
+  removeUpTo?(index: LogIndex): Promise<void>;
   /**
    * Starts receiving a snapshot, or resumes one with the same label from `writer.bytes`. A partial
    * snapshot with a different label is discarded.

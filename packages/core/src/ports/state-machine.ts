@@ -1,5 +1,6 @@
 import type { LogIndex } from "../ids.js";
 import type { MembershipConfiguration } from "../membership/configuration.js";
+import type { ChangedPages, PagedState } from "./page-store.js";
 
 /**
  * Returned by `StateMachine.apply`, if incremental apply is enabled, when it has done part of a
@@ -65,6 +66,9 @@ export interface StateMachine<Result = unknown> {
   readonly snapshotRecords?: number | undefined;
   /** Starts replacing the whole state. The current state keeps serving until `finish`. */
   restore?(): StateRestoration;
+
+  /** Set if the state can keep its data in page files. @internal */
+  readonly paged?: PagedState | undefined;
 }
 
 /** One record of a snapshot. The first byte of the key is its namespace. */
@@ -114,4 +118,10 @@ export interface StateRestoration {
    * @throws EngineError `DATA_CORRUPTION` if records are missing, leaving the state unchanged
    */
   finish(lastApplied: LogIndex): void;
+
+  /** The pages of the new state, which may be flushed between two calls of `add`. @internal */
+  readonly changedPages?: ChangedPages | undefined;
+
+  /** Gives up the new state's files. It does nothing after `finish`. @internal */
+  abandon?(): void;
 }

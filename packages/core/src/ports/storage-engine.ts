@@ -1,6 +1,7 @@
 import type { LogIndex, NodeId } from "../ids.js";
 import type { MembershipConfiguration } from "../membership/configuration.js";
 import type { LogStore } from "./log-store.js";
+import type { PageStore } from "./page-store.js";
 import type { SnapshotStore } from "./snapshot-store.js";
 
 /** The identity of a data directory, written once when the directory is created. */
@@ -57,6 +58,8 @@ export interface OpenStorageOptions {
   readonly onProgress?: (progress: RecoveryProgress) => void;
   /** Receives a human-readable notice about a handled anomaly, such as a truncated torn write. */
   readonly onNotice?: (notice: string) => void;
+  /** Whether the state machine keeps its data in page files, if the storage can. @internal */
+  readonly usesPages?: boolean | undefined;
 }
 
 /** The identity, log and snapshots of an open storage. The caller must close it. */
@@ -65,6 +68,8 @@ export interface OpenedStorage {
   readonly log: LogStore;
   /** Without a snapshot store, the log is never purged and peers cannot catch up from snapshots. */
   readonly snapshots?: SnapshotStore | undefined;
+  /** Set if `usesPages` was, or if the storage has checkpoints. @internal */
+  readonly pages?: PageStore | undefined;
   /** The incarnation records. Without them, copied or rolled-back storage goes undetected. */
   readonly starts?: StartRecords | undefined;
   /** Releases the lock on the storage. Idempotent; closes the log first if it is still open. */

@@ -32,6 +32,7 @@ export function answerTxn(
     const composer = new TxnComposer({ ...state, records }, { kind: "atOnce", store });
     return etcd.answer(runToCompletion(composer.compose(request, result)));
   }
+  events?.keep?.();
   const held = { ...state, records: etcd.node.store.view().state.records };
   return () => answerInParts(etcd, held, request, result);
 }

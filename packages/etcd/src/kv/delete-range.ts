@@ -29,6 +29,7 @@ export function serveDeleteRange(etcd: EtcdNode): ServeUnary {
       const found = () => previousPairs(events, 0, deleted);
       const answer = { kind: "deleteRange", revision, deleted } as const;
       if (deleted <= PART_PAIRS) return etcd.answer({ ...answer, previous: [...found()] });
+      events.keep?.();
       return async () => {
         const previous = await etcd.inTurns(measurePairs(found, etcd.node.store.leaseNames));
         return etcd.answer({ ...answer, previous });

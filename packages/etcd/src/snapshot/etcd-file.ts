@@ -52,9 +52,13 @@ function* keyElements(view: KvView, { keys, order }: WrittenKeys): Generator<Lea
     const key = keys[at]!;
     const record = records.get(key)!;
     const leaseAlias = record.lease === 0 ? undefined : leases.aliasOf?.(record.lease);
-    element.take(key, leaseAlias === undefined ? record : { ...record, leaseAlias });
+    element.take(key, leaseAlias === undefined ? record : withAlias(record, leaseAlias));
     yield element;
   }
+}
+
+function withAlias(record: KvRecord, leaseAlias: bigint): NamedRecord {
+  return { ...record, memory: record.memory, leaseAlias };
 }
 
 /** A key as etcd stores it: a `KeyValue` under its mod revision. Reused for all keys. */

@@ -120,7 +120,7 @@ export class CommandAdmission {
   }
 
   #checkKeys(store: KvStore, key: string): void {
-    if (store.find(key) !== undefined) return;
+    if (store.has(key)) return;
     const { keysMax } = this.#limits;
     const origin = originOf(this.#limits, "keysMax");
     throw new EngineError(

@@ -1,8 +1,8 @@
 import { keyToString } from "@d-engine/codec";
 import type { ExchangeCommand, ExchangeCondition, ExchangeTake } from "@d-engine/codec/internal";
 import { prefixRange } from "../prefix-range.js";
-import type { RecordReader } from "../records/ordered-index.js";
 import { type KvRecord, recordValue } from "../records/record.js";
+import type { RecordReader } from "../records/record-reader.js";
 import { hasField } from "./template.js";
 
 /** An entry of an index, with its whole key. */

@@ -47,12 +47,11 @@ export class EntryMover {
   /** Puts a key that has not been changed yet, or deletes it if there is no value. */
   write(key: string, value: Uint8Array | undefined, ttlMs: number): void {
     const { store } = this;
-    const row = store.find(key);
     this.#changed.add(key);
     if (value !== undefined) {
       const lease = ttlMs === 0 ? 0 : store.leases.grantOwn(ttlMs).id;
-      store.set(key, row, value, 0, value.length, lease);
-    } else if (row !== undefined) store.remove(row);
+      store.set(key, value, 0, value.length, lease);
+    } else store.remove(key);
   }
 
   /**

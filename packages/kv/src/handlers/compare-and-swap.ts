@@ -10,11 +10,11 @@ import type { WriteOutcome } from "../write-outcome.js";
  */
 export function applyCompareAndSwap(store: KvStore, command: CompareAndSwapCommand): WriteOutcome {
   const key = keyToString(command.key);
-  const row = store.find(key);
-  const succeeded = matches(row === undefined ? undefined : store.recordAt(row), command.expected);
-  if (succeeded) store.set(key, row, command.value, 0, command.value.length);
+  const record = store.records.get(key);
+  const succeeded = matches(record, command.expected);
+  if (succeeded) store.set(key, command.value, 0, command.value.length);
   store.commit();
-  return { succeeded, revision: store.revision, existed: row !== undefined };
+  return { succeeded, revision: store.revision, existed: record !== undefined };
 }
 
 function matches(record: KvRecord | undefined, expected: Uint8Array | undefined): boolean {

@@ -4,7 +4,7 @@ import type { KvStore } from "../kv-store.js";
 import { refused } from "../leases/lease-store.js";
 import { type InParts, PART_KEYS, runToCompletion } from "../parts.js";
 import { type KeyRange, spanRange } from "../prefix-range.js";
-import type { RecordReader } from "../records/ordered-index.js";
+import type { RecordReader } from "../records/record-reader.js";
 import type { WriteOutcome, WriteRefusal } from "../write-outcome.js";
 
 /** Deletes a range of keys in byte order, in one revision. An empty range creates no revision. */
@@ -31,10 +31,7 @@ export function* removeSpan(store: KvStore, span: KeySpan): InParts<number> {
   let deleted = 0;
   for (;;) {
     const keys = firstKeys(store, range);
-    for (const key of keys) {
-      const row = store.find(key);
-      if (row !== undefined) store.remove(row);
-    }
+    store.removeKeys(keys);
     deleted += keys.length;
     countWork("applying commands", keys.length);
     if (keys.length < PART_KEYS) return deleted;

@@ -11,8 +11,5 @@ export function applyDelete(store: KvStore, command: DeleteCommand): WriteOutcom
 
 /** Deletes a key and returns the number of keys deleted. The caller commits the revision. */
 export function removeKey(store: KvStore, key: Uint8Array): 0 | 1 {
-  const row = store.find(keyToString(key));
-  if (row === undefined) return 0;
-  store.remove(row);
-  return 1;
+  return store.remove(keyToString(key)) ? 1 : 0;
 }

@@ -23,11 +23,9 @@ export function applyPut(store: KvStore, command: PutCommand): WriteOutcome {
 
 /** Applies the put that `plain` has just read from `bytes`. */
 export function applyPlainPut(store: KvStore, bytes: Uint8Array, plain: PlainPut): WriteOutcome {
-  const key = plain.key(bytes);
-  const row = store.find(key);
-  store.set(key, row, bytes, plain.valueFrom, plain.valueTo);
+  const existed = store.set(plain.key(bytes), bytes, plain.valueFrom, plain.valueTo);
   store.commit();
-  return { succeeded: true, revision: store.revision, existed: row !== undefined };
+  return { succeeded: true, revision: store.revision, existed };
 }
 
 /**
@@ -38,7 +36,7 @@ export function applyPlainPut(store: KvStore, bytes: Uint8Array, plain: PlainPut
 export function keepRefusal(store: KvStore, put: PutCommand): WriteRefusal | undefined {
   if (put.keepLease !== true && put.keepValue !== true) return undefined;
   const key = keyToString(put.key);
-  if (store.find(key) !== undefined) return undefined;
+  if (store.has(key)) return undefined;
   const kept = put.keepLease === true ? "lease or time to live" : "value";
   const message = `there is no key ${shownKey(key)} whose ${kept} could be kept`;
   return { code: "KEY_NOT_FOUND", message };
@@ -52,13 +50,11 @@ export function keepRefusal(store: KvStore, put: PutCommand): WriteRefusal | und
 export function setKey(store: KvStore, put: PutCommand): boolean {
   const { value } = put;
   const key = keyToString(put.key);
-  const row = store.find(key);
   const bound = leaseFor(store, put);
-  const held = row === undefined ? undefined : store.recordAt(row);
+  const held = put.keepLease || put.keepValue ? store.records.get(key) : undefined;
   const kept = held !== undefined && put.keepLease === true ? held.lease : bound;
   const content = held !== undefined && put.keepValue === true ? recordValue(held) : value;
-  store.set(key, row, content, 0, content.length, kept);
-  return row !== undefined;
+  return store.set(key, content, 0, content.length, kept);
 }
 
 function leaseFor({ leases }: KvStore, put: PutCommand): number {

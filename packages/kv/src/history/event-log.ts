@@ -1,172 +1,128 @@
-import { countWork } from "@d-engine/core";
-import type { KeyRange } from "../prefix-range.js";
-import type { KvRecord } from "../records/record.js";
-import type { ValueLocation } from "../records/value-slabs.js";
-import { keysInOrder } from "./deleted-keys.js";
-import { EventChunk } from "./event-chunk.js";
-import type { EventVisitor, KvEvent } from "./kv-event.js";
+import { countWork, invariant } from "@d-engine/core";
+import { numberKey } from "../pages/bytes.js";
+import type { SearchKey } from "../pages/search-key.js";
+import type { Tree } from "../pages/tree.js";
+import type { TreeReader } from "../pages/tree-reader.js";
+import type { RecordParts } from "../records/record-parts.js";
+import { appendEvent, EventCell, type NewEvent } from "./event-cell.js";
+import { type EventVisitor, eventBytes, type KvEvent } from "./kv-event.js";
 import { type RevisionEvents, StoredRevision } from "./revision-events.js";
 import { RevisionIndex } from "./revision-index.js";
 
-/**
- * Events in revision order, stored in chunks. An append takes only a few array writes, old events
- * are dropped a chunk at a time, and a snapshot view copies only the chunk list. Only the last
- * chunk changes, and only by appending; views that share it never ask for later revisions.
- */
+/** A place between two events: the number and the `eventBytes` of all events ever added before it. */
+export interface LogPosition {
+  readonly ordinal: number;
+  readonly bytes: number;
+}
+
+/** Events in revision order, in a tree that grows at its end and shrinks at its start. */
 export class EventLog {
-  readonly #chunks: EventChunk[] = [];
-  #last: EventChunk | undefined;
-  #events = 0;
-  /** The number of events ever added. */
-  #added = 0;
-  #bytes = 0;
-  /** Caches the size that `sizeFrom` last excluded, since calls often repeat a revision. */
-  #excluded: (EventsSize & { readonly revision: number }) | undefined;
+  readonly tree: Tree;
+  /** The number of events that have been dropped, which is the ordinal of the oldest one held. */
+  dropped = 0;
+
+  /** The latest event. Its `bytesBefore` includes its own bytes once it has been added. */
+  readonly #last: NewEvent = { revision: 0, index: 0, bytesBefore: 0 };
   /** Key indexes of revisions with many events, used by `find`. */
   readonly #indexes = new Map<number, RevisionIndex>();
 
-  add(
-    revision: number,
-    key: string,
-    record: KvRecord | undefined,
-    previous: KvRecord | undefined,
-    deletedRevision: number,
-  ): void {
-    let last = this.#last;
-    if (last === undefined || last.isFull) {
-      last?.claimPrevious();
-      // Sort while the keys are in the CPU cache, and so that no read has to sort many chunks.
-      last?.deletedKeys();
-      last = new EventChunk(this.#added);
-      this.#last = last;
-      this.#chunks.push(last);
-    }
-    const before = last.bytes;
-    last.add(revision, key, record, previous, deletedRevision);
-    this.#added += 1;
-    this.#events += 1;
-    this.#bytes += last.bytes - before;
+  constructor(tree: Tree) {
+    this.tree = tree;
   }
 
-  get first(): EventChunk | undefined {
-    return this.#chunks[0];
+  /** The numbers that a checkpoint stores beside the tree. */
+  get counters(): readonly number[] {
+    const { revision, index, bytesBefore } = this.#last;
+    return [this.dropped, revision, index, bytesBefore];
   }
 
-  /** The number of events that have been dropped, which is the ordinal of the oldest one held. */
-  get dropped(): number {
-    return this.#added - this.#events;
+  /** Reads what `counters` returned. */
+  restore(next: () => number): void {
+    this.dropped = next();
+    Object.assign(this.#last, { revision: next(), index: next(), bytesBefore: next() });
   }
 
-  /** Brings the owners of all previous values up to date. Call it before values move. */
-  claimPrevious(): void {
-    this.#last?.claimPrevious();
-  }
-
-  /** Points the previous value of the event with this ordinal to a copy with the same bytes. */
-  movePrevious(ordinal: number, copy: ValueLocation): void {
-    const chunks = this.#chunks;
-    let low = 0;
-    let high = chunks.length - 1;
-    while (low < high) {
-      const middle = (low + high + 1) >>> 1;
-      if (chunks[middle]!.firstOrdinal <= ordinal) low = middle;
-      else high = middle - 1;
-    }
-    chunks[low]!.movePrevious(ordinal - chunks[low]!.firstOrdinal, copy);
-  }
-
-  /** Drops the oldest chunk. Existing views keep it. */
-  dropFirst(): void {
-    const first = this.#chunks.shift();
-    this.#events -= first?.length ?? 0;
-    this.#bytes -= first?.bytes ?? 0;
-    this.#excluded = undefined;
-    // Clear the cached indexes, which would otherwise keep the dropped chunk alive.
-    this.#indexes.clear();
-    if (this.#chunks.length === 0) this.#last = undefined;
-  }
-
-  /** The events of the latest revision, which must exist. Valid until the log next changes. */
-  latest(): RevisionEvents {
-    const chunks = this.#chunks;
-    let at = chunks.length - 1;
-    const last = chunks[at]!;
-    const revision = last.lastRevision;
-    const isAlone = last.length > 1 && last.revision(last.length - 2) !== revision;
-    if (isAlone) return new StoredRevision(chunks, at, last.length - 1);
-    while (at > 0 && chunks[at - 1]!.lastRevision === revision) at--;
-    return new StoredRevision(chunks, at, chunks[at]!.lowerBound(revision));
-  }
-
-  /** Total size of all events. */
-  get bytes(): number {
-    return this.#bytes;
+  get end(): LogPosition {
+    return { ordinal: this.dropped + this.tree.size, bytes: this.#last.bytesBefore };
   }
 
   get lastRevision(): number | undefined {
-    return this.#last?.lastRevision;
+    return this.tree.size === 0 ? undefined : this.#last.revision;
+  }
+
+  add(
+    revision: number,
+    key: SearchKey,
+    record: RecordParts | undefined,
+    previous: RecordParts | undefined,
+  ): void {
+    const last = this.#last;
+    invariant(revision >= last.revision, "events are added out of order");
+    last.index = revision === last.revision ? last.index + 1 : 0;
+    last.revision = revision;
+    appendEvent(this.tree, last, key, record, previous);
+    last.bytesBefore += eventBytes(key.length, previous === undefined ? 0 : previous.valueBytes);
+  }
+
+  /** Drops a page of the oldest events, but none from `ordinal` on. Returns how many. */
+  dropBefore(ordinal: number): number {
+    const count = this.tree.removeFirst(ordinal - this.dropped);
+    this.dropped += count;
+    this.#indexes.clear();
+    return count;
+  }
+
+  /** Returns the position of the first event at or after `revision`. */
+  positionOf(revision: number): LogPosition {
+    const rank = this.tree.rank(numberKey(revision));
+    if (rank === this.tree.size) return this.end;
+    return { ordinal: this.dropped + rank, bytes: this.at(this.dropped + rank).bytesBefore };
+  }
+
+  /** Opens a held event. */
+  at(ordinal: number): EventCell {
+    return cell.open(this.tree.cursorAtRank(ordinal - this.dropped));
+  }
+
+  /** The events of the latest revision, which must exist. */
+  latest(): RevisionEvents {
+    const { revision, index } = this.#last;
+    return new StoredRevision(this, revision, this.dropped + this.tree.size - index - 1, index + 1);
   }
 
   /**
-   * Walks back from the newest event and returns the revision at which the count or size limit is
-   * first exceeded, or `undefined` if everything fits. Scans the events of only one chunk.
+   * Returns the revision of the newest event that does not fit if at most `eventsMax` events and
+   * `bytesMax` bytes are kept, or `undefined` if everything fits.
    */
   excessAt(eventsMax: number, bytesMax: number): number | undefined {
-    let events = eventsMax;
-    let bytes = bytesMax;
-    for (let at = this.#chunks.length - 1; at >= 0; at--) {
-      const chunk = this.#chunks[at]!;
-      if (chunk.length <= events && chunk.bytes <= bytes) {
-        events -= chunk.length;
-        bytes -= chunk.bytes;
-        continue;
-      }
-      for (let i = chunk.length - 1; i >= 0; i--) {
-        events--;
-        bytes -= chunk.eventBytes(i);
-        if (events < 0 || bytes < 0) return chunk.revision(i);
-      }
+    const end = this.end;
+    // Search for the oldest event that fits.
+    let low = Math.max(this.dropped, end.ordinal - eventsMax);
+    let high = end.ordinal;
+    const fits = (ordinal: number) => end.bytes - this.at(ordinal).bytesBefore <= bytesMax;
+    if (low < high && fits(low)) high = low;
+    while (low < high) {
+      const middle = Math.floor((low + high) / 2);
+      if (fits(middle)) high = middle;
+      else low = middle + 1;
     }
-    return undefined;
+    return low === this.dropped ? undefined : this.at(low - 1).revision;
   }
 
-  /**
-   * Finds the event for `key` at `revision`. The first search in a large revision builds an index.
-   */
+  /** Finds the event for `key` at `revision`. The first search in a large revision builds an index. */
   find(revision: number, key: string): KvEvent | undefined {
     const index = this.#indexes.get(revision);
-    if (index !== undefined) return index.find(key);
-    const chunks = this.#chunks;
-    const at = chunkOf(chunks, revision);
-    const chunk = chunks[at];
-    const from = chunk?.lowerBound(revision);
-    if (chunk === undefined || from === undefined) return undefined;
-    const near = Math.min(chunk.length, from + searchedMax);
-    for (let i = from; i < near; i++) {
-      if (chunk.revision(i) !== revision) return undefined;
-      if (chunk.key(i) === key) return chunk.event(i);
+    // The latest revision grows while its command runs.
+    const isStale = revision === this.#last.revision && index?.length !== this.#last.index + 1;
+    if (index !== undefined && !isStale) return index.find(key);
+    const cursor = this.tree.cursorAt(numberKey(revision));
+    let searched = 0;
+    for (let has = cursor.settle(); has; has = cursor.next()) {
+      if (cell.open(cursor).revision !== revision) break;
+      if (cell.key === key) return cell.event(this.tree.pager);
+      if (++searched === searchedMax) return this.#indexOf(revision).find(key);
     }
-    if (near === 0 || chunk.revision(near - 1) !== revision) return undefined;
-    return this.#indexOf(new StoredRevision(chunks, at, from)).find(key);
-  }
-
-  /** See `History.deletedSince`. */
-  deletedSince(revision: number, range: KeyRange, descending: boolean): Iterable<string> {
-    const chunks = this.#chunks.slice(chunkOf(this.#chunks, revision + 1));
-    countWork("reading keys", chunks.length);
-    const lists = chunks.map((chunk) => chunk.deletedKeys());
-    return keysInOrder(lists, range, descending);
-  }
-
-  /** How many more keys `range` had at `revision` than now. Scans all later creates and deletes. */
-  keysLostSince(revision: number, range: KeyRange): number {
-    const chunks = this.#chunks;
-    let lost = 0;
-    for (let at = chunkOf(chunks, revision + 1); at < chunks.length; at++) {
-      const chunk = chunks[at]!;
-      lost += chunk.keysLost(range, chunk.lowerBound(revision + 1));
-    }
-    return lost;
+    return undefined;
   }
 
   /**
@@ -174,69 +130,26 @@ export class EventLog {
    * after `eventsMax` events.
    */
   visitPutsBack(from: number, to: number, eventsMax: number, visit: PutVisitor): boolean {
-    const chunks = this.#chunks;
+    const cursor = this.tree.cursorAt(numberKey(to + 1));
     let left = eventsMax;
-    let at = Math.min(chunkOf(chunks, to + 1), chunks.length - 1);
-    let goesOn = true;
-    for (; goesOn && at >= 0; at--) {
-      const chunk = chunks[at]!;
-      for (let i = chunk.lowerBound(to + 1) - 1; goesOn && i >= 0; i--) {
-        if (chunk.revision(i) < from || left-- <= 0) goesOn = false;
-        else if (!chunk.isDelete(i)) goesOn = visit(chunk.key(i), chunk.revision(i));
-      }
+    while (cursor.previous()) {
+      const { revision, isDelete } = cell.open(cursor);
+      if (revision < from || left-- <= 0) break;
+      if (!isDelete && !visit(cell.key, revision)) break;
     }
     countWork("reading keys", eventsMax - Math.max(0, left));
     return left >= 0;
   }
 
-  /** Visits the events of revisions [`from`, `to`), skipping the first `skipped`. */
-  visit(from: number, to: number, visit: EventVisitor, skipped = 0): void {
-    visitEvents(this.#chunks, from, to, visit, skipped);
-  }
-
-  /** Returns the count and size of the events from `revision` on. */
-  sizeFrom(revision: number): EventsSize {
-    if (revision > (this.lastRevision ?? 0)) return { events: 0, bytes: 0 };
-    if (this.#excluded?.revision !== revision) {
-      this.#excluded = { revision, ...sizeBefore(this.#chunks, revision) };
-    }
-    const { events, bytes } = this.#excluded;
-    return { events: this.#events - events, bytes: this.#bytes - bytes };
-  }
-
-  /** Returns a copy of the chunk list, unaffected by later drops. The last chunk may still grow. */
-  chunks(): readonly EventChunk[] {
-    return [...this.#chunks];
-  }
-
-  #indexOf(events: RevisionEvents): RevisionIndex {
-    const index = new RevisionIndex(events);
+  #indexOf(revision: number): RevisionIndex {
+    const first = this.positionOf(revision).ordinal;
+    const length = this.positionOf(revision + 1).ordinal - first;
+    const index = new RevisionIndex(new StoredRevision(this, revision, first, length));
     const [oldest] = this.#indexes.keys();
     if (this.#indexes.size === indexesMax && oldest !== undefined) this.#indexes.delete(oldest);
-    this.#indexes.set(events.revision, index);
+    this.#indexes.set(revision, index);
     return index;
   }
-}
-
-interface EventsSize {
-  readonly events: number;
-  readonly bytes: number;
-}
-
-function sizeBefore(chunks: readonly EventChunk[], revision: number): EventsSize {
-  let events = 0;
-  let bytes = 0;
-  for (const chunk of chunks) {
-    const count = chunk.lowerBound(revision);
-    events += count;
-    if (count === chunk.length) {
-      bytes += chunk.bytes;
-      continue;
-    }
-    for (let i = 0; i < count; i++) bytes += chunk.eventBytes(i);
-    break;
-  }
-  return { events, bytes };
 }
 
 /** Called with the key and revision of each put. Return `false` to stop. */
@@ -248,35 +161,20 @@ const searchedMax = 16;
 /** Maximum number of cached indexes. An index takes four bytes per event. */
 const indexesMax = 256;
 
-/**
- * Visits the events of revisions [`from`, `to`), skipping the first `skipped` without reading them.
- */
+const cell = new EventCell();
+
+/** Visits the events of revisions [`from`, `to`), skipping the first `skipped` without reading them. */
 export function visitEvents(
-  chunks: readonly EventChunk[],
+  tree: TreeReader,
   from: number,
   to: number,
   visit: EventVisitor,
   skipped = 0,
 ): void {
-  let toSkip = skipped;
-  for (let at = chunkOf(chunks, from); at < chunks.length; at++) {
-    const chunk = chunks[at]!;
-    const first = chunk.lowerBound(from) + toSkip;
-    toSkip = Math.max(0, first - chunk.length);
-    for (let i = first; i < chunk.length; i++) {
-      if (chunk.revision(i) >= to || !visit(chunk.event(i))) return;
-    }
-  }
-}
-
-/** Returns the index of the first chunk that may hold an event at or after `revision`. */
-function chunkOf(chunks: readonly EventChunk[], revision: number): number {
-  let low = 0;
-  let high = chunks.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (chunks[middle]!.lastRevision < revision) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+  const rank = tree.rank(numberKey(from)) + skipped;
+  if (rank >= tree.size) return;
+  const cursor = tree.cursorAtRank(rank);
+  do {
+    if (cell.open(cursor).revision >= to || !visit(cell.event(tree.pager))) return;
+  } while (cursor.next());
 }

@@ -1,11 +1,10 @@
+import type { SearchKey } from "../pages/search-key.js";
+import type { Tree } from "../pages/tree.js";
 import type { KeyRange } from "../prefix-range.js";
-import { KeyMap } from "../records/key-map.js";
-import type { KvRecord } from "../records/record.js";
-import type { Row } from "../records/record-rows.js";
-import { eventOwner, type ValueLocation, ValueSlabs } from "../records/value-slabs.js";
-import type { EventChunk } from "./event-chunk.js";
-import { EventLog, type PutVisitor, visitEvents } from "./event-log.js";
+import type { RecordParts } from "../records/record-parts.js";
+import { EventLog, type LogPosition, type PutVisitor, visitEvents } from "./event-log.js";
 import type { EventVisitor, KvEvent } from "./kv-event.js";
+import { type PresenceChange, PresenceChanges } from "./presence-changes.js";
 import type { RevisionEvents } from "./revision-events.js";
 
 /** How far back the history goes. */
@@ -25,7 +24,7 @@ export interface HistoryEvents extends HistoryBounds {
   visit(from: number, to: number, visit: EventVisitor, skipped?: number): void;
 }
 
-/** The history's memory use. */
+/** The size of the history, by `eventBytes`. */
 export interface HistorySize {
   readonly events: number;
   readonly bytes: number;
@@ -35,29 +34,39 @@ export interface HistorySize {
  * The changes made by each revision, back to a compaction boundary that only logged commands can
  * move (rule: history-retention).
  *
- * A deleted key keeps a tombstone as long as any revision in which it existed can be read.
- * Compaction only moves the boundary; `sweep` frees memory in bounded steps. Sweep progress is not
- * part of the replicated state.
+ * Compaction only moves the boundary; `sweep` drops the events in bounded steps. Sweep progress is
+ * not part of the replicated state.
  */
 export class History implements HistoryEvents {
-  /** The memory of all values. The history releases them, since it refers to each value last. */
-  readonly values = new ValueSlabs();
-  readonly #log = new EventLog();
-  /**
-   * Maps each deleted key to the revision that deleted it. It is unordered, because every released
-   * lock leaves a key here, and a tree of them took a seventh of a lock's time.
-   */
-  readonly #tombstones = new KeyMap();
-  #oldestRevision: number;
-  #oldestEventRevision: number;
   /** Cached key counts for paged reads of past revisions. Not part of the replicated state. */
   readonly counts = new PageCounts();
-  /** Number of events already swept in the first chunk. */
-  #swept = 0;
 
-  constructor(bounds: HistoryBounds = { oldestRevision: 0, oldestEventRevision: 1 }) {
+  readonly #log: EventLog;
+  readonly #presence: PresenceChanges;
+  #oldestRevision: number;
+  #oldestEventRevision: number;
+  /** Where the events that are not compacted begin. */
+  #start: LogPosition = { ordinal: 0, bytes: 0 };
+
+  constructor(tree: Tree, bounds: HistoryBounds = { oldestRevision: 0, oldestEventRevision: 1 }) {
+    this.#log = new EventLog(tree);
+    this.#presence = new PresenceChanges(this.#log);
     this.#oldestRevision = bounds.oldestRevision;
     this.#oldestEventRevision = bounds.oldestEventRevision;
+  }
+
+  /** Returns the history of a checkpoint. `next` reads what `counters` returned. */
+  static restored(tree: Tree, next: () => number): History {
+    const history = new History(tree, { oldestRevision: next(), oldestEventRevision: next() });
+    history.#start = { ordinal: next(), bytes: next() };
+    history.#log.restore(next);
+    return history;
+  }
+
+  /** The numbers that a checkpoint stores beside the tree of events. */
+  get counters(): readonly number[] {
+    const { ordinal, bytes } = this.#start;
+    return [this.#oldestRevision, this.#oldestEventRevision, ordinal, bytes, ...this.#log.counters];
   }
 
   get oldestRevision(): number {
@@ -73,16 +82,19 @@ export class History implements HistoryEvents {
     return this.#oldestRevision === 0 ? 1 : this.#oldestEventRevision;
   }
 
-  /** Records a change to a key in the newest revision. */
+  /** Records a change to a key in the newest revision. See `appendEvent`. */
   add(
     revision: number,
-    key: string,
-    record: KvRecord | undefined,
-    previous: KvRecord | undefined,
+    key: SearchKey,
+    record: RecordParts | undefined,
+    previous: RecordParts | undefined,
   ): void {
-    const deletedRevision = previous === undefined ? this.#takeTombstone(key) : 0;
-    this.#log.add(revision, key, record, previous, deletedRevision);
-    if (record === undefined) this.#tombstones.add(key, revision);
+    this.#log.add(revision, key, record, previous);
+  }
+
+  /** Reads the record that the event with this ordinal wrote, unless it is a delete. */
+  recordAt(ordinal: number, into: RecordParts): RecordParts | undefined {
+    return this.#log.at(ordinal).record(into)?.detach();
   }
 
   /** Marks revision 1 as having no events. Call this before adding any events. */
@@ -100,56 +112,34 @@ export class History implements HistoryEvents {
   compact(revision: number): void {
     this.#oldestRevision = revision;
     this.#oldestEventRevision = Math.max(this.#oldestEventRevision, revision);
+    this.#start = this.#log.positionOf(this.#oldestEventRevision);
   }
 
-  /**
-   * Frees the memory of compacted events, doing at most about `steps` units of work. Returns whether
-   * it used them all.
-   */
+  /** Drops about `steps` compacted events. Returns whether more are left. */
   sweep(steps: number): boolean {
-    for (let left = steps; left > 0; left--) {
-      const chunk = this.#log.first;
-      if (chunk === undefined || chunk.lastRevision >= this.#oldestEventRevision) return false;
-      if (chunk.deletes > 0 && this.#swept < chunk.length) {
-        this.#dropTombstone(chunk, this.#swept++);
-      } else {
-        chunk.releasePrevious(this.values);
-        this.#log.dropFirst();
-        this.#swept = 0;
-        left -= chunk.length / releasesPerStep;
-      }
-    }
-    return true;
-  }
-
-  /** Empties a sparse slab if that is due, and returns how many values moved. */
-  evacuateSlab(moveRow: (row: Row, copy: ValueLocation) => void): number {
-    if (!this.values.isWasteful) return 0;
     const log = this.#log;
-    log.claimPrevious();
-    return this.values.evacuate({
-      heldRevision: log.first?.revision(0) ?? Number.POSITIVE_INFINITY,
-      heldOrdinal: log.dropped,
-      move: (owner, copy) => {
-        if (owner >= 0) moveRow(owner, copy);
-        else log.movePrevious(eventOwner(owner), copy);
-      },
-    });
+    const { ordinal } = this.#start;
+    if (log.dropped === ordinal) return false;
+    for (let left = steps; left > 0 && log.dropped < ordinal; ) left -= log.dropBefore(ordinal);
+    this.#presence.trim();
+    return log.dropped < ordinal;
   }
 
-  /** Size of the readable history. After a sweep, `heldBytes` is at most a chunk larger. */
+  /** Size of the readable history. */
   get size(): HistorySize {
-    return this.#log.sizeFrom(this.#oldestEventRevision);
+    const { ordinal, bytes } = this.#log.end;
+    return { events: ordinal - this.#start.ordinal, bytes: bytes - this.#start.bytes };
   }
 
   /** Whether any events are held, including compacted ones. */
   get hasEvents(): boolean {
-    return this.#log.first !== undefined;
+    return this.#log.tree.size > 0;
   }
 
-  /** Bytes held in memory, including compacted events that have not been swept. */
+  /** The size of all events, including compacted ones that have not been swept. */
   get heldBytes(): number {
-    return this.#log.bytes;
+    const log = this.#log;
+    return this.hasEvents ? log.end.bytes - log.at(log.dropped).bytesBefore : 0;
   }
 
   /**
@@ -170,36 +160,44 @@ export class History implements HistoryEvents {
   }
 
   visit(from: number, to: number, visit: EventVisitor, skipped = 0): void {
-    this.#log.visit(from, to, visit, skipped);
+    visitEvents(this.#log.tree, from, to, visit, skipped);
   }
 
-  /** Returns the events of the latest revision, which must exist. Valid until the next revision. */
+  /** Returns the events of the latest revision, which must exist. */
   latest(): RevisionEvents {
     return this.#log.latest();
   }
 
-  /** Returns the revision that deleted a currently absent key. */
-  tombstone(key: string): number | undefined {
-    return this.#tombstones.get(key);
+  /** Returns the first revision after `revision` that deleted a key. */
+  firstDelete(key: string, revision: number): number | undefined {
+    for (const change of this.#presence.of(key, revision))
+      if (change.isDelete) return change.revision;
+    return undefined;
   }
 
   /**
-   * Lazily yields, in key order, the keys of `range` that were deleted after `revision`. Includes
-   * keys that exist again, and some that were deleted shortly before `revision`.
+   * Lazily yields, in key order, the first delete after `revision` of each key in `range`. Includes
+   * keys that exist again.
    */
-  deletedSince(revision: number, range: KeyRange, descending: boolean): Iterable<string> {
-    return this.#log.deletedSince(revision, range, descending);
+  deletedSince(revision: number, range: KeyRange, descending: boolean): Iterable<PresenceChange> {
+    return this.#presence.deletes(revision, range, descending);
+  }
+
+  /** Returns the revision that deleted a currently absent key. @deprecated Read the events. */
+  tombstone(key: string): number | undefined {
+    const last = [...this.#presence.of(key, this.#oldestRevision)].at(-1);
+    return last?.isDelete ? last.revision : undefined;
   }
 
   /**
    * Lazily yields a range's deleted keys in order, each with the revision that deleted it.
-   * @deprecated Use `deletedSince` and `tombstone`.
+   * @deprecated Read the events.
    */
   *tombstones(
     range: KeyRange,
     descending: boolean,
   ): Generator<readonly [key: string, revision: number]> {
-    for (const key of this.deletedSince(0, range, descending)) {
+    for (const { key } of this.deletedSince(this.#oldestRevision, range, descending)) {
       const revision = this.tombstone(key);
       if (revision !== undefined) yield [key, revision];
     }
@@ -207,7 +205,7 @@ export class History implements HistoryEvents {
 
   /** Returns how many more keys `range` had at `revision` than it has now. */
   keysLostSince(revision: number, range: KeyRange): number {
-    return this.#log.keysLostSince(revision, range);
+    return this.#presence.keysLost(revision, range);
   }
 
   /**
@@ -226,33 +224,14 @@ export class History implements HistoryEvents {
 
   /** Returns a frozen view of the events, unaffected by later compaction. */
   view(): HistoryEvents {
-    const chunks = this.#log.chunks();
+    const tree = this.#log.tree.frozen();
     return {
       oldestRevision: this.#oldestRevision,
       oldestEventRevision: this.#oldestEventRevision,
-      visit: (from, to, visit, skipped) => visitEvents(chunks, from, to, visit, skipped),
+      visit: (from, to, visit, skipped) => visitEvents(tree, from, to, visit, skipped),
     };
   }
-
-  /** Removes a recreated key's tombstone. Returns the revision that deleted it, or 0 if unknown. */
-  #takeTombstone(key: string): number {
-    if (this.#tombstones.size === 0) return 0;
-    const revision = this.#tombstones.get(key);
-    if (revision === undefined) return 0;
-    this.#tombstones.delete(key);
-    return revision;
-  }
-
-  /** Drops a delete's tombstone, unless the key has been recreated and deleted again since. */
-  #dropTombstone(chunk: EventChunk, at: number): void {
-    if (!chunk.isDelete(at)) return;
-    const key = chunk.key(at);
-    if (this.#tombstones.get(key) === chunk.revision(at)) this.#tombstones.delete(key);
-  }
 }
-
-/** Releasing this many values takes about as long as dropping a tombstone. */
-const releasesPerStep = 32;
 
 /**
  * Caches how many keys a range had at a past revision. A client that paginates through a past

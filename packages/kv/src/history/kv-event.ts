@@ -14,18 +14,14 @@ export interface KvEvent {
   readonly record: KvRecord | undefined;
   /** The key's previous record; `undefined` if it did not exist. */
   readonly previous: KvRecord | undefined;
-  /**
-   * For a put that created the key: the revision that last deleted the key, or 0 if unknown. Reads
-   * of past revisions continue searching from that revision. It is stored as a number because a
-   * reference to the event would keep compacted events in memory.
-   */
+  /** @deprecated Always 0. */
   readonly deletedRevision: number;
 }
 
 /** Called with each event in order. Return `false` to stop. */
 export type EventVisitor = (event: KvEvent) => boolean;
 
-/** The extra bytes that an event keeps in memory: its key and its previous value. */
+/** The bytes by which an event counts toward the limit: its key and its previous value. */
 export function eventBytes(keyBytes: number, previousBytes: number): number {
   return eventAllowance + keyBytes + previousBytes;
 }

@@ -7,8 +7,8 @@ import {
   type MergedRecords,
   visitMerged,
 } from "../records/merged-records.js";
-import type { RecordReader, RecordVisitor } from "../records/ordered-index.js";
 import type { KvRecord } from "../records/record.js";
+import type { RecordReader, RecordVisitor } from "../records/record-reader.js";
 import type { History } from "./history.js";
 
 /**
@@ -29,7 +29,11 @@ export class PastRecords implements RecordReader {
 
   get(key: string): KvRecord | undefined {
     const record = this.#present.get(key);
-    return record === undefined ? this.#deleted(key) : this.#walkedBack(key, record);
+    if (record !== undefined && record.createRevision <= this.#revision) {
+      return this.#walkedBack(key, record);
+    }
+    const deleted = this.#history.firstDelete(key, this.#revision);
+    return deleted === undefined ? undefined : this.#walkedBack(key, this.#before(key, deleted));
   }
 
   /** Derives the past key count from later events. Cached, because every page needs it. */
@@ -61,36 +65,27 @@ export class PastRecords implements RecordReader {
   }
 
   *#gone(range: KeyRange, isDescending: boolean): Generator<Gone, void> {
-    for (const key of this.#history.deletedSince(this.#revision, range, isDescending)) {
-      yield { key, record: () => this.#deleted(key) };
+    const deletes = this.#history.deletedSince(this.#revision, range, isDescending);
+    for (const { key, revision } of deletes) {
+      yield { key, record: () => this.#walkedBack(key, this.#before(key, revision)) };
     }
   }
 
-  /** Returns the past record of a key that is absent now. `undefined` for a key that exists. */
-  #deleted(key: string): KvRecord | undefined {
-    const deletedRevision = this.#history.tombstone(key);
-    return deletedRevision === undefined ? undefined : this.#before(key, deletedRevision);
-  }
-
-  /** Returns the past record of a key whose current record is `record`. */
+  /** Returns the past version of a record, or `undefined` if it was created since. */
   #walkedBack(key: string, record: KvRecord): KvRecord | undefined {
-    return record.modRevision <= this.#revision ? record : this.#before(key, record.modRevision);
+    if (record.createRevision > this.#revision) return undefined;
+    let past = record;
+    while (past.modRevision > this.#revision) past = this.#before(key, past.modRevision);
+    return past;
   }
 
-  /** Returns the past record of a key that changed in revision `changed`. */
-  #before(key: string, changed: number): KvRecord | undefined {
-    let revision = changed;
-    while (revision > this.#revision) {
-      const event = this.#history.find(revision, key);
-      invariant(
-        event !== undefined,
-        () => `the history is missing a key's event at revision ${revision}`,
-      );
-      const { previous, deletedRevision } = event;
-      if (previous === undefined) revision = deletedRevision;
-      else if (previous.modRevision <= this.#revision) return previous;
-      else revision = previous.modRevision;
-    }
-    return undefined;
+  /** Returns the record that `revision` replaced or deleted. */
+  #before(key: string, revision: number): KvRecord {
+    const previous = this.#history.find(revision, key)?.previous;
+    invariant(
+      previous !== undefined,
+      () => `the history is missing a key's event at revision ${revision}`,
+    );
+    return previous;
   }
 }

@@ -1,9 +1,13 @@
-import type { EventChunk } from "./event-chunk.js";
+import { invariant } from "@d-engine/core";
+import type { Cursor } from "../pages/cursor.js";
+import type { Tree } from "../pages/tree.js";
+import type { TreeReader } from "../pages/tree-reader.js";
+import { EventCell } from "./event-cell.js";
 import type { KvEvent } from "./kv-event.js";
 
 /**
  * All events of one revision, in order. Event objects are created on demand, so a reader that
- * filters by key pays only for those it uses. Stays valid while referenced, even after compaction.
+ * filters by key pays only for those it uses. Valid until the revision is compacted.
  */
 export interface RevisionEvents extends Iterable<KvEvent> {
   readonly revision: number;
@@ -13,93 +17,73 @@ export interface RevisionEvents extends Iterable<KvEvent> {
   event(at: number): KvEvent;
   /** Total size of the event's new and previous values. */
   valueBytes?(at: number): number;
+  /** Keeps the events readable after a compaction, as a view of the store would. */
+  keep?(): void;
 }
 
-/** The events of one revision, read in place from one or more consecutive chunks. */
+/** The events that a store holds, and the ordinal of the first one. */
+interface HeldEvents<Reader extends TreeReader> {
+  readonly tree: Reader;
+  readonly dropped: number;
+}
+
+/** The events of one revision, read in place from the tree of events. */
 export class StoredRevision implements RevisionEvents {
   readonly revision: number;
   readonly length: number;
-  readonly #first: EventChunk;
-  /** Index of the first event in the first chunk. */
-  readonly #from: number;
-  /** The events that spill over into later chunks. */
-  readonly #rest: Rest | undefined;
+  readonly #log: HeldEvents<Tree>;
+  readonly #first: number;
+  #frozen: HeldEvents<TreeReader> | undefined;
+  /** The cursor of the last read, its index, and the version of the live tree at that time. */
+  #cursor: Cursor | undefined;
+  #at = 0;
+  #version = 0;
 
-  /** `from` is the index in `chunks[at]` of the revision's first event. */
-  constructor(chunks: readonly EventChunk[], at: number, from: number) {
-    const first = chunks[at]!;
-    this.revision = first.revision(from);
+  /** `first` is the ordinal of the revision's first event. */
+  constructor(log: HeldEvents<Tree>, revision: number, first: number, length: number) {
+    this.#log = log;
+    this.revision = revision;
     this.#first = first;
-    this.#from = from;
-    const isLast = first.lastRevision === this.revision;
-    const length = (isLast ? first.length : first.lowerBound(this.revision + 1)) - from;
-    this.#rest = isLast && at < chunks.length - 1 ? restOf(chunks, at, length) : undefined;
-    this.length = this.#rest?.ends.at(-1) ?? length;
+    this.length = length;
   }
 
   key(at: number): string {
-    const rest = this.#rest;
-    if (rest === undefined || at < rest.begin) return this.#first.key(this.#from + at);
-    const chunk = chunkWith(rest, at);
-    return rest.chunks[chunk]!.key(at - beginOf(rest, chunk));
+    return this.#open(at).key;
   }
 
   event(at: number): KvEvent {
-    const rest = this.#rest;
-    if (rest === undefined || at < rest.begin) return this.#first.event(this.#from + at);
-    const chunk = chunkWith(rest, at);
-    return rest.chunks[chunk]!.event(at - beginOf(rest, chunk));
+    return this.#open(at).event(this.#log.tree.pager);
   }
 
   valueBytes(at: number): number {
-    const rest = this.#rest;
-    if (rest === undefined || at < rest.begin) return this.#first.valueBytes(this.#from + at);
-    const chunk = chunkWith(rest, at);
-    return rest.chunks[chunk]!.valueBytes(at - beginOf(rest, chunk));
+    return this.#open(at).valueBytes;
+  }
+
+  keep(): void {
+    this.#frozen ??= { tree: this.#log.tree.frozen(), dropped: this.#log.dropped };
+    this.#cursor = undefined;
   }
 
   *[Symbol.iterator](): Generator<KvEvent> {
     for (let at = 0; at < this.length; at++) yield this.event(at);
   }
-}
 
-/** A revision's events that do not fit in its first chunk. */
-interface Rest {
-  /** Number of the revision's events in the first chunk. */
-  readonly begin: number;
-  readonly chunks: readonly EventChunk[];
-  /** Cumulative number of the revision's events at the end of each chunk. */
-  readonly ends: readonly number[];
-}
-
-/** `chunks[at]` is the revision's first chunk and holds its first `begin` events. */
-function restOf(chunks: readonly EventChunk[], at: number, begin: number): Rest | undefined {
-  const { lastRevision } = chunks[at]!;
-  const others: EventChunk[] = [];
-  const ends: number[] = [];
-  let length = begin;
-  for (const chunk of chunks.slice(at + 1)) {
-    const events = chunk.lowerBound(lastRevision + 1);
-    if (events === 0) break;
-    length += events;
-    others.push(chunk);
-    ends.push(length);
+  #open(at: number): EventCell {
+    const { tree, dropped } = this.#frozen ?? this.#log;
+    const version = this.#frozen === undefined ? this.#log.tree.version : 0;
+    let cursor = version === this.#version ? this.#cursor : undefined;
+    if (cursor !== undefined && at === this.#at + 1) {
+      tree.markUsed();
+      cursor.next();
+    } else if (cursor === undefined || at !== this.#at) {
+      invariant(this.#first >= dropped, "the events of a compacted revision were read");
+      cursor = tree.cursorAtRank(this.#first - dropped + at);
+    }
+    this.#cursor = cursor;
+    this.#at = at;
+    this.#version = version;
+    return cell.open(cursor);
   }
-  return others.length === 0 ? undefined : { begin, chunks: others, ends };
 }
 
-/** Returns the index of the chunk that holds event `at`. */
-function chunkWith({ ends }: Rest, at: number): number {
-  let low = 0;
-  let high = ends.length - 1;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (ends[middle]! <= at) low = middle + 1;
-    else high = middle;
-  }
-  return low;
-}
-
-function beginOf({ begin, ends }: Rest, chunk: number): number {
-  return chunk === 0 ? begin : ends[chunk - 1]!;
-}
+const cell = new EventCell();

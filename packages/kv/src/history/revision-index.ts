@@ -18,6 +18,10 @@ export class RevisionIndex {
     countWork("reading keys", events.length);
   }
 
+  get length(): number {
+    return this.#events.length;
+  }
+
   find(key: string): KvEvent | undefined {
     const places = this.#order;
     let low = 0;

@@ -1,5 +1,8 @@
 import { BTree } from "../btree.js";
+import { numberKey } from "../pages/bytes.js";
+import type { Tree } from "../pages/tree.js";
 import { ENDED_ALIASES_MAX } from "./bounds.js";
+import { aliasHalves, putNumbers, removeCell } from "./lease-trees.js";
 
 /** An ended lease that had an alias. */
 export interface EndedLease {
@@ -16,9 +19,13 @@ export interface EndedLease {
  */
 export class LeaseAliases {
   /** Native IDs of the live leases, by alias. */
-  readonly #ids = new Map<bigint, number>();
+  readonly #ids: Tree;
   readonly #ended = new BTree<Omit<EndedLease, "alias">, EndedLease>(undefined, compareEnded);
   readonly #endedById = new Map<number, bigint>();
+
+  constructor(ids: Tree) {
+    this.#ids = ids;
+  }
 
   /** Whether there are no aliases, live or ended. */
   get isEmpty(): boolean {
@@ -27,7 +34,7 @@ export class LeaseAliases {
 
   /** Returns the ID of the live lease with this alias. */
   idOf(alias: bigint): number | undefined {
-    return this.#ids.get(alias);
+    return this.#ids.find(aliasKey(alias))?.varint();
   }
 
   /** Returns the alias of an ended lease. */
@@ -36,7 +43,7 @@ export class LeaseAliases {
   }
 
   add(alias: bigint, id: number): void {
-    this.#ids.set(alias, id);
+    putNumbers(this.#ids, aliasKey(alias), [id]);
   }
 
   /**
@@ -44,7 +51,7 @@ export class LeaseAliases {
    * lease's events show the native ID instead.
    */
   end(ended: EndedLease): void {
-    this.#ids.delete(ended.alias);
+    removeCell(this.#ids, aliasKey(ended.alias), "an alias");
     this.addEnded(ended);
     const oldest = this.#ended.size > ENDED_ALIASES_MAX ? this.#ended.minKey() : undefined;
     if (oldest !== undefined) this.#forget(oldest);
@@ -78,4 +85,8 @@ export class LeaseAliases {
 
 function compareEnded(a: Omit<EndedLease, "alias">, b: Omit<EndedLease, "alias">): number {
   return a.revision - b.revision || a.id - b.id;
+}
+
+function aliasKey(alias: bigint): string {
+  return aliasHalves(alias).map(numberKey).join("");
 }

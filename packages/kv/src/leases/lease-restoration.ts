@@ -1,23 +1,24 @@
 import { assertNever } from "@d-engine/core";
+import type { Forest } from "../pages/forest.js";
 import { SessionTable } from "../sessions/session-table.js";
 import { keysMaxOf, type Lease } from "./lease.js";
-import { LeaseAliases } from "./lease-aliases.js";
-import { LeaseKeys } from "./lease-keys.js";
 import { corruptLeases, type LeasePart } from "./lease-snapshot-reader.js";
 import { LeaseTable } from "./lease-table.js";
 
 /** Rebuilds leases and sessions from a snapshot. Key records come first and name their leases. */
 export class LeaseRestoration {
-  readonly #keys = new LeaseKeys();
-  readonly #aliases = new LeaseAliases();
+  readonly #leases: LeaseTable;
   readonly #sessions = new SessionTable();
-  #leases: LeaseTable | undefined;
   /** Number of keys whose lease has not been read yet. */
   #unbound = 0;
 
+  constructor(forest: Forest) {
+    this.#leases = new LeaseTable(forest);
+  }
+
   /** Notes that a key's record refers to this lease. */
   bind(id: number, key: string): void {
-    this.#keys.add(id, key);
+    this.#leases.keys.add(id, key);
     this.#unbound++;
   }
 
@@ -25,8 +26,8 @@ export class LeaseRestoration {
   add(part: LeasePart): void {
     switch (part.kind) {
       case "leaseState":
-        if (part.ended !== undefined) return this.#aliases.addEnded(part.ended);
-        this.#leases = new LeaseTable(part.clock, this.#keys, this.#aliases);
+        if (part.ended !== undefined) return this.#leases.aliases.addEnded(part.ended);
+        this.#leases.restoreClock(part.clock);
         return;
       case "lease":
         this.#addLease(part.lease);
@@ -45,23 +46,18 @@ export class LeaseRestoration {
   /** @throws EngineError `DATA_CORRUPTION` if a key refers to a missing lease */
   finish(): { readonly leases: LeaseTable; readonly sessions: SessionTable } {
     if (this.#unbound !== 0) corruptLeases(`has ${this.#unbound} keys whose lease is missing`);
-    return { leases: this.#table(), sessions: this.#sessions };
+    return { leases: this.#leases, sessions: this.#sessions };
   }
 
   #addLease(lease: Lease): void {
-    const keys = this.#keys.count(lease.id);
+    const keys = this.#leases.keys.count(lease.id);
     if (keys > keysMaxOf(lease) || (lease.own && keys !== 1)) {
       corruptLeases(`has an invalid number of keys (${keys}) for lease ${lease.id}`);
     }
-    if (lease.alias !== undefined && this.#aliases.idOf(lease.alias) !== undefined) {
+    if (lease.alias !== undefined && this.#leases.aliases.idOf(lease.alias) !== undefined) {
       corruptLeases(`has two leases with the alias ${lease.alias}`);
     }
     this.#unbound -= keys;
-    this.#table().add(lease);
-  }
-
-  #table(): LeaseTable {
-    this.#leases ??= new LeaseTable(undefined, this.#keys, this.#aliases);
-    return this.#leases;
+    this.#leases.add(lease);
   }
 }

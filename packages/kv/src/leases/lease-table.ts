@@ -1,10 +1,11 @@
 import type { ExpireCommand, LeaseDeadline } from "@d-engine/codec";
 import { invariant } from "@d-engine/core";
-import { BTree } from "../btree.js";
+import { numberKey } from "../pages/bytes.js";
+import { Forest } from "../pages/forest.js";
+import type { Tree } from "../pages/tree.js";
 import type { WriteRefusal } from "../write-outcome.js";
 import { EXPIRE_KEYS_MAX, EXPIRE_LEASES_MAX } from "./bounds.js";
 import {
-  compareDeadlines,
   keysMaxOf,
   type Lease,
   type LeaseOptions,
@@ -12,7 +13,14 @@ import {
   visibleLease,
 } from "./lease.js";
 import { type EndedLease, LeaseAliases } from "./lease-aliases.js";
-import { LeaseKeys } from "./lease-keys.js";
+import {
+  Deadlines,
+  findLease,
+  LeaseKeys,
+  leasesFrom,
+  putLease,
+  removeCell,
+} from "./lease-trees.js";
 
 /** The table's state other than the leases and derived data. */
 export interface LeaseClock {
@@ -41,33 +49,38 @@ export interface LeaseView {
  * A lease ends only through a command, never by time alone, so all replicas agree. Only a
  * keep-alive moves a deadline; a leader change or restart by itself never changes one.
  *
- * Leases are immutable values in a copy-on-write B+tree, so a view takes microseconds and later
- * writes copy only the nodes they touch. Keys and the deadline order are derived and are not part
- * of a view.
+ * Leases, their deadlines and their keys are in trees, because every key with a TTL has a lease.
  *
  * Invariant: each lease is in the deadline tree of its clock. An implicit (`own`) lease has exactly
  * one key, except between its grant and `attach`.
  */
 export class LeaseTable {
-  readonly #byId = new BTree<number, Lease>(undefined, compareIds);
-  readonly #byDeadline = new BTree<LeaseDeadline, undefined>(undefined, compareDeadlines);
-  readonly #byWallDeadline = new BTree<LeaseDeadline, undefined>(undefined, compareDeadlines);
-  readonly #keys: LeaseKeys;
-  readonly #aliases: LeaseAliases;
-  #nowMs: number;
-  #ownLeases: number;
-  #ownCount = 0;
+  /** Only a restoration uses these directly. */
+  readonly keys: LeaseKeys;
+  readonly aliases: LeaseAliases;
 
-  /** Creates an empty table. When restoring a snapshot, pass the keys of its leases. */
-  constructor(
-    clock: LeaseClock = { nowMs: 0, ownLeases: 0 },
-    keys = new LeaseKeys(),
-    aliases = new LeaseAliases(),
-  ) {
-    this.#nowMs = clock.nowMs;
-    this.#ownLeases = clock.ownLeases;
-    this.#keys = keys;
-    this.#aliases = aliases;
+  readonly #byId: Tree;
+  readonly #byDeadline: Deadlines;
+  readonly #byWallDeadline: Deadlines;
+  /** Recently used leases of clients. Every lock would otherwise read and count its lease. */
+  readonly #recent = new Map<number, RecentLease>();
+  #nowMs = 0;
+  #ownLeases = 0;
+  #grantedCount: number;
+
+  /** Creates the table of the leases in `forest`. */
+  constructor({ trees } = new Forest()) {
+    this.keys = new LeaseKeys(trees.leaseKeys);
+    this.aliases = new LeaseAliases(trees.aliases);
+    this.#byId = trees.leases;
+    this.#byDeadline = new Deadlines(trees.deadlines);
+    this.#byWallDeadline = new Deadlines(trees.wallDeadlines);
+    this.#grantedCount = trees.leases.rank(numberKey(OWN_LEASE_IDS_FROM));
+  }
+
+  restoreClock({ nowMs, ownLeases }: LeaseClock): void {
+    this.#nowMs = nowMs;
+    this.#ownLeases = ownLeases;
   }
 
   /** The highest timestamp so far, which is a lower bound on cluster time. */
@@ -82,7 +95,7 @@ export class LeaseTable {
 
   /** The number of leases granted to clients. */
   get grantedCount(): number {
-    return this.#byId.size - this.#ownCount;
+    return this.#grantedCount;
   }
 
   /** The number of keys that expire at a wall-clock time. */
@@ -96,41 +109,41 @@ export class LeaseTable {
   }
 
   get(id: number): Lease | undefined {
-    return this.#byId.get(id);
+    return id < OWN_LEASE_IDS_FROM ? this.granted(id) : findLease(this.#byId, id);
   }
 
   /** Like `get`, but hides implicit leases, which clients cannot use. */
   granted(id: number): Lease | undefined {
-    return id < OWN_LEASE_IDS_FROM ? this.#byId.get(id) : undefined;
+    return this.#recentLease(id)?.lease;
   }
 
   /** Resolves a command's lease reference, an ID or an alias, to an ID. */
   idOf(id: number, alias: bigint | undefined): number {
-    return alias === undefined ? id : (this.#aliases.idOf(alias) ?? NO_LEASE);
+    return alias === undefined ? id : (this.aliases.idOf(alias) ?? NO_LEASE);
   }
 
   /** A lease's ID for etcd clients, even after it has ended. 0 for an implicit lease or none. */
   aliasOf(id: number): bigint {
     const visible = BigInt(visibleLease(id));
     if (this.hasNoAliases) return visible;
-    const lease = this.#byId.get(id);
-    return (lease === undefined ? this.#aliases.endedAlias(id) : lease.alias) ?? visible;
+    const lease = this.granted(id);
+    return (lease === undefined ? this.aliases.endedAlias(id) : lease.alias) ?? visible;
   }
 
   /** Whether no lease has an alias, so etcd clients see only native IDs. */
   get hasNoAliases(): boolean {
-    return this.#aliases.isEmpty;
+    return this.aliases.isEmpty;
   }
 
   /** Drops the aliases of ended leases that only events before this revision refer to. */
   compact(oldestEventRevision: number): void {
-    this.#aliases.compact(oldestEventRevision);
+    this.aliases.compact(oldestEventRevision);
   }
 
   /** Yields the IDs of client leases in ascending order. */
   *grantedIds(): Generator<number> {
-    for (const id of this.#byId.keys()) {
-      if (id >= OWN_LEASE_IDS_FROM) return;
+    for (const { id, own } of leasesFrom(this.#byId, 0)) {
+      if (own) return;
       yield id;
     }
   }
@@ -138,7 +151,7 @@ export class LeaseTable {
   /** Returns up to `countMax` client leases with an ID above `afterId`, in ascending order. */
   grantedAfter(afterId: number, countMax: number): readonly Lease[] {
     const leases: Lease[] = [];
-    for (const lease of this.#byId.values(afterId + 1)) {
+    for (const lease of leasesFrom(this.#byId, afterId + 1)) {
       if (lease.own || leases.length === countMax) break;
       leases.push(lease);
     }
@@ -172,39 +185,41 @@ export class LeaseTable {
 
   /** Adds a lease unchanged, as when restoring a snapshot. */
   add(lease: Lease): void {
-    invariant(this.#byId.set(lease.id, lease), () => `lease ${lease.id} was added twice`);
-    this.#deadlinesOf(lease).set(lease, undefined);
-    if (lease.own) this.#ownCount++;
-    if (lease.alias !== undefined) this.#aliases.add(lease.alias, lease.id);
+    invariant(!putLease(this.#byId, lease), () => `lease ${lease.id} was added twice`);
+    this.#deadlinesOf(lease).add(lease);
+    if (!lease.own) this.#grantedCount++;
+    if (lease.alias !== undefined) this.aliases.add(lease.alias, lease.id);
   }
 
   /** Renews a lease for its full TTL from now, even if its deadline has passed. */
   keepAlive(lease: Lease): Lease {
     const renewed = { ...lease, deadlineMs: this.#deadline(lease.ttlMs) };
-    this.#byDeadline.delete(lease);
-    this.#byDeadline.set(renewed, undefined);
-    this.#byId.set(lease.id, renewed);
+    this.#byDeadline.remove(lease);
+    this.#byDeadline.add(renewed);
+    this.#recentLease(lease.id)!.lease = renewed;
+    putLease(this.#byId, renewed);
     return renewed;
   }
 
   /** Removes a lease that has no keys left. `revision` is the current store revision. */
   remove(id: number, revision: number): void {
-    const lease = this.#byId.get(id);
+    const lease = this.get(id);
     invariant(lease !== undefined, () => `removing lease ${id}, which does not exist`);
     invariant(this.keyCount(id) === 0, () => `removing lease ${id}, which has keys`);
-    this.#byId.delete(id);
-    this.#deadlinesOf(lease).delete(lease);
-    if (lease.own) this.#ownCount--;
+    this.#remove(lease);
+    if (!lease.own) this.#grantedCount--;
+    this.#recent.delete(id);
     const { alias } = lease;
-    if (alias !== undefined) this.#aliases.end({ revision, id, alias });
+    if (alias !== undefined) this.aliases.end({ revision, id, alias });
   }
 
   /** Attaches a key to the lease that its record names. Does nothing if it is already attached. */
   attach(id: number, key: string): void {
-    const lease = this.#byId.get(id);
-    invariant(lease !== undefined, () => `attaching a key to lease ${id}, which does not exist`);
-    this.#keys.add(id, key);
-    invariant(this.keyCount(id) <= keysMaxOf(lease), "a lease has too many keys");
+    const recent = this.#recentLease(id);
+    const exists = recent !== undefined || this.get(id) !== undefined;
+    invariant(exists, () => `attaching a key to lease ${id}, which does not exist`);
+    if (!this.keys.add(id, key) || recent === undefined) return;
+    invariant(++recent.keys <= keysMaxOf(recent.lease), "a lease has too many keys");
   }
 
   /**
@@ -212,22 +227,25 @@ export class LeaseTable {
    * key, so that its deadline cannot expire a later value of that key.
    */
   detach(id: number, key: string): void {
-    this.#keys.delete(id, key);
-    if (this.#byId.get(id)?.own === true) this.remove(id, 0);
+    const recent = this.#recentLease(id);
+    this.keys.delete(id, key);
+    if (recent === undefined) this.#remove(this.get(id)!);
+    else recent.keys--;
   }
 
   keyCount(id: number): number {
-    return this.#keys.count(id);
+    return id < OWN_LEASE_IDS_FROM ? (this.#recentLease(id)?.keys ?? 0) : this.keys.count(id);
   }
 
-  /** Whether `holds` is true for every key of the lease, checked in no particular order. */
+  /** Whether `holds` is true for every key of the lease. */
   everyKey(id: number, holds: (key: string) => boolean): boolean {
-    return this.#keys.every(id, holds);
+    for (const key of this.keys.of(id)) if (!holds(key)) return false;
+    return true;
   }
 
   /** Returns a lease's keys in byte order. */
   keysOf(id: number): readonly string[] {
-    return this.#keys.sorted(id);
+    return [...this.keys.of(id)];
   }
 
   /**
@@ -241,7 +259,7 @@ export class LeaseTable {
     const count = this.keyCount(id);
     // Most leases are far below the limit, so the lookups can be skipped.
     if (count + keys.length <= keysMax) return undefined;
-    const added = new Set(keys.filter((key) => !this.#keys.has(id, key))).size;
+    const added = new Set(keys.filter((key) => !this.keys.has(id, key))).size;
     if (count + added <= keysMax) return undefined;
     const message =
       `lease ${id} has ${count} keys, and ${added} more would exceed ${keysMax}; ` +
@@ -251,20 +269,17 @@ export class LeaseTable {
 
   /** The earliest lease deadline; `undefined` if there are no leases. */
   get nextDeadlineMs(): number | undefined {
-    return this.#byDeadline.minKey()?.deadlineMs;
+    return this.#byDeadline.nextMs;
   }
 
   /** The earliest wall-clock deadline, in Unix milliseconds, if there is one. */
   get nextWallDeadlineMs(): number | undefined {
-    return this.#byWallDeadline.minKey()?.deadlineMs;
+    return this.#byWallDeadline.nextMs;
   }
 
   /** Yields the wall-clock deadlines up to `wallMs` in order, starting after `after`. */
-  *dueByWallClock(wallMs: number, after?: LeaseDeadline): Generator<LeaseDeadline> {
-    for (const { id, deadlineMs } of this.#byWallDeadline.keys(after)) {
-      if (deadlineMs > wallMs) return;
-      if (id !== after?.id) yield { id, deadlineMs };
-    }
+  dueByWallClock(wallMs: number, after?: LeaseDeadline): Generator<LeaseDeadline> {
+    return this.#byWallDeadline.due(wallMs, after);
   }
 
   /**
@@ -280,9 +295,8 @@ export class LeaseTable {
   ): ExpireCommand | undefined {
     const leases: LeaseDeadline[] = [];
     let keys = 0;
-    for (const { id, deadlineMs } of this.#byDeadline.keys(after)) {
-      if (deadlineMs > nowMs || leases.length === leasesMax) break;
-      if (deadlineMs === after?.deadlineMs && id === after.id) continue;
+    for (const { id, deadlineMs } of this.#byDeadline.due(nowMs, after)) {
+      if (leases.length === leasesMax) break;
       keys += this.keyCount(id);
       if (keys > keysMax && leases.length > 0) break;
       leases.push({ id, deadlineMs });
@@ -292,19 +306,36 @@ export class LeaseTable {
 
   /** Returns an immutable view of the leases. */
   view(): LeaseView {
-    const tree = this.#byId.clone();
-    const endedLeases = this.#aliases.view();
+    const tree = this.#byId.frozen();
+    const endedLeases = this.aliases.view();
     return {
       clock: { nowMs: this.#nowMs, ownLeases: this.#ownLeases },
-      leases: () => tree.values(),
+      leases: () => leasesFrom(tree, 0),
       endedLeases,
-      aliasOf: (id) => tree.get(id)?.alias,
-      get: (id) => tree.get(id),
+      aliasOf: (id) => findLease(tree, id)?.alias,
+      get: (id) => findLease(tree, id),
       nextWallDeadlineMs: this.nextWallDeadlineMs,
     };
   }
 
-  #deadlinesOf(lease: Lease): BTree<LeaseDeadline, undefined> {
+  #recentLease(id: number): RecentLease | undefined {
+    if (id >= OWN_LEASE_IDS_FROM) return undefined;
+    let recent = this.#recent.get(id);
+    if (recent !== undefined) return recent;
+    const lease = findLease(this.#byId, id);
+    if (lease === undefined) return undefined;
+    if (this.#recent.size === recentMax) this.#recent.clear();
+    recent = { lease, keys: this.keys.count(id) };
+    this.#recent.set(id, recent);
+    return recent;
+  }
+
+  #remove(lease: Lease): void {
+    removeCell(this.#byId, numberKey(lease.id), "a lease");
+    this.#deadlinesOf(lease).remove(lease);
+  }
+
+  #deadlinesOf(lease: Lease): Deadlines {
     return lease.wallClock ? this.#byWallDeadline : this.#byDeadline;
   }
 
@@ -326,6 +357,10 @@ export function leaseNotFound(id: number): WriteRefusal {
   };
 }
 
-function compareIds(a: number, b: number): number {
-  return a - b;
+interface RecentLease {
+  lease: Lease;
+  keys: number;
 }
+
+/** The recent leases are all forgotten at this number. */
+const recentMax = 4_096;

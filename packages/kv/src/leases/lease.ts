@@ -1,4 +1,3 @@
-import type { LeaseDeadline } from "@d-engine/codec";
 import { LEASE_KEYS_MAX } from "./bounds.js";
 
 /**
@@ -44,9 +43,4 @@ export function visibleLease(id: number): number {
 /** Returns a lease's key limit. */
 export function keysMaxOf({ own, keysMax = LEASE_KEYS_MAX }: Lease): number {
   return own ? 1 : keysMax;
-}
-
-/** Orders leases by deadline, then by ID. */
-export function compareDeadlines(a: LeaseDeadline, b: LeaseDeadline): number {
-  return a.deadlineMs - b.deadlineMs || a.id - b.id;
 }

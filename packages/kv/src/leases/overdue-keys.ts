@@ -1,7 +1,7 @@
 import type { LeaseDeadline } from "@d-engine/codec";
 import type { KeyRange } from "../prefix-range.js";
-import type { RecordReader } from "../records/ordered-index.js";
 import type { KvRecord } from "../records/record.js";
+import type { RecordReader } from "../records/record-reader.js";
 import { type Lease, OWN_LEASE_IDS_FROM } from "./lease.js";
 import type { LeaseTable } from "./lease-table.js";
 

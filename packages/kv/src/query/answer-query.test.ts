@@ -33,7 +33,7 @@ function storeOf(keys: number): KvStore {
 }
 
 function put(store: KvStore, key: string): void {
-  store.set(key, store.find(key), value, 0, 1);
+  store.set(key, value, 0, 1);
   store.commit();
 }
 
@@ -84,7 +84,7 @@ describe("a range query", () => {
 
   it("returns every key from a revision that wrote several keys when sorting by revision", () => {
     const store = storeOf(100);
-    for (const key of ["p/z", "p/x", "p/y"]) store.set(key, undefined, value, 0, 1);
+    for (const key of ["p/z", "p/x", "p/y"]) store.set(key, value, 0, 1);
     store.commit();
     for (const sortTarget of ["createRevision", "modRevision"] as const) {
       const newest = (limit: number) =>
@@ -120,7 +120,7 @@ describe("a range at a past revision", () => {
   it("finds events in large revisions regardless of key order", () => {
     const store = new KvStore();
     const keys = Array.from({ length: 100 }, (_, at) => keyOf((at * 37) % 100));
-    for (const key of keys) store.set(key, undefined, value, 0, 1);
+    for (const key of keys) store.set(key, value, 0, 1);
     store.commit();
     store.removeKeys(keys);
     store.commit();

@@ -15,7 +15,7 @@ import { revisionRefusal } from "../history/revision-refusals.js";
 import type { KvStore } from "../kv-store.js";
 import type { LeaseTable } from "../leases/lease-table.js";
 import { lowestByte, spanRange } from "../prefix-range.js";
-import type { RecordReader } from "../records/ordered-index.js";
+import type { RecordReader } from "../records/record-reader.js";
 import type { ReadSource } from "../store-state.js";
 import type { WriteRefusal } from "../write-outcome.js";
 import { readRange } from "./read-range.js";

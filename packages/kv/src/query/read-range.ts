@@ -7,8 +7,8 @@ import {
 } from "@d-engine/codec";
 import { visibleLease } from "../leases/lease.js";
 import { spanRange } from "../prefix-range.js";
-import type { RecordReader, RecordVisitor } from "../records/ordered-index.js";
 import { type KvRecord, recordValue, valueBytes } from "../records/record.js";
+import type { RecordReader, RecordVisitor } from "../records/record-reader.js";
 
 /**
  * Reads a range from the records of one revision, visiting only the keys it returns. `count` covers

@@ -8,7 +8,7 @@ import { countWork } from "@d-engine/core";
 import { compareBytes } from "../compare-bytes.js";
 import type { InParts } from "../parts.js";
 import { lowestByte, spanRange } from "../prefix-range.js";
-import type { RecordReader, RecordVisitor } from "../records/ordered-index.js";
+import type { RecordReader, RecordVisitor } from "../records/record-reader.js";
 import { entryBytes, pairOf } from "./read-range.js";
 import { isSelected } from "./select-range.js";
 

@@ -7,8 +7,8 @@ import type {
 import { compareBytes } from "../compare-bytes.js";
 import type { History } from "../history/history.js";
 import { compareKeys, type KeyRange, spanRange } from "../prefix-range.js";
-import type { RecordReader } from "../records/ordered-index.js";
 import { type KvRecord, recordValue } from "../records/record.js";
+import type { RecordReader } from "../records/record-reader.js";
 import { entryBytes, pairOf, readRange } from "./read-range.js";
 
 /** The records to read and their revision. */

@@ -1,5 +1,5 @@
-import type { RecordVisitor } from "./ordered-index.js";
 import type { KvRecord } from "./record.js";
+import type { RecordVisitor } from "./record-reader.js";
 
 /** Another state, such as a past revision, expressed as a diff from the current state. */
 export interface MergedRecords {

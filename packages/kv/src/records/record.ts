@@ -1,10 +1,8 @@
 /**
- * A key's value and metadata at one revision. Immutable and created on demand; the store itself
- * keeps rows (`RecordRows`).
+ * A key's value and metadata at one revision. Immutable, and created on demand.
  *
- * The value lives in a buffer of `ValueSlabs`, and `recordValue` creates a view of it. A record
- * references the buffer rather than a `Uint8Array`, which would take more memory than the record
- * itself.
+ * `recordValue` creates a view of the value. A large value is read from disk when `memory` is first
+ * used, so do that before the next event-loop iteration, and do not copy a record by spreading it.
  */
 export interface KvRecord {
   readonly memory: ArrayBufferLike;

@@ -18,10 +18,8 @@ export function putGrows(
   valueBytes: number,
   isBound: boolean,
 ): boolean {
-  const row = store.find(key);
-  if (row === undefined) return true;
-  const { from, to, lease } = store.recordAt(row);
-  return valueBytes > to - from || (isBound && lease === 0);
+  const held = store.records.parts(key);
+  return held === undefined || valueBytes > held.valueBytes || (isBound && held.lease === 0);
 }
 
 /** Whether a put names a lease, by id or by alias. */

@@ -1,6 +1,6 @@
 import { aboveEveryByte, type KeyRange, lowestByte, prefixRange } from "../prefix-range.js";
-import type { RecordReader, RecordVisitor } from "../records/ordered-index.js";
 import { valueBytes } from "../records/record.js";
+import type { RecordReader, RecordVisitor } from "../records/record-reader.js";
 import { shownKey } from "../shown-key.js";
 import { KEY_OVERHEAD_BYTES } from "./store-memory.js";
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { OrderedIndex } from "../records/ordered-index.js";
 import type { KvRecord } from "../records/record.js";
+import { OrderedIndex } from "../records/record-reader.js";
 import { HistoryRestoration } from "./history-restoration.js";
 
 const value = new Uint8Array(8);

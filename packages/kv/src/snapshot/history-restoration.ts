@@ -1,48 +1,65 @@
 import { History, type HistoryBounds } from "../history/history.js";
-import type { OrderedIndex } from "../records/ordered-index.js";
-import type { KvRecord } from "../records/record.js";
+import type { Forest } from "../pages/forest.js";
+import { SearchKey } from "../pages/search-key.js";
+import { type RecordNumbers, RecordParts } from "../records/record-parts.js";
+import { TreeRecords } from "../records/tree-records.js";
 import type { StoredEvent } from "./event-codec.js";
 import type { StoredRecord } from "./store-codec.js";
 import { corrupt } from "./store-reader.js";
 
+/** A key's latest event so far. */
+interface Latest {
+  readonly ordinal: number;
+  readonly isDelete: boolean;
+  /** Whether the store has the key as this event left it. */
+  readonly isCurrent: boolean;
+}
+
 /**
  * Rebuilds the history from a snapshot's events, on top of the restored records. Each event's
- * previous value is the value of the key's preceding event, so every value is stored once.
+ * previous value is the value of the key's preceding event, so a snapshot has every value once.
  */
 export class HistoryRestoration {
   readonly history: History;
+
   readonly #bounds: HistoryBounds;
-  readonly #index: OrderedIndex;
-  /** Each key's record after its latest event so far. */
-  readonly #latest = new Map<string, KvRecord | undefined>();
-  /**
-   * How many records in `#latest` differ from the store's records, and how many of its entries are
-   * not deletes.
-   */
+  readonly #forest: Forest;
+  readonly #records: TreeRecords;
+  readonly #latest = new Map<string, Latest>();
+  readonly #key = new SearchKey();
+  readonly #record = new RecordParts();
+  readonly #previous = new RecordParts();
+  #events = 0;
+  /** How many entries of `#latest` are not current, and how many are not deletes. */
   #mismatches = 0;
   #present = 0;
 
-  constructor(bounds: HistoryBounds, index: OrderedIndex) {
-    this.history = new History(bounds);
+  constructor(bounds: HistoryBounds, forest: Forest) {
+    this.history = new History(forest.trees.events, bounds);
     this.#bounds = bounds;
-    this.#index = index;
+    this.#forest = forest;
+    this.#records = new TreeRecords(forest.trees.records);
   }
 
-  /** `copy` must return a record that owns its memory. @throws EngineError `DATA_CORRUPTION` */
-  add(event: StoredEvent, copy: (stored: StoredRecord) => KvRecord): void {
-    const { revision, key } = event;
-    const previous = this.#previousOf(event, copy);
-    const record = event.kept ? this.#index.get(key) : event.record && copy(event.record);
-    if (event.kept && record === undefined)
+  /** @throws EngineError `DATA_CORRUPTION` */
+  add(event: StoredEvent): void {
+    const { revision, key, kept } = event;
+    const latest = this.#latest.get(key);
+    const previous = this.#previousOf(event, latest);
+    const held = this.#records.parts(key)?.detach();
+    if (kept && held === undefined)
       corrupt(`is missing the key of an event at revision ${revision}`);
+    const record = kept ? held : event.record && this.#parts(event.record, this.#record);
     if (!follows(record, previous, revision)) {
       corrupt(`has an event at revision ${revision} that does not follow from the previous one`);
     }
-    this.history.add(revision, key, record, previous);
-    const held = event.kept ? record : this.#index.get(key);
-    if (this.#latest.has(key)) this.#count(this.#latest.get(key), held, -1);
-    this.#count(record, held, 1);
-    this.#latest.set(key, record && retained(record));
+    this.history.add(revision, this.#key.set(key), record, previous);
+    const isDelete = record === undefined;
+    const isCurrent = kept || (isDelete && held === undefined);
+    const next = { ordinal: this.#events++, isDelete, isCurrent };
+    if (latest !== undefined) this.#count(latest, -1);
+    this.#count(next, 1);
+    this.#latest.set(key, next);
   }
 
   /**
@@ -60,36 +77,33 @@ export class HistoryRestoration {
     return this.history;
   }
 
-  #count(latest: KvRecord | undefined, held: KvRecord | undefined, by: 1 | -1): void {
-    if (!isSameRecord(held, latest)) this.#mismatches += by;
-    if (latest !== undefined) this.#present += by;
+  #count({ isCurrent, isDelete }: Latest, by: 1 | -1): void {
+    if (!isCurrent) this.#mismatches += by;
+    if (!isDelete) this.#present += by;
   }
 
-  #previousOf(event: StoredEvent, copy: (stored: StoredRecord) => KvRecord): KvRecord | undefined {
-    const { key, previous, revision } = event;
-    if (this.#latest.has(key)) {
-      if (previous === undefined) return this.#latest.get(key);
+  #previousOf(event: StoredEvent, latest: Latest | undefined): RecordParts | undefined {
+    const { previous, revision } = event;
+    if (latest !== undefined) {
+      if (previous === undefined) return this.history.recordAt(latest.ordinal, this.#previous);
       return corrupt(`has an event at revision ${revision} that repeats the previous one`);
     }
     if (previous === undefined) return undefined;
-    if (previous.modRevision < this.#bounds.oldestEventRevision) return copy(previous);
+    if (previous.modRevision < this.#bounds.oldestEventRevision) {
+      return this.#parts(previous, this.#previous);
+    }
     return corrupt(`is missing the event that precedes one at revision ${revision}`);
+  }
+
+  #parts(stored: StoredRecord, into: RecordParts): RecordParts {
+    const { value } = stored;
+    return into.setNumbers(stored).setValue(this.#forest.space, value, 0, value.length, false);
   }
 }
 
-/**
- * Copies a record that is kept for long. If the index's own records survived collections, V8 would
- * allocate all later ones in the old generation, and each snapshot would leave 200 bytes of garbage
- * per key there.
- */
-function retained(record: KvRecord): KvRecord {
-  const { memory, from, to, createRevision, modRevision, version, lease } = record;
-  return { memory, from, to, createRevision, modRevision, version, lease };
-}
-
 function follows(
-  record: KvRecord | undefined,
-  previous: KvRecord | undefined,
+  record: RecordNumbers | undefined,
+  previous: RecordNumbers | undefined,
   revision: number,
 ): boolean {
   if (previous !== undefined && previous.modRevision >= revision) return false;
@@ -99,10 +113,4 @@ function follows(
     record.createRevision === (previous?.createRevision ?? revision) &&
     record.version === (previous?.version ?? 0) + 1
   );
-}
-
-/** Compares values by identity: a record that was not taken from the store has its own copy. */
-function isSameRecord(a: KvRecord | undefined, b: KvRecord | undefined): boolean {
-  if (a === undefined || b === undefined) return a === b;
-  return a.modRevision === b.modRevision && a.memory === b.memory && a.from === b.from;
 }

@@ -5,11 +5,14 @@ import {
   type SnapshotRecord,
   type StateRestoration,
 } from "@d-engine/core";
+import type { ChangedPages } from "@d-engine/core/internal";
 import type { AuthState } from "../auth/auth-state.js";
 import { KvStore } from "../kv-store.js";
 import { LeaseRestoration } from "../leases/lease-restoration.js";
-import { OrderedIndex } from "../records/ordered-index.js";
-import type { KvRecord } from "../records/record.js";
+import { Forest } from "../pages/forest.js";
+import type { Pager } from "../pages/pager.js";
+import { RecordParts } from "../records/record-parts.js";
+import { putRecord } from "../records/tree-records.js";
 import { HistoryRestoration } from "./history-restoration.js";
 import type { StoredRecord } from "./store-codec.js";
 import { KvSnapshotReader } from "./store-reader.js";
@@ -18,8 +21,9 @@ import { KvSnapshotReader } from "./store-reader.js";
 export class KvRestoration implements StateRestoration {
   readonly #install: (store: KvStore, lastApplied: LogIndex) => void;
   readonly #reader = new KvSnapshotReader();
-  readonly #index = new OrderedIndex();
-  readonly #leases = new LeaseRestoration();
+  readonly #forest: Forest;
+  readonly #leases: LeaseRestoration;
+  readonly #parts = new RecordParts();
   #history: HistoryRestoration | undefined;
   #auth: AuthState | undefined;
   #oldestEventRevision = 0;
@@ -31,8 +35,18 @@ export class KvRestoration implements StateRestoration {
   #isFinished = false;
 
   /** `install` replaces the live store with the finished one. */
-  constructor(install: (store: KvStore, lastApplied: LogIndex) => void) {
+  constructor(pager: Pager, install: (store: KvStore, lastApplied: LogIndex) => void) {
+    this.#forest = new Forest(pager);
+    this.#leases = new LeaseRestoration(this.#forest);
     this.#install = install;
+  }
+
+  get changedPages(): ChangedPages {
+    return this.#forest;
+  }
+
+  abandon(): void {
+    if (!this.#isFinished) this.#forest.space.close();
   }
 
   /** @throws EngineError `VERSION_MISMATCH` for newer data, `DATA_CORRUPTION` for invalid data */
@@ -43,13 +57,13 @@ export class KvRestoration implements StateRestoration {
       case "state":
         this.#revision = part.revision;
         this.#oldestEventRevision = part.oldestEventRevision;
-        this.#history = new HistoryRestoration(part, this.#index);
+        this.#history = new HistoryRestoration(part, this.#forest);
         return;
       case "record":
-        this.#addRecord(part.key, this.#copied(part.record));
+        this.#addRecord(part.key, part.record);
         return;
       case "event":
-        this.#history?.add(part.event, (stored) => this.#copied(stored));
+        this.#history?.add(part.event);
         return;
       case "leases":
         this.#leases.add(part.part);
@@ -72,7 +86,7 @@ export class KvRestoration implements StateRestoration {
     const { leases, sessions } = this.#leases.finish();
     this.#isFinished = true;
     const store = new KvStore({
-      index: this.#index,
+      forest: this.#forest,
       revision: this.#revision,
       bytes: this.#bytes,
       keyBytes: this.#keyBytes,
@@ -84,23 +98,22 @@ export class KvRestoration implements StateRestoration {
     this.#install(store, lastApplied);
   }
 
-  #addRecord(key: string, record: KvRecord): void {
-    this.#index.insert(key, record);
-    this.#bytes += key.length + record.to - record.from;
+  #addRecord(key: string, record: StoredRecord): void {
+    const { value } = record;
+    const { space, trees } = this.#forest;
+    trees.records.seekEnd();
+    trees.records.key.set(key);
+    putRecord(
+      trees.records,
+      this.#parts.setNumbers(record).setValue(space, value, 0, value.length, false),
+    );
+    this.#bytes += key.length + value.length;
     this.#keyBytes += key.length;
     if (record.modRevision >= this.#oldestEventRevision) this.#writtenInHistory++;
     if (record.lease !== 0) this.#leases.bind(record.lease, key);
   }
 
-  #copied({ value, createRevision, modRevision, version, lease }: StoredRecord): KvRecord {
-    const values = this.#history?.history.values;
-    invariant(values !== undefined, "a value was read before the snapshot's state record");
-    values.copy(value, 0, value.length, modRevision);
-    const { memory, from, to } = values;
-    return { memory, from, to, createRevision, modRevision, version, lease };
-  }
-
-  /** After `finish`, the index belongs to the live store. */
+  /** After `finish`, the trees belong to the live store. */
   #checkUnfinished(): void {
     invariant(!this.#isFinished, "a store restoration was used after it finished");
   }

@@ -28,6 +28,7 @@ const bitsMax = 2 ** 24;
 export class KvSnapshot implements StateSnapshot {
   readonly lastApplied: LogIndex;
   #view: KvView | undefined;
+  readonly #releaseFiles: () => void;
   #step: "state" | "records" | "events" | "leases" | "end" | "done" = "state";
   #lastKey = "";
   /** Revisions that wrote a current record. Events of other revisions need no lookup. */
@@ -40,6 +41,7 @@ export class KvSnapshot implements StateSnapshot {
 
   constructor(view: KvView) {
     this.#view = view;
+    this.#releaseFiles = view.hold();
     this.lastApplied = view.lastApplied;
     this.#present = new RevisionMarks(view.revision + 1 - view.state.history.oldestEventRevision);
   }
@@ -60,6 +62,7 @@ export class KvSnapshot implements StateSnapshot {
   }
 
   release(): void {
+    this.#releaseFiles();
     this.#view = undefined;
     this.#leases = undefined;
   }

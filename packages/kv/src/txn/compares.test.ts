@@ -9,7 +9,7 @@ const value = new Uint8Array(1);
 const span = { key: stringToKey("p/"), rangeEnd: stringToKey("p0") };
 
 function put(store: KvStore, key: string): void {
-  store.set(key, store.find(key), value, 0, 1);
+  store.set(key, value, 0, 1);
   store.commit();
 }
 
@@ -22,8 +22,7 @@ function storeOf(keys: number): KvStore {
   for (let at = 0; at < keys; at++) put(store, `p/${at}`);
   for (let at = keys - 5; at < keys; at++) put(store, `p/${at}`);
   for (const key of ["p/1", "p/2"]) {
-    const row = store.find(key);
-    if (row !== undefined) store.remove(row);
+    store.remove(key);
     store.commit();
   }
   put(store, "q/other");

@@ -7,8 +7,8 @@ import { visibleLease } from "../leases/lease.js";
 import type { LeaseTable } from "../leases/lease-table.js";
 import type { InParts } from "../parts.js";
 import { type KeyRange, lowestByte, spanRange } from "../prefix-range.js";
-import type { RecordReader } from "../records/ordered-index.js";
 import { type KvRecord, recordValue } from "../records/record.js";
+import type { RecordReader } from "../records/record-reader.js";
 
 /** Keys that range compares examine between two yields: about a millisecond of work. */
 const partKeys = 4_096;

@@ -17,7 +17,7 @@ export class SharedEventBatch {
   readonly bytes: number;
   /** Number of watches that have unread events from this batch. */
   holders = 0;
-  /** Source of the events not loaded yet. Cleared when done, to release its history chunk. */
+  /** Source of the events not loaded yet. Cleared when done, to release its pages. */
   #source: RevisionSource | undefined;
   readonly #events: KvEvent[] = [];
   #isOrdered: boolean | undefined;
@@ -35,7 +35,8 @@ export class SharedEventBatch {
         (source.valueBytes?.(at) ?? bytesOfValues(source.event(at)));
     }
     this.bytes = bytes;
-    if (!isLarge) this.load(source.length);
+    if (isLarge) source.keep?.();
+    else this.load(source.length);
   }
 
   /** The events loaded so far, which are complete once `load` returns true. */
@@ -146,6 +147,7 @@ export class EventGroup {
       if (!isPart && form === WITH_PREVIOUS) {
         this.bytes = of.bytes;
         this.made = all;
+        for (const event of all) loadValues(event);
         return true;
       }
       this.#filtering = { all, found: [], next: 0 };
@@ -156,6 +158,7 @@ export class EventGroup {
       const event = inForm(all[at]!, form);
       if (event === undefined) continue;
       found.push(event);
+      loadValues(event);
       this.bytes += eventBytes(event);
     }
     countWork("telling watches", end - next);
@@ -175,7 +178,7 @@ export function eventBytes(event: KvEvent): number {
 /** The events of one revision, either in the history or in a list. */
 export type RevisionSource = Pick<
   RevisionEvents,
-  "revision" | "length" | "key" | "event" | "valueBytes"
+  "revision" | "length" | "key" | "event" | "valueBytes" | "keep"
 >;
 
 export class ListedEvents implements RevisionSource {
@@ -212,6 +215,12 @@ function inForm(event: KvEvent, form: EventForm): KvEvent | undefined {
   if ((form & (record === undefined ? NO_DELETE : NO_PUT)) !== 0) return undefined;
   if ((form & WITH_PREVIOUS) !== 0 || previous === undefined) return event;
   return { revision, key, record, previous: undefined, deletedRevision };
+}
+
+/** Reads large values now. Their files may be gone by the time a slow reader asks for them. */
+function loadValues({ record, previous }: KvEvent): void {
+  void record?.memory;
+  void previous?.memory;
 }
 
 /** Whether the events are sorted by key, as those of a range delete are. */

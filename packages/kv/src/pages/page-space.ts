@@ -1,0 +1,225 @@
+import { invariant } from "@d-engine/core";
+import { LargeValue } from "./address.js";
+import type { FilePin } from "./file-pins.js";
+import { Page } from "./page.js";
+import { Pager } from "./pager.js";
+
+/** The size of a page file, and how many of its bytes the stored state refers to. */
+export interface FileUse {
+  readonly bytes: number;
+  /** A large value counts once for each cell that refers to it. */
+  liveBytes: number;
+}
+
+/** Byte counts by file. */
+export class FileBytes extends Map<number, number> {
+  add(file: number, bytes: number): void {
+    this.set(file, (this.get(file) ?? 0) + bytes);
+  }
+
+  /** Counts a loaded page that has been written, and its large values. */
+  addPage(page: Page): void {
+    this.add(page.file, page.length);
+    for (const at of page.largeValueOffsets()) {
+      const { file, length } = page.largeValue(at);
+      this.add(file, length);
+    }
+  }
+}
+
+/**
+ * The pages of one state. It copies them on write, and counts which parts of its files are alive.
+ *
+ * A view or a flush ends the current epoch. Only pages of the current epoch may change in place.
+ *
+ * Invariant: `files` counts exactly the pages and values that the last committed flush can reach.
+ */
+export class PageSpace {
+  readonly pager: Pager;
+  readonly files = new Map<number, FileUse>();
+  epoch = 0;
+  /** The pin for views that are taken now. */
+  pin: FilePin;
+
+  #changedBytes = 0;
+  /** The stored bytes that the state has stopped using since the last flush began. */
+  #released = new FileBytes();
+  #flushing: Flushing | undefined;
+  /** The pins whose views may have pages that a coming flush stores. */
+  #recentPins: FilePin[];
+  #largeValueIds = 0;
+  #isClosed = false;
+
+  constructor(pager = new Pager()) {
+    this.pager = pager;
+    this.pin = pager.pins.add([]);
+    this.#recentPins = [this.pin];
+  }
+
+  get changedBytes(): number {
+    return this.#changedBytes + (this.#flushing?.changedBytes ?? 0);
+  }
+
+  get freedBytes(): number {
+    let sum = 0;
+    for (const bytes of this.#released.values()) sum += bytes;
+    return sum;
+  }
+
+  /** Makes all present pages immutable, and returns the pin that their reader must keep in use. */
+  freeze(): FilePin {
+    this.epoch++;
+    this.pin.idleTicks = 0;
+    return this.pin;
+  }
+
+  /** Returns an empty page with room for `bytes`. */
+  newPage(level: number, bytes: number): Page {
+    const page = new Page(level, this.epoch);
+    page.resize(bytes, this.pager.frames);
+    this.#changedBytes += chargeOf(page);
+    return page;
+  }
+
+  /** Returns an empty leaf with a tiny frame, because most stores never use most of their trees. */
+  newRoot(): Page {
+    const page = new Page(0, this.epoch);
+    page.use({ bytes: new Uint8Array(1), offsets: [] });
+    this.#changedBytes += chargeOf(page);
+    return page;
+  }
+
+  /** Moves a page of the current epoch to a frame that fits `bytes`. */
+  resize(page: Page, bytes: number): void {
+    this.#changedBytes -= chargeOf(page);
+    page.resize(bytes, this.pager.frames);
+    this.#changedBytes += chargeOf(page);
+  }
+
+  /** Returns the page itself if it may change, and otherwise a copy that replaces it. */
+  writable(page: Page): Page {
+    if (page.epoch === this.epoch) return page;
+    const { pager } = this;
+    pager.load(page);
+    this.#account(page);
+    const copy = new Page(page.level, this.epoch);
+    // A view can read a stored page again, so the copy takes its frame.
+    if (page.isStored) pager.cache.remove(page);
+    copy.become(page, page.isStored ? undefined : pager.frames.take(page.end));
+    this.#changedBytes += chargeOf(copy);
+    return copy;
+  }
+
+  /** Notes that the state no longer has this page. */
+  release(page: Page): void {
+    const { pager } = this;
+    if (page.hasLargeValues) pager.loadCold(page);
+    this.#account(page);
+    if (page.weight > 0) pager.cache.remove(page);
+    if (page.isStored || page.epoch === this.epoch) page.drop(pager.frames);
+  }
+
+  /** Returns a large value for these bytes, which must not change. */
+  newValue(bytes: Uint8Array): LargeValue {
+    this.#changedBytes += bytes.length + overheadBytes;
+    return new LargeValue(bytes);
+  }
+
+  /** Writes the address of `value` into a cell of a page of the current epoch. */
+  putValue(page: Page, at: number, value: LargeValue): void {
+    page.putLargeValue(at, value, ++this.#largeValueIds);
+  }
+
+  /** Adopts the files of a checkpoint. The space must be new. */
+  open(files: Iterable<readonly [number, FileUse]>): void {
+    for (const [file, use] of files) {
+      this.files.set(file, use);
+      this.pin.files.add(file);
+    }
+  }
+
+  /** Gives up the files. Views keep theirs. */
+  close(): void {
+    if (!this.#isClosed) this.pin.holders--;
+    this.#isClosed = true;
+  }
+
+  beginFlush(): void {
+    invariant(this.#flushing === undefined, "two flushes run at once");
+    const [changedBytes, released] = [this.#changedBytes, this.#released];
+    this.#flushing = { epoch: this.epoch++, changedBytes, released, replaced: new Set() };
+    this.#changedBytes = 0;
+    this.#released = new FileBytes();
+  }
+
+  /** Whether the state has stopped using a page of the flush in progress. */
+  isReplaced(page: Page): boolean {
+    return this.#flushing!.replaced.has(page);
+  }
+
+  /** Ends a flush whose pages are stored. `added` counts what they refer to. */
+  commitFlush(file: number, bytes: number, added: FileBytes): void {
+    const { released, replaced } = this.#flushing!;
+    this.#flushing = undefined;
+    for (const page of replaced) {
+      this.#released.addPage(page);
+      page.drop(this.pager.frames);
+    }
+    if (added.size > 0) this.files.set(file, { bytes, liveBytes: 0 });
+    for (const [number, more] of added) this.#useOf(number).liveBytes += more;
+    for (const [number, less] of released) {
+      const use = this.#useOf(number);
+      use.liveBytes -= less;
+      invariant(use.liveBytes >= 0, () => `more of page file ${number} was freed than was used`);
+      if (use.liveBytes === 0) this.files.delete(number);
+    }
+    this.#renewPin(file);
+  }
+
+  abortFlush(): void {
+    const { changedBytes, released, replaced } = this.#flushing!;
+    this.#flushing = undefined;
+    this.#changedBytes += changedBytes;
+    for (const page of replaced) this.#changedBytes -= chargeOf(page);
+    for (const [file, bytes] of released) this.#released.add(file, bytes);
+  }
+
+  #renewPin(file: number): void {
+    for (const pin of this.#recentPins) {
+      pin.files.add(file);
+      pin.flushesLeft--;
+    }
+    if (this.#isClosed) return;
+    this.pin.holders--;
+    this.pin = this.pager.pins.add(this.files.keys());
+    this.#recentPins = [...this.#recentPins.filter((pin) => pin.flushesLeft > 0), this.pin];
+  }
+
+  #account(page: Page): void {
+    const flushing = this.#flushing;
+    if (page.isStored) this.#released.addPage(page);
+    else if (flushing !== undefined && page.epoch <= flushing.epoch) flushing.replaced.add(page);
+    else this.#changedBytes -= chargeOf(page);
+  }
+
+  #useOf(file: number): FileUse {
+    const use = this.files.get(file);
+    invariant(use !== undefined, () => `a page refers to file ${file}, which is not in use`);
+    return use;
+  }
+}
+
+interface Flushing {
+  /** The last epoch whose pages the flush writes. */
+  readonly epoch: number;
+  readonly changedBytes: number;
+  readonly released: FileBytes;
+  readonly replaced: Set<Page>;
+}
+
+/** The objects around the bytes of a page or a value. */
+const overheadBytes = 400;
+
+function chargeOf(page: Page): number {
+  return page.bytes.length + overheadBytes;
+}

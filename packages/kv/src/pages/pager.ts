@@ -1,0 +1,177 @@
+import { countWork, EngineError, invariant, isEngineError } from "@d-engine/core";
+import { PageFailure, type PageSource } from "@d-engine/core/internal";
+import type { Address, LargeValue } from "./address.js";
+import { FilePins } from "./file-pins.js";
+import type { Page } from "./page.js";
+import { Cached, Frames, PageCache } from "./page-cache.js";
+
+/** The sizes of a store's pages, in bytes. They may differ between members and between runs. */
+export interface PageSizes {
+  /** The memory for stored pages and values. Changed pages may take as much again. */
+  readonly cacheBytes: number;
+  /** The size above which a page is split. */
+  readonly pageBytes: number;
+  /** The largest value that lies within its leaf. */
+  readonly inlineBytesMax: number;
+}
+
+export const PAGE_SIZES: PageSizes = Object.freeze({
+  cacheBytes: 32 * 2 ** 20,
+  pageBytes: 4096,
+  inlineBytesMax: 1024,
+});
+
+/**
+ * Reads pages and large values on demand, checks them, and caches them. Without a source, all pages
+ * stay in memory as changed ones.
+ *
+ * A failed read is final: it is reported once, and every later read throws the same error, so that
+ * damage never looks like a missing key (rule: damage-is-never-served).
+ */
+export class Pager {
+  readonly sizes: PageSizes;
+  readonly cache: PageCache;
+  readonly frames: Frames;
+  readonly pins = new FilePins();
+  source: PageSource | undefined;
+  onFailure: ((error: PageFailure) => void) | undefined;
+  /** The number of pages and values read from files. */
+  reads = 0;
+
+  /** The cached large values, by file and offset. */
+  readonly #values = new Map<number, Map<number, CachedValue>>();
+  #failure: PageFailure | undefined;
+
+  constructor(sizes: Partial<PageSizes> = {}) {
+    this.sizes = { ...PAGE_SIZES, ...sizes };
+    this.frames = new Frames(this.sizes.pageBytes);
+    this.cache = new PageCache(this.sizes.cacheBytes, this.frames);
+  }
+
+  attach(source: PageSource): void {
+    this.source = source;
+    // A flush moves this much from the changed pages to the cache, which then evicts as much.
+    this.frames.freeMax = this.sizes.cacheBytes / this.sizes.pageBytes;
+  }
+
+  /** Returns the page, loaded. This may unload any other stored page. */
+  load(page: Page): Page {
+    if (page.frame === undefined) this.#read(page, false);
+    else page.isUsed = true;
+    return page;
+  }
+
+  /** Like `load`, for a page that is unlikely to be needed again. */
+  loadCold(page: Page): Page {
+    if (page.frame === undefined) this.#read(page, true);
+    return page;
+  }
+
+  /** Returns the bytes of a large value, which fill their buffer unless they are unstored. */
+  value(value: LargeValue, isCold: boolean): Uint8Array {
+    if (value.bytes !== undefined) return value.bytes;
+    const known = this.#values.get(value.file)?.get(value.offset);
+    if (known !== undefined) {
+      known.isUsed ||= !isCold;
+      return known.bytes;
+    }
+    const bytes = this.readValue(value);
+    const weight = bytes.length + valueOverheadBytes;
+    if (isCold || weight * valuePart > this.sizes.cacheBytes) return bytes;
+    this.cache.makeRoom(weight);
+    // A value is cold until it is read again. Otherwise reads of many values would evict the leaves.
+    this.cache.add(new CachedValue(this.#values, value, bytes), weight, true);
+    return bytes;
+  }
+
+  /** Reads a stored value without the cache. */
+  readValue(value: Address): Uint8Array {
+    const bytes = new Uint8Array(value.length);
+    this.#readChecked(value, bytes);
+    return bytes;
+  }
+
+  /** Reports damage or a failed read, and throws. */
+  fail(error: EngineError): never {
+    if (this.#failure === undefined) {
+      const { code, message } = error;
+      this.#failure = new PageFailure(code, message, { cause: error.cause ?? error });
+      this.onFailure?.(this.#failure);
+    }
+    throw this.#failure;
+  }
+
+  #read(page: Page, isCold: boolean): void {
+    this.cache.makeRoom(page.length);
+    const frame = this.frames.take(page.length);
+    this.#readChecked(page, frame.bytes.subarray(0, page.length));
+    page.use(frame);
+    if (!page.parse()) {
+      page.drop(this.frames);
+      this.fail(pageDamage(this.source!, page, "it is not a valid page"));
+    }
+    this.cache.add(page, page.memoryBytes, isCold);
+  }
+
+  #readChecked(address: Address, target: Uint8Array): void {
+    const { source } = this;
+    if (this.#failure !== undefined) throw this.#failure;
+    invariant(source !== undefined && address.file !== 0, "reading a page that was never stored");
+    this.reads++;
+    countWork("reading keys", stepsPerRead + target.length / 1024);
+    let exists: boolean;
+    try {
+      exists = source.read(address.file, address.offset, target);
+    } catch (error) {
+      if (!isEngineError(error) || error.code === "CLOSED") throw error;
+      this.fail(error);
+    }
+    if (!exists) throw viewExpired();
+    if ((source.crc32(target) | 0) !== address.crc) {
+      this.fail(pageDamage(source, address, "its checksum does not match"));
+    }
+  }
+}
+
+/** Returns the error for a stored page or value that cannot be used. */
+export function pageDamage(source: PageSource, address: Address, what: string): EngineError {
+  return new EngineError(
+    "DATA_CORRUPTION",
+    `${source.pathOf(address.file)} is damaged at byte ${address.offset}: ${what}; run ` +
+      "'d-engine repair' to see which keys are affected and what can be done",
+  );
+}
+
+function viewExpired(): EngineError {
+  return new EngineError(
+    "COMPACTED",
+    "this read paused for so long that the state it began with has been removed; read again",
+  );
+}
+
+class CachedValue extends Cached {
+  readonly bytes: Uint8Array;
+  readonly #files: Map<number, Map<number, CachedValue>>;
+  readonly #file: number;
+  readonly #offset: number;
+
+  constructor(files: Map<number, Map<number, CachedValue>>, address: Address, bytes: Uint8Array) {
+    super();
+    this.bytes = bytes;
+    this.#files = files;
+    this.#file = address.file;
+    this.#offset = address.offset;
+    files.set(address.file, (files.get(address.file) ?? new Map()).set(address.offset, this));
+  }
+
+  override drop(): void {
+    const values = this.#files.get(this.#file)!;
+    values.delete(this.#offset);
+    if (values.size === 0) this.#files.delete(this.#file);
+  }
+}
+
+const valueOverheadBytes = 400;
+/** A value is cached only if this many would fit. */
+const valuePart = 8;
+const stepsPerRead = 4;

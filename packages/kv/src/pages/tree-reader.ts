@@ -1,0 +1,96 @@
+import type { KeyRange } from "../prefix-range.js";
+import { Cell } from "./cell.js";
+import { Cursor, sizeBefore } from "./cursor.js";
+import type { FilePin } from "./file-pins.js";
+import type { Page } from "./page.js";
+import type { Pager } from "./pager.js";
+import { SearchKey } from "./search-key.js";
+
+/** Reads a tree: the live one, or a frozen one. Keys have one character per byte. */
+export class TreeReader {
+  readonly pager: Pager;
+  /** The leaf of the cell that `find` returned last. */
+  found: Page;
+  protected top: Page;
+  readonly #pin: FilePin | undefined;
+
+  /** A frozen tree has the pin of its files. */
+  constructor(pager: Pager, root: Page, pin?: FilePin) {
+    this.pager = pager;
+    this.top = root;
+    this.found = root;
+    this.#pin = pin;
+  }
+
+  get root(): Page {
+    this.markUsed();
+    return this.top;
+  }
+
+  /** Keeps a frozen tree's files for a while. Every search does so, but moving a cursor does not. */
+  markUsed(): void {
+    if (this.#pin !== undefined) this.#pin.idleTicks = 0;
+  }
+
+  /** The number of cells. */
+  get size(): number {
+    return this.top.size;
+  }
+
+  /** Opens the cell of a key. The next call, on any tree, reuses the returned object. */
+  find(key: string): Cell | undefined {
+    const { pager } = this;
+    wanted.set(key);
+    let page = pager.load(this.root);
+    while (page.level > 0) page = pager.load(page.child(page.search(wanted)));
+    const at = page.search(wanted);
+    if (!wanted.isExact) return undefined;
+    this.found = page;
+    return cell.open(page.bytes, page.offsets[at]!);
+  }
+
+  /** Returns the number of keys before `key`. */
+  rank(key: string): number {
+    const { pager } = this;
+    wanted.set(key);
+    let rank = 0;
+    let page = pager.load(this.root);
+    while (page.level > 0) {
+      const at = page.search(wanted);
+      rank += sizeBefore(page, at);
+      page = pager.load(page.child(at));
+    }
+    return rank + page.search(wanted);
+  }
+
+  /** Counts the keys of a range without visiting them. */
+  count({ from, to }: KeyRange): number {
+    return Math.max(0, this.rank(to) - this.rank(from));
+  }
+
+  /** Returns a cursor at the place of `key`. It needs `settle` before it reads a cell. */
+  cursorAt(key: string): Cursor {
+    const cursor = new Cursor(this.pager);
+    cursor.seek(this.root, wanted.set(key));
+    return cursor;
+  }
+
+  /** Returns a cursor at the cell that has `rank` cells before it. */
+  cursorAtRank(rank: number): Cursor {
+    const cursor = new Cursor(this.pager);
+    cursor.seekRank(this.root, rank);
+    return cursor;
+  }
+
+  /** Yields the cells from `key` on. Each is valid until any tree is used again. */
+  *cellsFrom(key: string): Generator<Cell, void> {
+    const cursor = this.cursorAt(key);
+    for (let has = cursor.settle(); has; has = cursor.next()) {
+      this.markUsed();
+      yield cursor.cell();
+    }
+  }
+}
+
+const wanted = new SearchKey();
+const cell = new Cell();

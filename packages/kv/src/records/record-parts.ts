@@ -1,0 +1,176 @@
+import { varintSize } from "@d-engine/codec";
+import type { LargeValue } from "../pages/address.js";
+import { copyBytes, NO_BYTES, putVarint } from "../pages/bytes.js";
+import type { Cell } from "../pages/cell.js";
+import type { Page } from "../pages/page.js";
+import type { PageSpace } from "../pages/page-space.js";
+import type { Pager } from "../pages/pager.js";
+import type { KvRecord } from "./record.js";
+
+/** The numbers of a record, without its value. */
+export type RecordNumbers = Omit<KvRecord, "memory" | "from" | "to">;
+
+/**
+ * A record on its way into or out of a cell. Instances are reused, to save allocations.
+ *
+ * It is encoded as four varints (the mod revision, its distance from the create revision, the
+ * version and the lease), followed by the value unless that is a large one.
+ */
+export class RecordParts implements RecordNumbers {
+  modRevision = 0;
+  createRevision = 0;
+  version = 0;
+  lease = 0;
+  /** A small value is the slice [`from`, `to`) of `bytes`, which may be a page's frame. */
+  bytes: Uint8Array = NO_BYTES;
+  from = 0;
+  to = 0;
+  large: LargeValue | undefined = undefined;
+
+  get valueBytes(): number {
+    return this.large === undefined ? this.to - this.from : this.large.length;
+  }
+
+  get encodedBytes(): number {
+    const { modRevision } = this;
+    const revisions = varintSize(modRevision) + varintSize(modRevision - this.createRevision);
+    return revisions + varintSize(this.version) + varintSize(this.lease) + this.to - this.from;
+  }
+
+  /** Reads up to the offset `to` of a cell. `large` is the value if the cell does not hold it. */
+  read(cell: Cell, to: number, large: LargeValue | undefined): this {
+    this.modRevision = cell.varint();
+    this.createRevision = this.modRevision - cell.varint();
+    this.version = cell.varint();
+    this.lease = cell.varint();
+    this.bytes = cell.bytes;
+    this.from = cell.at;
+    this.to = to;
+    this.large = large;
+    cell.at = to;
+    return this;
+  }
+
+  /** Reads a cell of the tree of records. */
+  readCell(cell: Cell, leaf: Page): this {
+    return this.read(cell, cell.to, cell.largeValues === 0 ? undefined : leaf.largeValue(cell.to));
+  }
+
+  /** Writes `encodedBytes`, and returns the offset after them. */
+  write(target: Uint8Array, offset: number): number {
+    let at = putVarint(target, offset, this.modRevision);
+    at = putVarint(target, at, this.modRevision - this.createRevision);
+    at = putVarint(target, putVarint(target, at, this.version), this.lease);
+    return copyBytes(this.bytes, this.from, this.to, target, at);
+  }
+
+  setNumbers({ modRevision, createRevision, version, lease }: RecordNumbers): this {
+    this.modRevision = modRevision;
+    this.createRevision = createRevision;
+    this.version = version;
+    this.lease = lease;
+    return this;
+  }
+
+  /**
+   * Sets the value. A large one is copied, because it would keep its whole buffer alive, unless it
+   * nearly fills the buffer and `mayKeep` says that those bytes never change.
+   */
+  setValue(space: PageSpace, bytes: Uint8Array, from: number, to: number, mayKeep: boolean): this {
+    if (to - from <= space.pager.sizes.inlineBytesMax) {
+      this.bytes = bytes;
+      this.from = from;
+      this.to = to;
+      this.large = undefined;
+      return this;
+    }
+    const view = new Uint8Array(bytes.buffer, bytes.byteOffset + from, to - from);
+    const keeps = mayKeep && view.length * 8 >= bytes.buffer.byteLength * 7;
+    this.large = space.newValue(keeps ? view : view.slice());
+    this.bytes = NO_BYTES;
+    this.from = 0;
+    this.to = 0;
+    return this;
+  }
+
+  /** Copies a small value out of its page, so that the parts survive the loading of other pages. */
+  detach(): this {
+    const from = copies.add(this.bytes, this.from, this.to);
+    this.to = from + this.to - this.from;
+    this.from = from;
+    this.bytes = copies.bytes;
+    return this;
+  }
+
+  /** Returns the value, which stays valid. `isCold` keeps a large one out of the cache. */
+  value(pager: Pager, isCold: boolean): Uint8Array {
+    if (this.large !== undefined) return pager.value(this.large, isCold);
+    const from = copies.add(this.bytes, this.from, this.to);
+    return new Uint8Array(copies.memory, from, this.to - this.from);
+  }
+
+  /** Returns the record. It reads a stored large value only when that is first used. */
+  record(pager: Pager, isCold: boolean): KvRecord {
+    const { large, createRevision, modRevision, version, lease } = this;
+    if (large !== undefined && large.bytes === undefined) {
+      return new LazyRecord(this, large, pager, isCold);
+    }
+    const held = large?.bytes;
+    const from = held === undefined ? copies.add(this.bytes, this.from, this.to) : held.byteOffset;
+    const memory = held === undefined ? copies.memory : held.buffer;
+    const to = from + this.valueBytes;
+    return { memory, from, to, createRevision, modRevision, version, lease };
+  }
+}
+
+class LazyRecord implements KvRecord {
+  readonly from = 0;
+  readonly to: number;
+  readonly createRevision: number;
+  readonly modRevision: number;
+  readonly version: number;
+  readonly lease: number;
+  readonly #value: LargeValue;
+  readonly #pager: Pager;
+  readonly #isCold: boolean;
+  #memory: ArrayBufferLike | undefined;
+
+  constructor(numbers: RecordNumbers, value: LargeValue, pager: Pager, isCold: boolean) {
+    this.to = value.length;
+    this.createRevision = numbers.createRevision;
+    this.modRevision = numbers.modRevision;
+    this.version = numbers.version;
+    this.lease = numbers.lease;
+    this.#value = value;
+    this.#pager = pager;
+    this.#isCold = isCold;
+  }
+
+  get memory(): ArrayBufferLike {
+    this.#memory ??= this.#pager.value(this.#value, this.#isCold).buffer;
+    return this.#memory;
+  }
+}
+
+/** Holds the small values that reads return. They share buffers, which are never reused. */
+class ValueCopies {
+  memory = new ArrayBuffer(0);
+  bytes = new Uint8Array(this.memory);
+  #end = 0;
+
+  /** Copies a slice, and returns its offset in `memory`. */
+  add(source: Uint8Array, from: number, to: number): number {
+    // A buffer has length 0 if the receiver of a value has transferred it to another thread.
+    if (this.#end + to - from > this.bytes.length) {
+      this.memory = new ArrayBuffer(Math.max(bufferBytes, to - from));
+      this.bytes = new Uint8Array(this.memory);
+      this.#end = 0;
+    }
+    const at = this.#end;
+    this.#end = copyBytes(source, from, to, this.bytes, at);
+    return at;
+  }
+}
+
+const bufferBytes = 8192;
+const copies = new ValueCopies();
