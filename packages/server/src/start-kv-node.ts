@@ -149,6 +149,7 @@ async function openKvNode(
     fileSystem,
     diskSpace,
     realPath: owned.realPath,
+    usesPages: true,
   };
   const onNode = (node: KvNode): void => honorRenewalFiles(node, owned);
   const started = await assembleKvNode(files, settings, { ...hooks, onProgress }, onNode);
@@ -182,7 +183,7 @@ export async function startMemoryNode(
 
 type NodeFiles = Pick<StartedKvNode, "diskSpace"> & { readonly realPath?: string } & Pick<
     StartNodeSetup<unknown>,
-    "storage" | "joinInstanceId" | "directory" | "fileSystem" | "clock"
+    "storage" | "joinInstanceId" | "directory" | "fileSystem" | "clock" | "usesPages" | "mayConvert"
   >;
 
 async function assembleKvNode(

@@ -82,6 +82,10 @@ export interface StartNodeSetup<Result> extends StartSurroundings {
   readonly stamps?: StampSource | undefined;
   /** @internal */
   readonly logTap?: LogTap | undefined;
+  /** Whether the state machine keeps its data in page files. @internal */
+  readonly usesPages?: boolean | undefined;
+  /** Whether no process of an older release shares the directory. @internal */
+  readonly mayConvert?: (() => Promise<boolean>) | undefined;
   /** The clock of the node and its embedded clients. @internal */
   readonly clock?: Clock | undefined;
   /** Returns a command that this node logs before any write whenever it becomes the leader. */
@@ -179,6 +183,7 @@ async function startSecured<Result>(
     logger,
     observer: diagnostics,
     logTap: setup.logTap,
+    mayConvert: setup.mayConvert,
     lease,
     onProgress,
     signal,
@@ -224,6 +229,7 @@ async function openStorage<Result>(
       return joined.identity;
     },
     onNotice: (notice: string) => logger.warn(notice),
+    usesPages: setup.usesPages,
     ...(setup.onProgress === undefined ? {} : { onProgress: setup.onProgress }),
   };
   const found = await setup.storage.open(openOptions);

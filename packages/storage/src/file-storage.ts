@@ -8,7 +8,14 @@ import {
 } from "@d-engine/core";
 import { claimDirectory } from "./directory/data-directory.js";
 import { finishExchange } from "./directory/exchange.js";
-import { readIdentity, writeIdentity } from "./directory/identity-file.js";
+import { pathDamage } from "./directory/file-kinds.js";
+import {
+  DIRECTORY_FORMAT,
+  type IdentityFile,
+  readIdentityFile,
+  SNAPSHOT_FORMAT,
+  writeIdentity,
+} from "./directory/identity-file.js";
 import { StartFile } from "./directory/start-file.js";
 import type { DirectoryLock } from "./file-system.js";
 import { createLog } from "./log/create-log.js";
@@ -16,6 +23,9 @@ import { type FileLog, openFileLog } from "./log/file-log.js";
 import type { LogContext } from "./log/log-context.js";
 import type { LogCounters } from "./log/log-counters.js";
 import type { CoveringSnapshot } from "./log/reconcile-snapshot.js";
+import { type FilePageStore, openPageStore } from "./pages/file-page-store.js";
+import { listPageFiles } from "./pages/find-checkpoint.js";
+import type { PageContext } from "./pages/page-context.js";
 import { type FileSnapshotStore, openSnapshotStore } from "./snapshots/file-snapshot-store.js";
 import { refuseOrphans } from "./snapshots/find-snapshots.js";
 import type { SnapshotContext } from "./snapshots/snapshot-context.js";
@@ -24,7 +34,7 @@ import { isNoSpace } from "./storage-errors.js";
 import { type FileStorageOptions, resolveOptions } from "./storage-options.js";
 
 /**
- * A data directory on a file system, containing `identity.json`, `lock/`, `log/` and `snapshots/`.
+ * A data directory on a file system, containing `identity.json`, `lock/`, `log/`, `pages/` and `snapshots/`.
  * The constructor does no I/O. `nodeFileStorage` creates one on the real file system.
  *
  * A crash at any point in the first `open` leaves a directory that opens next time. The identity is
@@ -33,12 +43,14 @@ import { type FileStorageOptions, resolveOptions } from "./storage-options.js";
 export class FileStorage implements StorageEngine {
   readonly #context: LogContext;
   readonly #snapshotContext: SnapshotContext;
+  readonly #pageContext: PageContext;
   readonly #directory: string;
 
   /** Throws `INVALID_REQUEST` if an option is out of range. */
   constructor(options: FileStorageOptions) {
     this.#directory = options.directory;
-    const { log, snapshots } = resolveOptions(options);
+    const { log, snapshots, pages } = resolveOptions(options);
+    this.#pageContext = pages;
     this.#context = log;
     this.#snapshotContext = snapshots;
   }
@@ -59,15 +71,17 @@ export class FileStorage implements StorageEngine {
     let opened: OpenedStorage | undefined;
     try {
       await finishExchange({ ...this.#context, directory: this.#directory });
-      const identity = (await this.#readIdentity()) ?? (await this.#create(options, lock));
+      const file = (await this.#readIdentity()) ?? (await this.#create(options, lock));
+      const { identity } = file;
       const onNotice = options.onNotice ?? (() => undefined);
       const snapshots = await openSnapshotStore(this.#snapshotContext, onNotice);
-      const log = await openFileLog(this.#context, options, newestOf(snapshots));
+      const pages = await this.#openPages(file, options, onNotice);
+      const log = await openFileLog(this.#context, options, newestOf(snapshots, pages));
       // Record the incarnation last, so that a failed open is not counted.
       const starts = await this.#countStart(identity, onNotice, log);
-      opened = new OpenedFileStorage({ identity, log, snapshots, starts, lock });
+      opened = new OpenedFileStorage({ identity, log, snapshots, pages, starts, lock });
       lock.watch?.({
-        snapshotFiles: () => this.#filesOf(snapshots.newest),
+        snapshotFiles: () => this.#filesOf(snapshots.newest, pages),
         onLost: (error) => log.fail(error),
       });
       return opened;
@@ -77,7 +91,34 @@ export class FileStorage implements StorageEngine {
     }
   }
 
-  #filesOf(snapshot: SnapshotLabel | undefined): readonly string[] {
+  #usesPages({ usesPages }: OpenStorageOptions): boolean {
+    return usesPages === true && this.#context.fileSystem.openBlocking !== undefined;
+  }
+
+  async #openPages(
+    { identity, format }: IdentityFile,
+    options: OpenStorageOptions,
+    onNotice: (notice: string) => void,
+  ): Promise<FilePageStore | undefined> {
+    const context = this.#pageContext;
+    const { fileSystem, crc32 } = context;
+    if (format === DIRECTORY_FORMAT) {
+      if (fileSystem.openBlocking !== undefined) {
+        return await openPageStore({ context, raiseFormat: undefined }, onNotice);
+      }
+      const message = `${this.#directory} has format 2, which a custom file system cannot read; use the default one`;
+      throw new EngineError("INVALID_REQUEST", message);
+    }
+    if (!this.#usesPages(options)) return undefined;
+    const raised = { identity, format: DIRECTORY_FORMAT };
+    const raiseFormat = () => writeIdentity(fileSystem, this.#directory, raised, crc32);
+    return await openPageStore({ context, raiseFormat }, onNotice);
+  }
+
+  /** Returns the files from which a start would load the state, except for page files. */
+  #filesOf(snapshot: SnapshotLabel | undefined, pages: FilePageStore | undefined): string[] {
+    const isCovered = (pages?.newest?.index ?? -1) >= (snapshot?.lastIncluded.index ?? 0);
+    if (isCovered && pages?.isConverted) return [pages.rootPath!];
     if (snapshot === undefined) return [];
     const names = [snapshotName(snapshot.lastIncluded), checksumName(snapshot.lastIncluded)];
     return names.map((name) => `${this.#snapshotContext.directory}/${name}`);
@@ -104,18 +145,27 @@ export class FileStorage implements StorageEngine {
     }
   }
 
-  #readIdentity(): Promise<NodeIdentity | undefined> {
-    return readIdentity(this.#context.fileSystem, this.#directory, this.#context.crc32);
+  #readIdentity(): Promise<IdentityFile | undefined> {
+    return readIdentityFile(this.#context.fileSystem, this.#directory, this.#context.crc32);
   }
 
-  async #create(options: OpenStorageOptions, lock: DirectoryLock): Promise<NodeIdentity> {
+  async #create(options: OpenStorageOptions, lock: DirectoryLock): Promise<IdentityFile> {
     lock.assertMayCreate?.();
     await refuseOrphans(this.#snapshotContext);
+    const { root } = await listPageFiles(this.#pageContext, () => undefined);
+    if (root !== undefined) {
+      const what = "it belongs to a node, but the directory's identity is lost";
+      throw pathDamage(this.#pageContext.directory, what);
+    }
     await createLog(this.#context);
     const identity = await options.createIdentity();
     const { fileSystem, crc32 } = this.#context;
-    await writeIdentity(fileSystem, this.#directory, identity, crc32);
-    return identity;
+    const file = {
+      identity,
+      format: this.#usesPages(options) ? DIRECTORY_FORMAT : SNAPSHOT_FORMAT,
+    };
+    await writeIdentity(fileSystem, this.#directory, file, crc32);
+    return file;
   }
 
   /** Reports a full disk as `DISK_FULL`, not as an I/O failure, because the stored data is safe. */
@@ -127,9 +177,17 @@ export class FileStorage implements StorageEngine {
   }
 }
 
-/** Returns the newest snapshot in the form that log recovery needs. */
-function newestOf(snapshots: FileSnapshotStore): CoveringSnapshot | undefined {
+/** Returns the newest snapshot or checkpoint in the form that log recovery needs. */
+function newestOf(
+  snapshots: FileSnapshotStore,
+  pages: FilePageStore | undefined,
+): CoveringSnapshot | undefined {
   const lastIncluded = snapshots.newest?.lastIncluded;
+  const checkpoint = pages?.newest;
+  if (checkpoint !== undefined && checkpoint.index >= (lastIncluded?.index ?? 0)) {
+    // Its root was verified when the page store was opened.
+    return { lastIncluded: checkpoint, verify: async () => undefined };
+  }
   if (lastIncluded === undefined) return undefined;
   return { lastIncluded, verify: () => snapshots.verify(lastIncluded) };
 }
@@ -138,6 +196,7 @@ interface OpenedParts {
   readonly identity: NodeIdentity;
   readonly log: FileLog;
   readonly snapshots: FileSnapshotStore;
+  readonly pages: FilePageStore | undefined;
   readonly starts: StartFile | undefined;
   readonly lock: DirectoryLock;
 }
@@ -162,6 +221,10 @@ class OpenedFileStorage implements OpenedStorage {
     return this.#parts.snapshots;
   }
 
+  get pages(): FilePageStore | undefined {
+    return this.#parts.pages;
+  }
+
   get starts(): StartFile | undefined {
     return this.#parts.starts;
   }
@@ -172,9 +235,10 @@ class OpenedFileStorage implements OpenedStorage {
   }
 
   async #close(): Promise<void> {
-    const { log, snapshots, starts, lock } = this.#parts;
+    const { log, snapshots, pages, starts, lock } = this.#parts;
     try {
       await Promise.all([log.close(), snapshots.close(), starts?.close()]);
+      pages?.close();
     } finally {
       await lock.release();
     }

@@ -9,6 +9,11 @@ export interface FileSystem {
   /** Opens a file. Rejects with `ENOENT` if it does not exist and `access` is not `create`. */
   open(path: string, options: OpenFileOptions): Promise<FileHandle>;
   /**
+   * Opens a file for reads that block the thread. Without this method, the store stays in memory.
+   * @internal
+   */
+  openBlocking?(path: string): BlockingFile;
+  /**
    * Atomically replaces `to`, which may be in another directory. Durable after `syncDirectory` on
    * either directory. A power loss before then leaves the file under one of the two names.
    */
@@ -65,6 +70,13 @@ export interface FileHandle {
   assertLinked?(): void;
   /** Closes the file. Idempotent. */
   close(): Promise<void>;
+}
+
+/** A file that is read without the event loop. @internal */
+export interface BlockingFile {
+  /** Fills `target`, and returns the number of bytes. Reads fewer only at the end of the file. */
+  read(target: Uint8Array, position: number): number;
+  close(): void;
 }
 
 export interface FileStatus {

@@ -1,11 +1,12 @@
 import { type Clock, EngineError, integer, problemOf, type SettingRules } from "@d-engine/core";
 import type { Crc32 } from "./crc32.js";
-import { LOG_NAME, SNAPSHOTS_NAME } from "./directory/data-directory.js";
+import { LOG_NAME, PAGES_NAME, SNAPSHOTS_NAME } from "./directory/data-directory.js";
 import type { FileSystem } from "./file-system.js";
 import { SECTOR_BYTES, SEGMENT_OVERHEAD_BYTES } from "./format/log-format.js";
 import type { LogContext } from "./log/log-context.js";
 import { LogCounters } from "./log/log-counters.js";
 import { SEGMENT_BYTES_MAX, SEGMENT_BYTES_MIN } from "./log/segment-sizes.js";
+import type { PageContext } from "./pages/page-context.js";
 import type { NewSha256 } from "./sha256.js";
 import { type SnapshotContext, SYNC_BYTES } from "./snapshots/snapshot-context.js";
 
@@ -86,10 +87,11 @@ export const STORAGE_BOUNDS: SettingRules<Required<FileStorageTuning>> = Object.
   snapshotsKept: integer(1, 1000),
 });
 
-/** The contexts for a data directory's log and snapshots. */
+/** The contexts for a data directory's log, snapshots and pages. */
 export interface StorageContexts {
   readonly log: LogContext;
   readonly snapshots: SnapshotContext;
+  readonly pages: PageContext;
 }
 
 /** Throws `INVALID_REQUEST` if an option is out of range. */
@@ -118,7 +120,8 @@ export function resolveOptions(options: FileStorageOptions): StorageContexts {
   const snapshotDirectory = `${directory}/${SNAPSHOTS_NAME}`;
   const syncBytes = options.snapshotSyncBytes ?? SYNC_BYTES;
   const snapshots = { directory: snapshotDirectory, fileSystem, sha256, snapshotsKept, syncBytes };
-  return { log, snapshots: Object.freeze(snapshots) };
+  const pages = { directory: `${directory}/${PAGES_NAME}`, fileSystem, crc32, syncBytes };
+  return { log, snapshots: Object.freeze(snapshots), pages: Object.freeze(pages) };
 }
 
 /** Applies the defaults. Throws a single `INVALID_REQUEST` that names every invalid setting. */

@@ -27,6 +27,8 @@ export interface ApplyPipelineSetup<Result> {
   readonly onSlice: (upTo: LogIndex) => void;
   /** Called with the duration of each slice, even one that ends in the middle of an entry. */
   readonly onWorked?: (tookMs: number) => void;
+  /** Whether applying must wait. Call `resume` when that may have changed. @defaultValue never */
+  readonly isHeld?: () => boolean;
   /** Called if the state machine throws, which is fatal for the node. */
   readonly onError: (error: unknown) => void;
   /** Maps an error thrown by an apply to the error for `onError`. @defaultValue no change */
@@ -75,6 +77,11 @@ export class ApplyPipeline<Result> {
     if (!this.#sliceScheduled) this.#runSlice();
   }
 
+  /** Continues after `isHeld` was true. */
+  resume(): void {
+    if (!this.#sliceScheduled && !this.#stopped && this.#runs.length > 0) this.#scheduleSlice();
+  }
+
   /** Discards queued entries after a snapshot that includes them has replaced the state. */
   drop(): void {
     while (this.#runs.shift() !== undefined);
@@ -88,7 +95,8 @@ export class ApplyPipeline<Result> {
   }
 
   #runSlice(): void {
-    const { stateMachine, clock, sliceMs, onSlice, onWorked, onError } = this.#setup;
+    const { stateMachine, clock, sliceMs, onSlice, onWorked, onError, isHeld } = this.#setup;
+    if (isHeld?.()) return;
     const startMs = clock.nowMs();
     const endMs = startMs + sliceMs;
     const before = stateMachine.lastApplied;
@@ -99,14 +107,14 @@ export class ApplyPipeline<Result> {
       do {
         end = this.#applyStretch(stretch);
         stretch = Math.min(stretch * 2, stretchEntriesMax);
-      } while (end === "more" && !this.#stopped && clock.nowMs() < endMs);
+      } while (end === "more" && !this.#stopped && clock.nowMs() < endMs && !isHeld?.());
     } catch (error) {
       this.#stopped = true;
       onError(error);
       return;
     }
     onWorked?.(clock.nowMs() - startMs);
-    if (this.#runs.length > 0 && !this.#stopped) this.#scheduleSlice();
+    if (this.#runs.length > 0) this.resume();
     const { lastApplied } = stateMachine;
     if (lastApplied !== before) onSlice(lastApplied);
   }

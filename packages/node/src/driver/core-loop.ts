@@ -65,6 +65,8 @@ export interface CoreLoopEvents<Result> {
   entryApplied(entry: Entry, result: Result | undefined): void;
   /** Reports how long the state machine spent applying. */
   applyTook(tookMs: number): void;
+  /** Whether applying must wait for `resumeApplies`. */
+  holdsApply(): boolean;
   /** All entries through `upTo` have been applied. */
   applied(upTo: LogIndex): void;
   roleChanged(change: RoleChange): void;
@@ -123,6 +125,7 @@ export class CoreLoop<Result> {
       onEntry: (entry, result) => events.entryApplied(entry, result),
       onSlice: (upTo) => this.#applied(upTo),
       onWorked: (tookMs) => events.applyTook(tookMs),
+      isHeld: () => events.holdsApply(),
       onError: (error) => this.fail(error),
       // The uncommitted tail of the stored log is applied here, just after startup.
       explain: (index, error) =>
@@ -161,6 +164,10 @@ export class CoreLoop<Result> {
   /** Drops queued entries that an installed snapshot includes, so they are not applied twice. */
   dropApplies(): void {
     this.#pipeline.drop();
+  }
+
+  resumeApplies(): void {
+    this.#pipeline.resume();
   }
 
   /** Stops all stepping, sending, applying and reporting. */

@@ -1,3 +1,4 @@
+import type { OpenedStorage } from "@d-engine/core";
 import { ClockWatch, type Logger, type RaftNode, silentLogger } from "@d-engine/core";
 import { ClusterTime } from "./cluster-time.js";
 import { NodeCondition } from "./condition/node-condition.js";
@@ -17,7 +18,7 @@ import { Counters } from "./metrics/metrics.js";
 import { NodeEvents } from "./node-events.js";
 import type { Recovered } from "./recovery/recovery.js";
 import { Requests } from "./requests.js";
-import { Snapshots } from "./snapshots/snapshots.js";
+import { Snapshots, type SnapshotsSetup } from "./snapshots/snapshots.js";
 import { TickFeed } from "./tick-feed.js";
 
 /**
@@ -101,17 +102,7 @@ export class DriverParts<Result> {
       dataRefusal: () => this.dataRefusal,
       joined: () => this.lifecycle.reviewTick(),
     });
-    this.snapshots = new Snapshots({
-      ...shared,
-      self: identity.nodeId,
-      snapshots: storage.snapshots,
-      replayed,
-      post: loop.post,
-      issueRequestId: () => this.requests.issueId(),
-      dropApplies: () => loop.dropApplies(),
-      installed: (upTo) => events.installed(upTo),
-      failed: (error) => loop.fail(error),
-    });
+    this.snapshots = this.#newSnapshots({ ...shared, replayed }, storage);
     this.leadership = new Leadership(this.leader, shared);
     this.lifecycle = new Lifecycle({
       ...shared,
@@ -123,8 +114,25 @@ export class DriverParts<Result> {
     });
   }
 
+  #newSnapshots(shared: Omit<SnapshotsSetup, SnapshotWiring>, storage: OpenedStorage): Snapshots {
+    const { loop, events } = this;
+    return new Snapshots({
+      ...shared,
+      self: storage.identity.nodeId,
+      snapshots: storage.snapshots,
+      pages: storage.pages,
+      post: loop.post,
+      issueRequestId: () => this.requests.issueId(),
+      dropApplies: () => loop.dropApplies(),
+      resumeApply: () => loop.resumeApplies(),
+      isWithinEntry: () => loop.applying,
+      installed: (upTo) => events.installed(upTo),
+      failed: (error) => loop.fail(error),
+    });
+  }
+
   async #quiesce(): Promise<void> {
-    await this.snapshots.close();
+    await this.snapshots.close(this.lifecycle.failure === undefined);
     await this.logTap?.closing();
   }
 
@@ -138,3 +146,14 @@ export class DriverParts<Result> {
     return this.refusal ?? this.takingPart.dispute;
   }
 }
+
+type SnapshotWiring =
+  | "self"
+  | "snapshots"
+  | "post"
+  | "issueRequestId"
+  | "dropApplies"
+  | "resumeApply"
+  | "isWithinEntry"
+  | "installed"
+  | "failed";

@@ -14,6 +14,7 @@ import {
   type SnapshotLabel,
   type Term,
 } from "@d-engine/core";
+import { Spiller } from "./checkpoints/flush-pages.js";
 import type { ClusterTime } from "./cluster-time.js";
 import type { NodeCondition } from "./condition/node-condition.js";
 import { DriverParts } from "./driver-parts.js";
@@ -89,7 +90,10 @@ export class Driver<Result> {
   static async start<Result>(setup: DriverSetup<Result>): Promise<Driver<Result>> {
     try {
       setup.signal?.throwIfAborted();
-      const recovered = await recover(setup);
+      const { pages } = setup.storage;
+      const { paged } = setup.stateMachine;
+      const spiller = pages && paged && new Spiller(pages, paged, false);
+      const recovered = await recover({ ...setup, spiller });
       setup.signal?.throwIfAborted();
       const parts = new DriverParts(setup, recovered);
       const driver = new Driver(setup, parts);
@@ -375,7 +379,7 @@ export class Driver<Result> {
     return await this.#parts.snapshots.releaseSpace();
   }
 
-  /** Opens the newest snapshot, saving one if needed. The file is retained until it is closed. */
+  /** Opens a snapshot that the log continues, saving one if needed. The file is retained until it is closed. */
   async openSnapshot(): Promise<SnapshotFile> {
     this.checkServing();
     return this.#parts.snapshots.open();
@@ -384,6 +388,11 @@ export class Driver<Result> {
   /** The label of the newest complete snapshot, or `undefined` if there is none. */
   get newestSnapshot(): SnapshotLabel | undefined {
     return this.#parts.snapshots.newest;
+  }
+
+  /** About the size of the state as it was last saved, in a checkpoint or a snapshot. @internal */
+  get savedBytes(): number {
+    return this.#parts.snapshots.savedBytes;
   }
 
   get logBytes(): number {

@@ -1,4 +1,5 @@
 import type { Entry, LogIndex, Reply, RoleChange, SnapshotWork } from "@d-engine/core";
+import { PageFailure } from "@d-engine/core/internal";
 import type { CoreLoopEvents } from "./core-loop.js";
 import type { DriverParts } from "./driver-parts.js";
 
@@ -35,8 +36,11 @@ export class NodeEvents<Result> implements CoreLoopEvents<Result> {
     this.#parts.snapshots.applyTook(tookMs);
   }
 
+  holdsApply(): boolean {
+    return this.#parts.snapshots.holdsApply;
+  }
+
   applied(upTo: LogIndex): void {
-    this.#parts.snapshots.applied();
     this.#parts.logTap?.applied();
     this.#parts.requests.applied(upTo);
   }
@@ -93,7 +97,12 @@ export class NodeEvents<Result> implements CoreLoopEvents<Result> {
     if (lifecycle.state === "running") condition.tick(lateMs);
     requests.tick();
     snapshots.tick();
-    if (lifecycle.state === "running") ticks.tick();
+    try {
+      if (lifecycle.state === "running") ticks.tick();
+    } catch (error) {
+      // The state has reported it, and the node is stopping.
+      if (!(error instanceof PageFailure)) throw error;
+    }
     this.endIfDone();
   }
 

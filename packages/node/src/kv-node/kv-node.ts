@@ -245,7 +245,7 @@ export class KvNode implements LocalNode {
       revision: store.revision,
       logBytes: driver.logBytes,
       keys: store.keys,
-      snapshotBytes: driver.newestSnapshot?.bytes ?? 0,
+      snapshotBytes: driver.savedBytes,
       leases: store.leaseCount,
       watches: this.#watches.metrics().watches,
       uptimeMs: driver.time.clock.nowMs() - this.#startedMs,

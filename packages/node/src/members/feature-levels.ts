@@ -49,6 +49,11 @@ export class FeatureLevels implements FeatureGate {
     return refusal;
   }
 
+  /** Whether every member is known to run a release as new as this one. @internal */
+  get isUpgraded(): boolean {
+    return this.#setup.recorded() >= FEATURE_LEVEL || this.#behind(FEATURE_LEVEL) === undefined;
+  }
+
   #behind(level: number): EngineError | undefined {
     const { self, configuration, announced } = this.#setup;
     const { members, leaving = [] } = configuration();

@@ -111,6 +111,7 @@ export async function startMember<Result, Way extends PeerWay>(
   const stateMachine = new SystemStateMachine(setup.stateMachine, bootstrap);
   // Peers may connect before the registrar exists.
   let registrar: InstanceRegistrar | undefined;
+  let levels: FeatureLevels | undefined;
   let reviewLimits: (() => void) | undefined;
   const starts = new IncarnationTracker(storage.starts);
   const directories = new MemberDirectories(stateMachine);
@@ -141,10 +142,7 @@ export async function startMember<Result, Way extends PeerWay>(
   const limits = limitsOf(setup, peers);
   directories.onAdded = (id) => peers.reconnect?.(id);
   const search = searchOf(setup, { directory: stateMachine, starts, founding, peers });
-  const announcedPlaces: AnnouncedPlaces = {
-    announced: (id) => (id === nodeId ? setup.place : peers.admission.placeOf(id)),
-    isReachedAt: (id, address) => peers.isReachedAt?.(id, address) ?? true,
-  };
+  const announcedPlaces = announcedPlacesOf(setup, peers);
   const alarms = new AlarmLog(stateMachine);
   const driver = await Driver.start({
     ...setup,
@@ -165,6 +163,7 @@ export async function startMember<Result, Way extends PeerWay>(
       peers.reconnect?.(peer);
     },
     onLeaderSilence: () => search?.begin(),
+    mayConvert: () => mayConvert(setup, () => levels),
   });
   integrity?.start(driver);
   if (guard !== undefined) startGuard(guard, driver, setup.raftOptions.electionTimeoutMs);
@@ -175,7 +174,7 @@ export async function startMember<Result, Way extends PeerWay>(
   replaceSilentVoters(setup, stateMachine, witnessed, { driver, founding, features });
   warnWithoutLeader(setup, stateMachine, driver);
   logAlarms(driver, setup.logger);
-  registrar = instances;
+  [registrar, levels] = [instances, features];
   reviewLimits = followLimits(limits, driver);
   if (founding !== undefined) followBootstrap(founding, { driver, instances, peers });
   void driver.closed.then(() => {
@@ -185,6 +184,26 @@ export async function startMember<Result, Way extends PeerWay>(
   recordAddresses(setup, stateMachine, { ...announcedPlaces, driver, instances, gate: features });
   const profileOf = profilesOf(announcedPlaces, stateMachine);
   return { driver, peers, instances, features, limits, founding, search, integrity, profileOf };
+}
+
+function announcedPlacesOf<Result, Way extends PeerWay>(
+  { storage, place }: MemberSetup<Result, Way>,
+  peers: Way,
+): AnnouncedPlaces {
+  return {
+    announced: (id) => (id === storage.identity.nodeId ? place : peers.admission.placeOf(id)),
+    isReachedAt: (id, address) => peers.isReachedAt?.(id, address) ?? true,
+  };
+}
+
+/** A member keeps its old format until the last one is upgraded, so that a deploy can be undone. */
+async function mayConvert<Result, Way extends PeerWay>(
+  setup: MemberSetup<Result, Way>,
+  levels: () => FeatureLevels | undefined,
+): Promise<boolean> {
+  // The driver's first tick comes before the rest of the member exists.
+  await new Promise<void>((resolve) => setup.clock.defer(resolve));
+  return levels()?.isUpgraded === true && ((await setup.mayConvert?.()) ?? true);
 }
 
 /** Election timeouts without a leader before the warning. Even an unlucky election takes fewer. */

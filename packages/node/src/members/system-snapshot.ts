@@ -7,6 +7,7 @@ import {
   type StateRestoration,
   type StateSnapshot,
 } from "@d-engine/core";
+import type { ChangedPages } from "@d-engine/core/internal";
 import { placeOf } from "../driver/membership/system-command.js";
 import { checkLevel } from "./feature-levels.js";
 import { InstanceRegistry, REMOVALS_MAX } from "./instance-registry.js";
@@ -71,6 +72,16 @@ export class SystemRestoration implements StateRestoration {
   constructor(inner: StateRestoration, install: (registry: InstanceRegistry) => void) {
     this.#inner = inner;
     this.#install = install;
+  }
+
+  /** @internal */
+  get changedPages(): ChangedPages | undefined {
+    return this.#inner.changedPages;
+  }
+
+  /** @internal */
+  abandon(): void {
+    this.#inner.abandon?.();
   }
 
   add(record: SnapshotRecord): void {

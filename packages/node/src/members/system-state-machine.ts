@@ -8,6 +8,7 @@ import {
   type StateRestoration,
   type StateSnapshot,
 } from "@d-engine/core";
+import type { PagedState } from "@d-engine/core/internal";
 import {
   type Alarm,
   decodeSystemCommand,
@@ -23,6 +24,7 @@ import {
 import { withAlarmChange } from "../kv-node/raised-alarms.js";
 import { checkLevel } from "./feature-levels.js";
 import { InstanceRegistry } from "./instance-registry.js";
+import { withSystemRecords } from "./system-pages.js";
 import { SystemRestoration, SystemSnapshot } from "./system-snapshot.js";
 
 /**
@@ -36,6 +38,8 @@ export class SystemStateMachine<Result> implements StateMachine<Result> {
   /** `snapshot` and `restore` are defined only if the inner state machine has both. */
   declare readonly snapshot?: () => StateSnapshot;
   declare readonly restore?: () => StateRestoration;
+  /** @internal */
+  readonly paged: PagedState | undefined;
   #registry = new InstanceRegistry();
   #hasData = false;
   /** Called after a member's address is recorded or a snapshot is restored. */
@@ -50,13 +54,16 @@ export class SystemStateMachine<Result> implements StateMachine<Result> {
     if (inner.snapshot === undefined || inner.restore === undefined) return;
     // These are methods, so they must be called with `inner` as `this`.
     const { snapshot, restore } = inner;
-    this.snapshot = () => new SystemSnapshot(this.#registry, snapshot.call(inner));
-    this.restore = () =>
-      new SystemRestoration(restore.call(inner), (registry) => {
+    const withRecords = (state: StateSnapshot) => new SystemSnapshot(this.#registry, state);
+    const withRegistry = (restoration: StateRestoration) =>
+      new SystemRestoration(restoration, (registry) => {
         this.#registry = registry;
         this.#hasData = true;
         this.onPlaced?.();
       });
+    this.snapshot = () => withRecords(snapshot.call(inner));
+    this.restore = () => withRegistry(restore.call(inner));
+    this.paged = inner.paged && withSystemRecords(inner.paged, withRecords, withRegistry);
   }
 
   get lastApplied(): LogIndex {

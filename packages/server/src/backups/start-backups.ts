@@ -58,7 +58,7 @@ export function startBackups(
   });
   tap.attach({
     backups: scheduler,
-    snapshotBytes: () => driver.newestSnapshot?.bytes ?? 0,
+    snapshotBytes: () => driver.savedBytes,
     logBytes: () => driver.logBytes,
   });
   node.backUp = (isFull, signal) => scheduler.backUp(isFull, signal);

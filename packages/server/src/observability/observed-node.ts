@@ -109,7 +109,7 @@ export function readNode(
     loopBlockedMs: driver.condition.loopBlockedMs,
     turns: driver.condition.turns,
     diskSpace: diskSpace.read(),
-    snapshotBytes: driver.newestSnapshot?.bytes ?? 0,
+    snapshotBytes: driver.savedBytes,
     logLinesDropped: logger.linesDropped ?? 0,
     historyAgeMs: node.historyAgeMs,
     room: store.room,

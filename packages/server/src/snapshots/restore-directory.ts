@@ -197,7 +197,10 @@ export async function makeFilled(
   snapshot: AsyncIterable<Uint8Array>,
   tuning: FileStorageTuning = {},
 ): Promise<void> {
-  const storage = await nodeFileStorage(dataDir, tuning).open({ createIdentity: () => identity });
+  const storage = await nodeFileStorage(dataDir, tuning).open({
+    createIdentity: () => identity,
+    usesPages: true,
+  });
   try {
     await fill(storage, lastIncluded, snapshot);
   } finally {

@@ -8,6 +8,11 @@ import { IDENTITY_NAME, IDENTITY_TEMPORARY_NAME } from "./identity-file.js";
 export const LOG_NAME = "log";
 /** The snapshots' subdirectory in a data directory. */
 export const SNAPSHOTS_NAME = "snapshots";
+/** The subdirectory of the checkpoints. It is created with the first one. */
+export const PAGES_NAME = "pages";
+
+export const DATA_FOLDERS: readonly string[] = [LOG_NAME, SNAPSHOTS_NAME, PAGES_NAME];
+
 /** The lock's subdirectory. Its contents are up to the `FileSystem`. */
 export const LOCK_NAME = "lock";
 
@@ -72,8 +77,7 @@ async function refuseForeign(fileSystem: FileSystem, directory: string): Promise
 
 /** Names that an interrupted creation or a fresh mount may leave in the directory. */
 const ownNames = new Set([
-  LOG_NAME,
-  SNAPSHOTS_NAME,
+  ...DATA_FOLDERS,
   LOCK_NAME,
   IDENTITY_TEMPORARY_NAME,
   "lost+found",

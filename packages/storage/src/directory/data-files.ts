@@ -1,9 +1,9 @@
 import { naming } from "../storage-errors.js";
-import { LOG_NAME, SNAPSHOTS_NAME } from "./data-directory.js";
+import { DATA_FOLDERS } from "./data-directory.js";
 import type { ExchangeContext } from "./exchange.js";
 import { IDENTITY_NAME } from "./identity-file.js";
 
-/** Lists the identity, log and snapshot files, relative to the data directory. */
+/** Lists the identity, log, snapshot and page files, relative to the data directory. */
 export async function dataFiles(context: ExchangeContext): Promise<readonly string[]> {
   const { directory, fileSystem } = context;
   return naming("reading", directory, async () => {
@@ -11,7 +11,7 @@ export async function dataFiles(context: ExchangeContext): Promise<readonly stri
     if ((await fileSystem.stat(`${directory}/${IDENTITY_NAME}`)) !== undefined) {
       paths.push(IDENTITY_NAME);
     }
-    for (const part of [LOG_NAME, SNAPSHOTS_NAME]) {
+    for (const part of DATA_FOLDERS) {
       const status = await fileSystem.stat(`${directory}/${part}`);
       if (status === undefined) continue;
       if (status.kind !== "directory") {

@@ -20,8 +20,20 @@ import { refuseWrongKind } from "./file-kinds.js";
 export const IDENTITY_NAME = "identity.json";
 export const IDENTITY_TEMPORARY_NAME = "identity.json.tmp";
 
-/** Format version of the whole data directory: the identity, the log and all other files. */
-export const DIRECTORY_FORMAT = 1;
+/**
+ * The newest format of the whole data directory: the identity, the log and all other files. In
+ * format 2, a checkpoint in `pages/` may take the place of a snapshot.
+ */
+export const DIRECTORY_FORMAT = 2;
+
+/** The format of a directory without checkpoints, such as that of a custom state machine. */
+export const SNAPSHOT_FORMAT = 1;
+
+/** The contents of an identity file. */
+export interface IdentityFile {
+  readonly identity: NodeIdentity;
+  readonly format: number;
+}
 
 /**
  * Reads the identity, or returns `undefined` if there is none. Also syncs the directory: the writer
@@ -33,6 +45,15 @@ export async function readIdentity(
   directory: string,
   crc32: Crc32,
 ): Promise<NodeIdentity | undefined> {
+  return (await readIdentityFile(fileSystem, directory, crc32))?.identity;
+}
+
+/** Like `readIdentity`, with the directory's format. */
+export async function readIdentityFile(
+  fileSystem: FileSystem,
+  directory: string,
+  crc32: Crc32,
+): Promise<IdentityFile | undefined> {
   const path = `${directory}/${IDENTITY_NAME}`;
   return naming("reading", path, async () => {
     const status = await fileSystem.stat(path);
@@ -48,11 +69,11 @@ export async function readIdentity(
 export async function writeIdentity(
   fileSystem: FileSystem,
   directory: string,
-  identity: NodeIdentity,
+  { identity, format }: IdentityFile,
   crc32: Crc32,
 ): Promise<void> {
   const path = `${directory}/${IDENTITY_NAME}`;
-  const bytes = formatIdentity(identity, crc32);
+  const bytes = formatIdentity(identity, crc32, format);
   await naming("writing", path, () => {
     return replaceSmallFile(fileSystem, directory, IDENTITY_NAME, bytes);
   });
@@ -62,12 +83,12 @@ export async function writeIdentity(
 export function formatIdentity(
   identity: NodeIdentity,
   crc32: Crc32,
-  format: number = DIRECTORY_FORMAT,
+  format: number = SNAPSHOT_FORMAT,
 ): Uint8Array {
   return formatCheckedJson({ format, ...identity }, crc32);
 }
 
-function parseIdentity(path: string, bytes: Uint8Array, crc32: Crc32): NodeIdentity {
+function parseIdentity(path: string, bytes: Uint8Array, crc32: Crc32): IdentityFile {
   const fields = parseCheckedJson(path, bytes, crc32) as StoredIdentity;
   if (Number.isInteger(fields.format) && fields.format > DIRECTORY_FORMAT) {
     throw new EngineError(
@@ -83,14 +104,17 @@ function parseIdentity(path: string, bytes: Uint8Array, crc32: Crc32): NodeIdent
   // members.
   const joinedAt = fields.joinedAt ?? (0 as LogIndex);
   const identity = { nodeId, clusterId, instanceId, bootstrap: withOutgoing(bootstrap), joinedAt };
-  return origin === undefined ? identity : { ...identity, origin };
+  return {
+    identity: origin === undefined ? identity : { ...identity, origin },
+    format: fields.format,
+  };
 }
 
 /** Names the first field that is missing or has a value that no version writes. */
 function invalidField(fields: StoredIdentity): keyof StoredIdentity | undefined {
   const { format, nodeId, clusterId, instanceId, bootstrap } = fields;
   const joinedAt = fields.joinedAt ?? 0;
-  if (format !== DIRECTORY_FORMAT) return "format";
+  if (format !== DIRECTORY_FORMAT && format !== SNAPSHOT_FORMAT) return "format";
   if (typeof clusterId !== "string") return "clusterId";
   if (typeof instanceId !== "string" || !/^[0-9a-f]{32}$/.test(instanceId)) return "instanceId";
   if (!Number.isSafeInteger(joinedAt) || joinedAt < 0) return "joinedAt";

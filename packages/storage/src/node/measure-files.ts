@@ -1,11 +1,12 @@
 import { lstat, readdir } from "node:fs/promises";
-import { LOG_NAME, SNAPSHOTS_NAME } from "../directory/data-directory.js";
+import { DATA_FOLDERS, LOG_NAME } from "../directory/data-directory.js";
 import { parseSegmentName } from "../log/segment-name.js";
 import { isMissing, naming } from "../storage-errors.js";
 
 /** The disk space that a data directory takes, by the kind of file. */
 export interface FileBytes {
   readonly logBytes: number;
+  /** Page files and snapshots. */
   readonly snapshotBytes: number;
   readonly spareBytes: number;
   readonly otherBytes: number;
@@ -17,7 +18,7 @@ type Kind = keyof FileBytes;
 const entriesMax = 20_000;
 
 /**
- * Measures a data directory as `du` does, without locking it. `log/` and `snapshots/` count even if
+ * Measures a data directory as `du` does, without locking it. The folders with data count even if
  * they are symbolic links.
  *
  * @throws EngineError `STORAGE_PERMISSION_DENIED` or `STORAGE_IO_ERROR`
@@ -32,7 +33,7 @@ export function measureFiles(directory: string): Promise<FileBytes> {
       const status = await lstat(file).catch(unlessGone);
       if (status === undefined) continue;
       bytes[status.isFile() ? kindOf(path) : "otherBytes"] += diskBytesOf(status);
-      const isOurs = path.length === 2 && [LOG_NAME, SNAPSHOTS_NAME].includes(path[1] ?? "");
+      const isOurs = path.length === 2 && DATA_FOLDERS.includes(path[1] ?? "");
       if (!status.isDirectory() && !isOurs) continue;
       const names = (await readdir(file).catch(unlessGone)) ?? [];
       for (const name of names.slice(0, entriesMax - paths.length)) paths.push([...path, name]);
@@ -48,8 +49,7 @@ function diskBytesOf({ blocks, size }: { readonly blocks: number; readonly size:
 
 function kindOf([, folder, name]: readonly string[]): Kind {
   if (name === undefined) return "otherBytes";
-  if (folder === SNAPSHOTS_NAME) return "snapshotBytes";
-  if (folder !== LOG_NAME) return "otherBytes";
+  if (folder !== LOG_NAME) return DATA_FOLDERS.includes(folder!) ? "snapshotBytes" : "otherBytes";
   const { kind } = parseSegmentName(name);
   if (kind === "foreign") return "otherBytes";
   return kind === "spare" ? "spareBytes" : "logBytes";

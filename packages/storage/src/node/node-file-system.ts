@@ -2,7 +2,13 @@ import * as fs from "node:fs";
 import * as path from "node:path";
 import { promisify } from "node:util";
 import { thisPlatform } from "@d-engine/platform";
-import type { FileHandle, FileStatus, FileSystem, OpenFileOptions } from "../file-system.js";
+import type {
+  BlockingFile,
+  FileHandle,
+  FileStatus,
+  FileSystem,
+  OpenFileOptions,
+} from "../file-system.js";
 import { errnoOf } from "../storage-errors.js";
 import { lockDirectory } from "./directory-lock.js";
 import { refuseGarbledPath } from "./garbled-path.js";
@@ -10,6 +16,7 @@ import { refuseGarbledPath } from "./garbled-path.js";
 /** The real file system. It is stateless, so one instance serves the whole process. */
 export const nodeFileSystem: FileSystem = {
   open: openNodeFile,
+  openBlocking,
   rename: (from, to) => whenFree(() => fs.promises.rename(from, to)),
   unlink: (file) => whenFree(() => fs.promises.unlink(file)),
   readdir: (directory) => whenFree(() => fs.promises.readdir(directory)),
@@ -68,6 +75,23 @@ export async function openNodeFile(
   const flags = accessFlags[options.access] | (durable ? (dataSyncFlag ?? 0) : 0);
   const fd = await whenFree(() => open(file, flags, ownerOnly));
   return new NodeFileHandle(fd, durable && dataSyncFlag === undefined);
+}
+
+/** See `FileSystem.openBlocking`. */
+export function openBlocking(file: string): BlockingFile {
+  const fd = thisPlatform().whenFreeSync(() => fs.openSync(file, accessFlags.read));
+  return {
+    read(target, position) {
+      let filled = 0;
+      while (filled < target.length) {
+        const count = fs.readSync(fd, target, filled, target.length - filled, position + filled);
+        if (count === 0) break;
+        filled += count;
+      }
+      return filled;
+    },
+    close: () => fs.closeSync(fd),
+  };
 }
 
 const accessFlags = {

@@ -7,7 +7,7 @@ import { giveTo, ownerBesidesRoot } from "./data-owner.js";
 import { findHolder, lockDirectory } from "./directory-lock.js";
 import { DirectoryMonitor } from "./directory-monitor.js";
 import { type LocalSystem, localSystem } from "./local-system.js";
-import { freeBytes, nodeFileSystem } from "./node-file-system.js";
+import { freeBytes, nodeFileSystem, openBlocking } from "./node-file-system.js";
 import { type DirectoryRef, PinnedDirectory } from "./pinned-directory.js";
 import { PinnedFileSystem } from "./pinned-file-system.js";
 
@@ -57,6 +57,7 @@ export class OwnedDirectory {
       mkdir: (directory) => this.#pinned?.files.mkdir(directory) ?? this.#create(directory),
       rmdir: (directory) => files().rmdir(directory),
       stat: (file) => files().stat(file),
+      openBlocking: (file) => openBlocking(this.#stillPinned().directory.resolve(file)),
       freeBytes: (file) => freeBytes(this.resolve(file)),
       syncDirectory: (directory) => files().syncDirectory(directory),
       lock: (directory) => this.#lock(directory),
@@ -119,8 +120,12 @@ export class OwnedDirectory {
 
   /** Throws after release, so that a late operation cannot touch whatever is now at the path. */
   #pinnedFiles(): PinnedFileSystem {
+    return this.#stillPinned().files;
+  }
+
+  #stillPinned(): Pinned {
     if (this.#pinned === undefined) throw new EngineError("CLOSED", `${this.path} is closed`);
-    return this.#pinned.files;
+    return this.#pinned;
   }
 
   async #open(): Promise<Pinned> {

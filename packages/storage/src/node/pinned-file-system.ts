@@ -17,7 +17,7 @@ import { replaceFileSync } from "./replace-file.js";
  * The `.gitignore` content. It lists our own file names instead of `*`, in case the directory also
  * holds the user's files.
  */
-const content = `# Written by d-engine. The log and the snapshots hold every key and value.
+const content = `# Written by d-engine. These files hold every key and value.
 /.gitignore*
 /.pending-join*
 /.starts*
@@ -26,6 +26,7 @@ const content = `# Written by d-engine. The log and the snapshots hold every key
 /identity.json*
 /lock/
 /log/
+/pages/
 /prepared/
 /snapshots/
 `;

@@ -17,6 +17,7 @@ interface OpenIdentity {
 interface StoreIds {
   readonly clusterId: unknown;
   readonly instanceId: unknown;
+  readonly format: number;
 }
 
 /**
@@ -55,7 +56,8 @@ export class PinnedStore {
     const isSuccessor =
       before.ids !== undefined &&
       now.ids.clusterId === before.ids.clusterId &&
-      now.ids.instanceId !== before.ids.instanceId;
+      // The same instance gets a new identity file when its format is raised.
+      (now.ids.instanceId !== before.ids.instanceId || now.ids.format > before.ids.format);
     closeIdentity(isSuccessor ? before : now);
     if (!isSuccessor) throw this.#lost();
     this.#identity = now;
@@ -119,5 +121,6 @@ function readIds(file: number | string): StoreIds | undefined {
     throw error;
   }
   const field = (name: string) => new RegExp(`"${name}":\\s*"(\\w*)"`).exec(text)?.[1];
-  return { clusterId: field("clusterId"), instanceId: field("instanceId") };
+  const format = Number(/"format":\s*(\d+)/.exec(text)?.[1]);
+  return { clusterId: field("clusterId"), instanceId: field("instanceId"), format };
 }

@@ -74,6 +74,12 @@ export class FileSnapshotStore implements SnapshotStore {
     await this.#catalog.removeOlder();
   }
 
+  /** @internal */
+  async removeUpTo(index: number): Promise<void> {
+    this.#checkOpen();
+    await this.#catalog.removeUpTo(index);
+  }
+
   receive(label: SnapshotLabel): Promise<SnapshotWriter> {
     const result = this.#receiving.then(() => this.#receive(label));
     this.#receiving = result.catch(() => undefined);

@@ -92,6 +92,13 @@ export class SnapshotCatalog {
     await this.#tasks.take(() => this.#removeOlderThan(1));
   }
 
+  /** Deletes the snapshots that end at or before `index`. */
+  async removeUpTo(index: number): Promise<void> {
+    await this.#tasks.take(() => {
+      return this.#remove(this.#complete.filter((label) => label.lastIncluded.index <= index));
+    });
+  }
+
   /**
    * Runs an operation that needs disk space. If the disk is full, deletes all snapshots but the
    * newest and retries once before rejecting with `DISK_FULL` (rule: disk-full).
@@ -123,9 +130,12 @@ export class SnapshotCatalog {
    * Deletes all snapshots except the newest `kept` and any that are open. Returns how many it
    * deleted.
    */
-  async #removeOlderThan(kept: number): Promise<number> {
-    const older = this.#complete.slice(0, -kept);
-    const removed = older.filter(
+  #removeOlderThan(kept: number): Promise<number> {
+    return this.#remove(this.#complete.slice(0, -kept));
+  }
+
+  async #remove(labels: readonly SnapshotLabel[]): Promise<number> {
+    const removed = labels.filter(
       ({ lastIncluded }) => !this.#holds.has(snapshotName(lastIncluded)),
     );
     this.#complete = this.#complete.filter((label) => !removed.includes(label));

@@ -1,4 +1,5 @@
 import type {
+  BlockingFile,
   FileHandle,
   FileStatus,
   FileSystem,
@@ -30,6 +31,24 @@ export class SimulatedFileSystem implements FileSystem {
       if (file === undefined) throw diskError("ENOENT", path);
       return new SimulatedFileHandle(this.#disk, this, path, file, options.durable);
     });
+  }
+
+  /** @internal */
+  openBlocking(path: string): BlockingFile {
+    const disk = this.#disk;
+    disk.checkFaults({ kind: "open", path, bytes: 0 });
+    const file = disk.fileAt(path);
+    let isOpen = true;
+    return {
+      read(target, position) {
+        if (!isOpen) throw diskError("EBADF", path);
+        disk.checkFaults({ kind: "read", path, bytes: target.length });
+        return file.read(target, 0, target.length, position);
+      },
+      close() {
+        isOpen = false;
+      },
+    };
   }
 
   rename(from: string, to: string): Promise<void> {

@@ -47,6 +47,14 @@ export class Counters {
   snapshotBytesMade = 0;
   /** Failed snapshot attempts, usually due to a full disk. */
   snapshotsFailed = 0;
+  /** Checkpoints that were saved and that failed, and the bytes written to page files. */
+  checkpointsMade = 0;
+  checkpointsFailed = 0;
+  checkpointBytes = 0;
+  /** Finished passes that moved the live pages out of sparse files. */
+  pageCleanings = 0;
+  /** Finished passes that checked all stored pages. */
+  pageScrubs = 0;
   logPurges = 0;
   logPurgeFailures = 0;
   /** Log purges forced by `logBytesMax` that dropped the entries retained for slow followers. */
@@ -100,6 +108,14 @@ export type DriverMetrics = Readonly<Counters> & {
   readonly snapshotsSending: number;
   /** 1 while a snapshot is being received, otherwise 0. */
   readonly snapshotsReceiving: number;
-  /** Last index included in the newest snapshot, or 0 if there is none. */
+  /** Last index included in the newest snapshot or checkpoint, or 0 if there is none. */
   readonly snapshotIndex: number;
+  /** The size of the page files, and of the pages and values in them that are in use. */
+  readonly pageFileBytes?: number;
+  readonly pageLiveBytes?: number;
+  /** The memory of cached pages and values, and of pages that wait for a checkpoint. */
+  readonly pageCacheBytes?: number;
+  readonly pageChangedBytes?: number;
+  /** Pages and large values that were read because they were not cached. */
+  readonly pageReads?: number;
 };

@@ -12,7 +12,9 @@ import {
   type RecoveryProgress,
   type StateMachine,
 } from "@d-engine/core";
+import type { CheckpointReader } from "@d-engine/core/internal";
 import { applyPart } from "../apply-pipeline.js";
+import type { Spiller } from "../checkpoints/flush-pages.js";
 import { AppliedConfiguration } from "../membership/applied-configuration.js";
 import { removalOf } from "../membership/removal.js";
 import { decodeSystemCommand, isSystemCommand } from "../membership/system-command.js";
@@ -24,7 +26,12 @@ import { entryFailure } from "./stored-damage.js";
 type RecoveryLog = Pick<LogStore, "recovered" | "read" | "locationOf">;
 
 export interface RecoverySetup<Result> {
-  readonly storage: Pick<OpenedStorage, "identity" | "snapshots"> & { readonly log: RecoveryLog };
+  readonly storage: Pick<OpenedStorage, "identity" | "snapshots"> & {
+    readonly log: RecoveryLog;
+    readonly pages?: CheckpointReader | undefined;
+  };
+  /** Writes pages that exceed the memory limit. Without it, nothing is written. @internal */
+  readonly spiller?: Spiller | undefined;
   readonly stateMachine: StateMachine<Result>;
   readonly clock: Clock;
   readonly onProgress?: ((progress: RecoveryProgress) => void) | undefined;
@@ -69,6 +76,7 @@ export async function recover<Result>(setup: RecoverySetup<Result>): Promise<Rec
 export async function recoverState<Result>(setup: RecoverySetup<Result>): Promise<Recovered> {
   const { storage, stateMachine } = setup;
   const { base, last, hardState, termRuns } = storage.log.recovered;
+  if (storage.pages !== undefined) stateMachine.paged?.attach(storage.pages);
   const covered = await loadNewestSnapshot(setup);
   const held = stateMachine.lastApplied;
   if (base.index > covered.index || held < covered.index || held > last.index) {
@@ -101,12 +109,15 @@ async function replay<Result>(
   base: LogIndex,
   commitIndex: LogIndex,
 ): Promise<Applied> {
-  const { stateMachine, clock, onProgress } = setup;
+  const { stateMachine, clock, onProgress, spiller } = setup;
+  const { paged } = stateMachine;
   let bytes = 0;
   let applyMs = 0;
   const total = commitIndex - base;
   let reportedMs = clock.nowMs();
-  const turn = () => new Promise<void>((resolve) => clock.defer(resolve));
+  const isFull = (): boolean => paged !== undefined && spiller?.isDue(paged) === true;
+  const turn = (): Promise<void> =>
+    isFull() ? spiller!.spill(paged!) : new Promise((resolve) => clock.defer(resolve));
   await forEachChunk(setup, base, commitIndex, async (entries) => {
     const startMs = clock.nowMs();
     let turnMs = startMs;
@@ -120,7 +131,8 @@ async function replay<Result>(
       } catch (error) {
         throw entryFailure(setup.storage.log, entry.index, error);
       }
-      if (at % entriesPerClockCheck !== 0 || clock.nowMs() - turnMs < turnMsMax) continue;
+      if (at % entriesPerClockCheck !== 0) continue;
+      if (clock.nowMs() - turnMs < turnMsMax && !isFull()) continue;
       await turn();
       turnMs = clock.nowMs();
     }

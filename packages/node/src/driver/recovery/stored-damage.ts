@@ -7,6 +7,7 @@ import {
   type LogStore,
   type SnapshotFile,
 } from "@d-engine/core";
+import { PageFailure } from "@d-engine/core/internal";
 
 /** `DATA_CORRUPTION` for an entry or a snapshot that has valid checksums but cannot be used. */
 export class StoredDamage extends EngineError {
@@ -50,6 +51,8 @@ export function snapshotFailure({ path = "the snapshot" }: SnapshotFile, error: 
  * data.
  */
 function isCausedByData(error: unknown): error is Error {
+  // A damaged page says nothing about the entry or the snapshot that made the store read it.
+  if (error instanceof PageFailure) return false;
   if (error instanceof InvariantViolation || error instanceof CodecError) return true;
   return isEngineError(error, "DATA_CORRUPTION");
 }

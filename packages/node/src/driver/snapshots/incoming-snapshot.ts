@@ -12,6 +12,7 @@ import {
   type StateRestoration,
   type Term,
 } from "@d-engine/core";
+import type { Spiller } from "../checkpoints/flush-pages.js";
 import type { Counters } from "../metrics/metrics.js";
 import { chunkCount, equalBytes } from "./chunk-window.js";
 import { loadSnapshot } from "./state-loader.js";
@@ -24,6 +25,7 @@ export interface IncomingSnapshotSetup {
   readonly counters: Counters;
   /** Starts building a replacement state. */
   readonly restore: () => StateRestoration;
+  readonly spiller?: Spiller | undefined;
 }
 
 /** Callbacks from an incoming transfer to its owner. */
@@ -61,6 +63,7 @@ export class IncomingSnapshot {
   readonly #setup: IncomingSnapshotSetup;
   readonly #events: IncomingSnapshotEvents;
   #writer: SnapshotWriter | undefined;
+  #restoration: StateRestoration | undefined;
   #waiting: Offer | undefined;
   #work: Promise<void> | undefined;
   #complete = false;
@@ -108,6 +111,8 @@ export class IncomingSnapshot {
   async end(discard: boolean): Promise<void> {
     this.#ended = true;
     await this.#work;
+    // By now the state has been installed, or never will be.
+    this.#restoration?.abandon?.();
     const writer = this.#writer;
     this.#writer = undefined;
     if (discard) await writer?.abort();
@@ -192,16 +197,18 @@ export class IncomingSnapshot {
   }
 
   async #build(): Promise<void> {
-    const { snapshots, clock, restore } = this.#setup;
+    const { snapshots, clock, restore, spiller } = this.#setup;
     const { label } = this;
     try {
       const file = await snapshots.open(label.lastIncluded);
       try {
         const restoration = restore();
+        this.#restoration = restoration;
         const checkWanted = (): void => {
           if (this.#ended) throw new EngineError("CLOSED", "the snapshot is no longer needed");
         };
-        const configuration = await loadSnapshot({ file, restoration, clock, checkWanted });
+        const loading = { file, restoration, spiller, clock, checkWanted };
+        const configuration = await loadSnapshot(loading);
         checkWanted();
         this.#events.built({ label, configuration, restoration });
       } finally {
@@ -209,6 +216,8 @@ export class IncomingSnapshot {
       }
     } catch (error) {
       if (this.#ended) return;
+      // The snapshot is intact, so building can be tried again once there is space for the pages.
+      if (isEngineError(error, "DISK_FULL")) throw error;
       this.#events.broken(error instanceof Error ? error : new Error(String(error)));
     }
   }

@@ -1,3 +1,4 @@
+import type { StateRestoration } from "@d-engine/core";
 import {
   type Clock,
   EngineError,
@@ -8,11 +9,17 @@ import {
   type SnapshotFile,
   type StateMachine,
 } from "@d-engine/core";
+import type { CheckpointReader } from "@d-engine/core/internal";
+import type { Spiller } from "../checkpoints/flush-pages.js";
 import { snapshotFailure } from "../recovery/stored-damage.js";
 import { loadSnapshot } from "./state-loader.js";
 
 export interface LoadNewestSetup {
-  readonly storage: Pick<OpenedStorage, "identity" | "snapshots">;
+  readonly storage: Pick<OpenedStorage, "identity" | "snapshots"> & {
+    readonly log: Pick<OpenedStorage["log"], "recovered">;
+    readonly pages?: CheckpointReader | undefined;
+  };
+  readonly spiller?: Spiller | undefined;
   readonly stateMachine: StateMachine<unknown>;
   readonly clock: Clock;
   readonly onProgress?: ((progress: RecoveryProgress) => void) | undefined;
@@ -26,7 +33,7 @@ export interface CoveredBySnapshot {
 }
 
 /**
- * Loads the newest snapshot into the state machine. A persistent state machine that is ahead of the
+ * Loads the checkpoint, if the log continues from it, or else the newest snapshot. A persistent state machine that is ahead of the
  * snapshot needs only its configuration.
  *
  * @throws EngineError `INVALID_REQUEST` when the state machine cannot load a snapshot that it
@@ -35,6 +42,10 @@ export interface CoveredBySnapshot {
 export async function loadNewestSnapshot(setup: LoadNewestSetup): Promise<CoveredBySnapshot> {
   const { storage, stateMachine } = setup;
   const label = storage.snapshots?.newest;
+  const checkpoint = storage.pages?.newest;
+  if (checkpoint !== undefined && checkpoint.index >= storage.log.recovered.base.index) {
+    return { index: checkpoint.index, configuration: await loadCheckpoint(setup, storage.pages!) };
+  }
   if (storage.snapshots === undefined || label === undefined) {
     return { index: 0 as LogIndex, configuration: storage.identity.bootstrap };
   }
@@ -49,7 +60,10 @@ export async function loadNewestSnapshot(setup: LoadNewestSetup): Promise<Covere
   }
   const file = await storage.snapshots.open(label.lastIncluded);
   try {
-    return { index, configuration: await load(setup, file, isNeeded) };
+    return {
+      index,
+      configuration: await load(setup, file, isNeeded ? stateMachine.restore?.() : undefined),
+    };
   } catch (error) {
     // A flipped bit can cause any error, so verify the checksum to report the real cause.
     if (setup.signal?.aborted === true) throw error;
@@ -60,18 +74,37 @@ export async function loadNewestSnapshot(setup: LoadNewestSetup): Promise<Covere
   }
 }
 
+async function loadCheckpoint(
+  setup: LoadNewestSetup,
+  pages: CheckpointReader,
+): Promise<MembershipConfiguration> {
+  const { paged } = setup.stateMachine;
+  if (paged === undefined) {
+    const message =
+      "the storage holds the key-value store, which a custom state machine cannot load; " +
+      "start the node with another directory";
+    throw new EngineError("INVALID_REQUEST", message);
+  }
+  const root = await pages.openRoot();
+  try {
+    return await load(setup, root, paged.restore());
+  } catch (error) {
+    throw snapshotFailure(root, error);
+  }
+}
+
 async function load(
   setup: LoadNewestSetup,
   file: SnapshotFile,
-  isNeeded: boolean,
+  restoration: StateRestoration | undefined,
 ): Promise<MembershipConfiguration> {
   const { stateMachine, clock, onProgress, signal } = setup;
   const { lastIncluded, bytes: total } = file.label;
-  const restoration = isNeeded ? stateMachine.restore?.() : undefined;
   let reportedMs = clock.nowMs();
   const configuration = await loadSnapshot({
     file,
     restoration,
+    spiller: setup.spiller,
     clock,
     checkWanted: () => signal?.throwIfAborted(),
     onProgress: (done) => {

@@ -1,4 +1,5 @@
 import type { Entry, LogIndex, LogStore, SnapshotStore, StateMachine } from "@d-engine/core";
+import type { PagedState, PageStore } from "@d-engine/core/internal";
 import type { AppliedConfiguration } from "../membership/applied-configuration.js";
 import type { ResolvedDriverOptions } from "../options.js";
 import { type Applied, ReplayCost } from "./replay-cost.js";
@@ -7,7 +8,10 @@ export interface LogBudgetSetup {
   readonly options: ResolvedDriverOptions;
   readonly log: Pick<LogStore, "bytesAfter" | "preallocatedBytes">;
   readonly snapshots: Pick<SnapshotStore, "newest">;
-  readonly stateMachine: Pick<StateMachine, "snapshotRecords">;
+  readonly stateMachine: Pick<StateMachine, "snapshotRecords"> & {
+    readonly paged?: Pick<PagedState, "counts"> | undefined;
+  };
+  readonly pages?: Pick<PageStore, "isConverted" | "newest"> | undefined;
   readonly configuration: Pick<AppliedConfiguration, "current">;
 }
 
@@ -23,7 +27,8 @@ export interface BudgetMark {
  *
  * A small snapshot is due at fixed thresholds. A large one also waits until the log since the last
  * one is as large as itself, so that the bytes written per byte stored do not grow with the store.
- * Limits that the user has not set follow the size of the snapshot, and are lower without peers.
+ * A checkpoint costs only what has changed, so it is due at the thresholds, and as soon as the log
+ * would slow down a start. Limits that the user has not set follow the size of the snapshot, and are lower without peers.
  */
 export class LogBudget {
   readonly #setup: LogBudgetSetup;
@@ -41,6 +46,8 @@ export class LogBudget {
    */
   #peakBytes: number;
   #earlierPeakBytes = 0;
+  /** The live bytes of the page files, as of the newest checkpoint. */
+  #storedBytes: number;
 
   /** `replayed` is the amount of log that recovery applied after the newest snapshot. */
   constructor(setup: LogBudgetSetup, replayed: Applied) {
@@ -48,7 +55,18 @@ export class LogBudget {
     this.#unset = new Set(setup.options.unset);
     this.#since = new ReplayCost(replayed);
     this.#coveredRecords = this.#records;
+    this.#storedBytes = setup.stateMachine.paged?.counts.liveBytes ?? 0;
     this.#peakBytes = this.#newestBytes + replayed.bytes;
+  }
+
+  /** Whether checkpoints cover the log. A snapshot then changes none of the counts. */
+  get isPaged(): boolean {
+    return this.#setup.pages?.isConverted === true;
+  }
+
+  /** The time that a start would take to replay the log. */
+  get replayMs(): number {
+    return this.#since.replayMs;
   }
 
   entryApplied(entry: Entry): void {
@@ -61,8 +79,9 @@ export class LogBudget {
 
   /** Updates the figures that are too costly to keep current. Call periodically. */
   measure(): void {
-    const { log, snapshots } = this.#setup;
-    const covered = snapshots.newest?.lastIncluded.index ?? (0 as LogIndex);
+    const { log, snapshots, pages } = this.#setup;
+    const newest = this.isPaged ? pages?.newest : snapshots.newest?.lastIncluded;
+    const covered = newest?.index ?? (0 as LogIndex);
     // Entries that are not applied yet must not make one snapshot due after another.
     this.#diskBytes = this.#since.entries === 0 ? 0 : (log.bytesAfter?.(covered) ?? 0);
     this.#peakBytes = Math.max(this.#peakBytes, this.#snapshotBytes);
@@ -77,6 +96,7 @@ export class LogBudget {
   covered({ applied, records, preallocatedBytes }: BudgetMark): void {
     this.#since.covered(applied);
     this.#diskBytes = 0;
+    this.#storedBytes = this.#setup.stateMachine.paged?.counts.liveBytes ?? 0;
     this.#coveredRecords = records;
     this.#coveredPreallocatedBytes = preallocatedBytes;
     this.#earlierPeakBytes = this.#peakBytes;
@@ -95,7 +115,7 @@ export class LogBudget {
     const mayBeDue =
       Math.max(since.bytes, this.#diskBytes) >= Math.min(snapshotLogBytes, loneLogBytes) ||
       since.entries >= snapshotEntries ||
-      since.excess(0, undefined) >= 1;
+      since.replayMs >= checkpointReplayMs;
     return mayBeDue && this.excess >= 1;
   }
 
@@ -103,7 +123,7 @@ export class LogBudget {
   get excess(): number {
     const since = this.#since;
     const snapshotBytes = this.#snapshotBytes;
-    const isLarge = snapshotBytes > smallSnapshotBytes;
+    const isLarge = !this.isPaged && snapshotBytes > smallSnapshotBytes;
     // Lone writes are padded to whole sectors, so they take far more disk space than their entries.
     const paddedBytes = Math.max(since.bytes, this.#diskBytes);
     const bytes = this.#isLoneDefault("snapshotLogBytes") ? paddedBytes : since.bytes;
@@ -113,7 +133,9 @@ export class LogBudget {
     return Math.max(
       Math.min(bytes / this.#thresholdBytes, bySize),
       this.#unset.has("snapshotEntries") ? Math.min(byEntries, bySize) : byEntries,
-      since.excess(Math.max(0, this.#records - this.#coveredRecords), large),
+      this.isPaged
+        ? since.replayMs / checkpointReplayMs
+        : since.excess(Math.max(0, this.#records - this.#coveredRecords), large),
     );
   }
 
@@ -149,7 +171,8 @@ export class LogBudget {
 
   /** Bytes of purged log to keep for reuse: enough to last until the next purge. */
   get spareBytes(): number {
-    const bytes = sparesPerThreshold * Math.max(this.#thresholdBytes, this.#newestBytes);
+    const snapshotBytes = this.isPaged ? 0 : this.#newestBytes;
+    const bytes = sparesPerThreshold * Math.max(this.#thresholdBytes, snapshotBytes);
     return Math.min(bytes, this.logBytesMax / 2);
   }
 
@@ -175,6 +198,7 @@ export class LogBudget {
    * as the average entry, and a removed one as large as the average record.
    */
   get #snapshotBytes(): number {
+    if (this.isPaged) return this.#storedBytes;
     const [records, covered] = [this.#records, this.#coveredRecords];
     if (records < covered) return (this.#newestBytes * records) / covered;
     const { bytes, entries } = this.#since;
@@ -195,7 +219,7 @@ export class LogBudget {
   }
 
   get #newestBytes(): number {
-    return this.#setup.snapshots.newest?.bytes ?? 0;
+    return this.isPaged ? this.#storedBytes : (this.#setup.snapshots.newest?.bytes ?? 0);
   }
 
   get #records(): number {
@@ -210,6 +234,9 @@ const smallSnapshotBytes = 16 * 2 ** 20;
  * small values, its directory stays below 64 MB.
  */
 const loneLogBytes = 20 * 2 ** 20;
+/** A checkpoint is due at this replay time. A start's code is cold, and takes about twice as long. */
+const checkpointReplayMs = 150;
+
 /** Keeps the total, including the log itself and its framing, below 2.5 bytes per byte stored. */
 const overheadMax = 1.45;
 /** A snapshot is due at the latest when the log since the last one is this many times as large. */

@@ -6,7 +6,6 @@ import type {
   LogIndex,
   LogStore,
   RaftNode,
-  SnapshotStore,
 } from "@d-engine/core";
 import type { LogTap } from "../log-tap.js";
 import type { Counters } from "../metrics/metrics.js";
@@ -19,7 +18,8 @@ export type LogKeptFor = "member" | "backup" | "setting";
 export interface LogPurgerSetup {
   readonly node: RaftNode;
   readonly log: LogStore;
-  readonly snapshots: SnapshotStore;
+  /** The last entry of the snapshot or checkpoint that a start would load. */
+  readonly savedIndex: () => LogIndex;
   readonly clock: Clock;
   readonly budget: Pick<
     LogBudget,
@@ -30,7 +30,7 @@ export interface LogPurgerSetup {
   /** Last index of the oldest snapshot being sent. Its receiver will need the entries after it. */
   readonly hold: () => LogIndex | undefined;
   readonly logTap?: Pick<LogTap, "hold"> | undefined;
-  /** Starts a snapshot so that more of the log can be purged. */
+  /** Starts a snapshot or checkpoint so that more of the log can be purged. */
   readonly makeSnapshot: () => void;
   readonly post: (event: InputEvent) => void;
 }
@@ -126,8 +126,8 @@ export class LogPurger {
 
   /** Whether a new snapshot would cover more entries than the newest one. */
   get #snapshotWouldHelp(): boolean {
-    const { node, snapshots } = this.#setup;
-    return node.status().appliedIndex > (snapshots.newest?.lastIncluded.index ?? 0);
+    const { node, savedIndex } = this.#setup;
+    return node.status().appliedIndex > savedIndex();
   }
 
   #purge(atLimit: boolean): void {
@@ -158,10 +158,9 @@ export class LogPurger {
    * the peers' disks.
    */
   #covered(): LogIndex {
-    const { node, snapshots } = this.#setup;
+    const { node, savedIndex } = this.#setup;
     const { appliedIndex, durableIndex } = node.status();
-    const newest = snapshots.newest?.lastIncluded.index ?? 0;
-    return Math.min(newest, appliedIndex, durableIndex) as LogIndex;
+    return Math.min(savedIndex(), appliedIndex, durableIndex) as LogIndex;
   }
 
   /** A failure is logged and counted here, so the result may be ignored. */

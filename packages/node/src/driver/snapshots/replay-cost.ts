@@ -34,6 +34,11 @@ export class ReplayCost implements Applied {
     this.applyMs -= applyMs;
   }
 
+  /** The time that a start would take to replay all of it. */
+  get replayMs(): number {
+    return this.applyMs + this.entries * readEntryMs + this.bytes * readByteMs;
+  }
+
   /**
    * Returns the replay time as a multiple of its limit. Only the net time that a snapshot would save
    * counts, because a restart would also have to load the `addedRecords` new records in it.

@@ -1,9 +1,5 @@
-import {
-  encodeConfigurationRecord,
-  encodeSnapshotMeta,
-  encodeSnapshotRecords,
-} from "@d-engine/codec";
-import type { Logger } from "@d-engine/core";
+import { encodeSnapshotRecords } from "@d-engine/codec";
+import type { Logger, LogIndex } from "@d-engine/core";
 import {
   type Clock,
   countWork,
@@ -14,7 +10,6 @@ import {
   type MembershipConfiguration,
   type NodeId,
   type RaftNode,
-  SNAPSHOT_NAMESPACE,
   type SnapshotLabel,
   type SnapshotStore,
   type SnapshotWriter,
@@ -25,9 +20,11 @@ import type { AppliedConfiguration } from "../membership/applied-configuration.j
 import type { Counters } from "../metrics/metrics.js";
 import type { DriverObserver } from "../observer.js";
 import { Cooldown } from "./cooldown.js";
+import { Deferred } from "./deferred.js";
 import { FairShare } from "./fair-share.js";
 import type { LogBudget } from "./log-budget.js";
 import { Pacer } from "./pacer.js";
+import { snapshotHead } from "./snapshot-head.js";
 
 export interface SnapshotMakerSetup {
   readonly authorId: NodeId;
@@ -78,6 +75,8 @@ export class SnapshotMaker {
   /** Incremented when an installed snapshot makes the one in progress obsolete. */
   #epoch = 0;
   #closed = false;
+  /** The last index of the snapshot in progress. */
+  index: LogIndex | undefined;
 
   constructor(setup: SnapshotMakerSetup) {
     this.#setup = setup;
@@ -160,11 +159,12 @@ export class SnapshotMaker {
     }
     const startedMs = clock.nowMs();
     const frozen = this.#freeze();
+    this.index = frozen.lastIncluded.index;
     const epoch = this.#epoch;
     const mark = budget.mark();
     try {
       const label = await this.#write(frozen, epoch);
-      if (epoch === this.#epoch) budget.covered(mark);
+      if (epoch === this.#epoch && !budget.isPaged) budget.covered(mark);
       counters.snapshotsMade += 1;
       counters.snapshotBytesMade += label.bytes;
       const tookMs = Math.round(clock.nowMs() - startedMs);
@@ -174,6 +174,7 @@ export class SnapshotMaker {
       onMade();
       return label;
     } finally {
+      this.index = undefined;
       frozen.state.release();
     }
   }
@@ -201,14 +202,12 @@ export class SnapshotMaker {
   async #write(frozen: Frozen, epoch: number): Promise<SnapshotLabel> {
     const { snapshots, budget, clock, authorId } = this.#setup;
     const { lastIncluded, configuration, state } = frozen;
-    const createdAtMs = Math.max(0, Math.floor(clock.wallMs()));
+    const head = snapshotHead({ authorId, lastIncluded, clock }, configuration);
     if (budget.removesDisplacedFirst) await snapshots.removeDisplaced?.();
     const writer = await snapshots.create(lastIncluded);
     try {
       this.#checkWanted(epoch);
-      await writer.write(encodeSnapshotMeta({ createdAtMs, authorId, lastIncluded }));
-      const value = encodeConfigurationRecord(configuration);
-      await writer.write(encodeSnapshotRecords([{ key: configurationKey, value }]));
+      for (const piece of head) await writer.write(piece);
       await this.#writeRecords(writer, state, epoch);
       return await writer.commit();
     } catch (error) {
@@ -292,23 +291,7 @@ function closing(): EngineError {
   return new EngineError("CLOSED", "snapshot aborted because the engine is closing");
 }
 
-const configurationKey = new Uint8Array([SNAPSHOT_NAMESPACE.configuration]);
 /** Bytes per step: well under a millisecond of work, yet enough for efficient disk writes. */
 const pieceBytes = 64 * 1024;
 const stepPiecesMax = 32;
 const stepRecordsMax = 256;
-
-/** A promise with exposed `resolve` and `reject`. It never causes an unhandled rejection. */
-class Deferred<T> {
-  readonly promise: Promise<T>;
-  resolve!: (value: T) => void;
-  reject!: (error: unknown) => void;
-
-  constructor() {
-    this.promise = new Promise<T>((resolve, reject) => {
-      this.resolve = resolve;
-      this.reject = reject;
-    });
-    this.promise.catch(() => undefined);
-  }
-}

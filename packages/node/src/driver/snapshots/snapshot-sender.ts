@@ -5,6 +5,7 @@ import type {
   LogIndex,
   NodeId,
   RaftNode,
+  SnapshotLabel,
   Term,
   Timer,
 } from "@d-engine/core";
@@ -13,6 +14,8 @@ import { OutgoingSnapshot, type OutgoingSnapshotSetup, type Sent } from "./outgo
 
 export interface SnapshotSenderSetup extends OutgoingSnapshotSetup {
   readonly node: RaftNode;
+  /** Returns the snapshot to send, or `making` if one is on its way and `check` will be called. */
+  readonly snapshotToSend: () => SnapshotLabel | "making" | undefined;
   readonly post: (event: InputEvent) => void;
 }
 
@@ -105,7 +108,8 @@ export class SnapshotSender {
   }
 
   #start(target: Target): void {
-    const label = this.#setup.snapshots.newest;
+    const label = this.#setup.snapshotToSend();
+    if (label === "making") return;
     if (label === undefined) {
       this.#retryLater(target, "this node has no snapshot");
       return;

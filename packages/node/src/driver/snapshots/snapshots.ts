@@ -21,6 +21,9 @@ import {
   TokenBucket,
   type Transport,
 } from "@d-engine/core";
+import type { PageStore } from "@d-engine/core/internal";
+import { Checkpoints } from "../checkpoints/checkpoints.js";
+import { Spiller } from "../checkpoints/flush-pages.js";
 import type { LogTap } from "../log-tap.js";
 import type { AppliedConfiguration } from "../membership/applied-configuration.js";
 import type { Counters, DriverMetrics } from "../metrics/metrics.js";
@@ -40,6 +43,8 @@ export interface SnapshotsSetup {
   readonly node: RaftNode;
   readonly log: LogStore;
   readonly snapshots: SnapshotStore | undefined;
+  readonly pages?: PageStore | undefined;
+  readonly mayConvert?: (() => Promise<boolean>) | undefined;
   readonly stateMachine: StateMachine<unknown>;
   readonly configuration: AppliedConfiguration;
   readonly transport: Transport;
@@ -60,6 +65,8 @@ export interface SnapshotsSetup {
   readonly issueRequestId: () => RequestId;
   /** Discards the entries queued for applying. */
   readonly dropApplies: () => void;
+  readonly resumeApply: () => void;
+  readonly isWithinEntry: () => boolean;
   /** Called after a snapshot that includes all entries through `upTo` has replaced the state. */
   readonly installed: (upTo: LogIndex) => void;
   readonly failed: (error: Error) => void;
@@ -74,10 +81,11 @@ interface Parts {
   readonly sender: SnapshotSender;
   readonly receiver: SnapshotReceiver;
   readonly releaser: SpaceReleaser;
+  readonly checkpoints: Checkpoints | undefined;
 }
 
 /**
- * Coordinates taking, sending and receiving snapshots, and purging the log that they cover. If the
+ * Coordinates checkpoints, taking, sending and receiving snapshots, and purging the log that they cover. If the
  * storage or state machine does not support snapshots, the log is never purged or limited.
  */
 export class Snapshots {
@@ -97,32 +105,47 @@ export class Snapshots {
       { perSecond, capacity: perSecond / 4, initial: 0 },
       clock.nowMs(),
     );
-    const budget = new LogBudget({ ...setup, snapshots: store }, setup.replayed);
-    const shared = { ...setup, snapshots: store, budget };
-    const maker = new SnapshotMaker({
-      ...shared,
-      stateMachine,
-      authorId: setup.self,
-      onMade: () => this.#maintained?.purger.check(),
-    });
-    const sender = new SnapshotSender({ ...shared, bucket, answerTimeoutMs });
+    const state = setup.pages && stateMachine.paged;
+    const pages = state && setup.pages;
+    const budget = new LogBudget({ ...setup, snapshots: store, pages }, setup.replayed);
+    const shared = { ...setup, snapshots: store, budget, authorId: setup.self };
+    const checkpoints =
+      pages && new Checkpoints({ ...shared, pages, state, onDurable: () => this.#checkpointed() });
+    state?.onFailure(setup.failed);
+    const maker = new SnapshotMaker({ ...shared, stateMachine, onMade: () => this.#made() });
+    const snapshotToSend = () => this.#snapshotToSend();
+    const sender = new SnapshotSender({ ...shared, bucket, answerTimeoutMs, snapshotToSend });
     const purger = new LogPurger({
       ...shared,
-      hold: () => sender.hold,
-      makeSnapshot: () => maker.begin(),
+      savedIndex: () => (this.#paged?.index ?? store.newest?.lastIncluded.index ?? 0) as LogIndex,
+      hold: () => this.#hold(),
+      makeSnapshot: () =>
+        this.#paged === undefined ? maker.begin() : this.#paged.checkpointer.request(),
     });
     const receiver = new SnapshotReceiver({
       ...shared,
       restore: () => stateMachine.restore(),
+      spiller: pages && new Spiller(pages, state, true),
       install: (built) => this.#install(built),
     });
-    const releaser = new SpaceReleaser({ ...shared, maker, purger });
-    this.#parts = { store, budget, maker, purger, sender, receiver, releaser };
+    const releaser = new SpaceReleaser({ ...shared, maker, purger, checkpoints });
+    this.#parts = { store, budget, maker, purger, sender, receiver, releaser, checkpoints };
   }
 
-  /** The reason for rejecting writes while the log is at its size limit. */
+  /** Whether applying must wait for a checkpoint. */
+  get holdsApply(): boolean {
+    return this.#parts?.checkpoints?.checkpointer.holdsApply === true;
+  }
+
+  /** About the size of the state that a start would load. */
+  get savedBytes(): number {
+    const { paged } = this.#setup.stateMachine;
+    return Math.max(this.newest?.bytes ?? 0, (this.#paged && paged?.counts.liveBytes) ?? 0);
+  }
+
+  /** The reason for rejecting writes while the log or the changed pages are at their limit. */
   get logFull(): string | undefined {
-    return this.#parts?.purger.full;
+    return this.#parts?.purger.full ?? this.#parts?.checkpoints?.checkpointer.refusal;
   }
 
   /** The label of the newest complete snapshot. */
@@ -135,17 +158,31 @@ export class Snapshots {
     return this.#parts?.receiver.receiving ?? false;
   }
 
-  metrics(): Pick<DriverMetrics, "snapshotsSending" | "snapshotsReceiving" | "snapshotIndex"> {
+  metrics(): Pick<DriverMetrics, SnapshotGauge> {
+    const { pages, stateMachine } = this.#setup;
+    const state = pages && stateMachine.paged;
+    const counts = state?.counts;
     return {
       snapshotsSending: this.#parts?.sender.sending ?? 0,
       snapshotsReceiving: this.receiving ? 1 : 0,
-      snapshotIndex: this.newest?.lastIncluded.index ?? 0,
+      snapshotIndex: Math.max(this.newest?.lastIncluded.index ?? 0, this.#paged?.index ?? 0),
+      pageFileBytes: pages?.bytes ?? 0,
+      pageLiveBytes: counts?.liveBytes ?? 0,
+      pageCacheBytes: counts?.cachedBytes ?? 0,
+      pageChangedBytes: state?.changedBytes ?? 0,
+      pageReads: counts?.reads ?? 0,
     };
   }
 
-  /** See `SnapshotMaker.save`. */
-  save(): Promise<SnapshotLabel> {
-    return this.#parts?.maker.save() ?? Promise.reject(unsupported());
+  /** See `SnapshotMaker.save`. A checkpoint follows, so that the log is purged as far. */
+  async save(): Promise<SnapshotLabel> {
+    if (this.#parts === undefined) throw unsupported();
+    this.#paged?.snapshotUsed();
+    const label = await this.#parts.maker.save();
+    const paged = this.#paged;
+    if (paged !== undefined && paged.index < label.lastIncluded.index)
+      await paged.checkpointer.save();
+    return label;
   }
 
   /** See `SpaceReleaser.release`. */
@@ -153,11 +190,12 @@ export class Snapshots {
     return this.#parts?.releaser.release() ?? Promise.reject(unsupported());
   }
 
-  /** Opens the newest snapshot, taking one if there is none. The caller must close it. */
+  /** Opens a snapshot that the log continues, taking one if there is none. The caller must close it. */
   async open(): Promise<SnapshotFile> {
     if (this.#parts === undefined) throw unsupported();
     const { store } = this.#parts;
-    const { lastIncluded } = store.newest ?? (await this.save());
+    this.#paged?.snapshotUsed();
+    const { lastIncluded } = this.#current ?? (await this.save());
     try {
       return await store.open(lastIncluded);
     } catch (error) {
@@ -173,14 +211,59 @@ export class Snapshots {
     this.#parts?.budget.entryApplied(entry);
   }
 
-  /** Records time spent applying entries. */
+  /** Called after each slice of applying, with the time that it took. */
   applyTook(tookMs: number): void {
-    this.#parts?.budget.applyTook(tookMs);
+    const parts = this.#parts;
+    if (parts === undefined) return;
+    parts.budget.applyTook(tookMs);
+    parts.checkpoints?.checkpointer.check();
+    if (!parts.budget.isPaged) this.#maintained?.maker.check();
   }
 
-  /** Called after each slice of entries is applied. */
-  applied(): void {
-    this.#maintained?.maker.check();
+  /** The checkpoints, if they cover the log. */
+  get #paged(): Checkpoints | undefined {
+    const checkpoints = this.#parts?.checkpoints;
+    return checkpoints?.isInEffect ? checkpoints : undefined;
+  }
+
+  /** The newest snapshot, unless another member could not continue from it with the log. */
+  get #current(): SnapshotLabel | undefined {
+    const { newest } = this;
+    if (newest === undefined || this.#paged === undefined || this.#isAlone) return newest;
+    return this.#setup.node.termAt(newest.lastIncluded.index) === undefined ? undefined : newest;
+  }
+
+  get #isAlone(): boolean {
+    return this.#setup.node.configuration.members.length === 1;
+  }
+
+  #snapshotToSend(): SnapshotLabel | "making" | undefined {
+    const label = this.#current;
+    const paged = this.#paged;
+    if (paged === undefined) return label;
+    if (label !== undefined) paged.snapshotUsed();
+    else this.#parts?.maker.begin();
+    return label ?? "making";
+  }
+
+  /** The last index of the oldest snapshot whose receiver will need the entries after it. */
+  #hold(): LogIndex | undefined {
+    const { sender, maker } = this.#parts!;
+    const paged = this.#isAlone ? undefined : this.#paged;
+    const holds = [sender.hold, paged && maker.index, paged?.snapshotInUse];
+    const oldest = Math.min(...holds.map((index) => index ?? Number.POSITIVE_INFINITY));
+    return Number.isFinite(oldest) ? (oldest as LogIndex) : undefined;
+  }
+
+  #made(): void {
+    this.#paged?.snapshotUsed();
+    this.#parts?.sender.check();
+    this.#maintained?.purger.check();
+  }
+
+  #checkpointed(): void {
+    this.#maintained?.purger.check();
+    this.#paged?.removeSnapshots();
   }
 
   get #maintained(): Parts | undefined {
@@ -193,7 +276,9 @@ export class Snapshots {
     if (nowMs < this.#nextCheckMs) return;
     this.#nextCheckMs = nowMs + checkEveryMs;
     this.#maintained?.budget.measure();
-    this.#maintained?.maker.check();
+    if (this.#paged === undefined) this.#maintained?.maker.check();
+    else if (this.#parts?.sender.hold !== undefined) this.#paged.snapshotUsed();
+    this.#parts?.checkpoints?.tick();
     this.#maintained?.purger.check();
   }
 
@@ -231,10 +316,10 @@ export class Snapshots {
   }
 
   /** Aborts all snapshot work and resolves once no file is in use. */
-  async close(): Promise<void> {
-    const { maker, sender, receiver, purger, releaser } = this.#parts ?? {};
+  async close(isClean: boolean): Promise<void> {
+    const { maker, sender, receiver, purger, releaser, checkpoints } = this.#parts ?? {};
     const all = [maker?.close(), sender?.close(), receiver?.close(), purger?.close()];
-    await Promise.all([...all, releaser?.close()]);
+    await Promise.all([...all, releaser?.close(), checkpoints?.close(isClean)]);
   }
 
   /** Runs synchronously after the core accepts the snapshot, so no entry is applied in between. */
@@ -247,11 +332,18 @@ export class Snapshots {
     stateMachine.configured?.(configuration);
     this.#parts?.maker.installed();
     this.#parts?.budget.installed();
+    this.#parts?.checkpoints?.installed();
     logger.info(`state replaced by the snapshot up to entry ${index}`);
     this.#setup.observer?.snapshotInstalled(label);
     installed(index);
+    this.#parts?.checkpoints?.checkpointer.check();
   }
 }
+
+type SnapshotGauge = Extract<
+  keyof DriverMetrics,
+  "snapshotsSending" | "snapshotsReceiving" | "snapshotIndex" | `page${string}Bytes` | "pageReads"
+>;
 
 function isSource(
   stateMachine: StateMachine<unknown>,

@@ -6,6 +6,7 @@ import {
   type SnapshotStore,
   sleep,
 } from "@d-engine/core";
+import type { Checkpoints } from "../checkpoints/checkpoints.js";
 import type { LogTap } from "../log-tap.js";
 import type { LogKeptFor, LogPurger } from "./log-purger.js";
 import type { SnapshotMaker } from "./snapshot-maker.js";
@@ -16,6 +17,7 @@ export interface SpaceReleaserSetup {
   readonly clock: Clock;
   readonly logTap?: Pick<LogTap, "hurry"> | undefined;
   readonly maker: Pick<SnapshotMaker, "save">;
+  readonly checkpoints?: Pick<Checkpoints, "isInEffect" | "compact"> | undefined;
   readonly purger: Pick<LogPurger, "purgeAll" | "keptFor">;
 }
 
@@ -59,11 +61,15 @@ export class SpaceReleaser {
   }
 
   async #run(): Promise<LogKeptFor | undefined> {
-    const { snapshots, maker, purger } = this.#setup;
+    const { snapshots, maker, purger, checkpoints } = this.#setup;
     // This makes room for the snapshot, and sends the writes that follow it to another segment.
     await this.#shrink();
-    await this.#verify(await maker.save());
-    await snapshots.removeOlder?.();
+    if (checkpoints?.isInEffect) {
+      await checkpoints.compact();
+    } else {
+      await this.#verify(await maker.save());
+      await snapshots.removeOlder?.();
+    }
     await this.#awaitBackup();
     await purger.purgeAll();
     await this.#shrink();

@@ -9,12 +9,14 @@ import {
   type SnapshotRecord,
   type StateRestoration,
 } from "@d-engine/core";
+import type { Spiller } from "../checkpoints/flush-pages.js";
 import { Pacer } from "./pacer.js";
 
 export interface LoadSetup {
   readonly file: SnapshotFile;
   /** Receives the records. If `undefined`, only the configuration is read. */
   readonly restoration: StateRestoration | undefined;
+  readonly spiller?: Spiller | undefined;
   readonly clock: Clock;
   /** Called between slices. Throws if the state is no longer needed. */
   readonly checkWanted: () => void;
@@ -33,13 +35,14 @@ export async function loadSnapshot(setup: LoadSetup): Promise<MembershipConfigur
   try {
     return await load(setup, where);
   } catch (error) {
+    setup.restoration?.abandon?.();
     if (!(error instanceof CodecError)) throw error;
     throw new EngineError("DATA_CORRUPTION", `${where}: ${error.message}`, { cause: error });
   }
 }
 
 async function load(setup: LoadSetup, where: string): Promise<MembershipConfiguration> {
-  const { file, restoration, clock, checkWanted, onProgress } = setup;
+  const { file, restoration, spiller, clock, checkWanted, onProgress } = setup;
   const decoder = new SnapshotDecoder();
   const pacer = new Pacer(clock);
   let configuration: MembershipConfiguration | undefined;
@@ -53,6 +56,8 @@ async function load(setup: LoadSetup, where: string): Promise<MembershipConfigur
       await pacer.turn();
       checkWanted();
     }
+    const pages = restoration?.changedPages;
+    if (pages !== undefined && spiller?.isDue(pages)) await spiller.spill(pages);
     checkWanted();
     onProgress?.(decoder.bytes);
   }

@@ -1,0 +1,310 @@
+import { EngineError, isEngineError, type Logger, type LogIndex } from "@d-engine/core";
+import { type CleaningEffort, PageFailure } from "@d-engine/core/internal";
+import { Cooldown } from "../snapshots/cooldown.js";
+import { Deferred } from "../snapshots/deferred.js";
+import type { LogBudget } from "../snapshots/log-budget.js";
+import { Pacer } from "../snapshots/pacer.js";
+import {
+  CheckpointAbandoned,
+  CheckpointWriter,
+  type CheckpointWriterSetup,
+} from "./checkpoint-writer.js";
+
+export interface CheckpointerSetup extends CheckpointWriterSetup {
+  readonly budget: Pick<LogBudget, "isDue" | "replayMs" | "mark" | "covered">;
+  readonly logger: Logger;
+  /** If true, pages are only written to limit memory, or on request. */
+  readonly skipsMaintenance?: boolean | undefined;
+  /** Whether the state machine has applied only a part of its current entry. */
+  readonly isWithinEntry: () => boolean;
+  /** Called when `holdsApply` may have become false. */
+  readonly resumeApply: () => void;
+  /** Called when a checkpoint has become durable, and counts for the next start. */
+  readonly onDurable: () => void;
+  readonly failed: (error: Error) => void;
+}
+
+/**
+ * Multiples of `changedBytesMax` at which applying waits for a flush in progress; at which writes
+ * are refused while flushes fail; and at which applying waits even then.
+ */
+const changedLimits = { flushing: 1.5, refusing: 4, failing: 8 };
+
+/** A node counts as idle with at most this many entries between two ticks. */
+const idleEntriesMax = 100;
+/** An idle or stopping node takes a checkpoint if that saves its next start this much time. */
+const idleReplayMs = 40;
+/** An idle node also takes one if this share of `changedBytesMax` has changed or been freed. */
+const idleChangedShare = 1 / 16;
+const idleEveryMs = 10_000;
+
+/**
+ * Writes checkpoints, cleans sparse files and deletes unused ones, one task at a time
+ * (rule: checkpoints). A failed task never stops the node, because nothing depends on it yet.
+ */
+export class Checkpointer {
+  readonly #setup: CheckpointerSetup;
+  readonly #writer: CheckpointWriter;
+  readonly #backOff: Cooldown;
+  #task: Promise<void> | undefined;
+  #isRootless = false;
+  /** The last failure, until pages have been written again. */
+  #failure: Error | undefined;
+  #isClosed = false;
+
+  /** Whether the next checkpoint is due, whatever has been applied. */
+  #isWanted = false;
+  #wantsConversion = false;
+  #mayHaveGarbage = true;
+  #callers: Deferred<void> | undefined;
+  #cleaning: Iterator<void> | undefined;
+  /** The effort for which no file was worth cleaning, since the last flush. */
+  #cleanFor: CleaningEffort | undefined;
+  #tickedIndex: LogIndex;
+  #idleDueMs = Number.NEGATIVE_INFINITY;
+
+  constructor(setup: CheckpointerSetup) {
+    this.#setup = setup;
+    this.#writer = new CheckpointWriter(setup);
+    this.#backOff = new Cooldown(setup.clock);
+    this.#tickedIndex = setup.stateMachine.lastApplied;
+  }
+
+  /** Whether applying must wait, so that changed pages stay bounded. */
+  get holdsApply(): boolean {
+    const { state, isWithinEntry } = this.#setup;
+    const share = state.changedBytes / state.changedBytesMax;
+    if (this.#failure !== undefined) return share >= changedLimits.failing;
+    if (this.#task === undefined) return false;
+    // Otherwise a run of large commands could put off the checkpoint forever.
+    return share >= changedLimits.flushing || (this.#isRootless && !isWithinEntry());
+  }
+
+  /** The reason for rejecting writes while the changed pages cannot be written. */
+  get refusal(): string | undefined {
+    if (this.#failure === undefined) return undefined;
+    const { changedBytes, changedBytesMax } = this.#setup.state;
+    if (changedBytes < changedLimits.refusing * changedBytesMax) return undefined;
+    return `${changedBytes} bytes of changes are waiting for a checkpoint: ${this.#failure.message}`;
+  }
+
+  /** Starts the next task, if there is one. Call it only between two slices of applying. */
+  check(): void {
+    if (this.#task !== undefined || this.#isClosed) return;
+    const task = this.#nextTask();
+    if (task === undefined) return;
+    this.#task = task
+      .catch((error: unknown) => this.#failed(error))
+      .finally(() => {
+        this.#task = undefined;
+        this.#isRootless = false;
+        this.check();
+        this.#setup.resumeApply();
+      });
+  }
+
+  /** Call it about twice a second. */
+  tick(): void {
+    const { state, stateMachine, pages, skipsMaintenance } = this.#setup;
+    const isIdle = stateMachine.lastApplied - this.#tickedIndex <= idleEntriesMax;
+    this.#tickedIndex = stateMachine.lastApplied;
+    state.tick();
+    this.#mayHaveGarbage = true;
+    if (!skipsMaintenance && this.#task === undefined) {
+      if (isIdle && pages.isConverted) this.#checkIdle();
+      this.#planCleaning(isIdle ? "idle" : "busy");
+    }
+    this.check();
+  }
+
+  /** Asks for a checkpoint. */
+  request(): void {
+    this.#isWanted = true;
+    this.check();
+  }
+
+  /** Asks for a checkpoint, after which the directory's format is raised. */
+  convert(): void {
+    this.#wantsConversion = true;
+    this.check();
+  }
+
+  /** Resolves once a checkpoint of everything applied so far is durable. */
+  save(): Promise<void> {
+    if (this.#isClosed) return Promise.reject(closing());
+    this.#callers ??= new Deferred();
+    const { promise } = this.#callers;
+    // The caller may be in the middle of a slice.
+    this.#setup.clock.defer(() => this.check());
+    return promise;
+  }
+
+  /** Rewrites the files that are not nearly full of live pages. Resolves to whether there were any. */
+  async compact(): Promise<boolean> {
+    if (this.#cleaning === undefined) this.#clean("thorough");
+    const isNeeded = this.#cleaning !== undefined;
+    while (this.#cleaning !== undefined) {
+      this.check();
+      await (this.#task ?? this.save());
+      if (this.#isClosed) throw closing();
+    }
+    await this.save();
+    return isNeeded;
+  }
+
+  /** Resolves once the files that nothing needs now are deleted. */
+  async sweep(): Promise<void> {
+    this.#mayHaveGarbage = true;
+    this.check();
+    await this.#task;
+  }
+
+  /** Forgets the state that a snapshot from another node has replaced. */
+  installed(): void {
+    this.#writer.abandon();
+    this.#cleaning = undefined;
+    this.#isWanted = true;
+  }
+
+  /** Resolves once no file is in use. After a clean stop, the next start has little to replay. */
+  async close(isClean: boolean): Promise<void> {
+    const { pages, budget, isWithinEntry, skipsMaintenance } = this.#setup;
+    this.#isClosed = true;
+    this.#callers?.reject(closing());
+    if (!isClean) this.#writer.abandon();
+    await this.#task;
+    if (!isClean || skipsMaintenance || !pages.isConverted || isWithinEntry()) return;
+    if (budget.replayMs < idleReplayMs && !this.#isWanted) return;
+    await this.#checkpoint()
+      .then(() => this.#sweep())
+      .catch((error: unknown) => this.#failed(error));
+  }
+
+  #nextTask(): Promise<void> | undefined {
+    const { state, pages, budget, isWithinEntry, skipsMaintenance } = this.#setup;
+    const isAsked = this.#callers !== undefined;
+    if (this.#failure !== undefined && !isAsked && !this.#backOff.over) return undefined;
+    if (this.#mayHaveGarbage) {
+      this.#mayHaveGarbage = false;
+      if (pages.hasGarbage((file) => state.needs(file))) return this.#sweep();
+    }
+    const isFull = state.changedBytes >= state.changedBytesMax;
+    if (!pages.isConverted && !this.#wantsConversion) {
+      if (isFull || isAsked || this.#isWanted) return this.#flush();
+    } else if (isAsked || isFull || this.#isWanted || this.#wantsConversion) {
+      if (!isWithinEntry()) return this.#checkpoint();
+      this.#isRootless = isFull;
+      return isFull ? this.#flush() : undefined;
+    } else if (!skipsMaintenance && budget.isDue) {
+      return isWithinEntry() ? undefined : this.#checkpoint();
+    }
+    return this.#cleaning === undefined ? undefined : this.#cleanSlice(this.#cleaning);
+  }
+
+  #checkIdle(): void {
+    const { state, pages, budget, clock } = this.#setup;
+    if (clock.nowMs() < this.#idleDueMs) return;
+    const changed = (state.changedBytes + state.freedBytes) / state.changedBytesMax;
+    const freesSpace = changed >= idleChangedShare && pages.newest !== undefined;
+    if (!freesSpace && budget.replayMs < idleReplayMs) return;
+    this.#idleDueMs = clock.nowMs() + idleEveryMs;
+    this.#isWanted = true;
+  }
+
+  #planCleaning(effort: CleaningEffort): void {
+    if (this.#cleaning !== undefined || this.#isWanted || this.#cleanFor === effort) return;
+    this.#cleanFor = effort;
+    this.#clean(effort);
+  }
+
+  #clean(effort: CleaningEffort): void {
+    const { state, pages } = this.#setup;
+    if (pages.bytes === 0) return;
+    // The files are deleted only when the pass is done, so their live pages must fit beside them.
+    this.#cleaning = state.clean(effort, (pages.freeBytes() ?? Number.POSITIVE_INFINITY) / 2);
+  }
+
+  async #cleanSlice(steps: Iterator<void>): Promise<void> {
+    const { state, clock, counters } = this.#setup;
+    const pacer = new Pacer(clock);
+    await pacer.turn();
+    while (steps === this.#cleaning && !this.#isClosed) {
+      if (steps.next().done === true) {
+        this.#cleaning = undefined;
+        this.#isWanted = true;
+        counters.pageCleanings += 1;
+      }
+      if (pacer.spent || state.changedBytes >= state.changedBytesMax) return;
+    }
+  }
+
+  #sweep(): Promise<void> {
+    return this.#setup.pages.sweep((file) => this.#setup.state.needs(file));
+  }
+
+  /** Without a conversion, nothing needs a root, and a flush serves every request. */
+  #flush(): Promise<void> {
+    const write = () => this.#writer.flush();
+    return this.#isRootless ? this.#written(write) : this.#serving(write);
+  }
+
+  #checkpoint(): Promise<void> {
+    const { pages, budget, stateMachine, logger, onDurable } = this.#setup;
+    return this.#serving(async () => {
+      const mark = budget.mark();
+      const hasState = stateMachine.lastApplied > 0;
+      if (hasState) await this.#writer.checkpoint();
+      if (!pages.isConverted) {
+        await pages.convert();
+        logger.info("the data directory now has format 2, which older releases cannot open");
+      }
+      this.#wantsConversion = false;
+      if (!hasState) return;
+      budget.covered(mark);
+      onDurable();
+    });
+  }
+
+  /** Runs a write that settles the pending requests. */
+  async #serving(write: () => Promise<void>): Promise<void> {
+    const [callers, wasWanted] = [this.#callers, this.#isWanted];
+    this.#callers = undefined;
+    this.#isWanted = false;
+    try {
+      await this.#written(write);
+      callers?.resolve();
+    } catch (error) {
+      this.#isWanted ||= wasWanted;
+      const isReplaced = error instanceof CheckpointAbandoned && !this.#isClosed;
+      if (callers !== undefined && isReplaced) this.save().then(callers.resolve, callers.reject);
+      else callers?.reject(error);
+      throw error;
+    }
+  }
+
+  async #written(write: () => Promise<void>): Promise<void> {
+    await write();
+    this.#failure = undefined;
+    this.#backOff.succeeded();
+    this.#mayHaveGarbage = true;
+    this.#cleanFor = undefined;
+    if (!this.#setup.skipsMaintenance && !this.#isClosed) this.#planCleaning("busy");
+  }
+
+  #failed(error: unknown): void {
+    const { counters, logger, failed } = this.#setup;
+    if (error instanceof CheckpointAbandoned) return;
+    if (error instanceof PageFailure || !isEngineError(error)) {
+      this.#isClosed = true;
+      return failed(error instanceof Error ? error : new Error(String(error)));
+    }
+    this.#failure = error;
+    counters.checkpointsFailed += 1;
+    const line = `checkpoint failed, next attempt in ${this.#backOff.failed()} ms at the earliest`;
+    logger[error.code === "DISK_FULL" ? "warn" : "error"](`${line}: ${error.message}`, { error });
+  }
+}
+
+function closing(): EngineError {
+  return new EngineError("CLOSED", "checkpoint aborted because the engine is closing");
+}

@@ -1,0 +1,150 @@
+import { type LogIndex, type SnapshotStore, sleep } from "@d-engine/core";
+import { PageFailure } from "@d-engine/core/internal";
+import type { ResolvedDriverOptions } from "../options.js";
+import { Checkpointer, type CheckpointerSetup } from "./checkpointer.js";
+import { PageScrubber } from "./page-scrubber.js";
+
+export interface CheckpointsSetup extends CheckpointerSetup {
+  readonly snapshots: SnapshotStore;
+  readonly options: ResolvedDriverOptions;
+  /** Whether no older release needs to open the directory. @defaultValue always */
+  readonly mayConvert?: (() => Promise<boolean>) | undefined;
+}
+
+/** How long a snapshot stays after its last use, for an interrupted transfer or another member. */
+const snapshotKeptMs = 60_000;
+const convertEveryMs = 2_000;
+/** An operator's compaction waits this long for views to give up their files. */
+const viewsWaitMs = 6_000;
+const pollMs = 100;
+/** Bounds a compaction under load. A pass rewrites up to an eighth of the store. */
+const passesMax = 16;
+
+/**
+ * Everything that a node with page files does in the background: checkpoints, the conversion of its
+ * directory, the scrub, and the removal of snapshots. Such a node writes a snapshot only for a
+ * transfer, a backup or an operator, and does not need it once a checkpoint is as new.
+ */
+export class Checkpoints {
+  readonly checkpointer: Checkpointer;
+  readonly #setup: CheckpointsSetup;
+  readonly #scrubber: PageScrubber;
+  #snapshotUsedMs: number;
+  #convertMs = Number.NEGATIVE_INFINITY;
+  #hasWaited = false;
+  /** Asks whether to convert, or removes snapshots. */
+  #chore: Promise<void> | undefined;
+  #isClosed = false;
+
+  constructor(setup: CheckpointsSetup) {
+    const { pages, snapshots, clock, options } = setup;
+    this.#setup = setup;
+    this.checkpointer = new Checkpointer(setup);
+    this.#scrubber = new PageScrubber({ ...setup, intervalMs: options.verifyIntervalMs });
+    // A snapshot that the state was loaded from has served its purpose.
+    const wasLoaded = pages.newest === undefined || this.#isAhead(snapshots);
+    this.#snapshotUsedMs = wasLoaded ? Number.NEGATIVE_INFINITY : clock.nowMs();
+  }
+
+  /** Whether checkpoints have replaced snapshots as the state that a start loads. */
+  get isInEffect(): boolean {
+    return this.#setup.pages.isConverted;
+  }
+
+  get index(): LogIndex {
+    return this.#setup.pages.newest?.index ?? (0 as LogIndex);
+  }
+
+  /** The last index of a snapshot that a member may still ask for. */
+  get snapshotInUse(): LogIndex | undefined {
+    const { snapshots, clock } = this.#setup;
+    const isRecent = clock.nowMs() - this.#snapshotUsedMs < snapshotKeptMs;
+    return isRecent ? snapshots.newest?.lastIncluded.index : undefined;
+  }
+
+  /** Keeps the snapshots for a while longer. */
+  snapshotUsed(): void {
+    this.#snapshotUsedMs = this.#setup.clock.nowMs();
+  }
+
+  /** Call it about twice a second. */
+  tick(): void {
+    const { pages, skipsMaintenance } = this.#setup;
+    if (this.#isClosed) return;
+    this.checkpointer.tick();
+    if (skipsMaintenance) return;
+    if (!pages.isConverted) return this.#startChore(this.#considerConversion());
+    this.removeSnapshots();
+    try {
+      if (pages.newest !== undefined) this.#scrubber.tick();
+    } catch (error) {
+      // The state has reported it, and the node is stopping.
+      if (!(error instanceof PageFailure)) throw error;
+    }
+  }
+
+  /** Removes the snapshots that are no longer in use, unless the user has asked to keep some. */
+  removeSnapshots(): void {
+    const { snapshots, options, skipsMaintenance } = this.#setup;
+    if (this.#isClosed || skipsMaintenance || snapshots.newest === undefined) return;
+    if (this.snapshotInUse !== undefined) return;
+    if (this.#isAhead(snapshots)) return this.checkpointer.request();
+    if (this.#chore !== undefined || options.unset?.includes("snapshotsKept") === false) return;
+    this.#startChore(snapshots.removeUpTo?.(this.index));
+  }
+
+  installed(): void {
+    this.checkpointer.installed();
+    this.#scrubber.reset();
+    this.#snapshotUsedMs = Number.NEGATIVE_INFINITY;
+  }
+
+  /** Shrinks the files to about the size of the state, for an operator. */
+  async compact(): Promise<void> {
+    const { snapshots, pages, state, clock } = this.#setup;
+    await this.checkpointer.save();
+    await snapshots.removeUpTo?.(this.index);
+    for (let pass = 0; pass < passesMax && (await this.checkpointer.compact()); pass++);
+    for (let ms = 0; ms < viewsWaitMs && !this.#isClosed; ms += pollMs) {
+      await this.checkpointer.sweep();
+      if (pages.bytes <= state.counts.fileBytes) return;
+      await sleep(clock, pollMs);
+    }
+  }
+
+  async close(isClean: boolean): Promise<void> {
+    this.#isClosed = true;
+    await this.#chore;
+    await this.checkpointer.close(isClean);
+  }
+
+  #isAhead({ newest }: SnapshotStore): boolean {
+    return (newest?.lastIncluded.index ?? 0) > this.index;
+  }
+
+  #considerConversion(): Promise<void> | undefined {
+    const { clock, mayConvert, logger } = this.#setup;
+    if (this.#chore !== undefined || clock.nowMs() < this.#convertMs) return undefined;
+    this.#convertMs = clock.nowMs() + convertEveryMs;
+    return (mayConvert?.() ?? Promise.resolve(true)).then((isAllowed) => {
+      if (isAllowed) return this.checkpointer.convert();
+      if (this.#hasWaited) return;
+      this.#hasWaited = true;
+      logger.info("the data directory keeps format 1 until all its users and members are upgraded");
+    });
+  }
+
+  #startChore(chore: Promise<void> | undefined): void {
+    if (chore === undefined) return;
+    this.#chore = chore
+      .catch((error: unknown) => {
+        // A later tick tries again.
+        this.#setup.logger.warn(`maintaining the data directory failed: ${String(error)}`, {
+          error,
+        });
+      })
+      .finally(() => {
+        this.#chore = undefined;
+      });
+  }
+}

@@ -1,0 +1,49 @@
+import type { Clock } from "@d-engine/core";
+import type { PagedState } from "@d-engine/core/internal";
+import type { Counters } from "../metrics/metrics.js";
+import { Pacer } from "../snapshots/pacer.js";
+
+export interface PageScrubberSetup {
+  readonly state: PagedState;
+  readonly clock: Clock;
+  readonly counters: Counters;
+  /** The time before the first pass. 0 turns the scrubber off. */
+  readonly intervalMs: number;
+}
+
+/** Later passes begin this many intervals apart, which is a day by default. */
+const intervalsPerPass = 1_440;
+
+/**
+ * Reads all stored pages in the background, so that damage is found while backups and other members
+ * still have the data. It works for one slice per tick, which is about 1 % of the time.
+ */
+export class PageScrubber {
+  readonly #setup: PageScrubberSetup;
+  #dueMs: number;
+  #pass: Iterator<void> | undefined;
+
+  constructor(setup: PageScrubberSetup) {
+    this.#setup = setup;
+    this.#dueMs = setup.intervalMs === 0 ? Infinity : setup.clock.nowMs() + setup.intervalMs;
+  }
+
+  /** @throws PageFailure */
+  tick(): void {
+    const { state, clock, counters, intervalMs } = this.#setup;
+    if (this.#pass === undefined) {
+      if (clock.nowMs() < this.#dueMs) return;
+      this.#dueMs = clock.nowMs() + intervalMs * intervalsPerPass;
+      this.#pass = state.scrub();
+    }
+    const pacer = new Pacer(clock);
+    while (this.#pass.next().done !== true) if (pacer.spent) return;
+    this.#pass = undefined;
+    counters.pageScrubs += 1;
+  }
+
+  /** Abandons the pass, because a snapshot has replaced the state. */
+  reset(): void {
+    this.#pass = undefined;
+  }
+}

@@ -1,0 +1,34 @@
+import type { StateRestoration, StateSnapshot } from "@d-engine/core";
+import type { PagedState } from "@d-engine/core/internal";
+
+/** Returns a paged state whose checkpoints also hold the system records, as its snapshots do. */
+export function withSystemRecords(
+  inner: PagedState,
+  wrapRoot: (root: StateSnapshot) => StateSnapshot,
+  wrapRestoration: (restoration: StateRestoration) => StateRestoration,
+): PagedState {
+  return {
+    get changedBytes() {
+      return inner.changedBytes;
+    },
+    changedBytesMax: inner.changedBytesMax,
+    get freedBytes() {
+      return inner.freedBytes;
+    },
+    get counts() {
+      return inner.counts;
+    },
+    attach: (source) => inner.attach(source),
+    onFailure: (listener) => inner.onFailure(listener),
+    flush: (file) => inner.flush(file),
+    checkpoint(file) {
+      const { flush, root } = inner.checkpoint(file);
+      return { flush, root: wrapRoot(root) };
+    },
+    restore: () => wrapRestoration(inner.restore()),
+    needs: (file) => inner.needs(file),
+    tick: () => inner.tick(),
+    clean: (effort, bytesMax) => inner.clean(effort, bytesMax),
+    scrub: () => inner.scrub(),
+  };
+}

@@ -1,0 +1,234 @@
+import { EngineError, invariant, type LogId, type SnapshotFile } from "@d-engine/core";
+import type { PageFileWriter, PageStore } from "@d-engine/core/internal";
+import type { Crc32 } from "../crc32.js";
+import { replaceSmallFile } from "../small-file.js";
+import { isMissing, naming } from "../storage-errors.js";
+import {
+  checkPageFile,
+  type FoundCheckpoint,
+  listPageFiles,
+  type PageListing,
+  readRoot,
+} from "./find-checkpoint.js";
+import type { PageContext } from "./page-context.js";
+import { pagesName, type RootName, rootName } from "./page-names.js";
+import { PageReader } from "./page-reader.js";
+import { PageWriter, writingPages } from "./page-writer.js";
+import { asSnapshot, encodeRoot } from "./root-file.js";
+
+export interface PageStoreSetup {
+  readonly context: PageContext;
+  /** Raises the format of the data directory. `undefined` if it has format 2 already. */
+  readonly raiseFormat: (() => Promise<void>) | undefined;
+}
+
+/** Stores checkpoints in a directory. See `page-names.ts` for the files and for crashes. */
+export class FilePageStore implements PageStore {
+  readonly crc32: Crc32;
+  readonly #context: PageContext;
+  readonly #reader: PageReader;
+  #raiseFormat: (() => Promise<void>) | undefined;
+  #hasDirectory: boolean;
+  #lastNumber: number;
+  #root: RootName | undefined;
+  /** The content of the root that was found, until it has been loaded. */
+  #content: Uint8Array | undefined;
+  /** The sizes of the committed page files. */
+  readonly #files: Map<number, number>;
+  /** The files of the durable root, and of later ones that may have become durable. */
+  #rooted: Set<number>;
+  readonly #writing = new Set<number>();
+  /** The names of files that nothing refers to. */
+  readonly #leftovers: Set<string>;
+  /** Roots whose writing failed. They may be durable, so they stay until a later one is. */
+  #doubtful: string[] = [];
+  #isClosed = false;
+
+  constructor(setup: PageStoreSetup, listing: PageListing, found: FoundCheckpoint | undefined) {
+    this.crc32 = setup.context.crc32;
+    this.#context = setup.context;
+    this.#reader = new PageReader(setup.context);
+    this.#raiseFormat = setup.raiseFormat;
+    this.#hasDirectory = listing.exists;
+    this.#lastNumber = listing.highestNumber;
+    this.#root = found && { number: found.number, lastIncluded: found.lastIncluded };
+    this.#content = found?.content;
+    this.#files = new Map(found?.files);
+    this.#rooted = new Set(this.#files.keys());
+    this.#leftovers = new Set(listing.names);
+    for (const number of this.#rooted) this.#leftovers.delete(pagesName(number));
+    if (found !== undefined) this.#leftovers.delete(rootName(found));
+  }
+
+  get newest(): LogId | undefined {
+    return this.#root?.lastIncluded;
+  }
+
+  /** The path of the newest root. */
+  get rootPath(): string | undefined {
+    return this.#root && `${this.#context.directory}/${rootName(this.#root)}`;
+  }
+
+  get isConverted(): boolean {
+    return this.#raiseFormat === undefined;
+  }
+
+  get bytes(): number {
+    let sum = 0;
+    for (const bytes of this.#files.values()) sum += bytes;
+    return sum;
+  }
+
+  freeBytes(): number | undefined {
+    return this.#context.fileSystem.freeBytes?.(this.#context.directory);
+  }
+
+  pathOf(file: number): string {
+    return this.#reader.pathOf(file);
+  }
+
+  read(file: number, offset: number, target: Uint8Array): boolean {
+    if (this.#isClosed) throw new EngineError("CLOSED", "the engine is closed");
+    if (!this.#files.has(file)) return false;
+    this.#reader.read(file, offset, target);
+    return true;
+  }
+
+  async openRoot(): Promise<SnapshotFile> {
+    const root = this.#root;
+    invariant(root !== undefined, "there is no checkpoint to open");
+    const content = this.#content ?? (await readRoot(this.#context, root)).content;
+    this.#content = undefined;
+    return asSnapshot(this.rootPath!, root.lastIncluded, content);
+  }
+
+  create(): PageFileWriter {
+    const file = this.#nextNumber();
+    this.#writing.add(file);
+    return new PageWriter(this.#context, file, {
+      prepare: () => this.#makeDirectory(),
+      committed: (bytes) => this.#files.set(file, bytes),
+      closed: async (isCommitted) => {
+        this.#writing.delete(file);
+        if (!isCommitted) await this.#remove(pagesName(file));
+      },
+    });
+  }
+
+  async publish(
+    lastIncluded: LogId,
+    files: readonly number[],
+    content: readonly Uint8Array[],
+  ): Promise<void> {
+    const { directory, fileSystem } = this.#context;
+    const sizes = new Map<number, number>();
+    for (const file of files) {
+      const bytes = this.#files.get(file);
+      invariant(bytes !== undefined, () => `a checkpoint needs page file ${file}, which is gone`);
+      sizes.set(file, bytes);
+      this.#rooted.add(file);
+    }
+    const root = { number: this.#nextNumber(), lastIncluded };
+    const name = rootName(root);
+    const bytes = encodeRoot(sizes, content, this.crc32);
+    try {
+      await writingPages(`${directory}/${name}`, () => {
+        return replaceSmallFile(fileSystem, directory, name, bytes);
+      });
+    } catch (error) {
+      this.#doubtful.push(name);
+      this.#leftovers.add(`${name}.tmp`);
+      throw error;
+    }
+    for (const old of this.#doubtful) this.#leftovers.add(old);
+    if (this.#root !== undefined) this.#leftovers.add(rootName(this.#root));
+    this.#doubtful = [];
+    this.#root = root;
+    this.#content = undefined;
+    this.#rooted = new Set(files);
+  }
+
+  hasGarbage(isNeeded: (file: number) => boolean): boolean {
+    return this.#leftovers.size > 0 || this.#unused(isNeeded).length > 0;
+  }
+
+  async sweep(isNeeded: (file: number) => boolean): Promise<void> {
+    for (const file of this.#unused(isNeeded)) {
+      this.#files.delete(file);
+      this.#reader.forget(file);
+      this.#leftovers.add(pagesName(file));
+    }
+    for (const name of [...this.#leftovers]) await this.#remove(name);
+  }
+
+  async convert(): Promise<void> {
+    const { directory, fileSystem } = this.#context;
+    // A root from an earlier, interrupted conversion may be older than the log's start by now.
+    for (const name of [...this.#leftovers]) await this.#remove(name);
+    if (this.#hasDirectory)
+      await naming("syncing", directory, () => fileSystem.syncDirectory(directory));
+    await this.#raiseFormat?.();
+    this.#raiseFormat = undefined;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#reader.close();
+  }
+
+  #unused(isNeeded: (file: number) => boolean): readonly number[] {
+    return [...this.#files.keys()].filter(
+      (file) => !this.#rooted.has(file) && !this.#writing.has(file) && !isNeeded(file),
+    );
+  }
+
+  #nextNumber(): number {
+    invariant(this.#lastNumber < 2 ** 32 - 1, "the numbers of page files are used up");
+    return ++this.#lastNumber;
+  }
+
+  async #makeDirectory(): Promise<void> {
+    if (!this.#hasDirectory) await this.#context.fileSystem.mkdir(this.#context.directory);
+    this.#hasDirectory = true;
+  }
+
+  /** If this fails, the next sweep tries again. */
+  async #remove(name: string): Promise<void> {
+    const path = `${this.#context.directory}/${name}`;
+    this.#leftovers.add(name);
+    await naming("removing", path, async () => {
+      try {
+        await this.#context.fileSystem.unlink(path);
+      } catch (error) {
+        if (!isMissing(error)) throw error;
+      }
+    });
+    this.#leftovers.delete(name);
+  }
+}
+
+/**
+ * Opens the checkpoint in `context.directory`, and deletes nothing. Before a conversion, an older
+ * release may have written since any checkpoint, so all files there count as leftovers.
+ *
+ * @throws FileDamage if the root is damaged, or a file that it lists is missing or has another size
+ */
+export async function openPageStore(
+  setup: PageStoreSetup,
+  onNotice: (notice: string) => void,
+): Promise<FilePageStore> {
+  const { context } = setup;
+  const listing = await listPageFiles(context, onNotice);
+  if (listing.root === undefined || setup.raiseFormat !== undefined) {
+    return new FilePageStore(setup, listing, undefined);
+  }
+  // The writer may have been killed before it synced the directory, and purges will rely on the root.
+  const { directory, fileSystem } = context;
+  await naming("syncing", directory, () => fileSystem.syncDirectory(directory));
+  const found = await readRoot(context, listing.root);
+  const checks = [...found.files].map(([number, bytes]) => checkPageFile(context, number, bytes));
+  for (const check of await Promise.allSettled(checks)) {
+    if (check.status === "rejected") throw check.reason;
+  }
+  return new FilePageStore(setup, listing, found);
+}

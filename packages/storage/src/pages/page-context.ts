@@ -1,0 +1,11 @@
+import type { Crc32 } from "../crc32.js";
+import type { FileSystem } from "../file-system.js";
+
+/** The dependencies of the parts of a page store. */
+export interface PageContext {
+  readonly directory: string;
+  readonly fileSystem: FileSystem;
+  readonly crc32: Crc32;
+  /** Bytes written between syncs. This bounds how long the log may wait for the disk. */
+  readonly syncBytes: number;
+}
