@@ -4,6 +4,8 @@ import { join } from "node:path";
 import { expect, it } from "vitest";
 import { skipUntilRelease } from "../tools/checks/release-only.js";
 import { readBenchResult } from "./bench-result.js";
+import { judge } from "./judge/judge.js";
+import { SIZE_TARGETS } from "./judge/size-targets.js";
 import { findValkey } from "./peers/valkey-server.js";
 
 const root = join(import.meta.dirname, "..");
@@ -76,5 +78,35 @@ it("npm run bench -- jobs with --quick prints a figure for every subject, and cl
     expect(readdirSync(dir)).toEqual([]);
   } finally {
     rmSync(dir, { recursive: true, force: true });
+  }
+}, 120_000);
+
+it("npm run bench -- size with --quick measures every target for data on disk, and cleans up", ({
+  skip,
+}) => {
+  skipUntilRelease(skip);
+  skip(process.platform !== "linux", "needs /proc");
+  mkdirSync(join(root, ".tmp"), { recursive: true });
+  const folder = mkdtempSync(join(root, ".tmp", "bench-"));
+  try {
+    const [dir, json] = [join(folder, "data"), join(folder, "result.json")];
+    const args = [main, "size", "--quick", "--baseline", root, "--dir", dir, "--json", json];
+    const { status, stderr } = spawnSync(process.execPath, args, {
+      cwd: root,
+      encoding: "utf8",
+      timeout: 110_000,
+    });
+    expect({ status, stderr: status === 0 ? "" : stderr }).toEqual({ status: 0, stderr: "" });
+    const targets = SIZE_TARGETS.map((target) => ({
+      ...target,
+      what: target.what.replace("10 GB", "0.01 GB").replace("10,000,000", "10,000"),
+    }));
+    const missing = judge(readBenchResult(json), targets)
+      .filter(({ verdict, target }) => verdict === "not measured" && target.to !== "etcd")
+      .map(({ target }) => target.row);
+    expect(missing).toEqual([]);
+    expect(readdirSync(dir)).toEqual([]);
+  } finally {
+    rmSync(folder, { recursive: true, force: true });
   }
 }, 120_000);

@@ -34,16 +34,25 @@ Usage: npm run bench -- [SCENARIO]… [options]
 Default scenarios (50 minutes in total, longer on a busy machine):
 ${list(names.filter((name) => !ON_REQUEST.includes(name)))}
 
-Run only when named:
+Run only when named (size stands for all size-*, which need Linux and 25 GB of disk):
 ${list(ON_REQUEST)}
 
   --compare etcd       also measure the etcd in PATH (npm run etcd-reference builds 3.6), through the
                        npm client etcd3 and, with Go and golang-etcd-server-dev, through its own client
   --compare antietcd   also measure that npm package; can be combined with etcd
   --compare valkey     in one-machine, also measure the valkey-server in PATH, through ioredis
-  --compare sqlite     in one-machine, also measure better-sqlite3. Install the packages of both
-                       with: npm install --prefix bench/peers
+  --compare sqlite     in one-machine and size-*, also measure better-sqlite3. Install the packages
+                       of both with: npm install --prefix bench/peers
   --etcd-load PROGRAM  use a prebuilt bench/systems/etcd-load
+  --baseline PATH      in size-cached and size-idle, also measure this built checkout of d-engine
+  --gigabytes N        20 KB values in size-start (default 10)
+  --million-keys N     small keys in size-start (default 10)
+  --peer-share F       size-start measures all stores at this fraction of those sizes, and fills etcd
+                       and SQLite no further (default 0.1)
+  --megabytes N        data in size-random and size-delete (default 1000)
+  --written-jobs N     jobs in size-writes (default 90000; a queue holds 100000)
+  --written-keys N     keys in size-writes (default 500000)
+  --keys N             keys in size-cached and on a single node (default 100000)
   --quick              run a smoke test, whose figures are meaningless
   --json FILE          write all results to FILE
   --repetitions N      repetitions per measurement (default 5)

@@ -1,5 +1,7 @@
+import { existsSync } from "node:fs";
+import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
-import { ON_REQUEST, SCENARIOS, type ScenarioName } from "./scenarios/index.js";
+import { ON_REQUEST, SCENARIOS, type ScenarioName, SIZE_SCENARIOS } from "./scenarios/index.js";
 import type { Comparisons, Scale } from "./scenarios/scenario.js";
 
 export interface RunSettings {
@@ -31,6 +33,12 @@ const fullScale: Scale = {
   expiries: 100_000,
   catchUpBytes: 2 ** 30,
   segmentBytes: 64 * 2 ** 20,
+  gigabytes: 10,
+  millionKeys: 10,
+  peerShare: 0.1,
+  recordMegabytes: 1_000,
+  writtenJobs: 90_000,
+  writtenKeys: 500_000,
 };
 
 const quickScale: Scale = {
@@ -47,7 +55,26 @@ const quickScale: Scale = {
   expiries: 100,
   catchUpBytes: 16 * 2 ** 20,
   segmentBytes: 4 * 2 ** 20,
+  gigabytes: 0.01,
+  millionKeys: 0.01,
+  peerShare: 1,
+  recordMegabytes: 5,
+  writtenJobs: 1_000,
+  writtenKeys: 10_000,
 };
+
+/** The options that override a size. */
+const SIZE_OPTIONS = {
+  gigabytes: "gigabytes",
+  "million-keys": "millionKeys",
+  "peer-share": "peerShare",
+  megabytes: "recordMegabytes",
+  "written-jobs": "writtenJobs",
+  "written-keys": "writtenKeys",
+  keys: "keys",
+} as const satisfies Record<string, keyof Scale>;
+
+type SizeOption = keyof typeof SIZE_OPTIONS;
 
 const full = { scale: fullScale, repetitions: 5, seconds: 1, callers: [1, 10, 100, 1000] } as const;
 const quick = { scale: quickScale, repetitions: 1, seconds: 0.05, callers: [1, 10] } as const;
@@ -56,6 +83,14 @@ const quick = { scale: quickScale, repetitions: 1, seconds: 0.05, callers: [1, 1
 export const RUN_OPTIONS = {
   compare: { type: "string", multiple: true, default: [] as string[] },
   "etcd-load": { type: "string" },
+  baseline: { type: "string" },
+  gigabytes: { type: "string" },
+  "million-keys": { type: "string" },
+  "peer-share": { type: "string" },
+  megabytes: { type: "string" },
+  "written-jobs": { type: "string" },
+  "written-keys": { type: "string" },
+  keys: { type: "string" },
   quick: { type: "boolean", default: false },
   repetitions: { type: "string" },
   seconds: { type: "string" },
@@ -85,7 +120,7 @@ export function parseRun(args: readonly string[]): RunSettings {
   return {
     scenarios: scenarioNames(positionals),
     isQuick: values.quick,
-    scale: defaults.scale,
+    scale: scaleOf(defaults.scale, values),
     repetitions: number("repetitions"),
     durationMs: 1000 * number("seconds"),
     callers: values.callers?.split(",").map((text) => positive("callers", text)) ?? [
@@ -98,6 +133,7 @@ export function parseRun(args: readonly string[]): RunSettings {
       antietcd: compared.includes("antietcd"),
       valkey: compared.includes("valkey"),
       sqlite: compared.includes("sqlite"),
+      baseline: values.baseline === undefined ? undefined : builtCheckout(values.baseline),
     },
     profileDir: values.profile,
     dir: values.dir,
@@ -105,11 +141,27 @@ export function parseRun(args: readonly string[]): RunSettings {
   };
 }
 
+function scaleOf(defaults: Scale, values: Partial<Record<SizeOption, string | undefined>>): Scale {
+  const scale = { ...defaults };
+  for (const option of Object.keys(SIZE_OPTIONS) as SizeOption[]) {
+    const text = values[option];
+    if (text !== undefined) scale[SIZE_OPTIONS[option]] = positive(option, text);
+  }
+  if (scale.peerShare <= 1) return scale;
+  throw new RangeError(`--peer-share must be at most 1, got ${scale.peerShare}`);
+}
+
+function builtCheckout(path: string): string {
+  if (existsSync(join(path, "lib", "index.cjs"))) return resolve(path);
+  throw new RangeError(`--baseline must be a built checkout, but ${path} has no lib/index.cjs`);
+}
+
 /** Validates the names. With none given, returns the default scenarios. */
 function scenarioNames(names: readonly string[]): readonly ScenarioName[] {
   const all = Object.keys(SCENARIOS) as ScenarioName[];
   if (names.length === 0) return all.filter((name) => !ON_REQUEST.includes(name));
-  return names.map((name) => {
+  return names.flatMap((name) => {
+    if (name === "size") return SIZE_SCENARIOS;
     const known = all.find((scenario) => scenario === name);
     if (known === undefined) {
       throw new RangeError(`unknown scenario ${name}; choose from ${all.join(", ")}`);

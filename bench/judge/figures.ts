@@ -13,6 +13,14 @@ export const FIGURES = {
   perSecond: { title: "per s", better: "more", text: rate },
   timeouts: { title: "election timeouts", better: "less", text: times },
   ms: { title: "ms", better: "less", text: millis },
+  startMs: { title: "start ms", better: "less", text: whole },
+  crashStartMs: { title: "after kill", better: "less", text: whole },
+  takeoverMs: { title: "takeover ms", better: "less", text: whole },
+  busyTakeoverMs: { title: "during writes", better: "less", text: whole },
+  overEmptyMs: { title: "over empty", better: "less", text: whole },
+  writtenPerByte: { title: "written per byte", better: "less", text: times },
+  directoryPerByte: { title: "directory per byte", better: "less", text: times },
+  shrunkSeconds: { title: "shrunk after s", better: "less", text: millis },
   p50Ms: { title: "p50 ms", better: "less", text: millis },
   p90Ms: { title: "p90 ms", better: "less", text: millis, isPlotted: true },
   p99Ms: { title: "p99 ms", better: "less", text: millis },
@@ -31,6 +39,8 @@ export const FIGURES = {
   reads: { title: "reads", better: "less", text: millis },
   writes: { title: "writes", better: "less", text: millis },
   mebibytes: { title: "MiB", better: "less", text: whole },
+  peakMebibytes: { title: "peak MiB", better: "less", text: whole },
+  directoryMebibytes: { title: "directory MiB", better: "less", text: millis },
 } as const satisfies Readonly<Record<string, FigureKind>>;
 
 export type FigureName = keyof typeof FIGURES;

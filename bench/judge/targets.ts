@@ -1,6 +1,7 @@
 import type { ScenarioName } from "../scenarios/index.js";
 import { ETCD_TARGETS } from "./etcd-targets.js";
 import type { FigureName } from "./figures.js";
+import { SIZE_TARGETS } from "./size-targets.js";
 
 /** A performance target, usually a ratio to a reference in the same run. */
 export interface Target {
@@ -257,4 +258,5 @@ export const TARGETS: readonly Target[] = [
   ...operations,
   ...sharedDirectory,
   ...ETCD_TARGETS,
+  ...SIZE_TARGETS,
 ];

@@ -48,7 +48,7 @@ function countsOf(thread: string): KernelCounts {
   };
 }
 
-function numberIn(text: string, pattern: RegExp): number {
+export function numberIn(text: string, pattern: RegExp): number {
   const found = pattern.exec(text)?.[1];
   if (found === undefined) throw new Error(`${pattern} not found in the /proc file`);
   return Number(found);

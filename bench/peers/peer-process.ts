@@ -5,8 +5,9 @@ import type { LoadFigures } from "../load/load.js";
 import { type Operations, openStore } from "./open-store.js";
 import type { PeerRequest } from "./peer-requests.js";
 
-const keys = Array.from({ length: 1_000 }, (_, n) => `key/${String(n).padStart(6, "0")}`);
+const fillBatchSize = 1_000;
 
+let keys: readonly string[] = [];
 let store: Operations | undefined;
 
 async function run(
@@ -31,12 +32,15 @@ const names = {
   withLock: ownLock,
   redlock: ownLock,
   "one lock": () => "one",
+  job: () => "",
 };
 
 answerRequests<PeerRequest, LoadFigures | undefined>(async (request) => {
   if (request.kind === "open") {
     store = await openStore(request.target, "v".repeat(request.valueBytes));
-    await Promise.all(keys.map(store.put));
+    keys = Array.from({ length: request.keys }, (_, n) => `key/${String(n).padStart(6, "0")}`);
+    for (let from = 0; from < keys.length; from += fillBatchSize)
+      await Promise.all(keys.slice(from, from + fillBatchSize).map(store.put));
     return undefined;
   }
   if (store === undefined) throw new Error("received a load before the store was opened");

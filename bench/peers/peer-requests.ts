@@ -2,11 +2,13 @@ import { fileURLToPath } from "node:url";
 import { AskedProcess } from "../asked-process.js";
 import type { LoadFigures } from "../load/load.js";
 
-/** Each caller has a lock of its own, except in `one lock`. */
-export type PeerOperation = "get" | "put" | "withLock" | "redlock" | "one lock";
+/** Each caller has a lock of its own, except in `one lock`. Only d-engine runs a `job`. */
+export type PeerOperation = "get" | "put" | "withLock" | "redlock" | "one lock" | "job";
 
 export type PeerTarget =
-  | { readonly kind: "d-engine" | "sqlite"; readonly folder: string }
+  /** `checkout` selects another build than this one. */
+  | { readonly kind: "d-engine"; readonly folder: string; readonly checkout?: string | undefined }
+  | { readonly kind: "sqlite"; readonly folder: string }
   | { readonly kind: "valkey"; readonly port: number };
 
 export interface PeerLoad {
@@ -15,7 +17,12 @@ export interface PeerLoad {
 }
 
 export type PeerRequest =
-  | { readonly kind: "open"; readonly target: PeerTarget; readonly valueBytes: number }
+  | {
+      readonly kind: "open";
+      readonly target: PeerTarget;
+      readonly valueBytes: number;
+      readonly keys: number;
+    }
   | ({ readonly kind: "load"; readonly durationMs: number } & PeerLoad);
 
 export type PeerProcess = AskedProcess<PeerRequest, LoadFigures | undefined>;

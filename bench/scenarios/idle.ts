@@ -89,7 +89,10 @@ async function startOurs(processes: readonly IdleProcess[], folder: string): Pro
 }
 
 /** Measures all subjects concurrently, since idle processes do not interfere. */
-async function measureIdle(subjects: Subjects, restMs: number): Promise<Map<string, Figures>> {
+export async function measureIdle(
+  subjects: ReadonlyMap<string, CountedProcess>,
+  restMs: number,
+): Promise<Map<string, Figures>> {
   const sample = () =>
     [...subjects].map(([name, counted]) => ({
       name,

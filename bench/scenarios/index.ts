@@ -1,3 +1,6 @@
+import { sizeCached } from "../size/size-cached.js";
+import { sizeDelete, sizeIdle, sizeRandom, sizeWrites } from "../size/size-loads.js";
+import { sizeStart } from "../size/size-start.js";
 import { backupHour, backupRates, backupRestore } from "./backup.js";
 import { callers, etcdClient, etcdClientAlone, events, eventsInStep } from "./callers.js";
 import { catchUp } from "./catch-up.js";
@@ -46,9 +49,20 @@ export const SCENARIOS = {
   "backup-rates": backupRates,
   "backup-hour": backupHour,
   "backup-restore": backupRestore,
+  "size-idle": sizeIdle,
+  "size-cached": sizeCached,
+  "size-random": sizeRandom,
+  "size-writes": sizeWrites,
+  "size-delete": sizeDelete,
+  "size-start": sizeStart,
 } as const satisfies Readonly<Record<string, Scenario>>;
 
 export type ScenarioName = keyof typeof SCENARIOS;
+
+/** The scenarios that `size` stands for on the command line. */
+export const SIZE_SCENARIOS = (Object.keys(SCENARIOS) as ScenarioName[]).filter((name) =>
+  name.startsWith("size-"),
+);
 
 /** Scenarios that run only when named on the command line. */
 export const ON_REQUEST: readonly ScenarioName[] = [
@@ -61,4 +75,5 @@ export const ON_REQUEST: readonly ScenarioName[] = [
   "backup-rates",
   "backup-hour",
   "backup-restore",
+  ...SIZE_SCENARIOS,
 ];

@@ -12,6 +12,7 @@ import { startValkey } from "../peers/valkey-server.js";
 import type { Scenario, ScenarioContext } from "./scenario.js";
 
 const many = 50;
+const keys = 1_000;
 const loads: readonly PeerLoad[] = [
   ...(["get", "put", "withLock", "redlock"] as const).flatMap((operation) =>
     [1, many].map((callers) => ({ operation, callers })),
@@ -21,7 +22,7 @@ const loads: readonly PeerLoad[] = [
 /** Warm-up for each load, in measurement periods. */
 const warmUpShare = 2;
 
-interface Subject {
+export interface PeerSubject {
   readonly name: string;
   readonly caller: PeerProcess;
   /** The caller's process and its server, if it has one. */
@@ -44,14 +45,14 @@ export const oneMachine: Scenario = {
       name: string,
       target: PeerTarget,
       ...servers: number[]
-    ): Promise<Subject> => {
+    ): Promise<PeerSubject> => {
       const caller = startPeerProcess(name, profileDir);
       processes.push(caller);
-      await caller.ask({ kind: "open", target, valueBytes });
+      await caller.ask({ kind: "open", target, valueBytes, keys });
       return { name, caller, pids: [caller.pid, ...servers] };
     };
     try {
-      const subjects: Subject[] = [];
+      const subjects: PeerSubject[] = [];
       if (valkey)
         subjects.push(await start("Valkey", { kind: "valkey", port: valkey.port }, valkey.pid));
       if (compare.sqlite)
@@ -62,10 +63,10 @@ export const oneMachine: Scenario = {
       subjects.push(await start("guest", shared, ...pids));
       const measurements: Measurement[] = [];
       for (const load of [...loads].reverse())
-        await measure(subjects, load, context, [warmUpShare]);
+        await measureInTurns(subjects, load, context, [warmUpShare]);
       const turns = Array.from({ length: context.repetitions }, () => 1);
       for (const load of loads)
-        measurements.push(...(await measure(subjects, load, context, turns)));
+        measurements.push(...(await measureInTurns(subjects, load, context, turns)));
       const notes = valkey && [
         `Valkey ${valkey.version} ran with appendfsync always. All its locks use redlock.`,
       ];
@@ -77,8 +78,8 @@ export const oneMachine: Scenario = {
 };
 
 /** Runs the load on all subjects in alternating order. Each turn lasts its share of a period. */
-async function measure(
-  subjects: readonly Subject[],
+export async function measureInTurns(
+  subjects: readonly PeerSubject[],
   load: PeerLoad,
   { durationMs, progress }: ScenarioContext,
   shares: readonly number[],

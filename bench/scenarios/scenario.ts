@@ -16,7 +16,7 @@ export interface ScenarioContext {
   readonly progress: (line: string) => void;
 }
 
-/** The third-party systems to measure alongside ours. */
+/** The other systems to measure alongside ours. */
 export interface Comparisons {
   readonly etcd: boolean;
   /** The path of the compiled Go load generator. If unset, it is built from source. */
@@ -24,6 +24,8 @@ export interface Comparisons {
   readonly antietcd: boolean;
   readonly valkey: boolean;
   readonly sqlite: boolean;
+  /** The absolute path of another built checkout of d-engine. */
+  readonly baseline: string | undefined;
 }
 
 /** Workload sizes. */
@@ -46,6 +48,15 @@ export interface Scale {
   readonly catchUpBytes: number;
   /** The log segment size. */
   readonly segmentBytes: number;
+  /** The two largest stores of `size-start`, and the fraction of them that the peers get. */
+  readonly gigabytes: number;
+  readonly millionKeys: number;
+  readonly peerShare: number;
+  /** The data in the stores of `size-random` and `size-delete`. */
+  readonly recordMegabytes: number;
+  /** The loads of `size-writes`. */
+  readonly writtenJobs: number;
+  readonly writtenKeys: number;
 }
 
 /** A scenario's measurements and explanatory notes. */

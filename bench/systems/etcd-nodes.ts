@@ -1,10 +1,13 @@
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 import { freeAddresses } from "@d-engine/harness";
 import { Etcd3 } from "etcd3";
 import type { SystemOptions } from "./system.js";
 
-const readyTimeoutMs = 30_000;
+/** etcd reads all keys when it starts. */
+const readyTimeoutMs = 180_000;
+const pollMs = 10;
 const stopTimeoutMs = 10_000;
 
 /** Returns etcd's version, such as `3.4.23`. Throws if etcd is not installed. */
@@ -35,9 +38,12 @@ export class EtcdNodes implements AsyncDisposable {
   }
 
   /** Starts the nodes with their data under `folder`, and waits for a leader. */
-  static async start(options: Pick<SystemOptions, "folder" | "nodes">): Promise<EtcdNodes> {
+  static async start(
+    options: Pick<SystemOptions, "folder" | "nodes">,
+    flags: readonly string[] = [],
+  ): Promise<EtcdNodes> {
     const endpoints = await freeAddresses(options.nodes);
-    const nodes = startNodes(options.folder, endpoints, await freeAddresses(options.nodes));
+    const nodes = startNodes(options.folder, endpoints, await freeAddresses(options.nodes), flags);
     // etcd does not exit with its parent, so kill it explicitly, even after Ctrl-C.
     const kill = (): void => {
       for (const node of nodes) node.kill("SIGKILL");
@@ -59,6 +65,10 @@ export class EtcdNodes implements AsyncDisposable {
     return this.#nodes.map(({ pid }) => pid ?? 0);
   }
 
+  kill(): void {
+    for (const node of this.#nodes) node.kill("SIGKILL");
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all(this.#nodes.map(stop));
   }
@@ -68,6 +78,7 @@ function startNodes(
   folder: string,
   endpoints: readonly string[],
   peers: readonly string[],
+  flags: readonly string[],
 ): ChildProcess[] {
   const cluster = peers.map((peer, at) => `node-${at + 1}=http://${peer}`).join(",");
   return peers.map((peer, at) => {
@@ -77,7 +88,7 @@ function startNodes(
     args.push("--listen-peer-urls", `http://${peer}`);
     args.push("--initial-advertise-peer-urls", `http://${peer}`);
     args.push("--listen-client-urls", client, "--advertise-client-urls", client);
-    return spawn("etcd", args, { stdio: "ignore" });
+    return spawn("etcd", [...args, ...flags], { stdio: "ignore" });
   });
 }
 
@@ -109,6 +120,7 @@ async function leaderOf(endpoints: readonly string[]): Promise<string> {
         client.close();
       }
     }
+    await delay(pollMs);
   }
   throw new Error(`etcd elected no leader within ${readyTimeoutMs} ms`, { cause: last });
 }

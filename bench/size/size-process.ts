@@ -1,0 +1,99 @@
+/** Generates load on one store. SQLite and the host of a `SharedEngine` run in this same process. */
+import { setTimeout as delay } from "node:timers/promises";
+import { answerRequests } from "../asked-process.js";
+import { runClosedLoop } from "../load/closed-loop.js";
+import { Latencies } from "../load/latencies.js";
+import { mustExist } from "../load/load.js";
+import { StallMeter } from "../load/stall-meter.js";
+import { openRecords, type Records, type RecordTarget } from "./open-records.js";
+import { BATCH, CALLERS, KEPT_EVERY, recordKey } from "./records.js";
+
+let records: Records;
+let meter: StallMeter;
+
+const randomKey = (count: number): string => recordKey(Math.floor(Math.random() * count));
+
+/** Passes the keys for the numbers in [from, to) to `write`, in concurrent batches. */
+async function inBatches(
+  from: number,
+  to: number,
+  write: (keys: readonly string[]) => Promise<unknown>,
+  keyOf: (n: number) => string = recordKey,
+): Promise<void> {
+  let next = from;
+  const loop = async (): Promise<void> => {
+    while (next < to) {
+      const length = Math.min(BATCH.keys, to - next);
+      await write(Array.from({ length }, () => keyOf(next++)));
+    }
+  };
+  await Promise.all(Array.from({ length: BATCH.concurrency }, loop));
+}
+
+const calls = {
+  async open(target: RecordTarget, valueBytes: number): Promise<void> {
+    records = await openRecords(target, valueBytes);
+  },
+
+  /** Resolves once the store has served a write. */
+  async probe(): Promise<void> {
+    await records.put("probe");
+  },
+
+  /** Throws unless the first, middle and last of `count` keys exist. */
+  async check(count: number): Promise<void> {
+    if (count === 0) return;
+    for (const n of [0, count >> 1, count - 1]) mustExist(await records.get(recordKey(n)));
+  },
+
+  fill: (from: number, to: number) => inBatches(from, to, records.putAll),
+
+  addJobs: (count: number) => inBatches(0, count, records.addJobs),
+
+  /** Deletes all but every tenth key, so that no page or file becomes empty by itself. */
+  async thinOut(count: number): Promise<void> {
+    const gap = KEPT_EVERY - 1;
+    const deleted = count - Math.ceil(count / KEPT_EVERY);
+    await inBatches(0, deleted, records.deleteAll, (n) => recordKey(n + 1 + Math.floor(n / gap)));
+  },
+
+  async reclaim(): Promise<void> {
+    await records.reclaim();
+  },
+
+  /** Overwrites random keys until the process is killed. Resolves after `durationMs`. */
+  async keepWriting(count: number, durationMs: number): Promise<void> {
+    // etcd refuses a transaction that has the same key twice.
+    const write = (keys: readonly string[]) => records.putAll([...new Set(keys)]);
+    const writing = inBatches(0, Number.POSITIVE_INFINITY, write, () => randomKey(count));
+    await Promise.race([writing, delay(durationMs)]);
+  },
+
+  /** Gets or puts random keys. `isLocal` says that the store runs in this process. */
+  random(operation: "get" | "put", count: number, durationMs: number, isLocal: boolean) {
+    const mustFind = operation === "get";
+    const loop = { callers: CALLERS, durationMs, inMemory: mustFind && isLocal, mustFind };
+    // The loop's own order of keys repeats in every run, and so would hit the cache.
+    const operate = () => records[operation](randomKey(count));
+    return runClosedLoop(operate, [new Uint8Array()], new Latencies(), loop);
+  },
+
+  async startMeter(): Promise<void> {
+    meter = new StallMeter();
+  },
+
+  stopMeter: async () => meter.stop(),
+
+  async close(): Promise<void> {
+    await records.close();
+  },
+};
+
+export type SizeCalls = typeof calls;
+
+export interface SizeRequest {
+  readonly name: keyof SizeCalls;
+  readonly args: readonly unknown[];
+}
+
+answerRequests<SizeRequest, unknown>(({ name, args }) => Reflect.apply(calls[name], calls, args));
