@@ -63,8 +63,6 @@ export interface EngineConfig extends Omit<EngineSettingsInput, "address">, Port
 /** Internal settings for an engine that a `SharedEngine` or a CLI command starts. */
 export interface ClaimingConfig extends EngineConfig {
   readonly claim?: DirectoryClaim;
-  /** The number of in-memory copies of the store: 2 if another thread mirrors it. */
-  readonly storeCopies?: number;
   readonly asEtcd?: AsEtcd;
 }
 
@@ -195,7 +193,6 @@ export class EmbeddedEngine extends EngineHandle implements Engine {
       etcdTxnOpsMax: _etcdTxnOpsMax,
       etcdRequestBytesMax: _etcdRequestBytesMax,
       claim,
-      storeCopies,
       asEtcd,
       ...limits
     } = withEtcdDefaults(given);
@@ -210,7 +207,6 @@ export class EmbeddedEngine extends EngineHandle implements Engine {
       signal,
       reachedAt,
       claim,
-      storeCopies,
       ...asEtcd?.node,
     };
     const started = await (dataDir === undefined

@@ -76,7 +76,7 @@ describe("a restored node", () => {
     expect(JSON.parse(out).revision).toBeGreaterThan(Math.max(...again));
   });
 
-  it("removes a key whose TTL ends, and reads from a copy in another thread", async () => {
+  it("removes a key whose TTL ends, and reads from a cache in another thread", async () => {
     await restoreDirectory({ file: at("backup"), dataDir: at("thread") });
     await using engine = await ThreadedEngine.start({
       ...small,

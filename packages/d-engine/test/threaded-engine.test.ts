@@ -52,7 +52,12 @@ describe("ThreadedEngine", () => {
     await engine.waitReady({ timeoutMs: 10_000 });
     const client = engine.client();
     await client.put("k", "0");
-    await expect.poll(() => isAnsweredHere(client.getEventual("k"))).toBe(true);
+    // Only an eventual read fills the cache of a single node.
+    await Promise.all([client.getLinearizable("k"), client.getLease("k")]);
+    const misses = [client.getEventual("k"), client.getEventual("none")];
+    expect(await Promise.all(misses.map(isAnsweredHere))).toEqual([false, false]);
+    expect(await Promise.all(misses)).toEqual([bytes("0"), undefined]);
+    expect(await answeredHere(client.getEventual("none"))).toBeUndefined();
     for (let at = 1; at <= 200; at += 1) {
       await client.put("k", String(at));
       expect(await answeredHere(client.getEventual("k"))).toEqual(bytes(String(at)));

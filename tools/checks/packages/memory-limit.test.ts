@@ -77,14 +77,14 @@ describe.each(NODE_MAJORS)("the memory limit on Node.js %i", (major) => {
     expect(limits).toMatchObject({ heapBytes: 48 * MIB });
   });
 
-  it("is split between two threads that share a container's limit", {
+  it("follows a container's limit in a threaded engine", {
     timeout: timeoutMs,
   }, async (context) => {
     const [command, ...args] = [...inContainer, "true"];
     if (spawnSync(command!, args).status !== 0) skip(context, "needs root and unshare on Linux");
     expect(await run(context, { prefix: inContainer, args: ["ThreadedEngine", "idle"] })).toEqual({
       heapBytes: 336 * MIB,
-      totalBytes: Math.floor((768 * MIB * 0.7) / 2),
+      totalBytes: Math.floor(768 * MIB * 0.7),
     });
   });
 });

@@ -30,8 +30,8 @@ export interface SharedConfig extends EngineConfig {
    */
   readonly inThread?: boolean;
   /**
-   * With `inThread`, whether the host's own thread keeps a copy of all keys and values for faster
-   * reads; see `ThreadedConfig`. It has no effect on guests, or without `inThread`.
+   * With `inThread`, whether the host's own thread caches the keys that it reads, for faster
+   * gets; see `ThreadedConfig`. It has no effect on guests, or without `inThread`.
    * @defaultValue true
    */
   readonly localReads?: boolean;

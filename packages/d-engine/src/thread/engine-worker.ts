@@ -24,7 +24,6 @@ async function runEngine(): Promise<Error | undefined> {
       ...config,
       ...(asksForCredentials && { backupCredentials: parentProvider(parent) }),
       logger,
-      storeCopies: localReads ? 2 : 1,
     };
     const engine = await EmbeddedEngine.start(own);
     const progressMs = config.watchProgressMs ?? ENGINE_DEFAULTS.watchProgressMs;

@@ -23,10 +23,10 @@ import { ThreadView } from "./thread-view.js";
 /** The settings of an `EmbeddedEngine`, except for `onProgress`. */
 export interface ThreadedConfig extends Omit<EngineConfig, "onProgress"> {
   /**
-   * Whether your thread keeps a copy of all keys and values, so that `get` can skip the round trip
-   * to the engine. This applies to `eventual` reads, and to `lease` reads while this node is the
-   * leader of a multi-node cluster. The copy has every write that your thread knows of, and its
-   * reads do not appear in the metrics. While it is more than 8 MiB behind, reads go to the engine.
+   * Whether your thread caches up to 16 MiB of the keys that it reads, so that a repeated `get` can
+   * skip the round trip to the engine. This applies to `eventual` reads, and to `lease` reads while
+   * this node is the leader of a multi-node cluster. The cache reflects every write that your thread
+   * knows of, and the reads that it serves do not appear in the metrics.
    * @defaultValue true
    */
   readonly localReads?: boolean;

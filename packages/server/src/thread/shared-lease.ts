@@ -50,7 +50,7 @@ export class LeasePublisher {
   }
 }
 
-/** Runs in the caller's thread and decides whether the local copy may serve a lease read. */
+/** Runs in the caller's thread and decides whether its cache may serve a lease read. */
 export class LeaseReader {
   readonly #words: BigInt64Array;
   readonly #offsetUs: number;

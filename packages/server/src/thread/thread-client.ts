@@ -53,7 +53,7 @@ class ThreadBackend implements Backend {
     return this.#call({ kind: "write", command }, options).then(finish);
   }
 
-  /** Serves `eventual` and `lease` reads from this thread's copy when that is safe. */
+  /** Serves `eventual` and `lease` reads from this thread's cache when that is safe. */
   get(key: Bytes, options: ReadOptions | undefined): Promise<Uint8Array | undefined> | undefined {
     return hasTimeLeft(options) ? this.#link.readLocally(key, options?.consistency) : undefined;
   }

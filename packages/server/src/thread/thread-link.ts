@@ -8,11 +8,11 @@ import { nodeClock } from "@d-engine/storage";
 import { effectOf } from "../control/control-calls.js";
 import { statusPart } from "../control/status-part.js";
 import { BatchingOutbox } from "./batching-outbox.js";
-import { ELSEWHERE, LocalCopy } from "./local-copy.js";
+import { ELSEWHERE, ReadCache } from "./read-cache.js";
 import { receivedError, sendable, sendableCommand } from "./sendable.js";
 import type {
+  CacheMessage,
   CallerMessage,
-  CopyMessage,
   EngineMessage,
   ThreadRequest,
   ThreadRequestOptions,
@@ -53,10 +53,10 @@ export class ThreadLink {
   readonly #watches = new Map<number, (revision: number) => void>();
   readonly #statusListeners = new Set<() => void>();
   #status: ThreadStatus;
-  readonly #copy: LocalCopy | undefined;
+  readonly #cache: ReadCache | undefined;
   readonly #values = new Slab();
   readonly #yielder = new ReadYielder(nodeClock);
-  /** Bytes applied to the copy but not yet acknowledged to the engine. */
+  /** Bytes applied to the cache but not yet acknowledged to the engine. */
   #takenBytes = 0;
   #lastId = 0;
   #bytes = 0;
@@ -66,7 +66,7 @@ export class ThreadLink {
   constructor(port: MessagePort, { status, localReads }: ThreadWelcome) {
     this.#port = port;
     this.#status = status;
-    this.#copy = localReads && new LocalCopy(localReads);
+    this.#cache = localReads && new ReadCache(localReads);
     this.#outbox = new BatchingOutbox(port);
     port.on("message", (messages: readonly EngineMessage[]) => this.#receive(messages));
     // Only pending calls keep the process alive, as with a same-thread engine.
@@ -74,14 +74,14 @@ export class ThreadLink {
   }
 
   /**
-   * Serves a read from the local copy, or returns `undefined` if it cannot. Throws
+   * Serves a read from the cache, or returns `undefined` if it cannot. Throws
    * `INVALID_REQUEST` for an invalid key.
    */
   readLocally(
     key: Bytes,
     consistency: Consistency | undefined,
   ): Promise<Uint8Array | undefined> | undefined {
-    const value = this.#copy === undefined ? ELSEWHERE : this.#copy.read(key, consistency);
+    const value = this.#cache === undefined ? ELSEWHERE : this.#cache.read(key, consistency);
     if (value === ELSEWHERE) return undefined;
     return this.#yielder.answer(value && this.#values.copy(value));
   }
@@ -169,7 +169,7 @@ export class ThreadLink {
       this.#receive(received.message as readonly EngineMessage[]);
     }
     this.#ended = { cause };
-    this.#copy?.end();
+    this.#cache?.end();
     this.#port.close();
     for (const [id, { isWrite }] of [...this.#calls]) {
       this.#take(id)?.reject(isWrite ? this.#unknown() : this.#notServing());
@@ -180,8 +180,8 @@ export class ThreadLink {
   #receive(messages: readonly EngineMessage[]): void {
     for (const message of messages) {
       switch (message.kind) {
-        case "copy":
-          this.#applyCopy(message);
+        case "cache":
+          this.#updateCache(message);
           break;
         case "answer":
           this.#take(message.id)?.resolve(message.result as never);
@@ -203,8 +203,8 @@ export class ThreadLink {
     }
   }
 
-  #applyCopy(message: CopyMessage): void {
-    this.#copy?.take(message);
+  #updateCache(message: CacheMessage): void {
+    this.#cache?.take(message);
     this.#takenBytes += message.bytes;
     if (this.#takenBytes < ackEveryBytes || this.#ended !== undefined) return;
     this.#outbox.add({ kind: "taken", bytes: this.#takenBytes });

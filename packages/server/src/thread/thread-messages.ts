@@ -67,7 +67,7 @@ export type CallerMessage =
     }
   | { readonly kind: "cancel"; readonly id: number }
   | { readonly kind: "unwatch"; readonly watch: number }
-  /** Acknowledges this many bytes of `CopyMessage` data. */
+  /** Acknowledges this many bytes of `CacheMessage` data. */
   | { readonly kind: "taken"; readonly bytes: number }
   /** This message is ordered after all earlier calls, so that they still finish. */
   | { readonly kind: "close" };
@@ -82,37 +82,36 @@ export interface ThreadWelcome {
   readonly localReads: LocalReads | undefined;
 }
 
-/** The settings and lease state needed to serve reads from a local copy. */
+/** The settings and lease state needed to serve reads from a `ReadCache`. */
 export interface LocalReads {
   readonly defaultConsistency: Consistency;
   readonly allowClientOverride: boolean;
   readonly lease: LeaseMemory;
 }
 
-export const DELETED = -1;
-/** Marks a key with `expiresAt`. The copy may lag, so only the engine can tell if it has expired. */
-export const NOT_COPIED = -2;
+/** Marks a key that is cached as not existing. */
+export const ABSENT = -1;
+/** Marks a key that leaves the cache. */
+export const EVICTED = -2;
 
-/** An update to the local copy. It precedes any message that reflects its changes. */
-export interface CopyMessage {
-  readonly kind: "copy";
-  /** If true, the copy must be cleared first. */
-  readonly isNew: boolean;
-  /** The changed keys, as strings with one character per byte. */
+/** An update to the read cache. It precedes any message that reflects its changes. */
+export interface CacheMessage {
+  readonly kind: "cache";
+  /** If true, the cache must be cleared first. */
+  readonly clears: boolean;
+  /** The changed keys, as strings with one character per byte. A key may occur more than once. */
   readonly keys: readonly string[];
-  /** The length of each value, `DELETED` or `NOT_COPIED`. `values` concatenates the values. */
+  /** The length of each value, `ABSENT` or `EVICTED`. `values` concatenates the values. */
   readonly lengths: readonly number[];
   readonly values: Uint8Array;
   /** The size to acknowledge for flow control. */
   readonly bytes: number;
-  /** The copy's revision after this update; `undefined` during the initial fill. */
-  readonly revision: number | undefined;
-  /** The engine's applied revision. */
-  readonly applied: number;
+  /** The cache's revision after this update, which is the engine's applied revision. */
+  readonly revision: number;
 }
 
 export type EngineMessage =
-  | CopyMessage
+  | CacheMessage
   | { readonly kind: "answer"; readonly id: number; readonly result: unknown }
   | { readonly kind: "failure"; readonly id: number; readonly error: SentError }
   /** Reports the revision reached by a watch that has no pending events. */

@@ -1,17 +1,16 @@
 import type { MessagePort } from "node:worker_threads";
 import type { Watch } from "@d-engine/client";
-import { Slab } from "@d-engine/codec";
+import { keyToString, Slab } from "@d-engine/codec";
 import { assertNever, EngineError, type RealTimer, realTime } from "@d-engine/core";
 import type { ForwardingClient, KvNode, LeaseFeed } from "@d-engine/node";
 import { membershipSnapshotOf } from "@d-engine/node";
 import type { ControlPort } from "../control/control-calls.js";
 import { BatchingOutbox } from "./batching-outbox.js";
-import { CopyFeed } from "./copy-feed.js";
+import { CacheFeed } from "./cache-feed.js";
 import { sendable, sentError } from "./sendable.js";
 import { LeasePublisher, newLeaseMemory } from "./shared-lease.js";
 import type {
   CallerMessage,
-  CopyMessage,
   EngineMessage,
   ThreadRequest,
   ThreadRequestKind,
@@ -25,7 +24,7 @@ export interface ThreadServerSetup {
   /** The client that executes the requests. The server owns it. */
   readonly client: ForwardingClient;
   readonly port: MessagePort;
-  /** Whether callers get a local copy of the applied keys, to read without messaging. */
+  /** Whether callers get a cache of the keys that they read, to read them again without messaging. */
   readonly localReads: boolean;
   readonly lease: LeaseFeed;
   readonly control?: ControlPort;
@@ -49,7 +48,7 @@ export class ThreadServer {
   readonly #watches = new Map<number, ServedWatch>();
   readonly #commands = new Slab();
   readonly #progress: RealTimer;
-  readonly #copy: CopyFeed | undefined;
+  readonly #feed: CacheFeed | undefined;
   readonly #leaseMemory = newLeaseMemory();
   /** Whether the other thread has sent anything since the last progress report. */
   #isResponsive = true;
@@ -57,8 +56,8 @@ export class ThreadServer {
   constructor(setup: ThreadServerSetup) {
     const { node, port, progressMs } = setup;
     this.#setup = setup;
-    this.#copy = setup.localReads ? new CopyFeed(node.store) : undefined;
-    this.#outbox = new BatchingOutbox(port, () => this.#changesOfCopy());
+    this.#feed = setup.localReads ? new CacheFeed(node.store) : undefined;
+    this.#outbox = new BatchingOutbox(port, () => this.#feed?.take());
     const { leader } = node.driver;
     const sendStatus = (): void => this.#outbox.add({ kind: "status", status: this.#status });
     leader.subscribe(sendStatus);
@@ -92,20 +91,13 @@ export class ThreadServer {
     const publisher = new LeasePublisher(this.#leaseMemory);
     lease.subscribe((untilMs) => {
       publisher.publish(untilMs, node.store.revision);
-      this.#wakeCopy();
+      this.#wakeFeed();
     });
-    this.#wakeCopy();
+    this.#wakeFeed();
   }
 
-  #wakeCopy(): void {
-    if (this.#copy?.hasMore) this.#outbox.wake();
-  }
-
-  #changesOfCopy(): CopyMessage | undefined {
-    const message = this.#copy?.take();
-    // Send the rest in later iterations, so that the node can do other work.
-    if (this.#copy?.hasMore) realTime.setImmediate(() => this.#wakeCopy());
-    return message;
+  #wakeFeed(): void {
+    if (this.#feed?.hasMore) this.#outbox.wake();
   }
 
   #receive(message: CallerMessage): void {
@@ -121,8 +113,8 @@ export class ThreadServer {
         this.#watches.delete(message.watch);
         break;
       case "taken":
-        this.#copy?.taken(message.bytes);
-        this.#wakeCopy();
+        this.#feed?.taken(message.bytes);
+        this.#wakeFeed();
         break;
       case "close":
         this.#setup.close();
@@ -136,6 +128,7 @@ export class ThreadServer {
     const { id } = call;
     try {
       const result = await this.#execute(call);
+      this.#cacheKeyOf(call);
       this.#outbox.add({
         kind: "answer",
         id,
@@ -145,6 +138,17 @@ export class ThreadServer {
       this.#outbox.add({ kind: "failure", id, error: sentError(error) });
     }
     this.#cancelable.delete(id);
+  }
+
+  /** Caches the key of a successful get, if the cache could serve such a read the next time. */
+  #cacheKeyOf({ request, bounds }: Call): void {
+    if (request.kind !== "read" || request.keys.length !== 1) return;
+    const { driver } = this.#setup.node;
+    const level = bounds.consistency ?? driver.options.defaultConsistency;
+    const sharesLease = driver.leads && !driver.isOnlyMember;
+    if (level === "eventual" || (level === "lease" && sharesLease)) {
+      this.#feed?.request(keyToString(request.keys[0]!));
+    }
   }
 
   #execute(call: Call): Promise<ThreadResults[ThreadRequestKind]> {
