@@ -11,9 +11,24 @@ import { bestEffort, errnoOf, thisMachine } from "@d-engine/storage/internal";
  *     4712
  *
  * A line without a newline is ignored, because a truncated number would name a different lease.
+ *
+ * The ID shows the release, even before the list is written or if the disk has no space for it:
+ *
+ *     0123456789abcdef      0.2.0
+ *     g0123456789abcdef     0.3.0
+ *     g123456789abcdefx     later releases; equally long, because socket paths are limited
  */
 export const guestEnding = ".guest";
 export const leasesEnding = ".leases";
+
+export function drawGuestId(system: LocalSystem): string {
+  return `g${system.drawName().slice(1)}x`;
+}
+
+/** Whether a guest ID was drawn by version 0.2.0 or 0.3.0. */
+export function isOlderGuestId(id: string): boolean {
+  return /^g?[0-9a-f]{16}$/.test(id);
+}
 
 /** Identifies the process that wrote a lease list. */
 export interface ListHeader {

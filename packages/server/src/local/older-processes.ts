@@ -3,8 +3,15 @@ import { join } from "node:path";
 import { EngineError } from "@d-engine/core";
 import { EXCHANGE_LEVEL } from "@d-engine/kv/internal";
 import type { LocalSystem } from "@d-engine/storage";
-import { bestEffort } from "@d-engine/storage/internal";
-import { leasesEnding, parseHeader } from "./lease-list.js";
+import { bestEffort, errnoOf, probeSocket, processExists } from "@d-engine/storage/internal";
+import {
+  guestEnding,
+  isOlderGuestId,
+  leasesEnding,
+  ownHeader,
+  parseHeader,
+  readLeaseList,
+} from "./lease-list.js";
 
 /**
  * Refuses the first exchange while a process of 0.3.0 shares the directory, because that process could
@@ -32,4 +39,43 @@ export function objectionOfOlderProcesses(
   if (older === undefined) return undefined;
   const message = `this operation needs feature level ${level}, which process ${older} does not support`;
   return new EngineError("VERSION_MISMATCH", message);
+}
+
+/**
+ * Whether a live process of 0.2.0 or 0.3.0 shares the directory; 0.1.0 cannot share one. Resolves to
+ * true if that cannot be ruled out, and never rejects because of a file or socket.
+ */
+export async function hasOlderProcesses(
+  lockDirectory: string,
+  system: LocalSystem,
+): Promise<boolean> {
+  const names = await system.files
+    .readdir(lockDirectory)
+    .catch((error: unknown) => (isMissing(error) ? [] : undefined));
+  if (names === undefined) return true;
+  for (const name of names) {
+    const id = name.slice(0, -guestEnding.length);
+    if (!name.endsWith(guestEnding) || !isOlderGuestId(id)) continue;
+    // A process removes its socket when it leaves, which it may do at any moment.
+    if (await mayBeAlive(join(lockDirectory, id), system).catch((error) => !isMissing(error))) {
+      return true;
+    }
+  }
+  return false;
+}
+
+/** `guest` is the path of the socket and the lease list, without the file extension. */
+async function mayBeAlive(guest: string, system: LocalSystem): Promise<boolean> {
+  const state = await probeSocket(guest + guestEnding, system);
+  if (state !== "unreachable") return state !== "dead";
+  // An exiting process replaces its socket with an empty file. Its pid may have been reused since.
+  const left = await system.files.lstat(guest + guestEnding);
+  if (left.isFile() && left.size === 0) return false;
+  const { pid, pidNamespace } = await readLeaseList(guest + leasesEnding, system);
+  if (pid === undefined || pidNamespace !== (await ownHeader(system)).pidNamespace) return true;
+  return processExists(pid, system);
+}
+
+function isMissing(error: unknown): boolean {
+  return errnoOf(error) === "ENOENT";
 }

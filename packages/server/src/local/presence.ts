@@ -9,6 +9,7 @@ import {
   replaceFileSync,
 } from "@d-engine/storage/internal";
 import {
+  drawGuestId,
   formatLeaseList,
   guestEnding,
   type ListHeader,
@@ -48,8 +49,7 @@ export class Presence {
   }
 
   static async show(lockDirectory: string, system: LocalSystem = localSystem): Promise<Presence> {
-    // The `g` prefix tells the host that this process is newer than version 0.2.0.
-    const id = `g${system.drawName()}`;
+    const id = drawGuestId(system);
     const header = await ownHeader(system);
     const server = system.net.createServer((socket) => socket.unref().destroy());
     const socket = await NamedSocket.publish(lockDirectory, id + guestEnding, server, { system });
