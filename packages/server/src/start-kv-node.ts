@@ -16,6 +16,7 @@ import { restoreIfEmpty } from "./backups/restore-if-empty.js";
 import { backupLogger, checkBackupsApart, startBackups } from "./backups/start-backups.js";
 import { forgetPendingJoin, pendingInstanceId } from "./join/pending-join.js";
 import { returnWithNewDirectory } from "./join/return-to-cluster.js";
+import { hasOlderProcesses } from "./local/older-processes.js";
 import { renewalPath } from "./local/standby/renewal-file.js";
 import { RenewalReader } from "./local/standby/renewal-reader.js";
 import { StartupMarker } from "./local/startup-marker.js";
@@ -150,6 +151,7 @@ async function openKvNode(
     diskSpace,
     realPath: owned.realPath,
     usesPages: true,
+    mayConvert: async () => !(await hasOlderProcesses(`${directory}/${LOCK_NAME}`, owned.system)),
   };
   const onNode = (node: KvNode): void => honorRenewalFiles(node, owned);
   const started = await assembleKvNode(files, settings, { ...hooks, onProgress }, onNode);
