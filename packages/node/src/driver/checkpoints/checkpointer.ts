@@ -181,14 +181,15 @@ export class Checkpointer {
   }
 
   #nextTask(): Promise<void> | undefined {
-    const { state, pages, budget, isWithinEntry, skipsMaintenance } = this.#setup;
+    const { state, stateMachine, pages, budget, isWithinEntry, skipsMaintenance } = this.#setup;
     const isAsked = this.#callers !== undefined;
     if (this.#failure !== undefined && !isAsked && !this.#backOff.over) return undefined;
     if (this.#mayHaveGarbage) {
       this.#mayHaveGarbage = false;
       if (pages.hasGarbage((file) => state.needs(file))) return this.#sweep();
     }
-    const isFull = state.changedBytes >= state.changedBytesMax;
+    // Empty trees can exceed a tiny limit, but a checkpoint before the first entry writes nothing.
+    const isFull = state.changedBytes >= state.changedBytesMax && stateMachine.lastApplied > 0;
     if (!pages.isConverted && !this.#wantsConversion) {
       if (isFull || isAsked || this.#isWanted) return this.#flush();
     } else if (isAsked || isFull || this.#isWanted || this.#wantsConversion) {
