@@ -60,6 +60,8 @@ export class Checkpointer {
   #cleaning: Iterator<void> | undefined;
   /** The effort for which no file was worth cleaning, since the last flush. */
   #cleanFor: CleaningEffort | undefined;
+  /** Cleaning gets a slice between any two flushes, or steady writes would starve it. */
+  #isCleaningNext = false;
   #tickedIndex: LogIndex;
   #idleDueMs = Number.NEGATIVE_INFINITY;
 
@@ -188,6 +190,8 @@ export class Checkpointer {
       this.#mayHaveGarbage = false;
       if (pages.hasGarbage((file) => state.needs(file))) return this.#sweep();
     }
+    if (this.#cleaning !== undefined && this.#isCleaningNext)
+      return this.#cleanSlice(this.#cleaning);
     // Empty trees can exceed a tiny limit, but a checkpoint before the first entry writes nothing.
     const isFull = state.changedBytes >= state.changedBytesMax && stateMachine.lastApplied > 0;
     if (!pages.isConverted && !this.#wantsConversion) {
@@ -228,6 +232,7 @@ export class Checkpointer {
   async #cleanSlice(steps: Iterator<void>): Promise<void> {
     const { state, clock, counters } = this.#setup;
     const pacer = new Pacer(clock);
+    this.#isCleaningNext = false;
     await pacer.turn();
     while (steps === this.#cleaning && !this.#isClosed) {
       if (steps.next().done === true) {
@@ -289,6 +294,7 @@ export class Checkpointer {
     this.#backOff.succeeded();
     this.#mayHaveGarbage = true;
     this.#cleanFor = undefined;
+    this.#isCleaningNext = true;
     if (!this.#setup.skipsMaintenance && !this.#isClosed) this.#planCleaning("busy");
   }
 
