@@ -1,3 +1,5 @@
+import { isUnreadableState } from "./unreadable-state.js";
+
 interface Listener {
   readonly tick: () => void;
   readonly dueMs: (() => number) | undefined;
@@ -19,8 +21,13 @@ export class TickFeed {
   /** The earliest time at which any subscriber needs a tick. */
   get dueMs(): number {
     let earliestMs = Number.POSITIVE_INFINITY;
-    for (const { dueMs } of this.#listeners) {
-      if (dueMs !== undefined) earliestMs = Math.min(earliestMs, dueMs());
+    try {
+      for (const { dueMs } of this.#listeners) {
+        if (dueMs !== undefined) earliestMs = Math.min(earliestMs, dueMs());
+      }
+    } catch (error) {
+      // A stopping node needs no more ticks.
+      if (!isUnreadableState(error)) throw error;
     }
     return earliestMs;
   }

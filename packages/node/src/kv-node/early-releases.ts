@@ -52,15 +52,17 @@ export class EarlyReleases {
     const key = plain.key(command);
     if (!key.startsWith(lockPrefix) || pending.has(key)) return undefined;
     const { records } = this.#store;
-    const lease = records?.get(key)?.lease ?? 0;
-    if (records === undefined || lease === 0) return undefined;
-    const hasWaiters = records.count(prefixRange(key.slice(0, key.lastIndexOf("/") + 1))) > 1;
+    if (records === undefined) return undefined;
     const onApplied = (outcome: WriteOutcome): T => {
       pending.delete(key);
       return finish(outcome);
     };
     let applied: Promise<T> | undefined;
+    let lease: number;
     try {
+      lease = records.get(key)?.lease ?? 0;
+      if (lease === 0) return undefined;
+      const hasWaiters = records.count(prefixRange(key.slice(0, key.lastIndexOf("/") + 1))) > 1;
       applied = this.#driver.proposeNext(command, onApplied, options, !hasWaiters);
     } catch (error) {
       return Promise.reject(error);

@@ -1,5 +1,6 @@
 import type { ExpireCommand, LeaseDeadline } from "@d-engine/codec";
 import type { ClusterTime } from "../driver/cluster-time.js";
+import { isUnreadableState } from "../driver/unreadable-state.js";
 import type { TimedStore } from "./timed-store.js";
 
 type ProposeExpiry = (command: ExpireCommand, stampMs: number) => Promise<void>;
@@ -63,8 +64,12 @@ export class Expiry {
 
   #done(): void {
     this.#inFlight -= 1;
-    // Continue without waiting for a tick, or a large backlog of leases would expire late.
-    if (!this.#failed) this.pump();
+    try {
+      // Continue without waiting for a tick, or a large backlog of leases would expire late.
+      if (!this.#failed) this.pump();
+    } catch (error) {
+      if (!isUnreadableState(error)) throw error;
+    }
   }
 
   /** Handles a failed or lost proposal. A later tick starts over once no command is in flight. */

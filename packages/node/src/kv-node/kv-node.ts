@@ -129,6 +129,7 @@ export class KvNode implements LocalNode {
       clock: driver.time.clock,
       options: watchBounds,
       keyBytesMax: store.limits.keyBytesMax,
+      failure: () => driver.failure && notServing(driver.failure),
     });
     this.waiting = this.#startWaiting();
     store.onAuthChanged = () => {

@@ -7,6 +7,7 @@ import {
 } from "@d-engine/codec/internal";
 import type { Clock, Timer } from "@d-engine/core";
 import type { KvStateMachine, RevisionEvents, WriteOutcome } from "@d-engine/kv";
+import { isUnreadableState } from "../driver/unreadable-state.js";
 import type { WriteRequestOptions } from "./local-node.js";
 
 export interface WaitingExchangesSetup {
@@ -148,13 +149,13 @@ export class WaitingExchanges {
 
   /** Proposes as many exchanges as can take something, and shares the entries out. */
   #serve(line: Line, coming: number): void {
-    const { store, leads } = this.#setup;
-    if (!leads()) return this.dismissAll();
+    if (!this.#setup.leads()) return this.dismissAll();
     // Exchanges that were proposed before the new entries cannot take them.
     let spokenFor = coming > 0 ? 0 : line.taking;
     for (const waiter of line.waiters) {
       const { exchange, take } = waiter;
-      const takeable = store.takeable(exchange, coming);
+      const takeable = this.#takeable(exchange, coming);
+      if (takeable === "unreadable") return this.dismissAll();
       const left = Math.min(takeable ?? 0, coming || Number.POSITIVE_INFINITY) - spokenFor;
       // Only the log can tell a worker for certain that its condition fails.
       if (takeable === undefined) this.#propose(line, waiter, 1);
@@ -189,9 +190,20 @@ export class WaitingExchanges {
 
   /** The worker takes `expired` to mean that it had nothing to take at this revision. */
   #expire(line: Line, waiter: Waiter): void {
-    const takeable = this.#setup.store.takeable(waiter.exchange, 0);
-    if (takeable === 0) this.#dismiss(line, waiter, "expired");
+    const takeable = this.#takeable(waiter.exchange, 0);
+    if (takeable === "unreadable") this.#dismiss(line, waiter, "more");
+    else if (takeable === 0) this.#dismiss(line, waiter, "expired");
     else this.#propose(line, waiter, waiter.take.count);
+  }
+
+  /** Never throws for a failed page. In `follow`, that would fail a write that has been proposed. */
+  #takeable(exchange: ExchangeCommand, coming: number): number | undefined | "unreadable" {
+    try {
+      return this.#setup.store.takeable(exchange, coming);
+    } catch (error) {
+      if (!isUnreadableState(error)) throw error;
+      return "unreadable";
+    }
   }
 
   #dismiss(line: Line, waiter: Waiter, stop: ExchangeStop): void {

@@ -16,6 +16,8 @@ export interface CatchUpSetup {
   readonly caughtUp: (watch: HubWatch) => void;
   /** Called when the next revision that a watch needs has been compacted. */
   readonly compacted: (watch: HubWatch) => void;
+  /** Runs a slice, unless the store can no longer be read. */
+  readonly reading: (slice: () => void) => void;
 }
 
 /**
@@ -60,7 +62,7 @@ export class CatchUp {
     this.#scheduled = true;
     this.#setup.clock.defer(() => {
       this.#scheduled = false;
-      this.#slice();
+      this.#setup.reading(() => this.#slice());
       this.#schedule();
     });
   }

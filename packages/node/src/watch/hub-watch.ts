@@ -1,4 +1,5 @@
 import { EngineError } from "@d-engine/core";
+import { isUnreadableState } from "../driver/unreadable-state.js";
 import type { LocalWatch, WatchMessage, WatchSpec } from "./local-watch.js";
 import {
   type EventForm,
@@ -92,8 +93,14 @@ export class HubWatch implements LocalWatch {
   /** Ends the watch. `unread` says whether the reader still receives the buffered events. */
   end(error: unknown, unread: "kept" | "dropped"): void {
     this.phase = { kind: "ended", error };
-    if (unread === "dropped") this.#buffer.clear();
-    else this.#buffer.settle(Number.POSITIVE_INFINITY);
+    if (unread === "dropped") return this.#buffer.clear();
+    try {
+      this.#buffer.settle(Number.POSITIVE_INFINITY);
+    } catch (failure) {
+      if (!isUnreadableState(failure)) throw failure;
+      // The reader resumes after the last event that it has taken.
+      this.#buffer.clear();
+    }
   }
 
   take(bytesMax: number = Number.POSITIVE_INFINITY): WatchMessage | undefined {

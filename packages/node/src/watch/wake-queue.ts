@@ -9,10 +9,13 @@ import type { HubWatch } from "./hub-watch.js";
 export class WakeQueue {
   readonly #clock: Clock;
   readonly #sliceMax: number;
+  readonly #notify: (watch: HubWatch) => number;
   readonly #queue = new Fifo<HubWatch>();
   #scheduled = false;
 
-  constructor(clock: Clock, sliceMax: number) {
+  /** `notify` returns the number of events that it has processed. */
+  constructor(clock: Clock, sliceMax: number, notify: (watch: HubWatch) => number) {
+    this.#notify = notify;
     this.#clock = clock;
     this.#sliceMax = sliceMax;
   }
@@ -34,7 +37,7 @@ export class WakeQueue {
         const watch = this.#queue.shift();
         if (watch === undefined) break;
         watch.wakeQueued = false;
-        steps += 1 + watch.notify();
+        steps += 1 + this.#notify(watch);
       }
       this.#schedule();
     });

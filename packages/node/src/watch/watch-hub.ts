@@ -1,6 +1,8 @@
 import type { CancelSignal } from "@d-engine/core";
 import { type Clock, countWork, EngineError, type Timer } from "@d-engine/core";
 import type { RevisionEvents } from "@d-engine/kv";
+import { notServing } from "../driver/driver-errors.js";
+import { isUnreadableState } from "../driver/unreadable-state.js";
 import { CatchUp } from "./catch-up.js";
 import { HubWatch, type WatchOwner } from "./hub-watch.js";
 import { LeaderSilence } from "./leader-silence.js";
@@ -32,6 +34,8 @@ export interface WatchHubSetup {
    * @defaultValue 268435456
    */
   readonly unreadBytesMax?: number;
+  /** Returns the error that has stopped the node, whose store may hold half a command. @internal */
+  readonly failure?: () => Error | undefined;
 }
 
 /** A hub's current counters and gauges. */
@@ -91,7 +95,7 @@ export class WatchHub implements WatchOwner {
     this.#revision = source.revision;
     this.#limits = bufferLimits(options.watchEventsMax, options.watchBytesMax);
     this.#unreadBytesMax = setup.unreadBytesMax ?? unreadBytesDefault;
-    this.#wakes = new WakeQueue(clock, options.watchSliceEvents);
+    this.#wakes = new WakeQueue(clock, options.watchSliceEvents, (watch) => this.#notify(watch));
     this.#catchUp = new CatchUp({
       source,
       clock,
@@ -100,6 +104,7 @@ export class WatchHub implements WatchOwner {
       wake: (watch) => this.wake(watch),
       caughtUp: (watch) => this.#caughtUp(watch),
       compacted: (watch) => this.#compacted(watch),
+      reading: (slice) => this.#readHistory(slice),
     });
     source.onEvents = (events) => this.#onEvents(events);
     source.onCompacted = () => this.#onCompacted();
@@ -194,6 +199,31 @@ export class WatchHub implements WatchOwner {
 
   wake(watch: HubWatch): void {
     this.#wakes.add(watch);
+  }
+
+  #readHistory(slice: () => void): void {
+    const failure = this.#setup.failure?.();
+    if (failure !== undefined) return this.close(failure);
+    try {
+      slice();
+    } catch (error) {
+      this.#closeIfUnreadable(error);
+    }
+  }
+
+  #notify(watch: HubWatch): number {
+    try {
+      return watch.notify();
+    } catch (error) {
+      this.#closeIfUnreadable(error);
+      return 0;
+    }
+  }
+
+  /** Ends the watches with an error after which their readers resume on another node. */
+  #closeIfUnreadable(error: unknown): void {
+    if (!isUnreadableState(error)) throw error;
+    this.close(error.code === "CLOSED" ? error : notServing(error));
   }
 
   #nextOf(startRevision: number): number {
