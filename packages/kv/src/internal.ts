@@ -7,6 +7,8 @@ export {
   KV_COMMANDS_LEVEL,
   RESTORED_CLUSTER_LEVEL,
 } from "./commands.js";
+export { PageCheck } from "./pages/page-check.js";
+export type { PageSizes } from "./pages/pager.js";
 export { PlainLock } from "./plain-lock.js";
 export { valueBytes } from "./records/record.js";
 export type { KvBackupTransformOptions } from "./snapshot/restore-backup.js";

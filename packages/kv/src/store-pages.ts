@@ -7,6 +7,7 @@ import type {
   PageSource,
 } from "@d-engine/core/internal";
 import type { KvStore } from "./kv-store.js";
+import type { Forest } from "./pages/forest.js";
 import type { Pager } from "./pages/pager.js";
 import { CheckpointRoot } from "./snapshot/checkpoint-root.js";
 
@@ -30,6 +31,11 @@ export class StorePages implements PagedState {
 
   onFailure(listener: (error: PageFailure) => void): void {
     this.pager.onFailure = listener;
+  }
+
+  /** The current trees, for checks. */
+  get forest(): Forest {
+    return this.#machine.store().forest;
   }
 
   get changedBytes(): number {

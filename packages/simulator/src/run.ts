@@ -14,12 +14,14 @@ import { refusalsAreFinal } from "./checkers/refusals-are-final.js";
 import { lostMembersReturn, replacedVotersReturn } from "./checkers/self-healing.js";
 import { unsettledMembers } from "./checkers/settled-membership.js";
 import { findStorm } from "./checkers/stability.js";
+import { expectUnusedFilesDeleted, findMiscountedFile } from "./checkers/stored-pages.js";
 import { Cluster } from "./cluster/cluster.js";
 import type { SimulatedNode } from "./cluster/simulated-node.js";
 import { Coordination } from "./coordination/coordination.js";
 import { brokenOf, isAnsweredEnough, ruleOf } from "./run-helpers.js";
 import { FaultInjector } from "./swarm/inject-faults.js";
 import { SMALL_SEGMENT_BYTES } from "./swarm/mixed-limits.js";
+import { SYNCS_PER_CHECKPOINT } from "./swarm/page-plan.js";
 import type { Plan } from "./swarm/plan.js";
 import { drawClients } from "./workload/draw-clients.js";
 import { EmbeddedCaller } from "./workload/embedded-caller.js";
@@ -255,6 +257,7 @@ export class Run {
     const durationMs = idleElectionTimeouts * electionTimeoutMs;
     const term = highestTerm(healthy());
     const { sent } = network.counters;
+    const unusedFilesDeleted = expectUnusedFilesDeleted(this.cluster, healthy());
     await world.run(world.nowMs + durationMs);
     const storm = findStorm({
       durationMs,
@@ -288,6 +291,11 @@ export class Run {
         broken: nodes.length - healthy().length,
       });
       if (leftovers !== undefined) witness.report("L6", leftovers);
+    }
+    await unusedFilesDeleted();
+    for (const { id, kv } of healthy()) {
+      const miscounted = kv && world.aside(() => findMiscountedFile(kv.store));
+      if (miscounted !== undefined) witness.report("P1", `node ${id}: ${miscounted}`);
     }
   }
 
@@ -379,14 +387,18 @@ export class Run {
 
   /**
    * The time that a slow disk needs to sync its backlog. A learner that caught up quickly may have
-   * hundreds of entries to write before it is promoted (seed 500352).
+   * hundreds of entries to write before it is promoted (seed 500352). With a cache of a few pages,
+   * applying an entry may also take a whole checkpoint.
    */
   get #backlogMs(): number {
-    const entries = this.#healthy.map(({ kv }) => {
-      const status = kv?.driver.status();
-      return status === undefined ? 0 : status.last.index - status.durableIndex;
+    const { pages, disk } = this.#plan;
+    const syncs = this.#healthy.map(({ kv }) => {
+      if (kv === undefined) return 0;
+      const { last, durableIndex, appliedIndex } = kv.driver.status();
+      const unapplied = pages?.cachePages === undefined ? 0 : last.index - appliedIndex;
+      return (last.index - durableIndex) * syncsPerSegment + unapplied * SYNCS_PER_CHECKPOINT;
     });
-    return Math.max(0, ...entries) * syncsPerSegment * this.#plan.disk.syncMs;
+    return Math.max(0, ...syncs) * disk.syncMs;
   }
 
   get #leaderServes(): boolean {

@@ -47,9 +47,10 @@ export async function simulate(
 ): Promise<SimulationResult> {
   checkSimulate({ options, test });
   const { virtualGlobals = false, ...rest } = options;
+  const resolved = resolveSimulation(rest);
   // Unlike the simulator's own workloads, user values do not identify the attempt that wrote them.
   const simulation = new Simulation(
-    resolveSimulation(rest),
+    { ...resolved, plan: { ...resolved.plan, pages: {} } },
     (_nodeId, watch) =>
       new ObservedStore({
         ...watch,

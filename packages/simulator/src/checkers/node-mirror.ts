@@ -8,7 +8,7 @@ import {
 } from "@d-engine/core";
 import { type MirrorEntry, MirrorLog, mirrorEntry } from "./mirror-log.js";
 
-/** The log and snapshot that a node found on startup. */
+/** The log and the newest snapshot or checkpoint that a node found on startup. */
 export interface Reopened extends Pick<RecoveredLog, "hardState" | "base"> {
   /** All retained entries, starting right after `base`. */
   readonly entries: readonly Entry[];
@@ -25,7 +25,7 @@ export class NodeMirror {
   readonly durable = new MirrorLog();
   /** Writes that are not durable yet, oldest first. */
   readonly pending: LogWrite[] = [];
-  /** The newest durable snapshot, which is reconciled with the log on startup. */
+  /** The newest durable snapshot or checkpoint, which is reconciled with the log on startup. */
   #snapshot: LogId | undefined;
   /** The highest index that the log was ever asked to purge. */
   #purgedTo = LOG_ORIGIN.index as number;
@@ -52,7 +52,7 @@ export class NodeMirror {
     }
   }
 
-  /** Records that a snapshot is durable under its final name. */
+  /** Records that a snapshot or checkpoint is durable under its final name. */
   saved(label: LogId): void {
     if (label.index > (this.#snapshot?.index ?? 0)) this.#snapshot = label;
   }
@@ -110,7 +110,10 @@ export class NodeMirror {
     this.pending.length = 0;
     this.durable.copyFrom(log);
     this.written.copyFrom(log);
-    return explained ? undefined : mismatch;
+    if (!explained) return mismatch;
+    const [savedIndex, foundIndex] = [this.#snapshot?.index ?? 0, found.snapshot?.index ?? 0];
+    if (foundIndex >= savedIndex) return undefined;
+    return `found a state saved up to ${foundIndex}, but one up to ${savedIndex} was durable`;
   }
 
   /** Whether some prefix of the pending writes turns `log` into `found`. Mutates `log`. */

@@ -34,6 +34,7 @@ import { type CopyLevel, NodeDisk } from "../disk/node-disk.js";
 import { Network } from "../network/network.js";
 import { Prng } from "../prng.js";
 import { segmentBytesAt } from "../swarm/mixed-limits.js";
+import { type PagedStart, pagedStartOf } from "../swarm/page-plan.js";
 import type { ClusterPlan, Plan } from "../swarm/plan.js";
 import type { Process } from "../world/process.js";
 import type { StallProfile } from "../world/process-clock.js";
@@ -265,6 +266,7 @@ export class Cluster<P extends ClusterPlan = Plan> {
       },
       replaceAfterMs: plan.replaceAfterMs,
       limitsAt: plan.limits && ((incarnation) => ({ segmentBytes: segmentBytes(incarnation) })),
+      pagesAt: this.#pagesOf(id),
       stalls: this.stalls,
       price: {
         stepMs: plan.stepMs ?? defaultPrice.stepMs,
@@ -285,6 +287,15 @@ export class Cluster<P extends ClusterPlan = Plan> {
       seen: (branch) => this.coverage.add(branch),
       onEnded: (node) => this.onNodeEnded?.(node),
       onMetrics: (metrics) => this.coverage.metrics(metrics),
+    };
+  }
+
+  #pagesOf(id: number): ((incarnation: number) => PagedStart) | undefined {
+    const { seed, pages = this.#createMachine === createStore ? {} : undefined } = this.plan;
+    if (pages === undefined) return undefined;
+    return (incarnation) => {
+      const random = new Prng(seed).split(`pages of start ${incarnation} of node ${id}`);
+      return pagedStartOf(pages, random, incarnation);
     };
   }
 
@@ -328,6 +339,8 @@ export class Cluster<P extends ClusterPlan = Plan> {
 
   /** Compares the node's state with that of other nodes at the same applied index. */
   compareState(node: SimulatedNode, machine = node.machine): void {
+    // A node that has failed to read a page must not use its state again.
+    if (node.driver?.state === "failed") return;
     const hash = this.world.aside(() => machine?.stateHash());
     if (machine === undefined || hash === undefined) return;
     const verdict = this.equalStates.check(node.id, machine.lastApplied, hash);

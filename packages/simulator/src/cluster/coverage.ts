@@ -78,6 +78,11 @@ export class Coverage {
     this.add("log purged", metrics.logPurges);
     this.add("log tail dropped", metrics.logTailsDropped);
     this.add("transfer hold dropped", metrics.transferHoldsDropped);
+    this.add("checkpoint written", metrics.checkpointsMade);
+    this.add("checkpoint failed", metrics.checkpointsFailed);
+    this.add("page read from disk", metrics.pageReads);
+    this.add("page files cleaned", metrics.pageCleanings);
+    this.add("pages scrubbed", metrics.pageScrubs);
   }
 }
 
@@ -102,6 +107,21 @@ const coverageNames = [
   "snapshot resumed",
   "state restored at start",
   "snapshot pulled by a node that joins",
+  "checkpoint written",
+  "checkpoint failed",
+  "checkpoint restored at start",
+  "page read from disk",
+  "page files cleaned",
+  "pages scrubbed",
+  "pages spilled while loading a snapshot",
+  "directory converted",
+  "old release started after a new one",
+  "crash during a checkpoint",
+  "crash during a cleaning",
+  "crash during a conversion",
+  "failed page read stopped a node",
+  "damaged page stopped a node",
+  "damaged root refused",
   "log purged",
   "log reset",
   "log reset at start",

@@ -7,6 +7,7 @@ import {
   type NodeId,
   type NodeIdentity,
 } from "@d-engine/core";
+import { PageFailure } from "@d-engine/core/internal";
 import { RejoinRequired } from "@d-engine/node";
 
 /** The default address of a machine's node. */
@@ -21,6 +22,17 @@ export const ANY_NODE = "any:9081";
 export function isInjected(failure: unknown): boolean {
   if (isEngineError(failure, "DISK_FULL")) return true;
   return isEngineError(failure, "STORAGE_IO_ERROR") && failure.message.includes("EIO");
+}
+
+/** Classifies an exit that a page file or a root caused. Returns `undefined` for any other exit. */
+export function classifyPageExit(failure: unknown) {
+  if (!isEngineError(failure) || !failure.message.includes("/data/pages/")) return undefined;
+  if (failure.code === "DATA_CORRUPTION") {
+    return failure.message.includes(".root")
+      ? "damaged root refused"
+      : "damaged page stopped a node";
+  }
+  return failure instanceof PageFailure ? "failed page read stopped a node" : undefined;
 }
 
 /** Classifies an exit that injected faults justify. Returns `undefined` for any other exit. */

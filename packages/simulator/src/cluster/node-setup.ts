@@ -5,6 +5,7 @@ import type { Witness } from "../checkers/witness.js";
 import type { NodeDisk } from "../disk/node-disk.js";
 import type { Network } from "../network/network.js";
 import type { Prng } from "../prng.js";
+import type { PagedStart } from "../swarm/page-plan.js";
 import type { StallProfile } from "../world/process-clock.js";
 import type { WorkPrice } from "../world/turn-cost.js";
 import type { World } from "../world/world.js";
@@ -42,6 +43,8 @@ export interface SimulatedNodeSetup {
   readonly replaceAfterMs?: number | undefined;
   /** Returns the limits that one start of the node announces. @defaultValue none */
   readonly limitsAt?: ((incarnation: number) => AnnouncedLimits) | undefined;
+  /** Returns how one start of the node keeps its pages. @defaultValue no pages @internal */
+  readonly pagesAt?: ((incarnation: number) => PagedStart) | undefined;
   readonly stalls: StallProfile;
   /** The simulated cost of work. @defaultValue 1 µs per step */
   readonly price?: WorkPrice;

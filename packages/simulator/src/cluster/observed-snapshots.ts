@@ -1,5 +1,6 @@
 import type {
   LogId,
+  LogIndex,
   SnapshotFile,
   SnapshotLabel,
   SnapshotStore,
@@ -11,6 +12,8 @@ export interface SnapshotWatch {
   durable(label: SnapshotLabel): void;
   /** Called when an interrupted download resumes. */
   resumed(): void;
+  /** Called before the snapshots up to `index` are removed. */
+  removing(index: LogIndex): void;
 }
 
 /** Wraps a snapshot store to report which snapshots become durable. */
@@ -37,6 +40,11 @@ export class ObservedSnapshots implements SnapshotStore {
 
   async removeDisplaced(): Promise<void> {
     await this.#store.removeDisplaced?.();
+  }
+
+  async removeUpTo(index: LogIndex): Promise<void> {
+    this.#watch.removing(index);
+    await this.#store.removeUpTo?.(index);
   }
 
   async receive(label: SnapshotLabel): Promise<SnapshotWriter> {

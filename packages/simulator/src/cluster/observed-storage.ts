@@ -1,15 +1,16 @@
 import type {
   Entry,
+  LogId,
   LogIndex,
   LogStore,
   LogStoreListener,
   LogWrite,
   OpenedStorage,
-  SnapshotStore,
 } from "@d-engine/core";
 import type { NodeMirror } from "../checkers/node-mirror.js";
 import type { Witness } from "../checkers/witness.js";
 import type { CoverageName } from "./coverage.js";
+import { ObservedPages, type PagesWatch } from "./observed-pages.js";
 import { ObservedSnapshots } from "./observed-snapshots.js";
 
 /** The observers of a node's storage. */
@@ -20,27 +21,39 @@ export interface StorageWatch {
   readonly seen: (branch: CoverageName) => void;
 }
 
+/** Also observes the node's page files. */
+export interface PagedStorageWatch extends StorageWatch, Pick<PagesWatch, "files" | "isAside"> {
+  /** Called when a checkpoint has become durable. */
+  readonly checkpointed: () => void;
+}
+
+export interface ObservedStorage extends OpenedStorage {
+  readonly pages: ObservedPages | undefined;
+}
+
 /**
  * Wraps storage so that the checkers see all log traffic. First reads the whole log, to compare it
  * with what was durable before the restart.
  */
 export async function observeStorage(
   storage: OpenedStorage,
-  { mirror, witness, seen }: StorageWatch,
-): Promise<OpenedStorage> {
+  watch: PagedStorageWatch,
+): Promise<ObservedStorage> {
+  const { mirror, witness, seen } = watch;
+  const pages = observePages(storage, watch);
+  const saved = () => newerOf(storage.snapshots?.newest?.lastIncluded, pages?.durable);
   const { recovered } = storage.log;
   const { hardState, base } = recovered;
   const entries = await readAll(storage.log);
-  const { newest } = storage.snapshots ?? {};
-  if (newest !== undefined) witness.snapshot(mirror, newest.lastIncluded);
-  const snapshot = newest?.lastIncluded;
+  const snapshot = saved();
+  if (snapshot !== undefined) witness.snapshot(mirror, snapshot);
   if (snapshot !== undefined && !mirror.durable.holds(snapshot.index, snapshot.term)) {
     seen("log reset at start");
   }
   const mismatch = mirror.reopen({ hardState, base, entries, snapshot });
   if (mismatch !== undefined) witness.report("I7", `node ${mirror.nodeId}: ${mismatch}`);
   witness.recovered(mirror, hardState);
-  const log = new ObservedLog(storage, { mirror, witness, seen });
+  const log = new ObservedLog(storage.log, saved, watch);
   const { identity, starts } = storage;
   const snapshots =
     storage.snapshots &&
@@ -50,8 +63,37 @@ export async function observeStorage(
         witness.snapshot(mirror, lastIncluded);
       },
       resumed: () => seen("snapshot resumed"),
+      removing: (index) => {
+        if (index <= (pages?.durable?.index ?? 0)) return;
+        const message = `removes the snapshots up to ${index}, which no checkpoint covers`;
+        witness.report("I9", `node ${mirror.nodeId}: ${message}`);
+      },
     });
-  return { identity, log, snapshots, starts, close: () => storage.close() };
+  return { identity, log, snapshots, pages, starts, close: () => storage.close() };
+}
+
+function observePages(
+  { pages }: OpenedStorage,
+  { mirror, witness, seen, checkpointed, files, isAside }: PagedStorageWatch,
+): ObservedPages | undefined {
+  if (pages === undefined) return undefined;
+  return new ObservedPages(pages, {
+    files,
+    isAside,
+    durable: (lastIncluded) => {
+      mirror.saved(lastIncluded);
+      witness.snapshot(mirror, lastIncluded);
+      checkpointed();
+    },
+    converted: () => seen("directory converted"),
+    // A view may lose its files after five idle seconds, but no simulated reader pauses that long.
+    missed: (path) =>
+      witness.report("P3", `node ${mirror.nodeId}: reads ${path}, which is deleted`),
+  });
+}
+
+function newerOf(a: LogId | undefined, b: LogId | undefined): LogId | undefined {
+  return (a?.index ?? 0) > (b?.index ?? 0) ? a : b;
 }
 
 async function readAll(log: LogStore): Promise<readonly Entry[]> {
@@ -66,15 +108,20 @@ async function readAll(log: LogStore): Promise<readonly Entry[]> {
 
 class ObservedLog implements LogStore {
   readonly #log: LogStore;
-  readonly #snapshots: SnapshotStore | undefined;
+  /** Returns the last entry of the newest durable snapshot or checkpoint. */
+  readonly #saved: () => LogId | undefined;
   readonly #mirror: NodeMirror;
   readonly #witness: Witness;
   readonly #seen: (branch: CoverageName) => void;
   #started = false;
 
-  constructor({ log, snapshots }: OpenedStorage, { mirror, witness, seen }: StorageWatch) {
+  constructor(
+    log: LogStore,
+    saved: () => LogId | undefined,
+    { mirror, witness, seen }: StorageWatch,
+  ) {
     this.#log = log;
-    this.#snapshots = snapshots;
+    this.#saved = saved;
     this.#seen = seen;
     this.#mirror = mirror;
     this.#witness = witness;
@@ -141,10 +188,10 @@ class ObservedLog implements LogStore {
 
   purge(upTo: Parameters<LogStore["purge"]>[0], spareBytes?: number): Promise<void> {
     this.#mirror.purged(upTo);
-    const covered = this.#snapshots?.newest?.lastIncluded.index ?? 0;
+    const covered = this.#saved()?.index ?? 0;
     if (upTo.index > covered) {
       const { nodeId } = this.#mirror;
-      const message = `node ${nodeId}: purges to ${upTo.index}, but its snapshot ends at ${covered}`;
+      const message = `node ${nodeId}: purges to ${upTo.index}, but its saved state ends at ${covered}`;
       this.#witness.report("I9", message);
     }
     return this.#log.purge(upTo, spareBytes);

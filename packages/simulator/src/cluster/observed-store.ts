@@ -5,7 +5,9 @@ import {
   type StateRestoration,
   type StateSnapshot,
 } from "@d-engine/core";
+import type { ChangedPages } from "@d-engine/core/internal";
 import { type KvEvent, KvStateMachine, type WriteOutcome } from "@d-engine/kv";
+import type { PageSizes } from "@d-engine/kv/internal";
 import { hashBytes } from "../checkers/mirror-log.js";
 import type { AppliedEntry } from "../checkers/witness.js";
 import { toName } from "../workload/call.js";
@@ -15,8 +17,12 @@ export interface MachineWatch {
   applied(entry: AppliedEntry): void;
   /** Called when the state is frozen for a snapshot. */
   frozen(): void;
-  /** Called when a snapshot has replaced the state. */
-  restored(lastApplied: LogIndex): void;
+  /** Called when a snapshot or a checkpoint has replaced the state. */
+  restored(lastApplied: LogIndex, from?: "checkpoint"): void;
+  /** Called when a snapshot that is being loaded writes pages to free memory. @internal */
+  spilled?(): void;
+  /** @internal */
+  readonly pageSizes?: Partial<PageSizes> | undefined;
   /** Runs a checker's inspection without charging the node for the work. */
   aside?<T>(look: () => T): T;
 }
@@ -26,7 +32,7 @@ export class ObservedStore extends KvStateMachine {
   readonly #watch: MachineWatch;
 
   constructor(watch: MachineWatch) {
-    super();
+    super(undefined, watch.pageSizes ?? {});
     this.#watch = watch;
     this.appliesInParts = true;
   }
@@ -35,21 +41,20 @@ export class ObservedStore extends KvStateMachine {
     const before = this.revision;
     const outcome: unknown = super.apply(index, bytes);
     if (outcome === APPLY_AGAIN) return APPLY_AGAIN as unknown as WriteOutcome;
-    this.#applied(index, bytes, before, outcome as WriteOutcome);
+    // The checkers read large values too, when they compare the events.
+    const report = () => this.#applied(index, bytes, before, outcome as WriteOutcome);
+    if (this.#watch.aside === undefined) report();
+    else this.#watch.aside(report);
     return outcome as WriteOutcome;
   }
 
   #applied(index: LogIndex, bytes: Uint8Array, before: number, outcome: WriteOutcome): void {
     const events: KvEvent[] = [];
     if (this.revision !== before) {
-      const look = () => {
-        this.events(before + 1, undefined, (event) => {
-          events.push(event);
-          return true;
-        });
-      };
-      if (this.#watch.aside === undefined) look();
-      else this.#watch.aside(look);
+      this.events(before + 1, undefined, (event) => {
+        events.push(event);
+        return true;
+      });
     }
     const stored = { bytes, outcome, events };
     this.#watch.applied({ index, hash: hashBytes(bytes), attempt: attemptOf(bytes), stored });
@@ -61,12 +66,22 @@ export class ObservedStore extends KvStateMachine {
   }
 
   override restore(): StateRestoration {
-    const restoration = super.restore();
+    return this.#observed(super.restore());
+  }
+
+  override restoreCheckpoint(): StateRestoration {
+    return this.#observed(super.restoreCheckpoint(), "checkpoint");
+  }
+
+  #observed(restoration: StateRestoration, from?: "checkpoint"): StateRestoration {
+    const { changedPages } = restoration;
     return {
+      ...(changedPages && { changedPages: observeSpills(changedPages, this.#watch) }),
+      abandon: () => restoration.abandon?.(),
       add: (record) => restoration.add(record),
       finish: (lastApplied) => {
         restoration.finish(lastApplied);
-        this.#watch.restored(lastApplied);
+        this.#watch.restored(lastApplied, from);
       },
     };
   }
@@ -75,6 +90,19 @@ export class ObservedStore extends KvStateMachine {
     super.skip(index);
     this.#watch.applied({ index, hash: 0, attempt: undefined });
   }
+}
+
+function observeSpills(pages: ChangedPages, watch: MachineWatch): ChangedPages {
+  return {
+    get changedBytes() {
+      return pages.changedBytes;
+    },
+    changedBytesMax: pages.changedBytesMax,
+    flush: (file) => {
+      watch.spilled?.();
+      return pages.flush(file);
+    },
+  };
 }
 
 /**

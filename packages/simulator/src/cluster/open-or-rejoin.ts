@@ -23,12 +23,13 @@ export interface OpenedDirectory extends Directory {
  * rejoins, and then uses the directory that was admitted.
  */
 export async function openOrRejoin(
-  { node, process, directory, createIdentity }: NodeStart,
+  { node, process, directory, createIdentity, paged }: NodeStart,
   onNotice: (notice: string) => void,
   setup: RejoinSetup | undefined,
   clock: ProcessClock,
 ): Promise<OpenedDirectory> {
-  const opened = await directory.disk.open(process, clock, { createIdentity, onNotice });
+  const options = { createIdentity, onNotice, usesPages: paged?.usesPages };
+  const opened = await directory.disk.open(process, clock, options);
   if (setup === undefined || !isEmptyFounder(opened)) return { ...directory, opened };
   const { identity } = opened;
   const { connect, addresses } = setup;
@@ -48,7 +49,7 @@ export async function openOrRejoin(
   const { joinedAt, instanceId } = joined.identity;
   const next = node.adopt(joinedAt);
   const createNext = (): NodeIdentity => ({ ...identity, joinedAt, instanceId });
-  const reopened = await next.disk.open(process, clock, { createIdentity: createNext, onNotice });
+  const reopened = await next.disk.open(process, clock, { ...options, createIdentity: createNext });
   return { ...next, opened: reopened };
 }
 

@@ -19,8 +19,16 @@ import type { CopyLevel, NodeDisk } from "../disk/node-disk.js";
 import { Process } from "../world/process.js";
 import { type ClockState, ProcessClock } from "../world/process-clock.js";
 import type { MemberProgram } from "./member-program.js";
-import { addressOf, CLUSTER_ID, classifyExit, identityOf, isInjected } from "./node-outside.js";
+import {
+  addressOf,
+  CLUSTER_ID,
+  classifyExit,
+  classifyPageExit,
+  identityOf,
+  isInjected,
+} from "./node-outside.js";
 import type { Directory, ObservedMachine, SimulatedNodeSetup } from "./node-setup.js";
+import type { ObservedPages } from "./observed-pages.js";
 import { PendingDirectory } from "./pending-directory.js";
 import { keepSnapshot, type PulledSnapshot, pullSnapshot } from "./pull-snapshot.js";
 import { startSimulated } from "./start-simulated.js";
@@ -36,6 +44,7 @@ export class SimulatedNode {
   #driver: Driver<unknown> | undefined;
   #machine: ObservedMachine | undefined;
   #program: MemberProgram | undefined;
+  #pages: ObservedPages | undefined;
   #incarnation = 0;
   #damaged: "unnoticed" | "refused" | undefined;
   #directory: Directory;
@@ -95,6 +104,11 @@ export class SimulatedNode {
     return this.program?.kv;
   }
 
+  /** The running node's page store, unless its state stays in memory. @internal */
+  get pages(): ObservedPages | undefined {
+    return this.driver && this.#pages;
+  }
+
   /** The node's simulated address. No real socket is opened. */
   get address(): string {
     return this.#address;
@@ -128,7 +142,8 @@ export class SimulatedNode {
 
   /** Whether the node's data is permanently lost, so that it must not participate again. */
   get isDamaged(): boolean {
-    return this.#damaged !== undefined || this.#isWiped || this.#isReplaced || this.hasTwin;
+    const hasFlips = this.#damaged !== undefined || this.disk.pages.hasFlips;
+    return hasFlips || this.#isWiped || this.#isReplaced || this.hasTwin;
   }
 
   /** Whether the node's log has any entries, even if the node is stopped. */
@@ -247,7 +262,8 @@ export class SimulatedNode {
   async #openStorage(process: Process): Promise<OpenedStorage> {
     const { random, stalls } = this.#setup;
     const clock = new ProcessClock(process, this.clock, stalls, random.split("preparation"));
-    return this.disk.open(process, clock, { createIdentity: () => this.#identity() });
+    const usesPages = this.#setup.pagesAt?.(this.#incarnation + 1).usesPages;
+    return this.disk.open(process, clock, { createIdentity: () => this.#identity(), usesPages });
   }
 
   /** Kills the process, if any, and rolls the volume back to an older copy. */
@@ -328,6 +344,26 @@ export class SimulatedNode {
     return true;
   }
 
+  /** Flips a bit in a page file or the root. Returns false if there is none. @internal */
+  damagePages(file: "pages" | "root"): boolean {
+    const place = this.disk.flipPageBit(file);
+    if (place === undefined) return false;
+    const { world } = this.#setup;
+    world.note("bit flipped", this.id, place.offset, () => `${place.path} at byte ${place.offset}`);
+    return true;
+  }
+
+  /**
+   * Kills the process and undoes `damagePages`, unless the damage has already stopped the node.
+   * Otherwise the node could stop at any later time, and no limit for a recovery would hold.
+   * @internal
+   */
+  mendPages(): void {
+    if (!this.disk.pages.hasFlips || this.#damaged === "refused") return;
+    this.crash("process");
+    this.disk.pages.mend();
+  }
+
   /** Closes the node gracefully, after which its process exits. */
   shutDown(): void {
     const process = this.process;
@@ -368,7 +404,9 @@ export class SimulatedNode {
       process,
       directory: this.#directory,
       createIdentity: () => this.#identity(),
+      paged: this.#setup.pagesAt?.(process.incarnation),
     });
+    this.#pages = started.pages;
     this.#driver = started.member.driver;
     this.#machine = started.machine;
     this.#program = started.program;
@@ -387,8 +425,14 @@ export class SimulatedNode {
     process.kill();
     this.disk.processEnded();
     this.#setup.onEnded(this);
+    const byPages = classifyPageExit(failure);
+    if (byPages !== undefined) this.#setup.seen(byPages);
     if (failure === undefined || isInjected(failure)) return;
-    const { isDamaged } = this;
+    if (byPages !== undefined && this.disk.pages.hasFlips) {
+      this.#damaged = "refused";
+      return;
+    }
+    const isDamaged = this.isDamaged && byPages === undefined;
     const isWiped = this.mirror.former !== undefined || this.hasTwin;
     const explained = classifyExit(failure, { isWiped, isDamaged });
     if (explained !== undefined) {

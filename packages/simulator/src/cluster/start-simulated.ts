@@ -2,17 +2,22 @@ import { crc32 } from "node:zlib";
 import type { EngineError, NodeIdentity } from "@d-engine/core";
 import { KvStateMachine } from "@d-engine/kv";
 import { greeter, kvStamps, type Member, type PeerWay, startMember } from "@d-engine/node";
+import { findMiscountedFile } from "../checkers/stored-pages.js";
+import type { PagedStart } from "../swarm/page-plan.js";
 import type { Process } from "../world/process.js";
 import { ProcessClock } from "../world/process-clock.js";
 import { channelsOf, connecting, MemberProgram } from "./member-program.js";
 import { loggerOf, rejectionError } from "./node-outside.js";
 import type { Directory, ObservedMachine, SimulatedNodeSetup } from "./node-setup.js";
-import { observeStorage } from "./observed-storage.js";
-import { openOrRejoin } from "./open-or-rejoin.js";
+import type { ObservedPages } from "./observed-pages.js";
+import { type ObservedStorage, observeStorage } from "./observed-storage.js";
+import { type OpenedDirectory, openOrRejoin } from "./open-or-rejoin.js";
 import type { SimulatedNode } from "./simulated-node.js";
 
 /** The number of applied entries between state comparisons. */
 const stateHashEvery = 64;
+/** The number of checkpoints between two walks of the stored trees. */
+const pageCheckEvery = 16;
 
 /** The parameters of a single node startup. */
 export interface NodeStart {
@@ -20,11 +25,13 @@ export interface NodeStart {
   readonly process: Process;
   readonly directory: Directory;
   readonly createIdentity: () => NodeIdentity;
+  readonly paged: PagedStart | undefined;
 }
 
 export interface StartedMember {
   readonly member: Member<unknown, PeerWay>;
   readonly machine: ObservedMachine;
+  readonly pages: ObservedPages | undefined;
   /** The node's services and clients, if its state machine is the key-value store. */
   readonly program: MemberProgram | undefined;
   /** Resolves with an error if a peer rejects this data directory at startup. */
@@ -57,25 +64,12 @@ export async function startSimulated(
     replaceAfterMs === undefined && !node.wasToldToJoin
       ? undefined
       : { connect, addresses: given, clock, logger, replaceAfterMs: replaceAfterMs ?? 0 };
-  const { opened, mirror } = await openOrRejoin(start, onLog, place, clock);
-  const storage = await observeStorage(opened, { mirror, witness, seen: setup.seen });
-  let runs = false;
-  const machine = setup.createMachine({
-    applied: (entry) => {
-      if (!process.alive) return;
-      witness.applied(mirror, entry);
-      // Hash at the same indexes on every node, so that the hashes can be compared.
-      if (entry.index % stateHashEvery === 0) setup.onState(node, machine);
-    },
-    frozen: () => undefined,
-    aside: (look) => world.aside(look),
-    restored: (lastApplied) => {
-      if (!process.alive) return;
-      witness.restored(mirror, lastApplied);
-      if (!runs) setup.seen("state restored at start");
-      setup.onState(node, machine);
-    },
-  });
+  const { storage, machine } = await observe(
+    setup,
+    start,
+    await openOrRejoin(start, onLog, place, clock),
+  );
+  const { pages } = storage;
   const isStore = machine instanceof KvStateMachine;
   const { address } = node;
   const addresses = isStore ? given : undefined;
@@ -96,8 +90,12 @@ export async function startSimulated(
     limits: setup.limitsAt?.(process.incarnation),
     replaceAfterMs,
     logger,
+    mayConvert: async () => {
+      const isAllowed = world.nowMs >= (start.paged?.convertsAtMs ?? 0);
+      if (pages !== undefined) pages.mayConvert = isAllowed;
+      return isAllowed;
+    },
   });
-  runs = true;
   const program = isStore
     ? new MemberProgram({ ...outside, clock, member, store: machine, address })
     : undefined;
@@ -107,5 +105,49 @@ export async function startSimulated(
   const objection = Promise.resolve(asked).then((reason) =>
     reason === undefined ? undefined : rejectionError(reason),
   );
-  return { member, machine, program, objection };
+  return { member, machine, pages, program, objection };
+}
+
+/** Connects the opened storage and a new state machine to the checkers. */
+async function observe(
+  setup: SimulatedNodeSetup,
+  { node, process, paged }: NodeStart,
+  { opened, mirror, disk }: OpenedDirectory,
+): Promise<{ readonly storage: ObservedStorage; readonly machine: ObservedMachine }> {
+  const { witness, world, seen } = setup;
+  let checkpoints = 0;
+  const storage = await observeStorage(opened, {
+    ...{ mirror, witness, seen, files: disk.pages },
+    isAside: () => world.isAside,
+    checkpointed: () => {
+      if (++checkpoints % pageCheckEvery !== 0 || !(machine instanceof KvStateMachine)) return;
+      const verdict = world.aside(() => findMiscountedFile(machine));
+      if (verdict !== undefined) witness.report("P1", `node ${node.id}: ${verdict}`);
+    },
+  });
+  const { pages } = storage;
+  if (pages === undefined && disk.pages.paths.length > 0)
+    seen("old release started after a new one");
+  const machine: ObservedMachine = setup.createMachine({
+    pageSizes: paged?.sizes,
+    applied: (entry) => {
+      if (!process.alive) return;
+      witness.applied(mirror, entry);
+      // Hash at the same indexes on every node, so that the hashes can be compared.
+      if (entry.index % stateHashEvery === 0) setup.onState(node, machine);
+    },
+    frozen: () => undefined,
+    aside: (look) => world.aside(look),
+    spilled: () => seen("pages spilled while loading a snapshot"),
+    restored: (lastApplied, from) => {
+      if (!process.alive) return;
+      witness.restored(mirror, lastApplied);
+      if (from === "checkpoint" && pages !== undefined && machine instanceof KvStateMachine) {
+        pages.rooted = [...machine.paged.forest.space.files.keys()];
+        seen("checkpoint restored at start");
+      } else if (node.driver === undefined) seen("state restored at start");
+      setup.onState(node, machine);
+    },
+  });
+  return { storage, machine };
 }

@@ -11,6 +11,7 @@ import {
 import type { Prng } from "../prng.js";
 import type { Process } from "../world/process.js";
 import type { ProcessClock } from "../world/process-clock.js";
+import { isPagePath, PageFiles } from "./page-files.js";
 
 export interface NodeDiskProfile {
   /** Median duration of a sync, in milliseconds. */
@@ -30,6 +31,9 @@ export type CopyLevel = "files" | "volume";
 export class NodeDisk {
   /** A multiplier for all durations, set by faults. */
   slowness = 1;
+  readonly pages: PageFiles;
+  /** Each sees the operations that are about to complete, until it returns true for a crash. */
+  readonly ambushes = new Set<(operation: DiskOperation) => boolean>();
   readonly #profile: NodeDiskProfile;
   readonly #segmentBytesAt: (incarnation: number) => number;
   readonly #random: Prng;
@@ -47,8 +51,10 @@ export class NodeDisk {
     this.#random = random;
     this.#disk = new SimulatedDisk({
       random: random.split("medium"),
-      schedule: (operation, run) => this.#process?.schedule(this.#durationMs(operation), run),
+      schedule: (operation, run) =>
+        this.#process?.schedule(this.#durationMs(operation), () => this.#complete(operation, run)),
     });
+    this.pages = new PageFiles(this.#disk);
   }
 
   /** Opens the data directory for one process. Rejects as `FileStorage.open` does. */
@@ -86,8 +92,9 @@ export class NodeDisk {
     this.#disk.powerLoss();
   }
 
-  /** Makes the next write or sync fail with EIO. */
-  failNext(): void {
+  /** Makes the next write or sync fail with EIO, or else the next read of a page file. */
+  failNext(operation?: "pageRead"): void {
+    if (operation === "pageRead") return this.pages.failNextRead();
     this.#disk.fail(({ kind }) => kind === "write" || kind === "sync", "EIO", 1);
   }
 
@@ -115,9 +122,16 @@ export class NodeDisk {
     return { path, offset };
   }
 
-  /** Returns a copy of the volume. */
+  /** See `PageFiles.flipBit`. */
+  flipPageBit(file: "pages" | "root"): ReturnType<PageFiles["flipBit"]> {
+    return this.pages.flipBit(file, this.#random);
+  }
+
+  /** Returns a copy of the volume, without the bits that were flipped in its pages. */
   copy(): DiskContents {
-    return this.#disk.contents();
+    const copy = this.#disk.contents();
+    this.pages.mendCopy(copy);
+    return copy;
   }
 
   /** Replaces the volume with a copy. No process may be running. */
@@ -125,8 +139,9 @@ export class NodeDisk {
     this.#disk.restore(copy, level);
   }
 
+  /** The number of files, except for page files and roots. */
   get fileCount(): number {
-    return this.#disk.paths().length;
+    return this.#disk.paths().filter((path) => !isPagePath(path)).length;
   }
 
   /** The batch offsets in the newest nonempty segment, for scripts. */
@@ -146,9 +161,9 @@ export class NodeDisk {
       .filter(({ offsets }) => offsets.length > 0);
   }
 
-  /** The newest snapshot's last index, or 0 without a snapshot. */
+  /** The last index of the newest snapshot or checkpoint, or 0 without one. */
   #coveredIndex(): number {
-    const indexes = this.#disk.paths().map((path) => /snapshot-\d+-(\d+)\.pb$/.exec(path)?.[1]);
+    const indexes = this.#disk.paths().map((path) => /-\d+-(\d+)\.(pb|root)$/.exec(path)?.[1]);
     return Math.max(0, ...indexes.map((index) => Number(index ?? 0)));
   }
 
@@ -162,6 +177,14 @@ export class NodeDisk {
     this.slowness = 1;
     this.#disk.capacityBytes = Number.POSITIVE_INFINITY;
     this.#disk.heal();
+    this.ambushes.clear();
+  }
+
+  #complete(operation: DiskOperation, run: () => void): void {
+    for (const ambush of this.ambushes) {
+      if (ambush(operation)) return void this.ambushes.delete(ambush);
+    }
+    run();
   }
 
   #durationMs({ kind }: DiskOperation): number {

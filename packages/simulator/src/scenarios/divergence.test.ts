@@ -34,6 +34,7 @@ describe("two leaders of one term, after a volume was rolled back", () => {
   /** Elects `first` with the vote of `voter`, which then forgets that vote and the write. */
   async function forgetElection(script: Script, entries = 0) {
     const [first, voter, second] = script.cluster.nodes as Three;
+    await script.replicated();
     for (const node of script.cluster.nodes) node.crash("process");
     const copy = voter.disk.copy();
     const letAll = script.letCampaign(first);
@@ -138,7 +139,10 @@ describe("state checks", () => {
 
   /** Flips a bit of the stored value, as bad memory would. */
   function corrupt(node: SimulatedNode): void {
-    node.kv!.unexpiredValue("x")![0]! ^= 1;
+    const { bytes } = node.kv!.store.paged.forest.trees.records.root;
+    const at = Buffer.from(bytes).indexOf("value");
+    expect(at).toBeGreaterThan(0);
+    bytes[at]! ^= 1;
   }
 
   it.each(["follower", "leader"])("stop a %s whose state differs", async (role) => {

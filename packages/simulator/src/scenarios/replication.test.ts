@@ -24,8 +24,7 @@ describe("replication under faults", () => {
     const script = await Script.startCalm({ voters: 5, raft });
     const s1 = await script.leader();
     const [s2, s3, s4, s5] = script.others(s1);
-    const settled = () => script.cluster.nodes.every((node) => script.status(node).last.index > 0);
-    await script.until("the first entry on all nodes", settled);
+    await script.replicated();
     // (a) The entry is on S1 and S2.
     script.separate([s1, s2!], [s3!, s4!, s5!]);
     const { last, term } = script.status(s1);

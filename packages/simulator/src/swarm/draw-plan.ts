@@ -1,6 +1,7 @@
 import type { CoordinationProfile } from "../coordination/profile.js";
 import { Prng } from "../prng.js";
 import { drawMixedLimits } from "./mixed-limits.js";
+import { withPages } from "./page-plan.js";
 import type {
   BrokenNode,
   Ending,
@@ -82,7 +83,7 @@ export function drawPlan(seed: number, limits: PlanLimits = { faultyMs: 10_000 }
         ? drawEnding(random.split("ending"), voters, learners)
         : { kind: "healAll" },
   };
-  return withInterruptedReplacement(plan, roundTripMs);
+  return withPages(withInterruptedReplacement(plan, roundTripMs));
 }
 
 /**

@@ -7,6 +7,7 @@ import { MemberChanger } from "./change-members.js";
 import { VolumeCopier } from "./copy-volumes.js";
 import { MemberMover } from "./move-members.js";
 import { Operator } from "./operator.js";
+import { ambushPageTask } from "./page-ambush.js";
 import type { BrokenNode, ClusterPlan, Fault, PartitionShape } from "./plan.js";
 
 /** A fault that affects a node's volume or address. */
@@ -68,6 +69,7 @@ export class FaultInjector {
    */
   heal(wanted: readonly BrokenNode[]): readonly BrokenNode[] {
     const { network, nodes, world, stalls } = this.#cluster;
+    for (const node of nodes) node.mendPages();
     const broken = this.#tolerable(wanted);
     this.#healed = true;
     this.#members.stop();
@@ -114,7 +116,7 @@ export class FaultInjector {
     }
     switch (fault.kind) {
       case "crash":
-        this.#crash(target!, fault.how, fault.downMs);
+        this.#strikeCrash(target!, fault);
         return;
       case "crashAll":
         for (const node of nodes) this.#crash(node, fault.how, fault.downMs);
@@ -165,7 +167,7 @@ export class FaultInjector {
         return;
       }
       case "diskFailure":
-        target!.disk.failNext();
+        target!.disk.failNext(fault.operation);
         this.#startLater(target!, fault.downMs + startRetryMs);
         return;
       case "ambush":
@@ -208,6 +210,7 @@ export class FaultInjector {
       return;
     }
     if (fault.kind === "wipe") this.#wipe(node, fault.among);
+    else if (fault.file !== undefined) this.#damagePages(node, fault.file);
     else this.#damage(node);
     this.#startLater(node, fault.downMs);
   }
@@ -216,6 +219,13 @@ export class FaultInjector {
   #damage(node: SimulatedNode): void {
     if (this.#cluster.isFounded && this.#canLose(node)) node.damage();
     else node.crash("process");
+  }
+
+  /** Only a start reads the root, so the node is killed before its root is damaged. */
+  #damagePages(node: SimulatedNode, file: "pages" | "root"): void {
+    if (!this.#cluster.isFounded || !this.#canLose(node)) return;
+    if (file === "root") node.crash("process");
+    node.damagePages(file);
   }
 
   /** Deletes the node's directory. With `minority`, only if a majority stays intact. */
@@ -286,6 +296,14 @@ export class FaultInjector {
     const { nodes, leader } = this.#cluster;
     if (target === 0) return leader ?? nodes[0]!;
     return nodes[target - 1]!;
+  }
+
+  #strikeCrash(node: SimulatedNode, { how, downMs, during }: Fault & { kind: "crash" }): void {
+    if (during === undefined) return this.#crash(node, how, downMs);
+    ambushPageTask(node, during, () => {
+      this.#cluster.coverage.add(`crash during a ${during.task}`);
+      this.#crash(node, how, downMs);
+    });
   }
 
   #crash(node: SimulatedNode, how: "process" | "power", downMs: number): void {

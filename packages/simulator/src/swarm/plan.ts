@@ -14,6 +14,8 @@ export type Fault = { readonly atMs: number } & (
       readonly target: Target;
       readonly how: "process" | "power";
       readonly downMs: number;
+      /** Delays the crash until this disk operation of a task, counting from 1. @internal */
+      readonly during?: { readonly task: PageTask; readonly operation: number };
     }
   /** Crashes all nodes at the same moment. */
   | { readonly kind: "crashAll"; readonly how: "process" | "power"; readonly downMs: number }
@@ -67,7 +69,13 @@ export type Fault = { readonly atMs: number } & (
       readonly durationMs: number;
     }
   /** The next sync fails and stops the node, which restarts later. */
-  | { readonly kind: "diskFailure"; readonly target: Target; readonly downMs: number }
+  | {
+      readonly kind: "diskFailure";
+      readonly target: Target;
+      readonly downMs: number;
+      /** Makes the next read of a page file fail instead. @internal */
+      readonly operation?: "pageRead";
+    }
   /**
    * Waits until a node has spent `events` events receiving a snapshot or leading a joint
    * configuration, and then stops it.
@@ -116,8 +124,21 @@ export type Fault = { readonly atMs: number } & (
   /** Kills the node, and temporarily routes its address to a node of another cluster. */
   | { readonly kind: "stranger"; readonly target: Target; readonly durationMs: number }
   /** Flips a bit in a stopped node's durable log. The node must then refuse to start. */
-  | { readonly kind: "bitFlip"; readonly target: Target; readonly downMs: number }
+  | {
+      readonly kind: "bitFlip";
+      readonly target: Target;
+      readonly downMs: number;
+      /**
+       * Flips it in a running node's page file, or in a stopped node's root, instead. The node must
+       * stop if it reads the bit.
+       * @internal
+       */
+      readonly file?: "pages" | "root";
+    }
 );
+
+/** @internal */
+export type PageTask = "checkpoint" | "cleaning" | "conversion";
 
 export interface MemberFault {
   readonly kind: "members";
@@ -198,6 +219,23 @@ export interface MixedLimits {
   readonly largeWrites: readonly { readonly atMs: number; readonly bytes: number }[];
 }
 
+/** The sizes from which each start of a node picks. They default to those of production. @internal */
+export interface PagesProfile {
+  readonly pageBytes?: readonly number[];
+  readonly inlineBytesMax?: readonly number[];
+  readonly cachePages?: readonly number[];
+  /** Raises a smaller cache to this size. */
+  readonly cacheBytesMin?: number;
+  /** Runs some starts as a release that knows only format 1, until the directory is converted. */
+  readonly upgrade?: {
+    /** The probability of the old release at a node's first start, and at each later one. */
+    readonly firstOldChance: number;
+    readonly laterOldChance: number;
+    /** The world time from which directories may be converted. */
+    readonly atMs: number;
+  };
+}
+
 /** A cluster's nodes, network and disks. */
 export interface ClusterPlan {
   readonly seed: number;
@@ -218,6 +256,12 @@ export interface ClusterPlan {
   readonly disk: NodeDiskProfile;
   /** Snapshot settings. @defaultValue the production defaults */
   readonly snapshots?: SnapshotProfile;
+  /**
+   * How key-value nodes keep their pages.
+   * @defaultValue as in production, or no pages if the cluster is given a state machine
+   * @internal
+   */
+  readonly pages?: PagesProfile;
   /** The probability that a process stalls when it reads the clock. */
   readonly stallChance: number;
   /** Simulated milliseconds per step of work. @defaultValue 0.001 */

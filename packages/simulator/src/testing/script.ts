@@ -1,6 +1,6 @@
 import type { Consistency, RemoteClient } from "@d-engine/client";
 import { connectLazilyOver } from "@d-engine/client/internal";
-import { encodePut, Slab } from "@d-engine/codec";
+import { encodeKvWrite, encodePut, Slab } from "@d-engine/codec";
 import {
   type Entry,
   isEngineError,
@@ -181,6 +181,14 @@ export class Script {
     return serving()!;
   }
 
+  /** Waits until every node has applied the leader's whole log. */
+  async replicated(): Promise<void> {
+    const leader = await this.leader();
+    const hasAll = ({ kv }: SimulatedNode) =>
+      kv?.store.lastApplied === this.status(leader).last.index;
+    await this.until("the log on all nodes", () => this.cluster.nodes.every(hasAll));
+  }
+
   /** Lets only this node request votes, until the returned function is called. */
   letCampaign(only: SimulatedNode): () => void {
     return this.gate.drop(
@@ -214,6 +222,15 @@ export class Script {
     const command = encodePut(this.#slab, bytes(key), bytes(value));
     return this.#trackOn(node, async () => {
       await node.kv!.write(command, { timeoutMs });
+      return undefined;
+    });
+  }
+
+  /** Starts compacting the history up to `revision`. */
+  compact(node: SimulatedNode, revision: number): TrackedCall {
+    const command = encodeKvWrite(this.#slab, { kind: "compact", revision });
+    return this.#trackOn(node, async () => {
+      await node.kv!.write(command);
       return undefined;
     });
   }

@@ -21,6 +21,7 @@ export class World {
   #nowMs = 0;
   #stopped = false;
   #events = 0;
+  #isAside = false;
   /** The event-loop iteration of the currently running process. */
   #turn: Turn | undefined;
 
@@ -75,12 +76,22 @@ export class World {
     turn?.end();
   }
 
-  /** Runs a checker's inspection without charging any process for it. */
+  /** Whether a checker's inspection is running. */
+  get isAside(): boolean {
+    return this.#isAside;
+  }
+
+  /** Runs a checker's inspection, which no process is charged for and no disk fault affects. */
   aside<T>(look: () => T): T {
+    if (this.#isAside) return look();
     const before = stepsDone();
-    const seen = look();
-    this.#turn?.spare(stepsDone() - before);
-    return seen;
+    this.#isAside = true;
+    try {
+      return look();
+    } finally {
+      this.#isAside = false;
+      this.#turn?.spare(stepsDone() - before);
+    }
   }
 
   /** Makes the current `run` return before the next event. */

@@ -1,0 +1,196 @@
+import { describe, expect, it } from "vitest";
+import { findMiscountedFile } from "../checkers/stored-pages.js";
+import type { SimulatedNode } from "../cluster/simulated-node.js";
+import { ambushPageTask } from "../swarm/page-ambush.js";
+import type { PageTask, Plan } from "../swarm/plan.js";
+import { Script, snapshotPlan, type TrackedCall } from "../testing/script.js";
+
+/** Deep trees, values beside their leaves, and a cache of eight pages. */
+const pages = { pageBytes: [256], inlineBytesMax: [16], cachePages: [8] };
+const pagedPlan = { ...snapshotPlan, pages } satisfies Partial<Plan>;
+const lonePlan = { ...pagedPlan, voters: 1 };
+
+const count = (script: Script, name: string) => script.cluster.coverage.counts.get(name) ?? 0;
+const hasEnded = ({ status }: TrackedCall) => status !== "pending";
+const bytesOf = (text: string) => new TextEncoder().encode(text);
+
+/** Writes to a lone node, and knows which values its keys may have. */
+class Ledger {
+  readonly #script: Script;
+  readonly #allowed = new Map<string, (string | undefined)[]>();
+  #writes = 0;
+
+  constructor(script: Script) {
+    this.#script = script;
+  }
+
+  /** Writes until `done` returns true. */
+  async write(node: SimulatedNode, done: () => boolean): Promise<void> {
+    for (let left = 300; !done(); left--) {
+      expect(left, "writes left").toBeGreaterThan(0);
+      // Small values that stay, between large ones that do not, leave sparse files.
+      const stays = this.#writes % 2 === 0;
+      const key = stays ? `key ${this.#writes}` : "overwritten";
+      const value = `${++this.#writes} `.padEnd(stays ? 20 : 1_000, "filler ");
+      const call = this.#script.put(node, key, value);
+      await this.#script.until("a write", () => hasEnded(call) || node.process === undefined);
+      const before = call.status === "ok" ? [] : (this.#allowed.get(key) ?? [undefined]);
+      this.#allowed.set(key, [...before, value]);
+      // Compacting the history frees the old values.
+      if (this.#writes % 4 === 0) compactHistory(this.#script, node);
+    }
+  }
+
+  writeSome(node: SimulatedNode, writes: number): Promise<void> {
+    const end = this.#writes + writes;
+    return this.write(node, () => this.#writes === end);
+  }
+
+  /** Starts the stopped node, and expects every acknowledged write and exact counts of its files. */
+  async recover(node: SimulatedNode): Promise<void> {
+    node.start();
+    await this.#script.leader();
+    const { store } = node.kv!;
+    for (const [key, allowed] of this.#allowed) {
+      const value = store.get(bytesOf(key));
+      expect(allowed).toContain(value && new TextDecoder().decode(value));
+    }
+    expect(this.#script.cluster.world.aside(() => findMiscountedFile(store))).toBeUndefined();
+  }
+}
+
+function compactHistory(script: Script, node: SimulatedNode): void {
+  if (node.kv !== undefined) script.compact(node, node.kv.store.revision);
+}
+
+function cutPowerAt(node: SimulatedNode, task: PageTask, operation: number): void {
+  ambushPageTask(node, { task, operation }, () => node.crash("power"));
+}
+
+describe("a node with page files", () => {
+  it.each([
+    { task: "checkpoint", operations: 16 },
+    { task: "cleaning", operations: 16 },
+  ] as const)("survives a power cut at each disk operation of a $task", async (cuts) => {
+    const script = await Script.startCalm(lonePlan);
+    const node = await script.leader();
+    const ledger = new Ledger(script);
+    await ledger.writeSome(node, 24);
+    for (let operation = 1; operation <= cuts.operations; operation++) {
+      cutPowerAt(node, cuts.task, operation);
+      await ledger.write(node, () => node.process === undefined);
+      await ledger.recover(node);
+    }
+    expect(count(script, "checkpoint restored at start")).toBe(cuts.operations);
+    expect(count(script, "log purged")).toBeGreaterThan(0);
+  });
+
+  it("survives a power cut at each disk operation of a conversion", async () => {
+    const formats = new Set<string>();
+    for (let operation = 1, isCut = true; isCut; operation++) {
+      const upgrade = { firstOldChance: 1, laterOldChance: 0, atMs: 0 };
+      const script = await Script.startCalm({ ...lonePlan, seed: operation, pages: { upgrade } });
+      const node = await script.leader();
+      const ledger = new Ledger(script);
+      await ledger.writeSome(node, 6);
+      expect(node.pages).toBeUndefined();
+      node.crash("process");
+      cutPowerAt(node, "conversion", operation);
+      node.start();
+      const isConverted = () => count(script, "directory converted") > 0;
+      await script.until("the conversion", () => node.process === undefined || isConverted());
+      isCut = node.process === undefined;
+      node.disk.heal();
+      node.crash("power");
+      await ledger.recover(node);
+      formats.add(count(script, "checkpoint restored at start") > 0 ? "new" : "old");
+    }
+    expect([...formats]).toEqual(["old", "new"]);
+  });
+
+  it("writes a snapshot for a follower when it has only checkpoints", async () => {
+    const script = await Script.startCalm(pagedPlan);
+    const leader = await script.leader();
+    const [behind] = script.others(leader) as [SimulatedNode];
+    behind.crash("process");
+    const { last } = script.status(leader);
+    await script.fill(leader, 80);
+    await script.until("a purge", () => script.status(leader).base.index > last.index);
+    expect(leader.driver?.metrics().snapshotsMade).toBe(0);
+    behind.start();
+    const { index } = script.status(leader).last;
+    await script.until("a checkpoint of it", () => (behind.pages?.durable?.index ?? 0) >= index);
+    expect(leader.driver?.metrics().snapshotsMade).toBe(1);
+    expect(count(script, "pages spilled while loading a snapshot")).toBeGreaterThan(0);
+    behind.crash("power");
+    await script.end();
+  });
+
+  it("keeps its log and its changes while the disk is too full for a checkpoint", async () => {
+    const script = await Script.startCalm(lonePlan);
+    const node = await script.leader();
+    const ledger = new Ledger(script);
+    await ledger.writeSome(node, 24);
+    node.disk.limitRoom(0);
+    await ledger.write(node, () => node.driver!.counters.checkpointsFailed > 0);
+    const { lastApplied } = node.kv!.store;
+    expect(node.pages?.durable?.index).toBeLessThan(lastApplied);
+    node.disk.heal();
+    await script.until("a checkpoint", () => node.pages!.durable!.index >= lastApplied);
+    node.crash("power");
+    await ledger.recover(node);
+  });
+
+  it("deletes cleaned files only once a held view and a snapshot have ended", async () => {
+    const script = await Script.startCalm(lonePlan);
+    const node = await script.leader();
+    const ledger = new Ledger(script);
+    await ledger.writeSome(node, 24);
+    const { store } = node.kv!;
+    const view = store.view();
+    const hash = view.stateHash();
+    const release = view.hold();
+    const cleanTwice = async () => {
+      const { counters } = node.driver!;
+      const before = counters.pageCleanings;
+      await ledger.write(node, () => counters.pageCleanings >= before + 2);
+      await script.advance(10_000);
+    };
+    await cleanTwice();
+    const snapshot = store.snapshot();
+    await cleanTwice();
+    expect(view.stateHash()).toBe(hash);
+    expect(snapshot.next(1 << 20).length).toBeGreaterThan(12);
+    // The directory needs the files of the state, and one root.
+    const countUnused = () =>
+      node.disk.pages.paths.length - store.paged.forest.space.files.size - 1;
+    expect(countUnused()).toBeGreaterThan(0);
+    release();
+    snapshot.release();
+    await script.until("the files to be deleted", () => countUnused() === 0);
+  });
+
+  it.each([
+    { fault: "failed page read stopped a node", strike: failRead },
+    { fault: "damaged page stopped a node", strike: damageAllPages },
+  ])("ends a watch that is catching up when a $fault", async ({ fault, strike }) => {
+    const script = await Script.startCalm(lonePlan);
+    const node = await script.leader();
+    await script.fill(node, 40);
+    await script.advance(100);
+    const watch = node.kv!.watch({ key: bytesOf("x0"), startRevision: 1 });
+    strike(node);
+    const read = script.track(async () => JSON.stringify(await watch.next()));
+    await script.until("the node to stop", () => node.process === undefined);
+    expect(read.status).toBe("STORAGE_IO_ERROR rejected");
+    expect(count(script, fault)).toBe(1);
+  });
+});
+
+function failRead(node: SimulatedNode): void {
+  node.disk.failNext("pageRead");
+}
+
+function damageAllPages(node: SimulatedNode): void {
+  for (let flips = 0; flips < 500; flips++) node.damagePages("pages");
+}
