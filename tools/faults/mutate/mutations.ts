@@ -1,6 +1,7 @@
 import { authMutations } from "./auth-mutations.js";
 import { backupMutations } from "./backup-mutations.js";
 import { callMutations } from "./call-mutations.js";
+import { checkpointMutations } from "./checkpoint-mutations.js";
 import { configMutations } from "./config-mutations.js";
 import { coordinationMutations } from "./coordination-mutations.js";
 import { coreMutations } from "./core-mutations.js";
@@ -29,6 +30,7 @@ export const MUTATIONS: readonly Mutation[] = [
   ...coreMutations,
   ...readMutations,
   ...storageMutations,
+  ...checkpointMutations,
   ...restoreMutations,
   ...nodeMutations,
   ...growthMutations,

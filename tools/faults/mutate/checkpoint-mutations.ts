@@ -1,0 +1,65 @@
+import type { Mutation } from "./mutation.js";
+
+const checkpoints = "packages/node/src/driver/checkpoints";
+const pages = "packages/storage/src/pages";
+const tests = ["packages/simulator/src/scenarios/checkpoints.test.ts"];
+
+/** Bugs in writing checkpoints and deleting page files. */
+export const checkpointMutations: readonly Mutation[] = [
+  {
+    name: "page-file-deleted-under-view",
+    breaks: "a page file stays while a view needs it",
+    file: `${checkpoints}/checkpointer.ts`,
+    find: "pages.sweep((file) => this.#setup.state.needs(file))",
+    replace: "pages.sweep(() => false)",
+    tests,
+  },
+  {
+    name: "purge-before-checkpoint",
+    breaks: "the log is purged only once its checkpoint is durable",
+    file: `${checkpoints}/checkpoints.ts`,
+    find: "return this.#setup.pages.newest?.index ?? (0 as LogIndex);",
+    replace: "return this.#setup.stateMachine.lastApplied;",
+    tests,
+  },
+  {
+    name: "page-file-not-synced",
+    breaks: "a page file is durable before a root lists it",
+    file: `${pages}/page-writer.ts`,
+    find: "      await this.#handle.sync();\n",
+    replace: "",
+    tests,
+  },
+  {
+    name: "format-raised-before-checkpoint",
+    breaks: "a converted directory has a checkpoint",
+    file: `${checkpoints}/checkpointer.ts`,
+    find: "if (hasState) await this.#writer.checkpoint();",
+    replace: "if (hasState && pages.isConverted) await this.#writer.checkpoint();",
+    tests,
+  },
+  {
+    name: "failed-flush-not-undone",
+    breaks: "pages that did not fit on the disk are written by the next checkpoint",
+    file: `${checkpoints}/flush-pages.ts`,
+    find: "      flush.abort();\n",
+    replace: "",
+    tests,
+  },
+  {
+    name: "old-roots-kept",
+    breaks: "a root is deleted once a later one is durable",
+    file: `${pages}/file-page-store.ts`,
+    find: "    if (this.#root !== undefined) this.#leftovers.add(rootName(this.#root));\n",
+    replace: "",
+    tests,
+  },
+  {
+    name: "page-failure-escapes-watch",
+    breaks: "a failed page read ends the watches instead of the process",
+    file: "packages/node/src/watch/watch-hub.ts",
+    find: "    if (!isUnreadableState(error)) throw error;\n",
+    replace: "    throw error;\n",
+    tests,
+  },
+];
