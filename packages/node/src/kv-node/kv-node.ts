@@ -26,8 +26,9 @@ import {
 } from "@d-engine/kv";
 import { type Health, judgeHealth } from "../driver/condition/health.js";
 import type { Driver } from "../driver/driver.js";
-import { notServing } from "../driver/driver-errors.js";
+import { notServing, stoppedWhileProposed } from "../driver/driver-errors.js";
 import { LongRead } from "../driver/reads/pending-read.js";
+import { isUnreadableState } from "../driver/unreadable-state.js";
 import type { LocalWatch, WatchSpec } from "../watch/local-watch.js";
 import { WATCH_DEFAULTS, type WatchBounds } from "../watch/watch-bounds.js";
 import { WatchHub, type WatchMetrics } from "../watch/watch-hub.js";
@@ -359,7 +360,7 @@ export class KvNode implements LocalNode {
     if (proposal === undefined) {
       const finishPlain = (outcome: WriteOutcome): T => {
         if (outcome.refusal !== undefined) throw enabledMeanwhile();
-        return finish(outcome);
+        return finishApplied(finish, outcome);
       };
       const released = options?.onOrdered && this.#releases.propose(command, finishPlain, options);
       return released ?? this.driver.propose(command, finishPlain, options);
@@ -387,7 +388,7 @@ export class KvNode implements LocalNode {
     const { admission } = proposal;
     const finishAdmitted = (outcome: WriteOutcome): T => {
       this.#throwRefusal(outcome);
-      return finish(outcome);
+      return finishApplied(finish, outcome);
     };
     const bounds = { timeoutMs: options?.timeoutMs, signal: options?.signal, admission };
     return this.driver.propose(proposal.command, finishAdmitted, bounds);
@@ -578,6 +579,15 @@ function decodedQuery(bytes: Uint8Array): KvQuery {
 function enabledMeanwhile(): EngineError {
   const message = "authentication was enabled during this write; it had no effect";
   return new EngineError("PROPOSE_FAILED", message);
+}
+
+/** `finish` may read pages. If that fails, the write has been applied all the same. */
+function finishApplied<T>(finish: (outcome: WriteOutcome) => T, outcome: WriteOutcome): T {
+  try {
+    return finish(outcome);
+  } catch (error) {
+    throw isUnreadableState(error) ? stoppedWhileProposed(error) : error;
+  }
 }
 
 function asIs(outcome: WriteOutcome): WriteOutcome {

@@ -1,6 +1,7 @@
 import type { ExchangeCommand } from "@d-engine/codec/internal";
 import { exchangeResultIn } from "@d-engine/codec/internal";
-import { describe, expect, it } from "vitest";
+import { PageFailure } from "@d-engine/core/internal";
+import { describe, expect, it, vi } from "vitest";
 import { put, utf8 } from "../driver/testing/commands.js";
 import { kv } from "../driver/testing/kv-commands.js";
 import { follow, resolved } from "../driver/testing/outcome.js";
@@ -45,6 +46,40 @@ function add(...ids: string[]): Uint8Array {
   );
   return kv({ kind: "txn", compares: [], success, failure: [] });
 }
+
+function failPage(): never {
+  throw new PageFailure("DATA_CORRUPTION", "a page is damaged");
+}
+
+describe("A page that cannot be read", () => {
+  const dismissed = { keys: [], stop: "more" };
+
+  it("dismisses an exchange whose wait ends", async () => {
+    const { clock, node } = await startLeader();
+    const result = wait(node, { waitMs: 100 });
+    vi.spyOn(node.store, "takeable").mockImplementation(failPage);
+    await clock.advance(200);
+    expect(result()).toMatchObject(dismissed);
+  });
+
+  it("does not reject the add that an exchange would follow", async () => {
+    const { clock, node } = await startLeader();
+    const result = wait(node);
+    vi.spyOn(node.store, "takeable").mockImplementation(failPage);
+    expect(await resolved(clock, node.write(add("a")))).toMatchObject({ succeeded: true });
+    expect(result()).toMatchObject(dismissed);
+  });
+
+  it("leaves the outcome unknown if the response to an applied write needs it", async () => {
+    const { clock, node } = await startLeader();
+    const writes = [put("a", "1"), add("a")].map((command) =>
+      follow(node.writeWith(command, failPage)),
+    );
+    await clock.advance(10);
+    const unknown = { kind: "rejected", code: "STORAGE_IO_ERROR", outcome: "unknown" };
+    expect(writes.map((state) => state())).toMatchObject([unknown, unknown]);
+  });
+});
 
 describe("A waiting exchange", () => {
   it("logs nothing while it waits, and then shares the write of the add", async () => {
