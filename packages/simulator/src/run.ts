@@ -274,6 +274,10 @@ export class Run {
     const callers = this.#clients.length + (this.#plan.coordination?.programs ?? 0);
     const timers = findTimerLeak(world.planned - network.straysUnderWay, nodes.length, callers);
     if (timers !== undefined) witness.report("L6", timers);
+    // An idle node takes a last checkpoint, whose purge may have just begun (seed 500012).
+    const filesMax = Math.max(0, ...healthy().map((node) => node.disk.fileCount));
+    const hasPurged = () => !healthy().some(({ driver, mirror }) => driver && mirror.isPurging);
+    await world.run(world.nowMs + filesMax * syncsPerSegment * disk.syncMs, hasPurged);
     for (const { id, driver, disk: files } of healthy()) {
       if (driver === undefined) continue;
       // After a loss, a node may have no leader that could commit its last entries, and must keep

@@ -34,6 +34,8 @@ export class NodeMirror {
   former: NodeMirror | undefined;
   /** The directory was overwritten with an older copy, so its contents are unknown until opened. */
   isCopy = false;
+  /** Whether the files of purged entries are being removed. */
+  isPurging = false;
 
   constructor(nodeId: number) {
     this.nodeId = nodeId;
@@ -108,6 +110,7 @@ export class NodeMirror {
     const explained =
       isExpected || mismatch === undefined || this.#continues(expected, log, found.snapshot);
     this.pending.length = 0;
+    this.isPurging = false;
     this.durable.copyFrom(log);
     this.written.copyFrom(log);
     if (!explained) return mismatch;

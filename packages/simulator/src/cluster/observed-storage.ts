@@ -194,7 +194,10 @@ class ObservedLog implements LogStore {
       const message = `node ${nodeId}: purges to ${upTo.index}, but its saved state ends at ${covered}`;
       this.#witness.report("I9", message);
     }
-    return this.#log.purge(upTo, spareBytes);
+    this.#mirror.isPurging = true;
+    return this.#log.purge(upTo, spareBytes).finally(() => {
+      this.#mirror.isPurging = false;
+    });
   }
 
   close(): Promise<void> {

@@ -131,6 +131,8 @@ describe("a node with page files", () => {
     const node = await script.leader();
     const ledger = new Ledger(script);
     await ledger.writeSome(node, 24);
+    // Let the last checkpoint end, so that the next one fails at its page file.
+    await script.advance(100);
     node.disk.limitRoom(0);
     await ledger.write(node, () => node.driver!.counters.checkpointsFailed > 0);
     const { lastApplied } = node.kv!.store;
