@@ -7,6 +7,7 @@ export interface SpaceAnswer {
   readonly usage: {
     readonly usedBytes: number;
     readonly quotaBytes: number;
+    readonly limitedBy: "disk" | "quota" | "memory";
     readonly level: "ample" | "scarce" | "full";
     readonly alarm?: string;
     readonly diskFreeBytes?: number;

@@ -150,7 +150,7 @@ function nodeTiles({ node, directoryBytes }: OverviewAnswer): Child[] {
   return [
     space &&
       tile(
-        "Store, in memory",
+        space.limitedBy === "memory" ? "Store, in memory" : "Store",
         link(`${share! < 1 ? "under 1" : Math.round(share!)} % full`),
         `${bytes(space.usedBytes)} of ${bytes(space.quotaBytes)}, ${counted(keys, "key")}`,
       ),

@@ -131,21 +131,27 @@ function totalsOf(answer: SpaceAnswer, action: HTMLElement | false): HTMLElement
   return [section, quotaOf(answer)];
 }
 
-function quotaOf({ usage: { usedBytes, quotaBytes, level, alarm } }: SpaceAnswer): HTMLElement {
+function quotaOf({ usage }: SpaceAnswer): HTMLElement {
+  const { usedBytes, quotaBytes, limitedBy, level, alarm } = usage;
   const percent = Math.round((100 * usedBytes) / quotaBytes);
+  const isDisk = limitedBy === "disk";
+  const advice = isDisk
+    ? "free disk space, or delete keys and compact"
+    : "delete keys, or raise store_bytes_max";
   const state = {
     ample: "",
-    scarce: "It is nearly full: delete keys, or raise store_bytes_max.",
-    full: "It is full, and rejects writes that add data: delete keys, or raise store_bytes_max.",
+    scarce: `It is nearly full: ${advice}.`,
+    full: `It is full, and rejects writes that add data: ${advice}.`,
   }[level];
+  const limit = { disk: " that fit on the disk", quota: "", memory: " in memory" }[limitedBy];
   return element(
     "section",
     {},
-    element("h2", {}, `The store uses ${percent}% of its quota`),
+    element("h2", {}, `The store uses ${percent}% of its ${isDisk ? "disk space" : "quota"}`),
     element(
       "p",
       { class: "note" },
-      `All data is kept in memory, where it takes ${bytes(usedBytes)} of ${bytes(quotaBytes)}.`,
+      `The data takes about ${bytes(usedBytes)} of ${bytes(quotaBytes)}${limit}.`,
     ),
     state !== "" && element("p", { class: "error" }, state),
     alarm !== undefined &&

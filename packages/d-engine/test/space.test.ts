@@ -52,7 +52,7 @@ describe("admin.space", () => {
     await client.put("_coordination/bullmq/c/ready/1", "");
     await withEachAdmin(engine, dataDir, async (admin) => {
       const { space } = await admin.status();
-      expect(space).toMatchObject({ quotaBytes: 8 * MIB, level: "scarce" });
+      expect(space).toMatchObject({ quotaBytes: 8 * MIB, limitedBy: "quota", level: "scarce" });
       expect(space?.diskFreeBytes).toBeGreaterThan(MIB);
       const { directory, contents } = await admin.space({ limit: 3 });
       const { totalBytes = 0, reclaimableBytes: _, ...parts } = directory ?? {};

@@ -66,7 +66,7 @@ interface CommandRules<C extends WriteCommand> {
   checkState(command: C, store: KvStore, limits: KvLimits): void;
   /** The keys that it may create, one character per byte. They count against `keysMax`. */
   keysCreated(command: C): readonly string[];
-  /** Whether it may grow the store, and is therefore subject to the memory quota. */
+  /** Whether it may grow the store, and is therefore subject to the quota. */
   mayGrow(command: C, store: KvStore): boolean;
   /** The spans that it may read or change. Their overdue keys are expired before it runs. */
   spans(command: C): Iterable<KeySpan>;

@@ -11,5 +11,7 @@ export { PageCheck } from "./pages/page-check.js";
 export type { PageSizes } from "./pages/pager.js";
 export { PlainLock } from "./plain-lock.js";
 export { valueBytes } from "./records/record.js";
+export { DiskReserve } from "./room/disk-reserve.js";
+export { NO_QUOTA } from "./room/memory-quota.js";
 export type { KvBackupTransformOptions } from "./snapshot/restore-backup.js";
 export type { IndexedState } from "./store-state.js";

@@ -7,7 +7,7 @@ import type { MemoryQuota } from "./room/memory-quota.js";
  */
 export interface KvLimits extends KvBounds {
   /**
-   * The store's memory quota. The history uses at most a quarter of it.
+   * The store's quota. The history uses at most a quarter of it.
    * @defaultValue no limit
    */
   readonly room?: MemoryQuota | undefined;

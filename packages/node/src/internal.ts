@@ -7,6 +7,7 @@ export { accessOf, throwDenial } from "./kv-node/caller.js";
 export { RESTORED_CLUSTER_LEVEL } from "./kv-node/feature-gate.js";
 export type { NodeSpace } from "./kv-node/local-node.js";
 export { changeAlarm, gravestOf, isSameAlarm } from "./kv-node/raised-alarms.js";
+export { FullDiskHandover } from "./members/full-disk-handover.js";
 export { levelRecords, readAlarmRecord } from "./members/system-records.js";
 export type { LongResult } from "./streams/operations/long-result.js";
 export { NodeOperations, type ResultSink } from "./streams/operations/node-operations.js";

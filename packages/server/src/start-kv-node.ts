@@ -5,8 +5,9 @@ import {
   type RecoveryProgress,
   silentLogger,
 } from "@d-engine/core";
-import { KvStateMachine, MemoryQuota } from "@d-engine/kv";
+import { KvStateMachine } from "@d-engine/kv";
 import { KvNode, kvStamps, type LeaseFeed, type Member, QuotaSync } from "@d-engine/node";
+import { FullDiskHandover } from "@d-engine/node/internal";
 import { MemoryStorage, nodeClock, nodeFileStorage } from "@d-engine/storage";
 import { LOCK_NAME, LogCounters, naming, OwnedDirectory } from "@d-engine/storage/internal";
 import { Attempts } from "./auth/attempts.js";
@@ -25,7 +26,7 @@ import type { ResolvedSettings } from "./options.js";
 import type { PeerTransport } from "./peers/peer-transport.js";
 import type { NodeSecurity } from "./security/node-security.js";
 import { settingAdvice } from "./settings/setting-conflicts.js";
-import { lowered, ownQuota, watchHeap } from "./settings/store-quota.js";
+import { diskQuota, memoryQuota, spaceForWrites } from "./settings/store-quota.js";
 import { keepingStoredFiles } from "./settings/stored-files.js";
 import { raiseCommand } from "./snapshots/restored-revision.js";
 import { StoreSpace } from "./space/store-space.js";
@@ -197,24 +198,20 @@ async function assembleKvNode(
 ): Promise<Omit<StartedKvNode, "diskSpace" | "logCounters">> {
   const logger = hooks.logger ?? silentLogger;
   for (const line of settingAdvice(settings.limits, settings.ports)) logger.warn(line);
-  const room = new MemoryQuota(
-    lowered(ownQuota(settings.room, hooks.storeCopies), hooks.quotaBytes, logger),
-  );
+  const room =
+    realPath === undefined
+      ? memoryQuota(settings.room)
+      : diskQuota(settings.room, diskSpace, hooks.quotaBytes);
   const store = new KvStateMachine({ ...settings.limits, room });
   store.appliesInParts = true;
   const stamps = kvStamps(store);
-  const checkHeap = watchHeap((line) => logger.error(line));
-  const onProgress = (progress: RecoveryProgress): void => {
-    checkHeap();
-    hooks.onProgress?.(progress);
-  };
   const isAuthEnabled = (): boolean => store.auth.enabled;
   const backupSettings = hooks.claim?.onYield === undefined ? settings.backups : undefined;
   const logTap = backupSettings && new BackupTap(store, diskSpace, backupSettings.backupLagMs > 0);
   const openingCommand = ({ origin }: NodeIdentity) =>
     raiseCommand(store.revision, origin, nodeClock.wallMs());
   const machine = { stateMachine: store, stamps, room: room.own, isAuthEnabled, openingCommand };
-  const started = await startNode({ ...hooks, ...machine, ...files, logTap, onProgress, settings });
+  const started = await startNode({ ...hooks, ...machine, ...files, logTap, settings });
   const { driver, peers, security, instances, founding, search } = started;
   const { features, diagnostics, lease } = started;
   const node = new KvNode(driver, store, features, settings.watch, peers.admission.guard);
@@ -223,7 +220,7 @@ async function assembleKvNode(
   node.integrity = started.integrity;
   node.refusals = () => peers.refusals;
   node.shareLimits(started.limits);
-  syncQuota({ node, peers, logger });
+  syncQuota({ node, peers, logger }, settings.storage.segmentBytes);
   const nowMs = (): number => nodeClock.nowMs();
   const ports = nodePorts(settings.ports, logger, nowMs, {
     onRefused: (refused) => diagnostics.connectionRefused(refused),
@@ -238,11 +235,10 @@ async function assembleKvNode(
   return { ...running, profileOf: started.profileOf, ports, logger, ...(backups && { backups }) };
 }
 
-function syncQuota({
-  node,
-  peers,
-  logger,
-}: Pick<StartedKvNode, "node" | "peers" | "logger">): void {
+function syncQuota(
+  { node, peers, logger }: Pick<StartedKvNode, "node" | "peers" | "logger">,
+  segmentBytes: number,
+): void {
   const { driver, store } = node;
   const keeper = new QuotaSync({
     self: driver.identity.nodeId,
@@ -253,4 +249,12 @@ function syncQuota({
     logger,
   });
   driver.ticks.subscribe(() => keeper.tick());
+  const disk = store.limits.room?.disk;
+  if (disk === undefined) return;
+  const handover = new FullDiskHandover({ driver, clock: nodeClock, logger });
+  driver.ticks.subscribe(() => disk.isFull || handover.reset());
+  disk.user = {
+    pendingBytes: () => spaceForWrites(driver.metrics().pendingProposalBytes, segmentBytes),
+    mustRefuse: () => handover.mustRefuse(),
+  };
 }

@@ -61,16 +61,11 @@ export interface StartSurroundings extends StartHooks {
   readonly reachedAt?: string | undefined;
   /** @internal */
   readonly claim?: DirectoryClaim | undefined;
-  /**
-   * The number of threads in the process that each hold a full copy of the data.
-   * @internal
-   */
-  readonly storeCopies?: number | undefined;
   /** Text about this node that every member records, such as its name and URLs. @internal */
   readonly profile?: string | undefined;
   /** Set if the certificate in the settings is only used to call other members. @internal */
   readonly tlsUse?: TlsUse | undefined;
-  /** Lowers the store's quota. Unlike `storeBytesMax`, it cannot raise it. @internal */
+  /** A quota for a store on disk. If `storeBytesMax` is set too, the smaller applies. @internal */
   readonly quotaBytes?: number | undefined;
 }
 
@@ -90,7 +85,7 @@ export interface StartNodeSetup<Result> extends StartSurroundings {
   readonly clock?: Clock | undefined;
   /** Returns a command that this node logs before any write whenever it becomes the leader. */
   readonly openingCommand?: ((identity: NodeIdentity) => Uint8Array | undefined) | undefined;
-  /** The store's memory quota, which is announced to the other members. */
+  /** The store's quota, which is announced to the other members. */
   readonly room?: MemorySize | undefined;
   /** Whether authentication is enabled in the applied state. @defaultValue always disabled */
   readonly isAuthEnabled?: (() => boolean) | undefined;

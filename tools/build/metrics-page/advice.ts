@@ -51,11 +51,10 @@ export const ADVICE: Readonly<Record<string, string>> = {
     "shorter than a client may be disconnected: raise `history_events_max` and `history_bytes_max`",
   keys: "unbounded growth: keys written without a TTL",
   store_memory_bytes:
-    "above 80 % of the limit: [delete keys or add memory](operations.md#the-store-is-full)",
-  store_full: "1: delete keys or add memory",
-  job_reserve_used_ratio: "above 0.06: BullMQ's schedulers pause; delete keys or add memory",
-  job_reserve_writes_total:
-    "rising: jobs complete without their results; delete keys or add memory",
+    "above 80 % of the limit: [delete keys or add space](operations.md#the-store-is-full)",
+  store_full: "1: delete keys or add space",
+  job_reserve_used_ratio: "above 0.06: BullMQ's schedulers pause; delete keys or add space",
+  job_reserve_writes_total: "rising: jobs complete without their results; delete keys or add space",
   leases: "unbounded growth: clients that do not share leases",
   lease_expiries_total: "more than usual: clients crashed or were disconnected",
   lease_standby_renewals_total: "keeps rising: a process blocks its event loop for many seconds",
@@ -95,6 +94,6 @@ export const ADVICE: Readonly<Record<string, string>> = {
   queue_oldest_waiting_age_seconds: "longer than your jobs may wait: too few workers, or a limit",
   queue_last_failure_timestamp_seconds: "recent: a job has failed for good",
   queue_workers: "0 while jobs are waiting",
-  bullmq_jobs: "`completed` keeps rising: set `removeOnComplete`, because all jobs are in memory",
+  bullmq_jobs: "`completed` keeps rising: set `removeOnComplete`, or finished jobs fill the disk",
   queues_omitted: "1: use `d-engine queue list`; the log names an unreadable queue's error",
 };

@@ -1,24 +1,23 @@
 /**
- * Starts an engine and prints the limits of its store as JSON. With `fill`, it then writes until a put
+ * Starts an engine in memory and prints the limits of its store as JSON. With `fill`, it then writes until a put
  * fails, and adds the error code.
  *
- *   node fill-store-main.mjs DIRECTORY EmbeddedEngine|ThreadedEngine fill|idle [OLD_GENERATION_MIB]
+ *   node fill-store-main.mjs fill|idle [OLD_GENERATION_MIB]
  *
  * The last argument moves the program into a worker thread with that resource limit.
  */
 import { isMainThread, Worker } from "node:worker_threads";
-import * as engines from "d-engine";
+import { EmbeddedEngine } from "d-engine";
 
 const args = process.argv.slice(2);
-const [dataDir = "", kind, work, workerMib] = args;
+const [work, workerMib] = args;
 
 if (isMainThread && workerMib !== undefined) {
   const resourceLimits = { maxOldGenerationSizeMb: Number(workerMib) };
   new Worker(new URL(import.meta.url), { argv: args, resourceLimits });
 } else {
-  const Engine = kind === "ThreadedEngine" ? engines.ThreadedEngine : engines.EmbeddedEngine;
-  const settings = { dataDir, adminListen: "127.0.0.1:0", requestTimeoutMs: 60_000 };
-  const engine = await Engine.start(settings);
+  const settings = { adminListen: "127.0.0.1:0", requestTimeoutMs: 60_000 };
+  const engine = await EmbeddedEngine.startInMemory(settings);
   await engine.waitReady();
   const metrics = await (await fetch(`http://${engine.adminAddress}/metrics`)).text();
   const limitOf = (/** @type {string} */ part) =>

@@ -1,6 +1,4 @@
 import { execFile, spawnSync } from "node:child_process";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { describe, expect, it, type TestContext } from "vitest";
@@ -29,20 +27,17 @@ interface Start {
   readonly prefix?: readonly string[];
   readonly flags?: readonly string[];
   readonly nodeOptions?: string;
-  /** Program arguments after the data directory. */
   readonly args: readonly string[];
 }
 
-describe.each(NODE_MAJORS)("the memory limit on Node.js %i", (major) => {
+describe.each(NODE_MAJORS)("the quota of an engine in memory on Node.js %i", (major) => {
   async function run(context: TestContext, start: Start): Promise<unknown> {
     if (major !== Number.parseInt(process.versions.node, 10)) skipUntilRelease(context.skip);
     const node = await nodeBinary(root, major).catch((error: unknown) =>
       skip(context, `no Node.js ${major}: ${String(error)}`),
     );
     const { prefix = [], flags = [], nodeOptions = "", args } = start;
-    const folder = mkdtempSync(join(tmpdir(), "d-engine-memory-"));
-    context.onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
-    const [command, ...rest] = [...prefix, node, ...flags, program, folder, ...args];
+    const [command, ...rest] = [...prefix, node, ...flags, program, ...args];
     const options = { env: { ...process.env, NODE_OPTIONS: nodeOptions }, signal: context.signal };
     return JSON.parse((await promisify(execFile)(command!, rest, options)).stdout);
   }
@@ -52,14 +47,14 @@ describe.each(NODE_MAJORS)("the memory limit on Node.js %i", (major) => {
       {
         name: "a small heap",
         flags: ["--max-old-space-size=80"],
-        args: ["EmbeddedEngine", "fill"],
+        args: ["fill"],
         heapMib: 20,
       },
       {
-        name: "a threaded engine, with a large young generation in NODE_OPTIONS",
+        name: "a large young generation in NODE_OPTIONS",
         nodeOptions: "--max-semi-space-size=100",
         flags: ["--max-old-space-size=64"],
-        args: ["ThreadedEngine", "fill"],
+        args: ["fill"],
         heapMib: 16,
       },
     ]),
@@ -73,16 +68,16 @@ describe.each(NODE_MAJORS)("the memory limit on Node.js %i", (major) => {
   );
 
   it("follows the resource limits of a worker thread", { timeout: timeoutMs }, async (context) => {
-    const limits = await run(context, { args: ["ThreadedEngine", "idle", "128"] });
+    const limits = await run(context, { args: ["idle", "128"] });
     expect(limits).toMatchObject({ heapBytes: 48 * MIB });
   });
 
-  it("follows a container's limit in a threaded engine", {
+  it("follows a container's limit", {
     timeout: timeoutMs,
   }, async (context) => {
     const [command, ...args] = [...inContainer, "true"];
     if (spawnSync(command!, args).status !== 0) skip(context, "needs root and unshare on Linux");
-    expect(await run(context, { prefix: inContainer, args: ["ThreadedEngine", "idle"] })).toEqual({
+    expect(await run(context, { prefix: inContainer, args: ["idle"] })).toEqual({
       heapBytes: 336 * MIB,
       totalBytes: Math.floor(768 * MIB * 0.7),
     });

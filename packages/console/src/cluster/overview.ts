@@ -70,7 +70,7 @@ export class Overview {
   }
 }
 
-/** Returns a warning if the store is running out of its memory quota. */
+/** Returns a warning if the store is running out of quota or disk space. */
 function quotaWarnings(room: MemoryQuota | undefined): readonly string[] {
   return room === undefined || room.reading.level === "ample" ? [] : [String(room)];
 }

@@ -59,8 +59,11 @@ function backupProblems({ backups }: NodeReport): Problem[] {
 
 export function storeProblems({ space }: NodeReport): Problem[] {
   if (space === undefined) return [];
-  const { level, alarm, usedBytes, quotaBytes } = space;
-  const share = `The store uses ${Math.round((100 * usedBytes) / quotaBytes)} % of its quota`;
+  const { level, alarm, usedBytes, quotaBytes, limitedBy } = space;
+  const share =
+    limitedBy === "disk"
+      ? "The store is running out of disk space"
+      : `The store uses ${Math.round((100 * usedBytes) / quotaBytes)} % of its quota`;
   return [
     ...when(
       level === "full",

@@ -145,8 +145,7 @@ export const SECTIONS = {
       "maximum value size; two values and a key must fit in request_bytes_max and segment_bytes",
     keysMax: "maximum number of keys",
     storeBytesMax:
-      "memory quota of the store, which limits the whole cluster; 0 derives it from the heap " +
-      "limit and available memory",
+      "quota of the store, which limits the whole cluster; with 0, the disk is the limit",
     txnOperationsMax:
       "maximum number of operations (both branches combined), and of comparisons, in a transaction",
     leasesMax: "maximum number of leases",

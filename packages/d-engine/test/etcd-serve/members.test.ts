@@ -41,7 +41,7 @@ describe("a member of etcd serve", () => {
     expect(bed.warnings).toContain("--max-txn-ops is lowered to 1000000, the highest possible");
   });
 
-  it("lowers its quota to --quota-backend-bytes, but cannot raise it beyond its memory", async () => {
+  it("limits the store to --quota-backend-bytes", async () => {
     await using bed = new ServeBed();
     const { flags, clientUrl } = await bed.member("a");
     const server = await bed.start([...flags, "--quota-backend-bytes=1000000"]);
@@ -52,7 +52,8 @@ describe("a member of etcd serve", () => {
     expect(await put("b")).toHaveProperty("status", "RESOURCE_EXHAUSTED");
     await server.close();
     await bed.start([...flags, `--quota-backend-bytes=${2 ** 50}`]);
-    expect(bed.warnings).toContainEqual(expect.stringMatching(/^the quota is \d+ MiB instead of/));
+    const again = bed.grpc(clientUrl);
+    expect(await again.ask(KV.method.put, { key: bytes("b") })).toHaveProperty("answer");
   });
 
   it("keeps the given number of revisions", async () => {

@@ -8,8 +8,8 @@ export interface Space {
 }
 
 /**
- * Returns the store's memory use and quota. If the heap would run out first, the size is scaled up
- * to match, so that the store is full when the size reaches the quota.
+ * Returns the store's estimated size, and its quota or else what fits on the disk. If a quota's heap
+ * part would run out first, the size is scaled up, so that the store is full when it reaches the quota.
  */
 export function spaceOf({ store }: KvNode): Space {
   const { room } = store;
@@ -18,7 +18,7 @@ export function spaceOf({ store }: KvNode): Space {
   return { sizeBytes: Math.round(room.share * quotaBytes), quotaBytes };
 }
 
-/** Whether the NOSPACE alarm is raised: this node rejects writes for lack of memory or disk. */
+/** Whether the NOSPACE alarm is raised: this node rejects writes for lack of quota or disk space. */
 export function hasNoSpace({ driver, store }: KvNode): boolean {
   return driver.condition.refusesWrites || store.room?.level === "full";
 }

@@ -56,7 +56,7 @@ function storage({ node }: EtcdNode): string[] {
   const gauge = (name: string, help: string, value: number) =>
     metric("gauge", `etcd_${name}`, help, value);
   return [
-    gauge("server_quota_backend_bytes", "the store's memory quota", quotaBytes),
+    gauge("server_quota_backend_bytes", "the store's quota, or what fits on the disk", quotaBytes),
     gauge("mvcc_db_total_size_in_bytes", "the part of the quota in use", sizeBytes),
     gauge("mvcc_db_total_size_in_use_in_bytes", "the part of the quota in use", sizeBytes),
     gauge("debugging_mvcc_keys_total", "keys in the store", store.keys),

@@ -69,19 +69,21 @@ export class CommandAdmission {
 
   /**
    * Throws `INVALID_REQUEST` if a size limit is exceeded, `RATE_LIMITED` at the key or lease limit,
-   * and `DISK_FULL` if the command would grow a store that is out of memory quota.
+   * and `DISK_FULL` if the command would grow a store that is at its quota, or put a key on a full disk.
    * Commands that help to drain a full store may use a reserve (rule: full-store-reserve).
    */
   check(bytes: Uint8Array, store: KvStore): void {
     const { room } = this.#limits;
     const put = this.#plainPut;
     room?.see(store);
-    const hasRoom = room?.isFull !== true;
+    const isDiskFull = room?.disk?.charge(bytes.length) === true;
+    const hasRoom = !isDiskFull && room?.isFull !== true;
     if (put.read(bytes)) {
       checkPlainPut(put.keyTo - put.keyFrom, put.valueTo - put.valueFrom, this.#limits);
       if (this.#hasAllKeys(store)) this.#checkKeys(store, put.key(bytes));
       const valueBytes = put.valueTo - put.valueFrom;
-      if (!hasRoom && putGrows(store, put.key(bytes), valueBytes, false)) room?.refuse(store);
+      if (isDiskFull || (!hasRoom && putGrows(store, put.key(bytes), valueBytes, false)))
+        room?.refuse(store);
       return;
     }
     // Only the general path knows who may use the reserve of a full store.
@@ -106,13 +108,16 @@ export class CommandAdmission {
     rules.checkState(command, store, this.#limits);
     this.proposed.remember(bytes, command);
     if (hasSpace) return;
-    const reserve = reserveFor(command, store);
+    const reserve = reserveFor(command, store, isDiskFull);
     const extraKeys = typeof reserve === "number" ? reserve * reserveKeys : jobReserveKeys;
     if (this.#hasAllKeys(store, extraKeys)) {
       for (const key of rules.keysCreated(command)) this.#checkKeys(store, key);
     }
-    if (!hasRoom && rules.mayGrow(command, store) && !room?.hasReserve(store, reserve))
-      room?.refuse(store);
+    if (hasRoom) return;
+    const isRefused = rules.mayGrow(command, store)
+      ? !room?.hasReserve(store, reserve)
+      : isDiskFull && reserve === 0 && rules.keysCreated(command).length > 0;
+    if (isRefused) room?.refuse(store);
   }
 
   #hasAllKeys({ records }: KvStore, extraKeys = 0): boolean {

@@ -1,21 +1,25 @@
 import { EngineError } from "@d-engine/core";
 import type { KvStore } from "../kv-store.js";
+import type { DiskReserve } from "./disk-reserve.js";
 import { describeLargestPrefixes } from "./largest-prefixes.js";
 import type { ReserveShare } from "./reserve.js";
 import { LEASE_BYTES, liveBytesOf, type MemorySize, memoryOf } from "./store-memory.js";
 
 /**
- * - `ample`: there is enough free memory.
- * - `scarce`: at least 80% of the quota is used.
+ * - `ample`: there is enough free space.
+ * - `scarce`: at least 80% of the quota is used, or the disk has less than twice its reserve free.
  * - `full`: commands that would grow the store are rejected.
  */
 export type RoomLevel = "ample" | "scarce" | "full";
 
-/** A store's memory use and quota. */
+/** A store's estimated size and its limit. */
 export interface RoomReading {
   readonly level: RoomLevel;
   readonly used: MemorySize;
+  /** The quota, or else the store's size plus the free disk space above the reserve. */
   readonly max: MemorySize;
+  /** What sets `max`. It is `memory` only for a store without a disk. */
+  readonly limitedBy: "disk" | "quota" | "memory";
   /** The larger of the heap and total usage ratios; 1 means full. */
   readonly share: number;
   /** Number of commands rejected because the quota was exhausted. */
@@ -23,8 +27,8 @@ export interface RoomReading {
 }
 
 /**
- * The store's memory quota: this node's own or, while it is the leader, the smallest among the
- * members. It is enforced only on admission to the log, never at apply time, so members with
+ * The limit on a store's size: the smallest quota among the members, and the free space on this
+ * node's disk. It is enforced only on admission to the log, never at apply time, so members with
  * different quotas apply commands identically.
  *
  * A full store accepts deletes and any other command that does not grow it. It accepts all commands
@@ -33,9 +37,14 @@ export interface RoomReading {
 export class MemoryQuota {
   /** This node's own quota, which it reports to the other members. */
   readonly own: MemorySize;
+  /** Absent for a store in memory. @internal */
+  readonly disk: DiskReserve | undefined;
   #max: MemorySize;
   #used: MemorySize = { heapBytes: 0, totalBytes: 0 };
-  #level: RoomLevel = "ample";
+  /** The level by the quota alone. */
+  #quotaLevel: RoomLevel = "ample";
+  #isDiskScarce = false;
+  #wasDiskFull = false;
   #refused = 0;
   #jobReserveWrites = 0;
   #seen = neverSeen;
@@ -44,24 +53,30 @@ export class MemoryQuota {
   /** The description of the largest prefixes, and the store's size when it was made. */
   #largest: { readonly text: string; readonly bytes: number } | undefined;
 
-  constructor(own: MemorySize) {
+  constructor(own: MemorySize, disk?: DiskReserve) {
     this.own = own;
+    this.disk = disk;
     this.#max = own;
   }
 
   get reading(): RoomReading {
-    const share = this.#share;
-    return { level: this.#level, used: this.#used, max: this.#max, share, refused: this.#refused };
+    const used = this.#used;
+    const limitedBy = this.#limitedBy;
+    const max = limitedBy === "disk" ? this.#diskMax : this.#max;
+    const share = shareOf(used, max);
+    return { level: this.#level, used, max, limitedBy, share, refused: this.#refused };
   }
 
-  /** The history's share of the quota. If it could fill it, deletes would free no memory. */
+  /** The history's share of the limit. If it could fill it, deletes would free no space. */
   get historyBytesMax(): number {
-    return Math.floor(this.#max.totalBytes * historyShare);
+    // Page files may take twice the size of their contents.
+    const diskBytes = (this.disk?.sizeBytes ?? Number.POSITIVE_INFINITY) / 2;
+    return Math.floor(Math.min(this.#max.totalBytes, diskBytes) * historyShare);
   }
 
-  /** Whether commands that would grow the store must be rejected. */
+  /** Whether the quota is used up, so that commands that would grow the store must be rejected. */
   get isFull(): boolean {
-    return this.#level === "full";
+    return this.#quotaLevel === "full";
   }
 
   /** Sets the limit to the smallest of this node's quota and those in `others`. */
@@ -103,13 +118,13 @@ export class MemoryQuota {
   /** Whether a full store has room for a command that may use `share` of its reserve. */
   hasReserve(store: KvStore, share: ReserveShare): boolean {
     if (share === 0) return false;
+    this.#followDisk();
     const liveBytes = liveBytesOf(store);
     // Writes that were in flight when the store filled up may have overshot the quota.
     const leases = store.leases.grantedCount;
     this.#reserveFrom ??= { general: liveBytes, jobs: liveBytes, leases };
     const from = this.#reserveFrom;
-    const { totalBytes } = this.#max;
-    const reserveBytes = Math.max(reserveBytesMin, totalBytes * reserveShare);
+    const reserveBytes = this.#reserveBytes("general");
     // One large write can overshoot the general reserve, and no worker can start without a lease.
     if (share === "leases") return (leases - from.leases) * LEASE_BYTES < reserveBytes;
     if (typeof share === "number") return liveBytes - from.general < reserveBytes * share;
@@ -127,7 +142,13 @@ export class MemoryQuota {
 
   #jobReserveUsed(liveBytes: number): number {
     const bytes = Math.max(0, liveBytes - (this.#reserveFrom?.jobs ?? liveBytes));
-    return bytes / Math.max(jobReserveBytesMin, this.#max.totalBytes * jobReserveShare);
+    return bytes / this.#reserveBytes("jobs");
+  }
+
+  #reserveBytes(kind: keyof typeof reserves): number {
+    const { bytesMin, ofQuota, ofDiskReserve } = reserves[kind];
+    const bytes = Math.max(bytesMin, this.#max.totalBytes * ofQuota);
+    return this.disk?.isFull ? Math.min(bytes, this.disk.reserveBytes * ofDiskReserve) : bytes;
   }
 
   /** Throws `DISK_FULL`. Clients do not retry, since only deletes or an operator can fix it. */
@@ -147,13 +168,23 @@ export class MemoryQuota {
     return this.#largest.text;
   }
 
-  /** Describes the memory use and how to free space. */
+  /** Describes the limit that is nearest, and how to get more space. */
   toString(): string {
+    const limitedBy = this.#limitedBy;
+    if (limitedBy === "disk") return describeDisk(this.disk!);
     const used = this.#used;
     const max = this.#max;
     const isHeap = used.heapBytes / max.heapBytes >= used.totalBytes / max.totalBytes;
     const part = isHeap ? "heapBytes" : "totalBytes";
     const who = max[part] < this.own[part] ? "a member" : "this node";
+    if (limitedBy === "quota") {
+      // Only a quota that is derived from memory has a heap part of its own.
+      const upgrade = max.heapBytes === max.totalBytes ? "" : ", or upgrade all members to 0.4.0";
+      return (
+        `the store takes ${mib(used[part])} MiB, and ${who} has a quota of ${mib(max[part])} MiB: ` +
+        `delete keys, or raise store_bytes_max on each member${upgrade}`
+      );
+    }
     const what = isHeap ? "heap" : "memory";
     const more = isHeap ? "heap (node --max-old-space-size)" : "memory";
     return (
@@ -162,29 +193,78 @@ export class MemoryQuota {
     );
   }
 
-  get #share(): number {
-    const { heapBytes, totalBytes } = this.#used;
-    return Math.max(heapBytes / this.#max.heapBytes, totalBytes / this.#max.totalBytes);
+  get #level(): RoomLevel {
+    if (this.disk?.isFull) return "full";
+    return this.#quotaLevel === "ample" && this.#isDiskScarce ? "scarce" : this.#quotaLevel;
+  }
+
+  get #limitedBy(): RoomReading["limitedBy"] {
+    const { disk } = this;
+    if (disk === undefined) return "memory";
+    if (disk.isFull) return "disk";
+    if (this.#quotaLevel !== "ample" || disk.reading === undefined) return "quota";
+    const { heapBytes, totalBytes } = this.#max;
+    const isNearer = this.#diskMax.totalBytes < Math.min(heapBytes, totalBytes);
+    return isNearer || this.#isDiskScarce ? "disk" : "quota";
+  }
+
+  /** The size at which the store would have used up the disk's headroom. */
+  get #diskMax(): MemorySize {
+    const bytes = Math.max(1, this.#used.totalBytes + this.disk!.headroomBytes);
+    return { heapBytes: bytes, totalBytes: bytes };
   }
 
   #updateLevel(): void {
-    const share = this.#share;
-    const staysFull = this.#level === "full" && share > fullUntil;
-    const staysScarce = this.#level !== "ample" && share > scarceUntil;
-    if (share >= 1 || staysFull) this.#level = "full";
-    else this.#level = share >= scarceFrom || staysScarce ? "scarce" : "ample";
+    const share = shareOf(this.#used, this.#max);
+    const staysFull = this.#quotaLevel === "full" && share > fullUntil;
+    const staysScarce = this.#quotaLevel !== "ample" && share > scarceUntil;
+    if (share >= 1 || staysFull) this.#quotaLevel = "full";
+    else this.#quotaLevel = share >= scarceFrom || staysScarce ? "scarce" : "ample";
+    this.#followDisk();
     if (this.#level !== "full") this.#reserveFrom = this.#largest = undefined;
   }
+
+  #followDisk(): void {
+    const { disk } = this;
+    if (disk === undefined) return;
+    // The reserves of a full disk are smaller than those of a quota, so their count starts again.
+    if (disk.isFull && !this.#wasDiskFull) this.#reserveFrom = undefined;
+    this.#wasDiskFull = disk.isFull;
+    // Other programs' files count only through the headroom, so a small store on a large disk that
+    // is mostly taken does not warn.
+    const [from, factor] = this.#isDiskScarce ? [scarceUntil, 1.25] : [scarceFrom, 1];
+    this.#isDiskScarce =
+      disk.headroomBytes < factor * disk.reserveBytes || shareOf(this.#used, this.#diskMax) >= from;
+  }
+}
+
+/** The quota of a node that only its disk limits. It has at most the 16 digits that peers parse. */
+export const NO_QUOTA: MemorySize = Object.freeze({
+  heapBytes: Number.MAX_SAFE_INTEGER,
+  totalBytes: Number.MAX_SAFE_INTEGER,
+});
+
+function shareOf(used: MemorySize, max: MemorySize): number {
+  return Math.max(used.heapBytes / max.heapBytes, used.totalBytes / max.totalBytes);
+}
+
+function describeDisk({ reading, reserveBytes }: DiskReserve): string {
+  return (
+    `the disk has ${mib(reading?.freeBytes ?? 0)} MiB free after pending writes, and ` +
+    `${mib(reserveBytes)} MiB are reserved for deletes: free disk space, or delete keys and run ` +
+    '"d-engine compact"'
+  );
 }
 
 const neverSeen = { revision: Number.NEGATIVE_INFINITY, bytes: 0, leases: 0 };
 
 const historyShare = 1 / 4;
-const reserveShare = 0.01;
-const reserveBytesMin = 1024 * 1024;
-/** A job takes over 1,000 bytes and grows by less than half of that, so workers stay below this. */
-const jobReserveShare = 0.5;
-const jobReserveBytesMin = 32 * 1024 * 1024;
+/** The size of each reserve: a share of the quota, or on a full disk a share of the disk's reserve. */
+const reserves = {
+  general: { bytesMin: 2 ** 20, ofQuota: 0.01, ofDiskReserve: 1 / 32 },
+  /** A job takes over 1,000 bytes and grows by less than half of that, so workers stay below this. */
+  jobs: { bytesMin: 32 * 2 ** 20, ofQuota: 0.5, ofDiskReserve: 1 / 5 },
+} as const;
 /** Schedulers add jobs only while less than this fraction of the job reserve is in use. */
 const schedulerShare = 1 / 16;
 

@@ -42,20 +42,26 @@ const freedKeysMax = { range: 1_000, command: 20_000 };
  * A worker that is refused drops results and long errors, and asks for the job reserve. That covers
  * all keys of queues except payloads. BullMQ runs a scheduler's job only after adding the next one,
  * whose payload may therefore use a small part of it (rule: full-store-reserve).
+ *
+ * On a full disk, an overwrite counts like a new key, because the old value stays in its file.
  */
-export function reserveFor(command: WriteCommand, store: KvStore): ReserveShare {
+export function reserveFor(
+  command: WriteCommand,
+  store: KvStore,
+  isDiskFull: boolean,
+): ReserveShare {
   if (command.kind === "leaseGrant") return "leases";
   if (command.kind === "put" && isWorkerKey(command)) return "jobs";
   if (command.kind !== "put" && command.kind !== "txn") return 0;
   const txn: Branches = command.kind === "txn" ? command : { success: [command], failure: [] };
   const isBalanced = (isCounted: (put: PutCommand) => boolean): boolean =>
-    netGrowth(txn, store, { keys: freedKeysMax.command, isCounted }) <= 0;
+    netGrowth(txn, store, { keys: freedKeysMax.command, isCounted, isDiskFull }) <= 0;
   if (command.kind === "txn" && asksForJobReserve(command)) {
     if (isBalanced(isPayloadOrForeign)) return "jobs";
     if (isBalanced((put) => isPayloadOrForeign(put) && !isScheduledPayload(put)))
       return "schedulers";
   }
-  if (isOnlyLocks(txn, store)) return 1;
+  if (isOnlyLocks(txn, (put) => !isDiskFull && !putMayGrow(put, store))) return 1;
   return isBalanced((put) => shareOf(put) === 0) ? 0.5 : 0;
 }
 
@@ -89,11 +95,14 @@ function shareOf(put: PutCommand): Share {
   return hasLease(put) ? 0.5 : 0;
 }
 
-function isOnlyLocks({ success, failure }: Branches, store: KvStore): boolean {
+function isOnlyLocks(
+  { success, failure }: Branches,
+  isFree: (put: PutCommand) => boolean,
+): boolean {
   return [...success, ...failure].every((part) => {
-    if (part.kind === "txn") return isOnlyLocks(part, store);
+    if (part.kind === "txn") return isOnlyLocks(part, isFree);
     if (part.kind === "range" || part.kind === "deleteRange") return true;
-    return shareOf(part) === 1 || !putMayGrow(part, store);
+    return shareOf(part) === 1 || isFree(part);
   });
 }
 
@@ -102,6 +111,7 @@ interface Budget {
   keys: number;
   /** Whether deletes must make up for a put. */
   readonly isCounted: (put: PutCommand) => boolean;
+  readonly isDiskFull: boolean;
 }
 
 /** Estimates the bytes that the costlier branch adds, minus those that it frees. */
@@ -112,7 +122,8 @@ function netGrowth(txn: Branches, store: KvStore, budget: Budget): number {
     for (const part of branch) {
       if (part.kind === "txn") bytes += netGrowth(part, store, budget);
       else if (part.kind === "deleteRange") bytes -= bytesFreed(part, store, freed, budget);
-      else if (part.kind !== "range" && budget.isCounted(part)) bytes += putGrowth(part, store);
+      else if (part.kind !== "range" && budget.isCounted(part))
+        bytes += putGrowth(part, store, budget);
     }
     return bytes;
   };
@@ -133,8 +144,8 @@ function bytesFreed(span: KeySpan, store: KvStore, freed: Set<string>, budget: B
   return bytes;
 }
 
-function putGrowth({ key, value, keepValue }: PutCommand, store: KvStore): number {
-  const record = store.records.get(keyToString(key));
+function putGrowth({ key, value, keepValue }: PutCommand, store: KvStore, budget: Budget): number {
+  const record = budget.isDiskFull ? undefined : store.records.get(keyToString(key));
   if (record === undefined) return KEY_OVERHEAD_BYTES + key.length + value.length;
   return keepValue === true ? 0 : value.length - (record.to - record.from);
 }

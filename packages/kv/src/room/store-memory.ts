@@ -13,7 +13,8 @@ export interface MemorySize {
 
 /**
  * Estimates a store's memory use from its state alone, so that members with the same state get the
- * same result on any runtime version.
+ * same result on any runtime version. A store on disk is measured against its quota in the same
+ * way, so that `storeBytesMax` means the same for every member and version.
  *
  * The constants were measured with a million items each, and rounded up to allow for half-full
  * leaves and for a map whose capacity has just doubled. They exclude the gaps that deletes and

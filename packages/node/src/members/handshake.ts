@@ -24,7 +24,7 @@ export interface PeerIdentity extends Partial<Place> {
   readonly featureLevel: number;
   /** The data directory's incarnation, which changes on each startup. Older versions omit it. */
   readonly start?: DirectoryStart | undefined;
-  /** The memory available to the node's store. Older versions do not send it. */
+  /** The quota of the node's store. Older versions do not send it. */
   readonly room?: MemorySize | undefined;
   /** The settings that limit writes on the node. Older versions do not send them. */
   readonly limits?: AnnouncedLimits | undefined;

@@ -1,26 +1,28 @@
 import { LOG_ORIGIN, type Logger, type LogIndex, nodeId } from "@d-engine/core";
 import { KvStateMachine, MemoryQuota, type MemorySize } from "@d-engine/kv";
+import { DiskReserve } from "@d-engine/kv/internal";
 import { describe, expect, it } from "vitest";
 import { received } from "../../../server/src/peers/testing/received-headers.js";
 import { identityHeaders, type PeerIdentity, readIdentity } from "./handshake.js";
 import { QuotaSync } from "./quota-sync.js";
 
 const own = 1_000_000;
+const smallPut = Uint8Array.of(0x0a, 3, 0x0a, 1, 0x30);
 const sizeOf = (bytes: number): MemorySize => ({ heapBytes: bytes, totalBytes: bytes });
 
 /**
  * Creates node 1 of three with a 1 MB quota and one small key. Peers report the capacities in
  * `announced`.
  */
-function memberOfThree(announced: Record<number, MemorySize | undefined>) {
+function memberOfThree(announced: Record<number, MemorySize | undefined>, disk?: DiskReserve) {
   const lines: string[] = [];
   const say = (line: string): void => {
     lines.push(line);
   };
   const logger: Logger = { info: say, warn: say, error: say };
-  const room = new MemoryQuota(sizeOf(own));
+  const room = new MemoryQuota(sizeOf(own), disk);
   const store = new KvStateMachine({ room });
-  store.apply(1 as LogIndex, Uint8Array.of(0x0a, 3, 0x0a, 1, 0x30));
+  store.apply(1 as LogIndex, smallPut);
   const members = [1, 2, 3].map((id) => {
     return { id: nodeId(id), address: `n:${id}`, status: "active" as const };
   });
@@ -38,7 +40,7 @@ function memberOfThree(announced: Record<number, MemorySize | undefined>) {
     keeper.tick();
     return room.reading.max;
   };
-  return { lines, members, tick };
+  return { lines, members, store, tick };
 }
 
 describe("QuotaSync", () => {
@@ -64,6 +66,27 @@ describe("QuotaSync", () => {
       expect.stringMatching(
         /^the store is full and rejects writes that would grow it: .* a member has room/,
       ),
+      "the store has free capacity again",
+    ]);
+  });
+
+  it("measures the disk only after writes, and while it is full", () => {
+    let [freeBytes, measurements] = [2 ** 30, 0];
+    const disk = new DiskReserve(() => {
+      measurements += 1;
+      return { freeBytes, sizeBytes: 2 ** 40 };
+    });
+    const { lines, store, tick } = memberOfThree({}, disk);
+    for (let ticks = 0; ticks < 5; ticks++) tick();
+    // One at the start, and one after the applied put.
+    expect(measurements).toBe(2);
+    freeBytes = 0;
+    expect(() => store.validate(smallPut)).toThrow("the disk has 0 MiB free");
+    tick();
+    freeBytes = 2 ** 30;
+    tick();
+    expect(lines).toEqual([
+      expect.stringMatching(/^the store is full .* free disk space/),
       "the store has free capacity again",
     ]);
   });

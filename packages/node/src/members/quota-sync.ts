@@ -15,13 +15,14 @@ export interface QuotaSyncSetup {
 const checkEveryMs = 500;
 
 /**
- * Sets the store's quota to what the member with the least memory can hold, since every member must
- * apply what the leader admits. Every member warns when it nears the quota, as any of them may
- * become the next leader.
+ * Sets the store's quota to the smallest of any member, since every member must apply what the
+ * leader admits. Members before 0.4.0 announce a quota that is derived from their memory. Every
+ * member warns when it nears the quota or the end of its disk, as any of them may become the leader.
  */
 export class QuotaSync {
   readonly #setup: QuotaSyncSetup;
   #checkedMs = Number.NEGATIVE_INFINITY;
+  #checkedIndex = 0;
   #loggedLevel: RoomLevel = "ample";
 
   constructor(setup: QuotaSyncSetup) {
@@ -34,6 +35,7 @@ export class QuotaSync {
     const nowMs = clock.nowMs();
     if (room === undefined || nowMs - this.#checkedMs < checkEveryMs) return;
     this.#checkedMs = nowMs;
+    this.#checkDisk();
     const others = configuration().members.filter(({ id }) => id !== self);
     room.shareWith(others.flatMap(({ id }) => announced(id) ?? []));
     const level = store.room?.level ?? "ample";
@@ -41,6 +43,15 @@ export class QuotaSync {
     const largest = level === "ample" ? "" : store.largestPrefixes;
     this.#log(level, largest ? `${room}; ${largest}` : String(room));
     this.#loggedLevel = level;
+  }
+
+  /** Followers admit no writes, so they measure here. An idle node with space measures nothing. */
+  #checkDisk(): void {
+    const { limits, lastApplied } = this.#setup.store;
+    const disk = limits.room?.disk;
+    if (lastApplied !== this.#checkedIndex || disk?.isFull) disk?.measure();
+    this.#checkedIndex = lastApplied;
+    disk?.expire();
   }
 
   #log(level: RoomLevel, usage: string): void {

@@ -1,3 +1,4 @@
+import { type StatsFs, statfsSync } from "node:fs";
 import { statfs } from "node:fs/promises";
 
 export interface DiskSpaceReading {
@@ -14,10 +15,13 @@ const staleMs = 120_000;
  * starts a refresh, so that a hung file system never blocks the caller.
  */
 export class DiskSpace {
+  /** Receives the result of each `look`, unless `measure` has returned a newer one. @internal */
+  onReading: ((reading: DiskSpaceReading | undefined) => void) | undefined;
   readonly #directory: string | undefined;
   readonly #nowMs: () => number;
   #latest: (DiskSpaceReading & { readonly atMs: number }) | undefined;
   #refreshing = false;
+  #measurements = 0;
 
   /** Without a directory, there are no readings. */
   constructor(directory: string | undefined, nowMs: () => number) {
@@ -37,14 +41,26 @@ export class DiskSpace {
   async look(): Promise<void> {
     if (this.#refreshing || this.#directory === undefined) return;
     this.#refreshing = true;
+    const measurements = this.#measurements;
+    // A failure just means no reading. Log writes will surface any real disk problem.
+    const reading = await statfs(this.#directory).then(readingOf, () => undefined);
+    this.#refreshing = false;
+    this.#latest = reading && { ...reading, atMs: this.#nowMs() };
+    if (measurements === this.#measurements) this.onReading?.(reading);
+  }
+
+  /** Measures synchronously, to decide whether a write is admitted. @internal */
+  measure(): DiskSpaceReading | undefined {
+    this.#measurements += 1;
     try {
-      const { bavail, blocks, bsize } = await statfs(this.#directory);
-      this.#latest = { freeBytes: bavail * bsize, sizeBytes: blocks * bsize, atMs: this.#nowMs() };
+      return this.#directory === undefined ? undefined : readingOf(statfsSync(this.#directory));
     } catch {
-      // Just report no reading. Log writes will surface any real disk problem.
-      this.#latest = undefined;
-    } finally {
-      this.#refreshing = false;
+      return undefined; // as in `look`
     }
   }
+}
+
+/** Some FUSE file systems report zeros, which must not count as a full disk. */
+function readingOf({ bavail, blocks, bsize }: StatsFs): DiskSpaceReading | undefined {
+  return blocks === 0 ? undefined : { freeBytes: bavail * bsize, sizeBytes: blocks * bsize };
 }

@@ -225,14 +225,14 @@ export const METRICS: readonly MetricRow[] = [
   gauge("store_bytes", "total size of all keys and values", ({ store }) => store.bytes),
   {
     name: "store_memory_bytes",
-    help: "estimated memory use of the store, on the `heap` and in `total`",
+    help: "estimated size of the store in `total`, and the part that a store in memory has on the `heap`",
     kind: "gauge",
     label: "of",
     read: ({ room }) => sizeSamples(room?.used),
   },
   {
     name: "store_memory_max_bytes",
-    help: "memory quota of the store, set by the member with the lowest limit",
+    help: "the lowest quota of any member, or else the size of a store that would fill the disk",
     kind: "gauge",
     label: "of",
     read: ({ room }) => sizeSamples(room?.max),

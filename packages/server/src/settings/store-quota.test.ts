@@ -1,10 +1,12 @@
+import { tmpdir } from "node:os";
 import { describe, expect, it } from "vitest";
+import { DiskSpace } from "../observability/disk-space.js";
 import { memoryLimits } from "./memory-limits.js";
-import { isHeapExhausted, ownQuota, quotaFor } from "./store-quota.js";
+import { diskQuota, memoryQuota, QUOTA_DEFAULTS, quotaFor, spaceForWrites } from "./store-quota.js";
 
 const MIB = 2 ** 20;
 
-describe("the store's memory quota", () => {
+describe("the quota of a store in memory", () => {
   it.each([
     { name: "a small heap", old: 200, young: 48, machine: 24_000, gives: [102, 16_620] },
     { name: "a typical heap", old: 4_096, young: 48, machine: 24_000, gives: [3_024, 16_620] },
@@ -29,19 +31,34 @@ describe("the store's memory quota", () => {
 
   it("is storeBytesMax if that is set", () => {
     const limits = memoryLimits();
-    expect(ownQuota({ storeBytesMax: 0 })).toEqual(quotaFor(limits));
-    expect(ownQuota({ storeBytesMax: 5 })).toEqual({ heapBytes: 5, totalBytes: 5 });
+    expect(memoryQuota(QUOTA_DEFAULTS).own).toEqual(quotaFor(limits));
+    const { own } = memoryQuota({ ...QUOTA_DEFAULTS, storeBytesMax: 5 });
+    expect(own).toEqual({ heapBytes: 5, totalBytes: 5 });
+  });
+});
+
+describe("the quota of a store on disk", () => {
+  it.each([
+    { name: "unlimited by default", storeBytesMax: 0, etcd: undefined, gives: 2 ** 53 - 1 },
+    { name: "storeBytesMax", storeBytesMax: 5, etcd: undefined, gives: 5 },
+    { name: "etcd's quota, whatever the memory", storeBytesMax: 0, etcd: 2 ** 50, gives: 2 ** 50 },
+    { name: "the smaller of both", storeBytesMax: 5, etcd: 7, gives: 5 },
+  ])("is $name", ({ storeBytesMax, etcd, gives }) => {
+    const diskSpace = new DiskSpace(undefined, () => 0);
+    const { own } = diskQuota({ ...QUOTA_DEFAULTS, storeBytesMax }, diskSpace, etcd);
+    expect(own).toEqual({ heapBytes: gives, totalBytes: gives });
   });
 
-  it.each([
-    { used: 35, limit: 40, spent: false },
-    { used: 37, limit: 40, spent: true },
-    { used: 3_600, limit: 4_096, spent: false },
-    { used: 3_700, limit: 4_096, spent: true },
-  ])(
-    "decides whether the heap is nearly exhausted when $used of $limit MiB are in use",
-    ({ used, limit, spent }) => {
-      expect(isHeapExhausted(used * MIB, limit * MIB)).toBe(spent);
-    },
-  );
+  it("expects pending writes to take two log segments besides their own size", () => {
+    expect([MIB, 20 * MIB].map((bytes) => spaceForWrites(bytes, 64 * MIB) / MIB)).toEqual([
+      13, 148,
+    ]);
+  });
+
+  it("adopts the readings that status requests and metrics take", async () => {
+    const diskSpace = new DiskSpace(tmpdir(), () => 0);
+    const { disk } = diskQuota(QUOTA_DEFAULTS, diskSpace);
+    disk?.update(undefined);
+    await expect.poll(() => diskSpace.read() && disk?.reading).toBeDefined();
+  });
 });

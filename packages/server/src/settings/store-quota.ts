@@ -1,13 +1,14 @@
-import { getHeapStatistics } from "node:v8";
-import { integer, type Logger, type SettingRules } from "@d-engine/core";
-import type { MemorySize } from "@d-engine/kv";
+import { integer, type SettingRules } from "@d-engine/core";
+import { MemoryQuota, type MemorySize } from "@d-engine/kv";
+import { DiskReserve, NO_QUOTA } from "@d-engine/kv/internal";
+import type { DiskSpace } from "../observability/disk-space.js";
 import { type MemoryLimits, memoryLimits } from "./memory-limits.js";
 
 export interface RoomSettings {
   /**
-   * The store's memory quota in bytes. The lowest quota of any member applies to the whole cluster.
-   * Once it is reached, writes that add data fail with `DISK_FULL`. 0 derives the quota from the
-   * heap limit and available memory.
+   * The store's quota in bytes. The lowest quota of any member applies to the whole cluster. Once it
+   * is reached, writes that add data fail with `DISK_FULL`. With 0, only the disk limits the store;
+   * an engine in memory derives its quota from the heap limit and available memory.
    */
   readonly storeBytesMax: number;
 }
@@ -32,7 +33,7 @@ const heapShareMin = 1 / 4;
 const machineShareMin = 1 / 8;
 
 /**
- * Computes the store's memory quota: a share of what remains after a fixed reserve. There is one
+ * Computes the quota of a store in memory: a share of what remains after a fixed reserve. There is one
  * quota for the heap and one for total memory, and both apply. The reserve covers everything that
  * has its own limit: the log cache (`logCacheBytes`), pending writes (`pendingProposalBytesMax`),
  * and data that peers and clients have not read (`inflightBytesMax`, `unsentBytesMax`,
@@ -48,50 +49,30 @@ export function quotaFor({ oldBytes, youngBytes, machineBytes }: MemoryLimits): 
   return { heapBytes: Math.floor(heapBytes), totalBytes: Math.floor(totalBytes) };
 }
 
-/** Returns this node's store quota. `copies` is the number of threads that hold the data. */
-export function ownQuota({ storeBytesMax }: RoomSettings, copies = 1): MemorySize {
-  if (storeBytesMax !== 0) return { heapBytes: storeBytesMax, totalBytes: storeBytesMax };
-  // Each thread has its own heap, but they all share the machine's memory.
-  const { heapBytes, totalBytes } = quotaFor(memoryLimits());
-  return { heapBytes, totalBytes: Math.floor(totalBytes / copies) };
+/** Returns the quota of a node without a directory. */
+export function memoryQuota({ storeBytesMax }: RoomSettings): MemoryQuota {
+  return new MemoryQuota(storeBytesMax === 0 ? quotaFor(memoryLimits()) : sizeOf(storeBytesMax));
 }
 
-/** Limits a quota to `bytes`, and warns if the process has too little memory for that much. */
-export function lowered(quota: MemorySize, bytes: number | undefined, logger: Logger): MemorySize {
-  if (bytes === undefined) return quota;
-  const { heapBytes, totalBytes } = quota;
-  if (bytes > totalBytes) {
-    logger.warn(
-      `the quota is ${Math.floor(totalBytes / MIB)} MiB instead of ${Math.floor(bytes / MIB)} ` +
-        "MiB, because the store is kept in memory; give the process more memory to raise it",
-    );
-  }
-  return { heapBytes: Math.min(heapBytes, bytes), totalBytes: Math.min(totalBytes, bytes) };
-}
-
-/** The old-generation usage at which V8 is about to abort the process. */
-const exhaustedShare = 0.9;
-
-/** Whether the heap is nearly exhausted. */
-export function isHeapExhausted(usedBytes: number, oldBytes: number): boolean {
-  return usedBytes >= oldBytes * exhaustedShare;
+/** Returns the quota of a node with a directory. `quotaBytes` is etcd's `--quota-backend-bytes`. */
+export function diskQuota(
+  { storeBytesMax }: RoomSettings,
+  diskSpace: Pick<DiskSpace, "measure" | "onReading">,
+  quotaBytes = NO_QUOTA.totalBytes,
+): MemoryQuota {
+  const disk = new DiskReserve(() => diskSpace.measure());
+  diskSpace.onReading = (reading) => disk.update(reading);
+  return new MemoryQuota(sizeOf(Math.min(storeBytesMax || NO_QUOTA.totalBytes, quotaBytes)), disk);
 }
 
 /**
- * Returns a heap check to run during startup. Data written under a larger heap limit may not fit,
- * and V8 would abort without a useful message, so `warn` is called once before that happens.
+ * Returns the disk space that `bytes` of pending writes may take. If they form one batch, the log
+ * allocates a segment of up to six times that size, and prepares a second one.
  */
-export function watchHeap(warn: (line: string) => void): () => void {
-  const { oldBytes: limit } = memoryLimits();
-  let hasWarned = false;
-  return () => {
-    const used = getHeapStatistics().used_heap_size;
-    if (hasWarned || !isHeapExhausted(used, limit)) return;
-    hasWarned = true;
-    warn(
-      `the data may not fit in this node's memory: ${Math.round(used / MIB)} of ` +
-        `${Math.round(limit / MIB)} MiB of heap are in use and loading has not finished; if ` +
-        "the node crashes, restart it with a larger heap (node --max-old-space-size)",
-    );
-  };
+export function spaceForWrites(bytes: number, segmentBytes: number): number {
+  return bytes + 2 * Math.min(6 * bytes, segmentBytes);
+}
+
+function sizeOf(bytes: number): MemorySize {
+  return { heapBytes: bytes, totalBytes: bytes };
 }

@@ -8,7 +8,7 @@ import type { DiskSpace } from "../observability/disk-space.js";
 export function usageOf({ store, driver }: KvNode, diskSpace: DiskSpace): StoreUsage {
   const { room } = store;
   invariant(room !== undefined, "the store of a server has no quota");
-  const { used, max, level } = room;
+  const { used, max, limitedBy, level } = room;
   const isHeap = used.heapBytes / max.heapBytes > used.totalBytes / max.totalBytes;
   const part = isHeap ? "heapBytes" : "totalBytes";
   const alarm = gravestOf(driver.alarms.raised);
@@ -16,6 +16,7 @@ export function usageOf({ store, driver }: KvNode, diskSpace: DiskSpace): StoreU
   return {
     usedBytes: Math.round(used[part]),
     quotaBytes: Math.min(Math.round(max[part]), Number.MAX_SAFE_INTEGER),
+    limitedBy,
     level,
     ...(alarm && { alarm }),
     ...(disk && { diskFreeBytes: disk.freeBytes }),

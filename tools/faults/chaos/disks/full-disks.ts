@@ -1,4 +1,5 @@
 import { connectAdmin, isEngineError } from "d-engine/client";
+import { queue } from "d-engine/jobs";
 import { DiskBed, until } from "./disk-bed.js";
 import { type DiskScenario, demand } from "./scenario.js";
 
@@ -8,11 +9,14 @@ const shortSegments = ["--segment-bytes", "65536", "--value-bytes-max", "16384"]
 const diskMebibytes = 8;
 const ttlMs = 2_000;
 
-/** Writes until a put is refused, and resolves with the error's code and outcome. */
+/**
+ * Writes until a put is refused, and resolves with the error's code and outcome. The keys may use the
+ * disk's reserve, as those of locks do, so the log itself runs out of space.
+ */
 async function putUntilRefused(client: Client): Promise<string> {
   for (let count = 0; count < 2_000; count++) {
     try {
-      await client.put(`k${count % 50}`, "x".repeat(1_000));
+      await client.put(`_coordination/k${count % 5}`, "x".repeat(1_000));
     } catch (error) {
       if (isEngineError(error)) return `${error.code} ${error.outcome}`;
       throw error;
@@ -32,11 +36,16 @@ async function works(action: () => Promise<unknown>): Promise<boolean> {
 }
 
 /** Checks reads, leases and health while a node refuses writes, then that it recovers unaided. */
-async function refusesAndHeals(bed: DiskBed, client: Client, free: () => unknown): Promise<string> {
+async function refusesAndHeals(
+  bed: DiskBed,
+  client: Client,
+  fill: () => Promise<() => unknown>,
+): Promise<string> {
   await client.put("kept", "1");
   const lease = await client.grantLease(ttlMs);
   await client.put("held", "1", { lease });
   await client.put("short", "1", { ttlMs });
+  const free = await fill();
   const refusal = await putUntilRefused(client);
   demand(refusal === "DISK_FULL rejected", () => `writes failed with ${refusal}`);
   const read = await client.getString("kept", { consistency: "linearizable" });
@@ -59,8 +68,41 @@ async function fullDisk(): Promise<string> {
   await using bed = await DiskBed.start({ nodes: 1, diskMebibytes, args: shortSegments });
   await using client = await bed.connect();
   const disk = bed.disks.get(1);
-  disk?.fill();
-  return await refusesAndHeals(bed, client, () => disk?.free());
+  return await refusesAndHeals(bed, client, async () => {
+    disk?.fill();
+    return () => disk?.free();
+  });
+}
+
+/** The store stops at the disk's reserve, which is then enough to drain it. */
+async function storeFillsDisk(): Promise<string> {
+  await using bed = await DiskBed.start({ nodes: 1, diskMebibytes: 64 });
+  await using client = await bed.connect();
+  const jobs = queue<number>(client, "q");
+  const added = await jobs.addMany(Array.from({ length: 200 }, (_, data) => ({ data })));
+  const disk = bed.disks.get(1);
+  disk?.fill(28 * 2 ** 20);
+  const value = new Uint8Array(200_000);
+  const puts = Array.from({ length: 200 }, (_, at) => works(() => client.put(`k${at}`, value)));
+  const written = (await Promise.all(puts)).filter(Boolean).length;
+  demand(written > 0 && written < 200, () => `${written} of 200 large puts were accepted`);
+  // The burst may be stopped early, by space that its pending writes did not take in the end.
+  await using admin = await connectAdmin([bed.address(1)]);
+  await admin.space({ totalsOnly: true }); // measures the disk again
+  for (let at = 0; await works(() => client.put(`more${at}`, value)); at++);
+  const { usage } = await admin.space({ totalsOnly: true });
+  const isAtReserve = usage.level === "full" && (usage.diskFreeBytes ?? 0) > 8 * 2 ** 20;
+  demand(isAtReserve && usage.limitedBy === "disk", () => JSON.stringify(usage));
+  demand(!(await works(() => jobs.add(0))), () => "a job was added");
+  const worker = jobs.work(({ data }) => data, { concurrency: 20 });
+  await until("the jobs", async () => (await jobs.counts()).completed === added.length);
+  await worker.close();
+  await client.delete("k0");
+  demand((await client.get("k0")) === undefined, () => "a deleted key is still there");
+  disk?.free();
+  await until("a write", () => works(() => client.put("k0", value)), 10_000);
+  demand(bed.ends.length === 0, () => bed.ends.join("\n"));
+  return `refused growth with ${usage.diskFreeBytes} bytes free; deletes and ${added.length} jobs completed`;
 }
 
 /** A node must be able to restart without any free space. */
@@ -87,8 +129,10 @@ async function startOnFullDisk(): Promise<string> {
 async function noSpaceAtRename(): Promise<string> {
   await using bed = await DiskBed.start({ nodes: 1, args: shortSegments });
   await using client = await bed.connect();
-  const tampering = await bed.tamper(1, "rename", "error=ENOSPC");
-  return await refusesAndHeals(bed, client, () => tampering[Symbol.asyncDispose]());
+  return await refusesAndHeals(bed, client, async () => {
+    const tampering = await bed.tamper(1, "rename", "error=ENOSPC");
+    return () => tampering[Symbol.asyncDispose]();
+  });
 }
 
 async function fullLeader(): Promise<string> {
@@ -148,6 +192,7 @@ const scenario = (
 
 export const fullDisks: readonly DiskScenario[] = [
   scenario("a single node's disk is full", "mount", true, fullDisk),
+  scenario("the store fills its disk", "mount", true, storeFillsDisk),
   scenario("the leader's disk is full", "mount", true, fullLeader),
   scenario("no space for a snapshot", "mount", false, fullDuringSnapshot),
   scenario("a restart on a full disk", "mount", false, startOnFullDisk),

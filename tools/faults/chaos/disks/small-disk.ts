@@ -1,5 +1,5 @@
 import { execFileSync } from "node:child_process";
-import { closeSync, mkdirSync, openSync, rmSync, writeSync } from "node:fs";
+import { closeSync, mkdirSync, openSync, rmSync, statSync, truncateSync, writeSync } from "node:fs";
 import { join } from "node:path";
 
 /** A small tmpfs that can be filled up or made read-only. */
@@ -15,14 +15,15 @@ export class SmallDisk implements Disposable {
     process.once("exit", this.#atExit);
   }
 
-  /** Uses up all free space. */
-  fill(): void {
+  /** Uses up all free space but `leftBytes`. */
+  fill(leftBytes = 0): void {
     const file = openSync(this.#ballast, "w");
     try {
       for (const bytes of [Buffer.alloc(64 * 1024), Buffer.alloc(4096)]) writeAll(file, bytes);
     } finally {
       closeSync(file);
     }
+    truncateSync(this.#ballast, statSync(this.#ballast).size - leftBytes);
   }
 
   /** Frees the space taken by `fill`. */

@@ -3,14 +3,19 @@ import type { Bytes, CallOptions } from "../client-types.js";
 
 /** How full a node's store and disk are. */
 export interface StoreUsage {
-  /**
-   * The memory that the store takes, in bytes. The quota limits both the JavaScript heap and all
-   * memory; this and `quotaBytes` describe whichever is closer to its limit.
-   */
+  /** The store's estimated size in bytes: keys, values, history, and about 200 for each key. */
   readonly usedBytes: number;
-  /** The most that the store may take, in bytes. On a leader, the smallest quota of any member. */
+  /**
+   * The most that the store may take, in bytes: the smallest quota of any member, or `usedBytes` plus
+   * the free disk space above the node's reserve.
+   */
   readonly quotaBytes: number;
-  /** `scarce` from 80% of the quota. A `full` store rejects writes that would make it larger. */
+  /** What sets `quotaBytes`. It is `memory` for an engine in memory. */
+  readonly limitedBy: "disk" | "quota" | "memory";
+  /**
+   * `scarce` from 80% of `quotaBytes`, or when the disk is nearly full. A `full` store rejects writes
+   * that would make it larger.
+   */
   readonly level: "ample" | "scarce" | "full";
   /** An alarm that an operator has raised. `NOSPACE` rejects puts, and `CORRUPT` all writes. */
   readonly alarm?: "NOSPACE" | "CORRUPT";

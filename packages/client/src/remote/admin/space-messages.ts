@@ -44,9 +44,10 @@ export function wireUsage({
 }
 
 export function usageOf(usage: admin.StoreUsage): StoreUsage {
-  const { usedBytes, quotaBytes, level, alarm, diskFreeBytes } = usage;
+  const { usedBytes, quotaBytes, limitedBy, level, alarm, diskFreeBytes } = usage;
   return {
     ...narrow({ usedBytes, quotaBytes }),
+    limitedBy: limitedBy === "disk" || limitedBy === "memory" ? limitedBy : "quota",
     level: level === "full" || level === "scarce" ? level : "ample",
     ...((alarm === "NOSPACE" || alarm === "CORRUPT") && { alarm }),
     ...(diskFreeBytes !== undefined && narrow({ diskFreeBytes })),

@@ -60,11 +60,12 @@ export function totalLines({ nodeId, directory, usage }: SpaceReport): readonly 
   ];
 }
 
-function usageLine({ usedBytes, quotaBytes, level, alarm }: StoreUsage): string {
+function usageLine({ usedBytes, quotaBytes, limitedBy, level, alarm }: StoreUsage): string {
   const percent = Math.round((100 * usedBytes) / quotaBytes);
   const state = { ample: "", scarce: ", nearly full", full: ", full: only deletes and reads work" };
   const raised = alarm === undefined ? "" : `; the alarm ${alarm} is raised`;
-  const sizes = `${shownBytes(usedBytes)} of ${shownBytes(quotaBytes)} in memory (${percent}%)`;
+  const limit = { disk: " that fit on the disk", quota: "", memory: " in memory" }[limitedBy];
+  const sizes = `${shownBytes(usedBytes)} of ${shownBytes(quotaBytes)}${limit} (${percent}%)`;
   return labeled("quota", `${sizes}${state[level]}${raised}`);
 }
 

@@ -1,0 +1,104 @@
+/** The free space and the size of a file system, in bytes. */
+export interface DiskReading {
+  readonly freeBytes: number;
+  readonly sizeBytes: number;
+}
+
+/** What a `DiskReserve` asks of its node. */
+export interface DiskUser {
+  /** The space that admitted writes may still take on the disk. */
+  pendingBytes(): number;
+  /** Called when a write finds the disk full. False if another node decides about the write. */
+  mustRefuse(): boolean;
+}
+
+const MIB = 2 ** 20;
+
+/** Two checkpoints, the cleaning of one file, and a log segment. */
+const reserveBytesMax = 160 * MIB;
+/** The largest part of a small disk that is reserved. */
+const reserveShareMax = 1 / 4;
+/** A full disk accepts all writes again once this multiple of the reserve is free. */
+const resumeFactor = 1.125;
+/** The part of the headroom admitted between two measurements. A burst may take 13 times its size. */
+const unmeasuredShare = 1 / 16;
+/** The same near the limit, as a part of the reserve. */
+const unmeasuredShareMin = 1 / 256;
+/** What a command takes in the log and in the pages, besides its own bytes. */
+const commandOverheadBytes = 256;
+
+/**
+ * Keeps part of a data directory's disk free, because deletes need space for the log and for new
+ * pages before they release any (rule: disk-reserve).
+ *
+ * Writes trigger the measurements, so an idle node makes none. The less space is left, the fewer
+ * bytes are admitted between two of them.
+ */
+export class DiskReserve {
+  /** Set once the node runs. */
+  user: DiskUser | undefined;
+  readonly #read: () => DiskReading | undefined;
+  #reading: DiskReading | undefined;
+  #isFull = false;
+  /** The bytes that may be admitted before the next measurement. */
+  #allowance = 0;
+
+  /** `read` measures the disk. If it returns `undefined`, there is no limit. */
+  constructor(read: () => DiskReading | undefined) {
+    this.#read = read;
+    this.measure();
+  }
+
+  /** The latest measurement. Pending writes count as written. */
+  get reading(): DiskReading | undefined {
+    return this.#reading;
+  }
+
+  get reserveBytes(): number {
+    return Math.min(reserveBytesMax, Math.floor(this.sizeBytes * reserveShareMax));
+  }
+
+  get sizeBytes(): number {
+    return this.#reading?.sizeBytes ?? Number.POSITIVE_INFINITY;
+  }
+
+  /** The free space above the reserve; 0 while the disk is full. */
+  get headroomBytes(): number {
+    if (this.#reading === undefined) return Number.POSITIVE_INFINITY;
+    return this.#isFull ? 0 : this.#reading.freeBytes - this.reserveBytes;
+  }
+
+  get isFull(): boolean {
+    return this.#isFull;
+  }
+
+  /** Counts a command of `bytes` bytes. Returns whether the disk is too full for ordinary writes. */
+  charge(bytes: number): boolean {
+    const cost = bytes + commandOverheadBytes;
+    if (cost > this.#allowance) this.measure();
+    this.#allowance -= cost;
+    return this.#isFull && (this.user?.mustRefuse() ?? true);
+  }
+
+  /** Makes the next write measure the disk, which other programs may have filled by then. */
+  expire(): void {
+    this.#allowance = 0;
+  }
+
+  measure(): void {
+    this.update(this.#read());
+  }
+
+  /** Adopts a measurement that was just made. */
+  update(reading: DiskReading | undefined): void {
+    const freeBytes = Math.max(0, (reading?.freeBytes ?? 0) - (this.user?.pendingBytes() ?? 0));
+    this.#reading = reading && { freeBytes, sizeBytes: reading.sizeBytes };
+    const { reserveBytes } = this;
+    const neededBytes = this.#isFull ? reserveBytes * resumeFactor : reserveBytes;
+    this.#isFull = reading !== undefined && freeBytes < neededBytes;
+    this.#allowance = Math.max(
+      this.headroomBytes * unmeasuredShare,
+      reserveBytes * unmeasuredShareMin,
+    );
+  }
+}
