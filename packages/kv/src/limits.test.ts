@@ -37,7 +37,7 @@ describe("resolveKvLimits", () => {
     { valueBytesMax: 0 },
     { valueBytesMax: 2 ** 30 },
     { keysMax: 1 },
-    { keysMax: 16_000_000 },
+    { keysMax: 2 ** 48 },
   ])("accepts the boundary value %o", (limits) => {
     expect(resolveKvLimits(limits)).toMatchObject(limits);
   });
@@ -50,7 +50,7 @@ describe("resolveKvLimits", () => {
     { valueBytesMax: 2 ** 30 + 1 },
     { valueBytesMax: Number.NaN },
     { keysMax: 0 },
-    { keysMax: 16_000_001 },
+    { keysMax: 2 ** 48 + 1 },
     { keysMax: "9" as unknown as number },
     { valueBytesMaximum: 3 } as Partial<KvLimits>,
   ])("rejects %o and names the field", (limits) => {

@@ -27,10 +27,8 @@ export interface KvBounds {
    */
   readonly valueBytesMax: number;
   /**
-   * Maximum number of keys, 1 to 16,000,000. At the limit, new keys are rejected with
-   * `RATE_LIMITED`. In the worst case all keys share one `Map`, which holds at most 2^24 entries;
-   * the difference leaves room for commands that are validated but not yet applied.
-   * @defaultValue 16000000
+   * Maximum number of keys, 1 to 2^48. At the limit, new keys are rejected with `RATE_LIMITED`.
+   * @defaultValue 2^48, which no store reaches
    */
   readonly keysMax: number;
   /**
@@ -92,10 +90,13 @@ export function originOf({ lowered }: AdmissionLimits, name: WriteLimit): string
   return setBy === undefined ? "" : ` on node ${setBy}`;
 }
 
+/** Members parse limits of up to 15 digits. */
+const KEYS_UNLIMITED = 2 ** 48;
+
 export const KV_LIMITS_DEFAULTS: KvBounds = Object.freeze({
   keyBytesMax: 4096,
   valueBytesMax: 1_048_576,
-  keysMax: 16_000_000,
+  keysMax: KEYS_UNLIMITED,
   txnOperationsMax: 10_000,
   leasesMax: 1_000_000,
   historyEventsMax: 100_000,
@@ -108,7 +109,7 @@ export const KV_LIMIT_BOUNDS: {
 } = {
   keyBytesMax: [1, 65_536],
   valueBytesMax: [0, 2 ** 30],
-  keysMax: [1, 16_000_000],
+  keysMax: [1, KEYS_UNLIMITED],
   txnOperationsMax: [1, 100_000],
   leasesMax: [1, 2 ** 23],
   historyEventsMax: [1, 10_000_000],

@@ -143,7 +143,7 @@ export const SECTIONS = {
     keyBytesMax: "maximum key size",
     valueBytesMax:
       "maximum value size; two values and a key must fit in request_bytes_max and segment_bytes",
-    keysMax: "maximum number of keys",
+    keysMax: "maximum number of keys; the default is no limit in practice",
     storeBytesMax:
       "quota of the store, which limits the whole cluster; with 0, the disk is the limit",
     txnOperationsMax:

@@ -1,3 +1,4 @@
+import { KV_LIMITS_DEFAULTS } from "@d-engine/kv";
 import type { CallHeaders, ReceivedHeaders } from "@d-engine/rpc";
 
 /** The settings that limit what may enter the log, with their names in the configuration file. */
@@ -20,9 +21,14 @@ export type AnnouncedLimits = Readonly<Partial<Record<SharedLimit, number>>>;
 
 const limitsKey = "x-d-engine-limits";
 
-/** Encodes the limits as one header: `request_bytes_max=4194304,segment_bytes=67108864`. */
+/**
+ * Encodes the limits as one header: `request_bytes_max=4194304,segment_bytes=67108864`. Leaves out
+ * the default of `keys_max`, which 0.3.0 would report as a difference from its own.
+ */
 export function limitHeaders(limits: AnnouncedLimits = {}): CallHeaders {
-  const pairs = SHARED_LIMIT_NAMES.filter((name) => limits[name] !== undefined).map(
+  const isSent = (name: SharedLimit): boolean =>
+    limits[name] !== undefined && (name !== "keysMax" || limits[name] !== KV_LIMITS_DEFAULTS[name]);
+  const pairs = SHARED_LIMIT_NAMES.filter(isSent).map(
     (name) => `${SHARED_LIMITS[name]}=${limits[name]}`,
   );
   return pairs.length === 0 ? {} : { [limitsKey]: pairs.join(",") };
@@ -33,6 +39,7 @@ export function readLimits(headers: ReceivedHeaders): { readonly limits?: Announ
   const text = headers.get(limitsKey)[0];
   if (typeof text !== "string") return {};
   const limits: Partial<Record<SharedLimit, number>> = {};
+  if (!text.includes(`${SHARED_LIMITS.keysMax}=`)) limits.keysMax = KV_LIMITS_DEFAULTS.keysMax;
   for (const pair of text.split(",")) {
     const [, setting, value] = /^(\w+)=(\d{1,15})$/.exec(pair) ?? [];
     const name = SHARED_LIMIT_NAMES.find((each) => SHARED_LIMITS[each] === setting);

@@ -4,7 +4,12 @@ import { type AnnouncedLimits, limitHeaders, readLimits } from "./announced-limi
 import { MemberLimits } from "./member-limits.js";
 
 const MiB = 2 ** 20;
-const own = { requestBytesMax: 4 * MiB, segmentBytes: 64 * MiB, valueBytesMax: MiB };
+const own = {
+  requestBytesMax: 4 * MiB,
+  segmentBytes: 64 * MiB,
+  valueBytesMax: MiB,
+  keysMax: 2 ** 48,
+};
 
 /** Creates node 1's view of its peers. A peer with `undefined` has announced nothing. */
 function viewOf(peers: Record<number, AnnouncedLimits | undefined>) {
@@ -19,6 +24,13 @@ function viewOf(peers: Record<number, AnnouncedLimits | undefined>) {
 }
 
 describe("MemberLimits", () => {
+  it("applies the default keys_max of 0.3.0 without reporting a difference", () => {
+    const { limits } = viewOf({ 2: { ...own, keysMax: 16_000_000 } });
+    expect(limits.lower).toEqual({ keysMax: { value: 16_000_000, setBy: 2 } });
+    expect(limits.differences).toEqual([]);
+    expect(viewOf({ 2: { ...own, keysMax: 3 } }).limits.differences).toHaveLength(1);
+  });
+
   it("takes each limit from the member with the smallest value", () => {
     const { limits } = viewOf({
       2: { ...own, segmentBytes: MiB, valueBytesMax: 2 * MiB },
@@ -58,6 +70,12 @@ describe("the limits in a handshake", () => {
   it("are read as they were sent, without other settings", () => {
     const settings = { ...own, sealAfterMs: 20 };
     expect(read(Object.values(limitHeaders(settings))[0]!)).toEqual(own);
+  });
+
+  it("include keys_max unless it is the default", () => {
+    const sent = (keysMax: number) => Object.values(limitHeaders({ ...own, keysMax }))[0]!;
+    expect(sent(2 ** 48)).not.toContain("keys_max");
+    expect(read(sent(2 ** 48 - 1))?.keysMax).toBe(2 ** 48 - 1);
   });
 
   it("skip unknown names and malformed values", () => {

@@ -16,10 +16,17 @@ export interface Removal {
 export const REMOVED_ON_PURPOSE: readonly Removal[] = [
   {
     list: "settings",
-    loss: 'keysMax, default: was "8388608", is now "16000000"',
+    loss: 'keysMax, default: was "8388608", is now "281474976710656"',
     reason:
-      "nothing that was accepted is now refused: a store may hold twice as many keys, and " +
-      "its memory use has a separate limit. To keep the old limit, set keys_max = 8388608",
+      "nothing that was accepted is now refused: the disk limits the number of keys. " +
+      "To keep the old limit, set keys_max = 8388608",
+  },
+  {
+    list: "settings",
+    loss: 'keysMax, default: was "16000000", is now "281474976710656"',
+    reason:
+      "nothing that was accepted is now refused: the disk limits the number of keys. " +
+      "To keep the old limit, set keys_max = 16000000",
   },
   {
     list: "settings",
