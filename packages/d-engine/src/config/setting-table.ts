@@ -146,6 +146,7 @@ export const SECTIONS = {
     keysMax: "maximum number of keys; the default is no limit in practice",
     storeBytesMax:
       "quota of the store, which limits the whole cluster; with 0, the disk is the limit",
+    cacheBytes: "memory for cached pages and values",
     txnOperationsMax:
       "maximum number of operations (both branches combined), and of comparisons, in a transaction",
     leasesMax: "maximum number of leases",

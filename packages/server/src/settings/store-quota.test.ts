@@ -1,6 +1,7 @@
 import { tmpdir } from "node:os";
 import { describe, expect, it } from "vitest";
 import { DiskSpace } from "../observability/disk-space.js";
+import { resolveSettings } from "../options.js";
 import { memoryLimits } from "./memory-limits.js";
 import { diskQuota, memoryQuota, QUOTA_DEFAULTS, quotaFor, spaceForWrites } from "./store-quota.js";
 
@@ -61,4 +62,10 @@ describe("the quota of a store on disk", () => {
     disk?.update(undefined);
     await expect.poll(() => diskSpace.read() && disk?.reading).toBeDefined();
   });
+});
+
+it("resolves cacheBytes to 32 MiB by default, and refuses less than 1 MiB", () => {
+  expect(resolveSettings({}).room.cacheBytes).toBe(32 * MIB);
+  expect(resolveSettings({ cacheBytes: MIB }).room.cacheBytes).toBe(MIB);
+  expect(() => resolveSettings({ cacheBytes: MIB - 1 })).toThrow("cacheBytes");
 });

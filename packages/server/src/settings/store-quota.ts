@@ -11,13 +11,25 @@ export interface RoomSettings {
    * an engine in memory derives its quota from the heap limit and available memory.
    */
   readonly storeBytesMax: number;
+  /**
+   * Memory for cached pages and values, in bytes; at least 1 MiB. Reads and writes are fastest while
+   * the keys in use fit.
+   * @defaultValue 33554432 (32 MiB)
+   */
+  readonly cacheBytes: number;
 }
 
-export const QUOTA_DEFAULTS: RoomSettings = Object.freeze({ storeBytesMax: 0 });
-
-export const QUOTA_RULES: SettingRules<RoomSettings> = { storeBytesMax: integer(0, 2 ** 50) };
-
 const MIB = 2 ** 20;
+
+export const QUOTA_DEFAULTS: RoomSettings = Object.freeze({
+  storeBytesMax: 0,
+  cacheBytes: 32 * MIB,
+});
+
+export const QUOTA_RULES: SettingRules<RoomSettings> = {
+  storeBytesMax: integer(0, 2 ** 50),
+  cacheBytes: integer(MIB, 2 ** 40),
+};
 
 /** Old-generation space reserved for the program itself and for requests in flight. */
 const heapReserveBytes = 64 * MIB;
