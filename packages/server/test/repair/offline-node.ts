@@ -1,5 +1,11 @@
 import { crc32 } from "node:zlib";
-import { type NodeIdentity, RAFT_DEFAULTS, type StateMachine, silentLogger } from "@d-engine/core";
+import {
+  type NodeIdentity,
+  RAFT_DEFAULTS,
+  type SnapshotStore,
+  type StateMachine,
+  silentLogger,
+} from "@d-engine/core";
 import { KvStateMachine } from "@d-engine/kv";
 import {
   DRIVER_DEFAULTS,
@@ -18,8 +24,12 @@ import { testIdentity } from "@d-engine/storage/testing";
 /** Small segments and no sealing before close, so that every run writes the same batches. */
 export const tuning = { segmentBytes: 8192, sealAfterMs: 60_000 };
 
-export function openStorage(dataDir: string, identity: NodeIdentity = testIdentity) {
-  return openFileStorage(dataDir, { ...tuning, createIdentity: () => identity });
+export function openStorage(
+  dataDir: string,
+  identity: NodeIdentity = testIdentity,
+  usesPages = false,
+) {
+  return openFileStorage(dataDir, { ...tuning, usesPages, createIdentity: () => identity });
 }
 
 /**
@@ -30,8 +40,9 @@ export async function startOffline<Result>(
   stateMachine: StateMachine<Result>,
   stamps?: StampSource,
 ) {
-  return await startMember({
-    storage: await openStorage(dataDir),
+  const storage = await openStorage(dataDir);
+  const member = await startMember({
+    storage,
     stateMachine,
     stamps,
     connect: (parts) => {
@@ -46,27 +57,30 @@ export async function startOffline<Result>(
     raftOptions: RAFT_DEFAULTS,
     options: DRIVER_DEFAULTS,
   });
+  return { ...member, snapshots: storage.snapshots! };
 }
 
 export interface OfflineNode {
   readonly driver: Driver<unknown>;
   readonly store: KvStateMachine;
   readonly client: EmbeddedClient;
+  readonly snapshots: SnapshotStore;
 }
 
 /** Runs `use` on a started node. A single node has applied its whole log by then. */
 export async function withNode<T>(
   dataDir: string,
   use: (node: OfflineNode) => Promise<T>,
+  pageSizes: { readonly pageBytes?: number; readonly inlineBytesMax?: number } = {},
 ): Promise<T> {
-  const store = new KvStateMachine();
-  const { driver, features } = await startOffline(dataDir, store, kvStamps(store));
+  const store = new KvStateMachine(undefined, pageSizes);
+  const { driver, features, snapshots } = await startOffline(dataDir, store, kvStamps(store));
   try {
     const client = new EmbeddedClient(new KvNode(driver, store, features));
     const { members } = driver.status().configuration;
     const isAlone = members.length === 1 && members[0]?.id === driver.identity.nodeId;
     if (isAlone) await leading(driver);
-    return await use({ driver: driver as Driver<unknown>, store, client });
+    return await use({ driver: driver as Driver<unknown>, store, client, snapshots });
   } finally {
     await driver.close();
   }

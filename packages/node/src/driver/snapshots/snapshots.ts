@@ -93,6 +93,10 @@ export class Snapshots {
   readonly #parts: Parts | undefined;
   #nextCheckMs = 0;
   #refusalLogged = false;
+  /** The last index of the newest snapshot that `save` has made. */
+  #savedIndex = 0;
+  /** The number of `save` calls that wait for their checkpoint. */
+  #saving = 0;
 
   constructor(setup: SnapshotsSetup) {
     this.#setup = setup;
@@ -179,9 +183,11 @@ export class Snapshots {
     if (this.#parts === undefined) throw unsupported();
     this.#paged?.snapshotUsed();
     const label = await this.#parts.maker.save();
+    this.#savedIndex = Math.max(this.#savedIndex, label.lastIncluded.index);
     const paged = this.#paged;
-    if (paged !== undefined && paged.index < label.lastIncluded.index)
-      await paged.checkpointer.save();
+    if (paged === undefined || paged.index >= label.lastIncluded.index) return label;
+    this.#saving++;
+    await paged.checkpointer.save().finally(() => this.#saving--);
     return label;
   }
 
@@ -190,20 +196,25 @@ export class Snapshots {
     return this.#parts?.releaser.release() ?? Promise.reject(unsupported());
   }
 
-  /** Opens a snapshot that the log continues, taking one if there is none. The caller must close it. */
+  /**
+   * Opens a snapshot that the log continues and that is as new as the last saved one, taking one if
+   * there is none. The caller must close it.
+   */
   async open(): Promise<SnapshotFile> {
     if (this.#parts === undefined) throw unsupported();
-    const { store } = this.#parts;
-    this.#paged?.snapshotUsed();
-    const { lastIncluded } = this.#current ?? (await this.save());
-    try {
-      return await store.open(lastIncluded);
-    } catch (error) {
-      const newer = store.newest?.lastIncluded ?? lastIncluded;
-      if (!isEngineError(error, "INVALID_REQUEST") || newer.index <= lastIncluded.index)
-        throw error;
-      // A newer snapshot replaced it in the meantime.
-      return store.open(newer);
+    const { store, maker } = this.#parts;
+    for (let attempt = 1; ; attempt++) {
+      this.#paged?.snapshotUsed();
+      // An open snapshot is not removed, so it may outlast a newer one.
+      const current = this.#current;
+      const isFresh = current !== undefined && current.lastIncluded.index >= this.#savedIndex;
+      const { lastIncluded } = isFresh ? current : await maker.save();
+      try {
+        return await store.open(lastIncluded);
+      } catch (error) {
+        // It was replaced or removed in the meantime.
+        if (!isEngineError(error, "INVALID_REQUEST") || attempt === openAttemptsMax) throw error;
+      }
     }
   }
 
@@ -277,7 +288,7 @@ export class Snapshots {
     this.#nextCheckMs = nowMs + checkEveryMs;
     this.#maintained?.budget.measure();
     if (this.#paged === undefined) this.#maintained?.maker.check();
-    else if (this.#parts?.sender.hold !== undefined) this.#paged.snapshotUsed();
+    else if (this.#parts?.sender.hold !== undefined || this.#saving > 0) this.#paged.snapshotUsed();
     this.#parts?.checkpoints?.tick();
     this.#maintained?.purger.check();
   }
@@ -362,3 +373,4 @@ function unsupported(): EngineError {
 const needed = "a member needs a snapshot to catch up";
 /** How often to check the log size. */
 const checkEveryMs = 500;
+const openAttemptsMax = 3;
