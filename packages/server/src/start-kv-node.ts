@@ -119,7 +119,7 @@ async function openOrRejoin(
   const addresses = givenAddresses(settings);
   const rejoinSetup = { ...joinTransport(security), settings, hooks, members, addresses };
   await node.driver.close();
-  const files = { directory: directory.path, fileSystem: directory.fileSystem };
+  const files = { directory: directory.path, fileSystem: directory.fileSystem, usesPages: true };
   await returnWithNewDirectory(files, node.identity, objection, rejoinSetup);
   return await openKvNode(directory, settings, hooks);
 }

@@ -258,7 +258,7 @@ async function openStorage<Result>(
  * replaces its directory.
  */
 async function rejoinIfEmpty<Result>(
-  { settings, directory, fileSystem, signal }: StartNodeSetup<Result>,
+  { settings, directory, fileSystem, usesPages, signal }: StartNodeSetup<Result>,
   storage: OpenedStorage,
   security: NodeSecurity,
   logger: Logger,
@@ -278,7 +278,7 @@ async function rejoinIfEmpty<Result>(
   }
   if (rejoined === undefined) return undefined;
   await storage.close();
-  await replaceEmptyDirectory({ directory, fileSystem }, rejoined.identity, settings);
+  await replaceEmptyDirectory({ directory, fileSystem, usesPages }, rejoined.identity, settings);
   return rejoined;
 }
 

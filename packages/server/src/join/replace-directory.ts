@@ -12,6 +12,8 @@ export interface DirectoryFiles {
   readonly directory: string;
   /** A file system bound to the directory, if the caller has one. */
   readonly fileSystem: FileSystem | undefined;
+  /** Whether the new directory is for checkpoints. */
+  readonly usesPages: boolean | undefined;
 }
 
 /**
@@ -19,7 +21,7 @@ export interface DirectoryFiles {
  * a subdirectory, whose path is returned.
  */
 export async function replaceDirectory(
-  { directory, fileSystem }: DirectoryFiles,
+  { directory, fileSystem, usesPages }: DirectoryFiles,
   identity: NodeIdentity,
   settings: Pick<ResolvedSettings, "storage">,
 ): Promise<string> {
@@ -32,6 +34,7 @@ export async function replaceDirectory(
         ...settings.storage,
         ...bound,
         createIdentity,
+        usesPages,
       });
       await storage.close();
     });
