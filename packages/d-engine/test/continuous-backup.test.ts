@@ -68,6 +68,28 @@ describe("backing up now", () => {
     expect(fullBackups()).toHaveLength(1);
   });
 
+  it("continues one series although checkpoints purge the log, also after a restart", async () => {
+    const settings = { backupTo, ...onlyOnRequest };
+    const expected: Record<string, string> = {};
+    for (const start of [1, 2]) {
+      await using engine = await EmbeddedEngine.start(at("data"), settings);
+      const client = engine.client();
+      for (const round of [1, 2]) {
+        const key = `${start}/${round}`;
+        await client.put("padding", "x".repeat(900_000));
+        await client.put(key, key);
+        expected[key] = key;
+        // This takes a checkpoint, which purges all that the backup does not hold.
+        await engine.admin.saveSnapshot();
+        await client.delete("padding");
+        await engine.admin.backUp();
+      }
+    }
+    expect(readdirSync(at("data/log"))).not.toContain("0000000000000001.log");
+    expect(await restoredKeys({}, backupTo, at("new"))).toEqual(expected);
+    expect(fullBackups()).toHaveLength(1);
+  });
+
   it("says why it cannot", async () => {
     await using without = await EmbeddedEngine.start(at("without"));
     await expect(without.admin.backUp()).rejects.toThrow("has no backupTo");

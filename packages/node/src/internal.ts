@@ -1,6 +1,7 @@
 /** Internals for this repository's packages, tests and tools. Applications must not use them. */
 
 export { LeaderLink, peerAddresses } from "./clients/leader-link.js";
+export { flushPages, Spiller } from "./driver/checkpoints/flush-pages.js";
 export type { LogHold, LogTap } from "./driver/log-tap.js";
 export type { Alarm } from "./driver/membership/system-command.js";
 export { accessOf, throwDenial } from "./kv-node/caller.js";

@@ -34,6 +34,7 @@ import { Diagnostics } from "./observability/diagnostics.js";
 import type { JoinSettings, ResolvedSettings } from "./options.js";
 import { PeerTransport } from "./peers/peer-transport.js";
 import { ProcessRef } from "./process-ref.js";
+import { removeScratch } from "./repair/remove-scratch.js";
 import { handshakeProblem, loggingHandshakes } from "./security/handshake-log.js";
 import { NodeSecurity, type TlsUse } from "./security/node-security.js";
 import { dialer, dialNowhere } from "./wire/dial.js";
@@ -229,6 +230,7 @@ async function openStorage<Result>(
   };
   const found = await setup.storage.open(openOptions);
   if (!isNew) {
+    await removeScratch(setup, logger);
     for (const line of settingsThatDisagree(settings, found.identity)) logger.warn(line);
   }
   if (setup.claim?.onYield !== undefined) return found;

@@ -1,4 +1,5 @@
-import type { RepairReport } from "@d-engine/server";
+import type { AffectedKeys, RepairReport } from "@d-engine/server";
+import { escaped } from "./printable.js";
 import { shellWord } from "./shell-word.js";
 
 /** Formats a repair report for humans, one finding per line. */
@@ -23,6 +24,7 @@ export function reportLines(report: RepairReport): readonly string[] {
     const { index, term } = lastIncluded;
     lines.push(`snapshot   up to entry ${index} of term ${term}, ${isDamaged ? "damaged" : "ok"}`);
   }
+  lines.push(...checkpointLines(report));
   for (const { first, last } of shortened(readable)) {
     lines.push(`entries    ${first} to ${last.index} can be read, the last of term ${last.term}`);
   }
@@ -44,6 +46,34 @@ export function reportLines(report: RepairReport): readonly string[] {
     lines.push(`left       ${keys} keys at revision ${revision}, up to entry ${last.index}`);
   }
   return lines;
+}
+
+function checkpointLines({ checkpoint, affected }: RepairReport): readonly string[] {
+  if (checkpoint === undefined) return [];
+  const { index, term } = checkpoint.lastIncluded;
+  const verdict = checkpoint.isDamaged ? "damaged" : "ok";
+  const lines = [`checkpoint up to entry ${index} of term ${term}, ${verdict}`];
+  if (affected === undefined) return lines;
+  const { keys, items, hasHistory, hasLeaseData, isLost } = affected;
+  const label = isLost ? "lost      " : "affected  ";
+  const shown = shortened(items);
+  lines.push(...shown.map((item) => `${label} ${keysText(item)}`));
+  const more = shown.reduce((left, item) => left - (item.kind === "range" ? item.keys : 1), keys);
+  if (more > 0) lines.push(`           and ${more} more keys; --json lists them`);
+  const others = [...(hasHistory ? ["history"] : []), ...(hasLeaseData ? ["lease data"] : [])];
+  if (keys === 0) lines.push(`affected   no key, only ${others.join(" and ") || "unused data"}`);
+  else if (others.length > 0) lines.push(`affected   also ${others.join(" and ")}`);
+  return lines;
+}
+
+function keysText(item: AffectedKeys): string {
+  if (item.kind !== "range") {
+    const part = item.kind === "value" ? "value" : "lease or expiry time";
+    return `key "${escaped(item.key)}", whose ${part} is damaged`;
+  }
+  const from = item.from.length === 0 ? "the first" : `"${escaped(item.from)}"`;
+  const to = item.to === undefined ? "to the last" : `up to but excluding "${escaped(item.to)}"`;
+  return `${item.keys} keys, from ${from} ${to}`;
 }
 
 /** Lists the recovery options, each with its cost and commands. */
@@ -75,12 +105,7 @@ function remedyLines(report: RepairReport, dataDir: string): readonly string[] {
         `${repair} --apply`,
       ];
     case "goBack":
-      return [
-        "",
-        "No other member has the lost entries. A backup may be newer: d-engine snapshot inspect FILE.",
-        "To restart from the remaining data as a new single-node cluster, without leased keys:",
-        `${repair} --apply --accept-data-loss`,
-      ];
+      return ["", ...goBack(report), `${repair} --apply --accept-data-loss`];
     case "rejoin":
       return [
         "",
@@ -106,6 +131,19 @@ function remedyLines(report: RepairReport, dataDir: string): readonly string[] {
   }
 }
 
+function goBack({ lost }: RepairReport): readonly string[] {
+  if (lost === undefined) {
+    return [
+      "No other member has the damaged pages. A backup may have their data: d-engine snapshot inspect FILE.",
+      "To restart with all readable keys as a new single-node cluster, without history:",
+    ];
+  }
+  return [
+    "No other member has the lost entries. A backup may be newer: d-engine snapshot inspect FILE.",
+    "To restart from the remaining data as a new single-node cluster, without leased keys:",
+  ];
+}
+
 /**
  * Explains how to rejoin the cluster as a new member. Otherwise, a voter that lost acknowledged
  * entries could help elect a leader that lacks them.
@@ -126,7 +164,7 @@ function rejoin(report: RepairReport, directory: string, repair: string): readon
   }
   const advice = hasQuorumWithout(report)
     ? [
-        "The other members have everything. This one has lost entries that it acknowledged, so it must",
+        "The other members have everything. This one has lost writes that it acknowledged, so it must",
         "rejoin as a new member. Start it with its other settings unchanged:",
       ]
     : [

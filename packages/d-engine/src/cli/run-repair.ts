@@ -1,7 +1,8 @@
-import { DataRepair, type RepairReport, verifyBackup } from "@d-engine/server";
+import { type AffectedKeys, DataRepair, type RepairReport, verifyBackup } from "@d-engine/server";
 import { writeNewFile } from "@d-engine/server/internal";
 import type { CliIo } from "./cli-io.js";
 import { EXIT, type ExitCode } from "./exit-codes.js";
+import { jsonBytes } from "./printable.js";
 import { recoveryOptions, reportLines } from "./repair-lines.js";
 import { requireOwner } from "./require-owner.js";
 import { RESCUE_ADVICE } from "./rescue-advice.js";
@@ -74,16 +75,23 @@ function outcome(
 }
 
 function jsonReport(report: RepairReport, { salvaged, keptIn }: Done): object {
-  const { nodeId, state, lost, damages, ...others } = report;
+  const { nodeId, state, lost, damages, affected, ...others } = report;
   return {
     ...others,
     nodeId: nodeId ?? null,
     damages: damages.map(({ file, offset, what }) => ({ file, offset: offset ?? null, what })),
+    ...(affected && { affected: { ...affected, items: affected.items.map(jsonKeys) } }),
     state: state ?? null,
     lost: lost ?? null,
     salvaged: salvaged ?? null,
     keptIn: keptIn ?? null,
   };
+}
+
+function jsonKeys(item: AffectedKeys): object {
+  if (item.kind !== "range") return { kind: item.kind, ...jsonBytes("key", item.key) };
+  const { kind, from, to, keys } = item;
+  return { kind, ...jsonBytes("from", from), ...(to ? jsonBytes("to", to) : { to: null }), keys };
 }
 
 function lines(texts: readonly string[]): string {

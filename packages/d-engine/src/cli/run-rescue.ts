@@ -39,6 +39,7 @@ export function rescueLines(dataDir: string, done: Rescued): readonly string[] {
       (unconfirmedEntries > 0 ? `, ${unconfirmedEntries} of them not known to be committed` : ""),
     `the old files are in ${dataDir}/${keptIn}`,
   ];
+  if (done.lostKeys !== undefined) lines.push(`${done.lostKeys} keys in damaged pages are lost`);
   if (formerMembers.length > 0) {
     const ids = formerMembers.join(", ");
     lines.push(`never start node ${ids} on an old directory: the old cluster could run on`);

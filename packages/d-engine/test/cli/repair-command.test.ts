@@ -1,4 +1,12 @@
-import { chownSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import {
+  chownSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { isEngineError } from "@d-engine/core";
@@ -129,6 +137,8 @@ describe("d-engine repair", () => {
 
   it("discards a damaged snapshot if the log still has all of its entries", async () => {
     await fill(40, 30);
+    // Without a checkpoint, a start loads the snapshot.
+    rmSync(join(dataDir, "pages"), { recursive: true });
     const snapshots = join(dataDir, "snapshots");
     const file = readdirSync(snapshots).find((name) => name.endsWith(".pb"))!;
     flip(join(snapshots, file), 200);
@@ -140,6 +150,46 @@ describe("d-engine repair", () => {
     });
     expect(readdirSync(snapshots)).toEqual([]);
     expect(await held()).toEqual({ keys: 40, revision: 40 });
+  });
+
+  it("discards a damaged checkpoint if the log still has all of its entries", async () => {
+    await fill(40, 30);
+    const root = readdirSync(join(dataDir, "pages")).find((name) => name.endsWith(".root"))!;
+    const file = join(dataDir, "pages", root);
+    flip(file, 20);
+    expect(await refusal()).toContain(`${file} is damaged:`);
+    expect(await report("--apply")).toMatchObject({
+      remedy: "mend",
+      damages: [{ file, offset: null }],
+      checkpoint: { isDamaged: true },
+      lost: null,
+    });
+    expect(await held()).toEqual({ keys: 40, revision: 40 });
+  });
+
+  it("names the keys in damaged pages, and keeps all others", async () => {
+    {
+      await using engine = await EmbeddedEngine.start({ ...tuning, dataDir });
+      for (const key of ["k1", "k2", "k\n3"]) await engine.client().put(key, `${key}.`.repeat(900));
+      await engine.admin.saveSnapshot();
+    }
+    for (const name of ["log", "snapshots"]) rmSync(join(dataDir, name), { recursive: true });
+    const pages = join(dataDir, "pages", "0000000001.pages");
+    flip(pages, readFileSync(pages).indexOf("k\n3.k\n3."));
+    expect((await repair()).out).toContain('lost       key "k\\n3", whose value is damaged\n');
+    expect(await report("--apply", "--accept-data-loss")).toMatchObject({
+      remedy: "goBack",
+      affected: { keys: 1, items: [{ kind: "value", key: "k\n3" }], isLost: true },
+    });
+    expect(await held()).toEqual({ keys: 2, revision: fromClock });
+  });
+
+  it("leaves no files behind after it was killed, once the node starts", async () => {
+    await fill(1);
+    mkdirSync(join(dataDir, ".scratch"));
+    writeFileSync(join(dataDir, ".scratch", "4278190080.pages"), "");
+    expect(await held()).toEqual({ keys: 1, revision: 1 });
+    expect(readdirSync(dataDir)).not.toContain(".scratch");
   });
 
   it("salvages the data into a backup when the node's identity file is damaged", async () => {

@@ -56,7 +56,7 @@ export function* leasesFrom(tree: TreeReader, fromId: number): Generator<Lease, 
   for (const cell of tree.cellsFrom(numberKey(fromId))) yield leaseIn(cell);
 }
 
-function leaseIn(cell: Cell): Lease {
+export function leaseIn(cell: Cell): Lease {
   const id = numberAt(cell.bytes, cell.keyFrom);
   const flags = cell.varint();
   const ttlMs = cell.varint();

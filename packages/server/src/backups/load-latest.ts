@@ -1,5 +1,5 @@
 import { type Clock, EngineError, isEngineError } from "@d-engine/core";
-import type { StoreOrigin } from "@d-engine/core/internal";
+import type { PageStore, StoreOrigin } from "@d-engine/core/internal";
 import type { BackupKey } from "./backup-key.js";
 import { compareProgress, type StoredBackup, type StoredPiece } from "./backup-name.js";
 import type { BackupTarget } from "./backup-target.js";
@@ -38,13 +38,17 @@ export interface LoadedLatest {
 const plausibleRevisionMax = 2 ** 52;
 
 /**
- * Loads the newest full backup in a target, and the writes after it.
+ * Loads the newest full backup in a target, and the writes after it. The state can be read for as
+ * long as `scratch` is open.
  *
  * @throws NoBackupError; EngineError `DATA_CORRUPTION` if a backup or piece is damaged or missing
  */
-export async function loadLatest(options: LatestOptions): Promise<LoadedLatest> {
+export async function loadLatest(
+  options: LatestOptions,
+  scratch?: PageStore,
+): Promise<LoadedLatest> {
   const { catalog, plans, nowMs } = await planRestore(options);
-  const { plan, state } = await firstIntact(plans, options);
+  const { plan, state } = await firstIntact(plans, options, scratch);
   checkWhole(state, options);
   return { backup: plan.backup, state, origin: originOf(catalog, plan, nowMs) };
 }
@@ -82,12 +86,16 @@ function trusted(plans: RestorePlan[], catalog: Catalog, options: LatestOptions)
 }
 
 /** Falls back to an older backup if its pieces lead just as far, or with `skipDamaged`. */
-async function firstIntact(plans: readonly RestorePlan[], options: LatestOptions) {
+async function firstIntact(
+  plans: readonly RestorePlan[],
+  options: LatestOptions,
+  scratch: PageStore | undefined,
+) {
   const { target, key, until, skipDamaged, warn } = options;
   for (let at = 0; ; at++) {
     const plan = plans[at]!;
     try {
-      return { plan, state: await loadRestorable({ target, key, plan, until }) };
+      return { plan, state: await loadRestorable({ target, key, plan, until }, scratch) };
     } catch (error) {
       const older = plans[at + 1];
       if (!isEngineError(error, "DATA_CORRUPTION") || older === undefined) throw error;

@@ -1,5 +1,6 @@
 import { createHash } from "node:crypto";
 import type { MembershipConfiguration } from "@d-engine/core";
+import type { PageStore } from "@d-engine/core/internal";
 import {
   type BackupSource,
   snapshotOf,
@@ -25,11 +26,15 @@ export interface Restorable extends Replayed {
 }
 
 /**
- * Reads a plan's backup and pieces. With pieces, this takes as much memory as a node would.
+ * Reads a plan's backup and pieces. With pieces, the store is loaded into `scratch`, or else into
+ * memory.
  *
  * @throws EngineError `DATA_CORRUPTION` if the backup is damaged or is not what its name says
  */
-export async function loadRestorable(setup: Omit<ReplaySetup, "machine">): Promise<Restorable> {
+export async function loadRestorable(
+  setup: Omit<ReplaySetup, "machine" | "pages">,
+  scratch: PageStore | undefined,
+): Promise<Restorable> {
   const { target, key, plan } = setup;
   const { backup, store } = plan;
   const source = backupSource(target, backup, key);
@@ -46,9 +51,9 @@ export async function loadRestorable(setup: Omit<ReplaySetup, "machine">): Promi
   const sealed = async function* () {
     hash.update(yield* snapshotOf(source));
   };
-  const { machine, meta } = await loadStore(sealed());
+  const { machine, meta, pages } = await loadStore(sealed(), scratch);
   checkRevision(source, backup, machine.revision);
-  const replayed = await replayPieces({ ...setup, machine });
+  const replayed = await replayPieces({ ...setup, machine, pages });
   const { lastApplied: index, revision } = machine;
   const lastIncluded = { ...meta.lastIncluded, index };
   const createdAtMs = index === meta.lastIncluded.index ? meta.createdAtMs : replayed.atMs;

@@ -1,5 +1,6 @@
-import { EngineError, isEngineError, type LogIndex, realTime } from "@d-engine/core";
+import { EngineError, isEngineError, type LogIndex } from "@d-engine/core";
 import type { KvStateMachine } from "@d-engine/kv";
+import { nextTurn, type OfflinePages } from "../snapshots/offline-pages.js";
 import type { BackupKey } from "./backup-key.js";
 import type { StoredPiece } from "./backup-name.js";
 import { readPiece } from "./backup-source.js";
@@ -15,6 +16,7 @@ export interface ReplaySetup {
   readonly until: RestoreLimit | undefined;
   /** Holds the plan's backup. */
   readonly machine: KvStateMachine;
+  readonly pages: OfflinePages | undefined;
 }
 
 /** How far a replay has come. */
@@ -71,20 +73,19 @@ async function replayAll(pieces: readonly StoredPiece[], setup: ReplaySetup, rep
     if ("error" in downloaded) return { piece, error: downloaded.error };
     const next = pieces[at + downloadsMax];
     if (next !== undefined) downloads.push(download(next));
-    applyPiece(piece, downloaded.groups(), setup, replayed);
+    await applyPiece(piece, downloaded.groups(), setup, replayed);
     replayed.pieces++;
-    // The holder of a directory's lock must keep showing that it is alive.
-    await new Promise<void>((resolve) => realTime.setImmediate(resolve));
+    await nextTurn();
   }
   return undefined;
 }
 
-function applyPiece(
+async function applyPiece(
   piece: StoredPiece,
   groups: readonly CommandGroup[],
-  { machine, until, target }: ReplaySetup,
+  { machine, pages, until, target }: ReplaySetup,
   replayed: Replayed,
-): void {
+): Promise<void> {
   const mismatch = (what: string): EngineError =>
     new EngineError(
       "DATA_CORRUPTION",
@@ -99,6 +100,7 @@ function applyPiece(
     if (replayed.isComplete) return;
     for (const logged of commands) {
       if (logged.index <= machine.lastApplied) continue;
+      if (pages?.isFull) await pages.relieve();
       skipTo(machine, logged.index - 1);
       machine.apply(logged.index as LogIndex, logged.command);
       if (!hasReached(machine, until)) continue;

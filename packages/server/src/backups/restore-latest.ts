@@ -1,6 +1,8 @@
 import { resolve } from "node:path";
 import type { NodeIdentity } from "@d-engine/core";
 import { type FileStorageTuning, fillDataDirectory } from "@d-engine/storage";
+import { SCRATCH_NAME } from "@d-engine/storage/internal";
+import { withScratchPages } from "../snapshots/load-backup.js";
 import {
   identityOf,
   makeRestored,
@@ -36,23 +38,25 @@ export async function restoreLatestInto(
 }
 
 /** Creates a data directory at the new path `dataDir`. Rejects like `loadLatest`. */
-export async function restoreLatest(
+export function restoreLatest(
   dataDir: string,
   member: Omit<RestoreDirectoryOptions, "file" | "dataDir">,
   options: LatestOptions,
   tuning: FileStorageTuning = {},
 ): Promise<RestoredLatest> {
-  const { backup, state, origin } = await loadLatest(options);
-  const identity = identityOf(member, state.checksum, origin);
-  const snapshot = () => state.snapshot(identity.bootstrap);
-  const droppedKeys = await makeRestored(dataDir, identity, snapshot, tuning);
-  const { pieces, revision, atMs } = state;
-  return {
-    identity,
-    backup: options.target.describe(backup.name),
-    pieces,
-    revision,
-    atMs,
-    droppedKeys,
-  };
+  return withScratchPages(`${dataDir}/${SCRATCH_NAME}`, async (scratch) => {
+    const { backup, state, origin } = await loadLatest(options, scratch);
+    const identity = identityOf(member, state.checksum, origin);
+    const snapshot = () => state.snapshot(identity.bootstrap);
+    const droppedKeys = await makeRestored(dataDir, identity, snapshot, tuning);
+    const { pieces, revision, atMs } = state;
+    return {
+      identity,
+      backup: options.target.describe(backup.name),
+      pieces,
+      revision,
+      atMs,
+      droppedKeys,
+    };
+  });
 }

@@ -156,8 +156,8 @@ describe("repair of data written by a newer version", () => {
     {
       name: "a directory format",
       cause: (dataDir: string) =>
-        editJson(join(dataDir, "identity.json"), { format: 2, bootstrap: 1 }),
-      says: /identity.json has format 2/,
+        editJson(join(dataDir, "identity.json"), { format: 3, bootstrap: 1 }),
+      says: /identity.json has format 3/,
     },
   ])("reports a version mismatch, not corruption, for $name", ({ cause, says }) =>
     withDirectory(samples.withSnapshots, async (dataDir) => {

@@ -38,7 +38,8 @@ export class DataRepair implements AsyncDisposable {
   }
 
   /**
-   * Locks a data directory, reads all of it and simulates a startup in memory.
+   * Locks a data directory, reads all of it and simulates a startup. Pages that do not fit in
+   * memory go to `.scratch` in the directory, which `close` removes.
    *
    * @throws EngineError `DATA_DIR_LOCKED` if a node is using it, `INVALID_REQUEST` if it has no
    *   data, `VERSION_MISMATCH` if a newer version wrote it, `STORAGE_PERMISSION_DENIED` if this
@@ -58,7 +59,8 @@ export class DataRepair implements AsyncDisposable {
 
   /**
    * Yields a backup of the latest readable state, for `d-engine snapshot restore`. For a cluster
-   * member, the backup ends at the last entry known to be committed.
+   * member, the backup ends at the last entry known to be committed. Call it before `apply` or
+   * `reset`, which move the files that it reads.
    */
   async *salvage(): AsyncGenerator<Uint8Array, void> {
     if (this.#loaded === undefined) throw this.#refusal("it contains no readable state");
@@ -72,7 +74,7 @@ export class DataRepair implements AsyncDisposable {
    *   `acceptDataLoss` is false
    */
   async apply({ acceptDataLoss }: { readonly acceptDataLoss: boolean }): Promise<Repaired> {
-    const { remedy, members } = this.report;
+    const { remedy, members, affected } = this.report;
     this.#refuseObstacles();
     switch (remedy) {
       case "none":
@@ -85,7 +87,9 @@ export class DataRepair implements AsyncDisposable {
       case "rejoin":
         if (this.#isRemoved)
           throw this.#refusal("this node was removed and must join its cluster again");
-        throw this.#refusal("this member has lost log entries and must join its cluster again");
+        throw this.#refusal(
+          `this member has lost ${affected?.isLost ? "pages" : "log entries"} and must join its cluster again`,
+        );
       case "salvage":
         throw this.#refusal("the cluster's membership is unknown; salvage a backup and restore it");
       case "nothingLeft":
@@ -153,7 +157,8 @@ export class DataRepair implements AsyncDisposable {
     };
     const { segmentBytes } = this.#repair;
     return this.#repair.replace(async (dataDir) => {
-      await makeRestored(dataDir, identity, () => snapshotPieces(state), { segmentBytes });
+      const options = { segmentBytes, keepsLeases: keepsLeases(this.report) };
+      await makeRestored(dataDir, identity, () => snapshotPieces(state), options);
     });
   }
 
@@ -182,7 +187,8 @@ async function reportOf(
   repair: DirectoryRepair,
   loaded: NewestState | undefined,
 ): Promise<RepairReport> {
-  const { identity, damages, hasConflict, log, snapshots } = repair.findings;
+  const { identity, damages, hasConflict, log, snapshots, partialState } = repair.findings;
+  const { checkpoint } = repair.findings.pages;
   const judged = [
     ...snapshots.good.map(({ lastIncluded }) => ({ lastIncluded, isDamaged: false })),
     ...snapshots.damaged.map(({ lastIncluded }) => ({ lastIncluded, isDamaged: true })),
@@ -196,9 +202,14 @@ async function reportOf(
   const isSound = damages.length === 0;
   const newest = Math.max(
     log.commitIndex,
+    checkpoint?.label.lastIncluded.index ?? 0,
     ...judged.map(({ lastIncluded }) => lastIncluded.index),
     ...readable.map(({ last }) => last.index),
   ) as LogIndex;
+  const hasAllEntries = partialState?.isComplete === true && loaded?.state.isCutShort === false;
+  const lost =
+    isSound || remedy === "mend" || hasAllEntries ? undefined : lostAfter(loaded, newest);
+  const state = isSound || loaded?.isCustom !== false ? undefined : loaded.state;
   return {
     dataDir: repair.directory,
     hasFinished: repair.hasFinished,
@@ -208,13 +219,25 @@ async function reportOf(
     snapshots: judged,
     readable,
     commitIndex: log.commitIndex,
-    state: isSound || loaded?.isCustom !== false ? undefined : await contentOf(loaded.state),
-    lost: isSound || remedy === "mend" ? undefined : lostAfter(loaded, newest),
+    state: state && (await contentOf(state, keepsLeases({ remedy, lost }))),
+    lost,
     remedy,
+    ...(checkpoint && {
+      checkpoint: {
+        lastIncluded: checkpoint.label.lastIncluded,
+        isDamaged: checkpoint.damages.length > 0,
+      },
+    }),
+    ...(loaded?.affected && { affected: { ...loaded.affected, isLost: loaded.isPartial } }),
     ...(obstacles.length > 0 && { obstacles }),
     ...(hasConflict && { hasConflict }),
     ...(loaded?.isCustom === true && { isCustom: true }),
   };
+}
+
+/** Without lost entries, no released lock can come back. */
+function keepsLeases({ remedy, lost }: Pick<RepairReport, "remedy" | "lost">): boolean {
+  return remedy === "goBack" && lost === undefined;
 }
 
 function remedyOf(repair: DirectoryRepair, loaded: NewestState | undefined): Remedy {
@@ -246,10 +269,12 @@ function lostAfter(loaded: NewestState | undefined, newest: LogIndex): LostEntri
 }
 
 /** Summarizes what a cluster restored from this state would contain. */
-async function contentOf(state: LoadedState): Promise<ReadableContent> {
+async function contentOf(state: LoadedState, withLeases: boolean): Promise<ReadableContent> {
   const { members } = state.configuration;
   const { store } = await inspectSnapshot(snapshotPieces(state));
-  const restored = await inspectSnapshot(restoreBackup(snapshotPieces(state), { members }));
+  const restored = withLeases
+    ? { store }
+    : await inspectSnapshot(restoreBackup(snapshotPieces(state), { members }));
   const { lastIncluded } = state.meta;
   return { last: lastIncluded, revision: store?.revision ?? 0, keys: restored.store?.keys ?? 0 };
 }

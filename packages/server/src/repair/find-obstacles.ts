@@ -45,5 +45,6 @@ async function writtenPaths(directory: string): Promise<readonly string[]> {
   // An unreadable log directory has already been reported.
   const names = await readdir(log).catch(() => []);
   const segments = names.filter((name) => /\.(?:log|spare)$/.test(name)).sort();
-  return [directory, `${directory}/snapshots`, log, ...segments.map((name) => `${log}/${name}`)];
+  const folders = [`${directory}/snapshots`, `${directory}/pages`, log];
+  return [directory, ...folders, ...segments.map((name) => `${log}/${name}`)];
 }

@@ -1,8 +1,10 @@
-import type { MembershipConfiguration, NodeIdentity } from "@d-engine/core";
+import { isEngineError, type MembershipConfiguration, type NodeIdentity } from "@d-engine/core";
 import { StoredDamage } from "@d-engine/node";
 import type { DirectoryRepair, ReadableState } from "@d-engine/storage";
+import { CheckedCheckpoint } from "./checked-checkpoint.js";
 import { hasCustomState, isUnreadable } from "./custom-state.js";
-import { type LoadedState, loadState } from "./load-state.js";
+import { type LoadedState, type LoadOptions, loadState } from "./load-state.js";
+import type { AffectedData } from "./repair-report.js";
 
 /** The latest state in a directory that a node could start from. */
 export interface NewestState {
@@ -11,6 +13,10 @@ export interface NewestState {
   readonly isAlone: boolean;
   /** True for a custom state machine, in which case `state` holds only the membership. */
   readonly isCustom: boolean;
+  /** Set if the checkpoint has an intact root and damaged page files. */
+  readonly affected: AffectedData | undefined;
+  /** Whether `state` lacks the `affected` data, because nothing else has it. */
+  readonly isPartial: boolean;
 }
 
 /**
@@ -24,11 +30,18 @@ export async function loadNewest(
   { keepsTail = false } = {},
 ): Promise<NewestState | undefined> {
   let isCustom: boolean | undefined;
+  let checked: CheckedCheckpoint | undefined;
   for (;;) {
+    checked ??= await checkPages(repair);
     const state = repair.stateToLoad;
     if (state === undefined || state.last.index === 0) return undefined;
+    const isPartial = state === repair.findings.partialState;
+    const guard = isPartial ? await checked?.salvageInto(repair.scratch) : undefined;
+    const { root, damages = [] } = repair.findings.pages.checkpoint ?? {};
+    const affected = root !== undefined && damages.length > 0 ? checked?.affected : undefined;
     try {
-      return await tryState(repair, state, { isCustom: isCustom === true, keepsTail });
+      const options = { isCustom: isCustom === true, guard };
+      return { ...(await tryState(repair, state, options, keepsTail)), affected, isPartial };
     } catch (error) {
       if (isCustom === undefined && isUnreadable(error)) {
         isCustom = await hasCustomState(repair, state);
@@ -41,26 +54,40 @@ export async function loadNewest(
   }
 }
 
+/** Reads all pages of the checkpoint, unless a start would load a newer snapshot instead. */
+async function checkPages(repair: DirectoryRepair): Promise<CheckedCheckpoint | undefined> {
+  const { checkpoint, stateToLoad: state } = repair;
+  const isDamaged = repair.findings.pages.checkpoint?.damages.length !== 0;
+  const isLoaded = state !== undefined && repair.usesCheckpoint(state);
+  if (checkpoint === undefined || !(isLoaded || isDamaged)) return undefined;
+  try {
+    const checked = await CheckedCheckpoint.check(checkpoint);
+    await repair.rejectPages(checked.damages);
+    return checked;
+  } catch (error) {
+    if (!isEngineError(error, "DATA_CORRUPTION")) throw error;
+    await repair.rejectRoot(`it cannot be loaded: ${error.message}`);
+    return undefined;
+  }
+}
+
 async function tryState(
   repair: DirectoryRepair,
   readable: ReadableState,
-  { isCustom, keepsTail }: { readonly isCustom: boolean; readonly keepsTail: boolean },
-): Promise<NewestState> {
+  options: Omit<LoadOptions, "withTail">,
+  keepsTail: boolean,
+): Promise<Omit<NewestState, "affected" | "isPartial">> {
+  const { isCustom } = options;
   const { identity } = repair.findings;
   // Also try uncommitted entries, since a bad entry would crash the member once it is committed.
-  let state: LoadedState | undefined = await loadState(repair, readable, {
-    isCustom,
-    withTail: true,
-  });
+  const state = await loadState(repair, readable, { ...options, withTail: true });
   const isAlone =
     identity !== undefined && (await isOnlyMember(repair, state.committedConfiguration, identity));
   // On a single-node cluster, every stored entry is committed.
   if (isAlone || keepsTail || readable.last.index === readable.committed)
     return { state, isAlone, isCustom };
-  // Release the first copy, because two copies of a large store may not fit in memory.
-  state = undefined;
-  state = await loadState(repair, readable, { isCustom, withTail: false });
-  return { state, isAlone, isCustom };
+  const committed = await loadState(repair, readable, { ...options, withTail: false });
+  return { state: committed, isAlone, isCustom };
 }
 
 /**

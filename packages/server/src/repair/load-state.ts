@@ -1,23 +1,28 @@
 import {
   type Entry,
   LOG_ORIGIN,
+  type LogIndex,
   type MembershipConfiguration,
   type NodeId,
   type NodeIdentity,
   type StateMachine,
 } from "@d-engine/core";
+import type { CheckpointReader } from "@d-engine/core/internal";
 import { KvStateMachine } from "@d-engine/kv";
+import type { ReplayGuard } from "@d-engine/kv/internal";
 import { SystemStateMachine, trialStart } from "@d-engine/node";
+import { Spiller } from "@d-engine/node/internal";
 import {
   type DirectoryRepair,
   nodeClock,
   type ReadableState,
   type ReadOnlyLog,
 } from "@d-engine/storage";
+import { SCRATCH_FILES_FROM } from "@d-engine/storage/internal";
 import type { OfflineState } from "../snapshots/snapshot-pieces.js";
 import { ignoringMachine } from "./custom-state.js";
 
-/** The in-memory state that a node would have after applying the log up to a given entry. */
+/** The state that a node would have after applying the log up to a given entry. */
 export interface LoadedState extends OfflineState {
   /** Whether the membership is known, which requires the identity file or a snapshot. */
   readonly knowsMembers: boolean;
@@ -25,6 +30,15 @@ export interface LoadedState extends OfflineState {
   readonly committedConfiguration: MembershipConfiguration;
   /** Whether a committed entry removed this node from its cluster. */
   readonly isRemoved: boolean;
+  /** Whether the replay ended early, at an entry that depends on lost pages. */
+  readonly isCutShort: boolean;
+}
+
+export interface LoadOptions {
+  readonly isCustom: boolean;
+  readonly withTail: boolean;
+  /** Set if the state starts from a salvaged checkpoint, which is in the repair's scratch pages. */
+  readonly guard: ReplayGuard | undefined;
 }
 
 /**
@@ -37,19 +51,39 @@ export interface LoadedState extends OfflineState {
 export async function loadState(
   repair: DirectoryRepair,
   state: ReadableState,
-  { isCustom, withTail }: { readonly isCustom: boolean; readonly withTail: boolean },
+  options: LoadOptions,
 ): Promise<LoadedState> {
+  const log = repair.log(state);
+  try {
+    return { ...(await replay(repair, state, log, options)), isCutShort: false };
+  } catch (error) {
+    if (!(error instanceof NeedsLostData)) throw error;
+    return {
+      ...(await replay(repair, state, before(log, error.index), options)),
+      isCutShort: true,
+    };
+  }
+}
+
+async function replay(
+  repair: DirectoryRepair,
+  state: ReadableState,
+  stored: ReadOnlyLog,
+  { isCustom, withTail, guard }: LoadOptions,
+): Promise<Omit<LoadedState, "isCutShort">> {
   const { identity } = repair.findings;
-  const inner: StateMachine = isCustom ? ignoringMachine() : new KvStateMachine();
+  const inner: StateMachine = isCustom ? ignoringMachine() : new GuardedMachine(guard);
   const stateMachine = new SystemStateMachine(inner, identity?.bootstrap);
   const knowsMembers = identity !== undefined || state.snapshot !== undefined;
-  const log = knowsMembers ? repair.log(state) : withoutChanges(repair.log(state));
+  const log = knowsMembers ? stored : withoutChanges(stored);
   const storage = {
     identity: identity ?? placeholderIdentity,
     snapshots: repair.snapshots(state),
+    pages: guard === undefined ? pagesOf(repair, state) : repair.scratch,
     log,
   };
-  const trial = await trialStart({ storage, stateMachine, clock: nodeClock });
+  const spiller = inner.paged && new Spiller(repair.scratch, inner.paged, false);
+  const trial = await trialStart({ storage, stateMachine, spiller, clock: nodeClock });
   const configuration = withTail ? trial.applyTail() : trial.configuration;
   const index = stateMachine.lastApplied;
   const { base, termRuns } = log.recovered;
@@ -67,6 +101,53 @@ export async function loadState(
     committedConfiguration: trial.configuration,
     isRemoved: identity !== undefined && trial.removal !== undefined,
   };
+}
+
+/** Reads the checkpoint that `state` starts from, if any, and the pages that its replay spills. */
+function pagesOf(repair: DirectoryRepair, state: ReadableState): CheckpointReader {
+  const { scratch } = repair;
+  const stored = repair.usesCheckpoint(state) ? repair.checkpoint : undefined;
+  const sourceOf = (file: number) => (file < SCRATCH_FILES_FROM && stored) || scratch;
+  return {
+    crc32: scratch.crc32,
+    newest: stored?.newest,
+    openRoot: () => (stored ?? scratch).openRoot(),
+    read: (file, offset, target) => sourceOf(file).read(file, offset, target),
+    pathOf: (file) => sourceOf(file).pathOf(file),
+  };
+}
+
+class NeedsLostData extends Error {
+  readonly index: LogIndex;
+
+  constructor(index: LogIndex) {
+    super(`entry ${index} depends on data that is lost`);
+    this.index = index;
+  }
+}
+
+class GuardedMachine extends KvStateMachine {
+  readonly #guard: ReplayGuard | undefined;
+
+  constructor(guard: ReplayGuard | undefined) {
+    super();
+    this.#guard = guard;
+  }
+
+  override apply(index: LogIndex, bytes: Uint8Array) {
+    if (this.#guard?.needsLostData(this, index, bytes)) throw new NeedsLostData(index);
+    return super.apply(index, bytes);
+  }
+}
+
+/** Returns the log without the entries from `end` on. */
+function before(log: ReadOnlyLog, end: LogIndex): ReadOnlyLog {
+  const { recovered } = log;
+  const index = (end - 1) as LogIndex;
+  const termRuns = recovered.termRuns.filter((run) => run.index <= index);
+  const last = { index, term: (termRuns.at(-1) ?? recovered.base).term };
+  const commitIndex = Math.min(recovered.commitIndex, index) as LogIndex;
+  return { ...log, recovered: { ...recovered, termRuns, last, commitIndex } };
 }
 
 function withoutChanges(log: ReadOnlyLog): ReadOnlyLog {

@@ -5,7 +5,8 @@ import type { EngineErrorCode, LogId, LogIndex, Member, NodeId } from "@d-engine
  *
  * - `none`: nothing is damaged, though `obstacles` may still prevent startup.
  * - `mend`: the damaged data is not needed, so nothing is lost.
- * - `goBack`: a single-node cluster rolls back to its latest readable state.
+ * - `goBack`: a single-node cluster rolls back to its latest readable state. If only pages are
+ *   damaged, it keeps all readable keys, including those with a lease.
  * - `rejoin`: the node must join its cluster again as a new member. Otherwise, with its truncated
  *   log, it could help elect a leader that lacks entries that it had acknowledged. Also used for a
  *   removed node.
@@ -31,6 +32,16 @@ export interface RepairReport {
     readonly lastIncluded: LogId;
     readonly isDamaged: boolean;
   }[];
+  /** The checkpoint in the directory. Omitted if there is none. */
+  readonly checkpoint?: { readonly lastIncluded: LogId; readonly isDamaged: boolean };
+  /**
+   * The data in the checkpoint's damaged pages. Omitted if there are none, or if the checkpoint
+   * cannot be read at all.
+   */
+  readonly affected?: AffectedData & {
+    /** Whether `state` lacks this data. Otherwise the log or a snapshot still has it. */
+    readonly isLost: boolean;
+  };
   /** The ranges of undamaged log entries, in the order in which they were written. */
   readonly readable: readonly { readonly first: LogIndex; readonly last: LogId }[];
   /** The index of the last entry known to be committed, and therefore acknowledged. */
@@ -51,6 +62,29 @@ export interface RepairReport {
   readonly isCustom?: true;
 }
 
+/** What the damaged pages held at the time of the checkpoint. Later puts may have replaced keys. */
+export interface AffectedData {
+  /** The number of keys. */
+  readonly keys: number;
+  /** Which keys these are. At most 10,000 items are listed. */
+  readonly items: readonly AffectedKeys[];
+  /** Whether events or earlier values are affected. */
+  readonly hasHistory: boolean;
+  /** Whether leases, expiry times or their indexes are affected. */
+  readonly hasLeaseData: boolean;
+}
+
+export type AffectedKeys =
+  /** All keys in [`from`, `to`). Without `to`, the range has no upper bound. */
+  | {
+      readonly kind: "range";
+      readonly from: Uint8Array;
+      readonly to: Uint8Array | undefined;
+      readonly keys: number;
+    }
+  /** A key whose large value is damaged, or whose lease or expiry time is. */
+  | { readonly kind: "value" | "lease"; readonly key: Uint8Array };
+
 export interface StartObstacle {
   /** The error code, such as `NODE_REMOVED` or `STORAGE_PERMISSION_DENIED`. */
   readonly code: EngineErrorCode;
@@ -70,7 +104,7 @@ export interface ReadableContent {
   /** The last log entry included in the state. */
   readonly last: LogId;
   readonly revision: number;
-  /** The number of keys. Keys attached to a granted lease are not restored and not counted. */
+  /** The number of keys. Keys attached to a granted lease count only if `goBack` keeps them. */
   readonly keys: number;
 }
 

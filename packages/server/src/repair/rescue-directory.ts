@@ -27,6 +27,8 @@ export type Rescue =
       readonly formerMembers: readonly number[];
       /** The subdirectory of the data directory that holds the old files. */
       readonly keptIn: string;
+      /** The number of keys in damaged pages. Omitted if the rescue did not need such pages. */
+      readonly lostKeys?: number;
     };
 
 /**
@@ -80,6 +82,10 @@ async function refuseUnfit(
   if (newest.state.isRemoved) {
     throw refusal(repair, `its node was removed, and lacks all later writes; ${advice}`);
   }
+  if (newest.isPartial) {
+    const why = `${newest.affected?.keys} of its keys are in damaged pages ("d-engine repair" lists them)`;
+    throw refusal(repair, `${why}; ${advice}`);
+  }
   if (repair.findings.state?.isComplete !== true) {
     const { index } = newest.state.meta.lastIncluded;
     throw refusal(repair, `it is damaged, and can be read only up to entry ${index}; ${advice}`);
@@ -90,7 +96,7 @@ async function refuseUnfit(
 async function replace(
   repair: DirectoryRepair,
   { nodeId, clusterId }: NodeIdentity,
-  { state }: NewestState,
+  { state, affected, isPartial }: NewestState,
 ): Promise<Rescue> {
   const known = [state.configuration, state.committedConfiguration].flatMap(
     ({ members, leaving = [] }) => [...members, ...leaving],
@@ -98,7 +104,7 @@ async function replace(
   const address = known.find(({ id }) => id === nodeId)?.address ?? "";
   const identity = { ...bootstrapIdentity({ nodeId, address }), origin: newOrigin(clusterId) };
   const last = state.meta.lastIncluded;
-  const unconfirmedEntries = last.index - (repair.stateToLoad?.committed ?? 0);
+  const unconfirmedEntries = Math.max(0, last.index - (repair.stateToLoad?.committed ?? 0));
   const formerMembers = [...new Set(known.map(({ id }) => id))].filter((id) => id !== nodeId);
   const keptIn = await repair.replace(async (prepared) => {
     const options = { segmentBytes: repair.segmentBytes, keepsLeases: true };
@@ -111,6 +117,7 @@ async function replace(
     unconfirmedEntries,
     formerMembers,
     keptIn,
+    ...(isPartial && affected && { lostKeys: affected.keys }),
   };
 }
 

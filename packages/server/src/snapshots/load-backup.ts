@@ -1,10 +1,14 @@
 import type { SnapshotMeta } from "@d-engine/codec";
 import { EngineError, SNAPSHOT_NAMESPACE } from "@d-engine/core";
+import type { PageStore } from "@d-engine/core/internal";
 import { KvStateMachine, type KvView } from "@d-engine/kv";
+import { openScratchPages } from "@d-engine/storage/internal";
+import { OfflinePages } from "./offline-pages.js";
 import { readSnapshot, type SnapshotPieces } from "./read-snapshot.js";
 
 /**
- * Loads the key-value store from a backup or snapshot. Uses as much memory as a node would.
+ * Loads the key-value store from a backup or snapshot. The view cannot be closed, so it has no
+ * files, and the whole store is in memory.
  *
  * @throws EngineError `DATA_CORRUPTION`, `VERSION_MISMATCH`
  */
@@ -12,11 +16,30 @@ export async function loadBackup(pieces: SnapshotPieces): Promise<KvView> {
   return (await loadStore(pieces)).machine.view();
 }
 
-/** Like `loadBackup`, for a caller that applies further commands. */
-export async function loadStore(
-  pieces: SnapshotPieces,
-): Promise<{ readonly machine: KvStateMachine; readonly meta: SnapshotMeta }> {
+/** Calls `use` with a store for pages in `directory`, which is removed before and afterwards. */
+export async function withScratchPages<Result>(
+  directory: string,
+  use: (scratch: PageStore) => Promise<Result>,
+): Promise<Result> {
+  const scratch = await openScratchPages(directory);
+  try {
+    return await use(scratch.store);
+  } finally {
+    await scratch.close();
+  }
+}
+
+export interface LoadedStore {
+  readonly machine: KvStateMachine;
+  readonly meta: SnapshotMeta;
+  /** `undefined` if the whole store is in memory. */
+  readonly pages: OfflinePages | undefined;
+}
+
+/** Like `loadBackup`, for a caller that applies commands, or limits memory with `scratch`. */
+export async function loadStore(pieces: SnapshotPieces, scratch?: PageStore): Promise<LoadedStore> {
   const machine = new KvStateMachine();
+  const pages = scratch && new OfflinePages(scratch, machine.paged);
   const restoration = machine.restore();
   let meta: SnapshotMeta | undefined;
   for await (const part of readSnapshot(pieces)) {
@@ -24,8 +47,9 @@ export async function loadStore(
     for (const record of part.records) {
       if (record.key[0]! >= SNAPSHOT_NAMESPACE.stateMachineFrom) restoration.add(record);
     }
+    await pages?.spillIfDue(restoration.changedPages!);
   }
   if (meta === undefined) throw new EngineError("DATA_CORRUPTION", "the backup is empty");
   restoration.finish(meta.lastIncluded.index);
-  return { machine, meta };
+  return { machine, meta, pages };
 }

@@ -58,6 +58,12 @@ export async function withTemporaryFile<Result>(
   }
 }
 
+/** Returns a name for a temporary directory next to `place`, and deletes abandoned ones. */
+export async function temporaryDirectoryName(place: string): Promise<string> {
+  await removeAbandoned(place, true);
+  return partName(place, process.pid);
+}
+
 async function writePieces(path: string, pieces: AsyncIterable<Uint8Array>): Promise<void> {
   let target: FileHandle | undefined;
   try {
@@ -82,13 +88,14 @@ async function refuseExisting(file: string): Promise<void> {
 }
 
 /** Deletes partial copies of `file` that killed processes left behind. */
-async function removeAbandoned(file: string): Promise<void> {
+async function removeAbandoned(file: string, recursive = false): Promise<void> {
   const directory = dirname(file);
   const names = await readdir(directory).catch((): string[] => []);
   for (const name of names) {
     const unfinished = unfinishedFile(name);
     if (unfinished?.file !== basename(file)) continue;
-    if (!isRunning(unfinished.pid)) await files.rm(join(directory, name), { force: true });
+    if (!isRunning(unfinished.pid))
+      await files.rm(join(directory, name), { force: true, recursive });
   }
 }
 

@@ -9,6 +9,7 @@ import {
   SNAPSHOT_NAMESPACE,
   type StateMachine,
 } from "@d-engine/core";
+import { nextTurn } from "./offline-pages.js";
 
 /** A state that can be written as a snapshot without a running node. */
 export interface OfflineState {
@@ -25,7 +26,8 @@ export async function* snapshotPieces(state: OfflineState): AsyncGenerator<Uint8
   yield encodeSnapshotRecords([{ key, value: encodeConfigurationRecord(configuration) }]);
   const frozen = stateMachine.snapshot();
   try {
-    for (;;) {
+    for (let count = 1; ; count++) {
+      if (count % piecesPerTurn === 0) await nextTurn();
       const records = frozen.next(pieceBytes);
       if (records.length === 0) return;
       yield encodeSnapshotRecords(records);
@@ -36,3 +38,4 @@ export async function* snapshotPieces(state: OfflineState): AsyncGenerator<Uint8
 }
 
 const pieceBytes = 64 * 1024;
+const piecesPerTurn = 64;

@@ -5,9 +5,12 @@ import type { Clock, OpenedStorage, OpenStorageOptions } from "@d-engine/core";
 import { fillDirectory, fillIfEmpty } from "../directory/fill-directory.js";
 import { FileStorage } from "../file-storage.js";
 import type { FileSystem } from "../file-system.js";
+import { ScratchPages } from "../pages/scratch-pages.js";
 import { DirectoryRepair } from "../repair/directory-repair.js";
+import { SYNC_BYTES } from "../snapshots/snapshot-context.js";
 import type { FileStorageOptions, FileStorageTuning } from "../storage-options.js";
 import { nodeClock } from "./node-clock.js";
+import { nodeFileSystem } from "./node-file-system.js";
 import { nodeSha256 } from "./node-sha256.js";
 import { OwnedDirectory } from "./owned-directory.js";
 
@@ -56,6 +59,12 @@ export function fillEmptyDataDirectory(
   make: (directory: string) => Promise<void>,
 ): Promise<boolean> {
   return fillIfEmpty(storageOptions(directory, { fileSystem }), make);
+}
+
+/** Opens a directory for scratch pages. See `ScratchPages.open`. */
+export function openScratchPages(directory: string): Promise<ScratchPages> {
+  const context = { fileSystem: nodeFileSystem, crc32, syncBytes: SYNC_BYTES };
+  return ScratchPages.open({ ...context, directory: path.resolve(directory) });
 }
 
 function storageOptions(directory: string, options: NodeFileStorageOptions): FileStorageOptions {

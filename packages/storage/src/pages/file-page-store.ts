@@ -1,6 +1,7 @@
 import { EngineError, invariant, type LogId, type SnapshotFile } from "@d-engine/core";
 import type { PageFileWriter, PageStore } from "@d-engine/core/internal";
 import type { Crc32 } from "../crc32.js";
+import { findWrongKinds } from "../directory/file-kinds.js";
 import { replaceSmallFile } from "../small-file.js";
 import { isMissing, naming } from "../storage-errors.js";
 import {
@@ -219,11 +220,14 @@ export async function openPageStore(
 ): Promise<FilePageStore> {
   const { context } = setup;
   const listing = await listPageFiles(context, onNotice);
+  const { directory, fileSystem } = context;
+  // A leftover that is not a regular file would make every sweep fail.
+  const [misplaced] = await findWrongKinds(fileSystem, directory, listing.names, "file");
+  if (misplaced !== undefined) throw misplaced;
   if (listing.root === undefined || setup.raiseFormat !== undefined) {
     return new FilePageStore(setup, listing, undefined);
   }
   // The writer may have been killed before it synced the directory, and purges will rely on the root.
-  const { directory, fileSystem } = context;
   await naming("syncing", directory, () => fileSystem.syncDirectory(directory));
   const found = await readRoot(context, listing.root);
   const checks = [...found.files].map(([number, bytes]) => checkPageFile(context, number, bytes));

@@ -7,7 +7,13 @@ import {
   type LogIndex,
   type SnapshotStore,
 } from "@d-engine/core";
-import { claimDirectory, LOG_NAME, SNAPSHOTS_NAME } from "../directory/data-directory.js";
+import type { CheckpointReader, PageStore } from "@d-engine/core/internal";
+import {
+  claimDirectory,
+  LOG_NAME,
+  PAGES_NAME,
+  SNAPSHOTS_NAME,
+} from "../directory/data-directory.js";
 import { dataFiles, finishedFiles } from "../directory/data-files.js";
 import {
   EXCHANGE_NAME,
@@ -18,6 +24,7 @@ import {
   newKeptName,
   PREPARED_NAME,
 } from "../directory/exchange.js";
+import { pathDamage } from "../directory/file-kinds.js";
 import { IDENTITY_NAME } from "../directory/identity-file.js";
 import { removeTree } from "../directory/remove-tree.js";
 import { StartFile } from "../directory/start-file.js";
@@ -26,6 +33,8 @@ import { padToSector } from "../format/log-format.js";
 import type { LogContext } from "../log/log-context.js";
 import { LogReader } from "../log/log-reader.js";
 import { PendingWrites } from "../log/pending-writes.js";
+import { PageReader } from "../pages/page-reader.js";
+import { SCRATCH_NAME, ScratchPages } from "../pages/scratch-pages.js";
 import { readSmallFile, replaceSmallFile } from "../small-file.js";
 import { dataCorruption, type FileDamage, naming } from "../storage-errors.js";
 import {
@@ -37,6 +46,11 @@ import { type DirectoryFindings, findingsOf } from "./directory-findings.js";
 import { fromNewestSnapshot, type LogPart, type ReadableState } from "./readable-state.js";
 import { rewriteLog } from "./rewrite-log.js";
 import { type ReadOnlyLog, stateLog } from "./state-log.js";
+import {
+  checkpointReader,
+  type SurveyedCheckpoint,
+  surveyCheckpoint,
+} from "./survey-checkpoint.js";
 import { surveyLog } from "./survey-log.js";
 import { type RootSurvey, surveyRoot } from "./survey-root.js";
 import { snapshotsToRead, surveySnapshots, withDamagedSnapshot } from "./survey-snapshots.js";
@@ -54,6 +68,8 @@ export class DirectoryRepair {
   readonly #lock: DirectoryLock;
   readonly #root: RootSurvey;
   readonly #rejectedBatches: FileDamage[] = [];
+  readonly #pageReader: PageReader;
+  readonly #scratch: ScratchPages;
   #findings: DirectoryFindings;
   /** Whether `prepared/` holds only what this repair wrote, and nothing depends on it yet. */
   #ownsPrepared = false;
@@ -65,6 +81,7 @@ export class DirectoryRepair {
       readonly findings: DirectoryFindings;
       readonly root: RootSurvey;
       readonly lock: DirectoryLock;
+      readonly scratch: ScratchPages;
     },
   ) {
     this.#options = options;
@@ -73,17 +90,42 @@ export class DirectoryRepair {
     this.#root = parts.root;
     this.hasFinished = parts.root.finished !== undefined;
     this.#lock = parts.lock;
+    this.#scratch = parts.scratch;
+    this.#pageReader = new PageReader(contexts.pages);
   }
 
-  /** The current findings. `rejectEntry` and `rejectSnapshot` update them. */
+  /** The current findings. The `reject` methods update them. */
   get findings(): DirectoryFindings {
     return this.#findings;
   }
 
-  /** `findings.state` as startup would load it, beginning with its newest snapshot. */
+  /**
+   * `findings.partialState`, or else `findings.state` as startup would load it: from the checkpoint,
+   * or from its newest snapshot.
+   */
   get stateToLoad(): ReadableState | undefined {
-    const { state, snapshots } = this.#findings;
-    return state && fromNewestSnapshot(state, snapshots.good);
+    const { state, partialState, snapshots, pages } = this.#findings;
+    const intact = pages.checkpoint?.damages.length === 0 ? [pages.checkpoint.label] : [];
+    return partialState ?? (state && fromNewestSnapshot(state, [...snapshots.good, ...intact]));
+  }
+
+  /** Whether `state` starts from the checkpoint. @internal */
+  usesCheckpoint({ snapshot }: ReadableState): boolean {
+    return snapshot !== undefined && snapshot === this.#findings.pages.checkpoint?.label;
+  }
+
+  /** Reads the checkpoint, if its root is intact. The caller must check the pages. @internal */
+  get checkpoint(): CheckpointReader | undefined {
+    const { checkpoint } = this.#findings.pages;
+    const { pages } = this.#contexts;
+    return (
+      checkpoint?.root && checkpointReader(pages, this.#pageReader, checkpoint, checkpoint.root)
+    );
+  }
+
+  /** Takes the pages of a loaded state that do not fit in memory, until `close`. @internal */
+  get scratch(): PageStore {
+    return this.#scratch.store;
   }
 
   /** The segment size for a replacement log: the largest existing one, so that every entry fits. */
@@ -117,8 +159,12 @@ export class DirectoryRepair {
         throw noData(directory, root.finished?.keptIn);
       }
       const snapshots = await surveySnapshots(contexts.snapshots);
-      const findings = await findingsOf(contexts, root, snapshots, await surveyLog(contexts.log));
-      return new DirectoryRepair(options, contexts, { findings, root, lock });
+      const pages = await surveyCheckpoint(contexts.pages, root.format);
+      const scratchContext = { ...contexts.pages, directory: `${directory}/${SCRATCH_NAME}` };
+      const scratch = await ScratchPages.open(scratchContext);
+      const log = await surveyLog(contexts.log);
+      const findings = await findingsOf(contexts, root, { snapshots, pages, log });
+      return new DirectoryRepair(options, contexts, { findings, root, lock, scratch });
     } catch (error) {
       await lock.release();
       throw error;
@@ -134,7 +180,8 @@ export class DirectoryRepair {
   }
 
   /** Returns a read-only store with the snapshot that a state starts from, if any. */
-  snapshots({ snapshot }: ReadableState): SnapshotStore {
+  snapshots(state: ReadableState): SnapshotStore {
+    const snapshot = this.usesCheckpoint(state) ? undefined : state.snapshot;
     return snapshotsToRead(this.#contexts.snapshots, snapshot === undefined ? [] : [snapshot]);
   }
 
@@ -156,21 +203,52 @@ export class DirectoryRepair {
     const location = this.log(state).locationOf(index);
     invariant(location !== undefined, `entry ${index} is not part of the state`);
     this.#rejectedBatches.push(dataCorruption(location.path, location.offset, what));
-    const { log: before, snapshots } = this.#findings;
+    const { log: before } = this.#findings;
     const log = await surveyLog(this.#contexts.log, this.#rejectedBatches);
-    this.#findings = await findingsOf(this.#contexts, this.#root, snapshots, log);
+    await this.#update({ log });
     for (const { file } of before.files) await file.close();
   }
 
-  /** Marks the snapshot that `state` starts from as damaged, because it cannot be loaded. */
-  async rejectSnapshot({ snapshot }: ReadableState, what: string): Promise<void> {
-    const { log, snapshots: before } = this.#findings;
+  /** Marks the snapshot or root that `state` starts from as damaged, because it cannot be loaded. */
+  async rejectSnapshot(state: ReadableState, what: string): Promise<void> {
+    if (this.usesCheckpoint(state)) return await this.rejectRoot(what);
+    const { snapshot } = state;
+    const { snapshots: before } = this.#findings;
     invariant(
       snapshot !== undefined && before.good.includes(snapshot),
       "the state does not start from an intact snapshot",
     );
     const snapshots = withDamagedSnapshot(this.#contexts.snapshots, before, snapshot, what);
-    this.#findings = await findingsOf(this.#contexts, this.#root, snapshots, log);
+    await this.#update({ snapshots });
+  }
+
+  /** Marks the checkpoint's root as damaged. @internal */
+  rejectRoot(what: string): Promise<void> {
+    return this.#updateCheckpoint(({ rootPath, damages }) => ({
+      root: undefined,
+      damages: [pathDamage(rootPath, what), ...damages],
+    }));
+  }
+
+  /** Marks page files as damaged, unless they are already. @internal */
+  rejectPages(places: readonly { path: string; offset: number; what: string }[]): Promise<void> {
+    return this.#updateCheckpoint(({ damages }) => {
+      const added = places
+        .filter(({ path }) => !damages.some((known) => known.path === path))
+        .map(({ path, offset, what }) => dataCorruption(path, offset, what));
+      return { damages: [...damages, ...added] };
+    });
+  }
+
+  #updateCheckpoint(change: (old: SurveyedCheckpoint) => Partial<SurveyedCheckpoint>) {
+    const { checkpoint: old, wrongKinds } = this.#findings.pages;
+    invariant(old !== undefined, "there is no checkpoint to reject");
+    return this.#update({ pages: { checkpoint: { ...old, ...change(old) }, wrongKinds } });
+  }
+
+  async #update(changed: Partial<Pick<DirectoryFindings, "snapshots" | "pages" | "log">>) {
+    const surveys = { ...this.#findings, ...changed };
+    this.#findings = await findingsOf(this.#contexts, this.#root, surveys);
   }
 
   /** Yields every readable entry in write order. An index may appear more than once. */
@@ -198,7 +276,7 @@ export class DirectoryRepair {
    * is rewritten from the snapshot on. Returns the name of the directory with the files set aside.
    */
   async mend(options: { readonly isAlone: boolean }): Promise<string> {
-    const { identity, state, log, snapshots } = this.findings;
+    const { identity, state, log, snapshots, pages } = this.findings;
     if (!this.canMend(options.isAlone) || identity === undefined || state === undefined) {
       const message = `${this.#options.directory} cannot be mended without data loss`;
       throw new EngineError("INVALID_REQUEST", message);
@@ -206,13 +284,16 @@ export class DirectoryRepair {
     const away = snapshots.damaged.flatMap(({ names }) =>
       names.map((name) => `${SNAPSHOTS_NAME}/${name}`),
     );
+    const old = await dataFiles(this.#options);
+    if (pages.checkpoint?.damages.length) {
+      away.push(...old.filter((path) => path.startsWith(`${PAGES_NAME}/`)));
+    }
     const keptIn = await this.#begin();
     let take: readonly string[] = [];
     if (log.damages.length > 0) {
       const prepared = { ...this.#prepared, segmentBytes: this.segmentBytes };
       await rewriteLog(prepared, { identity, log, state, entries: this.entries(state) });
       take = (await finishedFiles(prepared)).filter((path) => path.startsWith(`${LOG_NAME}/`));
-      const old = await dataFiles(this.#options);
       away.push(...old.filter((path) => path.startsWith(`${LOG_NAME}/`)));
     }
     return this.#exchange(keptIn, away, take);
@@ -238,7 +319,9 @@ export class DirectoryRepair {
   async close(): Promise<void> {
     const { fileSystem } = this.#options;
     for (const { file } of this.findings.log.files) await file.close();
+    this.#pageReader.close();
     try {
+      await this.#scratch.close();
       const path = this.#prepared.directory;
       if (this.#ownsPrepared) await naming("removing", path, () => removeTree(fileSystem, path));
     } finally {
@@ -266,8 +349,11 @@ export class DirectoryRepair {
     data: readonly string[],
     take: readonly string[],
   ): Promise<string> {
-    const { log, snapshots } = this.#findings;
-    const others = [...this.#root.damages, ...snapshots.wrongKinds, ...log.wrongKinds]
+    const { log, snapshots, pages } = this.#findings;
+    // Windows cannot move a file that is open.
+    this.#pageReader.close();
+    const wrongKinds = [snapshots, pages, log].flatMap((survey) => survey.wrongKinds);
+    const others = [...this.#root.damages, ...wrongKinds]
       .map(({ path }) => path.slice(this.directory.length + 1))
       .filter((path) => path !== IDENTITY_NAME && !isExchangeName(path));
     // Once the exchange is recorded, the next startup needs these files to finish it.

@@ -15,7 +15,7 @@ export interface LogPart {
 
 /** A consistent state that can still be read from a data directory. */
 export interface ReadableState {
-  /** The snapshot that the state starts from, or `undefined` if it starts from an empty log. */
+  /** The snapshot or checkpoint that the state starts from, or `undefined` for an empty log. */
   readonly snapshot: SnapshotLabel | undefined;
   /** The locations of the entries after the snapshot, in order and without gaps. */
   readonly parts: readonly LogPart[];
@@ -27,7 +27,7 @@ export interface ReadableState {
   readonly isComplete: boolean;
 }
 
-/** The snapshots of a directory, oldest first. */
+/** The snapshots of a directory and its checkpoint, oldest first. */
 export interface JudgedSnapshots {
   readonly good: readonly SnapshotLabel[];
   /** The positions of the damaged snapshots. */
@@ -72,14 +72,17 @@ export function newestReadableState(
   return newest;
 }
 
-/** Returns the same state, starting from the newest snapshot it includes, as startup would. */
+/**
+ * Returns the same state, starting from the last of `snapshots` that it includes. They are in the
+ * order in which startup prefers them, worst first.
+ */
 export function fromNewestSnapshot(
   state: ReadableState,
   snapshots: readonly SnapshotLabel[],
 ): ReadableState {
   const covered = state.snapshot?.lastIncluded ?? LOG_ORIGIN;
   const snapshot = snapshots
-    .filter(({ lastIncluded }) => lastIncluded.index > covered.index)
+    .filter(({ lastIncluded }) => lastIncluded.index >= covered.index)
     .filter(({ lastIncluded }) => holds(covered, state.parts, lastIncluded))
     .at(-1);
   if (snapshot === undefined) return state;

@@ -1,5 +1,5 @@
 import type { NodeIdentity } from "@d-engine/core";
-import { LOG_NAME, SNAPSHOTS_NAME } from "../directory/data-directory.js";
+import { DATA_FOLDERS } from "../directory/data-directory.js";
 import {
   EXCHANGE_NAME,
   type Exchange,
@@ -11,15 +11,18 @@ import { findWrongKinds, pathDamage } from "../directory/file-kinds.js";
 import {
   IDENTITY_NAME,
   IDENTITY_TEMPORARY_NAME,
-  readIdentity,
+  type IdentityFile,
+  readIdentityFile,
 } from "../directory/identity-file.js";
 import { LONE_STARTS_NAME, STARTS_NAME } from "../directory/start-file.js";
 import { FileDamage, naming } from "../storage-errors.js";
 
-/** The state of a data directory's files other than its log and snapshots. */
+/** The state of a data directory's files other than its log, snapshots and pages. */
 export interface RootSurvey {
   /** `undefined` if the identity file is damaged or missing. */
   readonly identity: NodeIdentity | undefined;
+  /** `undefined` if the identity is lost. */
+  readonly format: number | undefined;
   /** Damaged paths, which a repair sets aside if they exist. */
   readonly damages: readonly FileDamage[];
   /** The interrupted repair that was finished, if there was one. */
@@ -50,14 +53,13 @@ export async function surveyRoot(context: ExchangeContext): Promise<RootSurvey> 
     ...(await check([PREPARED_NAME], "directory")),
   ];
   damages.push(...wrongKinds.filter(({ path }) => path !== damages[0]?.path));
-  // Check only for broken symbolic links, because the log and snapshot checks report everything
-  // else.
-  await check([LOG_NAME, SNAPSHOTS_NAME], "directory");
-  const identity = isDamaged(IDENTITY_NAME)
+  // Check only for broken symbolic links, because the other surveys report everything else.
+  await check(DATA_FOLDERS, "directory");
+  const file = isDamaged(IDENTITY_NAME)
     ? undefined
     : await collecting(damages, () => identityOf(context));
   const isHalfReplaced = isDamaged(EXCHANGE_NAME) && present.includes(PREPARED_NAME);
-  return { identity, damages, finished, isHalfReplaced };
+  return { identity: file?.identity, format: file?.format, damages, finished, isHalfReplaced };
 }
 
 const fileNames = [
@@ -89,8 +91,8 @@ async function identityOf({
   directory,
   fileSystem,
   crc32,
-}: ExchangeContext): Promise<NodeIdentity> {
-  const identity = await readIdentity(fileSystem, directory, crc32);
+}: ExchangeContext): Promise<IdentityFile> {
+  const identity = await readIdentityFile(fileSystem, directory, crc32);
   if (identity !== undefined) return identity;
   throw pathDamage(`${directory}/${IDENTITY_NAME}`, "it is missing");
 }

@@ -1,7 +1,11 @@
 import { stat } from "node:fs/promises";
 import { etcdSnapshotPieces } from "@d-engine/etcd";
-import { loadBackup } from "@d-engine/server";
-import { writeNewFile } from "@d-engine/server/internal";
+import {
+  loadStore,
+  temporaryDirectoryName,
+  withScratchPages,
+  writeNewFile,
+} from "@d-engine/server/internal";
 import type { CliIo } from "../cli-io.js";
 import { EXIT, type ExitCode } from "../exit-codes.js";
 import { type RemoteOptions, withAdmin } from "../remote-options.js";
@@ -12,10 +16,21 @@ export async function exportToEtcd(
   options: RemoteOptions,
   io: CliIo,
 ): Promise<ExitCode> {
-  const view = await withAdmin(options, (admin) => loadBackup(admin.downloadSnapshot()));
-  const { size: bytes } = await writeNewFile(file, etcdSnapshotPieces(view), (path) => stat(path));
-  const { revision, keys } = view;
-  const leases = [...view.state.leases.leases()].length;
+  const directory = await temporaryDirectoryName(`${file}.scratch`);
+  const { bytes, revision, keys, leases } = await withScratchPages(directory, async (scratch) => {
+    const { machine } = await withAdmin(options, (admin) =>
+      loadStore(admin.downloadSnapshot(), scratch),
+    );
+    const { size } = await writeNewFile(file, etcdSnapshotPieces(machine.view()), (path) =>
+      stat(path),
+    );
+    return {
+      bytes: size,
+      revision: machine.revision,
+      keys: machine.keys,
+      leases: machine.leaseCount,
+    };
+  });
   if (options.json) io.out(`${JSON.stringify({ file, bytes, revision, keys, leases })}\n`);
   else io.out(`ok, ${file}: ${keys} keys and ${leases} leases, at revision ${revision}\n`);
   return EXIT.ok;

@@ -40,12 +40,12 @@ export async function flushPages(
 /** Bounds the memory of a state that is being loaded or replayed, by flushing it without a root. */
 export class Spiller {
   readonly #store: PageStore;
-  readonly #state: PagedState;
+  readonly #state: Pick<PagedState, "needs">;
   readonly #isRequired: boolean;
   #hasSpace = true;
 
   /** Unless `isRequired`, a full disk leaves the pages in memory, so that the node still starts. */
-  constructor(store: PageStore, state: PagedState, isRequired: boolean) {
+  constructor(store: PageStore, state: Pick<PagedState, "needs">, isRequired: boolean) {
     this.#store = store;
     this.#state = state;
     this.#isRequired = isRequired;

@@ -1,0 +1,51 @@
+import { CodecError, Reader } from "@d-engine/codec";
+import type { SnapshotRecord } from "@d-engine/core";
+import { AUTH_NAMESPACE } from "../auth/auth-snapshot.js";
+import { AuthSnapshotReader } from "../auth/auth-snapshot-reader.js";
+import type { AuthState } from "../auth/auth-state.js";
+import type { Lease } from "../leases/lease.js";
+import { type LeasePart, LeaseSnapshotReader } from "../leases/lease-snapshot-reader.js";
+import { Forest, type TreeName } from "../pages/forest.js";
+import type { Page } from "../pages/page.js";
+import { corrupt } from "../snapshot/store-reader.js";
+
+/** The content of a `CheckpointRoot`. Unlike a restoration, decoding it reads no page. */
+export class StoredRoot {
+  readonly revision: number;
+  readonly auth: AuthState;
+  /** The leases of sessions, which a root repeats, by ID. */
+  readonly sessionLeases = new Map<number, Lease>();
+  /** The clock, the ended aliases and the sessions. */
+  readonly leaseParts: Exclude<LeasePart, { kind: "lease" }>[] = [];
+  readonly #forest = new Forest();
+
+  /** @throws EngineError `DATA_CORRUPTION`, `VERSION_MISMATCH` */
+  constructor([head, ...others]: readonly SnapshotRecord[]) {
+    const [leases, auth] = [new LeaseSnapshotReader(), new AuthSnapshotReader()];
+    try {
+      const reader = new Reader((head ?? corrupt("has no trees")).value);
+      this.#forest.decode(reader);
+      this.revision = reader.uint64("revision");
+      for (const record of others) {
+        if (authNamespaces.has(record.key[0]!)) auth.read(record);
+        else this.#addLeasePart(leases.read(record));
+      }
+    } catch (cause) {
+      if (!(cause instanceof CodecError)) throw cause;
+      corrupt(`cannot be read: ${cause.message}`, cause);
+    }
+    this.auth = auth.finish();
+  }
+
+  /** Returns the top page of a tree, which is not loaded. */
+  top(tree: TreeName): Page {
+    return this.#forest.trees[tree].root;
+  }
+
+  #addLeasePart(part: LeasePart): void {
+    if (part.kind === "lease") this.sessionLeases.set(part.lease.id, part.lease);
+    else this.leaseParts.push(part);
+  }
+}
+
+const authNamespaces: ReadonlySet<number> = new Set(Object.values(AUTH_NAMESPACE));

@@ -1,0 +1,312 @@
+import { existsSync, mkdirSync, rmSync, truncateSync } from "node:fs";
+import { join } from "node:path";
+import type { WriteCommand } from "@d-engine/codec";
+import { beforeAll, describe, expect, it } from "vitest";
+import { repeats } from "../../../../tools/checks/thorough.js";
+import {
+  appendWrites,
+  CHECKPOINT_KEYS,
+  checkpointFile,
+  checkpointSample,
+  damageText,
+  damageTree,
+  flipBit,
+  purgedSample,
+  putOf,
+  SAMPLE_LEASE,
+} from "../../test/repair/checkpoint-samples.js";
+import { examine, repairAndStart, salvagedKeys } from "../../test/repair/follow-remedy.js";
+import { tryStart, withNode } from "../../test/repair/offline-node.js";
+import { appendEntry } from "../../test/repair/stored-faults.js";
+import {
+  batchWith,
+  editJson,
+  type Image,
+  imageOf,
+  withDirectory,
+  write,
+} from "../../test/repair/stored-files.js";
+import { DataRepair } from "./data-repair.js";
+import type { RepairReport } from "./repair-report.js";
+import { rescueDirectory } from "./rescue-directory.js";
+
+let whole: Image;
+let purged: Image;
+beforeAll(async () => {
+  whole = await checkpointSample();
+  purged = purgedSample(whole);
+});
+
+const text = (bytes: Uint8Array): string => Buffer.from(bytes).toString();
+const without = (...lost: string[]) => CHECKPOINT_KEYS.filter((key) => !lost.includes(key));
+
+/** The sample's keys that a report names. */
+function namedKeys({ affected }: RepairReport): string[] {
+  return CHECKPOINT_KEYS.filter((key) =>
+    affected?.items.some((item) =>
+      item.kind === "range"
+        ? key >= text(item.from) && (item.to === undefined || key < text(item.to))
+        : key === text(item.key),
+    ),
+  );
+}
+
+function toDirectory(path: string): string {
+  rmSync(path, { force: true });
+  mkdirSync(path);
+  return path;
+}
+
+const pagesOf = (dataDir: string) => checkpointFile(dataDir, ".pages");
+
+describe("repair of an undamaged directory with a checkpoint", () => {
+  it("finds nothing, whatever the dead bytes hold, and removes its own leftovers", () =>
+    withDirectory(purged, async (dataDir) => {
+      flipBit(pagesOf(dataDir), 0);
+      write(join(dataDir, "pages/0000000090.pages"), "a leftover");
+      const before = imageOf(dataDir);
+      write(join(dataDir, ".scratch/4278190080.pages"), "from a killed repair");
+      const report = await examine(dataDir);
+      expect(report).toMatchObject({ remedy: "none", checkpoint: { isDamaged: false } });
+      expect(imageOf(dataDir)).toEqual(before);
+      expect(await tryStart(dataDir)).toEqual(CHECKPOINT_KEYS);
+    }));
+
+  it("ignores the checkpoint of a directory that has format 1", () =>
+    withDirectory(whole, async (dataDir) => {
+      editJson(join(dataDir, "identity.json"), { format: 1 });
+      flipBit(checkpointFile(dataDir, ".root"), 20);
+      const report = await examine(dataDir);
+      expect([report.remedy, report.checkpoint]).toEqual(["none", undefined]);
+    }));
+});
+
+describe("repair of a damaged checkpoint that the log can replace", () => {
+  it.each<{ name: string; what: RegExp; cause: (dataDir: string) => string }>([
+    { name: "a page", what: /checksum/, cause: (dataDir) => damageText(dataDir, "value-20.") },
+    {
+      name: "the root",
+      what: /checksum does not match/,
+      cause: (dataDir) => flipBit(checkpointFile(dataDir, ".root"), 20),
+    },
+    {
+      name: "a missing page file",
+      what: /it is missing/,
+      cause: (dataDir) => {
+        const file = pagesOf(dataDir);
+        rmSync(file);
+        return file;
+      },
+    },
+    {
+      name: "a short page file",
+      what: /it has 600 bytes/,
+      cause: (dataDir) => {
+        truncateSync(pagesOf(dataDir), 600);
+        return pagesOf(dataDir);
+      },
+    },
+    {
+      name: "a directory in place of a page file",
+      what: /a directory, not a file/,
+      cause: (dataDir) => toDirectory(pagesOf(dataDir)),
+    },
+    {
+      name: "a directory in place of the root",
+      what: /a directory, not a file/,
+      cause: (dataDir) => toDirectory(checkpointFile(dataDir, ".root")),
+    },
+    {
+      name: "a directory in place of a leftover",
+      what: /a directory, not a file/,
+      cause: (dataDir) => toDirectory(join(dataDir, "pages/0000000090.pages")),
+    },
+    {
+      name: "a file in place of the directory",
+      what: /a file, not a directory/,
+      cause: (dataDir) => {
+        rmSync(join(dataDir, "pages"), { recursive: true });
+        write(join(dataDir, "pages"), "");
+        return join(dataDir, "pages");
+      },
+    },
+  ])("agrees with a start, and loses nothing: $name", ({ what, cause }) =>
+    withDirectory(whole, async (dataDir) => {
+      const file = cause(dataDir);
+      expect(await tryStart(dataDir)).toMatchObject({
+        code: "DATA_CORRUPTION",
+        message: expect.stringContaining(`${file} is damaged`),
+      });
+      const { report, started } = await repairAndStart(dataDir);
+      const damages = [{ file, what: expect.stringMatching(what) }];
+      expect(report).toMatchObject({ remedy: "mend", lost: undefined, damages });
+      expect(report.affected?.isLost).not.toBe(true);
+      expect(started).toEqual(CHECKPOINT_KEYS);
+    }),
+  );
+});
+
+describe("repair of a directory that needs its checkpoint", () => {
+  it("rewrites a log that is damaged before the checkpoint", () =>
+    withDirectory(whole, async (dataDir) => {
+      await appendWrites(dataDir, [putOf("z", "later")]);
+      const { file, offset } = batchWith(dataDir, "value-20.");
+      flipBit(file, offset + 70);
+      const { report, started } = await repairAndStart(dataDir);
+      expect([report.remedy, started]).toEqual(["mend", [...CHECKPOINT_KEYS, "z"]]);
+    }));
+
+  it("salvages it if the identity is lost", () =>
+    withDirectory(purged, async (dataDir) => {
+      rmSync(join(dataDir, "identity.json"));
+      expect(await examine(dataDir)).toMatchObject({ remedy: "salvage" });
+      expect(await salvagedKeys(dataDir)).toBe(CHECKPOINT_KEYS.length);
+    }));
+
+  it("has nothing left without the root", () =>
+    withDirectory(purged, async (dataDir) => {
+      flipBit(checkpointFile(dataDir, ".root"), 20);
+      expect(await examine(dataDir)).toMatchObject({ remedy: "nothingLeft" });
+    }));
+
+  it("names the keys of a damaged page, and keeps all others", () =>
+    withDirectory(purged, async (dataDir) => {
+      damageText(dataDir, "value-20.");
+      {
+        await using repair = await DataRepair.open(dataDir);
+        await expect(repair.apply({ acceptDataLoss: false })).rejects.toThrow(/accept the data/);
+      }
+      const { report, started } = await repairAndStart(dataDir);
+      const lost = namedKeys(report);
+      expect(lost).toContain("k20");
+      expect(lost.length).toBeLessThan(10);
+      expect(report).toMatchObject({
+        remedy: "goBack",
+        lost: undefined,
+        affected: { keys: lost.length, items: [{ keys: lost.length }], isLost: true },
+        state: { keys: CHECKPOINT_KEYS.length - lost.length },
+      });
+      expect(started).toEqual(without(...lost));
+      expect(existsSync(join(dataDir, ".scratch"))).toBe(false);
+      const values = await withNode(dataDir, async ({ store }) =>
+        ["k10", "large"].map((key) => text(store.getByString(key)!)),
+      );
+      expect(values).toEqual(["value-10.", "value-large.".padEnd(100, "x")]);
+    }));
+
+  it("names the key of a damaged large value", () =>
+    withDirectory(purged, async (dataDir) => {
+      damageText(dataDir, "value-large.");
+      const { report, started } = await repairAndStart(dataDir);
+      expect(report.affected).toMatchObject({ keys: 1, items: [{ kind: "value" }] });
+      expect([namedKeys(report), started]).toEqual([["large"], without("large")]);
+    }));
+
+  it("drops the keys whose lease is lost, instead of making them permanent", () =>
+    withDirectory(purged, async (dataDir) => {
+      await damageTree(dataDir, "leases");
+      const { report, started } = await repairAndStart(dataDir);
+      const items = [{ kind: "lease" }, { kind: "lease" }];
+      expect(report.affected).toMatchObject({ keys: 2, items, hasLeaseData: true });
+      expect([namedKeys(report), started]).toEqual([["leased", "ttl"], without("leased", "ttl")]);
+    }));
+
+  it.each(["events", "deadlines", "leaseKeys"] as const)("loses no key with the tree %s", (tree) =>
+    withDirectory(purged, async (dataDir) => {
+      await appendWrites(dataDir, [putOf("z", "later"), remove("k11")]);
+      await damageTree(dataDir, tree);
+      const { report, started } = await repairAndStart(dataDir);
+      const hasHistory = tree === "events";
+      expect(report.affected).toMatchObject({ keys: 0, hasHistory, hasLeaseData: !hasHistory });
+      expect([report.lost, started]).toEqual([undefined, [...without("k11"), "z"]]);
+      const due = await withNode(dataDir, async ({ store }) => store.expiredAt(2 ** 40)?.leases);
+      expect(due).toHaveLength(2);
+    }),
+  );
+
+  it("names exactly the keys that a flipped bit loses, wherever it is", async () => {
+    const bytes = [...purged].find(([path]) => path.endsWith(".pages"))![1].length;
+    for (let offset = 9; offset < bytes; offset += Math.ceil(bytes / repeats(12))) {
+      await withDirectory(purged, async (dataDir) => {
+        flipBit(pagesOf(dataDir), offset);
+        const { report, started } = await repairAndStart(dataDir);
+        const lost = namedKeys(report);
+        expect(report.affected?.keys, `byte ${offset}`).toBe(lost.length);
+        expect(started, `byte ${offset}`).toEqual(without(...lost));
+      });
+    }
+  });
+
+  it("makes a cluster member rejoin, and rescues it only with consent", () =>
+    withDirectory(purged, async (dataDir) => {
+      const member = { nodeId: 2 as never, address: "b:1", status: "promotable" } as const;
+      const change = { kind: "addNode", ...member } as const;
+      await appendEntry({ kind: "config", change }, { isCommitted: true })(dataDir);
+      damageText(dataDir, "value-large.");
+      expect(await examine(dataDir)).toMatchObject({ remedy: "rejoin", affected: { keys: 1 } });
+      await expect(rescueDirectory(dataDir)).rejects.toThrow(/1 of its keys are in damaged pages/);
+      const rescue = await rescueDirectory(dataDir, { acceptDataLoss: true });
+      expect(rescue).toMatchObject({ kind: "rescued", lostKeys: 1 });
+      expect(await tryStart(dataDir)).toEqual(without("large"));
+    }));
+});
+
+const remove = (key: string) => ({ kind: "delete", key: Buffer.from(key) }) as const;
+
+describe("the replay after a damaged page", () => {
+  const key = Buffer.from("k20");
+  const inPage = (dataDir: string) => damageText(dataDir, "value-20.");
+  const inLeases = (dataDir: string) => damageTree(dataDir, "leases");
+  const compare = {
+    key,
+    rangeEnd: undefined,
+    target: "version",
+    result: "equal",
+    number: 0,
+    value: key,
+  };
+  const revoke = { kind: "leaseRevoke", id: SAMPLE_LEASE } as const;
+
+  it.each<{ name: string; damage: (dataDir: string) => unknown; write: object }>([
+    {
+      name: "a compare-and-swap of a lost key",
+      damage: inPage,
+      write: { kind: "compareAndSwap", key, expected: undefined, value: key },
+    },
+    {
+      name: "a transaction that compares a lost key",
+      damage: inPage,
+      write: { kind: "txn", compares: [compare], success: [putOf("guess", "")], failure: [] },
+    },
+    { name: "a delete of a lost key", damage: inPage, write: remove("k20") },
+    {
+      name: "a put with a lost lease",
+      damage: inLeases,
+      write: putOf("guess", "", { lease: SAMPLE_LEASE }),
+    },
+    { name: "the end of a lost lease", damage: inLeases, write: revoke },
+    {
+      name: "the end of a lease with a lost key",
+      damage: (dataDir) => damageText(dataDir, "value-leased."),
+      write: revoke,
+    },
+  ])("stops at $name", ({ damage, write }) =>
+    withDirectory(purged, async (dataDir) => {
+      const writes = [putOf("y", "before"), write as WriteCommand, putOf("z", "after")];
+      const first = await appendWrites(dataDir, writes);
+      await damage(dataDir);
+      const { report, started } = await repairAndStart(dataDir);
+      expect(report.lost).toEqual({ from: first + 1, to: first + 2 });
+      expect(started).toEqual([...without(...namedKeys(report), "leased"), "y"]);
+    }),
+  );
+
+  it("applies a put that replaces a lost key, and all that reads no lost data", () =>
+    withDirectory(purged, async (dataDir) => {
+      await appendWrites(dataDir, [putOf("k20", "new"), remove("k33"), revoke]);
+      inPage(dataDir);
+      const { report, started } = await repairAndStart(dataDir);
+      const lost = namedKeys(report).filter((name) => name !== "k20");
+      expect([report.lost, started]).toEqual([undefined, without(...lost, "k33", "leased")]);
+    }));
+});
