@@ -26,7 +26,7 @@ import type { ResolvedSettings } from "./options.js";
 import type { PeerTransport } from "./peers/peer-transport.js";
 import type { NodeSecurity } from "./security/node-security.js";
 import { settingAdvice } from "./settings/setting-conflicts.js";
-import { diskQuota, memoryQuota, spaceForWrites } from "./settings/store-quota.js";
+import { diskQuota, memoryQuota, pageSizes, spaceForWrites } from "./settings/store-quota.js";
 import { keepingStoredFiles } from "./settings/stored-files.js";
 import { raiseCommand } from "./snapshots/restored-revision.js";
 import { StoreSpace } from "./space/store-space.js";
@@ -202,7 +202,7 @@ async function assembleKvNode(
     realPath === undefined
       ? memoryQuota(settings.room)
       : diskQuota(settings.room, diskSpace, hooks.quotaBytes);
-  const store = new KvStateMachine({ ...settings.limits, room });
+  const store = new KvStateMachine({ ...settings.limits, room }, pageSizes(settings.room, room));
   store.appliesInParts = true;
   const stamps = kvStamps(store);
   const isAuthEnabled = (): boolean => store.auth.enabled;

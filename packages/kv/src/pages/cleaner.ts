@@ -7,7 +7,7 @@ import type { Tree } from "./tree.js";
 
 /**
  * For each effort: the garbage per live byte at which cleaning begins, the live share below which
- * a file is worth rewriting, and the garbage that is always ignored, as a share of the cache.
+ * a file is worth rewriting, and the garbage that is always ignored, as a share of a full file.
  * Under load, waiting pays, because more of a file dies by itself.
  */
 const thresholds = {
@@ -16,7 +16,10 @@ const thresholds = {
   thorough: { garbage: 0, live: 9 / 10, ignored: 0 },
 } as const;
 
-/** Files below this share of the cache are folded into one once there are too many of them. */
+/** A file's header and the branches that a rewrite itself replaces count as garbage at once. */
+const unavoidablePages = 4;
+
+/** Files below this share of a full one are folded into one once there are too many of them. */
 const smallShare = 1 / 16;
 const smallFilesMax = 32;
 
@@ -26,7 +29,7 @@ export function chooseVictims(
   effort: CleaningEffort,
   bytesMax: number,
 ): ReadonlySet<number> {
-  const { cacheBytes } = space.pager.sizes;
+  const { changedBytesMax: fileBytes, pageBytes } = space.pager.sizes;
   const limits = thresholds[effort];
   const files = [...space.files].sort(([, a], [, b]) => liveShare(a) - liveShare(b));
   let [live, garbage] = [0, 0];
@@ -34,11 +37,12 @@ export function chooseVictims(
     live += Math.min(bytes, liveBytes);
     garbage += Math.max(0, bytes - liveBytes);
   }
-  const isSmall = ({ bytes }: FileUse): boolean => bytes < cacheBytes * smallShare;
+  const isSmall = ({ bytes }: FileUse): boolean => bytes < fileBytes * smallShare;
   const foldsSmall = files.filter(([, use]) => isSmall(use)).length > smallFilesMax;
-  const isDue = garbage > live * limits.garbage + cacheBytes * limits.ignored;
+  const ignored = fileBytes * limits.ignored + pageBytes * unavoidablePages;
+  const isDue = garbage > live * limits.garbage + ignored;
   // A pass reads every branch, so a large store cleans many files in one.
-  let left = Math.min(bytesMax, Math.max(4 * cacheBytes, live / 8));
+  let left = Math.min(bytesMax, Math.max(4 * fileBytes, live / 8));
   let unwanted = isDue ? garbage - (live * limits.garbage * 3) / 4 : 0;
   const victims = new Set<number>();
   for (const [file, use] of files) {

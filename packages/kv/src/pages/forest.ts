@@ -43,7 +43,7 @@ export class Forest implements ChangedPages {
   }
 
   get changedBytesMax(): number {
-    return this.space.pager.sizes.cacheBytes;
+    return this.space.pager.sizes.changedBytesMax;
   }
 
   flush(file: number): PageFlush {

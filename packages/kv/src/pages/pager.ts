@@ -7,8 +7,10 @@ import { Cached, Frames, PageCache } from "./page-cache.js";
 
 /** The sizes of a store's pages, in bytes. They may differ between members and between runs. */
 export interface PageSizes {
-  /** The memory for stored pages and values. Changed pages may take as much again. */
+  /** The memory for stored pages and values. */
   readonly cacheBytes: number;
+  /** The memory for changed pages, and so the usual size of a file. At most `cacheBytes`. */
+  readonly changedBytesMax: number;
   /** The size above which a page is split. */
   readonly pageBytes: number;
   /** The largest value that lies within its leaf. */
@@ -17,6 +19,7 @@ export interface PageSizes {
 
 export const PAGE_SIZES: PageSizes = Object.freeze({
   cacheBytes: 32 * 2 ** 20,
+  changedBytesMax: 32 * 2 ** 20,
   pageBytes: 4096,
   inlineBytesMax: 1024,
 });
@@ -43,7 +46,8 @@ export class Pager {
   #failure: PageFailure | undefined;
 
   constructor(sizes: Partial<PageSizes> = {}) {
-    this.sizes = { ...PAGE_SIZES, ...sizes };
+    const given = { ...PAGE_SIZES, ...sizes };
+    this.sizes = { ...given, changedBytesMax: Math.min(given.changedBytesMax, given.cacheBytes) };
     this.frames = new Frames(this.sizes.pageBytes);
     this.cache = new PageCache(this.sizes.cacheBytes, this.frames);
   }
@@ -51,7 +55,7 @@ export class Pager {
   attach(source: PageSource): void {
     this.source = source;
     // A flush moves this much from the changed pages to the cache, which then evicts as much.
-    this.frames.freeMax = this.sizes.cacheBytes / this.sizes.pageBytes;
+    this.frames.freeMax = this.sizes.changedBytesMax / this.sizes.pageBytes;
   }
 
   /** Returns the page, loaded. This may unload any other stored page. */

@@ -1,6 +1,6 @@
 import { integer, type SettingRules } from "@d-engine/core";
 import { MemoryQuota, type MemorySize } from "@d-engine/kv";
-import { DiskReserve, NO_QUOTA } from "@d-engine/kv/internal";
+import { DiskReserve, NO_QUOTA, type PageSizes } from "@d-engine/kv/internal";
 import type { DiskSpace } from "../observability/disk-space.js";
 import { type MemoryLimits, memoryLimits } from "./memory-limits.js";
 
@@ -75,6 +75,12 @@ export function diskQuota(
   const disk = new DiskReserve(() => diskSpace.measure());
   diskSpace.onReading = (reading) => disk.update(reading);
   return new MemoryQuota(sizeOf(Math.min(storeBytesMax || NO_QUOTA.totalBytes, quotaBytes)), disk);
+}
+
+/** Keeps a checkpoint within a fifth of the disk's reserve, which is less on a small disk. */
+export function pageSizes({ cacheBytes }: RoomSettings, { disk }: MemoryQuota): Partial<PageSizes> {
+  if (disk === undefined) return { cacheBytes };
+  return { cacheBytes, changedBytesMax: Math.max(MIB, Math.floor(disk.reserveBytes / 5)) };
 }
 
 /**
