@@ -7,10 +7,13 @@ export {
   KV_COMMANDS_LEVEL,
   RESTORED_CLUSTER_LEVEL,
 } from "./commands.js";
+export { KvStore } from "./kv-store.js";
+export { Forest } from "./pages/forest.js";
+export { Page, POINTER_BYTES } from "./pages/page.js";
 export { PageCheck } from "./pages/page-check.js";
-export type { PageSizes } from "./pages/pager.js";
+export { Pager, type PageSizes } from "./pages/pager.js";
 export { PlainLock } from "./plain-lock.js";
-export { valueBytes } from "./records/record.js";
+export { recordValue, valueBytes } from "./records/record.js";
 export { DiskReserve } from "./room/disk-reserve.js";
 export { NO_QUOTA } from "./room/memory-quota.js";
 export { CheckpointLosses } from "./salvage/checkpoint-losses.js";

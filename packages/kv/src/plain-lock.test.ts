@@ -11,6 +11,7 @@ import { expect, it, onTestFinished, vi } from "vitest";
 import { repeats } from "../../../tools/checks/thorough.js";
 import { guardedMachine } from "../test/auth-commands.js";
 import { applyNext, bytes, del, put } from "../test/commands.js";
+import { seenRecord } from "../test/seen.js";
 import { KvStateMachine, MemoryQuota } from "./index.js";
 import { PlainLock } from "./plain-lock.js";
 
@@ -63,7 +64,12 @@ function observe(machine: KvStateMachine, all: readonly Uint8Array[]): unknown[]
       seen.push(String(error));
     }
   };
-  machine.onEvents = (events) => seen.push([...events].map((event) => structuredClone(event)));
+  machine.onEvents = (events) =>
+    seen.push(
+      [...events].map(({ key, record, previous }) =>
+        [record, previous].map((one) => one && seenRecord(key, one)),
+      ),
+    );
   applyNext(machine, stamped({ kind: "leaseGrant", id: 1, ttlMs: 5_000, session: true }));
   applyNext(machine, stamped({ kind: "leaseGrant", id: 2, ttlMs: 9, session: false, keysMax: 2 }));
   for (const command of all) {

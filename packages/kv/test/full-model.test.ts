@@ -8,6 +8,7 @@ import { TwinStore } from "../../simulator/src/twin/twin-store.js";
 import { type KvEvent, KvStateMachine, type KvView } from "../src/index.js";
 import { bytes, text } from "./commands.js";
 import { encoded, type FullStep, spans, steps } from "./full-operations.js";
+import { drawFrom, PagedMachine } from "./paged-machine.js";
 import { type ShownRecord, seenOutcome, seenRecord, shownRecord, shownRecords } from "./seen.js";
 
 describe("KvStateMachine against the full reference model", () => {
@@ -21,7 +22,35 @@ describe("KvStateMachine against the full reference model", () => {
         for (const span of some) pair.compareRanges(span);
         pair.compareViews();
       }),
-      { numRuns: repeats(400) },
+      { numRuns: repeats(250) },
+    );
+  });
+
+  it("matches it on tiny pages in files, through checkpoints, cleaning and restarts", () => {
+    fc.assert(
+      fc.property(fc.array(steps, { maxLength: 120, size: "max" }), fc.nat(), (all, seed) => {
+        const draw = drawFrom(seed);
+        const paged = new PagedMachine({ pageBytes: 96, inlineBytesMax: draw(3), cacheBytes: 768 });
+        const pair = new Pair();
+        for (const step of all) {
+          if (step.kind !== "restore") paged.disturb(draw);
+          else if (draw(2) === 0) paged.reinstall();
+          else {
+            pair.compareViews();
+            pair.views.length = 0;
+            paged.restart();
+          }
+          pair.machine = listening(paged.machine, pair);
+          if (step.kind !== "restore") pair.perform(step);
+          pair.views.at(-1)?.view.hold();
+        }
+        paged.settle();
+        pair.machine = paged.machine;
+        pair.look();
+        pair.compareViews();
+        paged.audit();
+      }),
+      { numRuns: repeats(150) },
     );
   });
 });

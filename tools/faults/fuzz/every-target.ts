@@ -6,6 +6,7 @@ import { framingTargets } from "./targets/framing.js";
 import { identityTargets } from "./targets/identity.js";
 import { kvTarget } from "./targets/kv.js";
 import { messageTargets } from "./targets/messages.js";
+import { pageTargets } from "./targets/pages.js";
 import { peerTargets } from "./targets/peers.js";
 import { portTargets } from "./targets/ports.js";
 import { raftTarget } from "./targets/raft.js";
@@ -22,6 +23,7 @@ export const EVERY_TARGET: readonly FuzzTarget[] = [
   raftTarget,
   ...storageTargets,
   ...snapshotTargets,
+  ...pageTargets,
   ...configTargets,
   ...identityTargets,
   ...framingTargets,

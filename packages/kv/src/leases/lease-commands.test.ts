@@ -70,7 +70,7 @@ describe("applyLeaseKeepAlive", () => {
     const refusal = { code: "LEASE_NOT_FOUND", message: expect.stringContaining(`lease ${id}`) };
     expect(store.at(5).keepAlive(id)).toMatchObject({ succeeded: false, refusal });
     expect(store.revoke(id)).toMatchObject({ succeeded: false, refusal });
-    expect(store.leases.get(id)).toBe(before);
+    expect(store.leases.get(id)).toEqual(before);
   });
 
   it("renews a lease that is overdue but not yet expired, so that it survives a pending expire command", () => {

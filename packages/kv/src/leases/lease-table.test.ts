@@ -93,7 +93,8 @@ describe("LeaseTable", () => {
   });
 
   it("never modifies an existing snapshot view", () => {
-    const table = new LeaseTable({ nowMs: 5, ownLeases: 2 });
+    const table = new LeaseTable();
+    table.restoreClock({ nowMs: 5, ownLeases: 2 });
     table.grant(1, 10, false);
     table.grant(2, 10, true);
     const view = table.view();
@@ -137,7 +138,8 @@ describe("LeaseTable", () => {
 
   it("does bounded work per lease when many leases expire within the same second", () => {
     let looks = 0;
-    const table = new LeaseTable({ nowMs: 1_000, ownLeases: 0 });
+    const table = new LeaseTable();
+    table.restoreClock({ nowMs: 1_000, ownLeases: 0 });
     const count = repeats(100_000);
     for (let id = 1; id <= count; id++) table.add(countingLease(id, () => looks++));
     const bound = 2 * Math.log2(count);

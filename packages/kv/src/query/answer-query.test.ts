@@ -7,7 +7,7 @@ import {
 import { workDone, workSince } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
 import { applyDeleteRange } from "../handlers/delete-range.js";
-import { chunkEvents } from "../history/event-chunk.js";
+import { BLOCK_EVENTS } from "../history/presence-changes.js";
 import { KvStore } from "../kv-store.js";
 import { answerQuery } from "./answer-query.js";
 
@@ -110,8 +110,8 @@ describe("a range query", () => {
         ({ count } = ask(store, third));
       });
       expect(count).toBe(keys - 20);
-      // Each chunk of the later history also takes one search.
-      expect(steps).toBeLessThanOrEqual(12 + Math.ceil(keys / chunkEvents) + 1);
+      // Each block of the later history also takes one search.
+      expect(steps).toBeLessThanOrEqual(12 + Math.ceil(keys / BLOCK_EVENTS) + 1);
     }
   });
 });

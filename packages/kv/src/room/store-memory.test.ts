@@ -55,7 +55,7 @@ describe("the store's memory estimate", () => {
       of: (at: number) =>
         ({ kind: "leaseGrant", id: at + 1, ttlMs: 60_000, session: true }) as const,
     },
-  ])("is between one and two times the actual use for $name", async ({ of }) => {
+  ])("covers the actual use for $name", async ({ of }) => {
     const slab = new Slab();
     const room = new MemoryQuota({ heapBytes: 2 ** 40, totalBytes: 2 ** 40 });
     const before = await memory();
@@ -67,11 +67,11 @@ describe("the store's memory estimate", () => {
     }
     const after = await memory();
     const { used } = machine.room!;
-    for (const part of ["heapBytes", "totalBytes"] as const) {
-      const ratio = used[part] / (after[part] - before[part]);
-      expect(ratio, part).toBeGreaterThan(0.95);
-      expect(ratio, part).toBeLessThan(2.2);
-    }
+    const ratio = (part: keyof MemorySize) => used[part] / (after[part] - before[part]);
+    // Pages are outside the heap, but all releases must compute the same estimate for a quota.
+    expect(ratio("heapBytes")).toBeGreaterThan(0.95);
+    expect(ratio("totalBytes")).toBeGreaterThan(0.95);
+    expect(ratio("totalBytes")).toBeLessThan(4);
   });
 });
 

@@ -1,26 +1,23 @@
 import { describe, expect, it } from "vitest";
-import type { KvRecord } from "../records/record.js";
-import { OrderedIndex } from "../records/record-reader.js";
+import { Forest } from "../pages/forest.js";
+import { RecordParts } from "../records/record-parts.js";
+import { putRecord } from "../records/tree-records.js";
 import { HistoryRestoration } from "./history-restoration.js";
 
-const value = new Uint8Array(8);
-const memory = value.buffer;
-
-function recordOf(revision: number, version = revision): KvRecord {
-  const from = revision % 8;
-  const createRevision = revision - version + 1;
-  return { memory, from, to: from, createRevision, modRevision: revision, version, lease: 0 };
+function recordOf(revision: number) {
+  const value = new Uint8Array(0);
+  return { value, createRevision: 1, modRevision: revision, version: revision, lease: 0 };
 }
 
 /** Sets up a restore for a store whose `key` was last written at revision 2. */
 function arrange() {
-  const index = new OrderedIndex();
-  index.insert("key", recordOf(2));
-  const restoration = new HistoryRestoration({ oldestRevision: 0, oldestEventRevision: 1 }, index);
+  const forest = new Forest();
+  forest.trees.records.seek("key");
+  putRecord(forest.trees.records, new RecordParts().setNumbers(recordOf(2)));
+  const restoration = new HistoryRestoration({ oldestRevision: 0, oldestEventRevision: 1 }, forest);
   const add = (revision: number, kept: boolean) => {
-    const record = kept ? undefined : { ...recordOf(revision), value };
-    const event = { key: "key", revision, record, kept, previous: undefined };
-    restoration.add(event, () => recordOf(revision));
+    const record = kept ? undefined : recordOf(revision);
+    restoration.add({ key: "key", revision, record, kept, previous: undefined });
   };
   return { restoration, add };
 }

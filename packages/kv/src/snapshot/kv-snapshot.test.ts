@@ -1,10 +1,10 @@
 import { encodeKvWrite, Slab } from "@d-engine/codec";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { applyNext, bytes, machineWith, put } from "../../test/commands.js";
-import { EventChunk } from "../history/event-chunk.js";
+import { EventCell } from "../history/event-cell.js";
 import { KvStateMachine } from "../kv-state-machine.js";
 
-it("reads each event about once, even if its revision spans many chunks", () => {
+it("reads each event about once, even if its revision spans many pages", () => {
   const keys = 5_000;
   const machine = machineWith(...Array.from({ length: keys }, (_, at) => put(`k${at}`, "v")));
   const all = {
@@ -14,7 +14,7 @@ it("reads each event about once, even if its revision spans many chunks", () => 
     prevKv: false,
   } as const;
   applyNext(machine, encodeKvWrite(new Slab(), all));
-  const reads = vi.spyOn(EventChunk.prototype, "event");
+  const reads = vi.spyOn(EventCell.prototype, "event");
   onTestFinished(() => reads.mockRestore());
   const snapshot = machine.snapshot();
   const pieces = [];
