@@ -23,6 +23,7 @@ export class StorePages implements PagedState {
   readonly pager: Pager;
   readonly #machine: PagedMachine;
   #seenActivity = 0;
+  #lastPass: { effort: CleaningEffort; index: LogIndex; garbage: number } | undefined;
 
   constructor(pager: Pager, machine: PagedMachine) {
     this.pager = pager;
@@ -33,27 +34,27 @@ export class StorePages implements PagedState {
     this.pager.onFailure = listener;
   }
 
-  /** The current trees, for checks. */
+  /** The current trees. */
   get forest(): Forest {
     return this.#machine.store().forest;
   }
 
   get changedBytes(): number {
-    return this.#machine.store().forest.changedBytes;
+    return this.forest.changedBytes;
   }
 
   get changedBytesMax(): number {
-    return this.#machine.store().forest.changedBytesMax;
+    return this.forest.changedBytesMax;
   }
 
   get freedBytes(): number {
-    return this.#machine.store().forest.space.freedBytes;
+    return this.forest.space.freedBytes;
   }
 
   get counts(): PagedState["counts"] {
     const { cache, reads } = this.pager;
     let [fileBytes, liveBytes] = [0, 0];
-    for (const use of this.#machine.store().forest.space.files.values()) {
+    for (const use of this.forest.space.files.values()) {
       fileBytes += use.bytes;
       liveBytes += Math.min(use.bytes, use.liveBytes);
     }
@@ -65,7 +66,7 @@ export class StorePages implements PagedState {
   }
 
   flush(file: number): PageFlush {
-    return this.#machine.store().forest.flush(file);
+    return this.forest.flush(file);
   }
 
   checkpoint(file: number): { readonly flush: PageFlush; readonly root: StateSnapshot } {
@@ -90,10 +91,18 @@ export class StorePages implements PagedState {
   }
 
   clean(effort: CleaningEffort, bytesMax: number): Iterator<void> | undefined {
-    return this.#machine.store().forest.clean(effort, bytesMax);
+    const { fileBytes, liveBytes } = this.counts;
+    const garbage = fileBytes - liveBytes + this.freedBytes;
+    const [index, last] = [this.#machine.lastApplied(), this.#lastPass];
+    // A pass replaces branches in other files. With very long keys, that can waste as much as it
+    // frees, and an idle store would be cleaned forever.
+    if (last?.effort === effort && last.index === index && garbage >= last.garbage) return undefined;
+    const steps = this.forest.clean(effort, bytesMax);
+    if (steps !== undefined) this.#lastPass = { effort, index, garbage };
+    return steps;
   }
 
   scrub(): Iterator<void> {
-    return this.#machine.store().forest.scrub();
+    return this.forest.scrub();
   }
 }

@@ -16,9 +16,6 @@ const thresholds = {
   thorough: { garbage: 0, live: 9 / 10, ignored: 0 },
 } as const;
 
-/** A file's header and the branches that a rewrite itself replaces count as garbage at once. */
-const unavoidablePages = 4;
-
 /** Files below this share of a full one are folded into one once there are too many of them. */
 const smallShare = 1 / 16;
 const smallFilesMax = 32;
@@ -29,7 +26,7 @@ export function chooseVictims(
   effort: CleaningEffort,
   bytesMax: number,
 ): ReadonlySet<number> {
-  const { changedBytesMax: fileBytes, pageBytes } = space.pager.sizes;
+  const { changedBytesMax: fileBytes } = space.pager.sizes;
   const limits = thresholds[effort];
   const files = [...space.files].sort(([, a], [, b]) => liveShare(a) - liveShare(b));
   let [live, garbage] = [0, 0];
@@ -39,8 +36,7 @@ export function chooseVictims(
   }
   const isSmall = ({ bytes }: FileUse): boolean => bytes < fileBytes * smallShare;
   const foldsSmall = files.filter(([, use]) => isSmall(use)).length > smallFilesMax;
-  const ignored = fileBytes * limits.ignored + pageBytes * unavoidablePages;
-  const isDue = garbage > live * limits.garbage + ignored;
+  const isDue = garbage > live * limits.garbage + fileBytes * limits.ignored;
   // A pass reads every branch, so a large store cleans many files in one.
   let left = Math.min(bytesMax, Math.max(4 * fileBytes, live / 8));
   let unwanted = isDue ? garbage - (live * limits.garbage * 3) / 4 : 0;
