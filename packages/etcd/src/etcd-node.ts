@@ -126,7 +126,19 @@ export class EtcdNode {
     const response = encodeKvAnswer(told, this.header(answer.revision), this.#answers);
     const hint = answer.kind === "range" ? undefined : WAS_APPLIED;
     this.checkAnswerSize(response.body.length + (response.rest?.bytes ?? 0), hint);
-    return response;
+    const { rest } = response;
+    if (rest === undefined) return response;
+    return { ...response, rest: { ...rest, pieces: this.holdingViews(rest.pieces) } };
+  }
+
+  /** Yields parts that are read from views, and keeps those readable while the client pauses. */
+  async *holdingViews<Part>(parts: AsyncIterable<Part>): AsyncGenerator<Part, void> {
+    const release = this.node.store.holdViews();
+    try {
+      yield* parts;
+    } finally {
+      release();
+    }
   }
 
   /** @throws StatusError if a response of this size is too large */

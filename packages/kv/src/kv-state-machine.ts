@@ -503,6 +503,11 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
     return this.#inProgress?.view ?? new KvView(this.#store.snapshot(), this.lastApplied);
   }
 
+  /** Calls `KvView.hold` for all views in use, for a reader that does not know its own. @internal */
+  holdViews(): () => void {
+    return this.paged.pager.pins.hold();
+  }
+
   /** Returns the current state as snapshot records in `KV_NAMESPACE`. */
   snapshot(): StateSnapshot {
     return new KvSnapshot(this.view());

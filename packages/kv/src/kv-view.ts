@@ -1,7 +1,9 @@
-import type { LogIndex } from "@d-engine/core";
+import { invariant, type LogIndex } from "@d-engine/core";
 import { type KvReader, type KvScan, readMulti, readPrefix, readValue } from "./kv-reader.js";
 import { prefixRange } from "./prefix-range.js";
+import type { KvRecord } from "./records/record.js";
 import type { RecordVisitor } from "./records/record-reader.js";
+import { TreeRecords } from "./records/tree-records.js";
 import { type StateHash, stateHash } from "./state-hash.js";
 import type { StoreState } from "./store-state.js";
 
@@ -49,6 +51,13 @@ export class KvView<State extends StoreState = StoreState> implements KvReader {
    */
   walk(visit: RecordVisitor, after?: string): void {
     this.#state.records.walk(prefixRange("", after), visit);
+  }
+
+  /** Returns the key that has `rank` keys before it, and its record. @internal */
+  at(rank: number): readonly [string, KvRecord] {
+    const { records } = this.#state;
+    invariant(records instanceof TreeRecords, "only the records of a tree have ranks");
+    return records.at(rank);
   }
 
   /** Keeps the view readable, however long it is unused, until the returned function is called. @internal */

@@ -96,7 +96,8 @@ export class StorePages implements PagedState {
     const [index, last] = [this.#machine.lastApplied(), this.#lastPass];
     // A pass replaces branches in other files. With very long keys, that can waste as much as it
     // frees, and an idle store would be cleaned forever.
-    if (last?.effort === effort && last.index === index && garbage >= last.garbage) return undefined;
+    if (last?.effort === effort && last.index === index && garbage >= last.garbage)
+      return undefined;
     const steps = this.forest.clean(effort, bytesMax);
     if (steps !== undefined) this.#lastPass = { effort, index, garbage };
     return steps;

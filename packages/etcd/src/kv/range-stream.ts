@@ -74,7 +74,7 @@ class RangeStream {
     const pages = await RangePages.open(etcd, inKeyOrder, request.serializable, bounds);
     const encoder = new PairEncoder(etcd.node.store.leaseNames);
     let held: Uint8Array | undefined;
-    for await (const page of pages.read()) {
+    for await (const page of etcd.holdingViews(pages.read())) {
       if (held !== undefined) await this.#sendResponse([held]);
       if (this.#isClosed) return;
       held = encoder.encode(0x12, page);

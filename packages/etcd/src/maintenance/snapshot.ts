@@ -1,5 +1,6 @@
 import { createHash } from "node:crypto";
 import { EngineError } from "@d-engine/core";
+import type { KvView } from "@d-engine/kv";
 import { afterRequest, type ServedCall, type ServeStream } from "@d-engine/node";
 import { create, toBinary } from "@d-engine/proto";
 import { SnapshotResponseSchema } from "@d-engine/proto/etcd";
@@ -57,7 +58,12 @@ class SnapshotSending {
   }
 
   async run(): Promise<void> {
-    const planning = planEtcdFile(this.#etcd.node.store.view());
+    const view = this.#etcd.node.store.view();
+    await this.#sendView(view).finally(view.hold());
+  }
+
+  async #sendView(view: KvView): Promise<void> {
+    const planning = planEtcdFile(view);
     let part = planning.next();
     for (; !part.done; part = planning.next()) await this.#turn();
     const file = part.value;

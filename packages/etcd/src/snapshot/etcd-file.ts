@@ -17,7 +17,7 @@ import {
   writeNumber,
 } from "../wire/key-values.js";
 import { loginsBucket } from "./logins-bucket.js";
-import { orderOfWrites, type WrittenKeys } from "./order-of-writes.js";
+import { orderOfWrites } from "./order-of-writes.js";
 
 /**
  * Incrementally plans an etcd database file for a state: all keys with their metadata, the leases,
@@ -27,14 +27,14 @@ export function* planEtcdFile(
   view: KvView,
   wallMs = realTime.wallMs(),
 ): Generator<undefined, BoltFile, undefined> {
-  const written = yield* orderOfWrites(view);
+  const ranks = yield* orderOfWrites(view);
   return yield* BoltFile.plan([
     ...["alarm", "auth"].map(emptyBucket),
     { name: "authRoles", elements: () => roleElements(view.state.auth) },
     { name: "authUsers", elements: () => userElements(view.state.auth) },
     emptyBucket("cluster"),
     ...loginsBucket(view.state.auth),
-    { name: "key", elements: () => keyElements(view, written) },
+    { name: "key", elements: () => keyElements(view, ranks) },
     { name: "lease", elements: () => leaseElements(view, wallMs) },
     ...["members", "members_removed"].map(emptyBucket),
     { name: "meta", elements: () => metaElements(view.revision) },
@@ -45,12 +45,11 @@ function emptyBucket(name: string): Bucket {
   return { name, elements: () => [] };
 }
 
-function* keyElements(view: KvView, { keys, order }: WrittenKeys): Generator<LeafElement> {
-  const { records, leases } = view.state;
+function* keyElements(view: KvView, ranks: Uint32Array): Generator<LeafElement> {
+  const { leases } = view.state;
   const element = new KeyElement();
-  for (const at of order) {
-    const key = keys[at]!;
-    const record = records.get(key)!;
+  for (const rank of ranks) {
+    const [key, record] = view.at(rank);
     const leaseAlias = record.lease === 0 ? undefined : leases.aliasOf?.(record.lease);
     element.take(key, leaseAlias === undefined ? record : withAlias(record, leaseAlias));
     yield element;

@@ -5,33 +5,24 @@ const partKeys = 1_000;
 /** Number of elements sorted in one step. */
 const runLength = 4_096;
 
-/** Keys, each with the revision that wrote it. */
-export interface WrittenKeys {
-  /** Keys in the store's form: one byte per character. */
-  readonly keys: readonly string[];
-  readonly revisions: Float64Array;
-  /** Indexes into `keys`, sorted by revision and then by key. */
-  readonly order: Uint32Array;
-}
-
 /**
- * Sorts a snapshot view's keys by mod revision, which is the order in which etcd stores them. Runs
- * incrementally and uses about 24 bytes per key.
+ * Returns the ranks of a view's keys, sorted by mod revision and then by key, which is the order in
+ * which etcd stores them. Runs incrementally, and uses 16 bytes per key while it sorts.
  */
-export function* orderOfWrites(view: KvView): Generator<undefined, WrittenKeys, undefined> {
-  const keys: string[] = [];
+export function* orderOfWrites(view: KvView): Generator<undefined, Uint32Array, undefined> {
   const revisions = new Float64Array(view.keys);
-  while (keys.length < view.keys) {
-    const end = keys.length + partKeys;
+  let rank = 0;
+  let last: string | undefined;
+  while (rank < view.keys) {
+    const end = rank + partKeys;
     view.walk((key, { modRevision }) => {
-      revisions[keys.length] = modRevision;
-      keys.push(key);
-      return keys.length < end;
-    }, keys.at(-1));
+      revisions[rank++] = modRevision;
+      last = key;
+      return rank < end;
+    }, last);
     yield;
   }
-  const order = yield* sortedIndexes(revisions);
-  return { keys, revisions, order };
+  return yield* sortedIndexes(revisions);
 }
 
 /** Bottom-up merge sort: sorts short runs, then merges them. */

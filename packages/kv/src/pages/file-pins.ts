@@ -48,6 +48,14 @@ export class FilePins {
     return pin;
   }
 
+  /** Holds the files of every view that is in use, until the returned function is called. */
+  hold(): () => void {
+    const releases = this.#pins.filter(({ isActive }) => isActive).map((pin) => pin.hold());
+    return () => {
+      for (const release of releases) release();
+    };
+  }
+
   needs(file: number): boolean {
     return this.#pins.some((pin) => pin.isActive && pin.files.has(file));
   }

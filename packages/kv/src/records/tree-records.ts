@@ -35,6 +35,13 @@ export class TreeRecords implements IndexedRecords {
     return cell === undefined ? undefined : parts.readCell(cell, tree.found);
   }
 
+  /** Returns the key that has `rank` keys before it, and its record. */
+  at(rank: number): readonly [string, KvRecord] {
+    const cursor = this.#tree.cursorAtRank(rank);
+    const cell = cursor.cell();
+    return [cell.key, parts.readCell(cell, cursor.pages[0]!).record(this.#tree.pager, true)];
+  }
+
   count(range: KeyRange): number {
     return this.#tree.count(range);
   }
