@@ -161,7 +161,7 @@ describe("compact", () => {
     const stopped = await run("status", ...on);
     expect([stopped.code, stopped.out]).toEqual([
       1,
-      expect.stringMatching(/10 MiB {2}snapshot files[^$]*d-engine space/),
+      expect.stringMatching(/10 MiB {2}page and snapshot files[^$]*d-engine space/),
     ]);
     expect((await run("compact", ...on)).out).toMatch(
       /is 14\n.* took \d\d MiB, and now takes 3\.\d MiB\n$/,

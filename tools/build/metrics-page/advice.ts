@@ -42,7 +42,10 @@ export const ADVICE: Readonly<Record<string, string>> = {
   log_bytes: "at `log_bytes_max`: writes are refused",
   log_segments_total:
     "`made` grows as fast as the log although the store does not: raise `spare_segments_max` if you have set it",
-  snapshot_index: "far behind `applied_index`: snapshots fail, and the log grows",
+  snapshot_index: "far behind `applied_index`: checkpoints fail, and the log grows",
+  checkpoints_total: "`failed` grows: see the log; usually the disk is full",
+  page_reads_total: "rises with every call: the keys in use do not fit in `cache_bytes`",
+  page_live_bytes: "below a third of `page_file_bytes` for long: a download or backup is stuck",
   snapshots_total: "`failed` grows: see the log; usually the disk is full",
   snapshot_sent_bytes_total: "rises often: followers fall behind the retained log",
   revision: "differs between nodes for a long time",

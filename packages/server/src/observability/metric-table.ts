@@ -12,6 +12,7 @@ import {
   perPeer,
   sizeSamples,
 } from "./metric-row.js";
+import { PAGE_METRICS } from "./page-metrics.js";
 
 const ROLES: readonly RoleKind[] = ["learner", "follower", "preCandidate", "candidate", "leader"];
 
@@ -193,10 +194,17 @@ export const METRICS: readonly MetricRow[] = [
       { value: log.segmentsReused, labels: { origin: "reused" } },
     ],
   },
-  gauge("snapshot_bytes", "size of the latest snapshot; 0 if none", (r) => r.snapshotBytes),
-  gauge("snapshot_index", "last log index in the latest snapshot", (r) => {
+  gauge(
+    "snapshot_bytes",
+    "size of the saved state: the page files, or the latest snapshot",
+    (r) => {
+      return r.snapshotBytes;
+    },
+  ),
+  gauge("snapshot_index", "last log index in the latest checkpoint or snapshot", (r) => {
     return r.driver.snapshotIndex;
   }),
+  ...PAGE_METRICS,
   byLabel("snapshots_total", "snapshots by outcome", "outcome", {
     made: "snapshotsMade",
     failed: "snapshotsFailed",

@@ -51,14 +51,14 @@ export interface SpaceReport {
 /**
  * The disk space of a data directory. The six parts add up to `totalBytes`, which is what `du` shows.
  *
- * Live data and history have no files of their own: they are in the snapshot and in the log after
- * it. Each counts once here, first against the snapshot files and then against the log files.
+ * Live data and history have no files of their own: they are in the page files and in the log.
+ * Each counts once here, first against the page files and then against the log files.
  */
 export interface DirectorySpace {
   readonly totalBytes: number;
   readonly liveBytes: number;
   readonly historyBytes: number;
-  /** The rest of the snapshot files: older copies of the data, and a few bytes for each record. */
+  /** The rest of the page files, and any snapshots: older copies of the data, and indexes. */
   readonly snapshotBytes: number;
   /** The rest of the log files: earlier writes, and zeros that later writes will replace. */
   readonly logBytes: number;

@@ -7,7 +7,7 @@ const PARTS = [
   ["liveBytes", "live data", "current keys and values"],
   ["historyBytes", "history", "overwritten and deleted values, kept for watches"],
   ["logBytes", "log", "earlier writes, and room prepared for the next ones"],
-  ["snapshotBytes", "snapshots", "older copies of the data, and their framing"],
+  ["snapshotBytes", "pages", "older copies of the data, indexes and snapshots"],
   ["spareBytes", "spare files", "old log files that wait to be reused"],
   ["otherBytes", "other", "locks, identity and folders"],
 ] as const;

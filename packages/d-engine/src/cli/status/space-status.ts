@@ -98,7 +98,7 @@ async function filesStatus(options: RemoteOptions): Promise<SpaceStatus> {
   const lines = [
     labeled("space", `${shownBytes(totalBytes)} in the directory`),
     sizeLine("", files.logBytes, "log files"),
-    sizeLine("", files.snapshotBytes, "snapshot files"),
+    sizeLine("", files.snapshotBytes, "page and snapshot files"),
     sizeLine("", files.spareBytes, "spare files"),
     sizeLine("", files.otherBytes, "other"),
     labeled(
