@@ -120,8 +120,8 @@ const members: readonly Mutation[] = [
     name: "first-contacts-not-recorded",
     breaks: "a replaced directory never votes",
     file: `${node}/members/start-member.ts`,
-    find: "registrar = instances;",
-    replace: "",
+    find: "[registrar, levels] = [instances, features];",
+    replace: "levels = features;",
     tests: [`${node}/members/start-member.test.ts`],
   },
   {

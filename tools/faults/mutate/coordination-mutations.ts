@@ -57,14 +57,6 @@ export const coordinationMutations: readonly Mutation[] = [
     tests: [`${kv}/src/kv-commands.test.ts`],
   },
   {
-    name: "snapshot-misses-what-was-replaced",
-    breaks: "a snapshot is a consistent point-in-time state",
-    file: `${kv}/src/records/record-rows.ts`,
-    find: "if (page?.epoch === this.#epoch) return page;",
-    replace: "if (page !== undefined) return page;",
-    tests: [`${kv}/src/records/ordered-index.test.ts`],
-  },
-  {
     name: "schedule-claims-what-was-run",
     breaks: "each scheduled time runs once in the cluster",
     file: `${recipes}/src/schedule/run-keys.ts`,

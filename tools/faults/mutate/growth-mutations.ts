@@ -77,8 +77,8 @@ const states: readonly Mutation[] = [
     name: "purged-beyond-applied",
     breaks: "the log is not purged past the applied index",
     file: `${snapshots}/log-purger.ts`,
-    find: "return Math.min(newest, appliedIndex, durableIndex) as LogIndex;",
-    replace: "return newest as LogIndex;",
+    find: "return Math.min(savedIndex(), appliedIndex, durableIndex) as LogIndex;",
+    replace: "return savedIndex();",
     tests: [`${snapshots}/log-purger.test.ts`],
   },
   {

@@ -18,6 +18,7 @@ import { memberMutations } from "./member-mutations.js";
 import type { Mutation } from "./mutation.js";
 import { nodeMutations } from "./node-mutations.js";
 import { ownershipMutations } from "./ownership-mutations.js";
+import { pageMutations } from "./page-mutations.js";
 import { pageRepairMutations } from "./page-repair-mutations.js";
 import { portMutations } from "./port-mutations.js";
 import { readMutations } from "./read-mutations.js";
@@ -52,6 +53,7 @@ export const MUTATIONS: readonly Mutation[] = [
   ...ownershipMutations,
   ...portMutations,
   ...rescueMutations,
+  ...pageMutations,
   ...pageRepairMutations,
   ...backupMutations,
 ];

@@ -117,11 +117,10 @@ const stores: readonly Mutation[] = [
     name: "failed-swap-takes-a-revision",
     breaks: "only a change increases the revision",
     file: `${kv}/handlers/compare-and-swap.ts`,
-    find: "if (succeeded) store.set(key, row, command.value, 0, command.value.length);",
+    find: "if (succeeded) store.set(key, command.value, 0, command.value.length);",
     replace:
-      "const before = row === undefined ? undefined : recordValue(store.recordAt(row));\n" +
-      "  if (succeeded) store.set(key, row, command.value, 0, command.value.length);\n" +
-      "  else if (before !== undefined) store.set(key, row, before, 0, before.length);",
+      "const value = succeeded ? command.value : record && recordValue(record);\n" +
+      "  if (value !== undefined) store.set(key, value, 0, value.length);",
     tests: [`${kv}/kv-state-machine.test.ts`, `${kv}/kv-state-machine.contract.test.ts`],
   },
   {
@@ -134,22 +133,6 @@ const stores: readonly Mutation[] = [
       "    const actual = record === undefined ? 0 : recordValue(record).length;\n" +
       "    return actual === (expected?.length ?? 0);\n  }",
     tests: [`${kv}/kv-state-machine.test.ts`, `${kv}/kv-state-machine.contract.test.ts`],
-  },
-  {
-    name: "view-sees-later-writes",
-    breaks: "a snapshot is a consistent point-in-time state",
-    file: `${kv}/records/key-order.ts`,
-    find: "    this.#epoch++;\n",
-    replace: "",
-    tests: [`${kv}/records/ordered-index.test.ts`],
-  },
-  {
-    name: "rows-are-not-used-again",
-    breaks: "the memory of deleted keys is reused",
-    file: `${kv}/records/record-page.ts`,
-    find: "    this.#free = at;\n",
-    replace: "",
-    tests: [`${kv}/records/record-rows.test.ts`],
   },
   {
     name: "scan-stops-before-0xff",
