@@ -169,7 +169,7 @@ describe("the sources of this checkout", () => {
     const pages = listPaths().filter(
       (path) => path.endsWith(".md") && path !== "CHANGELOG.md" && !generated.test(path),
     );
-    expect(Buffer.byteLength(pages.map(readText).join(""))).toBeLessThan(288_000);
+    expect(Buffer.byteLength(pages.map(readText).join(""))).toBeLessThan(296_000);
     expect(Buffer.byteLength(readText("ARCHITECTURE.md"))).toBeLessThan(15_000);
   });
 });

@@ -46,7 +46,7 @@ export const SECTIONS = {
     zone: "failure domain of this node, such as an availability zone; free text",
     verifyIntervalMs:
       "minimum time between two comparisons of the members' data, which run only after writes; the " +
-      "leader's value counts, and 0 turns them off",
+      "leader's value counts, and 0 turns off both them and the daily check of the page files",
     replaceAfterMs:
       "how long a member must be unreachable before an empty node with its id may replace it " +
       "or a standby learner may take over its vote; 0 allows only manual replacement",
@@ -98,10 +98,11 @@ export const SECTIONS = {
   },
   "raft.snapshot": {
     snapshotEntries:
-      "number of applied entries after which a node takes a snapshot; adapts if not set",
+      "number of applied entries after which a node writes a checkpoint; adapts if not set",
     snapshotLogBytes:
-      "bytes of applied entries after which a node takes a snapshot, or more for a large snapshot; adapts if not set",
-    snapshotsKept: "number of snapshots kept on disk; adapts if not set",
+      "bytes of applied entries after which a node writes a checkpoint; adapts if not set",
+    snapshotsKept:
+      "number of snapshots kept on disk after backups and transfers; adapts if not set",
     snapshotChunkBytes: "size of the chunks in which a snapshot is sent",
     snapshotWindowChunks:
       "maximum number of snapshot chunks per message, and thus in memory per follower",
@@ -111,11 +112,11 @@ export const SECTIONS = {
   },
   "raft.log": {
     logTailBytes:
-      "bytes of log retained from before the latest snapshot, so that slow or restarted " +
+      "bytes of log retained from before the latest checkpoint, so that slow or restarted " +
       "followers can catch up; adapts if not set",
     logBytesMax:
       "log size at which the retained tail is deleted too; if that is not enough, writes are " +
-      "rejected until the next snapshot; adapts if not set",
+      "rejected until the next checkpoint; adapts if not set",
     logCacheBytes:
       "memory for caching entries that a member still needs; entries that do not fit are read from disk",
     segmentBytes:

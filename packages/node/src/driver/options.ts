@@ -31,14 +31,14 @@ export interface DriverOptions {
   /** Maximum number of messages held while waiting for the disk. Further ones are dropped. */
   readonly heldMessagesMax: number;
   /**
-   * Take a snapshot after applying this many bytes of entries since the last one. A snapshot of more
-   * than 16 MiB also waits until the log since the last one is as large as itself. If not set, a
-   * node without peers uses 20 MiB.
+   * Write a checkpoint after applying this many bytes of entries since the last one. If not set, a
+   * node without peers uses 20 MiB. A custom state machine takes a snapshot instead; one of more than
+   * 16 MiB also waits until the log since the last one is as large as itself.
    */
   readonly snapshotLogBytes: number;
   /**
-   * Take a snapshot after applying this many entries since the last one. If not set, a large
-   * snapshot waits as described for `snapshotLogBytes`.
+   * Write a checkpoint or snapshot after applying this many entries since the last one. If not set,
+   * a large snapshot waits as described for `snapshotLogBytes`.
    */
   readonly snapshotEntries: number;
   /**
@@ -69,7 +69,8 @@ export interface DriverOptions {
   readonly historyRetentionMs: number;
   /**
    * The least time between two comparisons of the members' states. 0 turns them off. A large store
-   * is compared less often, so that hashing takes about 1 % of the time.
+   * is compared less often, so that hashing takes about 1 % of the time. The page files are first
+   * checked after this time too, and then at 1,440 times this interval.
    */
   readonly verifyIntervalMs: number;
   /** The consistency level of reads that do not specify one. */

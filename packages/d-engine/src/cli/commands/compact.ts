@@ -15,7 +15,7 @@ Examples:
 Values that were overwritten or deleted before the revision can no longer be read or watched.
 Current values are kept. The leader also compacts automatically when the history is large or old.
 
-The node then writes a snapshot, and removes older snapshots, the log before it, and spare files.
+The node then rewrites sparse page files, and removes snapshots, the old log and spare files.
 It keeps serving meanwhile. That may take ten minutes, unless you give --timeout. In a cluster, this
 frees the disk of the first endpoint, so run the command for each member.`;
 

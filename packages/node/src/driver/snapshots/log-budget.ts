@@ -28,7 +28,8 @@ export interface BudgetMark {
  * A small snapshot is due at fixed thresholds. A large one also waits until the log since the last
  * one is as large as itself, so that the bytes written per byte stored do not grow with the store.
  * A checkpoint costs only what has changed, so it is due at the thresholds, and as soon as the log
- * would slow down a start. Limits that the user has not set follow the size of the snapshot, and are lower without peers.
+ * would slow down a start. Limits that the user has not set follow the size of the state, and are
+ * lower without peers.
  */
 export class LogBudget {
   readonly #setup: LogBudgetSetup;
