@@ -9,7 +9,7 @@ export const pageMutations: readonly Mutation[] = [
     name: "page-checksum-ignored",
     breaks: "a damaged page is never served",
     file: `${pages}/pager.ts`,
-    find: "if ((source.crc32(target) | 0) !== address.crc) {",
+    find: "if ((this.source!.crc32(target) | 0) !== address.crc) {",
     replace: "if (target.length < 0) {",
     tests,
   },

@@ -49,3 +49,11 @@ export class LargeValue implements Address {
     this.length = bytes === undefined ? 0 : bytes.length;
   }
 }
+
+/**
+ * Returns the offset of the last byte of an unusually long target. Reading that byte first keeps a
+ * wrong length from allocating gigabytes.
+ */
+export function endToProbe({ offset, length }: Address): number | undefined {
+  return length > 2 ** 20 ? offset + length - 1 : undefined;
+}

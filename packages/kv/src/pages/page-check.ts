@@ -1,6 +1,6 @@
 import { countWork, type EngineError, isEngineError } from "@d-engine/core";
 import type { PageSource } from "@d-engine/core/internal";
-import { ADDRESS_BYTES, type Address, LargeValue, readAddress } from "./address.js";
+import { ADDRESS_BYTES, type Address, endToProbe, LargeValue, readAddress } from "./address.js";
 import { Cell } from "./cell.js";
 import { Page, POINTER_BYTES } from "./page.js";
 import { pageDamage } from "./pager.js";
@@ -94,14 +94,13 @@ export class PageCheck {
   /** Returns the checked bytes, or reports the damage. */
   #read(address: Address, level: number, fences: Fences, cells: number): Uint8Array | undefined {
     const source = this.#source;
-    if ((this.#buffers.get(level)?.length ?? -1) < address.length) {
-      this.#buffers.set(level, new Uint8Array(address.length));
-    }
-    const bytes = this.#buffers.get(level)!.subarray(0, address.length);
-    this.#bytesLeft -= bytes.length;
-    countWork("reading keys", 4 + bytes.length / 1024);
     let error: EngineError;
     try {
+      const end = endToProbe(address);
+      if (end !== undefined) source.read(address.file, end, new Uint8Array(1));
+      const bytes = this.#buffer(level, address.length);
+      this.#bytesLeft -= bytes.length;
+      countWork("reading keys", 4 + bytes.length / 1024);
       const exists = source.read(address.file, address.offset, bytes);
       if (exists && (source.crc32(bytes) | 0) === address.crc) return bytes;
       error = pageDamage(source, address, exists ? "its checksum does not match" : "it is missing");
@@ -111,5 +110,12 @@ export class PageCheck {
     }
     this.#events.damaged({ address, error, ...fences, cells });
     return undefined;
+  }
+
+  #buffer(level: number, length: number): Uint8Array {
+    if ((this.#buffers.get(level)?.length ?? -1) < length) {
+      this.#buffers.set(level, new Uint8Array(length));
+    }
+    return this.#buffers.get(level)!.subarray(0, length);
   }
 }

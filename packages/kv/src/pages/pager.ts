@@ -1,6 +1,6 @@
 import { countWork, EngineError, invariant, isEngineError } from "@d-engine/core";
 import { PageFailure, type PageSource } from "@d-engine/core/internal";
-import type { Address, LargeValue } from "./address.js";
+import { type Address, endToProbe, type LargeValue } from "./address.js";
 import { FilePins } from "./file-pins.js";
 import type { Page } from "./page.js";
 import { Cached, Frames, PageCache } from "./page-cache.js";
@@ -90,6 +90,7 @@ export class Pager {
 
   /** Reads a stored value without the cache. */
   readValue(value: Address): Uint8Array {
+    this.#checkLength(value);
     const bytes = new Uint8Array(value.length);
     this.#readChecked(value, bytes);
     return bytes;
@@ -106,6 +107,7 @@ export class Pager {
   }
 
   #read(page: Page, isCold: boolean): void {
+    this.#checkLength(page);
     this.cache.makeRoom(page.length);
     const frame = this.frames.take(page.length);
     this.#readChecked(page, frame.bytes.subarray(0, page.length));
@@ -117,23 +119,32 @@ export class Pager {
     this.cache.add(page, page.memoryBytes, isCold);
   }
 
+  #checkLength(address: Address): void {
+    const end = endToProbe(address);
+    if (end !== undefined) this.#readBytes(address.file, end, new Uint8Array(1));
+  }
+
   #readChecked(address: Address, target: Uint8Array): void {
-    const { source } = this;
-    if (this.#failure !== undefined) throw this.#failure;
-    invariant(source !== undefined && address.file !== 0, "reading a page that was never stored");
     this.reads++;
     countWork("reading keys", stepsPerRead + target.length / 1024);
+    this.#readBytes(address.file, address.offset, target);
+    if ((this.source!.crc32(target) | 0) !== address.crc) {
+      this.fail(pageDamage(this.source!, address, "its checksum does not match"));
+    }
+  }
+
+  #readBytes(file: number, offset: number, target: Uint8Array): void {
+    const { source } = this;
+    if (this.#failure !== undefined) throw this.#failure;
+    invariant(source !== undefined, "reading a page that was never stored");
     let exists: boolean;
     try {
-      exists = source.read(address.file, address.offset, target);
+      exists = source.read(file, offset, target);
     } catch (error) {
       if (!isEngineError(error) || error.code === "CLOSED") throw error;
       this.fail(error);
     }
     if (!exists) throw viewExpired();
-    if ((source.crc32(target) | 0) !== address.crc) {
-      this.fail(pageDamage(source, address, "its checksum does not match"));
-    }
   }
 }
 

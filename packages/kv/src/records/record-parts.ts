@@ -1,4 +1,5 @@
 import { varintSize } from "@d-engine/codec";
+import { invariant } from "@d-engine/core";
 import type { LargeValue } from "../pages/address.js";
 import { copyBytes, NO_BYTES, putVarint } from "../pages/bytes.js";
 import type { Cell } from "../pages/cell.js";
@@ -43,6 +44,7 @@ export class RecordParts implements RecordNumbers {
     this.createRevision = this.modRevision - cell.varint();
     this.version = cell.varint();
     this.lease = cell.varint();
+    invariant(cell.at <= to, "a record is longer than its cell");
     this.bytes = cell.bytes;
     this.from = cell.at;
     this.to = to;

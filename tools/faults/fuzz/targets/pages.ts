@@ -1,5 +1,5 @@
 import { crc32 } from "node:zlib";
-import { isEngineError } from "@d-engine/core";
+import { EngineError, InvariantViolation, isEngineError } from "@d-engine/core";
 import type { PageSource } from "@d-engine/core/internal";
 import { prefixRange } from "@d-engine/kv";
 import {
@@ -21,7 +21,10 @@ function unchecked(file: Uint8Array): PageSource {
     crc32: () => 0,
     pathOf: () => "the file",
     read(_file, offset, target) {
-      target.fill(0).set(file.subarray(offset, offset + target.length));
+      if (offset + target.length > file.length) {
+        throw new EngineError("DATA_CORRUPTION", "the file is too short");
+      }
+      target.set(file.subarray(offset, offset + target.length));
       return true;
     },
   };
@@ -73,7 +76,8 @@ export const pageTargets: readonly FuzzTarget[] = [
     name: "pages/parser",
     samples: () => [example(() => 0)],
     run: (bytes) => readAll(bytes, () => 0),
-    isRefusal: isDamage,
+    // Only our own bug can give a malformed record a matching checksum, so records are asserted.
+    isRefusal: (error) => isDamage(error) || error instanceof InvariantViolation,
   },
   {
     name: "pages/checksums",
