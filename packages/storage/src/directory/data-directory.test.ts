@@ -79,11 +79,11 @@ describe("a data directory", () => {
 
   it("rejects a newer format without modifying any files", async () => {
     const storage = await usedDirectory();
-    storage.disk.replace(identityPath, formatIdentity(testIdentity, tableCrc32, 2));
+    storage.disk.replace(identityPath, formatIdentity(testIdentity, tableCrc32, 3));
     const before = storage.disk.paths().map((path) => storage.disk.contentOf(path));
     await expect(storage.open()).rejects.toMatchObject({
       code: "VERSION_MISMATCH",
-      message: expect.stringMatching(/format 2.*up to 1.*unharmed/),
+      message: expect.stringMatching(/format 3.*up to 2.*unharmed/),
     });
     expect(storage.disk.paths().map((path) => storage.disk.contentOf(path))).toEqual(before);
   });

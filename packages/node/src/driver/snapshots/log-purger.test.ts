@@ -5,14 +5,12 @@ import {
   type LogIndex,
   type LogStore,
   type RaftNode,
-  type Term,
 } from "@d-engine/core";
 import { KvStateMachine } from "@d-engine/kv";
 import { describe, expect, it } from "vitest";
 import { silentLogger } from "../../../../core/src/ports/logger.js";
 import { Counters } from "../metrics/metrics.js";
 import { put, text, utf8 } from "../testing/commands.js";
-import { ManualSnapshots } from "../testing/manual-snapshots.js";
 import { follow, outcomeOf, resolved } from "../testing/outcome.js";
 import { fill } from "../testing/snapshot-state.js";
 import { startKvNode, startLeader } from "../testing/start-kv-node.js";
@@ -137,9 +135,6 @@ describe("LogPurger", () => {
     { name: "the limit of a tap's hold requires", applied: 9, durable: 9, held: [2, 4] },
   ])("purges no further than $name", async ({ applied, durable, held }) => {
     const clock = new VirtualClock();
-    const lastIncluded = { term: 1 as Term, index: 9 as LogIndex };
-    const label = { lastIncluded, checksum: new Uint8Array(32), bytes: 1 };
-    const disk = { complete: [{ label, bytes: new Uint8Array(1) }], partial: undefined };
     const purged: LogId[] = [];
     const posted: InputEvent[] = [];
     const log = {
@@ -153,7 +148,7 @@ describe("LogPurger", () => {
     const purger = new LogPurger({
       node: node as unknown as RaftNode,
       log: log as unknown as LogStore,
-      snapshots: new ManualSnapshots(disk, clock),
+      savedIndex: () => 9 as LogIndex,
       clock,
       budget: { tailBytes: 0, configuredTailBytes: 0, logBytesMax: 1_000, spareBytes: 0 },
       logger: silentLogger,

@@ -39,6 +39,7 @@ function senderWith(options: Partial<typeof DRIVER_DEFAULTS> = {}) {
     self: 1 as NodeId,
     node: leader as unknown as RaftNode,
     snapshots,
+    snapshotToSend: () => snapshots.newest,
     transport: {
       start: () => undefined,
       send: (envelope) => sent.push(envelope),
