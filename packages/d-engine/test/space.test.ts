@@ -161,7 +161,7 @@ describe("compact", () => {
     const stopped = await run("status", ...on);
     expect([stopped.code, stopped.out]).toEqual([
       1,
-      expect.stringMatching(/10 MiB {2}page and snapshot files[^$]*d-engine space/),
+      expect.stringMatching(/20 MiB {2}page and snapshot files[^$]*d-engine space/),
     ]);
     expect((await run("compact", ...on)).out).toMatch(
       /is 14\n.* took \d\d MiB, and now takes 3\.\d MiB\n$/,
@@ -215,19 +215,17 @@ describe("compact", () => {
     expect(readdirSync(backupTo).filter((name) => name.includes(".snapshot"))).toHaveLength(1);
   });
 
-  it("removes nothing if the newest snapshot is damaged", async () => {
+  it("keeps the snapshots if a page is damaged", async () => {
     const dataDir = temporaryDirectory();
-    const engine = await engineIn(dataDir);
-    await engine.client().put("a", "1");
+    const engine = await engineIn(dataDir, { snapshotsKept: 2 });
+    await fill(engine, 1);
     await engine.admin.saveSnapshot();
-    await engine.client().compact(1);
-    await engine.admin.saveSnapshot();
-    const files = () =>
-      readdirSync(join(dataDir, "snapshots")).filter((name) => name.endsWith(".pb"));
-    const newest = join(dataDir, "snapshots", files().sort().at(-1) ?? "");
-    writeFileSync(newest, readFileSync(newest).reverse());
+    const files = (folder: string, end: string) =>
+      readdirSync(join(dataDir, folder)).filter((name) => name.endsWith(end));
+    const damaged = join(dataDir, "pages", files("pages", ".pages")[0]!);
+    writeFileSync(damaged, readFileSync(damaged).fill(1, 1_000, 1_001));
     await expect(engine.admin.compact()).rejects.toMatchObject({ code: "DATA_CORRUPTION" });
-    expect(files()).toHaveLength(2);
+    expect(files("snapshots", ".pb")).toHaveLength(1);
   });
 
   it("keeps the log that logTailBytes asks for", async () => {

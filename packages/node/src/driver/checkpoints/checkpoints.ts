@@ -103,7 +103,9 @@ export class Checkpoints {
   async compact(): Promise<void> {
     const { snapshots, pages, state, clock } = this.#setup;
     await this.checkpointer.save();
-    await snapshots.removeUpTo?.(this.index);
+    // A repair of damaged pages could use the snapshots and the log.
+    await this.#scrubber.verify();
+    if (!this.#isClosed) await snapshots.removeUpTo?.(this.index);
     for (let pass = 0; pass < passesMax && (await this.checkpointer.compact()); pass++);
     for (let ms = 0; ms < viewsWaitMs && !this.#isClosed; ms += pollMs) {
       await this.checkpointer.sweep();
@@ -114,6 +116,7 @@ export class Checkpoints {
 
   async close(isClean: boolean): Promise<void> {
     this.#isClosed = true;
+    this.#scrubber.reset();
     await this.#chore;
     await this.checkpointer.close(isClean);
   }

@@ -30,19 +30,31 @@ export class PageScrubber {
 
   /** @throws PageFailure */
   tick(): void {
-    const { state, clock, counters, intervalMs } = this.#setup;
-    if (this.#pass === undefined) {
-      if (clock.nowMs() < this.#dueMs) return;
-      this.#dueMs = clock.nowMs() + intervalMs * intervalsPerPass;
-      this.#pass = state.scrub();
-    }
-    const pacer = new Pacer(clock);
-    while (this.#pass.next().done !== true) if (pacer.spent) return;
-    this.#pass = undefined;
-    counters.pageScrubs += 1;
+    const { clock } = this.#setup;
+    if (this.#pass === undefined && clock.nowMs() >= this.#dueMs) this.#begin();
+    this.#slice(new Pacer(clock));
   }
 
-  /** Abandons the pass, because a snapshot has replaced the state. */
+  /** Runs a whole pass at full speed, unless `reset` ends it. Rejects with `PageFailure`. */
+  async verify(): Promise<void> {
+    const pacer = new Pacer(this.#setup.clock);
+    for (this.#begin(); this.#pass !== undefined; await pacer.turn()) this.#slice(pacer);
+  }
+
+  #begin(): void {
+    const { state, clock, intervalMs } = this.#setup;
+    if (intervalMs > 0) this.#dueMs = clock.nowMs() + intervalMs * intervalsPerPass;
+    this.#pass = state.scrub();
+  }
+
+  #slice(pacer: Pacer): void {
+    if (this.#pass === undefined) return;
+    while (this.#pass.next().done !== true) if (pacer.spent) return;
+    this.#pass = undefined;
+    this.#setup.counters.pageScrubs += 1;
+  }
+
+  /** Abandons the pass, because a snapshot has replaced the state or the node is closing. */
   reset(): void {
     this.#pass = undefined;
   }
