@@ -189,13 +189,14 @@ describe.skipIf(process.platform !== "linux")(
         { what: "the identity", pattern: /^identity\.json$/, at: 0 },
         { what: "the oldest log file", pattern: /\.log$/, at: 0 },
         { what: "the next log file", pattern: /\.log$/, at: -1 },
-        { what: "the snapshots", pattern: /^snapshots\/.*\.pb$/, at: undefined },
+        { what: "the page files", pattern: /\.pages$/, at: undefined },
+        { what: "the root", pattern: /\.root$/, at: undefined },
       ]),
     )("stops both the host and the guest process if it deletes $what", async ({ pattern, at }) => {
-      // Without a tail, the oldest log file is purged after the snapshot, so deleting it is harmless.
+      // Without a tail, the oldest log file is purged after a checkpoint, so deleting it is harmless.
       const keeping = { snapshotEntries: 50, logTailBytes: 2 ** 30 };
       const { dataDir, host, guest, matching } = await usedDirectory(keeping);
-      await expect.poll(() => host.lines.join()).toContain("snapshot up to");
+      await host.call("saveSnapshot");
       const names = at === undefined ? matching(pattern) : [matching(pattern).at(at)!];
       for (const name of names) rmSync(join(dataDir, name));
       for (const each of [host, guest]) {

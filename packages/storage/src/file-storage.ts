@@ -115,10 +115,10 @@ export class FileStorage implements StorageEngine {
     return await openPageStore({ context, raiseFormat }, onNotice);
   }
 
-  /** Returns the files from which a start would load the state, except for page files. */
+  /** Returns the files from which a start would load the state, or a sample of the page files. */
   #filesOf(snapshot: SnapshotLabel | undefined, pages: FilePageStore | undefined): string[] {
     const isCovered = (pages?.newest?.index ?? -1) >= (snapshot?.lastIncluded.index ?? 0);
-    if (isCovered && pages?.isConverted) return [pages.rootPath!];
+    if (isCovered && pages?.isConverted) return pages.samplePaths();
     if (snapshot === undefined) return [];
     const names = [snapshotName(snapshot.lastIncluded), checksumName(snapshot.lastIncluded)];
     return names.map((name) => `${this.#snapshotContext.directory}/${name}`);

@@ -43,6 +43,7 @@ export class FilePageStore implements PageStore {
   readonly #leftovers: Set<string>;
   /** Roots whose writing failed. They may be durable, so they stay until a later one is. */
   #doubtful: string[] = [];
+  #samples = 0;
   #isClosed = false;
 
   constructor(setup: PageStoreSetup, listing: PageListing, found: FoundCheckpoint | undefined) {
@@ -65,9 +66,20 @@ export class FilePageStore implements PageStore {
     return this.#root?.lastIncluded;
   }
 
-  /** The path of the newest root. */
-  get rootPath(): string | undefined {
-    return this.#root && `${this.#context.directory}/${rootName(this.#root)}`;
+  /**
+   * Returns paths whose existence is worth checking: the root, the oldest page file, which a cleanup
+   * job would delete first, and each of the others in turn.
+   */
+  samplePaths(): string[] {
+    const files = [...this.#rooted];
+    const next = files[this.#samples++ % files.length];
+    const sample = next === undefined ? [] : [files.reduce((a, b) => Math.min(a, b)), next];
+    return [this.#rootPath, ...new Set(sample.map((file) => this.pathOf(file)))];
+  }
+
+  get #rootPath(): string {
+    invariant(this.#root !== undefined, "there is no checkpoint");
+    return `${this.#context.directory}/${rootName(this.#root)}`;
   }
 
   get isConverted(): boolean {
@@ -100,7 +112,7 @@ export class FilePageStore implements PageStore {
     invariant(root !== undefined, "there is no checkpoint to open");
     const content = this.#content ?? (await readRoot(this.#context, root)).content;
     this.#content = undefined;
-    return asSnapshot(this.rootPath!, root.lastIncluded, content);
+    return asSnapshot(this.#rootPath, root.lastIncluded, content);
   }
 
   create(): PageFileWriter {

@@ -51,6 +51,7 @@ const operations = {
     });
   },
   hostPid: () => engine.host?.pid,
+  saveSnapshot: () => engine.admin.saveSnapshot().then(() => undefined),
   put: async (key, value, timeoutMs) => (await client.put(key, value, { timeoutMs })).revision,
   get: (key) => client.getString(key),
   async versions() {

@@ -26,6 +26,8 @@ export interface ReportedError {
 interface Operations {
   start(): undefined;
   hostPid(): number | undefined;
+  /** Also writes a checkpoint. */
+  saveSnapshot(): undefined;
   put(key: string, value: string, timeoutMs?: number): number;
   get(key: string): string | undefined;
   /** Returns every key with its version. */
