@@ -36,17 +36,14 @@ describe("a data directory with default settings", () => {
   it("stays small under overwrites without peers, and still lets a learner catch up", async () => {
     const dataDir = temporaryDirectory();
     const listen = `127.0.0.1:${await freePort()}`;
-    const snapshotsWritten: number[] = [];
     const engine = await start({ dataDir, listen, historyEventsMax: 100 });
     const value = "x".repeat(32 * 1024);
     for (let round = 0; round < 300; round++) {
       const keys = Array.from({ length: 8 }, (_, key) => `key/${key}`);
       await Promise.all(keys.map((key) => engine.client().put(key, `${round}${value}`)));
       expect(bytesIn(dataDir)).toBeLessThan(64e6);
-      const names = readdirSync(join(dataDir, "snapshots"));
-      snapshotsWritten.push(names.filter((name) => !name.includes(".sha256")).length);
     }
-    expect(Math.max(...snapshotsWritten)).toBe(2);
+    expect(readdirSync(join(dataDir, "snapshots"))).toEqual([]);
     expect(readdirSync(join(dataDir, "log"))).not.toContain("0000000000000001.log");
     const learner = await start({
       dataDir: temporaryDirectory(),

@@ -200,7 +200,7 @@ describe.skipIf(user === undefined)("a script that runs as root (requires root p
     const script = await startedProcess(dataDir, { settings: { snapshotEntries: 10 } });
     await script.call("lock", "job");
     for (let put = 0; put < 30; put++) await script.call("put", "key", "x".repeat(8_000));
-    await expect.poll(() => script.lines.join()).toContain("snapshot up to");
+    await script.call("saveSnapshot");
     await expect.poll(() => ownedByRoot(folder)).toEqual([]);
 
     const service = await startedProcess(dataDir, { user: user! });

@@ -40,9 +40,9 @@ async function cluster(config: Partial<EngineConfig> = {}) {
 }
 
 /** Flips a bit of a stored value, as bad memory would. */
-async function corrupt(engine: EmbeddedEngine): Promise<void> {
-  const [value] = await engine.localNode.read([Buffer.from("x")]);
-  value![0]! ^= 1;
+function corrupt(engine: EmbeddedEngine): void {
+  const { bytes, from } = engine.localNode.store.readSource.records.parts("x");
+  bytes[from] ^= 1;
 }
 
 async function metric(engine: EmbeddedEngine, name: string): Promise<string | undefined> {
@@ -65,7 +65,7 @@ describe("a member whose data differs", () => {
       out: expect.stringMatching(/^(node \d {2}[0-9a-f]{16}\n){3}ok, all members have the same/),
     });
 
-    await corrupt(node(follower));
+    corrupt(node(follower));
     const found = await cli("verify", "--json", ...endpoints);
     expect([found.code, JSON.parse(found.out).result]).toEqual([3, "different"]);
     expect(await node(follower).closed).toBeInstanceOf(RejoinRequired);
@@ -94,7 +94,7 @@ describe("a member whose data differs", () => {
       code: 1,
       out: expect.stringContaining(`node ${other}  does not respond`),
     });
-    await corrupt(node(follower));
+    corrupt(node(follower));
     await node(leaderId).admin.verify();
     for (const engine of [node(leaderId), node(follower)]) {
       await expect.poll(() => metric(engine, "diverged_members")).toBe("1");

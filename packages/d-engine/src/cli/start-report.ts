@@ -25,6 +25,11 @@ export interface StartReport {
 const defaultAddress = "127.0.0.1:9081";
 /** Minimum interval between progress lines. A startup that takes less time prints none. */
 const progressEveryMs = 1_000;
+const PHASES = {
+  log: "reading the log",
+  snapshot: "loading the snapshot",
+  replay: "replaying the log",
+} as const;
 
 /**
  * Reports events as plain text. `tls` holds the flags that other commands need to trust the node,
@@ -35,7 +40,7 @@ export function humanReport(io: CliIo, tls = ""): StartReport {
   return {
     starting: (dataDir) => say(`starting from ${dataDir} …`),
     progress: throttled(({ phase, done, total, unit }) => {
-      const what = phase === "log" ? "reading the log" : "replaying the log";
+      const what = PHASES[phase];
       const percent = total === 0 ? 100 : Math.floor((done / total) * 100);
       say(`${what}: ${percent} % of ${total.toLocaleString("en-US")} ${unit}`);
     }),
