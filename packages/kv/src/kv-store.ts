@@ -104,7 +104,7 @@ export class KvStore implements LeaseStore {
     this.#changes++;
     this.#bytes += to - from + (previous === undefined ? key.length : -previous.valueBytes);
     if (previous === undefined) this.#keyBytes += key.length;
-    this.history.add(revision, tree.key, record, previous);
+    this.history.append(revision, tree.key, record, previous);
     putRecord(tree, record);
     // The command's buffer must not stay in memory.
     record.bytes = NO_BYTES;
@@ -124,7 +124,7 @@ export class KvStore implements LeaseStore {
     this.#changes++;
     this.#bytes -= key.length + record.valueBytes;
     this.#keyBytes -= key.length;
-    this.history.add(this.#revision + 1, tree.key, undefined, record);
+    this.history.append(this.#revision + 1, tree.key, undefined, record);
     tree.remove();
     if (record.lease !== 0) this.leases.detach(record.lease, key);
     return true;

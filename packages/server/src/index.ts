@@ -71,8 +71,6 @@ export { ProcessRef } from "./process-ref.js";
 export type { Repaired } from "./repair/data-repair.js";
 export { DataRepair } from "./repair/data-repair.js";
 export type {
-  AffectedData,
-  AffectedKeys,
   DamagedPlace,
   LostEntries,
   ReadableContent,

@@ -101,6 +101,7 @@ export {
   encodeChunk,
   encodeSnapshotResponse,
 } from "./peers/snapshot-codec.js";
+export type { AffectedKeys } from "./repair/repair-report.js";
 export { type Rescue, rescueDirectory } from "./repair/rescue-directory.js";
 export { forgetRescueOrder, rescueOnce } from "./repair/rescue-once.js";
 export { NodeSecurity, type TlsUse } from "./security/node-security.js";

@@ -62,6 +62,8 @@ export interface StartSurroundings extends StartHooks {
   readonly reachedAt?: string | undefined;
   /** @internal */
   readonly claim?: DirectoryClaim | undefined;
+  /** @deprecated Ignored, because no other thread holds a copy of the data. @internal */
+  readonly storeCopies?: number | undefined;
   /** Text about this node that every member records, such as its name and URLs. @internal */
   readonly profile?: string | undefined;
   /** Set if the certificate in the settings is only used to call other members. @internal */

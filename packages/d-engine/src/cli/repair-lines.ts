@@ -1,4 +1,5 @@
-import type { AffectedKeys, RepairReport } from "@d-engine/server";
+import type { RepairReport } from "@d-engine/server";
+import type { AffectedKeys } from "@d-engine/server/internal";
 import { escaped } from "./printable.js";
 import { shellWord } from "./shell-word.js";
 

@@ -1,5 +1,5 @@
-import { type AffectedKeys, DataRepair, type RepairReport, verifyBackup } from "@d-engine/server";
-import { writeNewFile } from "@d-engine/server/internal";
+import { DataRepair, type RepairReport, verifyBackup } from "@d-engine/server";
+import { type AffectedKeys, writeNewFile } from "@d-engine/server/internal";
 import type { CliIo } from "./cli-io.js";
 import { EXIT, type ExitCode } from "./exit-codes.js";
 import { jsonBytes } from "./printable.js";

@@ -89,15 +89,17 @@ describe("History", () => {
           return true;
         });
         const expected = [...first].sort(([a], [b]) => (a < b !== isDescending ? -1 : 1));
-        const found = [...store.history.deletedSince(since, range, isDescending)];
+        const found = [...store.history.firstDeletes(since, range, isDescending)];
         expect(found.map(({ key, revision }) => [key, revision])).toEqual(expected);
+        const keys = [...store.history.deletedSince(since, range, isDescending)];
+        expect(keys).toEqual(expected.map(([key]) => key));
       };
       for (const since of [0, 2 * BLOCK_EVENTS, 4_000, 5 * BLOCK_EVENTS]) expectDeletesSince(since);
       store.set("5 later", value, 0, 1);
       store.commit();
       store.remove("5 later");
       expectDeletesSince(5 * BLOCK_EVENTS);
-      expect([...store.history.deletedSince(0, prefixRange("none"), isDescending)]).toEqual([]);
+      expect([...store.history.firstDeletes(0, prefixRange("none"), isDescending)]).toEqual([]);
     },
   );
 

@@ -1,7 +1,9 @@
-import type { SearchKey } from "../pages/search-key.js";
+import { SearchKey } from "../pages/search-key.js";
 import type { Tree } from "../pages/tree.js";
 import type { KeyRange } from "../prefix-range.js";
-import type { RecordParts } from "../records/record-parts.js";
+import type { KvRecord } from "../records/record.js";
+import { RecordParts } from "../records/record-parts.js";
+import { type ValueLocation, ValueSlabs } from "../records/value-slabs.js";
 import { EventLog, type LogPosition, type PutVisitor, visitEvents } from "./event-log.js";
 import type { EventVisitor, KvEvent } from "./kv-event.js";
 import { type PresenceChange, PresenceChanges } from "./presence-changes.js";
@@ -40,6 +42,8 @@ export interface HistorySize {
 export class History implements HistoryEvents {
   /** Cached key counts for paged reads of past revisions. Not part of the replicated state. */
   readonly counts = new PageCounts();
+  /** @deprecated The store no longer uses it. */
+  readonly values = new ValueSlabs();
 
   readonly #log: EventLog;
   readonly #presence: PresenceChanges;
@@ -83,13 +87,34 @@ export class History implements HistoryEvents {
   }
 
   /** Records a change to a key in the newest revision. See `appendEvent`. */
-  add(
+  append(
     revision: number,
     key: SearchKey,
     record: RecordParts | undefined,
     previous: RecordParts | undefined,
   ): void {
     this.#log.add(revision, key, record, previous);
+  }
+
+  /** @deprecated Use `append`. */
+  add(
+    revision: number,
+    key: string,
+    record: KvRecord | undefined,
+    previous: KvRecord | undefined,
+  ): void {
+    const parts = (given: KvRecord | undefined) => {
+      if (given === undefined) return undefined;
+      const { memory, from, to } = given;
+      const numbered = new RecordParts().setNumbers(given);
+      return numbered.setValue(this.#log.tree.space, new Uint8Array(memory), from, to, false);
+    };
+    this.append(revision, new SearchKey().set(key), parts(record), parts(previous));
+  }
+
+  /** @deprecated Always 0, because values are no longer kept in slabs. */
+  evacuateSlab(_moveRow: (row: number, copy: ValueLocation) => void): number {
+    return 0;
   }
 
   /** Reads the record that the event with this ordinal wrote, unless it is a delete. */
@@ -179,8 +204,13 @@ export class History implements HistoryEvents {
    * Lazily yields, in key order, the first delete after `revision` of each key in `range`. Includes
    * keys that exist again.
    */
-  deletedSince(revision: number, range: KeyRange, descending: boolean): Iterable<PresenceChange> {
+  firstDeletes(revision: number, range: KeyRange, descending: boolean): Iterable<PresenceChange> {
     return this.#presence.deletes(revision, range, descending);
+  }
+
+  /** Lazily yields the keys of `firstDeletes`. @deprecated Use `firstDeletes`. */
+  *deletedSince(revision: number, range: KeyRange, descending: boolean): Iterable<string> {
+    for (const { key } of this.firstDeletes(revision, range, descending)) yield key;
   }
 
   /** Returns the revision that deleted a currently absent key. @deprecated Read the events. */
@@ -197,7 +227,7 @@ export class History implements HistoryEvents {
     range: KeyRange,
     descending: boolean,
   ): Generator<readonly [key: string, revision: number]> {
-    for (const { key } of this.deletedSince(this.#oldestRevision, range, descending)) {
+    for (const { key } of this.firstDeletes(this.#oldestRevision, range, descending)) {
       const revision = this.tombstone(key);
       if (revision !== undefined) yield [key, revision];
     }

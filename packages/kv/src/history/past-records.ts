@@ -65,7 +65,7 @@ export class PastRecords implements RecordReader {
   }
 
   *#gone(range: KeyRange, isDescending: boolean): Generator<Gone, void> {
-    const deletes = this.#history.deletedSince(this.#revision, range, isDescending);
+    const deletes = this.#history.firstDeletes(this.#revision, range, isDescending);
     for (const { key, revision } of deletes) {
       yield { key, record: () => this.#walkedBack(key, this.#before(key, revision)) };
     }

@@ -53,7 +53,7 @@ export class HistoryRestoration {
     if (!follows(record, previous, revision)) {
       corrupt(`has an event at revision ${revision} that does not follow from the previous one`);
     }
-    this.history.add(revision, this.#key.set(key), record, previous);
+    this.history.append(revision, this.#key.set(key), record, previous);
     const isDelete = record === undefined;
     const isCurrent = kept || (isDelete && held === undefined);
     const next = { ordinal: this.#events++, isDelete, isCurrent };

@@ -78,11 +78,11 @@ export class Coverage {
     this.add("log purged", metrics.logPurges);
     this.add("log tail dropped", metrics.logTailsDropped);
     this.add("transfer hold dropped", metrics.transferHoldsDropped);
-    this.add("checkpoint written", metrics.checkpointsMade);
-    this.add("checkpoint failed", metrics.checkpointsFailed);
+    this.add("checkpoint written", metrics.checkpointsMade ?? 0);
+    this.add("checkpoint failed", metrics.checkpointsFailed ?? 0);
     this.add("page read from disk", metrics.pageReads);
-    this.add("page files cleaned", metrics.pageCleanings);
-    this.add("pages scrubbed", metrics.pageScrubs);
+    this.add("page files cleaned", metrics.pageCleanings ?? 0);
+    this.add("pages scrubbed", metrics.pageScrubs ?? 0);
   }
 }
 

@@ -84,8 +84,17 @@ export class Counters {
   snapshotMessagesMalformed = 0;
 }
 
+/** Optional in `DriverMetrics`, which programs of 0.3.0 may create without them. */
+type PageCounter =
+  | "checkpointsMade"
+  | "checkpointsFailed"
+  | "checkpointBytes"
+  | "pageCleanings"
+  | "pageScrubs";
+type MetricCounters = Omit<Counters, PageCounter> & Partial<Pick<Counters, PageCounter>>;
+
 /** The counters together with the current gauge values. */
-export type DriverMetrics = Readonly<Counters> & {
+export type DriverMetrics = Readonly<MetricCounters> & {
   /** Number of times that the apply loop yielded to the event loop. */
   readonly applySlices: number;
   /** Number of times that the read scheduler yielded to the event loop. */

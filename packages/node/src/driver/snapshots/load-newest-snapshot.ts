@@ -16,7 +16,8 @@ import { loadSnapshot } from "./state-loader.js";
 
 export interface LoadNewestSetup {
   readonly storage: Pick<OpenedStorage, "identity" | "snapshots"> & {
-    readonly log: Pick<OpenedStorage["log"], "recovered">;
+    /** Without a log, the checkpoint is always used. */
+    readonly log?: Pick<OpenedStorage["log"], "recovered">;
     readonly pages?: CheckpointReader | undefined;
   };
   readonly spiller?: Spiller | undefined;
@@ -33,8 +34,8 @@ export interface CoveredBySnapshot {
 }
 
 /**
- * Loads the checkpoint, if the log continues from it, or else the newest snapshot. A persistent state machine that is ahead of the
- * snapshot needs only its configuration.
+ * Loads the checkpoint, if the log continues from it, or else the newest snapshot. A persistent
+ * state machine that is ahead of the snapshot needs only its configuration.
  *
  * @throws EngineError `INVALID_REQUEST` when the state machine cannot load a snapshot that it
  *   needs, `DATA_CORRUPTION`, `VERSION_MISMATCH`, `STORAGE_IO_ERROR`
@@ -43,7 +44,7 @@ export async function loadNewestSnapshot(setup: LoadNewestSetup): Promise<Covere
   const { storage, stateMachine } = setup;
   const label = storage.snapshots?.newest;
   const checkpoint = storage.pages?.newest;
-  if (checkpoint !== undefined && checkpoint.index >= storage.log.recovered.base.index) {
+  if (checkpoint !== undefined && checkpoint.index >= (storage.log?.recovered.base.index ?? 0)) {
     return { index: checkpoint.index, configuration: await loadCheckpoint(setup, storage.pages!) };
   }
   if (storage.snapshots === undefined || label === undefined) {
