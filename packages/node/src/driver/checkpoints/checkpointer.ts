@@ -76,7 +76,7 @@ export class Checkpointer {
   get holdsApply(): boolean {
     const { state, isWithinEntry } = this.#setup;
     const share = state.changedBytes / state.changedBytesMax;
-    if (this.#failure !== undefined) return share >= changedLimits.failing;
+    if (this.#failure !== undefined) return share >= changedLimits.failing && !this.#keepsInMemory;
     if (this.#task === undefined) return false;
     // Otherwise a run of large commands could put off the checkpoint forever.
     return share >= changedLimits.flushing || (this.#isRootless && !isWithinEntry());
@@ -84,10 +84,18 @@ export class Checkpointer {
 
   /** The reason for rejecting writes while the changed pages cannot be written. */
   get refusal(): string | undefined {
-    if (this.#failure === undefined) return undefined;
+    if (this.#failure === undefined || this.#keepsInMemory) return undefined;
     const { changedBytes, changedBytesMax } = this.#setup.state;
     if (changedBytes < changedLimits.refusing * changedBytesMax) return undefined;
     return `${changedBytes} bytes of changes are waiting for a checkpoint: ${this.#failure.message}`;
+  }
+
+  /**
+   * Whether a directory of format 1 has no space for its pages. They then stay in memory, as all
+   * data did in the older release. Any limit would stop a larger store from serving at all.
+   */
+  get #keepsInMemory(): boolean {
+    return !this.#setup.pages.isConverted && isEngineError(this.#failure, "DISK_FULL");
   }
 
   /** Starts the next task, if there is one. Call it only between two slices of applying. */
