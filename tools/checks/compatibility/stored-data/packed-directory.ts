@@ -34,12 +34,14 @@ export function packDirectory(directory: string): Uint8Array {
   return gzipSync(JSON.stringify(Object.fromEntries(files)), { level: 9 });
 }
 
+/** Returns the base64 content of each path that `packDirectory` has packed. */
+export function packedFiles(packed: Uint8Array): Readonly<Record<string, string | null>> {
+  return JSON.parse(gunzipSync(packed).toString());
+}
+
 /** Recreates a directory packed by `packDirectory`. */
 export async function unpackDirectory(packed: Uint8Array, directory: string): Promise<void> {
-  const files = JSON.parse(gunzipSync(packed).toString()) as Readonly<
-    Record<string, string | null>
-  >;
-  for (const [path, content] of Object.entries(files)) {
+  for (const [path, content] of Object.entries(packedFiles(packed))) {
     const target = join(directory, path);
     mkdirSync(dirname(target), { recursive: true });
     if (content !== null) writeFileSync(target, Buffer.from(content, "base64"));
